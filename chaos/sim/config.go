@@ -44,8 +44,7 @@ type Config struct {
 	// Month is set by DrawMonth.
 	Month bool
 
-	// Miniredis runs the Lua scripts on miniredis, instead of the Go implementation of
-	// internal/twin.
+	// Miniredis uses miniredis for the nodes, instead of internal/twin.
 	Miniredis bool
 }
 

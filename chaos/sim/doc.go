@@ -3,9 +3,9 @@
 // history, byte for byte, each time.
 //
 // The code under test includes everything from the Locker down to the go-redis client. Where
-// go-redis would use a socket, each request is an event in one seeded queue. A node is an
-// implementation of Redis in Go (internal/twin, which a differential test compares with the Lua
-// scripts), or miniredis, which runs the scripts and is slower. Each node has a clock with an
+// go-redis would use a socket, each request is an event in one seeded queue. A node is a
+// small Redis in Go (internal/twin, which a differential test compares with redis-server), or
+// miniredis, which is slower. Both run the library's Lua scripts. Each node has a clock with an
 // offset and a rate of its own. Clients are paused and killed, and their machine is suspended.
 //
 //	config.go        the parameters of a run, drawn from a seed

@@ -17,7 +17,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 )
 
-// A miniServer is miniredis, which runs the Lua scripts. It executes commands on the goroutine of
+// A miniServer is a node on miniredis. It executes commands on the goroutine of
 // the event. A connection would need goroutines of its own, which run in real time.
 type miniServer struct {
 	mini      *miniredis.Miniredis

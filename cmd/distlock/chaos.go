@@ -80,7 +80,7 @@ func chaosFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "simulate", Usage: "run on virtual time"},
 		&cli.IntFlag{Name: "seeds", Usage: "with --simulate: run `N` seeds, beginning with --seed", DefaultText: "2000"},
 		&cli.IntFlag{Name: "jobs", Usage: "with --simulate: use `N` processes", DefaultText: "one for each processor"},
-		&cli.BoolFlag{Name: "miniredis", Usage: "with --simulate: run the real Lua scripts, which is slower"},
+		&cli.BoolFlag{Name: "miniredis", Usage: "with --simulate: use miniredis for the nodes, which is slower"},
 		&cli.BoolFlag{Name: "months", Usage: "with --simulate: each seed is a month of jobs that lock about once an hour"},
 		&cli.StringFlag{Name: "report", Value: "distlock-chaos.html", Usage: "write the report to `FILE`, and as JSON to a file next to it; \"\" writes none"},
 	}

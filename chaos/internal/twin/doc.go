@@ -1,12 +1,16 @@
-// Package twin simulates a Redis node in plain Go, for runs of millions of seeds in virtual time. It
-// supports distlock's scripts and few other commands. Differential tests compare it with the Lua
-// scripts on miniredis and on redis-server 7.
+// Package twin simulates a Redis node for runs in virtual time. It runs Lua scripts with gopher-lua,
+// and has the commands that distlock's scripts and the faults use. Differential tests compare it
+// with miniredis and redis-server.
 //
-// A [Node] has no goroutine, lock or clock. The caller makes one call at a time and passes the time
-// by the node's clock, so the replies depend only on the calls, and a seed replays exactly. A call
-// takes less than a microsecond. [Client] connects a go-redis client to a node without a socket.
+// A [Node] has no goroutine or clock. The caller makes one call at a time and passes the time by the
+// node's clock, so the replies depend only on the calls. [Client] connects a go-redis client to a
+// node without a socket. Use miniredis or package redistest for tests of clients or connections.
 //
-// Use miniredis or package redistest for tests of clients, connections or Lua.
+// # Lua
+//
+// tonumber, tostring and string.format convert numbers as Redis does. Operators do not: '010' + 0
+// is 8, and .. prints a large number without an exponent. A script that depends on either fails the
+// differential test with redis-server.
 //
 // # Clocks
 //

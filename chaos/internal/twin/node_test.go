@@ -176,14 +176,12 @@ func TestMisuseIsNotAnErrorReply(t *testing.T) {
 		nil,
 		{7},
 		{"get", 1.5},
-		{"EVAL", "return 1", 0},
-		{"script", "load", "return 1"},
+		{"EVAL", "return undefined", 0},
+		{"EVAL", "leaked = 1", 0},
+		{"EVAL", "return string.format('%d', 1)", 0},
+		{"script", "load", "no Lua"},
 		{"script", "kill"},
 		{"keys", "a*"},
-		{"EVAL", scripts.Acquire.Source, 1, "k", "token"},
-		{"EVAL", scripts.Acquire.Source, 3, "k", "d", "f", "token", "1000"},
-		{"EVAL", scripts.Acquire.Source, 3, "k", "d", "f", "token", "1000", "many"},
-		{"EVAL", scripts.Acquire.Source, 2, "k", "d", "token", "1000", "0", "run"},
 	} {
 		_, err := n.Do(start, args)
 		require.ErrorContains(t, err, "twin: ")

@@ -253,7 +253,7 @@ func (g *generator) plain(lock, token string) step {
 	case 17, 18:
 		return plain("zadd", pick(g, key, queue), pick(g, "0", "1", "9e15", "much"), pick(g, entries...))
 	case 19:
-		return plain("zrange", pick(g, key, queue), 0, -1)
+		return plain("zrange", pick(g, key, queue), pick(g, 0, 1, -1), pick(g, -1, 0, 15))
 	case 20:
 		return plain("zrem", pick(g, key, queue), pick(g, entries...))
 	case 21:

@@ -233,3 +233,10 @@ func TestTwinAgreesWithRedisInCornerCases(t *testing.T) {
 		p.subscriber.requireSame(p)
 	}
 }
+
+func TestLuaConvertsNumbersAsRedisDoes(t *testing.T) {
+	p := newRedisPair(t, redistest.Start(t))
+	for _, number := range []string{"0", "010", "1.5", "-7", "0x10", "1e3", "99999999999999", "1767225600123456", "inf", "-inf"} {
+		p.step(plain("EVAL", "return {tostring(tonumber(ARGV[1])), string.format('%.0f', ARGV[1])}", 0, number))
+	}
+}
