@@ -81,7 +81,7 @@ func (l *Locker) checkPeriod(period time.Duration) error {
 func (h *Handle) succeededSince(ctx context.Context, since clock.Instant) (bool, error) {
 	for retries := 0; ; retries++ {
 		res := h.l.store.Inspect(ctx, Request{
-			Key: h.redisKey, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), OwnerOnly: retries == 0,
+			Key: h.redisKey, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), OwnerOnly: retries == 0, NeedsSuccess: true,
 			OnVote: h.l.onVote(ctx, h.key, h.token, "inspect", 0),
 		})
 		switch ended := ctx.Err() != nil; { // read once, so that the cases agree

@@ -125,6 +125,10 @@ type Request struct {
 	// verdict.
 	OwnerOnly bool
 
+	// NeedsSuccess, for Inspect, means that the caller depends on Result.Succeeded. A node that
+	// cannot keep a record of successes for this key must reject the request.
+	NeedsSuccess bool
+
 	// OnVote is called with the answer of each node, unless it is nil. Late answers come
 	// after the operation has returned, from other goroutines.
 	OnVote func(Vote)

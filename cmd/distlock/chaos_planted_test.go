@@ -47,7 +47,7 @@ func TestEverySeedFindsAReleaseThatIgnoresTheOwner(t *testing.T) {
 		t.Skip("slow: set DISTLOCK_REDIS=require to run it")
 	}
 	t.Parallel()
-	binary := buildWithBug(t, "internal/scripts/release.lua", "local mine = owner == ARGV[1]", "local mine = owner ~= false")
+	binary := buildWithBug(t, "internal/scripts/release.lua", "== ARGV[1]", "~= false")
 	seeds := []string{"1", "2", "3"}
 	found, output := make([]bool, len(seeds)), make([]string, len(seeds))
 	var all sync.WaitGroup

@@ -134,7 +134,11 @@ func complete(req *distlock.Request, keys ...any) *Call {
 
 // Inspect looks at the lock.
 func Inspect(req *distlock.Request) *Call {
-	return newCall(scripts.Inspect, req, 3, req.Key, scripts.FenceKey(req.Key), scripts.SuccessKey(req.Key))
+	needsSuccess := "0"
+	if req.NeedsSuccess {
+		needsSuccess = "1"
+	}
+	return newCall(scripts.Inspect, req, 3, req.Key, scripts.FenceKey(req.Key), scripts.SuccessKey(req.Key), needsSuccess)
 }
 
 // enqueue enters this process into the queue of those that wait for the lock.

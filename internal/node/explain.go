@@ -101,6 +101,7 @@ var answerRemedies = []remedy{
 	{"scripts are disabled", "the server runs no scripts: enable Lua"},
 	{"not supported for scripts", "Config.RestartGuard needs INFO in scripts, which this service refuses: leave the guard out"},
 	{"is no lock: it has another type", "use another key or Config.KeyPrefix, or delete it"},
+	{"reserves this name", "use another key or Config.KeyPrefix, or delete it if no program needs it"},
 }
 
 const (

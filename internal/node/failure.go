@@ -57,7 +57,7 @@ func isPermanent(err error) bool {
 		return false
 	}
 	text := err.Error()
-	if strings.HasPrefix(text, "ERR max number of clients") {
+	if strings.HasPrefix(text, "ERR max number of clients") || isSlotMoving(err) {
 		return false
 	}
 	return !slices.ContainsFunc(codes(text), func(code string) bool { return passing[code] })

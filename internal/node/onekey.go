@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -12,42 +13,90 @@ import (
 
 // While a Cluster moves a slot, a script that names several keys fails with TRYAGAIN if some of them
 // are missing. A script that names one key works throughout. So the lock comes first, and its
-// fencing counter after it. No tombstone and no notification are left then: a late request may
-// set the key once more, until its TTL ends.
+// fencing counter or record of a success after it. No tombstone and no notification are left then:
+// a late request may set the key once more, until its TTL ends.
 
-// oneKeyScript returns the script that does the call's work with one key, or nil. A hand-over can only
-// release.
-func (c *Call) oneKeyScript() *scripts.Script {
-	switch c.script {
-	case scripts.Acquire, scripts.Extend, scripts.Release, scripts.Complete, scripts.Inspect:
-		return c.script
-	case scripts.HandOver:
-		return scripts.Release
-	}
-	return nil
+// isSlotMoving reports whether a script was refused because a Cluster moves its slot. A key is "non
+// local" if it expires after the node has admitted the script.
+func isSlotMoving(err error) bool {
+	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "attempted to access a non local key")
 }
 
-// execOneKey makes the call through the Cluster client, which follows the slot. cmd gets an answer of the call's
-// script.
+// oneKeyCalls do the work of a script with one key at a time, and answer as the script does.
+var oneKeyCalls = map[*scripts.Script]func(*Node, context.Context, *Call) (any, error){
+	scripts.Acquire:  (*Node).acquireOneKey,
+	scripts.Extend:   (*Node).evalOnLock,
+	scripts.Release:  (*Node).evalOnLock,
+	scripts.HandOver: (*Node).handOverOneKey,
+	scripts.Complete: (*Node).completeOneKey,
+	scripts.Inspect:  (*Node).inspectOneKey,
+}
+
+// execOneKey makes the call through the Cluster client, which follows the slot.
 func (n *Node) execOneKey(ctx context.Context, c *Call, cmd *command) {
 	if err := cmd.onWrite(); err != nil {
 		cmd.SetErr(err)
 		return
 	}
-	value, err := n.evalOneKey(ctx, c.oneKeyScript(), c.key, c.argv()...)
-	switch {
-	case err != nil:
-	case c.script == scripts.HandOver: // released; the successor has to ask by itself
-		value = []any{value, errors.New("not acquired: the Cluster moves the slot")}
-	case c.script == scripts.Acquire && len(c.keys()) > 2 && n.parse(c, scripts.Acquire, value).Outcome == distlock.Granted:
-		argv := c.argv()
-		value, err = n.evalOneKey(ctx, scripts.Raise, c.keys()[2].(string), argv[2], argv[1])
-		if err != nil { // a lock without its counter is of no use
-			_, _ = n.evalOneKey(ctx, scripts.Release, c.key, argv[:2]...)
-		}
-	}
+	value, err := oneKeyCalls[c.script](n, ctx, c)
 	cmd.SetVal(value)
 	cmd.SetErr(err)
+}
+
+func (n *Node) acquireOneKey(ctx context.Context, c *Call) (any, error) {
+	value, err := n.evalOnLock(ctx, c)
+	if fenced := len(c.keys()) > 2; err != nil || !fenced || n.parse(c, scripts.Acquire, value).Outcome != distlock.Granted {
+		return value, err
+	}
+	ttl, hint := c.argv()[1], c.argv()[2]
+	value, err = n.evalOneKey(ctx, scripts.Raise, scripts.FenceKey(c.key), hint, ttl)
+	if err != nil { // a lock without its counter is of no use
+		_, _ = n.evalOneKey(ctx, scripts.Release, c.key, c.token, ttl)
+	}
+	return value, err
+}
+
+// handOverOneKey only releases. The successor has to ask by itself.
+func (n *Node) handOverOneKey(ctx context.Context, c *Call) (any, error) {
+	value, err := n.evalOneKey(ctx, scripts.Release, c.key, c.token, millis(c.ttl))
+	return []any{value, errors.New("not acquired: the Cluster moves the slot")}, err
+}
+
+// completeOneKey marks the lock as completed, even if the period is over, and frees it only once the
+// success is recorded. So a waiter finds one of the two, whichever step fails.
+func (n *Node) completeOneKey(ctx context.Context, c *Call) (any, error) {
+	value, err := n.evalOnLock(ctx, c)
+	if records := len(c.keys()) > 2; err != nil || !records {
+		return value, err
+	}
+	const done = int64(1)
+	record := scripts.SuccessKey(c.key)
+	if value != done {
+		if n.client.Get(ctx, record).Val() == c.token { // by an earlier request, which got no answer
+			return done, nil
+		}
+		return value, nil
+	}
+	_, err = n.evalOneKey(ctx, scripts.Success, record, c.token)
+	if completed, keep := c.argv()[2], c.argv()[3]; err == nil && keep == "0" {
+		_, _ = n.evalOneKey(ctx, scripts.Release, c.key, completed, millis(c.ttl)) // or it expires
+	}
+	return value, nil
+}
+
+// inspectOneKey leaves out the counter, which might be that of a later owner.
+func (n *Node) inspectOneKey(ctx context.Context, c *Call) (any, error) {
+	value, err := n.evalOnLock(ctx, c)
+	state, _ := value.([]any)
+	if needsSuccess := c.argv()[0] == "1"; needsSuccess && len(state) > 0 {
+		state[len(state)-1], err = n.evalOneKey(ctx, scripts.Success, scripts.SuccessKey(c.key))
+	}
+	return value, err
+}
+
+// evalOnLock runs the call's script with the lock's key alone.
+func (n *Node) evalOnLock(ctx context.Context, c *Call) (any, error) {
+	return n.evalOneKey(ctx, c.script, c.key, c.argv()...)
 }
 
 func (n *Node) evalOneKey(ctx context.Context, s *scripts.Script, key string, argv ...any) (any, error) {

@@ -176,8 +176,8 @@ func (n *Node) retry(r *Request) bool {
 		return false
 	case redis.HasErrorPrefix(err, "NOSCRIPT"):
 		return once(&r.withSource)
-	case n.isCluster() && redis.IsTryAgainError(err):
-		return r.call.oneKeyScript() != nil && once(&r.oneKey)
+	case n.isCluster() && isSlotMoving(err):
+		return oneKeyCalls[r.call.script] != nil && once(&r.oneKey)
 	case isAnswer(err):
 		return false
 	case errors.Is(err, redis.ErrPoolExhausted) && time.Since(r.began) < r.call.timeout:

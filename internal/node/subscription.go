@@ -19,7 +19,7 @@ import (
 // is opened when there is a key to wait for, and closed when there has been none for a second.
 type subscriptions struct {
 	n      *Node
-	entry  string // of this process in the queues of waiting processes: see notify.lua
+	entry  string // of this process in the queues of waiting processes: see scripts/lib/queue.lua
 	ctx    context.Context
 	cancel context.CancelFunc
 	work   sync.WaitGroup

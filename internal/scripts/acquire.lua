@@ -2,7 +2,7 @@
 --
 -- KEYS  1 lock   2 tombstone of this token   3 fencing counter (left out without fencing)
 --       2 and 3 are left out while a Cluster moves the slot
--- ARGV  1 token  2 TTL in ms   3 hint for the fencing counter, see raise.lua; 0 without fencing
+-- ARGV  1 token  2 TTL in ms   3 hint for the fencing counter, see lib/raise.lua; 0 without fencing
 --       4 run_id that may vote, or ''   5 uptime in s from which another run_id may vote, or
 --       '' if none may (4 and 5 are left out without a restart guard, and 3 if there is no fencing either)
 --
@@ -25,32 +25,33 @@ if ARGV[4] then
   end
 end
 
-local owner, foreign = holder(KEYS)
-if type(owner) == 'table' then
-  return owner
+-- In the common cases no key exists, or only the counter.
+local existing = redis.call('EXISTS', unpack(KEYS))
+local counter, counterErr, owner = 0, nil, false
+if existing > 0 and KEYS[3] then
+  --#include lib/counter.lua
+  counter, counterErr = readCounter(KEYS[3])
 end
-if owner and owner ~= ARGV[1] then
-  local left = redis.call('PTTL', KEYS[1])
-  if foreign and left == -1 then
-    return redis.error_reply('WRONGTYPE ' .. KEYS[1] .. ' is no lock: it has another type and never expires')
+if existing > (counter > 0 and 1 or 0) then
+  --#include lib/holder.lua
+  local lockErr
+  owner, lockErr = holder(KEYS[1])
+  if owner and owner ~= ARGV[1] then
+    return lockErr or {'refused', redis.call('PTTL', KEYS[1]), owner}
   end
-  return {'refused', left, owner}
-end
-if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
-  return {'released'}
+  if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
+    return {'released'}
+  end
+  if counterErr then
+    return counterErr
+  end
 end
 
 -- The counter is set first, so that no lock exists without it. A repeated request does not raise
 -- it, because no other token can have raised it since.
-local counter = 0
-if KEYS[3] then
-  counter = owner and tonumber(redis.call('GET', KEYS[3]) or '0') or 0
-  if counter == 0 then
-    counter = raise({KEYS[3]}, {ARGV[3], ARGV[2]})
-    if type(counter) == 'table' then
-      return counter
-    end
-  end
+if KEYS[3] and (not owner or counter == 0) then
+  --#include lib/raise.lua
+  counter = raise(KEYS[3], counter, ARGV[3], ARGV[2])
 end
 
 if not owner then

@@ -11,31 +11,46 @@
 -- Returns 1 if this token owned the lock, also if the script has run before. Otherwise it returns
 -- what release.lua does. It never sets a free key, because the owner may have lost its lease.
 
-if KEYS[3] and redis.call('GET', KEYS[3]) == ARGV[1] then
+--#include lib/holder.lua
+--#include lib/tombstone.lua
+--#include lib/success.lua
+--#include lib/queue.lua
+
+local MAX_NOTIFIED = 1000 -- bounds the script's time; further waiters poll
+local token, ttl, completed, keep = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+
+local owner = holder(KEYS[1])
+if owner ~= token and KEYS[3] and readSuccess(KEYS[3]) == token then
   return 1
 end
-local released = release({KEYS[1], KEYS[2]}, {ARGV[1], ARGV[2], ARGV[5]})
-if type(released) == 'table' and released[3] == ARGV[3] then
+if KEYS[2] and (owner ~= token or ARGV[5] == '1') then
+  bury(KEYS[2], ttl)
+end
+if owner == completed then
   return 1
 end
-if released ~= 1 then
-  return released
+if owner ~= token then
+  return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0
 end
--- Without a record, callers that have waited learn of the success from the key.
-local keep = ARGV[4] == '0' and not KEYS[2] and ARGV[2] or ARGV[4]
-if keep ~= '0' then
-  redis.call('SET', KEYS[1], ARGV[3], 'PX', keep)
+
+if keep == '0' and not KEYS[2] then
+  keep = ttl -- until success.lua has written the record, waiters learn of the success from the key
+end
+if keep == '0' then
+  redis.call('DEL', KEYS[1])
+else
+  -- A node whose memory is full accepts SET after a write that needs no memory. That must not be a
+  -- DEL: while a Cluster moves the slot, a script cannot set a key that it has deleted.
+  redis.call('PEXPIRE', KEYS[1], ttl)
+  redis.call('SET', KEYS[1], completed, 'PX', keep)
 end
 if KEYS[3] then
-  -- A waiter compares the age of this record, which is 6300000 - PTTL, with the time it has waited.
-  redis.call('SET', KEYS[3], ARGV[1], 'PX', '6300000')
+  recordSuccess(KEYS[3], token)
 end
 -- The success ends the wait of all processes. If the key was deleted, only one can get the lock.
-local own = ARGV[6] or ''
-for _ = 1, KEYS[4] and (ARGV[4] == '0' and 1 or 1000) or 0 do
-  if notify({KEYS[1], KEYS[4]}, {own, ARGV[1]}) == 0 then
+for _ = 1, keep == '0' and 1 or MAX_NOTIFIED do
+  if not KEYS[4] or not notify(KEYS[4], KEYS[1], token, ARGV[6]) then
     break
   end
-  own = ''
 end
 return 1

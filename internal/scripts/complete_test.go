@@ -31,7 +31,25 @@ func copySuccess() call {
 	return c
 }
 
+// recordSuccess is a call that writes the record alone, or reads it if there is no token.
+func recordSuccess(token ...any) call {
+	return call{script: scripts.Success, keys: []string{success}, args: token}
+}
+
 var completeScenarios = []scenario{
+	{
+		name:  "success: an earlier record is replaced",
+		given: []command{set(success, other, short)},
+		call:  recordSuccess(own),
+		want:  outcome{reply: after(0), success: text(own, successTTL)},
+	},
+	{
+		name:  "success: a repeated request does not make the record younger",
+		given: []command{set(success, own, successTTL-short)},
+		call:  recordSuccess(own),
+		want:  outcome{reply: after(short), success: text(own, successTTL-short)},
+	},
+	{name: "success: reading creates no record", call: recordSuccess(), want: outcome{reply: -1}},
 	{
 		name:  "complete: the key stays with another value, and the success is recorded",
 		given: []command{set(lock, own, short), set(fence, 41, long)},

@@ -139,6 +139,7 @@ var counterScenarios = append([]scenario{
 		given: []command{set(fence, 9007199254740990, short)},
 		call:  acquire(own, short, 0),
 		want:  granted(9007199254740991),
+		again: &outcome{reply: failed("WRONGTYPE " + fence), lock: text(own, short), fence: text(9007199254740991, counterTTL(short))},
 	},
 	{
 		name:  "counter: a list is an error, and the lock is not set",

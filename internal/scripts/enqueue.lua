@@ -1,20 +1,29 @@
 -- enqueue: add a process to the queue of waiters, or notify the next waiter if the lock is free.
 --
 -- KEYS  1 lock   2 queue of waiting processes, by the time when they began to wait
--- ARGV  1 entry of the process, see notify.lua; '' to notify the next   2 what it has waited in µs
+-- ARGV  1 entry of the process, see lib/queue.lua; '' to notify the next   2 what it has waited in µs
 --       3 how long the queue is to be kept, in ms   4 token that was released, if known (may be
 --       left out)
 --
 -- Returns the PTTL of the lock: -2 if it is free. The queue only decides which process is notified,
--- not which one gets the lock.
+-- not which one gets the lock. If foreign data has the queue's name, the process polls.
 
-if ARGV[1] ~= '' then
+--#include lib/queue.lua
+
+local left = redis.call('PTTL', KEYS[1])
+if ARGV[1] == '' then
+  if left == -2 then
+    notify(KEYS[2], KEYS[1], ARGV[4] or '')
+  end
+  return left
+end
+
+local entries, err = readQueue(KEYS[2])
+if entries then
   local time = redis.call('TIME')
   redis.call('ZADD', KEYS[2], string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[2]), ARGV[1])
   if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[3]) then
     redis.call('PEXPIRE', KEYS[2], ARGV[3])
   end
-elseif redis.call('EXISTS', KEYS[1]) == 0 then
-  notify(KEYS, {'', ARGV[4] or ''})
 end
-return redis.call('PTTL', KEYS[1])
+return err or left

@@ -14,8 +14,9 @@ const (
 	caller    = "pdistlock:wake:caller"
 	first     = "pdistlock:wake:first"
 	second    = "pdistlock:wake:second"
+	gone      = "pdistlock:wake:gone"
 	onCluster = "cdistlock:wake:cluster"
-	sharded   = "s{" + lock + "}:wake:sharded" // of format version 1
+	sharded   = "s{" + lock + "}:wake:" + other // of format version 1
 )
 
 // queued is a queue of these entries, the first one the longest there. Their scores are smaller
@@ -93,19 +94,6 @@ var enqueueScenarios = []scenario{
 		given: queued(week, first),
 		call:  enqueue(0),
 		want:  outcome{reply: -2, queue: queueOf(week, first, caller)},
-	},
-	{
-		name:  "enqueue: a queue without an expiry gets one",
-		given: []command{{"ZADD", queue, 1, first}},
-		call:  enqueue(0),
-		want:  outcome{reply: -2, queue: queueOf(long, first, caller)},
-	},
-	{
-		name:      "enqueue: a queue of another type is an error",
-		given:     []command{set(queue, "x", long)},
-		call:      enqueue(0),
-		want:      outcome{reply: failed("WRONGTYPE"), queue: text("x", long)},
-		redisOnly: true, // miniredis puts a prefix before an error of redis.call
 	},
 	{
 		name:  "enqueue: a lock of another type is held",

@@ -6,10 +6,11 @@
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
 -- another token owns it.
 
-local owner = holder(KEYS)
-if type(owner) == 'table' then
-  return owner
-end
+--#include lib/retention.lua
+--#include lib/holder.lua
+--#include lib/counter.lua
+
+local owner = holder(KEYS[1])
 if not owner then
   return 0
 end
@@ -19,8 +20,8 @@ end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
-if KEYS[2] then
-  local life = ARGV[2] + 6300000 -- the counter outlives the lock, see raise.lua
+if KEYS[2] and readCounter(KEYS[2]) > 0 then
+  local life = ARGV[2] + FENCE_RETENTION_MS
   if redis.call('PTTL', KEYS[2]) < life then
     redis.call('PEXPIRE', KEYS[2], string.format('%.0f', life))
   end

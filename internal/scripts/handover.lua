@@ -1,5 +1,5 @@
 -- handover: release the lock and acquire it for another token of the same process, in one atomic
--- step. It includes release.lua and acquire.lua.
+-- step.
 --
 -- KEYS  1 lock   2 tombstone of the token released   3 tombstone of the token acquired
 --       4 fencing counter (left out without fencing)
@@ -9,9 +9,19 @@
 -- the release: its error is the second result. A second run changes nothing, because the second
 -- token owns the lock then.
 
+local function release(KEYS, ARGV)
+  --#include release.lua
+end
+
+local function acquire(KEYS, ARGV)
+  --#include acquire.lua
+end
+
 local released = release({KEYS[1], KEYS[2]}, {ARGV[1], ARGV[2], ARGV[3]})
-if type(released) == 'table' and released.err then
-  return released
+-- While a Cluster moves the slot, acquire could not read the deleted lock. But then all keys existed,
+-- also the tombstone for which acquire would refuse.
+if released == 1 and redis.call('EXISTS', KEYS[3]) == 1 then
+  return {released, {'released'}}
 end
 local ran, acquired = pcall(acquire, {KEYS[1], KEYS[3], KEYS[4]}, {unpack(ARGV, 4)})
 if not ran then

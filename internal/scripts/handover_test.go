@@ -191,12 +191,25 @@ func TestAHandOverNeedsNoMemoryOnAFullNode(t *testing.T) {
 	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
 	r.do(set(lock, own, long)...)
 	r.do(set(fence, 41, long)...)
-	r.do(queued(long, first)[0]...)
+	for _, c := range queued(long, first) {
+		r.do(c...)
+	}
 	r.do("CONFIG", "SET", "maxmemory", 1)
 	r.expect([]any{1, 42}, handOver(own, successor, 0, 0))
 	r.match(successor, r.do("GET", lock), "lock")
 	r.expect(failed("OOM"), enqueue(0))
 	r.expect(1, releaseAndNotify(successor, caller))
+}
+
+func TestALeaseCanEndOnAFullNode(t *testing.T) {
+	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
+	for _, c := range []call{release(own, 1), complete(long), complete(0), alone(complete(long)), copySuccess()} {
+		r.do("CONFIG", "SET", "maxmemory", 0)
+		r.do("FLUSHALL")
+		r.do(set(lock, own, long)...)
+		r.do("CONFIG", "SET", "maxmemory", 1)
+		r.expect(1, c)
+	}
 }
 
 func TestAReplicaRefusesToWrite(t *testing.T) {

@@ -78,9 +78,21 @@ var inspectScenarios = []scenario{
 		want:  outcome{reply: typeError, lock: list(noExpiry)},
 	},
 	{
-		name:  "inspect: a counter of another type is an error",
+		name:  "inspect: a counter of another type is 0",
 		given: setList(fence, long),
 		call:  inspect,
-		want:  outcome{reply: failed("WRONGTYPE"), fence: list(long)},
+		want:  outcome{reply: []any{"", -2, 0, -1}, fence: list(long)},
+	},
+	{
+		name:  "inspect: foreign data is no success",
+		given: []command{set(success, 4711, successTTL)},
+		call:  inspect,
+		want:  outcome{reply: []any{"", -2, 0, -1}, success: text(4711, successTTL)},
+	},
+	{
+		name:  "inspect: foreign data is an error for a caller that needs the record",
+		given: []command{set(success, 4711, successTTL)},
+		call:  call{script: scripts.Inspect, keys: inspect.keys, args: []any{1}},
+		want:  outcome{reply: failed("WRONGTYPE " + success), success: text(4711, successTTL)},
 	},
 }

@@ -9,28 +9,21 @@
 -- {'refused', PTTL, owner} if another token owns it. If this token did not own the lock, its acquire
 -- request may still arrive. The tombstone makes acquire.lua refuse it.
 
-local owner = holder(KEYS)
-if type(owner) == 'table' then
-  return owner
-end
-local mine = owner == ARGV[1]
--- Delete first, if only an old tombstone. A node whose memory is full refuses a script whose first
--- write needs memory, but lets a script continue that has freed some.
-if mine or KEYS[2] then
-  redis.call('DEL', mine and KEYS[1] or KEYS[2])
-end
+local mine = redis.pcall('GET', KEYS[1]) == ARGV[1]
 if KEYS[2] and (not mine or ARGV[3] == '1') then
-  redis.call('SET', KEYS[2], '', 'PX', ARGV[2])
+  --#include lib/tombstone.lua
+  bury(KEYS[2], ARGV[2])
 end
--- The queue is nearly always empty, and EXISTS is faster than ZRANGE.
-local own = ARGV[4] or ''
-if mine and KEYS[3] and (own ~= '' or redis.pcall('EXISTS', KEYS[3]) ~= 0) then
-  return 1 + notify({KEYS[1], KEYS[3]}, {own, ARGV[1]})
-end
+
 if mine then
-  return 1
+  redis.call('DEL', KEYS[1])
+  if not KEYS[3] or redis.pcall('EXISTS', KEYS[3]) == 0 then
+    return 1 -- the common case: no process waits
+  end
+  --#include lib/queue.lua
+  return notify(KEYS[3], KEYS[1], ARGV[1], ARGV[4]) and 2 or 1
 end
-if owner then
-  return {'refused', redis.call('PTTL', KEYS[1]), owner}
-end
-return 0
+
+--#include lib/holder.lua
+local owner = holder(KEYS[1])
+return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0

@@ -18,6 +18,7 @@ import (
 type runner struct {
 	*testing.T
 	server
+	target *redis.Client // of a migration, if the server is its source
 
 	runID         string
 	before, after int64 // the server's clock around the first call, in µs
@@ -62,10 +63,23 @@ func (s *scenario) run(t *testing.T, on server) {
 	require.Subset(r, withoutExpiry, r.keysWithoutExpiry(), "keys were left without an expiry")
 }
 
+// request sends a command, and follows a redirection to the target of a migration.
+func (r *runner) request(args []any) (any, error) {
+	ctx := context.Background()
+	cmd := r.client.Do(ctx, args...)
+	if redis.HasErrorPrefix(cmd.Err(), "ASK ") {
+		pipe := r.target.Pipeline()
+		pipe.Do(ctx, "ASKING")
+		cmd = pipe.Do(ctx, args...)
+		_, _ = pipe.Exec(ctx) // cmd has the error
+	}
+	return cmd.Result()
+}
+
 // do runs a command that must succeed.
 func (r *runner) do(args ...any) any {
 	r.Helper()
-	v, err := r.client.Do(context.Background(), args...).Result()
+	v, err := r.request(args)
 	if errors.Is(err, redis.Nil) {
 		return nil
 	}
@@ -92,7 +106,7 @@ func (r *runner) send(command, script string, c call) any {
 	for _, a := range c.args {
 		args = append(args, r.resolve(a))
 	}
-	v, err := r.client.Do(context.Background(), args...).Result()
+	v, err := r.request(args)
 	if err != nil {
 		return err
 	}

@@ -1,9 +1,17 @@
 // Package scripts has the Lua scripts that run on Redis, one in each file, and the names of the
-// keys that they use. A script decides and acts in one atomic step, may run twice with the
-// effect of once, and writes no key without an expiry.
+// keys that they use. The scripts need Redis 5 or later, because they read the clock before they
+// write. Each script
 //
-// Read this package to learn what is stored in Redis. The scripts need Redis 5 or later,
-// because they read the clock before they write.
+//   - decides and acts in one atomic step, and may run twice with the effect of once;
+//   - writes no key without an expiry;
+//   - changes no foreign data: a key whose content, or lack of an expiry, shows that the library
+//     did not write it;
+//   - needs no key again after deleting it, which a Cluster refuses while it moves the slot;
+//   - formats computed numbers with %.0f, because some versions of Redis would use an exponent.
+//
+// The files in lib have the functions that read and write each kind of key. A script gets them with
+// a line "--#include lib/FILE". Lua allocates a function each time it passes the definition, so
+// acquire.lua and release.lua include a file only in the branch that needs it.
 package scripts
 
 import (
@@ -20,38 +28,41 @@ type Script struct {
 	SHA    string // hex
 }
 
-//go:embed *.lua
+//go:embed *.lua lib/*.lua
 var files embed.FS
 
 // The scripts. The head of each file lists its keys, arguments and answers.
 var (
-	Acquire  = newScript("acquire", "holder", "raise")
-	Accept   = newScript("accept", "holder")
-	Extend   = newScript("extend", "holder")
-	Release  = newScript("release", "holder", "notify")
-	Complete = newScript("complete", "holder", "notify", "release")
-	HandOver = newScript("handover", "holder", "notify", "raise", "release", "acquire")
-	Enqueue  = newScript("enqueue", "notify")
-	Inspect  = newScript("inspect", "holder")
+	Acquire  = newScript("acquire")
+	Accept   = newScript("accept")
+	Extend   = newScript("extend")
+	Release  = newScript("release")
+	Complete = newScript("complete")
+	HandOver = newScript("handover")
+	Enqueue  = newScript("enqueue")
+	Inspect  = newScript("inspect")
 	Raise    = newScript("raise")
+	Success  = newScript("success")
 )
 
-// newScript returns the script of a file. It includes the files named parts, each as a function
-// with KEYS and ARGV of its own.
-func newScript(name string, parts ...string) *Script {
-	var source strings.Builder
-	for _, part := range parts {
-		source.WriteString("local function " + part + "(KEYS, ARGV)\n" + read(part) + "end\n")
-	}
-	source.WriteString(read(name))
-	sum := sha1.Sum([]byte(source.String()))
-	return &Script{Name: name, Source: source.String(), SHA: hex.EncodeToString(sum[:])}
+func newScript(name string) *Script {
+	source := expand(name + ".lua")
+	sum := sha1.Sum([]byte(source))
+	return &Script{Name: name, Source: source, SHA: hex.EncodeToString(sum[:])}
 }
 
-func read(name string) string {
-	source, err := files.ReadFile(name + ".lua")
+// expand returns the text of a file, with each line "--#include FILE" replaced by that file's text.
+func expand(file string) string {
+	text, err := files.ReadFile(file)
 	if err != nil {
-		panic(err) // a name above is wrong
+		panic(err) // the name of a script or of an included file is wrong
 	}
-	return string(source)
+	var source strings.Builder
+	for line := range strings.Lines(string(text)) {
+		if included, ok := strings.CutPrefix(strings.TrimSpace(line), "--#include "); ok {
+			line = expand(included)
+		}
+		source.WriteString(line)
+	}
+	return source.String()
 }

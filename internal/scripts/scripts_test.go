@@ -90,8 +90,8 @@ func TestRedisRejectsExponents(t *testing.T) {
 // after a hand-over.
 const (
 	lock      = "report:2026-11"
-	own       = "0b6e3a52-own"
-	other     = "91c4d7f0-other"
+	own       = "own/0b6e3a52-7c1d-4e8f-9a30-5b2c6d4e8f1a"
+	other     = "91c4d7f0-3e5a-4b6c-8d7e-0f1a2b3c4d5e"
 	successor = "5d1be3c9-successor"
 )
 
@@ -193,11 +193,12 @@ func TestAnErrorIsNoFreeLock(t *testing.T) {
 	redisServer.Do("ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", "-get")
 	limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
 	defer limited.Close()
+	redisServer.Do(set(lock, other, long)...)
 	for _, c := range []call{acquire(own, short, 0), extend(own, short), accept(own, 9), release(own, 0), inspect} {
 		err := limited.Eval(context.Background(), c.script.Source, c.keys, c.args...).Err()
 		require.Error(t, err, c.script.Name)
 	}
-	require.EqualValues(t, 0, redisServer.Do("EXISTS", lock))
+	require.Equal(t, other, redisServer.Do("GET", lock))
 }
 
 func TestScriptsWorkOnEachOthersKeys(t *testing.T) {

@@ -83,7 +83,7 @@ func TestEveryTTLWorksWhereNumbersHaveExponents(t *testing.T) {
 			key := ttl.String()
 			// With different counters ahead of the clock, a quorum must first agree on a fencing token.
 			for i, s := range servers {
-				s.Do("SET", "{"+key+"}:fence", time.Now().Add(time.Duration(i+1)*time.Second).UnixMicro())
+				s.Do("SET", "{"+key+"}:fence", time.Now().Add(time.Duration(i+1)*time.Second).UnixMicro(), "EX", 3600)
 			}
 			h, err := l.TryAcquire(background, key, distlock.WithTTL(ttl))
 			if err != nil {

@@ -3,6 +3,7 @@ package situations_test
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -151,5 +152,45 @@ func (c *movingCase) test(t *testing.T) {
 		time.Sleep(20 * time.Millisecond) // let it wait; if it does not yet, it still has to succeed
 		check(what+": release", w.handle.Release(background))
 		check(what, <-got)
+	}
+}
+
+// A slot begins to move while a job runs under Once, and another process waits for the result.
+func TestAJobRunsOnceWhileItsSlotMoves(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 1, 1)
+	client := cluster.Client(t)
+	for _, period := range []time.Duration{time.Hour, time.Millisecond} { // the run outlasts the second
+		for _, moved := range []string{"nothing", "the lock", "all but the lock", "everything"} {
+			key := fmt.Sprintf("period %v, %s moved", period, moved)
+			t.Run(key, func(t *testing.T) {
+				cfg := distlock.Config{TTL: time.Hour, NodeTimeout: testTimeout}
+				worker, waiter := newLocker(t, cfg, client), newLocker(t, cfg, client)
+				waited := make(chan error, 1)
+				again := func(context.Context) error { return errors.New("the job ran again") }
+				var move *redistest.SlotMove
+				_, err := worker.Once(background, key, period, func(context.Context) error {
+					go func() {
+						_, err := waiter.Once(t.Context(), key, period, again)
+						waited <- err
+					}()
+					cluster.Nodes[0].Await(func() bool { return client.Exists(background, "{"+key+"}:queue").Val() == 1 })
+					time.Sleep(5 * time.Millisecond) // the work
+					move = cluster.StartMove(key, cluster.Nodes[0], cluster.Nodes[1])
+					for _, k := range move.Keys() {
+						if moved == "everything" || k == key && moved == "the lock" || k != key && moved == "all but the lock" {
+							move.MoveKeys(k)
+						}
+					}
+					return nil
+				})
+				require.NoError(t, err)
+				require.NoError(t, <-waited)
+				move.Finish()
+				status, err := waiter.Inspect(background, key)
+				require.NoError(t, err)
+				require.Equal(t, period == time.Hour, status.Completed, "the key stays for the period, and no longer")
+			})
+		}
 	}
 }

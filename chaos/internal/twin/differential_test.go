@@ -172,18 +172,6 @@ func TestTwinAgreesWithMiniredis(t *testing.T) {
 	}
 }
 
-func TestTwinAgreesWithMiniredisInCornerCases(t *testing.T) {
-	m := newMiniPair(t)
-	for _, steps := range cornerCases {
-		m.reset(t)
-		for _, s := range steps {
-			m.step(t, s)
-		}
-		require.Equal(t, m.serverKeys(t), m.twin.Keys(m.now))
-		m.subscriber.requireSame(t)
-	}
-}
-
 // Fuzz with -fuzzminimizetime=1x. The coverage of a program varies with the goroutines of
 // miniredis, and the fuzzer would try for a minute to minimize each program.
 func FuzzTwinAgreesWithTheScripts(f *testing.F) {

@@ -27,6 +27,19 @@ func (s step) String() string {
 	return strings.Join(words, " ")
 }
 
+// plain is a step with a command that is not a script.
+func plain(words ...any) step { return step{args: words} }
+
+// eval is a step that sends a script's source.
+func eval(s *scripts.Script, keys int, words ...any) step {
+	return step{args: append([]any{"EVAL", s.Source, keys}, words...)}
+}
+
+// evalSHA is a step that sends a script's hash.
+func evalSHA(s *scripts.Script, keys int, words ...any) step {
+	return step{args: append([]any{"evalsha", s.SHA, keys}, words...)}
+}
+
 // A generator makes a program from any bytes, as a fuzzer needs it.
 type generator struct {
 	data    []byte
@@ -64,10 +77,10 @@ var (
 	locks = []string{"job", "{tag}job", "odd}job"}
 
 	// Some are prefixes of others, or have bytes that are special to a protocol.
-	tokens = []string{"worker-1", "worker-12", "", "worker-1\x00", "\r\n\xff{}%s"}
+	tokens = []string{"web/0b6e3a52-7c1d-4e8f-9a30-5b2c6d4e8f1a", "worker-1", "worker-12", "", "worker-1\x00", "\r\n\xff{}%s"}
 
-	entries  = []string{"pwake:one", "pwake:two", "cwake:one", "pgone", "cgone", "sgone", "p", "x"} // of a queue
-	channels = []string{"wake:one", "wake:two"}                                                     // have a subscriber
+	entries  = []string{"pdistlock:wake:one", "pdistlock:wake:two", "cdistlock:wake:one", "pdistlock:wake:gone", "cdistlock:wake:gone", "s{job}:wake:dead", "p", "x"} // of a queue
+	channels = []string{"distlock:wake:one", "distlock:wake:two"}                                                                                                     // have a subscriber
 
 	counters = []string{ // valid ones and malformed ones
 		"0", "1", "41", "5000", "007", "1767225600123456",
@@ -195,7 +208,7 @@ func (g *generator) ttl() any {
 	return pick[any](g, fmt.Sprint(ms), ms, int(ms))
 }
 
-// hint returns hints that differ from the limits in raise.lua by more than a test takes.
+// hint returns hints that differ from the limits in lib/raise.lua by more than a test takes.
 func (g *generator) hint() any {
 	us := g.now().Microseconds()
 	hour := time.Hour.Microseconds()
@@ -257,7 +270,7 @@ func (g *generator) plain(lock, token string) step {
 	case 20:
 		return plain("zrem", pick(g, key, queue), pick(g, entries...))
 	case 21:
-		return plain("publish", pick(g, "wake:one", "gone"), token)
+		return plain("publish", pick(g, "distlock:wake:one", "gone"), token)
 	default:
 		return plain("get", key)
 	}

@@ -222,18 +222,6 @@ func TestTwinAgreesWithRedis(t *testing.T) {
 	}
 }
 
-func TestTwinAgreesWithRedisInCornerCases(t *testing.T) {
-	server := redistest.Start(t)
-	for _, steps := range cornerCases {
-		p := newRedisPair(t, server)
-		for _, s := range steps {
-			p.step(s)
-		}
-		p.sameKeys()
-		p.subscriber.requireSame(p)
-	}
-}
-
 func TestLuaConvertsNumbersAsRedisDoes(t *testing.T) {
 	p := newRedisPair(t, redistest.Start(t))
 	for _, number := range []string{"0", "010", "1.5", "-7", "0x10", "1e3", "99999999999999", "1767225600123456", "inf", "-inf"} {

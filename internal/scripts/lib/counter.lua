@@ -1,0 +1,18 @@
+-- readCounter returns the fencing counter, or 0 if there is none. A counter is a positive number in
+-- plain digits that expires. If the key holds anything else, the second result is an error reply.
+local function readCounter(key)
+  local MAX_COUNTER = 9007199254740991 -- 2^53-1: beyond it, Lua cannot represent every integer
+  local left = redis.call('PTTL', key)
+  if left == -2 then
+    return 0
+  end
+  local stored = left >= 0 and redis.pcall('GET', key)
+  local counter = type(stored) == 'string' and string.find(stored, '^[1-9]%d*$') and stored + 0
+  if counter and counter < MAX_COUNTER then
+    return counter
+  end
+  if type(stored) == 'table' and not string.find(stored.err, 'WRONGTYPE', 1, true) then
+    return 0, stored
+  end
+  return 0, redis.error_reply('WRONGTYPE ' .. key .. ' holds no fencing counter, but the lock reserves this name')
+end

@@ -1,0 +1,16 @@
+-- holder returns the token of the lock's owner, or false if the lock is free. A key of another type
+-- belongs to another library or is no lock: then it returns '', and an error reply if the key never
+-- expires.
+local function holder(lock)
+  local value = redis.pcall('GET', lock)
+  if type(value) ~= 'table' then
+    return value
+  end
+  if not string.find(value.err, 'WRONGTYPE', 1, true) then
+    return redis.call('GET', lock) -- fails the script with the server's own error
+  end
+  if redis.call('PTTL', lock) == -1 then
+    return '', redis.error_reply('WRONGTYPE ' .. lock .. ' is no lock: it has another type and never expires')
+  end
+  return ''
+end

@@ -1,0 +1,58 @@
+-- The queue is a sorted set that expires. It has an entry for each waiting process, ordered by the
+-- start of the wait. An entry is a letter and a channel:
+--   p  PUBLISH. If there are no receivers, the process has ended.
+--   c  PUBLISH on a Cluster. The receiver may be connected to another node, so the number of
+--      receivers says nothing.
+--   s  SPUBLISH, for processes of format 1 on a Cluster.
+-- These functions raise no error: a user without permissions for the queue can still release a lock.
+
+local function isEntry(member)
+  return string.find(member, '^[pc]distlock:wake:') or string.find(member, '^s.*}.*:wake:[%x%-]+$')
+end
+
+-- readQueue returns the first entries of the queue, or nil if the key holds foreign data. To bound
+-- its time, it judges a long set by those members and the last one. If the queue cannot be read, the
+-- second result is the error.
+local function readQueue(key)
+  local WINDOW = 16
+  local entries = redis.pcall('ZRANGE', key, '0', tostring(WINDOW - 1))
+  if entries.err and not string.find(entries.err, 'WRONGTYPE', 1, true) then
+    return nil, entries
+  end
+  if entries.err or redis.pcall('PTTL', key) == -1 then
+    return nil
+  end
+  for _, member in ipairs(entries) do
+    if not isEntry(member) then
+      return nil
+    end
+  end
+  if #entries == WINDOW and not isEntry(redis.pcall('ZRANGE', key, '-1', '-1')[1]) then
+    return nil
+  end
+  return entries
+end
+
+-- notify tells the process that has waited longest that token has released lock, and removes its
+-- entry. A process that does not get the lock then enqueues again. The entry own, if given, is
+-- removed without a message. notify returns whether a process was notified.
+local function notify(key, lock, token, own)
+  local entries = readQueue(key)
+  if not entries then
+    return false
+  end
+  if own then
+    redis.pcall('ZREM', key, own)
+  end
+  for _, entry in ipairs(entries) do
+    if entry ~= own then
+      redis.pcall('ZREM', key, entry)
+      local kind, channel = string.sub(entry, 1, 1), string.sub(entry, 2)
+      local receivers = redis.pcall(kind == 's' and 'SPUBLISH' or 'PUBLISH', channel, token .. ' ' .. lock)
+      if type(receivers) == 'number' and (receivers > 0 or kind == 'c') then
+        return true
+      end
+    end
+  end
+  return false
+end

@@ -1,0 +1,15 @@
+-- success: write or read the record of the last success. It follows complete.lua and inspect.lua
+-- while a Cluster moves the slot.
+--
+-- KEYS  1 record of the last success
+-- ARGV  1 token of a run that succeeded (left out to read only)
+--
+-- Returns the ms since the last success, or -1. Foreign data under the record's name is an error.
+
+--#include lib/success.lua
+
+if ARGV[1] then
+  recordSuccess(KEYS[1], ARGV[1])
+end
+local _, age, foreign = readSuccess(KEYS[1])
+return foreign or age
