@@ -243,3 +243,57 @@ func TestChaosWritesReleasedFields(t *testing.T) {
 	}
 	requireFields(t, report["verdict"], map[string]any{"overlaps": 0.0, "staleWrites": 0.0, "lostUpdates": 0.0})
 }
+
+// The tests from here on are for what 83829cb added.
+
+func TestOnceStatusAndReleaseKeepTheirFlagsAndFields(t *testing.T) {
+	_, flags := startNodes(t, 1)
+	lock := join(flags, []string{"--key", "job", "--node-timeout", "10s"})
+	once := join([]string{"run", "--once", "1h", "--owner", "web-7"}, lock, []string{"--", "echo", "ran"})
+	require.Equal(t, "ran\n", start(t, nil, once...).endsWith(0))
+	require.Empty(t, start(t, nil, once...).endsWith(0))
+
+	held := start(t, nil, join([]string{"run", "--quiet", "--held-code", "111"}, lock, []string{"--", "true"})...)
+	held.endsWith(111)
+	require.Empty(t, held.stderr.String())
+
+	var report map[string]any
+	require.NoError(t, json.Unmarshal([]byte(start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)), &report))
+	require.Equal(t, []any{true, "web-7"}, []any{report["completed"], report["owner"]})
+
+	start(t, nil, join([]string{"release", "--token", "another"}, lock)...).endsWith(75)
+	start(t, nil, join([]string{"release", "--token", report["token"].(string)}, lock)...).endsWith(0)
+	require.Equal(t, "ran\n", start(t, nil, once...).endsWith(0))
+}
+
+func TestCheckKeepsItsFlagsAndFields(t *testing.T) {
+	server := redistest.Start(t)
+	check := []string{"check", "--node", "redis://" + server.Addr(), "--key", "myapp:", "--ttl", "1m", "--node-timeout", "10s"}
+	start(t, nil, check...).endsWith(0)
+
+	server.Do("CONFIG", "SET", "maxmemory", "1gb")
+	server.Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	var findings []any
+	out := start(t, nil, join(check, []string{"--restart-guard", "1m", "--json"})...).endsWith(1)
+	require.NoError(t, json.Unmarshal([]byte(out), &findings))
+	require.NotEmpty(t, findings)
+	requireFields(t, findings[0], map[string]any{"severity": "", "node": "", "problem": "", "remedy": ""})
+
+	server.Kill()
+	start(t, nil, check...).endsWith(69)
+}
+
+func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
+	redistest.Slow(t)
+	config := filepath.Join(t.TempDir(), "sentinel.conf")
+	master := strings.Replace(redistest.Start(t).Addr(), ":", " ", 1)
+	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+master+" 1\n"), 0o600))
+	status := []string{"status", "--key", "job", "--node-timeout", "10s"}
+	for kind, url := range map[string]string{
+		"cluster":  "redis://" + redistest.StartCluster(t, 1, 0).Nodes[0].Addr(),
+		"sentinel": "redis://" + redistest.StartSentinel(t, config).Addr() + "?master_name=main",
+	} {
+		start(t, nil, join(status, []string{"--" + kind, url})...).endsWith(0)
+		start(t, []string{"DISTLOCK_" + strings.ToUpper(kind) + "=" + url}, status...).endsWith(0)
+	}
+}

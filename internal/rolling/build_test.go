@@ -2,6 +2,7 @@ package rolling_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,16 +10,22 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 )
 
-// released is the commit whose processes are still running while this version is deployed.
-const released = "ac75b9d"
+// The versions: the working tree, and the released commits, named for the format of their keys.
+const (
+	current = "current"
+	format1 = "ac75b9d"
+	format2 = "83829cb" // adds owners and Once
+)
+
+var released = []string{format1, format2}
 
 var buildDir string
 
 func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "8") // the tests mostly wait
 	var err error
 	if buildDir, err = os.MkdirTemp("", "distlock-rolling"); err != nil {
 		panic(err)
@@ -29,30 +36,32 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// buildWorkers builds the worker from both versions, once for all tests.
-var buildWorkers = sync.OnceValues(func() (map[string]string, error) {
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		return nil, err
+const root = "../.."
+
+// buildWorkers builds the worker of each version, once for all tests.
+var buildWorkers = sync.OnceValue(func() error {
+	err := run(root, "go", "build", "-o", workerPath(current), "./internal/rolling/worker")
+	for _, commit := range released {
+		err = errors.Join(err, buildReleased(commit))
 	}
-	if err := run(root, "git", "cat-file", "-e", released); err != nil {
-		return nil, fmt.Errorf("the history lacks commit %s; in a shallow clone, run git fetch --unshallow: %w", released, err)
-	}
-	source := filepath.Join(buildDir, "source")
-	archive := filepath.Join(buildDir, "source.tar")
-	worker := filepath.Join(source, "internal", "rolling", "worker")
-	paths := map[string]string{"old": filepath.Join(buildDir, "old"), "new": filepath.Join(buildDir, "new")}
-	return paths, errors.Join(
-		os.Mkdir(source, 0o700),
-		run(root, "git", "archive", "--output", archive, released),
-		run(source, "tar", "-xf", archive),
-		os.MkdirAll(worker, 0o700),
-		run(root, "cp", filepath.Join("internal", "rolling", "worker", "main.go"), worker),
-		// With -trimpath, the build cache serves the next run, which has another directory.
-		run(source, "go", "build", "-trimpath", "-o", paths["old"], "./internal/rolling/worker"),
-		run(root, "go", "build", "-o", paths["new"], "./internal/rolling/worker"),
-	)
+	return err
 })
+
+func workerPath(version string) string { return filepath.Join(buildDir, version) }
+
+// buildReleased builds this tree's worker with the library of a commit.
+func buildReleased(commit string) error {
+	source := workerPath(commit) + "-source"
+	if err := run(root, "git", "archive", "--output", source+".tar", commit); err != nil {
+		return fmt.Errorf("the history lacks commit %s; in a shallow clone, run git fetch --unshallow: %w", commit, err)
+	}
+	return errors.Join(
+		os.CopyFS(filepath.Join(source, "worker"), os.DirFS("worker")),
+		run(source, "tar", "-xf", source+".tar"),
+		// With -trimpath, the build cache serves the next run, which has another directory.
+		run(source, "go", "build", "-trimpath", "-o", workerPath(commit), "./worker"),
+	)
+}
 
 func run(dir, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
@@ -61,15 +70,4 @@ func run(dir, name string, args ...string) error {
 		return fmt.Errorf("%s %v: %w\n%s", name, args, err, out)
 	}
 	return nil
-}
-
-// requireWorkers returns the path of each version's worker.
-func requireWorkers(t *testing.T) map[string]string {
-	t.Helper()
-	if os.Getenv("DISTLOCK_REDIS") != "require" {
-		t.Skip("builds the released version: to run it, install redis-server and set DISTLOCK_REDIS=require")
-	}
-	paths, err := buildWorkers()
-	require.NoError(t, err)
-	return paths
 }

@@ -41,10 +41,16 @@ func (s *servers) await(condition func(*redistest.Server) bool) {
 	}
 }
 
-// onEach runs a test on one node, on a quorum and on a Cluster, with the old version first
-// and with the new version first.
-func onEach(t *testing.T, test func(t *testing.T, s *servers, first, second string)) {
-	requireWorkers(t)
+// awaitWaiter waits until a process is in the key's queue, a sorted set in all formats.
+func (s *servers) awaitWaiter(key string) {
+	s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", "{"+key+"}:queue") == int64(1) })
+}
+
+// onEach runs a test on one node, on a quorum and on a Cluster, with each of the old versions
+// before and after the current one.
+func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers, first, second string)) {
+	redistest.Slow(t)
+	require.NoError(t, buildWorkers())
 	for name, start := range map[string]func(*testing.T) *servers{
 		"one node":    func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 1)} },
 		"three nodes": func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 3)} },
@@ -55,17 +61,23 @@ func onEach(t *testing.T, test func(t *testing.T, s *servers, first, second stri
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			t.Run("old, then new", func(t *testing.T) { test(t, s, "old", "new") })
-			t.Run("new, then old", func(t *testing.T) { test(t, s, "new", "old") })
+			for _, old := range versions {
+				for _, order := range [][2]string{{old, current}, {current, old}} {
+					t.Run(order[0]+", then "+order[1], func(t *testing.T) {
+						t.Parallel()
+						test(t, s, order[0], order[1])
+					})
+				}
+			}
 		})
 	}
 }
 
 func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 	t.Parallel()
-	onEach(t, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
 		holder, other := s.start(t, first, often), s.start(t, second, often)
-		key := "lock:" + first
+		key := "lock:" + first + second
 		held := holder.acquire(key, 3*time.Second, 0)
 		for end := time.Now().Add(4 * time.Second); time.Now().Before(end); { // longer than the TTL
 			other.requireAnswer("held", "acquire", key, time.Minute, 0)
@@ -86,9 +98,9 @@ func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 
 func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
 	t.Parallel()
-	onEach(t, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
 		crashed, other := s.start(t, first, often), s.start(t, second, often)
-		key := "crashed:" + first
+		key := "crashed:" + first + second
 		held := crashed.acquire(key, 2*time.Second, 0)
 		crashed.kill()
 		require.Greater(t, other.acquire(key, time.Minute, testTimeout).fence, held.fence)
@@ -97,14 +109,13 @@ func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
 
 func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
 	t.Parallel()
-	onEach(t, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
 		holder, waiter := s.start(t, first, often), s.start(t, second, never)
-		key := "waited:" + first
+		key := "waited:" + first + second
 		held := holder.acquire(key, 2*never, 0)
 		s.await(func(n *redistest.Server) bool { return n.Do("GET", key) == held.token })
 		waiter.send("acquire", key, time.Minute, testTimeout)
-		// The queue of ac75b9d: a sorted set with an entry for each waiting process.
-		s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", "{"+key+"}:queue") == int64(1) })
+		s.awaitWaiter(key)
 		holder.requireAnswer("ok", "release", key)
 		require.Greater(t, waiter.requireLease(waiter.receive()).fence, held.fence)
 	})
@@ -112,8 +123,8 @@ func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
 
 func TestBothVersionsTakeTurns(t *testing.T) {
 	t.Parallel()
-	onEach(t, func(t *testing.T, s *servers, first, second string) {
-		key := "turns:" + first
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		key := "turns:" + first + second
 		var (
 			mu   sync.Mutex
 			held bool
@@ -144,5 +155,54 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 			})
 		}
 		all.Wait()
+	})
+}
+
+func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
+	t.Parallel()
+	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
+		runner, waiter := s.start(t, first, often), s.start(t, second, often)
+		begin := func(key string, period time.Duration) {
+			runner.requireAnswer("running", "once", key, period)
+			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			waiter.send("once", key, period)
+			s.awaitWaiter(key)
+			time.Sleep(5 * time.Millisecond) // the work
+		}
+		begin("within"+first, time.Hour)
+		runner.requireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.receive())
+		waiter.requireAnswer("ok skipped", "once", "within"+first, time.Hour)
+
+		begin("beyond"+first, time.Millisecond) // only the record tells of this success
+		runner.requireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.receive())
+
+		begin("failed"+first, time.Hour)
+		runner.requireAnswer("fail", "fail")
+		require.Equal(t, "running", waiter.receive())
+		waiter.requireAnswer("ok", "succeed")
+		runner.requireAnswer("ok skipped", "once", "failed"+first, time.Hour)
+	})
+}
+
+func TestASuccessHoldsTheLockForEveryVersion(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		holder, other := s.start(t, first, often), s.start(t, second, often)
+		key := "job:" + first + second
+		if first == format1 { // it has no Once, so its lock only delays the job
+			holder.acquire(key, time.Minute, 0)
+			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			other.send("once", key, time.Hour)
+			s.awaitWaiter(key)
+			holder.requireAnswer("ok", "release", key)
+			holder, other = other, holder
+		} else {
+			holder.send("once", key, time.Hour)
+		}
+		require.Equal(t, "running", holder.receive())
+		holder.requireAnswer("ok", "succeed")
+		other.requireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }

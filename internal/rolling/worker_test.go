@@ -23,10 +23,10 @@ type worker struct {
 	stdout  *bufio.Reader
 }
 
-// start starts a worker of a version, "old" or "new", that polls at the given interval.
+// start starts a worker of a version that polls at the given interval.
 func (s *servers) start(t *testing.T, version string, poll time.Duration) *worker {
 	t.Helper()
-	cmd := exec.Command(requireWorkers(t)[version],
+	cmd := exec.Command(workerPath(version),
 		"-nodes", strings.Join(s.addrs(), ","), "-poll", poll.String(), fmt.Sprintf("-cluster=%t", s.cluster))
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()

@@ -1,5 +1,5 @@
 // Command worker takes and releases locks as told on its standard input. The tests build it
-// from the tree and from an earlier commit, so it uses nothing but names of that commit.
+// from the tree and from each released commit, so it looks up later names at run time.
 //
 // Requests are lines, and so are answers:
 //
@@ -7,8 +7,9 @@
 //	extend KEY             ok
 //	release KEY            ok
 //	inspect KEY            ok FENCING-TOKEN TOKEN, or ok free
+//	once KEY PERIOD        ok skipped, or running   the next line ends the run: "succeed", or an error
 //
-// An answer that does not start with "ok" is "held" or the text of another error.
+// Any other answer is "held" or the text of another error.
 package main
 
 import (
@@ -29,6 +30,8 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
+var lines = bufio.NewScanner(os.Stdin)
+
 func main() {
 	nodes := flag.String("nodes", "", "addresses, separated by commas: one server, or a quorum")
 	cluster := flag.Bool("cluster", false, "the nodes are those of one Cluster")
@@ -38,8 +41,8 @@ func main() {
 		RetryDelay: *poll, MaxRetryDelay: *poll, MaxRetries: distlock.RetryForever,
 		NodeTimeout: 10 * time.Second, // how fast the machine is must not matter
 	}
-	if owner := reflect.ValueOf(&cfg).Elem().FieldByName("Owner"); owner.IsValid() { // not in the earlier commit
-		owner.SetString("new")
+	if owner := reflect.ValueOf(&cfg).Elem().FieldByName("Owner"); owner.IsValid() { // not in ac75b9d
+		owner.SetString("worker")
 	}
 	locker, err := newLocker(strings.Split(*nodes, ","), *cluster, cfg)
 	if err != nil {
@@ -47,7 +50,7 @@ func main() {
 		os.Exit(1)
 	}
 	held := make(map[string]*distlock.Handle)
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	for lines.Scan() {
 		fmt.Println(answer(locker, held, strings.Fields(lines.Text())))
 	}
 	for _, handle := range held {
@@ -87,6 +90,12 @@ func answer(locker *distlock.Locker, held map[string]*distlock.Handle, request [
 			held[key] = handle
 			return fmt.Sprintf("ok %d %s", handle.FencingToken(), handle.Token())
 		}
+	case "once":
+		period, _ := time.ParseDuration(request[2])
+		var ran bool
+		if ran, err = any(locker).(oncer).Once(ctx, key, period, job); err == nil && !ran {
+			return "ok skipped"
+		}
 	case "extend":
 		err = held[key].Extend(ctx, 0)
 	case "release":
@@ -109,4 +118,17 @@ func answer(locker *distlock.Locker, held map[string]*distlock.Handle, request [
 		return "held"
 	}
 	return strings.ReplaceAll(err.Error(), "\n", " ")
+}
+
+// An oncer is a Locker since 83829cb.
+type oncer interface {
+	Once(context.Context, string, time.Duration, func(context.Context) error, ...distlock.Option) (bool, error)
+}
+
+func job(context.Context) error {
+	fmt.Println("running")
+	if lines.Scan(); lines.Text() != "succeed" {
+		return errors.New(lines.Text())
+	}
+	return nil
 }
