@@ -2,6 +2,6 @@
 // the same keys. Each must respect the other's locks, wake the other's waiters, continue the other's
 // fencing tokens and learn of the other's successes.
 //
-// The released versions are built from the history of the repository, which takes about ten
-// seconds of processor time. So the tests run only with DISTLOCK_REDIS=require.
+// The released versions are built from the history of the repository, so the tests run only with
+// DISTLOCK_REDIS=require.
 package rolling
