@@ -25,33 +25,32 @@ if ARGV[4] then
   end
 end
 
--- In the common cases no key exists, or only the counter.
-local existing = redis.call('EXISTS', unpack(KEYS))
-local counter, counterErr, owner = 0, nil, false
-if existing > 0 and KEYS[3] then
-  --#include lib/counter.lua
-  counter, counterErr = readCounter(KEYS[3])
-end
-if existing > (counter > 0 and 1 or 0) then
+-- In the common case, neither the lock nor a tombstone exists.
+local owner, err
+if redis.call('EXISTS', KEYS[1], KEYS[2] or KEYS[1]) > 0 then
   --#include lib/holder.lua
-  local lockErr
-  owner, lockErr = holder(KEYS[1])
+  owner, err = holder(KEYS[1])
   if owner and owner ~= ARGV[1] then
-    return lockErr or {'refused', redis.call('PTTL', KEYS[1]), owner}
+    return err or {'refused', redis.call('PTTL', KEYS[1]), owner}
   end
   if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
     return {'released'}
-  end
-  if counterErr then
-    return counterErr
   end
 end
 
 -- The counter is set first, so that no lock exists without it. A repeated request does not raise
 -- it, because no other token can have raised it since.
-if KEYS[3] and (not owner or counter == 0) then
-  --#include lib/raise.lua
-  counter = raise(KEYS[3], counter, ARGV[3], ARGV[2])
+local counter = 0
+if KEYS[3] then
+  --#include lib/counter.lua
+  counter, err = readCounter(KEYS[3])
+  if err then
+    return err
+  end
+  if not owner or counter == 0 then
+    --#include lib/raise.lua
+    counter = raise(KEYS[3], counter, ARGV[3], ARGV[2])
+  end
 end
 
 if not owner then

@@ -2,13 +2,12 @@
 -- plain digits that expires. If the key holds anything else, the second result is an error reply.
 local function readCounter(key)
   local MAX_COUNTER = 9007199254740991 -- 2^53-1: beyond it, Lua cannot represent every integer
-  local left = redis.call('PTTL', key)
-  if left == -2 then
+  local stored = redis.pcall('GET', key)
+  if not stored then
     return 0
   end
-  local stored = left >= 0 and redis.pcall('GET', key)
   local counter = type(stored) == 'string' and string.find(stored, '^[1-9]%d*$') and stored + 0
-  if counter and counter < MAX_COUNTER then
+  if counter and counter < MAX_COUNTER and redis.call('PTTL', key) ~= -1 then
     return counter
   end
   if type(stored) == 'table' and not string.find(stored.err, 'WRONGTYPE', 1, true) then
