@@ -1,8 +1,10 @@
 package distlock_test
 
 import (
+	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -10,32 +12,30 @@ import (
 	"github.com/lilith/distlock"
 )
 
-// maxWait is shorter than the default TTL, for which a waiter would wait if it missed a release.
-const maxWait = 20 * time.Second
-
 // TestAWaiterThatJoinsDuringAReleaseGetsTheLock makes many releases and failed first attempts
-// at the same time.
+// at the same time. Virtual time advances only if all callers sleep, so any wait is a missed release.
 func TestAWaiterThatJoinsDuringAReleaseGetsTheLock(t *testing.T) {
-	l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
-	var all sync.WaitGroup
-	for range 8 {
-		all.Go(func() {
-			for range 2000 {
-				called := time.Now()
-				h, err := l.Acquire(background, "k")
-				if waited := time.Since(called); waited > maxWait {
-					t.Errorf("waited %v", waited)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
+		var all sync.WaitGroup
+		for range 8 {
+			all.Go(func() {
+				for range 2000 {
+					h, err := l.Acquire(background, "k")
+					if err == nil {
+						runtime.Gosched() // lets others join, also on one processor
+						err = h.Release(background)
+					}
+					if err != nil {
+						t.Error(err)
+						return
+					}
 				}
-				if err == nil {
-					err = h.Release(background)
-				}
-				if err != nil {
-					t.Error(err)
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-	require.Zero(t, distlock.Waiting(l))
+			})
+		}
+		all.Wait()
+		require.Zero(t, time.Since(began), "a waiter slept while the lock was free")
+		require.Zero(t, distlock.Waiting(l))
+	})
 }

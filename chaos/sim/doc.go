@@ -1,6 +1,6 @@
 // Package sim runs the real library in virtual time, with simulated nodes and a simulated network.
-// It simulates some minutes in a millisecond. A seed determines the whole run: it gives the same
-// history, byte for byte, each time.
+// It simulates a minute in about a tenth of a second. A seed determines the whole run: it gives the
+// same history, byte for byte, within the limits below.
 //
 // The code under test includes everything from the Locker down to the go-redis client. Where
 // go-redis would use a socket, each request is an event in one seeded queue. A node is a
@@ -21,6 +21,8 @@
 //
 // Limits: Go's scheduler, not the seed, determines the order in which goroutines run at the same
 // instant. So requests of the same instant are sorted before they are sent, and each event ends
-// before the next one begins. The kernel can still change the order by preempting the process. Only
-// one simulation runs in a process at a time.
+// before the next one begins. Two things can still change a history: the kernel may preempt the
+// process, and in a few seeds of a thousand two of the library's own timers are due at the same
+// instant, which Go fires in random order. If a seed does not repeat a violation, run it a few times
+// more. Only one simulation runs in a process at a time.
 package sim

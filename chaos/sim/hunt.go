@@ -70,6 +70,8 @@ func (t *Totals) Merge(other *Totals) {
 	t.Faults += other.Faults
 	t.Ops += other.Ops
 	t.Acquired += other.Acquired
+	t.HandOvers += other.HandOvers
+	t.Told += other.Told
 	t.Virtual += other.Virtual
 	t.Overlaps += other.Overlaps
 	t.StaleWrites += other.StaleWrites

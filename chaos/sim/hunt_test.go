@@ -3,7 +3,9 @@ package sim_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,11 +39,11 @@ func hunt(t *testing.T, h sim.Hunt) sim.Totals {
 	t.Logf("%d seeds: %v simulated, %d faults, %d operations, %d leases, %d hand-overs, %d notifications; %d overlaps while an assumption was broken, %d stale writes refused",
 		totals.Runs, totals.Virtual, totals.Faults, totals.Ops, totals.Acquired, totals.HandOvers, totals.Told, totals.Overlaps, totals.StaleWrites)
 	if found == nil {
+		require.Positive(t, totals.Ops, "nothing was simulated")
 		return totals
 	}
 	v := found.Verdict.Violations[0]
-	// The mutants' runner parses this message.
-	t.Errorf("violation at seed %d, the %s run: %s: %s", found.Config.Seed, ordinal(totals.Runs), v.Invariant, v.Text)
+	t.Errorf("violation at seed %d: %s: %s", found.Config.Seed, v.Invariant, v.Text)
 	smallest, err := sim.Shrink(t, found, 200)
 	require.NoError(t, err)
 	var plan strings.Builder
@@ -53,44 +55,36 @@ func hunt(t *testing.T, h sim.Hunt) sim.Totals {
 	return totals
 }
 
-func ordinal(n int) string {
-	suffix := "th"
-	if n%100 < 11 || n%100 > 13 {
-		switch n % 10 {
-		case 1:
-			suffix = "st"
-		case 2:
-			suffix = "nd"
-		case 3:
-			suffix = "rd"
-		}
-	}
-	return strconv.Itoa(n) + suffix
-}
-
+// TestSimulatedSeeds runs further seeds, if it must, until each fault has met each kind of operation.
 func TestSimulatedSeeds(t *testing.T) {
-	totals := hunt(t, sim.Hunt{
-		From: uint64(number(t, "DISTLOCK_SEED", 1)), Runs: number(t, "DISTLOCK_SEEDS", usualSeeds),
-	})
-	require.Positive(t, totals.HandOvers)
-	require.Positive(t, totals.Told)
-	if totals.Runs < 1000 {
+	from, seeds := uint64(number(t, "DISTLOCK_SEED", 1)), number(t, "DISTLOCK_SEEDS", usualSeeds)
+	if seeds == 1 || raceEnabled { // to repeat one seed, or to look for data races
+		hunt(t, sim.Hunt{From: from, Runs: seeds})
 		return
 	}
+	totals := hunt(t, sim.Hunt{From: from, Runs: max(seeds, 500), Go: func(sofar *sim.Totals) bool {
+		return sofar.Runs < seeds || len(unreached(sofar)) > 0
+	}})
+	require.Empty(t, unreached(&totals))
+	require.Zero(t, totals.Matrix[chaos.TLSFailure], "simulations have no TLS")
+	require.Positive(t, totals.HandOvers)
+	require.Positive(t, totals.Told)
+}
+
+func unreached(totals *sim.Totals) (cells []string) {
 	for _, row := range chaos.Rows() {
 		for _, column := range chaos.Columns() {
-			if row == chaos.TLSFailure {
-				require.Zero(t, totals.Matrix[row][column], "simulations have no TLS")
-				continue
+			if row != chaos.TLSFailure && totals.Matrix[row][column] == 0 {
+				cells = append(cells, fmt.Sprintf("%v during %v", column, row))
 			}
-			require.Positive(t, totals.Matrix[row][column], "no %v during %v", column, row)
 		}
 	}
+	return cells
 }
 
 func TestSimulatedSeedsOnMiniredis(t *testing.T) {
 	hunt(t, sim.Hunt{
-		From: uint64(number(t, "DISTLOCK_SEED", 1)), Runs: number(t, "DISTLOCK_SEEDS", usualSeeds) / 20, Miniredis: true,
+		From: uint64(number(t, "DISTLOCK_SEED", 1)), Runs: max(number(t, "DISTLOCK_SEEDS", usualSeeds)/20, 1), Miniredis: true,
 	})
 }
 
@@ -103,53 +97,30 @@ func TestSimulatedMonthOfHourlyJobs(t *testing.T) {
 	require.Greater(t, totals.Faults, 1000)
 }
 
-// Only runs without an involuntary context switch are compared, because a switch can change which
-// goroutine runs next. The race detector randomizes that order to find more races.
 func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector randomizes the order of goroutines: run the test without -race")
 	}
-	compared := 0
-	for seed := uint64(0); seed < usualSeeds/4 && compared < enoughCompared; seed++ {
-		first, firstOK := uninterrupted(t, seed)
-		second, secondOK := uninterrupted(t, seed)
-		if !firstOK || !secondOK {
-			continue
-		}
-		compared++
-		// The garbage collector can change the order too. If something else than the seed affects a
-		// run, all tries differ.
-		for tries := 0; first != second && tries < 8; tries++ {
-			first = second
-			second, _ = uninterrupted(t, seed)
-		}
-		if first == second {
-			continue
-		}
-		at := 0
-		for at < min(len(first), len(second)) && first[at] == second[at] {
-			at++
-		}
-		from := max(at-300, 0)
-		t.Errorf("seed %d: byte %d:\n%s\nand\n%s", seed, at, first[from:min(at+200, len(first))], second[from:min(at+200, len(second))])
+	for seed := range uint64(10) {
+		requireOneHistory(t, seed, 2)
 	}
-	t.Logf("%d seeds were run twice without an interruption", compared)
+	requireOneHistory(t, 155, 8) // refused connections end close to the library's timers: see skew
 }
 
-// enoughCompared is the number of seeds that are compared.
-const enoughCompared = 15
-
-// uninterrupted returns the history of a run without involuntary context switches. ok is false if
-// there was none in three runs.
-func uninterrupted(t *testing.T, seed uint64) (history string, ok bool) {
-	for range 3 {
-		before := switches()
-		history = historyOf(t, seed)
-		if switches() == before {
-			return history, true
+// requireOneHistory compares runs of a seed. Preemption on a busy machine changes a rare run, while
+// a random choice changes about every other one. So after a difference, nearly all of many further
+// runs must agree.
+func requireOneHistory(t *testing.T, seed uint64, runs int) {
+	agreeing := func(runs int) int {
+		counts := make(map[string]int)
+		for range runs {
+			counts[historyOf(t, seed)]++
 		}
+		return slices.Max(slices.Collect(maps.Values(counts)))
 	}
-	return history, false
+	if agreeing(runs) < runs {
+		require.GreaterOrEqual(t, agreeing(30), 25, "seed %d: too few of 30 runs have the same history", seed)
+	}
 }
 
 func historyOf(t *testing.T, seed uint64) string {

@@ -96,7 +96,7 @@ func (n *network) roundTrip(ctx context.Context, c *client, to *node, cmd redis.
 		return net.ErrClosed
 	}
 	if to.refuses() {
-		time.Sleep(time.Duration(to.index+1) * 20 * time.Microsecond) // nodes fail one after another
+		time.Sleep(time.Duration(to.index+1)*20*time.Microsecond + skew()) // nodes fail one after another
 		return &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	r := &request{client: c, node: to, args: marshalArgs(cmd.Args()), replied: make(chan reply, 1)}
@@ -106,7 +106,7 @@ func (n *network) roundTrip(ctx context.Context, c *client, to *node, cmd redis.
 	if deadline, ok := ctx.Deadline(); ok {
 		// Each node has a different deadline, because Go fires timers of the same instant in any
 		// order.
-		timer := time.NewTimer(time.Until(deadline)/locknode.Steps + time.Duration(to.index+1)*c.deadlineOffset)
+		timer := time.NewTimer(time.Until(deadline)/locknode.Steps + time.Duration(to.index+1)*c.deadlineOffset + skew())
 		defer timer.Stop()
 		expired = timer.C
 	}
@@ -123,6 +123,13 @@ func (n *network) roundTrip(ctx context.Context, c *client, to *node, cmd redis.
 	default:
 		return &net.OpError{Op: "read", Net: "tcp", Err: os.ErrDeadlineExceeded}
 	}
+}
+
+// skew returns less than a microsecond to add to a fixed delay. Sums of fixed delays would often
+// end at the same instant as one of the library's timers, and Go fires such timers in random order.
+// The result depends only on the virtual time, so the order of the callers does not matter.
+func skew() time.Duration {
+	return time.Duration(rand.NewPCG(uint64(time.Now().UnixNano()), 0).Uint64() % uint64(time.Microsecond))
 }
 
 func (n *network) post(r *request) {
@@ -177,12 +184,16 @@ func (n *network) sendPosted() {
 	n.mu.Unlock()
 	slices.SortStableFunc(inbox, func(a, b *request) int {
 		return cmp.Or(cmp.Compare(a.client.name, b.client.name), cmp.Compare(a.node.index, b.node.index),
-			slices.CompareFunc(a.args, b.args, compareArgs))
+			slices.CompareFunc(a.operands(), b.operands(), compareArgs), slices.CompareFunc(a.args, b.args, compareArgs))
 	})
 	for _, r := range inbox {
 		n.send(r)
 	}
 }
+
+// operands returns the arguments after a script's hash. They sort first, so that a seed keeps its
+// history when a comment in a script changes.
+func (r *request) operands() []any { return r.args[min(2, len(r.args)):] }
 
 func compareArgs(a, b any) int {
 	x, xIsString := a.(string)
