@@ -1,0 +1,128 @@
+package main
+
+// inLocker are bugs in the life of a lock: the root package and its clock.
+var inLocker = []Mutant{
+	{
+		Name: "grant-after-the-lease-is-accepted", Breaks: "I1, one owner",
+		File: "attempt.go", Old: "case !now.Before(until):", New: "case false:",
+		Test: ". TestALateGrantIsReleased",
+	},
+	{
+		Name: "validity-without-drift", Breaks: "I7",
+		File: "config.go", Old: "float64(ttl)*c.DriftFactor", New: "0",
+		Test: simulation,
+	},
+	{
+		Name: "validity-from-the-answer", Breaks: "I7",
+		File: "attempt.go", Old: "until := start.", New: "until := now.",
+		Test: ". TestTheLeaseCountsFromBeforeTheFirstRequest",
+	},
+	{
+		Name: "one-retry-too-many", Breaks: "I8, bounded calls",
+		File: "acquire.go", Old: "counts && a.failures >", New: "counts && a.failures-1 >",
+		Test: ". TestAcquireMakesExactlyOneAndMaxRetriesAttempts",
+	},
+	{
+		Name: "backoff-outlives-the-context", Breaks: "I8, bounded calls",
+		File: "acquire.go", Old: "\tcase <-a.ctx.Done():\n", New: "",
+		Test: ". TestTheContextEndsTheWaitWithItsErrorAndCause",
+	},
+	{
+		Name: "backoff-beyond-the-owners-lease", Breaks: "I9",
+		File: "acquire.go", Old: "if free <= delay {", New: "if free > delay {",
+		Test: ". TestBackoffEndsWithTheOwnersLease",
+	},
+	{
+		Name: "split-vote-counts-as-a-failure", Breaks: "I9",
+		File: "attempt.go", Old: "a.splitTime(clock.Now()) <= 0", New: "true",
+		Test: ". TestOneOfSeveralCallersThatStartTogetherGetsTheLock",
+	},
+	{
+		Name: "do-ignores-the-loss", Breaks: "I10, timely loss",
+		File: "do.go", Old: "err = fn(held)", New: "_ = held\n\terr = fn(ctx)",
+		Test: ". TestDoEndsTheContextOnLossAndReportsItBesideTheFunctionsError",
+	},
+	{
+		Name: "loss-reported-late", Breaks: "I10, timely loss",
+		File: "expiry.go", Old: "-min(signalLead", New: "min(signalLead",
+		Test: ". TestALeaseExpiresAtValidUntil",
+	},
+	{
+		Name: "suspend-not-counted", Breaks: "I10, timely loss",
+		File: "internal/clock/suspend.go",
+		Old:  "return elapsed + time.Duration(t.suspended.Load()), wall",
+		New:  "return elapsed, wall",
+		Test: "./internal/clock TestTheKernelIsAskedIfTheClocksMoveApart",
+	},
+	{
+		Name: "extension-from-the-answer", Breaks: "I7",
+		File: "extend.go", Old: "res, start.Add(", New: "res, clock.Now().Add(",
+		Test: ". TestAnExtensionCountsFromItsSending",
+	},
+	{
+		Name: "extension-unanswered-is-a-success", Breaks: "I12",
+		File: "extend.go",
+		Old:  "case res.Verdict == Agreed:",
+		New:  "case res.Verdict == Agreed, res.Verdict == Unanswered:",
+		Test: ". TestAnUnansweredExtensionKeepsTheOldEnd",
+	},
+	{
+		Name: "extension-revives-the-lease", Breaks: "I6",
+		File: "extend.go", Old: "lost := h.expireLocked() // an answer", New: "lost := false // an answer",
+		Test: ". TestAnExtensionAnsweredAfterTheOldEndIsLost",
+	},
+	{
+		Name: "renewal-gives-up", Breaks: "renewal",
+		File: "extend.go", Old: "if err != nil { // unknown", New: "if false { // unknown",
+		Test: ". TestARetriedRenewalKeepsTheLease",
+	},
+	{
+		Name: "release-overtakes-an-extension", Breaks: "I4",
+		File: "release.go", Old: "for h.extending > 0 {", New: "for false {",
+		Test: ". TestReleaseWaitsForAnExtensionInFlight",
+	},
+	{
+		Name: "success-during-the-wait-ignored", Breaks: "I14, one success",
+		File: "once.go", Old: "if err == nil && !succeeded {", New: "if err == nil {",
+		Test: ". TestOnceFindsASuccessIfTheNodesAnswerLate",
+	},
+	{
+		Name: "success-confirmed-after-the-lease", Breaks: "I14, one success",
+		File: "once.go", Old: "case isOver && err == nil:", New: "case false:",
+		Test: ". TestASuccessCountsOnlyIfTheNodesConfirmItDuringTheLease",
+	},
+	{
+		Name: "failed-run-records-a-success", Breaks: "I14, one success",
+		File: "do.go", Old: "succeeded = err == nil", New: "succeeded = held.Err() == nil",
+		Test: ". TestConformance/memory/a_failed_run_of_Once_is_replaced",
+	},
+	{
+		Name: "lead-returns-after-a-loss", Breaks: "leaders",
+		File: "lead.go", Old: "!errors.Is(h.Err(), ErrLost):", New: "!errors.Is(h.Err(), ErrLost) || err == nil:",
+		Test: ". TestLeadWaitsForTheLockAgainAfterALoss",
+	},
+	{
+		Name: "last-waiter-served-first", Breaks: "order of waiters",
+		File: "queue.go",
+		Old:  "q.leader = q.followers[next]\n",
+		New:  "next = len(q.followers) - 1\n\t\tq.leader = q.followers[next]\n",
+		Test: ". TestWaitersOfAProcessAreServedInFIFOOrder",
+	},
+	{
+		Name: "subscription-outlives-the-queue", Breaks: "I11",
+		File: "queue.go", Old: "\t\tunsubscribe = q.unsubscribe\n", New: "",
+		Test: ". TestTheNextLeaderTakesOverTheSubscription",
+	},
+	{
+		Name: "release-wakes-no-caller", Breaks: "I9",
+		File: "queue.go",
+		Old:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)\n\t\tq.leader.wake()",
+		New:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)",
+		Test: ". TestAWaiterThatJoinsDuringAReleaseGetsTheLock",
+	},
+	{
+		Name: "handovers-without-end", Breaks: "order of waiters",
+		File: "queue.go", Old: " || handOvers > maxHandOvers {", New: " {",
+		Test: ". TestALockIsHandedOverAtMostEightTimesInARow",
+	},
+}

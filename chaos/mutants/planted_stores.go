@@ -1,0 +1,102 @@
+package main
+
+// inStores are bugs in the quorum and in the requests to one node.
+var inStores = []Mutant{
+	{
+		Name: "half-of-the-nodes-is-a-majority", Breaks: "I1, one owner",
+		File: "redlock/quorum.go", Old: "return n/2 + 1", New: "return (n + 1) / 2",
+		Test: "./redlock TestAQuorumIsTheSmallestMajority",
+	},
+	{
+		Name: "abstention-counts-as-a-grant", Breaks: "I1, one owner",
+		File: "redlock/call.go", Old: "return abstained", New: "return yes",
+		Test: simulation,
+	},
+	{
+		Name: "silence-counts-as-a-grant", Breaks: "I1, I12",
+		File: "redlock/call.go", Old: "return unreachable", New: "return yes",
+		Test: simulation,
+	},
+	{
+		Name: "silence-counts-as-a-refusal", Breaks: "I12",
+		File: "redlock/call.go", Old: "return unreachable", New: "return no",
+		Test: "./redlock TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey/three_nodes",
+	},
+	{
+		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
+		File: "redlock/call.go",
+		Old:  "case q.tally.pending() == 0, certain && !q.allNodes:",
+		New:  "case q.tally.pending() == 0, certain && false:",
+		Test: "./redlock TestS17AHungMinorityIsNotWaitedFor/one_of_three",
+	},
+	{
+		Name: "failed-acquisition-keeps-its-grants", Breaks: "I4",
+		File: "redlock/acquire.go",
+		Old:  "granted++\n\t\t\tn.Start(ctx, call, func(r node.Reply) {",
+		New:  "granted++\n\t\t\tfunc(_ *node.Call, answer func(node.Reply)) { answer(node.Reply{}) }(call, func(r node.Reply) {",
+		Test: simulation,
+	},
+	{
+		Name: "different-counters-not-settled", Breaks: "I2, rising tokens",
+		File: "redlock/acquire.go",
+		Old:  "if res.Verdict == distlock.Agreed && !same {",
+		New:  "if res.Verdict == distlock.Agreed && !same && false {",
+		Test: "./redlock TestDifferentCountersNeedASecondRoundTrip/2",
+	},
+	{
+		Name: "repair-without-a-majority", Breaks: "I1, I6",
+		File: "redlock/lease.go",
+		Old:  "if q.ask(ctx, call) == distlock.Agreed {",
+		New:  "if q.ask(ctx, call) != distlock.Denied {",
+		Test: "./redlock TestARepairNeedsAMajorityOfReplies",
+	},
+	{
+		Name: "minority-records-a-success", Breaks: "I14, one success",
+		File: "redlock/lease.go",
+		Old:  "q := s.confirm(ctx, &req, node.Complete(&req), &kept)",
+		New:  "_ = kept\n\tq := s.newRelease(&req)\n\tq.ask(ctx, node.Complete(&req))",
+		Test: "./redlock TestASuccessCountsOnlyIfAMajorityHasRecordedIt",
+	},
+	{
+		Name: "release-on-a-majority-wakes-no-process", Breaks: "notifications",
+		File: "redlock/await.go", Old: "\t\tw.stopTimer()\n\t\tw.wake(true)", New: "\t\tw.stopTimer()",
+		Test: "./redlock TestAReleaseWakesAnotherProcess/reported_by_all_nodes",
+	},
+	{
+		Name: "forgotten-script-is-an-error", Breaks: "I9",
+		File: "internal/node/send.go", Old: "return once(&r.withSource)", New: "return false",
+		Test: simulation,
+	},
+	{
+		Name: "moving-slot-gives-no-fencing-token", Breaks: "I2, rising tokens",
+		File: "internal/node/onekey.go", Old: "|| !fenced ||", New: "|| fenced ||",
+		Test: "./internal/node TestAClusterLocksWhileASlotMoves",
+	},
+	{
+		Name: "moving-slot-hides-the-success", Breaks: "I14, one success",
+		File: "internal/node/onekey.go", Old: "needsSuccess && ", New: "!needsSuccess && ",
+		Test: "./internal/situations TestAJobRunsOnceWhileItsSlotMoves",
+	},
+	{
+		Name: "second-copy-without-a-tombstone", Breaks: "I4",
+		File: "internal/node/send.go", Old: "\t\tn.resent.add(r.call.sets) // before", New: "\t\t// before",
+		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
+	},
+	{
+		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner",
+		File: "internal/node/route.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
+		Test: "./internal/node TestARingWithoutTheShardOfAKeyHasNoVote",
+	},
+	{
+		Name: "restart-guard-too-short", Breaks: "I1, one owner",
+		File: "internal/node/guard.go",
+		Old:  "time.Since(g.since) >= length {",
+		New:  "time.Since(g.since) >= length/8 {",
+		Test: "./redlock TestS4ARestartedNodeAbstainsUntilTheGuardHasPassed",
+	},
+	{
+		Name: "cleanup-tries-once", Breaks: "I4",
+		File: "internal/node/cleanup.go", Old: "\t\t\tc.add(left...)\n", New: "",
+		Test: "./internal/node TestCleanUpPausesBetweenAttemptsThatFailAtOnce",
+	},
+}
