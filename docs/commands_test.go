@@ -22,7 +22,7 @@ import (
 )
 
 // TestEveryCommandRuns runs the shell blocks of all pages with "sh -eu", each page in an
-// empty directory, on the three servers that the README starts.
+// empty directory, on the three servers that the tutorial starts.
 func TestEveryCommandRuns(t *testing.T) {
 	redistest.Require(t)
 	sh := newShell(t)
@@ -33,7 +33,7 @@ func TestEveryCommandRuns(t *testing.T) {
 		require.NoError(t, os.Link(filepath.Join(sh.bin, "report"), filepath.Join(dir, "report")))
 		for _, b := range blocks(t, page) {
 			switch {
-			case page == "../README.md" && strings.HasPrefix(b.text, "package main"):
+			case page == "tutorial.md" && strings.HasPrefix(b.text, "package main"):
 				name := "main.go"
 				if strings.Contains(b.text, "*testing.T") {
 					name = "main_test.go"
@@ -146,11 +146,11 @@ func newShell(t *testing.T) *shell {
 			return sh
 		}
 	}
-	t.Fatal("the servers of the README do not start")
+	t.Fatal("the servers of the tutorial do not start")
 	return nil
 }
 
-// startServers runs the README's block that starts three servers, on free ports.
+// startServers runs the tutorial's block that starts three servers, on free ports.
 func (sh *shell) startServers(t *testing.T) bool {
 	t.Helper()
 	var ports []string
@@ -166,9 +166,9 @@ func (sh *shell) startServers(t *testing.T) bool {
 	}
 	sh.ports = strings.NewReplacer(ports...)
 	sh.env = append(sh.env, "PORT="+ports[1], "DISTLOCK_NODES=redis://127.0.0.1:"+ports[1])
-	for _, b := range blocks(t, "../README.md") {
+	for _, b := range blocks(t, "tutorial.md") {
 		if strings.Contains(b.text, "redis-server --port") {
-			sh.run(t, "README.md", t.TempDir(), b.text)
+			sh.run(t, "tutorial.md", t.TempDir(), b.text)
 		}
 	}
 	for deadline := time.Now().Add(20 * time.Second); !sh.empty(t); time.Sleep(10 * time.Millisecond) {

@@ -2,7 +2,7 @@
 //
 //   - A Go block is copied verbatim from a test file of this directory, which runs it.
 //     A program of recipes.md is a file in recipes/, and runs in programs_test.go. A program of the
-//     README is the file main.go or main_test.go of the commands after it.
+//     tutorial is the file main.go or main_test.go of the commands after it.
 //   - A shell block, marked sh, runs unchanged: see commands_test.go.
 //   - The SQL blocks run on SQLite: see fencing_test.go.
 //   - Links are followed: see pages_test.go.

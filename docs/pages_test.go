@@ -60,7 +60,7 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 			require.Contains(t, []string{"", "go", "sh", "sql", "crontab", "ini", "dockerfile"}, b.language,
 				"%s has a block that no test runs", page)
 			switch {
-			case b.language != "go" || page == "../README.md" && strings.HasPrefix(b.text, "package main"):
+			case b.language != "go" || page == "tutorial.md" && strings.HasPrefix(b.text, "package main"):
 			case strings.HasPrefix(b.text, "package main"):
 				require.Contains(t, programs, b.text, "%s has a program that is no file in recipes/", page)
 			default:

@@ -2,7 +2,7 @@ package docs_test
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -10,50 +10,49 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
 
-func readmeLock(ctx context.Context, addr string, export func(context.Context) error) error {
-	client := redis.NewClient(&redis.Options{Addr: addr}) // such as "127.0.0.1:6379"
-	defer client.Close()
+func readmeLock(ctx context.Context, client *redis.Client, export func(context.Context) error) error {
 	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:"})
 	if err != nil {
 		return err
 	}
 	return locker.Do(ctx, "export", func(ctx context.Context) error {
-		return export(ctx) // ctx ends when the lock is lost
+		return export(ctx) // the lease is renewed meanwhile; ctx ends if it is lost
 	})
 }
+
+func readmeQuorum(ctx context.Context, a, b, c *redis.Client, export func(context.Context) error) error {
+	locker, err := redlock.New([]redis.UniversalClient{a, b, c}, distlock.Config{KeyPrefix: "myapp:"})
+	if err != nil {
+		return err
+	}
+	defer locker.Close()
+	return locker.Do(ctx, "export", export)
+}
+
+// exportOn returns an export that requires the lock on each server, and then fails with errExport.
+func exportOn(t *testing.T, servers ...*redistest.Server) func(context.Context) error {
+	return func(context.Context) error {
+		for _, s := range servers {
+			require.NotNil(t, s.Do("GET", "myapp:export"))
+		}
+		return errExport
+	}
+}
+
+var errExport = errors.New("the export has run")
 
 func TestTheReadmesLockOnOneRedis(t *testing.T) {
-	servers, _ := redistest.Minis(t, 1)
-	ran := false
-	require.NoError(t, readmeLock(t.Context(), servers[0].Addr(), func(context.Context) error {
-		ran = servers[0].Exists("myapp:export")
-		return nil
-	}))
-	require.True(t, ran, "it ran, and the key was there")
-	require.False(t, servers[0].Exists("myapp:export"))
+	s := redistest.Start(t)
+	require.ErrorIs(t, readmeLock(t.Context(), s.Client(), exportOn(t, s)), errExport)
+	s.Await(func() bool { return s.Do("GET", "myapp:export") == nil })
 }
 
-// ending stands for package log, whose Fatal would end the test.
-type ending struct{}
-
-func (ending) Fatal(...any) {}
-
-func readmeLeader(ctx context.Context, locker *distlock.Locker) (err error) {
-	var log ending
-	err = locker.Lead(ctx, "leader", func(ctx context.Context) error {
-		fmt.Println("leading")
-		<-ctx.Done() // the work of the leader, which should stop when ctx ends
-		return ctx.Err()
-	})
-	log.Fatal("no longer a candidate: ", err)
-	return err
-}
-
-func TestTheReadmesLeaderLeadsUntilItsContextEnds(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	acquired := &distlock.Trace{Acquired: func(distlock.Event) { cancel() }}
-	require.ErrorIs(t, readmeLeader(ctx, newLocker(t, distlock.Config{Trace: acquired})), context.Canceled)
+func TestTheReadmesQuorumOutvotesAServer(t *testing.T) {
+	s := redistest.StartN(t, 3)
+	s[2].Do("CONFIG", "SET", "maxmemory", 1)
+	require.ErrorIs(t, readmeQuorum(t.Context(), s[0].Client(), s[1].Client(), s[2].Client(), exportOn(t, s[:2]...)), errExport)
 }
