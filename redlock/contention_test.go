@@ -3,8 +3,6 @@ package redlock_test
 import (
 	"errors"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,14 +20,7 @@ import (
 func TestTokensRiseAndHoldersNeverOverlapUnderRandomStops(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	if s := os.Getenv("DISTLOCK_SEED"); s != "" {
-		var err error
-		seed, err = strconv.ParseUint(s, 10, 64)
-		require.NoError(t, err)
-	}
-	t.Logf("DISTLOCK_SEED=%d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(redistest.Seed(t), 0))
 
 	r := newFixture(t, 5)
 	var inside atomic.Int32

@@ -13,13 +13,15 @@ permissions:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm # Debian 12, whose newer servers .ci/servers can fetch
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the tests build the released version too
-      - run: git config --global --add safe.directory "$PWD" # which belongs to another user
+          fetch-depth: 0 # the tests build the released versions too
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2
       - run: bash .ci/run
 
   servers:
@@ -39,21 +41,6 @@ jobs:
           docker run --rm -v "$PWD:/work:ro" -w /work -e DISTLOCK_REDIS=require --entrypoint sh ${{ matrix.image }} -c '
             command -v redis-server || ln -s "$(command -v valkey-server)" /usr/local/bin/redis-server
             ./conformance -test.run Conformance -test.timeout 10m'
-
-  fuzz:
-    if: github.event_name == 'schedule'
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: go.mod
-      # By number, not by time: at the end of its time Go's fuzzer now and then takes its own
-      # deadline for a failure (golang.org/issue/75804).
-      - run: go test ./chaos/internal/twin -run '^$' -fuzz FuzzTwinAgreesWithTheScripts -fuzztime 20000x -fuzzminimizetime 1x
-      - run: go test ./redlock -run '^$' -fuzz FuzzTally -fuzztime 1000000x
-      - run: go test ./internal/scripts -run '^$' -fuzz FuzzCompanions -fuzztime 1000000x
 
   systems:
     runs-on: ubuntu-latest

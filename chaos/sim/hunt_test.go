@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/sim"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 // number returns the value of an environment variable, or usual if it is not set. To simulate more
@@ -57,7 +58,7 @@ func hunt(t *testing.T, h sim.Hunt) sim.Totals {
 
 // TestSimulatedSeeds runs further seeds, if it must, until each fault has met each kind of operation.
 func TestSimulatedSeeds(t *testing.T) {
-	from, seeds := uint64(number(t, "DISTLOCK_SEED", 1)), number(t, "DISTLOCK_SEEDS", usualSeeds)
+	from, seeds := redistest.Seed(t), number(t, "DISTLOCK_SEEDS", usualSeeds)
 	if seeds == 1 || raceEnabled { // to repeat one seed, or to look for data races
 		hunt(t, sim.Hunt{From: from, Runs: seeds})
 		return
@@ -84,7 +85,7 @@ func unreached(totals *sim.Totals) (cells []string) {
 
 func TestSimulatedSeedsOnMiniredis(t *testing.T) {
 	hunt(t, sim.Hunt{
-		From: uint64(number(t, "DISTLOCK_SEED", 1)), Runs: max(number(t, "DISTLOCK_SEEDS", usualSeeds)/20, 1), Miniredis: true,
+		From: redistest.Seed(t), Runs: max(number(t, "DISTLOCK_SEEDS", usualSeeds)/20, 1), Miniredis: true,
 	})
 }
 
@@ -92,7 +93,7 @@ func TestSimulatedMonthOfHourlyJobs(t *testing.T) {
 	if os.Getenv("DISTLOCK_SEEDS") == "" {
 		t.Skip("takes half a minute: set DISTLOCK_SEEDS=1000 to run it")
 	}
-	totals := hunt(t, sim.Hunt{From: uint64(number(t, "DISTLOCK_SEED", 1)), Runs: 1, Months: true})
+	totals := hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: 1, Months: true})
 	require.Greater(t, totals.Virtual, 700*time.Hour)
 	require.Greater(t, totals.Faults, 1000)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/sim"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 // To simulate more intervals:
@@ -18,7 +19,7 @@ func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 	for _, nodes := range []int{1, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			intervals := number(t, "DISTLOCK_SEEDS", usualSeeds/4)
-			r, err := sim.Run(t, sim.DrawSchedule(uint64(number(t, "DISTLOCK_SEED", 1)), nodes, intervals))
+			r, err := sim.Run(t, sim.DrawSchedule(redistest.Seed(t), nodes, intervals))
 			require.NoError(t, err)
 			// This includes writes of a deposed leader to the fenced resource.
 			require.Empty(t, r.Verdict.Violations)

@@ -45,7 +45,7 @@ func TestAnInterruptedSimulationWritesAReport(t *testing.T) {
 
 func TestAnInterruptBeforeTheFirstLockIsAnError(t *testing.T) {
 	t.Parallel()
-	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", t.TempDir(), binary, "chaos", "--duration", "10m")
+	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", t.TempDir(), binary, "chaos", "--seed", "1", "--duration", "10m")
 	require.Contains(t, s.line(), "starting")
 	s.signal(syscall.SIGINT)
 	_, stderr := s.endsWith(exitNoRun)

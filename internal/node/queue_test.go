@@ -148,8 +148,7 @@ func TestEachRequestIsAnsweredOnce(t *testing.T) {
 	const callers, rounds = 40, 25
 	proxy := redistest.NewProxy(t, redistest.Start(t).Addr())
 	n := node.New(proxy.Client(), 0)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := redistest.Seed(t)
 	var done sync.WaitGroup
 	var started, answered, granted atomic.Int64
 	for caller := range callers {

@@ -60,11 +60,13 @@ func (c *crontab) run(t *testing.T, rounds int) (runs int, inTime bool) {
 	var busy atomic.Bool
 	var machines sync.WaitGroup
 	start := time.Now()
+	random := rand.New(rand.NewPCG(redistest.Seed(t), 0))
 	for round := range rounds {
 		for range 3 {
+			behind := time.Duration(random.Int64N(int64(c.interval * 3 / 20))) // the machine's clock
 			machines.Go(func() {
 				due := start.Add(time.Duration(round) * c.interval)
-				time.Sleep(time.Until(due.Add(rand.N(c.interval * 3 / 20)))) // its clock is behind
+				time.Sleep(time.Until(due.Add(behind)))
 				mail, code := cron(t, c.distlock, c.node, fmt.Sprintf(
 					"distlock run --key report-%v --once %v -- sh -c 'echo begin >>%s; sleep %v; echo end >>%s'",
 					c.interval, c.interval*3/4, c.log, c.takes.Seconds(), c.log))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/internal/cluster"
 	"github.com/lilith/distlock/chaos/internal/fault"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 // randomFault calls a random method of a node. It ignores errors, because some calls are not possible in
@@ -64,10 +65,8 @@ func TestConcurrentFaultsAreHealed(t *testing.T) {
 						}
 					})
 				}
-				for range 2 {
-					seed := rand.Uint64()
-					t.Logf("seed %d", seed)
-					r := rand.New(rand.NewPCG(seed, 0))
+				for stream := range uint64(2) {
+					r := rand.New(rand.NewPCG(redistest.Seed(t), stream))
 					faults.Go(func() {
 						for range 60 {
 							randomFault(t.Context(), r, n)
