@@ -25,7 +25,11 @@ type Cluster struct {
 func StartCluster(tb testing.TB, masters, spares int, args ...string) *Cluster {
 	tb.Helper()
 	c := &Cluster{Nodes: StartN(tb, masters+spares, append([]string{"--cluster-enabled", "yes"}, args...)...)}
-	c.Nodes[0].Do("CLUSTER", "ADDSLOTSRANGE", 0, slots-masters)
+	addSlots := []any{"CLUSTER", "ADDSLOTS"} // ADDSLOTSRANGE needs Redis 7
+	for slot := range slots - masters + 1 {
+		addSlots = append(addSlots, slot)
+	}
+	c.Nodes[0].Do(addSlots...)
 	for i, n := range c.Nodes[1:] {
 		if i+1 < masters {
 			n.Do("CLUSTER", "ADDSLOTS", slots-masters+1+i)
