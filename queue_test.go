@@ -267,28 +267,14 @@ func TestALockIsHandedOverAtMostEightTimesInARow(t *testing.T) {
 
 func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		for i := range 7 {
-			c.join(background, i, 900*time.Millisecond)
-		}
-		var late *distlock.Handle
-		c.done.Go(func() {
-			var err error
-			late, err = l.Acquire(background, "k")
-			require.NoError(t, err)
-		})
-		synctest.Wait()
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
+		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
+		require.NoError(t, acquire(t, l).Release(background)) // begins a streak, so the next release may pause
+		late := acquire(t, l)
 		time.Sleep(1100 * time.Millisecond)
-		store.lockAsOther("k", 600*time.Millisecond)
-		free := time.Now().Add(600 * time.Millisecond)
-		c.join(background, 8, 0)
 		require.ErrorIs(t, late.Release(background), distlock.ErrLost)
-		c.done.Wait()
-		require.Less(t, time.Since(free), 10*time.Millisecond)
+		released := time.Now()
+		require.NoError(t, acquire(t, l).Release(background))
+		require.Zero(t, time.Since(released))
 	})
 }
 
@@ -387,7 +373,7 @@ func TestALockHandedToACancelledWaiterGoesToTheNext(t *testing.T) {
 		c.done.Wait()
 		require.ErrorIs(t, c.errs[0], context.Canceled)
 		require.Equal(t, []int{1}, c.served)
-		require.Less(t, time.Since(start), 200*time.Millisecond, "the next one does not wait for its backoff")
+		require.Equal(t, 50*time.Millisecond, time.Since(start), "the next one does not wait for its backoff")
 		require.Empty(t, store.owner("k"))
 	})
 }

@@ -128,12 +128,14 @@ func TestAPauseForOtherProcessesIsShort(t *testing.T) {
 		require.NoError(t, err)
 		h := acquire(t, l)
 		c := newWaiters(t, l)
-		for i := range 10 {
-			c.join(background, i, time.Millisecond)
+		const callers, hold = 20, 10 * time.Millisecond // the second release without a hand-over pauses
+		for i := range callers {
+			c.join(background, i, hold)
 		}
 		began := time.Now()
 		require.NoError(t, h.Release(background))
 		c.done.Wait()
+		require.Greater(t, time.Since(began), callers*hold, "the process did not pause")
 		require.Less(t, time.Since(began), soon)
 	})
 }
