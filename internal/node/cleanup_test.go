@@ -62,9 +62,17 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 func TestAnAbandonedLockIsReleasedOnceAServerIsBack(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	n := newNode(t, server.Client())
+	var dials atomic.Int64
+	n := newNode(t, closing(t, redis.NewClient(&redis.Options{
+		Addr: server.Addr(), DialerRetries: 1, MaxRetries: -1,
+		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			defer dials.Add(1)
+			return new(net.Dialer).DialContext(ctx, network, addr)
+		},
+	})))
 	server.Kill()
 	n.Abandon(key, "mine", time.Hour)
+	eventually(t, func() bool { return dials.Load() >= 3 }, "the clean-up does not retry")
 	server.Restart()
 	awaitTombstone(server, key, "mine")
 }
@@ -119,6 +127,7 @@ func countDials(t *testing.T) (*redis.Client, *atomic.Int64) {
 			return nil, errors.New("no route to host")
 		},
 		DialerRetries: 1,
+		PoolSize:      10_000, // go-redis stops dialing after this many failures
 	})), dials
 }
 
@@ -153,8 +162,12 @@ func TestCloseMakesOneMoreAttempt(t *testing.T) {
 		n.Abandon(fmt.Sprint("key ", i), "mine", time.Hour)
 	}
 	n.Abandon(key, "mine", time.Hour)
+	began := time.Now()
 	require.NoError(t, n.Close())
-	awaitTombstone(server, key, "mine") // Close waits for it, if the machine is not too busy
+	if time.Since(began) < 500*time.Millisecond { // the attempt has not timed out, so Close waited for it
+		require.Nil(t, server.Do("GET", key))
+	}
+	awaitTombstone(server, key, "mine")
 
 	// A handle stays usable.
 	requireGranted(t, n.Do(background, node.Acquire(request("next"))))
