@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,8 +121,13 @@ func TestS23AWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.newLocker(r.newClients(), distlock.Config{MaxRetryDelay: 200 * time.Millisecond, NodeTimeout: busyMachine.NodeTimeout})
+		var retries atomic.Bool
+		l := r.newLocker(r.newClients(), distlock.Config{
+			MaxRetryDelay: 200 * time.Millisecond, NodeTimeout: busyMachine.NodeTimeout,
+			Trace: &distlock.Trace{Waiting: func(distlock.Event) { retries.Store(true) }},
+		})
 		r.warmUp(l)
+		retries.Store(false)
 		for _, s := range r.servers {
 			s.Kill()
 		}
@@ -133,6 +139,8 @@ func TestS23AWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
 			}
 			got <- err
 		}()
+		// Restart only after an attempt has failed: go-redis hides a short outage by dialing again.
+		require.Eventually(t, func() bool { return retries.Load() || len(got) > 0 }, time.Minute, time.Millisecond)
 		for _, s := range r.servers {
 			s.Restart()
 		}

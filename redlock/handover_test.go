@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A handOver is a holder and a waiter in one process.
@@ -86,6 +87,7 @@ func TestAnUnansweredHandOverOnOneNodeLeavesNoKey(t *testing.T) {
 	cfg := longTimeout
 	cfg.NodeTimeout = time.Second
 	o := r.newHandOver(cfg)
+	r.servers[0].Do("script", "load", scripts.HandOver.Source) // otherwise the late request gets NOSCRIPT
 	r.freeze(0)
 	require.ErrorIs(t, o.holder.Release(background), distlock.ErrUnavailable)
 	o.cancel()
