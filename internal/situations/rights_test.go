@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 var aclLine = regexp.MustCompile(`ACL SETUSER [^)]*`)
@@ -43,7 +44,7 @@ func TestTheRightsInAnErrorAreSufficient(t *testing.T) {
 			require.NoError(t, h.Extend(background, time.Hour))
 			got := make(chan error, 1)
 			go func() { got <- lockOnce(waiter, key) }() // it does not poll
-			server.Await(func() bool { return strings.Contains(fmt.Sprint(server.Do("PUBSUB", "CHANNELS")), "distlock:wake:") })
+			server.Await(func() bool { return server.Do("EXISTS", scripts.QueueKey(key)) == int64(1) })
 			require.NoError(t, h.Release(background))
 			require.NoError(t, <-got)
 		})
