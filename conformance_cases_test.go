@@ -100,6 +100,7 @@ func waiterGetsIt(t *testing.T, f fixture) {
 		}
 		got <- err
 	}()
+	require.Eventually(t, func() bool { return distlock.Waiting(l) == 1 }, 10*time.Second, time.Millisecond)
 	require.NoError(t, h.Release(background))
 	require.NoError(t, <-got)
 }

@@ -65,29 +65,40 @@ func onceAgainAfterThePeriod(t *testing.T, f fixture) {
 }
 
 func waitingCallersReturnAfterASuccess(t *testing.T, f fixture) {
-	for _, cfg := range []distlock.Config{{}, {NoWakeups: true}} {
+	ctx, cancel := context.WithTimeout(background, 30*time.Second) // ends a wait that is not notified
+	defer cancel()
+	for _, cfg := range []distlock.Config{notifiedOnly, {NoWakeups: true}} {
 		runner, same, other := f.locker(t, cfg), f.locker(t, cfg), f.locker(t, cfg)
 		key := "k" + map[bool]string{true: " polled"}[cfg.NoWakeups]
-		running, finish := make(chan struct{}), make(chan struct{})
+		running, finish := make(chan string), make(chan struct{})
 		var calls sync.WaitGroup
 		calls.Go(func() {
-			ran, err := runner.Once(background, key, time.Hour, func(context.Context) error {
-				close(running)
+			ran, err := runner.Once(background, key, time.Hour, func(ctx context.Context) error {
+				running <- distlock.FromContext(ctx).Token()
 				<-finish
 				return nil
 			})
 			require.NoError(t, err)
 			require.True(t, ran)
 		})
-		<-running
+		f.requireEverywhere(t, key, <-running)
 		for _, l := range []*distlock.Locker{runner, same, same, other} {
 			calls.Go(func() {
-				ran, err := l.Once(background, key, time.Hour, func(context.Context) error { t.Error("it ran twice"); return nil })
+				ran, err := l.Once(ctx, key, time.Hour, func(context.Context) error { t.Error("it ran twice"); return nil })
 				require.NoError(t, err)
 				require.False(t, ran)
 			})
 		}
-		time.Sleep(50 * time.Millisecond) // so that most of them are waiting; the others have the same result
+		require.Eventually(t, func() bool {
+			return distlock.Waiting(runner)+distlock.Waiting(same)+distlock.Waiting(other) == 4
+		}, 10*time.Second, time.Millisecond)
+		if !cfg.NoWakeups {
+			for _, c := range f.clients {
+				require.Eventually(t, func() bool {
+					return c.ZCard(background, "{k}:queue").Val() == 3
+				}, 10*time.Second, time.Millisecond, "a Locker has not subscribed")
+			}
+		}
 		close(finish)
 		calls.Wait()
 	}
@@ -257,7 +268,12 @@ func oneLeaderAtATime(t *testing.T, f fixture) {
 				err := l.Lead(ctx, "k", func(ctx context.Context) error {
 					require.Equal(t, int32(1), leaders.Add(1))
 					defer leaders.Add(-1)
-					require.NotZero(t, distlock.FromContext(ctx).FencingToken())
+					h := distlock.FromContext(ctx)
+					require.NotZero(t, h.FencingToken())
+					held := slices.DeleteFunc(f.values(t, "k"), func(v string) bool { return v != h.Token() })
+					if !errors.Is(h.Err(), distlock.ErrLost) { // the lease may expire on a busy machine
+						require.GreaterOrEqual(t, len(held), f.majority(), "the leader does not hold the lock")
+					}
 					if terms.Add(1) == 20 {
 						cancel()
 						<-ctx.Done()
