@@ -206,6 +206,7 @@ func TestCloseEndsASubscriptionToAServerThatHangs(t *testing.T) {
 			c.server.Freeze()
 			defer c.server.Thaw()
 			n.Subscribe(request(""), func(string) {}) // needs a new connection
+			eventually(t, func() bool { return c.client.PoolStats().PubSubStats.Created > 0 }, "it does not connect")
 			began := time.Now()
 			require.NoError(t, n.Close())
 			require.Less(t, time.Since(began), 3*time.Second) // go-redis's own timeouts come to 6 s
