@@ -41,6 +41,9 @@ func (r *runner) try(m Mutant) (killed bool, err error) {
 	if !strings.Contains(output, "=== RUN") {
 		return false, fmt.Errorf("%s did not start:\n%s", m.Test, output)
 	}
+	if strings.Contains(output, "Error compiling script") {
+		return false, fmt.Errorf("the script does not compile:\n%s", output)
+	}
 	return err != nil, nil
 }
 
