@@ -79,8 +79,11 @@ var (
 	// Some are prefixes of others, or have bytes that are special to a protocol.
 	tokens = []string{"web/0b6e3a52-7c1d-4e8f-9a30-5b2c6d4e8f1a", "worker-1", "worker-12", "", "worker-1\x00", "\r\n\xff{}%s"}
 
-	entries  = []string{"pdistlock:wake:one", "pdistlock:wake:two", "cdistlock:wake:one", "pdistlock:wake:gone", "cdistlock:wake:gone", "s{job}:wake:dead", "p", "x"} // of a queue
-	channels = []string{"distlock:wake:one", "distlock:wake:two"}                                                                                                     // have a subscriber
+	entries = []string{ // of a queue
+		"pdistlock:wake:one", "pdistlock:wake:two", "cdistlock:wake:one", "pdistlock:wake:gone", "cdistlock:wake:gone",
+		"s{job}:wake:91c4d7f0-3e5a-4b6c-8d7e-0f1a2b3c4d5e", "p", "x",
+	}
+	channels = []string{"distlock:wake:one", "distlock:wake:two"} // have a subscriber
 
 	counters = []string{ // valid ones and malformed ones
 		"0", "1", "41", "5000", "007", "1767225600123456",

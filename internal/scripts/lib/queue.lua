@@ -7,7 +7,9 @@
 -- These functions raise no error: a user without permissions for the queue can still release a lock.
 
 local function isEntry(member)
-  return string.find(member, '^[pc]distlock:wake:') or string.find(member, '^s.*}.*:wake:[%x%-]+$')
+  local SUFFIX_LENGTH = 42 -- of ':wake:' and a UUID, which follow the lock's name in format 1
+  return string.find(member, '^[pc]distlock:wake:')
+    or string.find(member, '^s') and string.find(string.sub(member, -SUFFIX_LENGTH), '^:wake:[%x%-]+$')
 end
 
 -- readQueue returns the first entries of the queue, or nil if the key holds foreign data. To bound
