@@ -15,6 +15,7 @@ type Call struct {
 	key     string
 	token   string
 	ttl     time.Duration
+	keep    time.Duration // of Complete: how long the key stays
 	timeout time.Duration
 	guard   time.Duration // restart guard, 0 for none
 
@@ -113,7 +114,7 @@ func Complete(req *distlock.Request) *Call {
 		keys = append(keys, scripts.QueueKey(req.Key))
 	}
 	c := complete(req, keys...)
-	c.notifies = req.Wake
+	c.keep, c.notifies = req.Keep, req.Wake
 	return c
 }
 

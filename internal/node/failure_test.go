@@ -72,6 +72,8 @@ var passing = []string{
 	"BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
 	"MISCONF Errors writing to the AOF file: No space left on device",
 	"TRYAGAIN Multiple keys request during rehashing of slot",
+	"ERR Script attempted to access a non local key in a cluster node script: 4e6d8fc8, on @user_script:9.",
+	"ERR Error running script (call to f_4e6d8fc8): @user_script:9: Lua script attempted to access a non local key in a cluster node",
 	"CLUSTERDOWN Hash slot not served",
 	"ASK 1234 127.0.0.1:7001",
 }

@@ -62,26 +62,33 @@ func (n *Node) handOverOneKey(ctx context.Context, c *Call) (any, error) {
 	return []any{value, errors.New("not acquired: the Cluster moves the slot")}, err
 }
 
-// completeOneKey marks the lock as completed, even if the period is over, and frees it only once the
-// success is recorded. So a waiter finds one of the two, whichever step fails.
+// completeOneKey marks the lock as completed for at least a TTL, records the success, and only then
+// lets the key end with the period. So a waiter finds the key or the record, and a call that fails
+// between two steps can be repeated.
 func (n *Node) completeOneKey(ctx context.Context, c *Call) (any, error) {
-	value, err := n.evalOnLock(ctx, c)
-	if records := len(c.keys()) > 2; err != nil || !records {
-		return value, err
+	if records := len(c.keys()) > 2; !records {
+		return n.evalOnLock(ctx, c)
 	}
 	const done = int64(1)
-	record := scripts.SuccessKey(c.key)
+	record, completed := scripts.SuccessKey(c.key), c.argv()[2]
+	value, err := n.evalOneKey(ctx, scripts.Complete, c.key, c.token, millis(c.ttl), completed, millis(max(c.keep, c.ttl)))
+	if err != nil {
+		return nil, err
+	}
 	if value != done {
-		if n.client.Get(ctx, record).Val() == c.token { // by an earlier request, which got no answer
+		switch last, err := n.client.Get(ctx, record).Result(); {
+		case last == c.token: // by an earlier request, which got no answer
 			return done, nil
+		case err != nil && !errors.Is(err, redis.Nil):
+			return nil, err
 		}
 		return value, nil
 	}
 	_, err = n.evalOneKey(ctx, scripts.Success, record, c.token)
-	if completed, keep := c.argv()[2], c.argv()[3]; err == nil && keep == "0" {
-		_, _ = n.evalOneKey(ctx, scripts.Release, c.key, completed, millis(c.ttl)) // or it expires
+	if err == nil && c.keep < c.ttl {
+		_, err = n.evalOneKey(ctx, scripts.Complete, c.key, completed, millis(c.ttl), completed, millis(c.keep))
 	}
-	return value, nil
+	return done, err
 }
 
 // inspectOneKey leaves out the counter, which might be that of a later owner.

@@ -26,16 +26,13 @@ end
 if KEYS[2] and (owner ~= token or ARGV[5] == '1') then
   bury(KEYS[2], ttl)
 end
-if owner == completed then
-  return 1
-end
 if owner ~= token then
+  if owner == completed then
+    return 1
+  end
   return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0
 end
 
-if keep == '0' and not KEYS[2] then
-  keep = ttl -- until success.lua has written the record, waiters learn of the success from the key
-end
 if keep == '0' then
   redis.call('DEL', KEYS[1])
 else

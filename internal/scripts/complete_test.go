@@ -41,13 +41,19 @@ var completeScenarios = []scenario{
 		name:  "success: an earlier record is replaced",
 		given: []command{set(success, other, short)},
 		call:  recordSuccess(own),
-		want:  outcome{reply: after(0), success: text(own, successTTL)},
+		want:  outcome{reply: 1, success: text(own, successTTL)},
 	},
 	{
 		name:  "success: a repeated request does not make the record younger",
 		given: []command{set(success, own, successTTL-short)},
 		call:  recordSuccess(own),
-		want:  outcome{reply: after(short), success: text(own, successTTL-short)},
+		want:  outcome{reply: 1, success: text(own, successTTL-short)},
+	},
+	{
+		name:  "success: reading returns the age",
+		given: []command{set(success, other, successTTL-short)},
+		call:  recordSuccess(),
+		want:  outcome{reply: after(short), success: text(other, successTTL-short)},
 	},
 	{name: "success: reading creates no record", call: recordSuccess(), want: outcome{reply: -1}},
 	{

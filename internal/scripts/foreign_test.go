@@ -30,6 +30,7 @@ var everyCall = map[string]call{
 	"inspect":                    inspect,
 	"raise":                      raise(-50, short),
 	"record a success":           recordSuccess(own),
+	"read a success":             recordSuccess(),
 }
 
 // ownData returns the command with which the library would create a companion key, less the expiry.

@@ -100,12 +100,7 @@ func TestNoScriptFailsHalfwayWhileItsSlotMoves(t *testing.T) {
 		reply := moving.eval(p.call)
 		if refused := strings.HasPrefix(fmt.Sprint(reply), "TRYAGAIN"); !refused || len(p.call.keys) == 1 {
 			ran[p.name] = true
-			want := plain.eval(p.call)
-			if p.name == "record a success" { // its age may be a millisecond
-				plain.match(after(0), reply, p.name)
-				want = reply
-			}
-			require.Equal(t, summarize(want), summarize(reply), "%s: given %v, moved %q", p.name, p.given, p.moved)
+			require.Equal(t, summarize(plain.eval(p.call)), summarize(reply), "%s: given %v, moved %q", p.name, p.given, p.moved)
 		}
 		for _, key := range p.call.keys {
 			require.Equal(t, plain.describe(key), moving.describe(key), "%s: given %v, moved %q", key, p.given, p.moved)

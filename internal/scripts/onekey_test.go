@@ -53,9 +53,9 @@ var oneKeyScenarios = []scenario{
 		want:  outcome{reply: refused(short, other), lock: text(other, short)},
 	},
 	{
-		name:  "one key: complete keeps the key for a TTL, as it cannot record the success",
-		given: []command{set(lock, own, long)},
-		call:  alone(complete(0)),
+		name:  "one key: complete shortens a key that is marked already",
+		given: []command{set(lock, completed, long)},
+		call:  call{scripts.Complete, own, []string{lock}, []any{completed, long, completed, short}},
 		want:  outcome{reply: 1, lock: text(completed, short)},
 	},
 	{

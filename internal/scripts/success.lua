@@ -4,12 +4,14 @@
 -- KEYS  1 record of the last success
 -- ARGV  1 token of a run that succeeded (left out to read only)
 --
--- Returns the ms since the last success, or -1. Foreign data under the record's name is an error.
+-- A write returns 1, and leaves foreign data alone. A read returns the ms since the last success or
+-- -1, and fails on foreign data.
 
 --#include lib/success.lua
 
 if ARGV[1] then
   recordSuccess(KEYS[1], ARGV[1])
+  return 1
 end
 local _, age, foreign = readSuccess(KEYS[1])
 return foreign or age

@@ -194,3 +194,55 @@ func TestAJobRunsOnceWhileItsSlotMoves(t *testing.T) {
 		}
 	}
 }
+
+// While a slot moves, a success takes several requests. One of them fails, before or after the node
+// has run it.
+func TestASuccessSurvivesAFailedStepWhileItsSlotMoves(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 1, 1)
+	admin := cluster.Client(t)
+	for _, period := range []time.Duration{time.Millisecond, 10 * time.Minute} {
+		for _, fault := range []failedStep{{1, false}, {1, true}, {2, false}, {2, true}, {3, false}, {3, true}} {
+			key := fmt.Sprint("job ", period, fault.step, fault.ran)
+			client := cluster.Client(t)
+			client.AddHook(&fault)
+			h, err := newLocker(t, distlock.Config{TTL: time.Hour, NodeTimeout: testTimeout}, client).Acquire(background, key)
+			require.NoError(t, err)
+			cluster.StartMove(key, cluster.Nodes[0], cluster.Nodes[1])
+			recorded := func() bool { return admin.Get(background, "{"+key+"}:success").Val() == h.Token() }
+
+			require.ErrorIs(t, h.Complete(background, period), distlock.ErrUnavailable, key)
+			require.True(t, recorded() || admin.PTTL(background, key).Val() > 30*time.Minute, "%s: a waiter could miss the success", key)
+			require.NoError(t, h.Complete(background, period), key)
+			require.True(t, recorded(), key)
+			require.LessOrEqual(t, admin.PTTL(background, key).Val(), period, key)
+		}
+	}
+}
+
+// A failedStep is a hook that fails one of the scripts that have a single key.
+type failedStep struct {
+	step int  // counts down to the script that fails
+	ran  bool // the node runs it first
+}
+
+func (*failedStep) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (*failedStep) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func (f *failedStep) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if cmd.Name() != "eval" || cmd.Args()[2] != 1 {
+			return next(ctx, cmd)
+		}
+		if f.step--; f.step != 0 {
+			return next(ctx, cmd)
+		}
+		if f.ran {
+			_ = next(ctx, cmd)
+		}
+		return errors.New("the network fails")
+	}
+}

@@ -22,6 +22,8 @@ end
 local function recordSuccess(key, token)
   local last, _, foreign = readSuccess(key)
   if last ~= token and not foreign then
-    redis.call('SET', key, token, 'PX', string.format('%.0f', SUCCESS_RETENTION_MS))
+    local life = string.format('%.0f', SUCCESS_RETENTION_MS)
+    redis.call('PEXPIRE', key, life) -- lets the SET through if the node's memory is full, see complete.lua
+    redis.call('SET', key, token, 'PX', life)
   end
 end
