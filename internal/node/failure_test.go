@@ -72,6 +72,7 @@ var passing = []string{
 	"BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
 	"MISCONF Errors writing to the AOF file: No space left on device",
 	"TRYAGAIN Multiple keys request during rehashing of slot",
+	"ERR Attempted to access a non local key in a cluster node", // Valkey 9
 	"ERR Script attempted to access a non local key in a cluster node script: 4e6d8fc8, on @user_script:9.",
 	"ERR Error running script (call to f_4e6d8fc8): @user_script:9: Lua script attempted to access a non local key in a cluster node",
 	"CLUSTERDOWN Hash slot not served",

@@ -19,7 +19,7 @@ import (
 // isSlotMoving reports whether a script was refused because a Cluster moves its slot. A key is "non
 // local" if it expires after the node has admitted the script.
 func isSlotMoving(err error) bool {
-	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "attempted to access a non local key")
+	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "access a non local key")
 }
 
 // oneKeyCalls do the work of a script with one key at a time, and answer as the script does.
