@@ -105,7 +105,7 @@ func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
 	for seed := range uint64(10) {
 		requireOneHistory(t, seed, 2)
 	}
-	requireOneHistory(t, 155, 8) // refused connections end close to the library's timers: see skew
+	requireOneHistory(t, 155, 8) // a long run with many refused connections: see skew
 }
 
 // requireOneHistory compares runs of a seed. Preemption on a busy machine changes a rare run, while
