@@ -58,7 +58,8 @@ func buildReleased(commit string) error {
 	return errors.Join(
 		os.CopyFS(filepath.Join(source, "worker"), os.DirFS("worker")),
 		run(source, "tar", "-xf", source+".tar"),
-		run(source, "go", "build", "-o", workerPath(commit), "./worker"),
+		// With -trimpath, the build cache serves the next run, which has another directory.
+		run(source, "go", "build", "-trimpath", "-o", workerPath(commit), "./worker"),
 	)
 }
 
