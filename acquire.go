@@ -63,6 +63,9 @@ func (l *Locker) acquire(ctx context.Context, key string, retries int, opts []Op
 	return h, nil
 }
 
+// maxKeySize is in bytes, with the prefix. A request has the key up to four times.
+const maxKeySize = 1 << 20
+
 // check returns the error of a call that cannot begin.
 func (l *Locker) check(ctx context.Context, key string) error {
 	switch {
@@ -70,6 +73,9 @@ func (l *Locker) check(ctx context.Context, key string) error {
 		return errNilContext
 	case key == "":
 		return invalid("the key is empty")
+	case len(l.cfg.KeyPrefix)+len(key) > maxKeySize:
+		return invalid("the key %q has %d bytes with Config.KeyPrefix: it may have at most %d; use a hash of it",
+			shortKey(key), len(l.cfg.KeyPrefix)+len(key), maxKeySize)
 	case l.isClosed():
 		return ErrClosed
 	}
@@ -129,7 +135,7 @@ func (a *acquisition) isOver() bool {
 
 // isSettled reports whether a retry after res is of no use to a.
 func (a *acquisition) isSettled(res *Result) bool {
-	return res.Verdict == Rejected || a.once && res.isCompleted()
+	return res.Verdict == Rejected && a.rejections.areFinal() || a.once && res.isCompleted()
 }
 
 // sleep returns after d, or earlier after a signal or when the wait may be over.
@@ -230,10 +236,10 @@ func (a *acquisition) subscribe() (unsubscribe func()) {
 		return nil
 	}
 	req := Request{
-		Key: a.redisKey, NodeTimeout: a.nodeTimeout, Waited: clock.Since(a.called),
+		Context: a.ctx, Key: a.redisKey, NodeTimeout: a.nodeTimeout, Waited: clock.Since(a.called),
 		TTL: max(subscriptionTTL, 2*a.l.cfg.MaxRetryDelay),
 	}
-	return a.l.store.Await(req, func(released bool) { a.l.queues.notified(a.queue, released) })
+	return a.l.store.Await(req, func(released bool) { a.l.queues.notified(a.redisKey, released) })
 }
 
 // subscriptionTTL is how long the nodes keep a subscription that is not renewed.

@@ -64,6 +64,7 @@ func (a *acquisition) finish(res Result) *Handle {
 	now := clock.Now()
 	start := a.current.start
 	until := start.Add(a.l.cfg.validity(a.ttl))
+	a.rejections.note(res.Verdict)
 	err := res.Verdict.err()
 	switch {
 	case err != nil:

@@ -57,9 +57,16 @@ type Config struct {
 	// MaxRetryDelay is the maximum backoff between two attempts. Default 2 s.
 	MaxRetryDelay time.Duration
 
-	// NodeTimeout is how long to wait for the answer of one node, and for each step of
-	// connecting to it. Default 200 ms, but at most half of TTL. It must be less than TTL. For a
-	// call with a shorter TTL it is at most half of that.
+	// NodeTimeout is how long a node may take to answer. It bounds only how long a caller waits:
+	// dialling, logins and requests go on under the client's own settings, and a late answer is used
+	// or cleaned up.
+	//
+	// One request to a node that hangs costs at most four NodeTimeouts, which leaves time to try a new
+	// connection, and at most one and a half if the node left its last request unanswered. Time in
+	// this process's own queue does not count while the node keeps answering.
+	//
+	// Default 200 ms, but at most half of TTL. It must be less than TTL. For a call with a shorter TTL
+	// it is at most half of that.
 	NodeTimeout time.Duration
 
 	// DriftFactor is the maximum clock drift between this process and a node, as a
@@ -71,6 +78,18 @@ type Config struct {
 	// have lost a lease. It must be at least the longest TTL that any process uses.
 	// Default 0: off.
 	RestartGuard time.Duration
+
+	// MinReplicas is how many replicas of a node must have confirmed a grant, an extension or a
+	// success (WAIT) before it counts. That takes a second request. Too few within NodeTimeout are
+	// ErrUnavailable. A release does not wait for replicas. Default 0.
+	//
+	// It narrows the window in which a failover loses a lock, and closes it only if the promoted
+	// replica is one that confirmed.
+	MinReplicas int
+
+	// NoPipelining sends each request alone, with its caller's context values, for hooks of the client
+	// that need them. Callers that wait for one key then form no queue: each asks for itself.
+	NoPipelining bool
 
 	// NoFencing disables fencing tokens.
 	NoFencing bool
@@ -104,6 +123,8 @@ func (c Config) Validate() (Config, error) {
 		return c, invalid("Config.DriftFactor is %v: it must be above 0 and below 1; leave it 0 for 0.01", c.DriftFactor)
 	case c.RestartGuard < 0:
 		return c, invalid("Config.RestartGuard is %v: it must not be negative; leave it 0 to disable the guard", c.RestartGuard)
+	case c.MinReplicas < 0:
+		return c, invalid("Config.MinReplicas is %d: it must not be negative; leave it 0 to wait for none", c.MinReplicas)
 	case c.MaxRetries < RetryForever:
 		return c, invalid("Config.MaxRetries is %d: it must be at least 0, or NoRetries, or RetryForever", c.MaxRetries)
 	case len(c.Owner) > owner.MaxLength:

@@ -57,7 +57,7 @@ func (e *AcquisitionError) Error() string {
 	for _, err := range e.context {
 		parts = append(parts, withoutPackage(err))
 	}
-	return fmt.Sprintf("distlock: acquire %q: %s (attempts %d, elapsed %v)%s", e.Key, strings.Join(parts, "; "),
+	return fmt.Sprintf("distlock: acquire %q: %s (attempts %d, elapsed %v)%s", shortKey(e.Key), strings.Join(parts, "; "),
 		e.Attempts, e.Elapsed.Round(time.Millisecond), failedVotes(e.Votes))
 }
 
@@ -93,7 +93,7 @@ func (e *InvalidLockError) Error() string {
 	default:
 		what += ": it expired; extend it earlier or use a longer TTL"
 	}
-	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, e.Key, what, e.Token, failedVotes(e.Votes))
+	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, shortKey(e.Key), what, e.Token, failedVotes(e.Votes))
 }
 
 // Unwrap returns [ErrLost] or [ErrReleased].
@@ -113,7 +113,7 @@ type OperationError struct {
 
 func (e *OperationError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "distlock: %s %q: %s", e.Op, e.Key, withoutPackage(e.verdict))
+	fmt.Fprintf(&b, "distlock: %s %q: %s", e.Op, shortKey(e.Key), withoutPackage(e.verdict))
 	for _, err := range e.context {
 		b.WriteString("; " + withoutPackage(err))
 	}
@@ -132,6 +132,17 @@ func (e *OperationError) Error() string {
 
 // Unwrap returns the errors that e matches.
 func (e *OperationError) Unwrap() []error { return append([]error{e.verdict}, e.context...) }
+
+// shortKey returns a key as errors show it.
+func shortKey(key string) string { return shorten(key, 200) }
+
+// shorten leaves out the middle of a text that has more than limit bytes.
+func shorten(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit/2]+"..."+text[len(text)-limit/2:], "")
+}
 
 // heldBy returns a text that names the owner of a lock. Either argument may be zero: unknown.
 func heldBy(owner string, remaining time.Duration) string {

@@ -10,7 +10,7 @@ import (
 
 // Extend makes the key expire no earlier than ttl from now. The lease ends a little before that,
 // by the allowance for clock drift. If ttl is 0, Extend uses the TTL of the acquisition. It
-// never shortens the lease. It takes up to Config.NodeTimeout.
+// never shortens the lease. It takes one request: see [Config].NodeTimeout.
 //
 // If a majority of the nodes has lost the key, Extend fails with [ErrLost] and the handle is
 // done; still call Release, because other nodes may have the key. If too few nodes answered,
@@ -26,10 +26,11 @@ func (h *Handle) Extend(ctx context.Context, ttl time.Duration) error {
 	if err := h.l.cfg.checkTTL("ttl of Extend", ttl); err != nil {
 		return err
 	}
-	return h.extend(ctx, wholeMillis(ttl))
+	return h.extend(ctx, wholeMillis(ttl), false)
 }
 
-func (h *Handle) extend(ctx context.Context, ttl time.Duration) error {
+// extend makes one extension. If it is automatic, its answers also count after it has returned.
+func (h *Handle) extend(ctx context.Context, ttl time.Duration, automatic bool) error {
 	held, cancel := context.WithCancelCause(ctx) // the end of the lease ends the request
 	defer cancel(nil)
 	defer h.cancelOnEnd(cancel)()
@@ -39,7 +40,7 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration) error {
 		return err
 	}
 	start, startWall := clock.Read()
-	res := h.sendExtend(held, Request{
+	req := Request{
 		Key:          h.redisKey,
 		Token:        h.token,
 		TTL:          ttl,
@@ -49,9 +50,23 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration) error {
 		RepairTTL:    repairTTL,
 		Held:         h.isStillHeld,
 		OnVote:       h.l.onVote(ctx, h.key, h.token, "extend", 0),
-	})
+	}
+	if automatic {
+		req.OnLate = func(res Result) {
+			go func() { // hooks may block
+				if h.isStillHeld() && h.applyExtension(ctx, res, ttl, start, startWall) == nil {
+					h.noteRenewal(start)
+				}
+			}()
+		}
+	}
+	return h.applyExtension(ctx, h.sendExtend(held, req), ttl, start, startWall)
+}
+
+// applyExtension applies the result of an extension that was sent at start, and calls the hook.
+func (h *Handle) applyExtension(ctx context.Context, res Result, ttl time.Duration, start clock.Instant, startWall time.Time) error {
 	validity := h.l.cfg.validity(ttl)
-	err = h.endExtend(ctx, res, start.Add(validity), startWall.Add(validity))
+	err := h.endExtend(ctx, res, start.Add(validity), startWall.Add(validity))
 	if h.l.trace.Extended != nil {
 		h.l.trace.Extended(Event{
 			Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Elapsed: clock.Since(start),
@@ -144,16 +159,26 @@ func (h *Handle) renew(start clock.Instant) {
 	if !start.Before(h.renewUntil) {
 		return
 	}
-	err := h.extend(h.background(), h.ttl) // it belongs to the lease, not to a call
-
+	if h.extend(h.background(), h.ttl, true) == nil { // it belongs to the lease, not to a call
+		h.noteRenewal(start)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.renewAt = start.Add(h.ttl / 3)
-	if err != nil { // unknown: try again within the rest of the lease, sooner towards its end
+	h.renewAt = h.renewedAt.Add(h.ttl / 3)
+	if h.renewedAt.Before(start) { // unknown: try again within the rest of the lease, sooner towards its end
 		now := clock.Now()
-		h.renewAt = now.Add(max(min(h.until.Sub(now)/4, h.l.cfg.RetryDelay), minRenewalDelay))
+		h.renewAt = max(h.renewAt, now.Add(max(min(h.until.Sub(now)/4, h.l.cfg.RetryDelay), minRenewalDelay)))
 	}
 	h.startTimerLocked()
+}
+
+// noteRenewal records the success of the automatic extension that began at start. A further try that
+// is scheduled is not needed any more.
+func (h *Handle) noteRenewal(start clock.Instant) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.renewedAt = max(h.renewedAt, start)
+	h.renewAt = max(h.renewAt, start.Add(h.ttl/3))
 }
 
 // minRenewalDelay is the minimum time between a failed automatic extension and the next.

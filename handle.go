@@ -34,6 +34,7 @@ type Handle struct {
 	onEnd           map[*context.CancelCauseFunc]struct{}
 	timer           *time.Timer   // runs tick; created when first needed
 	renewAt         clock.Instant // next automatic extension, or never
+	renewedAt       clock.Instant // start of the last automatic extension that succeeded; 0 if none
 	renewUntil      clock.Instant // no automatic extension from then on
 	extending       int           // extensions in flight
 	release         releaseState

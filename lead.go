@@ -14,14 +14,17 @@ import (
 // error of fn, nil included.
 //
 // When ctx ends, Lead returns the error of fn, or that of ctx if fn returned nil or was not
-// running. While too few nodes answer, it retries with backoff; [ErrRejected],
-// [ErrInvalidArgument] and [ErrClosed] end it at once. Config.MaxRetries does not matter.
+// running. While too few nodes answer, it retries with backoff, whatever Config.MaxRetries is.
+// [ErrInvalidArgument] and [ErrClosed] end it at once. So does [ErrRejected], until the nodes have
+// accepted a request of this call. From then on it takes a minute of rejections, so that a candidate
+// outlasts a change of password.
 func (l *Locker) Lead(ctx context.Context, key string, fn func(ctx context.Context) error, opts ...Option) error {
 	if fn == nil {
 		return invalid("the function of Lead is nil")
 	}
+	opts = append(renewing(opts), outlastingRejections())
 	for {
-		h, err := l.acquire(ctx, key, math.MaxInt, renewing(opts))
+		h, err := l.acquire(ctx, key, math.MaxInt, opts)
 		if err != nil {
 			if ctx != nil && ctx.Err() != nil {
 				return ctx.Err()

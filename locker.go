@@ -2,6 +2,8 @@ package distlock
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -35,6 +37,10 @@ func New(store Store, cfg Config) (*Locker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r, ok := store.(Replicator); cfg.MinReplicas > 0 && (!ok || r.MinReplicas() < cfg.MinReplicas) {
+		return nil, fmt.Errorf("distlock: Config.MinReplicas: %w: the Store does not wait for %d replicas; see Replicator",
+			errors.ErrUnsupported, cfg.MinReplicas)
+	}
 	l := &Locker{store: store, cfg: cfg, polls: cfg.NoWakeups, closed: make(chan struct{})}
 	if p, ok := store.(Poller); ok {
 		l.polls = l.polls || p.Polls()
@@ -56,9 +62,9 @@ func New(store Store, cfg Config) (*Locker, error) {
 // requests; the others wait at least as long as their own attempts would take. Release hands
 // the lock directly to the first one.
 //
-// An attempt takes up to Config.NodeTimeout, or twice that if the fencing tokens of a quorum
-// differ, and longer if it has to connect first. Acquire fails with an [AcquisitionError], with
-// [ErrInvalidArgument] for an empty key or an invalid option, and with [ErrClosed] after Close.
+// An attempt takes one request, or two if the fencing tokens of a quorum differ; [Config].NodeTimeout
+// bounds each. Acquire fails with an [AcquisitionError], with [ErrClosed] after Close, and with
+// [ErrInvalidArgument] for an invalid option or a key that is empty or, with its prefix, above 1 MiB.
 func (l *Locker) Acquire(ctx context.Context, key string, opts ...Option) (*Handle, error) {
 	return l.acquire(ctx, key, l.cfg.retries(), opts)
 }
@@ -88,16 +94,16 @@ func (l *Locker) WaitForLock(ctx context.Context, key string, timeout time.Durat
 var errNilContext = invalid("the context is nil: pass context.Background()")
 
 // IsLocked reports whether some owner holds key; on a quorum, whether one owner holds it on a
-// majority of the nodes. It takes up to Config.NodeTimeout, but does not wait for nodes that
-// cannot change the answer. It fails with [ErrUnavailable] if too few nodes answered.
+// majority of the nodes. It does not wait for nodes that cannot
+// change the answer. It fails with [ErrUnavailable] if too few nodes answered.
 func (l *Locker) IsLocked(ctx context.Context, key string) (bool, error) {
 	status, err := l.inspect(ctx, key, true)
 	return status.Locked, err
 }
 
-// Inspect returns who holds key, and the answer of each node. It waits for all nodes, up to
-// Config.NodeTimeout, but hardly for one that left its last request unanswered. If too few answered it
-// fails with [ErrUnavailable], and the Status still has their votes.
+// Inspect returns who holds key, and the answer of each node. It waits for all nodes, as
+// [Config].NodeTimeout says, but hardly for one that left its last request unanswered. If too few
+// answered it fails with [ErrUnavailable], and the Status still has their votes.
 func (l *Locker) Inspect(ctx context.Context, key string) (Status, error) {
 	return l.inspect(ctx, key, false)
 }
@@ -132,9 +138,9 @@ func (l *Locker) inspect(ctx context.Context, key string, ownerOnly bool) (Statu
 // calling it again returns nil.
 //
 // Handles stay usable after Close, and automatic extensions continue until the release.
-// Close does not close the Redis clients. It returns an error if a request is still in flight
-// after two seconds, which can happen if Config.NodeTimeout is longer than that or a node of
-// a Redis Cluster does not answer.
+// Close does not close the Redis clients. It returns an error if it still expects an answer after
+// two seconds. It expects none from a node that hangs: those requests end when the client gives up
+// or is closed.
 func (l *Locker) Close() (err error) {
 	l.once.Do(func() {
 		close(l.closed)

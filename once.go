@@ -29,7 +29,7 @@ import (
 // and it is unknown whether it has succeeded elsewhere.
 //
 // Only ctx bounds the wait, also while too few nodes answer. [ErrRejected], [ErrInvalidArgument]
-// and [ErrClosed] end it at once. Config.MaxRetries does not matter.
+// and [ErrClosed] end it as they end [Locker.Lead]. Config.MaxRetries does not matter.
 func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn func(ctx context.Context) error, opts ...Option) (ran bool, err error) {
 	called := clock.Now()
 	if fn == nil {
@@ -38,7 +38,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 	if err := l.checkPeriod(period); err != nil {
 		return false, err
 	}
-	opts = append(renewing(opts), func(t *terms) { t.once = true })
+	opts = append(renewing(opts), outlastingRejections(), func(t *terms) { t.once = true })
 	for {
 		h, err := l.acquire(ctx, key, math.MaxInt, opts)
 		if errors.Is(err, ErrCompleted) {
@@ -112,12 +112,13 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 	if !succeeded {
 		return h.Release(ctx)
 	}
-	for retries := 0; ; retries++ {
+	for retries, began := 0, clock.Now(); ; retries++ {
 		err := h.Complete(ctx, period)
+		transient := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRejected) && clock.Since(began) < rejectionGrace
 		switch isOver := !clock.Now().Before(h.leaseEnd()); {
 		case isOver && err == nil: // others may have run the job before the last node recorded the success
 			return &OperationError{Key: h.key, Op: "complete", verdict: fmt.Errorf("%w before the end of the lease", ErrUnavailable)}
-		case isOver || !errors.Is(err, ErrUnavailable):
+		case isOver || !transient:
 			return err
 		}
 		select {

@@ -11,7 +11,8 @@ func WithTTL(ttl time.Duration) Option {
 }
 
 // WithAutoExtend extends the lease in the background, every third of its TTL, until it is
-// released or lost.
+// released or lost. An extension that gets no answer in time is tried again, and its answer still
+// counts for as long as the lease lasts.
 func WithAutoExtend() Option {
 	return func(t *terms) {
 		if !t.renew { // WithMaxHold may come before it
@@ -33,6 +34,7 @@ type terms struct {
 	renew            bool          // extend the lease automatically
 	maxHold          time.Duration // for how long after the acquisition
 	once             bool          // a success of another owner ends the wait
+	rejections       *rejections   // nil if the first one ends the wait
 }
 
 func (c *Config) terms(opts []Option) (terms, error) {

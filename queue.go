@@ -22,6 +22,10 @@ type queue struct {
 	leader    *acquisition
 	followers []*acquisition
 
+	// sibling is the next queue of the same key. With Config.NoPipelining each caller has its own,
+	// because a hook of the client may turn one key into different ones for different callers.
+	sibling *queue
+
 	nextAttempt clock.Instant // of the leader; during an attempt: never, unless a wake-up or a new caller has set it
 	attempts    int           // that have ended, of all leaders
 	busy        time.Duration // time that they took in all
@@ -40,8 +44,8 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	start := qs.streaks.pauseEnd(a.redisKey, now)
 	a.signal = make(chan struct{}, 1)
 	q := qs.byKey[a.redisKey]
-	if q == nil {
-		q = &queue{leader: a, nextAttempt: start}
+	if q == nil || a.l.cfg.NoPipelining {
+		q = &queue{leader: a, nextAttempt: start, sibling: q}
 		if qs.byKey == nil {
 			qs.byKey = make(map[string]*queue)
 		}
@@ -151,6 +155,7 @@ func (qs *queues) record(a *acquisition, now clock.Instant) {
 	}
 	q.attemptEnded(now)
 	for _, f := range q.followers {
+		f.rejections.note(a.last.Verdict)
 		if f.isSettled(a.last) {
 			f.state, f.last = done, a.last
 			f.wake()
@@ -193,7 +198,7 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 		i := slices.Index(q.followers, a)
 		q.followers = slices.Delete(q.followers, i, i+1)
 	case len(q.followers) == 0:
-		delete(qs.byKey, a.redisKey)
+		qs.remove(a.redisKey, q)
 		unsubscribe = q.unsubscribe
 	default:
 		next := max(0, slices.IndexFunc(q.followers, func(f *acquisition) bool { return f.state == waiting }))
@@ -211,6 +216,19 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 	qs.mu.Unlock()
 	if unsubscribe != nil {
 		unsubscribe()
+	}
+}
+
+func (qs *queues) remove(key string, q *queue) {
+	first := qs.byKey[key]
+	link := &first
+	for *link != q {
+		link = &(*link).sibling
+	}
+	if *link = q.sibling; first == nil {
+		delete(qs.byKey, key)
+	} else {
+		qs.byKey[key] = first
 	}
 }
 
@@ -243,7 +261,7 @@ func (qs *queues) released(key string, othersWait bool) {
 	defer qs.mu.Unlock()
 	now := clock.Now()
 	qs.streaks.release(key, othersWait, now)
-	if q := qs.byKey[key]; q != nil {
+	for q := qs.byKey[key]; q != nil; q = q.sibling {
 		q.nextAttempt = qs.streaks.pauseEnd(key, now)
 		q.leader.wake()
 	}
@@ -253,7 +271,7 @@ func (qs *queues) released(key string, othersWait bool) {
 func (qs *queues) wake(key string) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if q := qs.byKey[key]; q != nil {
+	for q := qs.byKey[key]; q != nil; q = q.sibling {
 		q.attemptBy(clock.Now())
 	}
 }
@@ -261,11 +279,13 @@ func (qs *queues) wake(key string) {
 // notified is called when the nodes report that the lock is free. They may do so again and
 // again without granting it, while votes are split or nodes abstain. So that counts only
 // after a release, or if the lock was held before.
-func (qs *queues) notified(q *queue, released bool) {
+func (qs *queues) notified(key string, released bool) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if released || q.last.isHeld() {
-		q.attemptBy(clock.Now())
+	for q := qs.byKey[key]; q != nil; q = q.sibling {
+		if q.last != nil && (released || q.last.isHeld()) {
+			q.attemptBy(clock.Now())
+		}
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 // Release ends the lease and deletes the key. The lease is over as soon as Release is called,
-// whatever it returns. It ignores the end of ctx, and takes up to Config.NodeTimeout; up to
-// twice that if a single node does not answer an extension in flight.
+// whatever it returns. It ignores the end of ctx, and takes one request: see
+// [Config].NodeTimeout.
 //
 // If the lease had ended before, Release returns [ErrLost], and does not touch the key of
 // another owner. If too few nodes answered, it returns [ErrUnavailable]: the library deletes
@@ -138,7 +138,7 @@ func (h *Handle) askRelease(ctx context.Context, req Request, lost bool) Result 
 		h.l.queues.released(h.redisKey, false)
 		return res
 	}
-	if !lost && !req.Repeated {
+	if !lost && !req.Repeated && h.l.cfg.handsOver() {
 		if next := h.l.queues.offer(h.redisKey, h.handOvers+1); next != nil {
 			return h.handOver(ctx, req, next)
 		}
@@ -147,6 +147,10 @@ func (h *Handle) askRelease(ctx context.Context, req Request, lost bool) Result 
 	h.l.queues.released(h.redisKey, !lost && res.Verdict == Agreed && (res.Woken || h.l.polls))
 	return res
 }
+
+// handsOver reports whether one request may release a lock and acquire it for the next caller. A
+// release must not wait for replicas, and a request has the context of only one caller.
+func (c *Config) handsOver() bool { return c.MinReplicas == 0 && !c.NoPipelining }
 
 // maxHandOvers is how many times in a row a lock is handed over within this process. Then it
 // is released, so that other processes can get it.

@@ -13,9 +13,9 @@ import (
 // single and redlock implement it for Redis.
 //
 // Each method sends a request to all nodes and returns as soon as no further answer can
-// change the verdict, at the latest after Request.NodeTimeout. If ctx ends earlier, it
-// returns the result so far, or waits for the answer of a single node. A method that fails cleans up in the background: a failed
-// Acquire leaves no key on a node that answers. All methods are safe for concurrent use.
+// change the verdict, at the latest when the time that [Config].NodeTimeout describes is over. If
+// ctx ends earlier, it returns the result so far. A method that fails cleans up in the background: a
+// failed Acquire leaves no key on a node that answers. All methods are safe for concurrent use.
 // Release works after Close.
 type Store interface {
 	// Acquire sets the key on the nodes where it is free. The verdict is Agreed, with a
@@ -73,6 +73,13 @@ type Poller interface {
 	Polls() bool
 }
 
+// A Replicator is a [Store] that can wait for replicas. Config.MinReplicas needs one.
+type Replicator interface {
+	// MinReplicas returns how many replicas of a node confirm an Acquire, Extend or Complete before
+	// the node's vote counts.
+	MinReplicas() int
+}
+
 // A Request is what a [Locker] asks of a [Store]. Fields that an operation does not use are
 // zero.
 type Request struct {
@@ -128,6 +135,13 @@ type Request struct {
 	// NeedsSuccess, for Inspect, means that the caller depends on Result.Succeeded. A node that
 	// cannot keep a record of successes for this key must reject the request.
 	NeedsSuccess bool
+
+	// Context, for Await, has the values of the caller's context. Its end does not matter.
+	Context context.Context
+
+	// OnLate, for Extend, may be called once if answers that came too late for the result make the
+	// verdict Agreed or Denied. It may be nil, and does not block.
+	OnLate func(Result)
 
 	// OnVote is called with the answer of each node, unless it is nil. Late answers come
 	// after the operation has returned, from other goroutines.
@@ -233,7 +247,7 @@ func (v Vote) format(outcome string) string {
 		s += ", the key is gone"
 	}
 	if v.Err != nil {
-		s += ": " + v.Err.Error()
+		s += ": " + shorten(v.Err.Error(), 1200) // it may repeat the key
 	}
 	return s
 }

@@ -37,7 +37,8 @@ type Trace struct {
 	// Event.Err the error of the call.
 	GaveUp func(Event)
 
-	// Extended is called after each extension, manual or automatic, failed or not.
+	// Extended is called after each extension, manual or automatic, failed or not. It is called
+	// again if late answers decide an automatic extension that had failed.
 	Extended func(Event)
 
 	// Lost is called when a lease ends without a release.

@@ -44,8 +44,9 @@ type Server struct {
 }
 
 // Locker returns a Locker that shares the locks of s with all others. In a test, each can stand for a
-// process of its own.
+// process of its own. It ignores Config.MinReplicas and Config.NoPipelining.
 func (s *Server) Locker(cfg distlock.Config) (*distlock.Locker, error) {
+	cfg.NoPipelining = false
 	return distlock.New(s.Store(), cfg)
 }
 

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"context"
+	"math"
 	"errors"
 	"fmt"
 	"slices"
@@ -165,6 +166,9 @@ func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Find
 	}
 	return nil, nil
 }
+
+// MinReplicas implements [distlock.Replicator]. No failover can lose a lock, so any number is met.
+func (s *store) MinReplicas() int { return math.MaxInt }
 
 // Close implements [distlock.Store].
 func (s *store) Close() error { return nil }

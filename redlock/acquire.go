@@ -104,6 +104,7 @@ func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quor
 	released := make(chan struct{}, len(s.nodes))
 	granted := 0
 	for i, n := range s.nodes {
+		n.Disown(req.Token)
 		r := grant.replies[i]
 		abstained := copies && r.Outcome == distlock.Abstained // it may refuse before it votes again
 		switch {
@@ -115,7 +116,7 @@ func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quor
 			granted++
 			n.Start(ctx, call, func(r node.Reply) {
 				if copies && r.Outcome == distlock.Unreachable {
-					n.Abandon(req.Key, req.Token, req.TTL)
+					n.Abandon(ctx, req.Key, req.Token, req.TTL)
 				}
 				released <- struct{}{}
 			})

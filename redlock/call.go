@@ -16,29 +16,33 @@ import (
 type quorumCall struct {
 	nodes    []*node.Node
 	requests []*node.Request
+	key      string
 	began    time.Time
 	onVote   func(distlock.Vote)
 
 	count     func(node.Reply) ballot         // what an answer counts as
 	certain   func(replies []node.Reply) bool // decides instead of the tally, if not nil
 	late      func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
+	onLate    func(distlock.Result)           // gets the verdict that late answers make of Unanswered, if not nil
 	allNodes  bool                            // wait for every node
 	graceTime time.Duration                   // how long the rest may take once a majority has answered; 0: see mayEndEarly
 
-	mu      sync.Mutex
-	tally   tally
-	replies []node.Reply
-	known   []bool // which nodes have answered
-	verdict distlock.Verdict
-	closed  bool // decided, or given up
-	decided chan struct{}
-	grace   *time.Timer // ends the wait for silent nodes
+	mu       sync.Mutex
+	tally    tally
+	replies  []node.Reply
+	known    []bool // which nodes have answered
+	verdict  distlock.Verdict
+	closed   bool // decided, or given up
+	timedOut bool // onVote has had the nodes that did not answer
+	decided  chan struct{}
+	grace    *time.Timer // ends the wait for silent nodes
 }
 
 func (s *store) newCall(req *distlock.Request) *quorumCall {
 	return &quorumCall{
 		nodes:    s.nodes,
 		requests: make([]*node.Request, len(s.nodes)),
+		key:      req.Key,
 		began:    time.Now(),
 		onVote:   req.OnVote,
 		count:    countReply,
@@ -68,7 +72,7 @@ func (q *quorumCall) isOpen() bool {
 // add counts the answer of node i.
 func (q *quorumCall) add(i int, r node.Reply) {
 	q.mu.Lock()
-	late := q.closed
+	late, voted := q.closed, q.timedOut
 	if !late {
 		q.replies[i], q.known[i] = r, true
 		q.allNodes = q.allNodes || owner.IsCompleted(r.Owner) // to copy the success to those that lack it
@@ -88,8 +92,23 @@ func (q *quorumCall) add(i int, r node.Reply) {
 	if late && q.late != nil {
 		q.late(i, r)
 	}
-	if q.onVote != nil {
+	if late && q.onLate != nil {
+		q.countLate(i, r)
+	}
+	if q.onVote != nil && !voted {
 		q.onVote(q.nodes[i].Vote(r))
+	}
+}
+
+// countLate counts an answer that came after the wait had ended, and calls onLate if it decides.
+func (q *quorumCall) countLate(i int, r node.Reply) {
+	q.mu.Lock()
+	before := q.tally.settled()
+	q.tally.add(q.count(r))
+	after := q.tally.settled()
+	q.mu.Unlock()
+	if after != before && (after == distlock.Agreed || after == distlock.Denied) {
+		q.onLate(distlock.Result{Verdict: after, Votes: []distlock.Vote{q.nodes[i].Vote(r)}})
 	}
 }
 
@@ -109,7 +128,7 @@ func (q *quorumCall) mayEndEarly() bool {
 		return false
 	}
 	for i, n := range q.nodes {
-		if !q.known[i] && !n.Silent() && q.graceTime == 0 {
+		if !q.known[i] && !n.Silent(q.key) && q.graceTime == 0 {
 			return false
 		}
 	}
@@ -131,22 +150,25 @@ var errNotAwaited = errors.New("not awaited: the other nodes decided")
 func (q *quorumCall) wait(ctx context.Context) distlock.Verdict {
 	reason := node.Wait(ctx, q.decided, q.requests...)
 	q.mu.Lock()
-	defer q.mu.Unlock()
 	if q.grace != nil {
 		q.grace.Stop()
 	}
-	if !q.closed {
+	gaveUp := !q.closed // the verdict may have come at the same moment
+	if gaveUp {
 		q.close(q.tally.settled())
-	} else {
-		reason = nil // the verdict came at the same moment
+		q.timedOut = ctx.Err() == nil
 	}
+	q.mu.Unlock()
 	for i, r := range q.requests {
 		switch {
 		case q.known[i]:
-		case reason == nil || r == nil:
+		case !gaveUp || r == nil:
 			q.replies[i] = node.Reply{Err: errNotAwaited}
 		default:
-			q.replies[i] = q.nodes[i].GiveUp(r, reason)
+			q.replies[i] = r.GiveUp(reason)
+			if q.timedOut && q.onVote != nil {
+				q.onVote(q.nodes[i].Vote(q.replies[i]))
+			}
 		}
 	}
 	return q.verdict

@@ -16,7 +16,7 @@ func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Resul
 // repair says, but only after a quorum has confirmed the token in this very call: then no other owner can have a majority.
 func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.Call, repair *distlock.Request) *quorumCall {
 	q := s.newCall(req)
-	q.tally.lease = true
+	q.tally.lease, q.onLate = true, req.OnLate
 	q.late = func(i int, r node.Reply) {
 		if r.Absent && q.verdict == distlock.Agreed {
 			s.nodes[i].Repair(ctx, repair)
@@ -36,7 +36,7 @@ func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.C
 func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Result {
 	q := s.newRelease(&req)
 	q.ask(ctx, node.Release(&req))
-	return s.released(q)
+	return s.released(q, req.Token)
 }
 
 // Complete implements [distlock.Completer]. Nodes that lack the key get it, too, so that a minority may lose it
@@ -49,8 +49,8 @@ func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
 		for i, r := range q.replies {
 			if r.Outcome != distlock.Refused {
-				s.nodes[i].Abandon(req.Key, req.Token, req.TTL) // first, so that a late request finds no lock to complete
-				s.nodes[i].Abandon(req.Key, req.Completed, req.TTL)
+				s.nodes[i].Abandon(ctx, req.Key, req.Token, req.TTL) // first, so that a late request finds no lock to complete
+				s.nodes[i].Abandon(ctx, req.Key, req.Completed, req.TTL)
 			}
 		}
 	}
@@ -71,7 +71,12 @@ func (s *store) newRelease(req *distlock.Request) *quorumCall {
 }
 
 // released is the result of a release that has a verdict.
-func (s *store) released(q *quorumCall) distlock.Result {
+func (s *store) released(q *quorumCall, token string) distlock.Result {
+	for i, n := range s.nodes {
+		if !q.known[i] {
+			n.Disown(token)
+		}
+	}
 	res := q.result()
 	if s.shared.Load() && res.Verdict == distlock.Denied && q.tally.got[yes] > 0 {
 		res.Verdict = distlock.Agreed // the first request deleted the key for the other clients of its server
@@ -102,5 +107,5 @@ func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func
 	} else {
 		go conclude() // a release does not wait for the rest of an acquisition
 	}
-	return s.released(release)
+	return s.released(release, req.Token)
 }

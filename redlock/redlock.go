@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -39,14 +40,14 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 	}
 	s := new(store)
 	for i, client := range clients {
-		if err := node.Check(client, fmt.Sprintf("clients[%d]", i), cfg); err != nil {
+		if err := node.Validate(client, fmt.Sprintf("clients[%d]", i), cfg); err != nil {
 			return nil, err
 		}
 		if first := indexOf(clients[:i], client); first >= 0 {
 			return nil, fmt.Errorf("%w: clients[%d] and clients[%d] are one client: its node would vote twice; give each master once",
 				distlock.ErrInvalidArgument, first, i)
 		}
-		s.nodes = append(s.nodes, node.New(client, i))
+		s.nodes = append(s.nodes, node.New(client, i, cfg))
 	}
 	return distlock.New(s, cfg)
 }
@@ -68,6 +69,9 @@ type store struct {
 	shared atomic.Bool // several clients lead to one server
 }
 
+// MinReplicas implements [distlock.Replicator].
+func (s *store) MinReplicas() int { return s.nodes[0].MinReplicas() }
+
 // Polls implements [distlock.Poller].
 func (s *store) Polls() bool {
 	return !slices.ContainsFunc(s.nodes, (*node.Node).CanNotify)
@@ -75,7 +79,7 @@ func (s *store) Polls() bool {
 
 // Check implements [distlock.Checker].
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	return node.Examine(ctx, s.nodes, cfg)
+	return diagnose.Examine(ctx, s.nodes, cfg)
 }
 
 // Close implements [distlock.Store].

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -29,10 +30,10 @@ import (
 // New returns [distlock.ErrInvalidArgument] for a nil client, a multi-database client, and a bad field
 // of cfg.
 func New(client redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-	if err := node.Check(client, "client", cfg); err != nil {
+	if err := node.Validate(client, "client", cfg); err != nil {
 		return nil, err
 	}
-	return distlock.New(&store{node.New(client, 0)}, cfg)
+	return distlock.New(&store{node.New(client, 0, cfg)}, cfg)
 }
 
 // A store is what package distlock asks of one node.
@@ -40,11 +41,11 @@ type store struct{ node *node.Node }
 
 // Acquire implements [distlock.Store].
 func (s *store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.finishAcquire(&req, s.node.Do(ctx, node.Acquire(&req)))
+	return s.finishAcquire(ctx, &req, s.node.Do(ctx, node.Acquire(&req)))
 }
 
 // finishAcquire is the result of an acquisition that the node answered with r.
-func (s *store) finishAcquire(req *distlock.Request, r node.Reply) distlock.Result {
+func (s *store) finishAcquire(ctx context.Context, req *distlock.Request, r node.Reply) distlock.Result {
 	res := s.result(req, r)
 	if res.Verdict == distlock.Agreed {
 		res.FencingToken = r.Counter
@@ -52,14 +53,18 @@ func (s *store) finishAcquire(req *distlock.Request, r node.Reply) distlock.Resu
 	}
 	res.Remaining, res.Owner = max(r.Remaining, r.VotesIn), r.Owner
 	if r.MaySet {
-		s.node.Abandon(req.Key, req.Token, req.TTL)
+		s.node.Abandon(ctx, req.Key, req.Token, req.TTL)
 	}
 	return res
 }
 
 // Extend implements [distlock.Store].
 func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.result(&req, s.node.Do(ctx, node.Extend(&req)))
+	return s.result(&req, s.node.DoOrLater(ctx, node.Extend(&req), func(r node.Reply) {
+		if req.OnLate != nil && r.Outcome != distlock.Unreachable {
+			req.OnLate(s.result(&distlock.Request{}, r)) // OnVote has had this node's vote
+		}
+	}))
 }
 
 // Release implements [distlock.Store].
@@ -85,7 +90,7 @@ func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 // HandOver implements [distlock.Store].
 func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
 	r := s.node.Do(ctx, node.HandOver(&req))
-	granted(s.finishAcquire(req.Successor, r))
+	granted(s.finishAcquire(ctx, req.Successor, r))
 	return s.released(&req, *r.Released)
 }
 
@@ -126,12 +131,15 @@ func (s *store) result(req *distlock.Request, r node.Reply) distlock.Result {
 	return distlock.Result{Verdict: verdict, Votes: []distlock.Vote{vote}, Woken: r.Notified}
 }
 
+// MinReplicas implements [distlock.Replicator].
+func (s *store) MinReplicas() int { return s.node.MinReplicas() }
+
 // Polls implements [distlock.Poller].
 func (s *store) Polls() bool { return !s.node.CanNotify() }
 
 // Check implements [distlock.Checker].
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	return node.Examine(ctx, []*node.Node{s.node}, cfg)
+	return diagnose.Examine(ctx, []*node.Node{s.node}, cfg)
 }
 
 // Close implements [distlock.Store].

@@ -6,6 +6,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/redistest"
 )
@@ -15,6 +16,6 @@ func TestWaitersPollOnlyBehindARing(t *testing.T) {
 	_, clients := redistest.Minis(t, 1)
 	ring := redis.NewRing(&redis.RingOptions{})
 	defer ring.Close()
-	require.True(t, (&store{node.New(ring, 0)}).Polls())
-	require.False(t, (&store{node.New(clients[0], 0)}).Polls())
+	require.True(t, (&store{node.New(ring, 0, distlock.Config{})}).Polls())
+	require.False(t, (&store{node.New(clients[0], 0, distlock.Config{})}).Polls())
 }

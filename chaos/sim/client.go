@@ -19,6 +19,7 @@ type client struct {
 	name           string
 	locker         *distlock.Locker
 	nodeTimeout    time.Duration // Config.NodeTimeout
+	readTimeout    time.Duration // of its go-redis clients
 	deadlineOffset time.Duration // between the deadlines of requests to successive nodes; may be negative
 	running        sync.WaitGroup
 	ctx            context.Context // ends when the client is killed
@@ -169,11 +170,11 @@ func (c *client) onAcquired(e distlock.Event) {
 	c.attemptCounts[e.Token] = e.Attempt
 }
 
-// callBound returns how long an operation may take: the retries after a split vote, two phases,
-// each with a second request if the connection may be dead, and the release of the votes.
+// callBound returns how long an operation may take: the retries after a split vote, two phases
+// of four node timeouts each, and the release of the votes.
 func (c *client) callBound() time.Duration {
 	const release = 100 * time.Millisecond
-	return c.nodeTimeout + 2*c.nodeTimeout*9/4 + min(release, c.nodeTimeout) + time.Millisecond
+	return c.nodeTimeout + 2*4*c.nodeTimeout + min(release, c.nodeTimeout) + time.Millisecond
 }
 
 // until returns the end of a lease in the time of the history. If ValidUntil has not changed, it

@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"container/heap"
-	"context"
 	"encoding"
 	"io"
 	"math/rand/v2"
@@ -18,7 +17,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/twin"
-	locknode "github.com/lilith/distlock/internal/node"
 )
 
 // A network is the event queue of a simulation. Everything that happens between clients and nodes
@@ -90,7 +88,7 @@ func marshalArgs(args []any) []any {
 
 // roundTrip sends a command and waits for the reply or the deadline, like a socket. go-redis calls
 // it on the goroutine of the request.
-func (n *network) roundTrip(ctx context.Context, c *client, to *node, cmd redis.Cmder) error {
+func (n *network) roundTrip(c *client, to *node, cmd redis.Cmder) error {
 	c.waitUnpausedFor(to)
 	if c.isDead() {
 		return net.ErrClosed
@@ -101,20 +99,14 @@ func (n *network) roundTrip(ctx context.Context, c *client, to *node, cmd redis.
 	}
 	r := &request{client: c, node: to, args: marshalArgs(cmd.Args()), replied: make(chan reply, 1)}
 	n.post(r)
-	// go-redis waits for one step of the request's time.
-	var expired <-chan time.Time
-	if deadline, ok := ctx.Deadline(); ok {
-		// Each node has a different deadline, because Go fires timers of the same instant in any
-		// order.
-		timer := time.NewTimer(time.Until(deadline)/locknode.Steps + time.Duration(to.index+1)*c.deadlineOffset + skew())
-		defer timer.Stop()
-		expired = timer.C
-	}
+	// Each node has a different deadline, because Go fires timers of the same instant in any order.
+	expired := time.NewTimer(c.readTimeout + time.Duration(to.index+1)*c.deadlineOffset + skew())
+	defer expired.Stop()
 	select {
 	case a := <-r.replied:
 		c.waitUnpausedFor(to)
 		return twin.Answer(cmd, a.value, a.err)
-	case <-expired:
+	case <-expired.C:
 	}
 	c.waitUnpausedFor(to)
 	select { // the reply arrived while the client was paused

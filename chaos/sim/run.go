@@ -174,6 +174,8 @@ func (r *run) startClient(index, successor int) error {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	workers := c.newWorkers(r.config.Workers[index], successor)
 	c.deadlineOffset = time.Duration(2*workers[0].rand.IntN(2)-1) * time.Microsecond
+	// go-redis gives up before the caller does, or long after.
+	c.readTimeout = []time.Duration{c.nodeTimeout * 3 / 2, 10 * c.nodeTimeout}[workers[0].rand.IntN(2)]
 	if successor > 0 {
 		c.name += fmt.Sprintf(".%d", successor)
 	}
@@ -182,7 +184,7 @@ func (r *run) startClient(index, successor int) error {
 	clients := make([]redis.UniversalClient, len(r.nodes))
 	for i, d := range r.nodes {
 		pooled := pool[i][r.pooledClients]
-		pooled.handle = func(ctx context.Context, cmd redis.Cmder) error { return r.net.roundTrip(ctx, c, d, cmd) }
+		pooled.handle = func(_ context.Context, cmd redis.Cmder) error { return r.net.roundTrip(c, d, cmd) }
 		pooled.dial = func(ctx context.Context) (net.Conn, error) { return r.net.subscribe(ctx, c, d) }
 		clients[i] = pooled.client
 	}

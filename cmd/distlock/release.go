@@ -63,7 +63,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	var requests sync.WaitGroup
 	for i, client := range conn.clients {
 		requests.Go(func() {
-			n := node.New(client, i)
+			n := node.New(client, i, distlock.Config{})
 			defer n.Close()
 			replies[i] = n.Do(ctx, call)
 			votes[i] = n.Vote(replies[i])

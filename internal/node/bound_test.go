@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // bounded requires that f returns long before go-redis's own timeouts, of 3 s and more for each step, would
@@ -84,12 +85,12 @@ func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
 				for name, call := range calls {
 					bounded(t, func() { requireNoVote(t, n.Do(background, call(shortRequest("mine"))), "") })
 					r := n.Start(background, call(shortRequest("mine")), func(node.Reply) {})
-					bounded(t, func() { require.ErrorIs(t, node.Wait(background, nil, r), node.ErrNoAnswer, name) })
+					bounded(t, func() { require.ErrorIs(t, node.Wait(background, nil, r), transport.ErrTimeout, name) })
 				}
-				require.True(t, n.Silent())
+				require.True(t, n.Silent(key))
 				server.Thaw()
 				eventually(t, func() bool { return n.Do(background, node.Inspect(request(""))).Err == nil })
-				require.False(t, n.Silent())
+				require.False(t, n.Silent(key))
 			})
 		}
 	}
@@ -128,7 +129,7 @@ func TestAServerThatDoesNotAcceptCostsTheNodeTimeout(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := node.New(closing(t, redis.NewClient(&redis.Options{
 				Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return nil, dial(ctx) },
-			})), 0)
+			})), 0, distlock.Config{})
 			for range 2 {
 				requireNoVote(t, doUntil(t, n, "within 100ms"), "within 100ms")
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -24,9 +25,34 @@ const (
 // A leftover is a key that the node may hold, or may come to hold once it reads what was sent to it,
 // and that no caller wants.
 type leftover struct {
+	ctx        context.Context // of its caller; only the values count
 	key, token string
 	ttl        time.Duration
 	until      clock.Instant // then it is dropped, because its key has expired
+}
+
+// Abandon deletes the lock of a token that no caller wants, also if a request that sets it is still
+// in flight. It does so in the background, until the node answers or the key has expired.
+func (n *Node) Abandon(ctx context.Context, key, token string, ttl time.Duration) {
+	if n.mayHave(token) {
+		n.abandoned.add(token)
+		n.cleanup.add(leftover{ctx: ctx, key: key, token: token, ttl: ttl})
+	}
+}
+
+// Disown notes that nobody waits for the release of token any more. An acquisition that meets the
+// token removes it.
+func (n *Node) Disown(token string) { n.disowned.add(token) }
+
+// mayHave reports whether a request that sets the key for token may have left for the node.
+func (n *Node) mayHave(token string) bool { return !n.unsent.has(token) || n.resent.has(token) }
+
+func (n *Node) hasGivenUp(token string) bool { return n.abandoned.has(token) || n.disowned.has(token) }
+
+// isOwnLeftover reports whether an acquisition was refused because of a token that this process has
+// given up.
+func (n *Node) isOwnLeftover(reply Reply) bool {
+	return reply.Outcome == distlock.Refused && n.hasGivenUp(reply.Owner)
 }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
@@ -91,7 +117,7 @@ func (c *cleanup) take(final bool) []leftover {
 	now := clock.Now()
 	var batch []leftover
 	for len(c.leftovers) > 0 && (final || len(batch) < cleanupBatch) {
-		if l := c.leftovers[0]; now.Before(l.until) {
+		if l := c.leftovers[0]; now.Before(l.until) && c.n.mayHave(l.token) {
 			batch = append(batch, l)
 		}
 		c.leftovers = c.leftovers[1:]
@@ -105,24 +131,26 @@ func (c *cleanup) take(final bool) []leftover {
 
 // release returns the leftovers that the node did not release.
 func (c *cleanup) release(batch []leftover) (left []leftover) {
-	var mu sync.Mutex
-	var requests sync.WaitGroup
-	for _, l := range batch {
-		call := Release(&distlock.Request{
-			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: true,
-		})
-		call.background = true
-		requests.Add(1)
-		c.n.Start(context.Background(), call, func(r Reply) {
-			defer requests.Done()
-			if r.Outcome == distlock.Unreachable && !r.Rejected && !errors.Is(r.Err, redis.ErrClosed) {
-				mu.Lock()
-				defer mu.Unlock()
-				left = append(left, l)
+	requests, settled := make([]*Request, len(batch)), make([]atomic.Bool, len(batch))
+	var answers atomic.Int64
+	done := make(chan struct{})
+	for i, l := range batch {
+		op := newRelease(&distlock.Request{Key: l.key, Token: l.token, TTL: l.ttl, Abandon: true, Wake: true})
+		op.isCleanup = true
+		requests[i] = c.n.Start(l.ctx, &Call{op: op, timeout: cleanupTimeout}, func(r Reply) {
+			hopeless := r.Rejected && !redis.IsAuthError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
+			settled[i].Store(r.Outcome != distlock.Unreachable || hopeless)
+			if answers.Add(1) == int64(len(batch)) {
+				close(done)
 			}
 		})
 	}
-	requests.Wait()
+	_ = Wait(context.Background(), done, requests...)
+	for i, l := range batch {
+		if !settled[i].Load() {
+			left = append(left, l)
+		}
+	}
 	return left
 }
 

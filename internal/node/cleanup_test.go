@@ -28,13 +28,13 @@ func TestAnAbandonedLockStaysReleased(t *testing.T) {
 	server := redistest.Start(t)
 	n := newNode(t, server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	awaitTombstone(server, key, "mine")
 	require.Nil(t, server.Do("GET", key))
 	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("mine"))).Outcome, "a late copy")
 	requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
 
-	n.Abandon(key, "another", time.Hour)
+	n.Abandon(background, key, "another", time.Hour)
 	awaitTombstone(server, key, "another")
 	require.Equal(t, "theirs", server.Do("GET", key))
 }
@@ -48,9 +48,9 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 	server.Freeze()
 	require.Equal(t, distlock.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
 	for i := range 200 {
-		n.Abandon(fmt.Sprint("key ", i), "mine", time.Hour)
+		n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
 	}
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	server.Thaw()
 	awaitTombstone(server, key, "mine")
 	for i := range 200 {
@@ -71,7 +71,7 @@ func TestAnAbandonedLockIsReleasedOnceAServerIsBack(t *testing.T) {
 		},
 	})))
 	server.Kill()
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	eventually(t, func() bool { return dials.Load() >= 3 }, "the clean-up does not retry")
 	server.Restart()
 	awaitTombstone(server, key, "mine")
@@ -97,7 +97,7 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 			r := n.Do(background, node.HandOver(req))
 			require.Equal(t, distlock.Unreachable, r.Released.Outcome)
 			if r.MaySet {
-				n.Abandon(key, "next", time.Hour) // as its store does
+				n.Abandon(background, key, "next", time.Hour) // as its store does
 			}
 			s.Thaw()
 		},
@@ -135,7 +135,7 @@ func TestCleanUpPausesBetweenAttemptsThatFailAtOnce(t *testing.T) {
 	t.Parallel()
 	client, dials := countDials(t)
 	n := newNode(t, client)
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	eventually(t, func() bool { return dials.Load() >= 3 })
 	began, first := time.Now(), dials.Load()
 	eventually(t, func() bool { return time.Since(began) > 500*time.Millisecond })
@@ -146,9 +146,9 @@ func TestCleanUpPausesBetweenAttemptsThatFailAtOnce(t *testing.T) {
 func TestCleanUpEndsWithItsClient(t *testing.T) {
 	t.Parallel()
 	client := redistest.Start(t).Client()
-	n := node.New(client, 0)
+	n := node.New(client, 0, distlock.Config{})
 	require.NoError(t, client.Close())
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	require.ErrorIs(t, n.Do(background, node.Acquire(request("mine"))).Err, redis.ErrClosed)
 	// TestMain fails if the goroutine is still running.
 }
@@ -156,12 +156,12 @@ func TestCleanUpEndsWithItsClient(t *testing.T) {
 func TestCloseMakesOneMoreAttempt(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	n := node.New(server.Client(), 0)
+	n := node.New(server.Client(), 0, distlock.Config{})
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 	for i := range 100 {
-		n.Abandon(fmt.Sprint("key ", i), "mine", time.Hour)
+		n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
 	}
-	n.Abandon(key, "mine", time.Hour)
+	n.Abandon(background, key, "mine", time.Hour)
 	began := time.Now()
 	require.NoError(t, n.Close())
 	if time.Since(began) < 500*time.Millisecond { // the attempt has not timed out, so Close waited for it
@@ -172,7 +172,7 @@ func TestCloseMakesOneMoreAttempt(t *testing.T) {
 	// A handle stays usable.
 	requireGranted(t, n.Do(background, node.Acquire(request("next"))))
 	requireGranted(t, n.Do(background, node.Release(request("next"))))
-	n.Abandon(key, "after close", time.Hour)
+	n.Abandon(background, key, "after close", time.Hour)
 	awaitTombstone(server, key, "after close")
 }
 
@@ -183,11 +183,11 @@ func TestCloseIsBoundedWhileTheServerHangs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := redistest.Start(t)
-			n := node.New(newClient(t, server), 0)
+			n := node.New(newClient(t, server), 0, distlock.Config{})
 			requireGranted(t, n.Do(background, node.Inspect(request(""))))
 			server.Freeze()
 			for i := range 500 {
-				n.Abandon(fmt.Sprint("key ", i), "mine", time.Hour)
+				n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
 			}
 			n.Subscribe(request(""), func(string) {})
 			n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})

@@ -2,41 +2,24 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
-// failed is the reply of a request that ended with an error.
-func (n *Node) failed(r *Request) Reply {
-	err, full := r.err, n.poolIsFull()
-	reply := Reply{Rejected: isPermanent(err), Err: err}
-	switch {
-	case isAnswer(err): // the scripts change nothing before they may fail
-	case !r.isWritten() && isTimeout(err) && full:
-		reply.Err = fmt.Errorf("no free connection within %v: the program itself uses all %d of the client's pool; raise its PoolSize",
-			r.call.timeout, n.client.(*redis.Client).Options().PoolSize)
-	case !r.isWritten() && isTimeout(err):
-		reply.Err = fmt.Errorf("no connection within %v", r.call.timeout) // err may be "context canceled", which misleads
-	case isTimeout(err):
-		reply.Err = fmt.Errorf("no answer within %v", r.call.timeout)
-	}
-	reply.Err = n.explain(reply.Err, r.call.key)
-	reply.MaySet = r.isWritten() && !isAnswer(err)
-	return reply
+// failed returns the reply to a request for key that ended with err.
+func (n *Node) failed(err error, key string) Reply {
+	return Reply{Rejected: n.isPermanent(err), Err: remedy.Explain(err, n.client, key)}
 }
 
-// isAnswer reports whether err is Redis's own answer.
-func isAnswer(err error) bool {
-	var answer redis.Error
-	return errors.As(err, &answer)
-}
-
-// passing has the errors of Redis that pass without a change of the server, the client's settings
+// transientCodes has the errors of Redis that end without a change of the server, the client's settings
 // or the key (redis.io; src/server.c, createSharedObjects).
-var passing = map[string]bool{
+var transientCodes = map[string]bool{
 	"LOADING":     true, // it reads its data
 	"TRYAGAIN":    true, // a Cluster moves the slot
 	"ASK":         true,
@@ -48,27 +31,32 @@ var passing = map[string]bool{
 	"BUSY":        true, // a script runs for long
 	"NOREPLICAS":  true,
 	"NOTREADY":    true,
+	"UNBLOCKED":   true, // it became a replica during WAIT
 }
+
+// transientTexts are parts of the transient errors whose code is a plain ERR.
+var transientTexts = []string{"max number of clients", "the cluster is down", "WAIT cannot be used with"}
 
 // isPermanent reports whether Redis answered with an error that the same request will meet again. All
-// are, except those that are known to pass.
-func isPermanent(err error) bool {
-	if !isAnswer(err) {
+// are, except those that are known to be transient.
+func (n *Node) isPermanent(err error) bool {
+	if _, tooFew := errors.AsType[*transport.ReplicasError](err); tooFew || !transport.IsAnswer(err) || isSlotMoving(err) {
 		return false
+	}
+	if _, moved := redis.IsMovedError(err); moved {
+		return !n.mayBeCluster() // a Cluster client gives up while the masters disagree about the slot
 	}
 	text := err.Error()
-	if strings.HasPrefix(text, "ERR max number of clients") || isSlotMoving(err) {
-		return false
-	}
-	return !slices.ContainsFunc(codes(text), func(code string) bool { return passing[code] })
+	return !slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) &&
+		!slices.ContainsFunc(transientTexts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// codes returns what may be codes in the text of an error of Redis. Redis 6 and older put the error of a script's
-// command behind words of their own.
-func codes(text string) []string {
-	parts := strings.Split(text, ": ")
-	for i, part := range parts {
-		parts[i], _, _ = strings.Cut(strings.TrimPrefix(part, "-"), " ")
-	}
-	return parts
+func (n *Node) mayBeCluster() bool {
+	return n.client.Kind == topology.Cluster || n.client.Kind == topology.Unknown
+}
+
+// isSlotMoving reports whether a script was refused because a Cluster moves its slot. A key is "non
+// local" if it expires after the node has admitted the script.
+func isSlotMoving(err error) bool {
+	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "access a non local key")
 }

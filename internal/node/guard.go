@@ -26,20 +26,19 @@ type guard struct {
 	trusted bool      // it may vote
 }
 
-// addArgs adds the acquire script's two arguments for the guard.
-func (g *guard) addArgs(args []any, length time.Duration) []any {
+// args returns the acquire script's two arguments for the guard.
+func (g *guard) args(length time.Duration) (known, uptime string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != "" && time.Since(g.since) >= length {
 		g.trusted = true
 	}
-	known, uptime := "", ""
 	if g.trusted {
 		known = g.run
 	} else if g.run == "" || g.first {
 		uptime = strconv.FormatInt(uptimeFor(length), 10)
 	}
-	return append(args, known, uptime)
+	return known, uptime
 }
 
 // uptimeFor is the uptime that a node must report to have been up for length.

@@ -57,7 +57,7 @@ var calls = map[string]func(*distlock.Request) *node.Call{
 // newNode returns the node behind client. It is closed with the test.
 func newNode(t *testing.T, client redis.UniversalClient) *node.Node {
 	t.Helper()
-	n := node.New(client, 0)
+	n := node.New(client, 0, distlock.Config{})
 	t.Cleanup(func() { _ = n.Close() })
 	return n
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/remedy"
 )
 
 // A Reply is what one node said to one Call.
@@ -36,128 +36,46 @@ type Reply struct {
 	Latency   time.Duration
 	Err       error
 
+	storedKey string // the key as the client's hooks left it
+
 	// Released, of a HandOver, is the reply to its release. The rest is the reply to its acquisition.
 	Released *Reply
 }
 
-// replyTo makes a reply of what go-redis returned for the last copy of the request.
-func (n *Node) replyTo(r *Request) Reply {
-	n.silent.Store(r.err != nil && !isAnswer(r.err))
-	var reply Reply
-	switch {
-	case r.err != nil:
-		reply = n.failed(r)
-	case r.call.script == scripts.HandOver:
-		reply = n.parseHandOver(r)
-	default:
-		reply = n.parse(r.call, r.call.script, r.value)
-	}
-	reply.MaySet = r.call.sets != "" && (reply.MaySet || r.resent)
-	if r.call.sets != "" && r.err != nil && !reply.MaySet && !r.isWritten() {
-		n.unsent.add(r.call.sets)
-	}
-	reply.Resent, reply.HeldAlready = r.resent, reply.HeldAlready && !r.resent
-	reply.Latency = time.Since(r.began)
-	if r.call.script == scripts.HandOver {
-		n.splitReply(r, &reply)
-	}
-	if r.call.script == scripts.Release && !r.call.background && reply.Outcome == distlock.Unreachable && !reply.Rejected {
-		n.Abandon(r.call.key, r.call.token, r.call.ttl)
-	}
-	return reply
-}
+// Special values of PTTL.
+const (
+	noExpiry = -1
+	noKey    = -2
+)
 
-// splitReply completes the release's half of a hand-over.
-func (n *Node) splitReply(r *Request, reply *Reply) {
-	if reply.Released == nil { // there is one error for both
-		released := *reply
-		released.MaySet = false
-		reply.Released = &released
-		n.Abandon(r.call.key, r.call.token, r.call.ttl)
-	}
-	reply.Released.Resent, reply.Released.Latency = r.resent, reply.Latency
-}
-
-// parseHandOver makes two replies of one answer. Each half is what its script answers.
-func (n *Node) parseHandOver(r *Request) Reply {
-	halves, _ := r.value.([]any)
-	if len(halves) != 2 {
-		return unexpected(r.value)
-	}
-	released := n.parse(r.call, scripts.Release, halves[0])
-	var reply Reply
-	if err, isError := halves[1].(error); isError {
-		reply = Reply{Err: n.explain(err, r.call.key), Rejected: isPermanent(err)}
-	} else {
-		reply = n.parse(r.call, scripts.Acquire, halves[1])
-	}
-	reply.Released = &released
-	return reply
-}
-
-// parse turns a script's answer into a Reply; the scripts' comments define the forms. An answer of
-// another form is an error, never a vote.
-func (n *Node) parse(c *Call, script *scripts.Script, value any) Reply {
-	switch v := value.(type) {
-	case int64:
-		switch {
-		case script == scripts.Acquire:
-			return Reply{Outcome: distlock.Granted, Counter: v}
-		case script == scripts.Enqueue && v == -2:
-			return Reply{Outcome: distlock.Granted}
-		case script == scripts.Enqueue:
-			return Reply{Outcome: distlock.Refused, Remaining: remaining(v)}
-		case v == 1, v == 2 && script == scripts.Release:
-			return Reply{Outcome: distlock.Granted, Notified: v == 2}
-		case v == 0:
-			return Reply{Outcome: distlock.Refused, Absent: true}
-		}
-	case []any:
-		if script == scripts.Inspect {
-			return parseInspect(v)
-		}
-		reply := parseTagged(v)
-		if script == scripts.Acquire && c.guard > 0 {
-			n.guard.check(&reply, v, c.guard)
-		}
-		return reply
-	}
-	return unexpected(value)
-}
-
-func parseTagged(v []any) Reply {
-	tag, _ := at[string](v, 0)
-	number, isNumber := at[int64](v, 1)
-	switch {
-	case tag == "granted" && isNumber:
-		return Reply{Outcome: distlock.Granted, Counter: number}
-	case tag == "again" && isNumber:
-		return Reply{Outcome: distlock.Granted, Counter: number, HeldAlready: true}
-	case tag == "refused" && isNumber:
-		owner, _ := at[string](v, 2)
-		return Reply{Outcome: distlock.Refused, Remaining: remaining(number), Owner: owner, Absent: number == -2, Err: neverEnds(number)}
-	case tag == "released":
+// parseOwnership parses the answer of a script that acts only for the lock's owner: 1 if it did, 0
+// if the lock is free, or a refusal.
+func parseOwnership(answer any) Reply {
+	switch answer {
+	case int64(1):
+		return Reply{Outcome: distlock.Granted}
+	case int64(0):
 		return Reply{Outcome: distlock.Refused, Absent: true}
-	case tag == "abstained":
-		return Reply{Outcome: distlock.Abstained}
 	}
-	return unexpected(v)
+	return parseRefusal(answer)
 }
 
-func parseInspect(v []any) Reply {
-	owner, isOwner := at[string](v, 0)
-	left, isLeft := at[int64](v, 1)
-	counter, isCounter := at[int64](v, 2)
-	since, isSince := at[int64](v, 3)
-	if !isOwner || !isLeft || !isCounter || !isSince {
-		return unexpected(v)
+// parseRefusal parses {'refused', PTTL, owner}.
+func parseRefusal(answer any) Reply {
+	fields, _ := answer.([]any)
+	tag, _ := at[string](fields, 0)
+	pttl, hasPTTL := at[int64](fields, 1)
+	owner, _ := at[string](fields, 2)
+	if tag != "refused" || !hasPTTL {
+		return unexpected(answer)
 	}
-	reply := Reply{Outcome: distlock.Granted, Counter: counter}
-	if left != -2 {
-		reply = Reply{Outcome: distlock.Refused, Held: true, Owner: owner, Remaining: remaining(left), Counter: counter, Err: neverEnds(left)}
-	}
-	if since >= 0 {
-		reply.Succeeded = time.Duration(since+1) * time.Millisecond // which Redis may have rounded off
+	return refusal(owner, pttl)
+}
+
+func refusal(owner string, pttl int64) Reply {
+	reply := Reply{Outcome: distlock.Refused, Owner: owner, Remaining: remaining(pttl), Absent: pttl == noKey}
+	if pttl == noExpiry {
+		reply.Err = remedy.ErrNeverExpires
 	}
 	return reply
 }
@@ -172,14 +90,6 @@ func remaining(pttl int64) time.Duration {
 		return time.Microsecond // the key expires within 1 ms
 	}
 	return time.Duration(max(pttl, 0)) * time.Millisecond
-}
-
-// neverEnds returns an error if the key of a lock has the PTTL -1: then no owner's lease ends.
-func neverEnds(pttl int64) error {
-	if pttl == -1 {
-		return errNeverExpires
-	}
-	return nil
 }
 
 func at[T any](v []any, i int) (T, bool) {

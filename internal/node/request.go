@@ -3,162 +3,76 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/lilith/distlock/internal/transport"
 )
 
-// A Request is one call to one node. It goes through these states:
-//
-//	queued ◄─► taken ──► answered    back to queued if a worker is to send a second copy
-//	   └─────► dropped               no copy will be sent
+// A Request is one call to one node. As a rule it is one script. Further steps run on a goroutine of
+// their own, and each has its own time.
 type Request struct {
-	call     *Call
-	ctx      context.Context // of the caller. Only its values count, which are for the client's hooks
-	began    time.Time
-	queuedAt time.Duration // when it entered the queue, as time since began
-	answer   func(Reply)   // called once, unless the request was dropped by its caller
-	state    atomic.Int32
+	node   *Node
+	call   *Call
+	ctx    context.Context // of the caller; only its values count
+	began  time.Time
+	answer func(Reply)
 
-	// The copy that was sent last, or nil while the next one is prepared, and what go-redis returned for it.
-	copy  atomic.Pointer[command]
-	value any
-	err   error
+	first    transport.Request
+	current  atomic.Pointer[transport.Request] // the latest step
+	answered atomic.Bool
 
-	// How the next copy differs from the first one.
-	withSource bool // EVAL instead of EVALSHA
-	otherPool  bool // through go-redis's pool for pipelines
-	oneKey     bool // with one key a script: the Cluster moves the slot
-	resent     bool // the copy before may have been carried out
+	// Of all steps so far. They belong to the goroutine that handles the latest result.
+	resent    bool
+	storedKey string // the lock's key as the client's hooks left it
 }
 
-const (
-	queued int32 = iota
-	taken
-	answered
-	dropped
-)
-
-func newRequest(ctx context.Context, c *Call) *Request {
-	return &Request{call: c, ctx: ctx, began: time.Now()}
+// Start makes the call and returns at once. answer gets the reply exactly once, however late it
+// comes, and must not block. It runs on another goroutine, or on this one if the queue is full.
+func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Request {
+	r := &Request{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
+	r.prepare(&r.first, c.op.eval(n), r)
+	r.current.Store(&r.first)
+	n.sender.Send(&r.first)
+	return r
 }
 
-// A command is one copy of a request, as go-redis sends it. go-redis never sends it twice.
-type command struct {
-	*redis.Cmd
-	began   time.Time    // of the request
-	started int64        // when go-redis got it, as time since began
-	written atomic.Int64 // when go-redis wrote it; 0: not yet, withdrawn: never
-	mark    writeMark
-}
+// Do makes the call and waits for the reply, as Wait does.
+func (n *Node) Do(ctx context.Context, c *Call) Reply { return n.DoOrLater(ctx, c, nil) }
 
-// NoRetry implements redis.Cmder.
-func (c *command) NoRetry() bool { return true }
-
-// A writeMark is an argument that records when go-redis writes the command to a connection. Nothing else shows
-// that: hooks, and the routing of a Cluster, read the arguments before there is a connection.
-type writeMark struct {
-	text string
-	cmd  *command
-}
-
-// MarshalBinary implements encoding.BinaryMarshaler. An error prevents the write.
-func (m *writeMark) MarshalBinary() ([]byte, error) { return []byte(m.text), m.cmd.onWrite() }
-
-// String returns the argument for hooks that print it.
-func (m *writeMark) String() string { return m.text }
-
-// newCommand returns a command with a writeMark for its last argument, which is text.
-func (r *Request) newCommand(ctx context.Context, args []any) *command {
-	cmd := &command{began: r.began, started: int64(time.Since(r.began))}
-	last := len(args) - 1
-	cmd.mark = writeMark{args[last].(string), cmd}
-	args[last] = &cmd.mark
-	cmd.Cmd = redis.NewCmd(ctx, args...)
-	cmd.SetFirstKeyPos(3)
-	return cmd
-}
-
-// withdrawn is the value of command.written after withdraw.
-const withdrawn = -1
-
-func (c *command) onWrite() error {
-	if !c.written.CompareAndSwap(0, int64(max(time.Since(c.began), 1))) && c.written.Load() == withdrawn {
-		return errors.New("withdrawn: the caller waits no longer")
+// DoOrLater is Do. If the wait ends first, late gets the reply when it comes, unless it is nil.
+func (n *Node) DoOrLater(ctx context.Context, c *Call, late func(Reply)) Reply {
+	if ctx.Err() != nil {
+		r := &Request{node: n, call: c, ctx: ctx, began: time.Now()}
+		return r.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, false)
 	}
-	return nil
-}
-
-// withdraw keeps go-redis from writing the command, unless it has done so.
-func (c *command) withdraw() { c.written.CompareAndSwap(0, withdrawn) }
-
-// isWritten reports whether the last copy may have reached the node.
-func (r *Request) isWritten() bool {
-	cmd := r.copy.Load()
-	return cmd != nil && cmd.written.Load() > 0
-}
-
-const (
-	// connectSteps is how many node timeouts connecting may take in all: for the TCP connection, for
-	// TLS, and for the login.
-	connectSteps = 3
-
-	// Steps is how many node timeouts a request may take in all: those for connecting, and one for the answer.
-	Steps = connectSteps + 1
-)
-
-// stepTimeout is what go-redis gets for each step. It is a quarter more than the node timeout, because the
-// first request of a connection takes two round trips behind a proxy that connects to Redis only then.
-func stepTimeout(timeout time.Duration) time.Duration { return timeout + timeout/4 }
-
-// timeLeft returns how much longer to wait for the request. margin is what the wait for its last
-// step may exceed the node timeout by.
-func (r *Request) timeLeft(margin time.Duration) time.Duration {
-	limit := r.call.timeout // since the request began, without the margin
-	switch cmd := r.copy.Load(); r.state.Load() {
-	case answered, dropped:
-		return 0
-	case queued:
-		limit += r.queuedAt
-	case taken:
-		if cmd == nil {
-			limit *= connectSteps
-		} else if written := cmd.written.Load(); written > 0 {
-			limit += time.Duration(written)
-		} else {
-			limit = limit*connectSteps + time.Duration(cmd.started)
+	var outcome struct {
+		claimed atomic.Bool // by the answer, or by the end of the wait
+		reply   Reply
+	}
+	done := make(chan struct{})
+	r := n.Start(ctx, c, func(reply Reply) {
+		if !outcome.claimed.Swap(true) {
+			outcome.reply = reply
+			close(done)
+		} else if late != nil {
+			late(reply)
 		}
+	})
+	if err := Wait(ctx, done, r); err != nil && !outcome.claimed.Swap(true) {
+		return r.GiveUp(err)
 	}
-	return limit + margin - time.Since(r.began)
+	<-done
+	return outcome.reply
 }
-
-// ErrNoAnswer ends a wait after the time for all requests is over.
-var ErrNoAnswer = errors.New("no answer in time")
 
 // Wait waits until done is closed and returns nil, or until ctx ends or the time is over for all
-// requests, and returns the reason. It waits half a node timeout longer than a worker waits for go-redis,
-// because the worker may then send a second copy.
+// requests, and returns the reason. It ignores requests that are nil.
 func Wait(ctx context.Context, done <-chan struct{}, requests ...*Request) error {
-	return wait(ctx, done, 2, requests...)
-}
-
-// wait is Wait with a margin of the given part of the node timeout.
-func wait(ctx context.Context, done <-chan struct{}, part time.Duration, requests ...*Request) error {
-	var timer *time.Timer
+	timer := time.NewTimer(poll(requests))
+	defer timer.Stop()
 	for {
-		left := time.Duration(0)
-		for _, r := range requests {
-			if r != nil {
-				left = max(left, r.timeLeft(r.call.timeout/part))
-			}
-		}
-		if timer == nil {
-			timer = time.NewTimer(left)
-			defer timer.Stop()
-		} else {
-			timer.Reset(left)
-		}
 		select {
 		case <-done:
 			return nil
@@ -166,13 +80,140 @@ func wait(ctx context.Context, done <-chan struct{}, part time.Duration, request
 			return context.Cause(ctx)
 		case <-timer.C:
 		}
-		if left <= 0 {
-			select {
-			case <-done: // at the same moment
-				return nil
-			default:
-				return ErrNoAnswer
-			}
+		sleep := poll(requests)
+		if sleep == 0 {
+			return transport.ErrTimeout
 		}
+		timer.Reset(sleep)
 	}
 }
+
+// poll returns when to poll the requests again, or 0 if none has time left.
+func poll(requests []*Request) (sleep time.Duration) {
+	for _, r := range requests {
+		if r == nil || r.answered.Load() {
+			continue
+		}
+		if d := r.current.Load().Poll(); d > 0 && (sleep == 0 || d < sleep) {
+			sleep = d
+		}
+	}
+	return sleep
+}
+
+// GiveUp returns the reply for a caller that waits no longer. reason is the error of Wait.
+func (r *Request) GiveUp(reason error) Reply {
+	step := r.current.Load()
+	res := step.GiveUp(reason)
+	if errors.Is(reason, transport.ErrTimeout) {
+		if step.Replicas.Count > 0 {
+			res.Err = fmt.Errorf("no replicas confirmed the write: %w", res.Err)
+		}
+		res.Err = r.failed(res.Err).Err
+	}
+	return r.finish(Reply{Err: res.Err, MaySet: res.Sent || step != &r.first}, res.Resent)
+}
+
+// Resending implements [transport.Receiver].
+func (r *Request) Resending() bool {
+	if r.call.sets != "" {
+		r.node.resent.add(r.call.sets) // before Wanted: a release that comes after it finds the token
+	}
+	return r.call.Wanted == nil || r.call.Wanted()
+}
+
+// Receive implements [transport.Receiver], for the first step.
+func (r *Request) Receive(res transport.Result) {
+	r.resent, r.storedKey = res.Resent, res.Key
+	if !res.Sent && r.call.sets != "" {
+		r.node.unsent.add(r.call.sets)
+	}
+	if r.mustSplit(r.call.op, res.Err) {
+		go func() { r.conclude(r.interpret(r.call.op, res)) }()
+	} else {
+		r.conclude(r.interpret(r.call.op, res))
+	}
+}
+
+// conclude delivers the reply, after the further steps that it needs.
+func (r *Request) conclude(reply Reply) {
+	if f, is := r.call.op.(follower); is && f.needsMore(r.node, reply) {
+		go func(reply Reply) { r.deliver(f.follow(r, reply)) }(reply)
+	} else {
+		r.deliver(reply)
+	}
+}
+
+func (r *Request) deliver(reply Reply) {
+	reply.storedKey = r.storedKey
+	r.answer(r.finish(reply, r.resent))
+	r.answered.Store(true) // not before: Wait would end without the reply
+}
+
+func (r *Request) finish(reply Reply, resent bool) Reply {
+	reply.MaySet = r.call.sets != "" && (reply.MaySet || resent)
+	reply.Resent, reply.HeldAlready = resent, reply.HeldAlready && !resent
+	reply.Latency = time.Since(r.began)
+	if f, is := r.call.op.(finisher); is {
+		return f.finish(r, reply)
+	}
+	return reply
+}
+
+func (r *Request) mustSplit(op operation, err error) bool {
+	_, can := op.(splitter)
+	return err != nil && can && r.node.mayBeCluster() && isSlotMoving(err)
+}
+
+// interpret returns the reply to op, whose script had the result res. It blocks if op must be split.
+func (r *Request) interpret(op operation, res transport.Result) Reply {
+	maySet := res.Sent && !transport.IsAnswer(res.Err) // a script changes nothing before it fails
+	if r.mustSplit(op, res.Err) {
+		res.Value, res.Err = op.(splitter).split(r, op.eval(r.node))
+		maySet = true
+	}
+	if res.Err == nil {
+		return op.parse(r.node, res.Value)
+	}
+	reply := r.failed(res.Err)
+	reply.MaySet = maySet
+	return reply
+}
+
+func (r *Request) failed(err error) Reply { return r.node.failed(err, r.first.Keys[0]) }
+
+// do runs another operation as a further step.
+func (r *Request) do(op operation) Reply {
+	return r.interpret(op, r.step(op.eval(r.node), transport.Replicas{}))
+}
+
+// run runs a script as a further step.
+func (r *Request) run(e eval) (answer any, err error) {
+	res := r.step(e, transport.Replicas{})
+	return res.Value, res.Err
+}
+
+// step waits for the result without a limit: the caller's wait is bounded by Wait, and the number of
+// requests that hang by the transport.
+func (r *Request) step(e eval, replicas transport.Replicas) transport.Result {
+	step, receiver := &transport.Request{Replicas: replicas}, stepReceiver{r, make(chan transport.Result, 1)}
+	r.prepare(step, e, receiver)
+	r.node.sender.Send(step)
+	r.current.Store(step)
+	res := <-receiver.result
+	r.resent = r.resent || res.Resent
+	return res
+}
+
+func (r *Request) prepare(step *transport.Request, e eval, receiver transport.Receiver) {
+	step.Script, step.Keys, step.Args = e.script, e.keys, e.args
+	step.Context, step.Timeout, step.Receiver = r.ctx, r.call.timeout, receiver
+}
+
+type stepReceiver struct {
+	*Request
+	result chan transport.Result
+}
+
+// Receive implements [transport.Receiver].
+func (s stepReceiver) Receive(res transport.Result) { s.result <- res }

@@ -21,9 +21,9 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 	cluster := closing(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{"127.0.0.1:1"}}))
 	guarded := distlock.Config{RestartGuard: time.Minute}
 	for _, client := range []redis.UniversalClient{plain, cluster, newRing(t)} {
-		require.NoError(t, node.Check(client, "client", distlock.Config{}))
+		require.NoError(t, node.Validate(client, "client", distlock.Config{}))
 	}
-	require.NoError(t, node.Check(plain, "client", guarded))
+	require.NoError(t, node.Validate(plain, "client", guarded))
 	for text, c := range map[string]struct {
 		client redis.UniversalClient
 		cfg    distlock.Config
@@ -34,7 +34,7 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 		"clients[1] is a *redis.Cluster":   {cluster, guarded},
 		"clients[1] is a *redis.Ring: the": {newRing(t), guarded},
 	} {
-		err := node.Check(c.client, "clients[1]", c.cfg)
+		err := node.Validate(c.client, "clients[1]", c.cfg)
 		require.ErrorIs(t, err, distlock.ErrInvalidArgument, text)
 		require.ErrorContains(t, err, text)
 	}
@@ -42,8 +42,8 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 
 func TestANodeIsNamedByItsAddress(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "127.0.0.1:1", node.New(closing(t, redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"})), 0).Vote(node.Reply{}).Node)
-	require.Equal(t, "node 3", node.New(newRing(t), 2).Vote(node.Reply{}).Node)
+	require.Equal(t, "127.0.0.1:1", node.New(closing(t, redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"})), 0, distlock.Config{}).Vote(node.Reply{}).Node)
+	require.Equal(t, "node 3", node.New(newRing(t), 2, distlock.Config{}).Vote(node.Reply{}).Node)
 }
 
 // requireLocks acquires, extends and releases locks whose names are hard to route.

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/redistest"
 )
@@ -34,7 +35,7 @@ func TestTheRequestsThatAClientKeepsAreBounded(t *testing.T) {
 	t.Parallel()
 	const most, callers = 1024, 1200
 	client := &stuckClient{UniversalClient: newRing(t), end: make(chan struct{})}
-	n := node.New(client, 0)
+	n := node.New(client, 0, distlock.Config{})
 	req := request("")
 	req.NodeTimeout = 20 * time.Millisecond
 	var refused atomic.Int64
@@ -77,7 +78,7 @@ func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 	call := node.Inspect(request(""))
 	for range 1<<16 + 2000 { // more than may wait, and those that workers take
 		r := n.Start(background, call, func(node.Reply) {})
-		defer n.GiveUp(r, context.Canceled)
+		defer r.GiveUp(context.Canceled)
 	}
 	req := request("mine")
 	req.Successor = request("next")
@@ -100,7 +101,7 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 	}
 	r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
 	for range 2 {
-		reply := n.GiveUp(r, context.Canceled)
+		reply := r.GiveUp(context.Canceled)
 		requireNoVote(t, reply, "not sent: context canceled")
 		require.False(t, reply.MaySet)
 	}

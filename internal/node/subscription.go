@@ -3,6 +3,8 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +15,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
 )
 
 // subscriptions are what this process waits for at one node. One Redis subscription serves all keys. It
@@ -26,8 +30,10 @@ type subscriptions struct {
 
 	mu      sync.Mutex
 	byKey   map[string]*Subscription
-	running bool // the goroutine that receives
-	live    bool // subscribed: the node can notify this process
+	renamed map[string]*Subscription // by the name that a hook of the client gave the key
+	latest  *Subscription            // its context and prefix serve for keys that nobody waits for
+	running bool                     // the goroutine that receives
+	live    bool                     // subscribed: the node can notify this process
 }
 
 // A Subscription waits for the release of one lock.
@@ -36,22 +42,22 @@ type Subscription struct {
 	req    *distlock.Request // its Key, NodeTimeout, and in TTL how long the node keeps the queue
 	since  clock.Instant
 	notify func(token string)
+	ctx    context.Context // only its values count
+
+	storedKey string // as notifications name the key; guarded by of.mu
 }
 
 const (
-	channelPrefix = "distlock:wake:"
-
 	receiveTick    = time.Second            // how often a quiet subscription is looked after
 	pingAfter      = 3                      // ticks without a message before a PING
-	connectTimeout = time.Second            // for the subscription
 	reconnectDelay = 100 * time.Millisecond // after the first failure; it doubles
 	maxReconnect   = 2 * time.Second        // the longest delay
 )
 
 func (s *subscriptions) init(n *Node) {
-	s.n, s.byKey = n, make(map[string]*Subscription)
-	s.entry = "p" + channelPrefix + uuid.NewString()
-	if n.isCluster() {
+	s.n, s.byKey, s.renamed = n, make(map[string]*Subscription), make(map[string]*Subscription)
+	s.entry = "p" + scripts.ChannelPrefix + uuid.NewString()
+	if n.client.Kind == topology.Cluster {
 		s.entry = "c" + s.entry[1:]
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -59,7 +65,9 @@ func (s *subscriptions) init(n *Node) {
 
 // CanNotify reports whether the node can notify processes: not behind a Ring, nor behind a client of
 // an unknown kind.
-func (n *Node) CanNotify() bool { return n.isCluster() || !n.isSharded() }
+func (n *Node) CanNotify() bool {
+	return n.client.Kind != topology.Ring && n.client.Kind != topology.Unknown
+}
 
 // Subscribe calls notify when req.Key is released on this node, with the token that was released, and
 // with "" when the lock is free or a notification may have been missed. It does so from other
@@ -71,8 +79,13 @@ func (n *Node) Subscribe(req *distlock.Request, notify func(token string)) *Subs
 	if !n.CanNotify() || s.ctx.Err() != nil {
 		return nil
 	}
-	sub := &Subscription{of: s, req: req, since: clock.Now().Add(-req.Waited), notify: notify}
-	s.byKey[req.Key] = sub
+	sub := &Subscription{
+		of: s, req: req, since: clock.Now().Add(-req.Waited), notify: notify, ctx: s.ctx, storedKey: req.Key,
+	}
+	if req.Context != nil {
+		sub.ctx = req.Context
+	}
+	s.byKey[req.Key], s.latest = sub, sub
 	if !s.running {
 		s.running = true
 		s.work.Go(s.run) // close waits for it
@@ -90,6 +103,21 @@ func (sub *Subscription) Stop() {
 	if sub.of.byKey[sub.req.Key] == sub {
 		delete(sub.of.byKey, sub.req.Key)
 	}
+	if sub.of.renamed[sub.storedKey] == sub {
+		delete(sub.of.renamed, sub.storedKey)
+	}
+}
+
+// rename notes the name that the server has for the key, and reports whether that is news.
+func (sub *Subscription) rename(storedKey string) bool {
+	s := sub.of
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if storedKey == sub.req.Key || sub.storedKey != sub.req.Key || s.byKey[sub.req.Key] != sub {
+		return false
+	}
+	sub.storedKey, s.renamed[storedKey] = storedKey, sub
+	return true
 }
 
 // Enqueue enters this process into the node's queue for the key, and notifies it at once if the lock is
@@ -105,10 +133,12 @@ func (sub *Subscription) Enqueue() {
 	if !useful {
 		return
 	}
-	call := enqueue(sub.req.Key, s.entry, clock.Since(sub.since), sub.req.TTL, sub.req.NodeTimeout)
-	s.n.Start(s.ctx, call, func(r Reply) {
+	call := Enqueue(sub.req.Key, s.entry, clock.Since(sub.since), sub.req.TTL, sub.req.NodeTimeout)
+	s.n.Start(sub.ctx, call, func(r Reply) {
 		if r.Outcome == distlock.Granted {
 			sub.notify("")
+		} else if r.Outcome == distlock.Refused && sub.rename(r.storedKey) {
+			sub.Enqueue() // a notification under that name may have been missed
 		}
 	})
 }
@@ -133,9 +163,7 @@ func (s *subscriptions) run() {
 		if err == nil {
 			continue
 		}
-		if cluster, is := s.n.client.(*redis.ClusterClient); is {
-			cluster.ReloadState(s.ctx) // the node that it was connected to may have failed
-		}
+		s.n.client.ReloadSlots() // the node that it was connected to may have failed
 		if time.Since(began) > maxReconnect {
 			delay = reconnectDelay
 		}
@@ -163,14 +191,11 @@ func (s *subscriptions) setLive(live bool) {
 
 // receive subscribes and handles messages. It returns nil once there has been no key for a tick.
 func (s *subscriptions) receive() error {
-	pubsub := s.open()
+	pubsub := s.n.client.Outer.Subscribe(s.ctx)
 	stop := context.AfterFunc(s.ctx, func() { _ = pubsub.Close() }) // ends ReceiveTimeout
 	defer stop()
 	defer func() { _ = pubsub.Close() }() // a second time does no harm
-	ctx, cancel := context.WithTimeout(s.ctx, connectTimeout)
-	err := pubsub.Subscribe(ctx, s.entry[1:])
-	cancel()
-	if err != nil {
+	if err := pubsub.Subscribe(s.ctx, s.entry[1:]); err != nil {
 		return err
 	}
 	for quiet, unused := 0, false; ; {
@@ -179,7 +204,7 @@ func (s *subscriptions) receive() error {
 		case err == nil:
 			quiet = 0
 			s.handle(message)
-		case !isTimeout(err) || s.ctx.Err() != nil:
+		case !errors.Is(err, os.ErrDeadlineExceeded) || s.ctx.Err() != nil:
 			return err
 		case s.hasNoKey():
 			if unused {
@@ -200,13 +225,6 @@ func (s *subscriptions) receive() error {
 	}
 }
 
-func (s *subscriptions) open() *redis.PubSub {
-	if client, plain := s.n.client.(*redis.Client); plain {
-		return s.n.clones.get(client, connectTimeout).Subscribe(s.ctx)
-	}
-	return s.n.client.Subscribe(s.ctx)
-}
-
 func (s *subscriptions) hasNoKey() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -223,13 +241,14 @@ func (s *subscriptions) handle(message any) {
 	case *redis.Message:
 		token, key, _ := strings.Cut(m.Payload, " ")
 		s.mu.Lock()
-		sub := s.byKey[key]
+		sub, latest := cmp.Or(s.renamed[key], s.byKey[key]), s.latest
+		key, samePrefix := strings.CutPrefix(key, strings.TrimSuffix(latest.storedKey, latest.req.Key))
 		s.mu.Unlock()
 		if sub != nil {
 			sub.notify(token)
-		} else if key != "" {
+		} else if key != "" && samePrefix {
 			// This process waits no longer: the next one in the queue must know.
-			s.n.Start(s.ctx, passOn(key, token, cleanupTimeout), func(Reply) {})
+			s.n.Start(latest.ctx, PassOn(key, token, cleanupTimeout), func(Reply) {})
 		}
 	}
 }

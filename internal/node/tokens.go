@@ -2,20 +2,18 @@ package node
 
 import "sync"
 
-// tokens is a set of owners' tokens. It forgets old ones rather than grow without end. The zero
-// value is empty.
+// tokens is a set of owners' tokens. It forgets old ones rather than grow without end.
 type tokens struct {
+	size int // how many it remembers at least
+
 	mu            sync.Mutex
 	recent, older map[string]struct{}
 }
 
-// maxTokens is how many tokens a set remembers at least.
-const maxTokens = 4096
-
 func (s *tokens) add(token string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.recent) == maxTokens {
+	if len(s.recent) == s.size {
 		s.older, s.recent = s.recent, nil
 	}
 	if s.recent == nil {

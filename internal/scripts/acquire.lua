@@ -4,7 +4,7 @@
 --       2 and 3 are left out while a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms   3 hint for the fencing counter, see lib/raise.lua; 0 without fencing
 --       4 run_id that may vote, or ''   5 uptime in s from which another run_id may vote, or
---       '' if none may (4 and 5 are left out without a restart guard, and 3 if there is no fencing either)
+--       '' if none may (4 and 5 are left out without a restart guard)
 --
 -- Returns the counter (0 without fencing) if the lock is granted, otherwise an array:
 --   {'again', counter}                    this token owns the lock already

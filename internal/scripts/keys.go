@@ -6,6 +6,9 @@ import (
 	"sync"
 )
 
+// ChannelPrefix begins the name of the channel on which a process is notified.
+const ChannelPrefix = "distlock:wake:"
+
 // FenceKey names the fencing counter of a lock: {key}:fence.
 func FenceKey(key string) string { return companion(key, ":fence") }
 

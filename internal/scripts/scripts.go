@@ -41,6 +41,7 @@ var (
 	HandOver = newScript("handover")
 	Enqueue  = newScript("enqueue")
 	Inspect  = newScript("inspect")
+	Confirm  = newScript("confirm")
 	Raise    = newScript("raise")
 	Success  = newScript("success")
 )

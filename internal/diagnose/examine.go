@@ -1,4 +1,5 @@
-package node
+// Package diagnose implements Locker.Check for Redis.
+package diagnose
 
 import (
 	"cmp"
@@ -13,8 +14,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/server"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // examineTimeout is the least time that a node gets for each answer. A check is in no hurry.
@@ -22,7 +27,7 @@ const examineTimeout = time.Second
 
 // An examination is what Locker.Check learns about one node.
 type examination struct {
-	n       *Node
+	n       *node.Node
 	cfg     distlock.Config
 	timeout time.Duration // for each answer
 
@@ -34,7 +39,7 @@ type examination struct {
 
 // Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails if none of them
 // answers.
-func Examine(ctx context.Context, nodes []*Node, cfg distlock.Config) ([]distlock.Finding, error) {
+func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]distlock.Finding, error) {
 	req := distlock.Request{
 		Key:          cfg.KeyPrefix + "distlock:check:" + uuid.NewString(),
 		Token:        owner.Token(cfg.Owner, uuid.New()),
@@ -58,7 +63,7 @@ func Examine(ctx context.Context, nodes []*Node, cfg distlock.Config) ([]distloc
 		if e.err == nil {
 			answered++
 		} else {
-			silent += fmt.Sprintf("\n\t%s: %v", e.n.name, e.err)
+			silent += fmt.Sprintf("\n\t%s: %v", e.n.Name(), e.err)
 		}
 		findings = append(findings, e.findings...)
 	}
@@ -93,13 +98,13 @@ func (e *examination) run(ctx context.Context, req distlock.Request, acquired *s
 
 // readServers looks at the settings of each server behind the node.
 func (e *examination) readServers(ctx context.Context) {
-	for _, client := range e.n.servers(ctx) {
-		name, plain := e.n.name, !e.n.isSharded()
+	for _, client := range servers(ctx, e.n.Client().Inner) {
+		name, plain := e.n.Name(), !e.n.Client().IsSharded()
 		if !plain {
 			name = client.Options().Addr
 		}
-		ctx, cancel := context.WithTimeout(ctx, Steps*e.timeout)
-		s, err := server.Read(ctx, e.n.clones.get(client, e.timeout), name, plain)
+		ctx, cancel := context.WithTimeout(ctx, 4*e.timeout)
+		s, err := server.Read(ctx, client.WithTimeout(e.timeout), name, plain)
 		cancel()
 		if err != nil {
 			e.findings = append(e.findings, distlock.Finding{
@@ -114,41 +119,41 @@ func (e *examination) readServers(ctx context.Context) {
 }
 
 // tryLock acquires, extends and releases a lock. It returns the first reply that is an error, or the last one.
-func (e *examination) tryLock(ctx context.Context, req *distlock.Request, acquired *sync.WaitGroup) Reply {
-	r := e.n.Do(ctx, Acquire(req))
+func (e *examination) tryLock(ctx context.Context, req *distlock.Request, acquired *sync.WaitGroup) node.Reply {
+	r := e.n.Do(ctx, node.Acquire(req))
 	e.again = r.HeldAlready
 	acquired.Done()
-	if r.Outcome == distlock.Unreachable && !isAnswer(r.Err) {
+	if r.Outcome == distlock.Unreachable && !transport.IsAnswer(r.Err) {
 		e.err = r.Err
 		if r.MaySet {
-			e.n.Abandon(req.Key, req.Token, req.TTL)
+			e.n.Abandon(ctx, req.Key, req.Token, req.TTL)
 		}
 		return r
 	}
 	acquired.Wait() // otherwise a node that shares this one's server would not find the lock
 	granted, longer := r.Outcome == distlock.Granted, *req
 	longer.TTL *= 2
-	for _, call := range []*Call{Inspect(req), Extend(&longer), Release(req)} {
+	for _, call := range []*node.Call{node.Inspect(req), node.Extend(&longer), node.Release(req)} {
 		if r.Outcome != distlock.Unreachable {
 			r = e.n.Do(ctx, call)
 		}
 	}
 	if granted && r.Outcome == distlock.Unreachable {
-		e.n.Abandon(req.Key, req.Token, longer.TTL)
+		e.n.Abandon(ctx, req.Key, req.Token, longer.TTL)
 	}
 	return r
 }
 
 // tryWakeup looks for the rights without which waiters poll.
 func (e *examination) tryWakeup(ctx context.Context, key string) {
-	channel := channelPrefix + "check"
-	err := e.n.Do(ctx, enqueue(key, "p"+channel, 0, time.Second, e.timeout)).Err
-	e.n.Do(ctx, passOn(key, "", e.timeout)) // which removes it from the queue
-	client := e.n.serverOf(ctx, key)
+	channel := scripts.ChannelPrefix + "check"
+	err := e.n.Do(ctx, node.Enqueue(key, "p"+channel, 0, time.Second, e.timeout)).Err
+	e.n.Do(ctx, node.PassOn(key, "", e.timeout)) // which removes it from the queue
+	client, _ := e.n.Client().ServerOf(key)
 	if client == nil {
 		return
 	}
-	client = e.n.clones.get(client, e.timeout)
+	client = client.WithTimeout(e.timeout)
 	if err == nil {
 		err = client.Publish(ctx, channel, "").Err()
 	}
@@ -157,29 +162,29 @@ func (e *examination) tryWakeup(ctx context.Context, key string) {
 		defer pubsub.Close()
 		_, err = pubsub.ReceiveTimeout(ctx, e.timeout)
 	}
-	if err != nil && isPermissionError(err.Error()) {
-		_, bare := split(err)
+	if err != nil && remedy.IsPermissionError(err.Error()) {
+		_, bare := remedy.Split(err)
 		e.add(distlock.Advice, "waiters poll instead of being notified: "+bare.Error(), e.rights()+"; or set Config.NoWakeups")
 	}
 }
 
 func (e *examination) add(severity distlock.Severity, problem, remedy string) {
-	e.findings = append(e.findings, distlock.Finding{Severity: severity, Node: e.n.name, Problem: problem, Remedy: remedy})
+	e.findings = append(e.findings, distlock.Finding{Severity: severity, Node: e.n.Name(), Problem: problem, Remedy: remedy})
 }
 
 // addError adds an error that has gone through explain.
 func (e *examination) addError(severity distlock.Severity, err error) {
-	remedy, bare := split(err)
-	if isPermissionError(bare.Error()) {
-		remedy = e.rights()
+	advice, bare := remedy.Split(err)
+	if remedy.IsPermissionError(bare.Error()) {
+		advice = e.rights()
 	}
-	e.add(severity, bare.Error(), cmp.Or(remedy, "look at the server's log"))
+	e.add(severity, bare.Error(), cmp.Or(advice, "look at the server's log"))
 }
 
 // rights is the remedy for missing rights, for all locks of the Locker.
 func (e *examination) rights() string {
 	prefix := e.cfg.KeyPrefix
-	return "grant the rights: " + e.n.aclLine(keyPatterns(prefix+"x", len(prefix)))
+	return "grant the rights: " + remedy.ACLLine(e.n.Client(), remedy.KeyPatterns(prefix+"x", len(prefix)))
 }
 
 // examineQuorum looks at what concerns several nodes.
@@ -190,17 +195,17 @@ func examineQuorum(all []*examination) []distlock.Finding {
 	for _, e := range all {
 		for _, s := range e.servers {
 			first, known := byRun[s.RunID()]
-			if known && s.RunID() != "" && first != e.n.name {
+			if known && s.RunID() != "" && first != e.n.Name() {
 				shared = true
-				findings = append(findings, sameServer(e.n.name, "this is the same server as "+first))
+				findings = append(findings, sameServer(e.n.Name(), "this is the same server as "+first))
 			} else {
-				byRun[s.RunID()] = e.n.name
+				byRun[s.RunID()] = e.n.Name()
 			}
 		}
 	}
 	for _, e := range all {
 		if e.again && !shared {
-			findings = append(findings, sameServer(e.n.name, "this is the same server as another node"))
+			findings = append(findings, sameServer(e.n.Name(), "this is the same server as another node"))
 		}
 	}
 	if n := len(all); n%2 == 0 {
@@ -218,4 +223,25 @@ func sameServer(node, problem string) distlock.Finding {
 		Severity: distlock.Unsafe, Node: node, Problem: problem + ", so it votes more than once",
 		Remedy: "name each independent server once",
 	}
+}
+
+// servers returns a client of each server behind the node.
+func servers(ctx context.Context, inner redis.UniversalClient) []*redis.Client {
+	var mu sync.Mutex
+	var all []*redis.Client
+	add := func(_ context.Context, client *redis.Client) error {
+		mu.Lock()
+		defer mu.Unlock()
+		all = append(all, client)
+		return nil
+	}
+	switch client := inner.(type) {
+	case *redis.Client:
+		all = append(all, client)
+	case *redis.ClusterClient:
+		_ = client.ForEachMaster(ctx, add)
+	case *redis.Ring:
+		_ = client.ForEachShard(ctx, add)
+	}
+	return all
 }

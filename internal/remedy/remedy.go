@@ -1,4 +1,5 @@
-package node
+// Package remedy adds to the errors of Redis and go-redis what an operator can do about them.
+package remedy
 
 import (
 	"errors"
@@ -6,9 +7,13 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
-var errNeverExpires = &explained{
+// ErrNeverExpires comes with a refusal by a key that has no TTL.
+var ErrNeverExpires error = &explained{
 	errors.New("the key never expires, so another program has set it"),
 	"use another key or Config.KeyPrefix, or delete it if that program does not need it",
 }
@@ -22,16 +27,16 @@ type explained struct {
 func (e *explained) Error() string { return fmt.Sprintf("%v (%s)", e.error, e.remedy) }
 func (e *explained) Unwrap() error { return e.error }
 
-// explain adds to an error what to do about it. key is the lock's.
-func (n *Node) explain(err error, key string) error {
-	if remedy := n.remedy(err, key); remedy != "" {
+// Explain adds to an error what to do about it. key is the lock's.
+func Explain(err error, c *topology.Client, key string) error {
+	if remedy := remedyFor(err, c, key); remedy != "" {
 		return &explained{err, remedy}
 	}
 	return err
 }
 
-// split returns the remedy that an error has, if any, and the error without it.
-func split(err error) (remedy string, bare error) {
+// Split returns the remedy that an error has, if any, and the error without it.
+func Split(err error) (remedy string, bare error) {
 	var known *explained
 	if errors.As(err, &known) {
 		return known.remedy, known.error
@@ -39,20 +44,20 @@ func split(err error) (remedy string, bare error) {
 	return "", err
 }
 
-// remedy returns what to do about an error, or "" if the error itself says so or there is nothing to do.
-func (n *Node) remedy(err error, key string) string {
+// remedyFor returns what to do about an error, or "" if the error itself says so or there is nothing to do.
+func remedyFor(err error, c *topology.Client, key string) string {
 	text := err.Error()
-	if !isAnswer(err) {
-		client, plain := n.client.(*redis.Client)
+	if !transport.IsAnswer(err) {
+		client, plain := c.Inner.(*redis.Client)
 		if plain && client.Options().TLSConfig != nil && strings.Contains(text, noConnection) {
 			return "if the server does not use TLS on this port, leave out TLSConfig; otherwise " + find(connectionRemedies, text)
 		}
 		return find(connectionRemedies, text)
 	}
-	if isPermissionError(text) {
-		return "grant the rights: " + n.aclLine(keyPatterns(key, programPart(key)))
+	if IsPermissionError(text) {
+		return "grant the rights: " + ACLLine(c, KeyPatterns(key, programPart(key)))
 	}
-	for _, code := range codes(text) {
+	for _, code := range Codes(text) {
 		if remedy := codeRemedies[code]; remedy != "" {
 			return remedy
 		}
@@ -120,9 +125,18 @@ var connectionRemedies = []remedy{
 	{"ring shards are down", "no server listens at the addresses of the Ring: start them"},
 	{"which has this key, is down", "restart that shard: its keys cannot be locked elsewhere"},
 	{noConnection, "check the address, the firewall and that the server runs; if it is far away, raise Config.NodeTimeout"},
-	{ErrNoAnswer.Error(), "earlier requests to the server hang: check it, or raise Config.NodeTimeout"},
 	{"no answer within", "the server hangs, is busy or is far away: check it, or raise Config.NodeTimeout"},
 	{"EOF", closed},
 	{"connection reset by peer", closed},
 	{"broken pipe", closed},
+}
+
+// Codes returns what may be codes in the text of an error of Redis. Redis 6 and older put the error
+// of a script's command behind words of their own.
+func Codes(text string) []string {
+	parts := strings.Split(text, ": ")
+	for i, part := range parts {
+		parts[i], _, _ = strings.Cut(strings.TrimPrefix(part, "-"), " ")
+	}
+	return parts
 }

@@ -1,4 +1,4 @@
-package node
+package remedy
 
 import (
 	"cmp"
@@ -8,10 +8,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
 )
 
-// isPermissionError reports whether the text of an error of Redis says that the user lacks a right.
-func isPermissionError(text string) bool {
+// IsPermissionError reports whether the text of an error of Redis says that the user lacks a right.
+func IsPermissionError(text string) bool {
 	for _, part := range []string{"NOPERM", "no permissions", "No permissions", "can't run this command"} {
 		if strings.Contains(text, part) {
 			return true
@@ -20,22 +21,22 @@ func isPermissionError(text string) bool {
 	return false
 }
 
-// aclLine returns the command that gives the client's user all rights that locks need.
-func (n *Node) aclLine(patterns []string) string {
-	words := []string{"ACL SETUSER", cmp.Or(n.user(), "default")}
+// ACLLine returns the command that gives the client's user all rights that locks need.
+func ACLLine(c *topology.Client, patterns []string) string {
+	words := []string{"ACL SETUSER", cmp.Or(user(c), "default")}
 	for _, pattern := range patterns {
 		words = append(words, "'~"+pattern+"'")
 	}
-	words = append(words, "'&"+channelPrefix+"*'",
+	words = append(words, "'&"+scripts.ChannelPrefix+"*'",
 		"+evalsha +eval +get +set +del +exists +pttl +pexpire +time +info +zadd +zrem +zrange +ping +publish +subscribe")
-	if n.isCluster() {
+	if c.Kind == topology.Cluster {
 		words = append(words, "'+cluster|shards' '+cluster|slots' +asking")
 	}
 	return strings.Join(words, " ")
 }
 
-func (n *Node) user() string {
-	switch client := n.client.(type) {
+func user(c *topology.Client) string {
+	switch client := c.Inner.(type) {
 	case *redis.Client:
 		return client.Options().Username
 	case *redis.ClusterClient:
@@ -54,9 +55,9 @@ func programPart(key string) int {
 	return len(key)
 }
 
-// keyPatterns returns the patterns of the locks whose keys begin with the same bytes as key, and of the keys beside
+// KeyPatterns returns the patterns of the locks whose keys begin with the same bytes as key, and of the keys beside
 // them, such as {key}:fence.
-func keyPatterns(key string, common int) []string {
+func KeyPatterns(key string, common int) []string {
 	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "'", "?", " ", "?")
 	begin, beside := key[:common], scripts.FenceKey(key)
 	beside = beside[:strings.Index(beside, begin)+common]

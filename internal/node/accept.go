@@ -1,0 +1,30 @@
+package node
+
+import (
+	"strconv"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type accept struct {
+	base     eval
+	proposal string
+}
+
+// Accept proposes token as the fencing token of a lock that was just granted.
+func Accept(req *distlock.Request, token int64) *Call {
+	proposal := strconv.FormatInt(token, 10)
+	keys, args := []string{req.Key, scripts.FenceKey(req.Key)}, []string{req.Token, proposal, millis(req.TTL)}
+	return &Call{op: &accept{eval{scripts.Accept, keys, args}, proposal}, timeout: req.NodeTimeout}
+}
+
+func (a *accept) eval(*Node) eval { return a.base }
+
+func (*accept) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+
+func (*accept) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
+
+func (a *accept) follow(r *Request, reply Reply) Reply {
+	return r.confirm(reply, written{companion: scripts.FenceKey, value: a.proposal})
+}

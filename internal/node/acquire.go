@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type acquire struct {
+	base       eval // without the arguments of the restart guard
+	key, token string
+	ttl        time.Duration
+	guard      time.Duration // 0 for none
+}
+
+// Acquire asks for the lock. A FencingToken of 0 is no fencing.
+func Acquire(req *distlock.Request) *Call {
+	return &Call{op: newAcquire(req, req.TTL, req.FencingToken), timeout: req.NodeTimeout, sets: req.Token}
+}
+
+// Repair sets the lock again where it is free, for a holder that a quorum has just confirmed. It does
+// not wait. The restart guard counts as for any acquisition: a node that restarted may have
+// forgotten a later holder.
+func (n *Node) Repair(ctx context.Context, req *distlock.Request) {
+	// A release leaves a tombstone from now on. One that began before has ended the lease.
+	n.resent.add(req.Token)
+	if req.Held() {
+		call := &Call{op: newAcquire(req, req.RepairTTL, -req.FencingToken), timeout: req.NodeTimeout, sets: req.Token}
+		n.Start(ctx, call, func(Reply) {}) // if it fails, the next extension repeats it
+	}
+}
+
+func newAcquire(req *distlock.Request, ttl time.Duration, hint int64) *acquire {
+	keys := append(make([]string, 0, 3), req.Key, scripts.TombstoneKey(req.Key, req.Token))
+	if hint != 0 {
+		keys = append(keys, scripts.FenceKey(req.Key))
+	}
+	args := []string{req.Token, millis(ttl), strconv.FormatInt(hint, 10)}
+	return &acquire{eval{scripts.Acquire, keys, args}, req.Key, req.Token, ttl, req.RestartGuard}
+}
+
+func (a *acquire) eval(n *Node) eval {
+	if a.guard > 0 {
+		return a.base.with(n.guard.args(a.guard))
+	}
+	return a.base
+}
+
+func (a *acquire) parse(n *Node, answer any) Reply {
+	if counter, is := answer.(int64); is {
+		return Reply{Outcome: distlock.Granted, Counter: counter}
+	}
+	fields, _ := answer.([]any)
+	tag, _ := at[string](fields, 0)
+	counter, hasCounter := at[int64](fields, 1)
+	var reply Reply
+	switch {
+	case (tag == "granted" || tag == "again") && hasCounter:
+		reply = Reply{Outcome: distlock.Granted, Counter: counter, HeldAlready: tag == "again"}
+	case tag == "abstained":
+		reply = Reply{Outcome: distlock.Abstained}
+	case tag == "released":
+		return Reply{Outcome: distlock.Refused, Absent: true}
+	default:
+		return parseRefusal(answer)
+	}
+	if a.guard > 0 {
+		n.guard.check(&reply, fields, a.guard)
+	}
+	return reply
+}
+
+// split sets the lock, and then raises its counter.
+func (a *acquire) split(r *Request, e eval) (any, error) {
+	answer, err := r.run(e.onLockAlone())
+	if fenced := len(e.keys) > 2; err != nil || !fenced || a.parse(r.node, answer).Outcome != distlock.Granted {
+		return answer, err
+	}
+	ttl, hint := e.args[1], e.args[2]
+	return r.run(evalOn(scripts.Raise, scripts.FenceKey(a.key), hint, ttl))
+}
+
+func (*acquire) needsMore(n *Node, reply Reply) bool {
+	return n.isOwnLeftover(reply) || n.needsReplicas(reply)
+}
+
+// follow removes this process's own leftovers, and has the replicas confirm a grant.
+func (a *acquire) follow(r *Request, reply Reply) Reply {
+	const maxLeftoversInARow = 3 // late requests of several attempts may arrive one after the other
+	for removed := 0; r.node.isOwnLeftover(reply); removed++ {
+		if removed == maxLeftoversInARow || r.node.hasGivenUp(a.token) {
+			return Reply{Err: errors.New("the key is left over from an earlier attempt of this process")}
+		}
+		leftover := newRelease(&distlock.Request{Key: a.key, Token: reply.Owner, TTL: a.ttl, Abandon: true})
+		if released := r.do(leftover); released.Outcome == distlock.Unreachable {
+			return released
+		}
+		reply = r.do(a)
+	}
+	return r.confirm(reply, written{value: a.token})
+}
+
+// finish cleans up a grant that comes after its token was given up. The tombstone may have expired
+// while the request waited for a connection.
+func (a *acquire) finish(r *Request, reply Reply) Reply {
+	if reply.Outcome == distlock.Granted && reply.Latency > r.call.timeout && r.node.hasGivenUp(a.token) {
+		r.node.Abandon(r.ctx, a.key, a.token, a.ttl)
+	}
+	return reply
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type complete struct {
+	key, token string
+	completed  string        // the value of the key from now on
+	ttl, keep  time.Duration // of the lock, and of that value
+	notifies   bool
+	isCopy     bool // of another run's success: it leaves a tombstone and no record
+}
+
+// Complete releases the lock after a run that succeeded. The key stays, with another value.
+func Complete(req *distlock.Request) *Call {
+	c := &complete{key: req.Key, token: req.Token, completed: req.Completed, ttl: req.TTL, keep: req.Keep, notifies: req.Wake}
+	return &Call{op: c, timeout: req.NodeTimeout}
+}
+
+// CopySuccess replaces the lock of req's token with value, which at least half of the nodes have
+// because of a run that succeeded. It expires after left.
+func CopySuccess(req *distlock.Request, value string, left time.Duration) *Call {
+	c := &complete{key: req.Key, token: req.Token, completed: value, ttl: req.TTL, keep: left, isCopy: true}
+	return &Call{op: c, timeout: req.NodeTimeout}
+}
+
+func (c *complete) eval(n *Node) eval {
+	e := c.replace(c.token, c.keep)
+	e.keys = append(e.keys, scripts.TombstoneKey(c.key, c.token))
+	if !c.isCopy {
+		e.keys = append(e.keys, scripts.SuccessKey(c.key))
+	}
+	if c.notifies {
+		e.keys = append(e.keys, scripts.QueueKey(c.key))
+	}
+	return n.withReleaseArgs(e, c.isCopy || n.resent.has(c.token), c.notifies)
+}
+
+// replace returns the script that completes the lock if it has the given value.
+func (c *complete) replace(value string, keep time.Duration) eval {
+	return evalOn(scripts.Complete, c.key, value, millis(c.ttl), c.completed, millis(keep))
+}
+
+func (*complete) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+
+// split marks the lock as completed for at least a TTL, records the success, and only then lets the
+// key end with the period. So a waiter finds the key or the record, and a call that fails between two
+// steps can be repeated.
+func (c *complete) split(r *Request, e eval) (any, error) {
+	if c.isCopy {
+		return r.run(e.onLockAlone())
+	}
+	const done = int64(1)
+	record := scripts.SuccessKey(c.key)
+	answer, err := r.run(c.replace(c.token, max(c.keep, c.ttl)))
+	if err != nil {
+		return nil, err
+	}
+	if answer != done { // an earlier request, which got no answer, may have done all
+		if recorded, err := r.run(evalOn(scripts.Confirm, record, c.token, "0")); err != nil || recorded == done {
+			return recorded, err
+		}
+		return answer, nil
+	}
+	_, err = r.run(evalOn(scripts.Success, record, c.token))
+	if err == nil && c.keep < c.ttl {
+		_, err = r.run(c.replace(c.completed, c.keep))
+	}
+	return done, err
+}
+
+func (c *complete) needsMore(n *Node, reply Reply) bool { return !c.isCopy && n.needsReplicas(reply) }
+
+func (c *complete) follow(r *Request, reply Reply) Reply {
+	if c.keep <= r.call.timeout { // the lock's key may be gone
+		return r.confirm(reply, written{companion: scripts.SuccessKey, value: c.token})
+	}
+	return r.confirm(reply, written{value: c.completed})
+}

@@ -1,0 +1,52 @@
+package node
+
+import (
+	"errors"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+// written is what an operation has left on the node.
+type written struct {
+	companion func(lock string) string // names the key; nil for the lock's own
+	value     string
+	ttl       time.Duration // the key must last this long; 0 if the value alone proves the write
+	minWait   time.Duration // for the replicas, if the node timeout is shorter
+}
+
+func (n *Node) needsReplicas(reply Reply) bool {
+	return n.minReplicas > 0 && reply.Outcome == distlock.Granted
+}
+
+// confirm returns reply once enough replicas have w, and a failure otherwise.
+//
+// confirm.lua finds w and writes again, and WAIT follows on the same connection. Replicas apply
+// writes in order, so those that confirm have w. That holds also if the operation was redirected,
+// split or repeated without a write, and if the master has changed since.
+func (r *Request) confirm(reply Reply, w written) Reply {
+	n := r.node
+	if !n.needsReplicas(reply) {
+		return reply
+	}
+	key := r.first.Keys[0]
+	if n.client.IsSharded() {
+		key = r.storedKey // the client's hooks do not see this request
+	}
+	if w.companion != nil {
+		key = w.companion(key)
+	}
+	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait)}
+	switch res := r.step(evalOn(scripts.Confirm, key, w.value, millis(w.ttl)), replicas); {
+	case res.Err != nil:
+		reply = r.failed(res.Err)
+	case res.Value != int64(1):
+		reply = Reply{Err: errors.New("the write was gone before replicas could confirm it: the master may have changed")}
+	default:
+		return reply
+	}
+	reply.MaySet = true
+	return reply
+}

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type enqueue struct {
+	key  string
+	args []string
+}
+
+// Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
+// the lock is free.
+func Enqueue(key, entry string, waited, kept, timeout time.Duration) *Call {
+	args := []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(kept)}
+	return &Call{op: &enqueue{key, args}, timeout: timeout}
+}
+
+// PassOn notifies the next process that waits for the lock, if it is free. token released it.
+func PassOn(key, token string, timeout time.Duration) *Call {
+	return &Call{op: &enqueue{key, []string{"", "0", "0", token}}, timeout: timeout}
+}
+
+func (e *enqueue) eval(*Node) eval {
+	return eval{scripts.Enqueue, []string{e.key, scripts.QueueKey(e.key)}, e.args}
+}
+
+func (*enqueue) parse(_ *Node, answer any) Reply {
+	switch left, is := answer.(int64); {
+	case !is:
+		return unexpected(answer)
+	case left == noKey:
+		return Reply{Outcome: distlock.Granted}
+	default:
+		return Reply{Outcome: distlock.Refused, Remaining: remaining(left)}
+	}
+}

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type extend struct {
+	base   eval
+	effect written
+}
+
+// Extend lengthens the lease.
+func Extend(req *distlock.Request) *Call {
+	keys := append(make([]string, 0, 2), req.Key)
+	if req.FencingToken > 0 {
+		keys = append(keys, scripts.FenceKey(req.Key))
+	}
+	e := &extend{eval{scripts.Extend, keys, []string{req.Token, millis(req.TTL)}}, written{value: req.Token, ttl: req.TTL}}
+	if req.OnLate != nil {
+		e.effect.minWait = time.Second // replicas that lag must not cost the lease
+	}
+	return &Call{op: e, timeout: req.NodeTimeout}
+}
+
+func (e *extend) eval(*Node) eval { return e.base }
+
+func (*extend) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+
+func (*extend) split(r *Request, e eval) (any, error) { return r.run(e.onLockAlone()) }
+
+func (*extend) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
+
+func (e *extend) follow(r *Request, reply Reply) Reply { return r.confirm(reply, e.effect) }

@@ -1,0 +1,66 @@
+package node
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+type handOver struct {
+	release *release
+	acquire *acquire
+}
+
+// HandOver releases the lock of req and acquires it for req.Successor, in one step. It does not wait
+// for replicas, so a Locker with MinReplicas releases and acquires separately.
+func HandOver(req *distlock.Request) *Call {
+	next := req.Successor
+	return &Call{
+		op:      &handOver{newRelease(req), newAcquire(next, next.TTL, next.FencingToken)},
+		timeout: max(req.NodeTimeout, next.NodeTimeout), // the release keeps its own, however short the successor's is
+		sets:    next.Token,
+	}
+}
+
+func (h *handOver) eval(n *Node) eval {
+	release, acquire := h.release.base, h.acquire.eval(n)
+	tombstone := flag(n.resent.has(h.release.token))
+	return eval{
+		script: scripts.HandOver,
+		keys:   slices.Concat(release.keys[:2], acquire.keys[1:]),
+		args:   slices.Concat(release.args, []string{tombstone}, acquire.args),
+	}
+}
+
+func (h *handOver) parse(n *Node, answer any) Reply {
+	halves, _ := answer.([]any)
+	if len(halves) != 2 {
+		return unexpected(answer)
+	}
+	var reply Reply
+	if err, failed := halves[1].(error); failed {
+		reply = n.failed(err, h.acquire.key)
+	} else {
+		reply = h.acquire.parse(n, halves[1])
+	}
+	reply.Released = new(h.release.parse(n, halves[0]))
+	return reply
+}
+
+// split only releases. The successor has to ask by itself.
+func (h *handOver) split(r *Request, _ eval) (any, error) {
+	released, err := r.run(h.release.base.onLockAlone())
+	return []any{released, errors.New("not acquired: the Cluster moves the slot")}, err
+}
+
+func (h *handOver) finish(r *Request, reply Reply) Reply {
+	released := Reply{Err: reply.Err, Rejected: reply.Rejected} // if there is one error for both
+	if reply.Released != nil {
+		released = *reply.Released
+	}
+	released.Resent, released.Latency = reply.Resent, reply.Latency
+	reply.Released = new(h.release.finish(r, released))
+	return h.acquire.finish(r, reply)
+}

@@ -1,0 +1,92 @@
+// Package topology finds out what is behind a program's go-redis client: the client inside a
+// wrapper, and the server that has a key. It changes nothing in the client.
+package topology
+
+import (
+	"reflect"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A Kind is a kind of go-redis client.
+type Kind uint8
+
+// The kinds.
+const (
+	Unknown  Kind = iota // a type of the program in which no go-redis client was found
+	Plain                // one address
+	Sentinel             // the master that Sentinels name
+	Cluster
+	Ring
+	MultiDB
+)
+
+// A Client is a program's client and what is known about it.
+type Client struct {
+	Outer redis.UniversalClient // sends the commands, so that the program's wrapper sees them
+	Inner redis.UniversalClient // the go-redis client inside Outer; nil if Kind is Unknown
+	Kind  Kind
+
+	hasSlots atomic.Bool // a Cluster client has loaded its map of slots, which it never drops
+}
+
+// Of examines client. It sends nothing.
+func Of(client redis.UniversalClient) *Client {
+	const maxWrappers = 32 // ends a cycle
+	c := &Client{Outer: client, Inner: unwrap(reflect.ValueOf(client), maxWrappers)}
+	switch inner := c.Inner.(type) {
+	case *redis.Client:
+		c.Kind = Plain
+		if inner.Options().Addr == "FailoverClient" { // go-redis puts this word in place of an address
+			c.Kind = Sentinel
+		}
+	case *redis.ClusterClient:
+		c.Kind = Cluster
+	case *redis.Ring:
+		c.Kind = Ring
+	case *redis.MultiDBClient:
+		c.Kind = MultiDB
+	}
+	if _, batches := client.(*redis.AutoPipeliner); batches && c.Inner != nil {
+		c.Outer = c.Inner // it has the same hooks, and does not mix the contexts of callers
+	}
+	return c
+}
+
+// IsSharded reports whether the client is known to spread keys over servers.
+func (c *Client) IsSharded() bool { return c.Kind == Cluster || c.Kind == Ring }
+
+// unwrap returns the go-redis client that v is or embeds, or nil. A named field does not count,
+// because nothing says that commands go there, except in go-redis's own AutoPipeliner.
+func unwrap(v reflect.Value, depth int) redis.UniversalClient {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if v = reflect.Indirect(v); v.Kind() != reflect.Struct || depth == 0 {
+		return nil
+	}
+	switch v.Type() {
+	case reflect.TypeFor[redis.Client](), reflect.TypeFor[redis.ClusterClient](),
+		reflect.TypeFor[redis.Ring](), reflect.TypeFor[redis.MultiDBClient]():
+		if !v.CanAddr() {
+			return nil
+		}
+		// Value.Interface refuses a value that was reached through an unexported field.
+		return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Interface().(redis.UniversalClient)
+	}
+	universal := reflect.TypeFor[redis.UniversalClient]()
+	var found redis.UniversalClient
+	for field, value := range v.Fields() {
+		forwards := field.Anonymous || v.Type() == reflect.TypeFor[redis.AutoPipeliner]()
+		if !forwards || !field.Type.Implements(universal) && !reflect.PointerTo(field.Type).Implements(universal) {
+			continue
+		}
+		inner := unwrap(value, depth-1)
+		if inner == nil || found != nil && found != inner {
+			return nil // which of them gets the commands is not known
+		}
+		found = inner
+	}
+	return found
+}

@@ -1,0 +1,81 @@
+package topology
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// ServerOf returns the client of the server that has key, or nil if that is not known. It never
+// blocks. It fails only for a Ring that would send the key to the wrong shard.
+func (c *Client) ServerOf(key string) (server *redis.Client, err error) {
+	switch inner := c.Inner.(type) {
+	case *redis.Client:
+		server = inner
+	case *redis.Ring:
+		server, err = shardOf(inner, key)
+	case *redis.ClusterClient:
+		if c.hasSlots.Load() {
+			server, _ = inner.MasterForKey(context.Background(), key) // the request will get the error
+		}
+	}
+	return server, err
+}
+
+// LoadSlots has a Cluster client load its map of slots, unless it has one. It blocks for as long as
+// the client's settings allow.
+func (c *Client) LoadSlots(ctx context.Context, key string) {
+	if cluster, is := c.Inner.(*redis.ClusterClient); is && !c.hasSlots.Load() {
+		if _, err := cluster.MasterForKey(ctx, key); err == nil {
+			c.hasSlots.Store(true)
+		}
+	}
+}
+
+// ReloadSlots has a Cluster client look for new masters, in the background. On its own it would
+// ask a failed master for up to a minute.
+func (c *Client) ReloadSlots() {
+	if cluster, is := c.Inner.(*redis.ClusterClient); is {
+		cluster.ReloadState(context.Background())
+	}
+}
+
+// MasterAt returns the client of the Cluster's master at addr, or nil. It reloads the map of slots,
+// and blocks for as long as the client's settings allow.
+func (c *Client) MasterAt(ctx context.Context, addr string) *redis.Client {
+	var found atomic.Pointer[redis.Client]
+	if cluster, is := c.Inner.(*redis.ClusterClient); is {
+		_ = cluster.ForEachMaster(ctx, func(_ context.Context, master *redis.Client) error {
+			if o := master.Options(); o.Addr == addr || o.NodeAddress == addr {
+				found.Store(master)
+			}
+			return nil
+		})
+	}
+	return found.Load()
+}
+
+// shardOf returns the shard of a Ring that key belongs to: the one chosen from all configured
+// shards. The Ring itself chooses from those that this process can reach, so two processes could use
+// different ones.
+func shardOf(ring *redis.Ring, key string) (*redis.Client, error) {
+	client, err := ring.GetShardClientForKey(key)
+	if err != nil {
+		return nil, err
+	}
+	o := ring.Options()
+	if ring.Len() >= len(o.Addrs) {
+		return client, nil
+	}
+	name := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs))).Get(scripts.HashTag(key))
+	if client.Options().Addr != o.Addrs[name] {
+		return nil, fmt.Errorf("shard %s (%s), which has this key, is down", name, o.Addrs[name])
+	}
+	return client, nil
+}

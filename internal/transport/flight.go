@@ -1,0 +1,171 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/topology"
+)
+
+// A flight is one call of go-redis: copies of requests on one connection.
+type flight struct {
+	queue     *queue
+	commands  []command
+	mark      writeMark
+	writtenAt atomic.Int64 // an instant; never until go-redis has a connection
+	resent    atomic.Bool
+}
+
+// A command is one copy of a request.
+type command struct {
+	*redis.Cmd
+	request    *Request
+	withSource bool // EVAL instead of EVALSHA
+}
+
+// NoRetry implements redis.Cmder. A copy that go-redis sent on its own would not be reported to the
+// Receiver.
+func (*command) NoRetry() bool { return true }
+
+// A writeMark stands for the last argument of a flight's first command, and notes when go-redis
+// writes it. Nothing else tells a request that waits for a connection from one that waits for its
+// answer.
+type writeMark struct {
+	text   string
+	flight *flight
+}
+
+// MarshalBinary implements encoding.BinaryMarshaler.
+func (m *writeMark) MarshalBinary() ([]byte, error) {
+	f := m.flight
+	if f.writtenAt.CompareAndSwap(int64(never), int64(f.queue.sender.now())) {
+		f.queue.health.expectBy(f.overdueAt(f.commands[0].request.Timeout))
+	}
+	return []byte(m.text), nil
+}
+
+// String returns the argument for hooks that print it.
+func (m *writeMark) String() string { return m.text }
+
+func (f *flight) isWritten() bool { return instant(f.writtenAt.Load()) != never }
+
+// overdueAt returns when the answer is so late that the connection may be dead. A server that was
+// slow before gets longer, because more copies would only add to its load.
+func (f *flight) overdueAt(timeout time.Duration) instant {
+	usual := min(2*f.queue.health.lastRoundTrip(), longestWait(timeout))
+	return instant(f.writtenAt.Load()) + max(timeout+f.queue.replicas.Within, usual)
+}
+
+// detach returns a context that has the values of ctx and never ends.
+func detach(ctx context.Context) context.Context {
+	if ctx.Done() == nil {
+		return ctx
+	}
+	return context.WithoutCancel(ctx)
+}
+
+// fly sends the commands, and returns when each has its value or error. sent is false if the server
+// has got none of them.
+func (q *queue) fly(commands []command) (sent bool) {
+	f := &flight{queue: q, commands: commands}
+	f.writtenAt.Store(int64(never))
+	first := commands[0].request
+	ctx, began := detach(first.Context), q.sender.now()
+	for i := range commands {
+		commands[i].prepare(ctx, f)
+	}
+	f.mark = writeMark{first.Args[len(first.Args)-1], f}
+	args := commands[0].Args()
+	args[len(args)-1] = &f.mark
+	q.health.expectBy(began + longestWait(first.Timeout))
+
+	q.exec(ctx, commands)
+
+	err, now := commands[0].Err(), q.sender.now()
+	sent = f.isWritten() || args[len(args)-1] != any(&f.mark) // a hook may have replaced the mark
+	if err == nil || IsAnswer(err) {
+		q.health.answered(now, max(now-instant(f.writtenAt.Load()), 0))
+		return sent || err == nil
+	}
+	if sent {
+		err = nil
+	}
+	q.health.failed(began, now, err)
+	q.sender.client.ReloadSlots()
+	return sent
+}
+
+// prepare makes the go-redis command. Its arguments are its own, because hooks may change them.
+func (c *command) prepare(ctx context.Context, f *flight) {
+	r := c.request
+	args := make([]any, firstKey, firstKey+len(r.Keys)+len(r.Args))
+	args[0], args[1], args[2] = "evalsha", r.Script.SHA, len(r.Keys)
+	if c.withSource {
+		args[0], args[1] = "eval", r.Script.Source
+	}
+	for _, key := range r.Keys {
+		args = append(args, key)
+	}
+	for _, arg := range r.Args {
+		args = append(args, arg)
+	}
+	c.Cmd = redis.NewCmd(ctx, args...)
+	c.SetFirstKeyPos(firstKey)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.flight = f
+}
+
+// firstKey is the position of the first key in EVAL and EVALSHA.
+const firstKey = 3
+
+// exec calls go-redis. Even a single request goes as a pipeline if it may: go-redis has a separate
+// pool for pipelines, which the program's blocking commands do not use up.
+func (q *queue) exec(ctx context.Context, commands []command) {
+	client := q.sender.client
+	switch {
+	case q.replicas.Count > 0:
+		q.execAndWait(ctx, commands)
+	case q.sender.pipelines:
+		execPipeline(ctx, client.Outer.Pipeline(), commands, nil)
+	default:
+		commands[0].settle(client.Outer.Process(ctx, &commands[0]))
+	}
+	if client.Kind != topology.Ring {
+		return
+	}
+	for _, c := range commands { // the answer of another shard does not count
+		if server, _ := client.ServerOf(c.request.Keys[0]); server != q.server {
+			c.SetErr(errors.New("the Ring has changed its shards"))
+		}
+	}
+}
+
+// execPipeline sends the commands, and then last unless it is nil.
+func execPipeline(ctx context.Context, pipe redis.Pipeliner, commands []command, last redis.Cmder) {
+	for i := range commands {
+		_ = pipe.Process(ctx, &commands[i]) // only adds it to the pipeline
+	}
+	if last != nil {
+		_ = pipe.Process(ctx, last)
+	}
+	_, err := pipe.Exec(ctx)
+	for i := range commands {
+		commands[i].settle(err)
+	}
+}
+
+// settle gives the command either a value or an error. err is what go-redis returned.
+func (c *command) settle(err error) {
+	switch {
+	case c.Val() != nil:
+		c.SetErr(nil) // answered before the connection broke; go-redis sets the error in all commands
+	case c.Err() == nil:
+		c.SetErr(err) // of a hook
+	}
+}

@@ -1,0 +1,72 @@
+package transport
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// IsAnswer reports whether err is Redis's own answer.
+func IsAnswer(err error) bool {
+	_, is := errors.AsType[redis.Error](err)
+	return is
+}
+
+// health is how a server has answered lately. It is silent from the moment at which a request
+// fails or its answer is overdue, until its next answer.
+type health struct {
+	mu         sync.Mutex
+	silentFrom instant // never if no request was sent since the last answer
+	answeredAt instant
+	roundTrip  time.Duration // of the last answer
+	connectErr error         // of the last failure since, if it had no connection
+}
+
+// expectBy makes the server silent unless it answers by t.
+func (h *health) expectBy(t instant) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.silentFrom = min(h.silentFrom, t)
+}
+
+func (h *health) answered(now instant, roundTrip time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.silentFrom, h.answeredAt, h.roundTrip, h.connectErr = never, now, roundTrip, nil
+}
+
+// failed records the failure of a request that was sent at the given time. It says nothing about a
+// server that has answered on another connection since.
+func (h *health) failed(sent, now instant, connectErr error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.answeredAt <= sent {
+		h.silentFrom, h.connectErr = min(h.silentFrom, now), connectErr
+	}
+}
+
+func (h *health) isSilentAt(t instant) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.silentFrom <= t
+}
+
+func (h *health) lastAnswer() instant {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.answeredAt
+}
+
+func (h *health) lastRoundTrip() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.roundTrip
+}
+
+func (h *health) connectError() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.connectErr
+}

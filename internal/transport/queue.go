@@ -1,0 +1,223 @@
+package transport
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock/internal/topology"
+)
+
+// A queue has the requests for one server that wait for a worker. A worker sends all that wait as
+// one pipeline, so the more goroutines ask at once, the less each request costs.
+type queue struct {
+	route
+	sender *Sender
+	health health
+	wake   chan struct{} // one message for each idle worker that is needed
+
+	mu      sync.Mutex
+	waiting []*Request   // oldest first
+	spare   [16]*Request // what waiting begins with, so that few requests allocate nothing
+	busy    int          // workers that send
+	idle    int          // workers that wait for wake
+	takenAt instant      // when a worker last took requests
+	watched bool         // watch will run
+}
+
+const (
+	maxWaiting  = 1 << 16
+	maxPipeline = 128         // requests
+	maxWorkers  = 64          // bounds what a server that hangs can cost
+	fewWorkers  = 8           // fit into go-redis's default pool for pipelines
+	workerIdle  = time.Second // how long a worker waits for the next request
+
+	// While no worker returns, another one starts after stuckAfter, and beyond fewWorkers after
+	// hungAfter.
+	stuckAfter = 5 * time.Millisecond
+	hungAfter  = 200 * time.Millisecond
+)
+
+func newQueue(s *Sender, to route) *queue {
+	return &queue{route: to, sender: s, health: health{silentFrom: never}, wake: make(chan struct{}, maxWorkers)}
+}
+
+func (q *queue) add(r *Request) {
+	r.mu.Lock()
+	r.queue, r.state = q, queued
+	r.mu.Unlock()
+
+	q.mu.Lock()
+	if len(q.waiting) == maxWaiting {
+		q.mu.Unlock()
+		r.finish(Result{Err: errors.New("not sent: too many requests wait for this node")})
+		return
+	}
+	q.waiting = append(q.waiting, r)
+	if q.busy < q.workersWanted() {
+		q.startWorker()
+	} else if !q.watched {
+		q.watched = true
+		time.AfterFunc(stuckAfter, q.watch)
+	}
+	q.mu.Unlock()
+}
+
+// workersWanted returns how many workers serve a server that answers at once.
+func (q *queue) workersWanted() int {
+	const enoughForAPipeline = 4
+	switch {
+	case q.sender.client.Kind == topology.Unknown:
+		return maxWorkers
+	case !q.sender.pipelines && q.server != nil:
+		return max(q.poolSize()/2, 1) // the rest is the program's
+	case len(q.waiting) >= enoughForAPipeline:
+		return 2 // the server works on one pipeline while this process prepares the other
+	}
+	return 1
+}
+
+// startWorker must be called with mu held.
+func (q *queue) startWorker() {
+	switch {
+	case q.busy >= maxWorkers:
+	case q.idle > 0:
+		q.idle--
+		q.busy++
+		q.wake <- struct{}{}
+	default:
+		q.busy++
+		go q.work()
+	}
+}
+
+// watch runs while requests wait. It drops those whose time is over, and starts another worker if
+// the connections hang or lead far away.
+func (q *queue) watch() {
+	q.mu.Lock()
+	_, expired := q.take(nil, 0)
+	if q.watched = len(q.waiting) > 0; q.watched {
+		if stuck := q.sender.now() - q.takenAt; stuck >= hungAfter || stuck >= stuckAfter && q.busy < fewWorkers {
+			q.startWorker()
+		}
+		time.AfterFunc(stuckAfter, q.watch)
+	}
+	q.mu.Unlock()
+	drop(expired)
+}
+
+// take removes requests from the head of the queue: up to limit for batch, and those for which
+// no caller waits any more. It must be called with mu held.
+func (q *queue) take(batch []*Request, limit int) (_, expired []*Request) {
+	now := q.sender.now()
+	for full := false; len(q.waiting) > 0; q.waiting[0], q.waiting = nil, q.waiting[1:] {
+		r := q.waiting[0]
+		r.mu.Lock()
+		switch {
+		case r.state == withdrawn || now > r.deadline():
+			r.state, expired = withdrawn, append(expired, r)
+		case len(batch) < limit:
+			r.state, r.carriers, batch, q.takenAt = sending, 1, append(batch, r), now
+		default:
+			full = true
+		}
+		r.mu.Unlock()
+		if full {
+			return batch, expired
+		}
+	}
+	q.waiting = q.spare[:0]
+	return batch, expired
+}
+
+func drop(expired []*Request) {
+	for _, r := range expired {
+		r.mu.Lock()
+		err := r.timeoutError()
+		r.mu.Unlock()
+		r.finish(Result{Err: err})
+	}
+}
+
+// work sends requests until there have been none for a while, or the Sender is closed.
+func (q *queue) work() {
+	var batch []*Request
+	timer := time.NewTimer(workerIdle)
+	defer timer.Stop()
+	for {
+		batch = q.drain(batch)
+		timer.Reset(workerIdle)
+		select {
+		case <-q.wake:
+			continue
+		case <-timer.C:
+		case <-q.sender.closed:
+		}
+		if q.retire() {
+			return
+		}
+		<-q.wake
+	}
+}
+
+// drain sends requests until none waits, and counts its worker as idle. It returns batch for reuse.
+func (q *queue) drain(batch []*Request) []*Request {
+	limit := 1
+	if q.sender.pipelines {
+		limit = maxPipeline
+	}
+	for {
+		q.mu.Lock()
+		if len(q.waiting) == 0 {
+			q.busy--
+			q.idle++
+			q.mu.Unlock()
+			return batch
+		}
+		var expired []*Request
+		batch, expired = q.take(batch[:0], limit)
+		q.mu.Unlock()
+		drop(expired)
+		q.carry(q.reroute(batch))
+		clear(batch)
+	}
+}
+
+// reroute returns the requests that belong to this queue's server, and passes the others on. The
+// first requests to a Cluster come before its masters are known, and masters and shards change.
+func (q *queue) reroute(batch []*Request) []*Request {
+	client := q.sender.client
+	if !client.IsSharded() || len(batch) == 0 {
+		return batch
+	}
+	client.LoadSlots(detach(batch[0].Context), batch[0].Keys[0])
+	own := batch[:0]
+	for _, r := range batch {
+		switch server, err := client.ServerOf(r.Keys[0]); {
+		case err != nil:
+			r.finish(Result{Err: err})
+		case server != q.server:
+			q.sender.queueOf(route{server, q.replicas}).add(r)
+		default:
+			own = append(own, r)
+		}
+	}
+	return own
+}
+
+// retire ends an idle worker. It reports false if the worker has been woken meanwhile.
+func (q *queue) retire() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.idle == 0 {
+		return false
+	}
+	q.idle--
+	return true
+}
+
+func (q *queue) isBusy() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.busy > 0
+}

@@ -1,0 +1,83 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Replicas says how many replicas must have the writes of a request, and how long the server waits
+// for them.
+//
+// WAIT counts the writes of its own connection and has no key by which to route it. So behind a
+// Cluster or a Ring, such a request goes through the client of its server, whose hooks alone see it.
+type Replicas struct {
+	Count  int
+	Within time.Duration
+}
+
+// A ReplicasError is the answer of a server whose replicas did not confirm a write in time.
+type ReplicasError struct {
+	Wanted    Replicas
+	Confirmed int64
+}
+
+func (e *ReplicasError) Error() string {
+	return fmt.Sprintf("%d of %d replicas confirmed the write within %v", e.Confirmed, e.Wanted.Count, e.Wanted.Within)
+}
+
+// RedisError implements redis.Error.
+func (*ReplicasError) RedisError() {}
+
+// execAndWait sends the commands with a WAIT, and follows a Cluster's redirections once.
+func (q *queue) execAndWait(ctx context.Context, commands []command) {
+	client := q.sender.client
+	switch {
+	case q.server == nil:
+		for _, c := range commands {
+			c.SetErr(errors.New("not sent: the master of this key is not known"))
+		}
+	case client.IsSharded():
+		q.waitBehind(ctx, q.server.Pipeline(), commands)
+	default:
+		q.waitBehind(ctx, client.Outer.Pipeline(), commands)
+	}
+	masters := make(map[string]*redis.Client)
+	for i, c := range commands {
+		addr, redirected := redis.IsMovedError(c.Err())
+		if !redirected {
+			addr, redirected = redis.IsAskError(c.Err())
+		}
+		if _, known := masters[addr]; redirected && !known {
+			masters[addr] = client.MasterAt(ctx, addr)
+		}
+		if master := masters[addr]; master != nil {
+			pipe := master.Pipeline()
+			pipe.Do(ctx, "asking") // harmless after MOVED
+			c.SetErr(nil)
+			q.waitBehind(ctx, pipe, commands[i:i+1])
+		}
+	}
+}
+
+// waitBehind sends the commands and a WAIT on one connection. They fail unless it confirms them.
+func (q *queue) waitBehind(ctx context.Context, pipe redis.Pipeliner, commands []command) {
+	wanted := q.replicas
+	if limit := q.server.Options().ReadTimeout; limit > 0 {
+		wanted.Within = min(wanted.Within, limit/2) // or go-redis would close the connection
+	}
+	wait := redis.NewIntCmd(ctx, "wait", wanted.Count, max(wanted.Within.Milliseconds(), 1)) // 0 is for ever
+	execPipeline(ctx, pipe, commands, wait)
+	confirmed, err := wait.Result()
+	if err == nil && confirmed < int64(wanted.Count) {
+		err = &ReplicasError{wanted, confirmed}
+	}
+	for _, c := range commands {
+		if c.Err() == nil {
+			c.SetErr(err)
+		}
+	}
+}

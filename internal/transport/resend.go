@@ -1,0 +1,138 @@
+package transport
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Idle connections go stale together: a load balancer forgets them, or their master becomes a
+// replica. go-redis dials only if none is left. So a request that meets a stale connection gets one
+// copy for each idle connection, and one more. Copies follow each other if the connections fail, and
+// go at once if they hang.
+
+// carry sends the requests, with further copies where those can help, and finishes each of them.
+func (q *queue) carry(batch []*Request) {
+	commands := make([]command, len(batch))
+	for i, r := range batch {
+		commands[i].request = r
+	}
+	for round, rounds := 0, 1; len(commands) > 0; round++ {
+		sent := q.fly(commands)
+		var again []command
+		for _, c := range commands {
+			r := c.request
+			value, err := c.Result()
+			switch {
+			case err != nil && !c.withSource && redis.HasErrorPrefix(err, "NOSCRIPT"):
+				r.restartClock()
+				again = append(again, command{request: r, withSource: true})
+			case err != nil && r.needsAnotherConnection(err, sent, round < rounds):
+				again = append(again, command{request: r, withSource: c.withSource})
+			default:
+				key, _ := c.Args()[firstKey].(string)
+				r.finish(Result{Value: value, Err: err, Key: cmp.Or(key, r.Keys[0]), Sent: sent})
+			}
+		}
+		if round == 0 && len(again) > 0 {
+			rounds += q.idleConnections()
+		}
+		if len(again) > 0 && !sent {
+			time.Sleep(time.Millisecond) // for a free connection
+		}
+		commands = again
+	}
+}
+
+// needsAnotherConnection reports whether to send r again after err. mayBeStale is false once a new
+// connection has been tried.
+func (r *Request) needsAnotherConnection(err error, sent, mayBeStale bool) bool {
+	r.mu.Lock()
+	inTime := r.state == sending && r.queue.sender.now() < r.deadline()
+	wasSilent := r.resent || r.queue.health.isSilentAt(r.since)
+	r.mu.Unlock()
+	netErr, _ := errors.AsType[net.Error](err)
+	switch {
+	case errors.Is(err, redis.ErrPoolExhausted): // with MaxActiveConns, go-redis does not wait
+		return inTime
+	case !inTime || !sent || !mayBeStale:
+		return false
+	case IsAnswer(err):
+		return redis.IsReadOnlyError(err) // the script has changed nothing
+	case netErr != nil && netErr.Timeout() && wasSilent:
+		return false
+	}
+	return r.mayResend(0)
+}
+
+// restartClock gives r its time anew, after an answer that asks for another request.
+func (r *Request) restartClock() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.since = r.queue.sender.now()
+}
+
+// resend sends the requests of an overdue flight on other connections, once. The flight goes on.
+func (f *flight) resend() {
+	if f.resent.Swap(true) {
+		return
+	}
+	q := f.queue
+	q.sender.client.ReloadSlots()
+	copies := q.idleConnections() + 1
+	q.mu.Lock()
+	copies = min(copies, maxWorkers-q.busy)
+	q.busy += copies
+	q.mu.Unlock()
+
+	var batch []*Request
+	for i := range f.commands {
+		if r := f.commands[i].request; copies > 0 && r.mayResend(copies) {
+			batch = append(batch, r)
+		}
+	}
+	for range copies {
+		go func() {
+			q.carry(batch)
+			q.work()
+		}()
+	}
+}
+
+// idleConnections returns how many connections go-redis hands out before it dials.
+func (q *queue) idleConnections() int {
+	if q.server == nil {
+		return 0
+	}
+	stats := q.server.PoolStats()
+	pipelines := stats.PipelineStats
+	if pipelines == nil || !q.sender.pipelines {
+		return int(stats.IdleConns)
+	}
+	if int(pipelines.TotalConns) < cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize) {
+		return int(pipelines.IdleConns)
+	}
+	return int(pipelines.IdleConns + stats.IdleConns) // a full pool spills into the main one
+}
+
+// poolSize returns how many connections the main pool may have.
+func (q *queue) poolSize() int {
+	o := q.server.Options()
+	if o.MaxActiveConns > 0 {
+		return min(o.PoolSize, o.MaxActiveConns)
+	}
+	return o.PoolSize
+}
+
+// poolIsFull reports whether requests need the main pool, and all its connections are in use.
+func (q *queue) poolIsFull() bool {
+	if q.server == nil {
+		return false
+	}
+	stats := q.server.PoolStats()
+	hasOwnPool := q.sender.pipelines && stats.PipelineStats != nil
+	return !hasOwnPool && int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
+}

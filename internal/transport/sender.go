@@ -1,0 +1,107 @@
+// Package transport runs scripts through a program's go-redis client. It knows no script in
+// particular, but each must be safe to run more than once.
+//
+// A timeout bounds only how long a caller waits. Workers call go-redis with a context that never
+// ends, so dialling, logins and requests go on under the client's own settings, and a late answer
+// is still delivered.
+package transport
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/topology"
+)
+
+// A Sender sends requests through one client. Its methods are safe for concurrent use.
+type Sender struct {
+	client    *topology.Client
+	pipelines bool          // requests may share a pipeline
+	epoch     time.Time     // the origin of instants
+	closed    chan struct{} // ends idle workers
+
+	mu     sync.Mutex
+	queues map[route]*queue
+}
+
+// A route is what the requests of one pipeline have in common.
+type route struct {
+	server   *redis.Client // nil if it is not known
+	replicas Replicas
+}
+
+// An instant is a time since the Sender's epoch.
+type instant = time.Duration
+
+const never instant = 1 << 62
+
+// New returns a Sender. Behind a client of an unknown kind it uses no pipelines, because the keys
+// may be on different servers.
+func New(client *topology.Client, pipelines bool) *Sender {
+	return &Sender{
+		client:    client,
+		pipelines: pipelines && client.Kind != topology.Unknown,
+		epoch:     time.Now(),
+		closed:    make(chan struct{}),
+		queues:    make(map[route]*queue),
+	}
+}
+
+func (s *Sender) now() instant { return time.Since(s.epoch) }
+
+// Send queues r and returns at once.
+func (s *Sender) Send(r *Request) {
+	server, _ := s.client.ServerOf(r.Keys[0]) // the worker checks it again
+	q := s.queueOf(route{server, r.Replicas})
+	r.since = s.now()
+	q.add(r)
+}
+
+// IsSilent reports whether the server of key left its last request unanswered.
+func (s *Sender) IsSilent(key string) bool {
+	server, _ := s.client.ServerOf(key)
+	return s.queueOf(route{server: server}).health.isSilentAt(s.now())
+}
+
+// manyQueues is the number of queues from which unused ones are dropped. Masters come and go.
+const manyQueues = 1024
+
+func (s *Sender) queueOf(to route) *queue {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := s.queues[to]
+	if q == nil {
+		if len(s.queues) >= manyQueues {
+			maps.DeleteFunc(s.queues, func(_ route, q *queue) bool { return !q.isBusy() })
+		}
+		q = newQueue(s, to)
+		s.queues[to] = q
+	}
+	return q
+}
+
+// Close waits for the requests to servers that are not silent, and reports whether they have ended
+// within the given time. From now on, workers end as soon as they have nothing to send.
+func (s *Sender) Close(within time.Duration) bool {
+	close(s.closed)
+	for end := s.now() + within; s.expectsAnswers(); time.Sleep(time.Millisecond) {
+		if s.now() >= end {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Sender) expectsAnswers() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, q := range s.queues {
+		if q.isBusy() && !q.health.isSilentAt(s.now()) {
+			return true
+		}
+	}
+	return false
+}
