@@ -142,6 +142,7 @@ func (a *acquisition) newHandle(fencingToken int64, until, now clock.Instant) *H
 		validUntil: a.current.startWall.Add(until.Sub(a.current.start)),
 		maxTTLSent: a.ttl,
 		renewAt:    never,
+		renewedAt:  a.current.start,
 	}
 	h.changed.L = &h.mu
 	if a.l.trace.Acquired != nil { // before any other event of the lease

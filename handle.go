@@ -34,7 +34,7 @@ type Handle struct {
 	onEnd           map[*context.CancelCauseFunc]struct{}
 	timer           *time.Timer   // runs tick; created when first needed
 	renewAt         clock.Instant // next automatic extension, or never
-	renewedAt       clock.Instant // start of the last automatic extension that succeeded; 0 if none
+	renewedAt       clock.Instant // start of the last automatic extension that succeeded, or of the lease
 	renewUntil      clock.Instant // no automatic extension from then on
 	extending       int           // extensions in flight
 	release         releaseState

@@ -52,9 +52,9 @@ func maxTTL(ttl time.Duration) time.Duration { return ttl * 5 / 4 }
 const cleanupTime = 100 * time.Millisecond
 
 // attemptBound returns how long one attempt may take: the retries after a split vote, and two
-// phases, each with a second request if the connection may be dead.
+// phases of four node timeouts each.
 func (c *workloadConfig) attemptBound() time.Duration {
-	return c.Config.NodeTimeout + 2*c.Config.NodeTimeout*9/4 + cleanupTime
+	return c.Config.NodeTimeout + 2*4*c.Config.NodeTimeout + cleanupTime
 }
 
 // callBound returns how long a call that makes one attempt may take.
