@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/lilith/distlock => ../
 
 require (
-	github.com/bsm/redislock v0.9.4
+	github.com/bsm/redislock v0.10.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/lilith/distlock v0.0.0-00010101000000-000000000000
 	github.com/redis/go-redis/v9 v9.24.1
