@@ -12,7 +12,8 @@ import (
 func Catalogue() []*Workload {
 	var all []*Workload
 	for _, part := range [][]*Workload{
-		uncontended(), oneCore(), network(), distinct(), contended(), waiters(), faults(), fsync(), memory(),
+		uncontended(), oneCore(), network(), distinct(), redisCluster(),
+		contended(), waiters(), faults(), fsync(), memory(),
 	} {
 		all = append(all, part...)
 	}
@@ -151,6 +152,14 @@ func network() []*Workload {
 	return all
 }
 
+// throughputMetrics are the metrics of distinctKeys.
+var throughputMetrics = []Metric{
+	{Name: Rate, Unit: PerSecond, Ratio: true, More: true},
+	{Name: LockP50},
+	{Name: LockP99},
+	{Name: Failures, Unit: Count},
+}
+
 func distinct() []*Workload {
 	var all []*Workload
 	for _, n := range []int{1, 5} {
@@ -171,16 +180,24 @@ func distinct() []*Workload {
 				Title: "Distinct keys, " + nodes(n) + ", " + many(g, "goroutine"), Short: many(g, "goroutine"),
 				About: "Goroutines that share one Locker acquire and release keys of their own, as fast as they can.",
 				Nodes: n, Contestants: contestants, Reference: reference,
-				Metrics: []Metric{
-					{Name: Rate, Unit: PerSecond, Ratio: true, More: true},
-					{Name: LockP50},
-					{Name: LockP99},
-					{Name: Failures, Unit: Count},
-				},
-				Measure: distinctKeys(g), Heavy: 2, Turn: timed,
+				Metrics: throughputMetrics, Measure: distinctKeys(g), Heavy: 2, Turn: timed,
 				Series: Point{Curve: "Locks a second by goroutines, " + nodes(n), Axis: "goroutines", X: float64(g)},
 			})
 		}
 	}
 	return all
+}
+
+func redisCluster() []*Workload {
+	return []*Workload{{
+		Name: "cluster-3-64", Chapter: "Distinct keys, Redis Cluster",
+		Title: "Distinct keys, a Cluster of three masters, 64 goroutines", Short: "64 goroutines",
+		About: "Goroutines that share one Locker and one go-redis ClusterClient acquire and release keys of " +
+			"their own, as fast as they can. Each lock is on one master; there are no replicas.",
+		Nodes: 3, Servers: server.Options{Cluster: true}, Reference: peer.Redislock.Name,
+		Contestants: []peer.Contestant{
+			peer.Distlock, peer.DistlockUnfenced, peer.Redislock, peer.Redsync, peer.ByHand, peer.AutoPipelined,
+		},
+		Metrics: throughputMetrics, Measure: distinctKeys(64), Heavy: 2, Turn: timed,
+	}}
 }

@@ -16,8 +16,8 @@ type Cluster struct {
 	settings peer.Settings
 }
 
-func newCluster(w *Workload, b Budget) (*Cluster, error) {
-	c := &Cluster{settings: peer.Settings{TTL: w.ttl(), SocketTimeout: b.SocketTimeout}}
+func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
+	c := &Cluster{settings: peer.Settings{TTL: w.ttl(), SocketTimeout: b.SocketTimeout, Cluster: w.Servers.Cluster}}
 	for range w.Nodes {
 		s, err := server.Start(w.Servers)
 		if err != nil {
@@ -34,6 +34,11 @@ func newCluster(w *Workload, b Budget) (*Cluster, error) {
 			addr = p.Addr()
 		}
 		c.settings.Addrs = append(c.settings.Addrs, addr)
+	}
+	if w.Servers.Cluster {
+		if err := server.FormCluster(ctx, c.Servers); err != nil {
+			return nil, errors.Join(err, c.close())
+		}
 	}
 	return c, nil
 }

@@ -35,7 +35,7 @@ func Run(ctx context.Context, w *Workload, b Budget, onProgress func(Progress)) 
 		}
 		defer func() { err = errors.Join(err, undo()) }()
 	}
-	cluster, err := newCluster(w, b)
+	cluster, err := newCluster(ctx, w, b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", w.Name, err)
 	}

@@ -62,6 +62,25 @@ func TestAnInterruptedRunReturnsTheCompletedRounds(t *testing.T) {
 	require.Nil(t, r, "no round is complete")
 }
 
+func TestLocksOnARedisClusterReachEveryMaster(t *testing.T) {
+	servertest.Require(t)
+	t.Parallel()
+	w := workload(func(ctx context.Context, e *contest.Entrant, _ contest.Budget) (contest.Sample, error) {
+		for _, s := range e.Cluster.Servers {
+			calls, err := s.Calls(ctx)
+			require.NoError(t, err)
+			require.Positive(t, calls["evalsha"], s.Addr())
+		}
+		return contest.Sample{}, nil
+	})
+	w.Nodes, w.Servers.Cluster = 3, true
+	b := tiny
+	b.Warmup, b.SocketTimeout = 30, 0
+	r, err := contest.Run(t.Context(), w, b, noProgress)
+	require.NoError(t, err)
+	require.Empty(t, r.Entries[0].Err)
+}
+
 func TestAHeavyWorkloadGetsFewerRounds(t *testing.T) {
 	w := &contest.Workload{Heavy: 3}
 	require.Equal(t, 5, w.Rounds(contest.Budget{Rounds: 15}))

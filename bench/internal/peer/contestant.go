@@ -28,8 +28,9 @@ type Lock interface {
 
 // Settings are the same for all contestants of a workload.
 type Settings struct {
-	Addrs []string      // of independent servers
-	TTL   time.Duration // of each lock
+	Addrs   []string      // of independent servers, unless Cluster is set
+	TTL     time.Duration // of each lock
+	Cluster bool          // Addrs are the masters of one Redis Cluster
 
 	// SocketTimeout is the timeout of go-redis clients; 0: their default.
 	SocketTimeout time.Duration
@@ -76,9 +77,15 @@ func CloseAll(lockers []Locker) error {
 }
 
 // A pool has the clients of one Locker, with go-redis's default settings.
-type pool []*redis.Client
+// A Redis Cluster has one client for all masters.
+type pool []redis.UniversalClient
 
 func newPool(s Settings) pool {
+	if s.Cluster {
+		return pool{redis.NewClusterClient(&redis.ClusterOptions{
+			Addrs: s.Addrs, ReadTimeout: s.SocketTimeout, WriteTimeout: s.SocketTimeout,
+		})}
+	}
 	clients := make(pool, len(s.Addrs))
 	for i, addr := range s.Addrs {
 		clients[i] = redis.NewClient(&redis.Options{

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
@@ -38,11 +36,7 @@ func newLibrary(clients pool, cfg distlock.Config) (*distlock.Locker, error) {
 	if len(clients) == 1 {
 		return single.New(clients[0], cfg)
 	}
-	nodes := make([]redis.UniversalClient, len(clients))
-	for i, c := range clients {
-		nodes[i] = c
-	}
-	return redlock.New(nodes, cfg)
+	return redlock.New(clients, cfg)
 }
 
 type libraryLocker struct {

@@ -7,7 +7,7 @@ import (
 	"github.com/bsm/redislock"
 )
 
-// Contestants with redislock. It has no quorum, so they use one node.
+// Contestants with redislock. It has no quorum, so they use one node or one Redis Cluster.
 var (
 	Redislock = redislockWith("redislock",
 		"bsm/redislock, retrying every 10 ms",

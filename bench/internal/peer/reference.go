@@ -48,10 +48,11 @@ type referenceLocker struct {
 }
 
 func newReference(s Settings, c commands, all, pipelined bool) (*referenceLocker, error) {
-	l := &referenceLocker{commands: c, clients: newPool(s), ttl: s.TTL, need: len(s.Addrs)/2 + 1}
+	clients := newPool(s)
+	l := &referenceLocker{commands: c, clients: clients, ttl: s.TTL, need: len(clients)/2 + 1}
 	l.await = l.need
 	if all {
-		l.await = len(s.Addrs)
+		l.await = len(clients)
 	}
 	for _, c := range l.clients {
 		if !pipelined {

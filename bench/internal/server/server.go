@@ -17,6 +17,9 @@ import (
 type Options struct {
 	// FsyncAlways makes the server write each change to disk before it replies.
 	FsyncAlways bool
+
+	// Cluster starts the server in cluster mode, for FormCluster. It needs Redis 7 or later.
+	Cluster bool
 }
 
 func (o Options) args() []string {
@@ -38,6 +41,7 @@ var ErrMissing = errors.New("redis-server is not installed: apt-get install redi
 type Server struct {
 	program, dir string
 	port         int
+	busPort      int // of the cluster bus; used only in cluster mode
 	options      Options
 	admin        *redis.Client
 
@@ -58,6 +62,9 @@ func Start(o Options) (*Server, error) {
 	s := &Server{program: program, dir: dir, options: o}
 	for range 20 { // another process may take the free port first
 		if s.port, err = freePort(); err != nil {
+			break
+		}
+		if s.busPort, err = freePort(); err != nil {
 			break
 		}
 		if err = s.launch(); err == nil {
@@ -83,6 +90,9 @@ func (s *Server) launch() error {
 		"--port", strconv.Itoa(s.port), "--bind", "127.0.0.1", "--dir", s.dir,
 		"--loglevel", "warning", "--daemonize", "no", "--maxclients", "20000", "--tcp-backlog", "4096",
 	}, s.options.args()...)...)
+	if s.options.Cluster {
+		cmd.Args = append(cmd.Args, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(s.busPort))
+	}
 	cmd.SysProcAttr = serverAttr()
 	if err := cmd.Start(); err != nil {
 		return err
