@@ -12,6 +12,9 @@ type Budget struct {
 	Sections int           `json:"sections"` // critical sections in a turn
 	Locks    int           `json:"crowd"`    // number of held locks, or of waiters, when memory is measured
 
+	// Lease is the TTL of renewed leases, and how long they are held.
+	Lease time.Duration `json:"lease,omitempty"`
+
 	// Limit cancels the turn of a contestant that hangs, for instance because it waits for a lost
 	// message.
 	Limit time.Duration `json:"limit"`
@@ -28,11 +31,11 @@ type Budget struct {
 var (
 	Full = Budget{
 		Rounds: 13, Warmup: 100, Ops: 300, Window: 250 * time.Millisecond,
-		MaxTurn: 3 * time.Second, Sections: 300, Locks: 10_000, Limit: 30 * time.Second,
+		MaxTurn: 3 * time.Second, Sections: 300, Locks: 10_000, Lease: 10 * time.Second, Limit: 30 * time.Second,
 	}
 	Quick = Budget{
 		Rounds: 3, Warmup: 20, Ops: 100, Window: 100 * time.Millisecond,
-		MaxTurn: time.Second, Sections: 60, Locks: 1000, Limit: 15 * time.Second,
+		MaxTurn: time.Second, Sections: 60, Locks: 1000, Lease: time.Second, Limit: 15 * time.Second,
 	}
 )
 

@@ -13,7 +13,7 @@ func Catalogue() []*Workload {
 	var all []*Workload
 	for _, part := range [][]*Workload{
 		uncontended(), oneCore(), network(), distinct(), redisCluster(),
-		contended(), waiters(), faults(), fsync(), memory(),
+		contended(), waiters(), faults(), fsync(), memory(), renewal(),
 	} {
 		all = append(all, part...)
 	}
@@ -199,5 +199,17 @@ func redisCluster() []*Workload {
 			peer.Distlock, peer.DistlockUnfenced, peer.Redislock, peer.Redsync, peer.ByHand, peer.AutoPipelined,
 		},
 		Metrics: throughputMetrics, Measure: distinctKeys(64), Heavy: 2, Turn: timed,
+	}}
+}
+
+func renewal() []*Workload {
+	return []*Workload{{
+		Name: "renewed-5", Chapter: "Renewed leases", Title: "Renewed leases, five nodes", Short: nodes(5),
+		About: "One Locker holds 10,000 leases of 10 s (with --quick, 1,000 of 1 s) for one TTL, and extends each " +
+			"three times. Cores are the CPU time of the client, without the servers, divided by the elapsed time.",
+		Nodes: 5, Contestants: []peer.Contestant{peer.Distlock},
+		Metrics: []Metric{{Name: Cores, Unit: Count}, {Name: Lost, Unit: Count}, {Name: BytesEach, Unit: Bytes}},
+		Measure: renewedLeases, Heavy: 5,
+		Turn: func(b Budget) time.Duration { return b.Lease + perLock(200*time.Microsecond, 0)(b) },
 	}}
 }

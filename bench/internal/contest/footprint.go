@@ -44,12 +44,12 @@ const acquirers = 32
 // heldMemory acquires many locks and measures the memory of each.
 func heldMemory(ctx context.Context, e *Entrant, b Budget) (Sample, error) {
 	// Acquire a few first, so that connections and stacks do not count.
-	if _, err := acquireAll(ctx, e, e.keys("first", 4*acquirers)); err != nil {
+	if _, err := acquireAll(ctx, e.Lockers[0].Acquire, e.keys("first", 4*acquirers)); err != nil {
 		return Sample{}, err
 	}
 	keys := e.keys("held", b.Locks)
 	before := measureFootprint()
-	locks, err := acquireAll(ctx, e, keys)
+	locks, err := acquireAll(ctx, e.Lockers[0].Acquire, keys)
 	each := measureFootprint().each(before, len(keys))
 	releaseAll(ctx, locks)
 	if err != nil {
@@ -58,7 +58,9 @@ func heldMemory(ctx context.Context, e *Entrant, b Budget) (Sample, error) {
 	return Sample{Values: map[string]float64{BytesEach: each.bytes, GoroutinesEach: each.goroutines}}, nil
 }
 
-func acquireAll(ctx context.Context, e *Entrant, keys []string) ([]peer.Lock, error) {
+type acquireFunc func(ctx context.Context, key string) (peer.Lock, error)
+
+func acquireAll(ctx context.Context, acquire acquireFunc, keys []string) ([]peer.Lock, error) {
 	locks := make([]peer.Lock, len(keys))
 	errs := make([]error, acquirers)
 	var next atomic.Int64
@@ -66,7 +68,7 @@ func acquireAll(ctx context.Context, e *Entrant, keys []string) ([]peer.Lock, er
 	for h := range acquirers {
 		all.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(keys)) && errs[h] == nil; i = next.Add(1) - 1 {
-				locks[i], errs[h] = e.Lockers[0].Acquire(ctx, keys[i])
+				locks[i], errs[h] = acquire(ctx, keys[i])
 			}
 		})
 	}

@@ -26,6 +26,18 @@ type Lock interface {
 	Release(ctx context.Context) error
 }
 
+// A Renewer is a Locker that can extend leases in the background.
+type Renewer interface {
+	// AcquireRenewed is like Acquire, but renews a lease of ttl until it is released or lost.
+	AcquireRenewed(ctx context.Context, key string, ttl time.Duration) (Lease, error)
+}
+
+// A Lease is a Lock that knows whether it has been lost.
+type Lease interface {
+	Lock
+	IsHeld() bool
+}
+
 // Settings are the same for all contestants of a workload.
 type Settings struct {
 	Addrs   []string      // of independent servers, unless Cluster is set

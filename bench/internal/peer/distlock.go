@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/redlock"
@@ -47,6 +48,15 @@ type libraryLocker struct {
 // Acquire retries until it has the lock or ctx ends.
 func (l *libraryLocker) Acquire(ctx context.Context, key string) (Lock, error) {
 	h, err := l.l.Acquire(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+// AcquireRenewed extends the lease every third of ttl.
+func (l *libraryLocker) AcquireRenewed(ctx context.Context, key string, ttl time.Duration) (Lease, error) {
+	h, err := l.l.Acquire(ctx, key, distlock.WithTTL(ttl), distlock.WithAutoExtend())
 	if err != nil {
 		return nil, err
 	}
