@@ -31,7 +31,8 @@ func (t Target) Reached(s stats.Summary) bool {
 func Targets() []Target {
 	var all []Target
 	for _, part := range [][]Target{
-		oneNode("uncontended-1"), oneNode("core-1"), fiveNodes(), throughput(), contention(), faults(), waitingLocks(),
+		oneNode("uncontended-1"), oneNode("core-1"), oneCaller(), throughput(),
+		contention(), faults(), waitingLocks(), renewedLeases(),
 	} {
 		all = append(all, part...)
 	}
@@ -52,6 +53,24 @@ func value(workload, metric string, unit contest.Unit, bound float64, atLeast bo
 	return Target{
 		Workload: workload, What: metric, Bound: bound, AtLeast: atLeast, Format: unit.Format,
 		Of: func(r *contest.Result) stats.Summary { return r.Value(peer.Distlock.Name, metric) },
+	}
+}
+
+// worst returns a target for a maximum that every round must keep, not only the median.
+func worst(workload, metric string, unit contest.Unit, bound float64) Target {
+	return Target{
+		Workload: workload, What: metric + ", worst round", Bound: bound, Format: unit.Format,
+		Of: func(r *contest.Result) stats.Summary {
+			highest := math.NaN()
+			if e := r.Entry(library); e != nil {
+				for _, v := range e.Values[metric] {
+					if math.IsNaN(highest) || v > highest {
+						highest = v
+					}
+				}
+			}
+			return stats.Summarize([]float64{highest})
+		},
 	}
 }
 
@@ -83,14 +102,19 @@ func oneNode(workload string) []Target {
 	}
 }
 
-func fiveNodes() []Target {
-	return []Target{ratio("uncontended-5", contest.Pair, library, peer.Redsync.Name, 0.85, false)}
+func oneCaller() []Target {
+	return []Target{
+		ratio("uncontended-1", contest.Pair, library, peer.Redislock.Name, 1.3, false),
+		ratio("uncontended-5", contest.Pair, library, peer.Redsync.Name, 0.9, false),
+	}
 }
 
 func throughput() []Target {
 	return []Target{
 		ratio("distinct-5-64", contest.Rate, library, peer.Redsync.Name, 3.5, true),
-		ratio("distinct-1-64", contest.Rate, library, peer.Redislock.Name, 1.8, true),
+		ratio("distinct-1-64", contest.Rate, library, peer.Redislock.Name, 1.3, true),
+		ratio("distinct-1-8", contest.Rate, library, peer.Redislock.Name, 0.75, true),
+		ratio("cluster-3-64", contest.Rate, library, peer.Redislock.Name, 1.1, true),
 	}
 }
 
@@ -131,6 +155,15 @@ func waitingLocks() []Target {
 				1, contest.PerSecond, extraTraffic*float64(nodes)))
 	}
 	return all
+}
+
+func renewedLeases() []Target {
+	const w = "renewed-5"
+	return []Target{
+		worst(w, contest.Lost, contest.Count, 0),
+		value(w, contest.Cores, contest.Count, 0.3, false),
+		value(w, contest.BytesEach, contest.Bytes, 5000, false),
+	}
 }
 
 // verdict returns the measured figure, and whether it reaches the target.

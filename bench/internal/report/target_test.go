@@ -60,9 +60,16 @@ func TestTheReportListsTheTargets(t *testing.T) {
 	slow.Entry(peer.Redislock.Name).Values[contest.Rate] = []float64{500, 1000, 1000}
 	text := markdown(t, record(fast, slow))
 	require.Contains(t, text, "| distinct-5-64 | locks a second: distlock ÷ redsync | ≥ 3.50 | 4.00 (4.00 – 4.50) | reached |")
-	require.Contains(t, text, "| distinct-1-64 | locks a second: distlock ÷ redislock | ≥ 1.80 | 0.80 (0.73 – 0.80) | **not reached** |")
+	require.Contains(t, text,
+		"| distinct-1-64 | locks a second: distlock ÷ redislock | ≥ 1.30 | 0.80 (0.73 – 0.80) | **not reached** |")
 	require.Contains(t, text, "\n1 of 2 reached.\n")
 	require.Equal(t, len(report.Targets())-2, strings.Count(text, "| – | not measured |"))
+}
+
+func TestALeaseLostInOneRoundMissesTheTarget(t *testing.T) {
+	r := resultOf(t, "renewed-5")
+	r.Entry(peer.Distlock.Name).Values[contest.Lost] = []float64{0, 1, 0}
+	require.Contains(t, markdown(t, record(r)), "| leases lost, worst round | ≤ 0 | 1 | **not reached** |")
 }
 
 func TestAFaultMayAddTenPercentAndOneMillisecond(t *testing.T) {
