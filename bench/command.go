@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/bench/internal/contest"
+	"github.com/lilith/distlock/bench/internal/peer"
 	"github.com/lilith/distlock/bench/internal/report"
 )
 
@@ -26,7 +28,8 @@ func newCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "bench",
 		Usage: "compare the library with its peers on real redis-server processes",
-		UsageText: "bench [--quick] [--only NAMES] [--rounds N] [--seed N] [--out DIR]\n" +
+		UsageText: "bench [--quick] [--only NAMES] [--contestants REGEXP] [--rounds N] [--seed N]\n" +
+			"      [--out DIR] [--cpuprofile FILE]\n" +
 			"bench --from results.json [--out DIR]\n" +
 			"bench --list",
 		Description: `Starts redis-servers, measures each lock implementation on them, and writes REPORT.md
@@ -35,10 +38,12 @@ stable even if the machine's speed changes. Still, avoid other load during a run
 Ctrl-C ends the run and writes the report so far.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "only", Usage: "measure only workloads that match one of `NAMES`, regular expressions separated by commas"},
+			&cli.StringFlag{Name: "contestants", Usage: "measure only contestants whose whole name matches `REGEXP`"},
 			&cli.BoolFlag{Name: "quick", Usage: "make a short run, to see that it works"},
 			&cli.IntFlag{Name: "rounds", Usage: "make `N` rounds; slow workloads make fewer in proportion", DefaultText: fmt.Sprintf("%d, with --quick %d", contest.Full.Rounds, contest.Quick.Rounds)},
 			&cli.Uint64Flag{Name: "seed", Usage: "order the turns by seed `N`; 0 chooses one", DefaultText: "random"},
 			&cli.StringFlag{Name: "out", Usage: "write to `DIR`", DefaultText: fullDir + "; " + partDir + " if anything is left out"},
+			&cli.StringFlag{Name: "cpuprofile", Usage: "write a CPU profile of the clients to `FILE`"},
 			&cli.StringFlag{Name: "from", Usage: "write the report from the saved results in `FILE`, without measuring"},
 			&cli.BoolFlag{Name: "list", Usage: "list the workloads, and about how long each takes"},
 		},
@@ -64,13 +69,16 @@ func action(ctx context.Context, cmd *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if chosen, err = chooseContestants(chosen, cmd.String("contestants")); err != nil {
+		return err
+	}
 	if cmd.Bool("list") {
 		return list(cmd.Root().Writer, chosen, b)
 	}
 	dir := cmd.String("out")
 	if dir == "" {
 		dir = fullDir
-		if cmd.IsSet("quick") || cmd.IsSet("only") || cmd.IsSet("rounds") {
+		if slices.ContainsFunc([]string{"quick", "only", "contestants", "rounds", "cpuprofile"}, cmd.IsSet) {
 			dir = partDir
 		}
 	}
@@ -79,7 +87,7 @@ func action(ctx context.Context, cmd *cli.Command) error {
 
 // render writes the report of saved results, by default to their directory.
 func render(cmd *cli.Command) error {
-	for _, name := range []string{"quick", "only", "rounds", "seed", "list"} {
+	for _, name := range []string{"quick", "only", "contestants", "rounds", "seed", "cpuprofile", "list"} {
 		if cmd.IsSet(name) {
 			return usageError("--%s cannot be combined with --from, which measures nothing", name)
 		}
@@ -143,6 +151,30 @@ func choose(all []*contest.Workload, only string) ([]*contest.Workload, error) {
 		if chosen[w] {
 			kept = append(kept, w)
 		}
+	}
+	return kept, nil
+}
+
+// chooseContestants removes the contestants whose whole name does not match pattern, and returns
+// the workloads that have any left.
+func chooseContestants(all []*contest.Workload, pattern string) ([]*contest.Workload, error) {
+	if pattern == "" {
+		return all, nil
+	}
+	expression, err := regexp.Compile("^(?:" + pattern + ")$")
+	if err != nil {
+		return nil, usageError("--contestants: %q is not a regular expression; try 'distlock|redsync'", pattern)
+	}
+	unwanted := func(c peer.Contestant) bool { return !expression.MatchString(c.Name) }
+	var kept []*contest.Workload
+	for _, w := range all {
+		w.Contestants = slices.DeleteFunc(slices.Clone(w.Contestants), unwanted) // workloads share the slice
+		if len(w.Contestants) > 0 {
+			kept = append(kept, w)
+		}
+	}
+	if len(kept) == 0 {
+		return nil, usageError("--contestants: no contestant matches %q; use names from the report", pattern)
 	}
 	return kept, nil
 }

@@ -54,6 +54,8 @@ func TestUsageErrors(t *testing.T) {
 		{"--only unknown", `--only: no workload matches "unknown"; see bench --list`},
 		{"--only [", `--only: "[" is not a regular expression; use names from --list`},
 		{"--only hung,", `--only: "" is not a regular expression`},
+		{"--contestants [", `--contestants: "[" is not a regular expression`},
+		{"--contestants dist", `--contestants: no contestant matches "dist"`},
 		{"quick", `unexpected argument "quick"; see bench --help`},
 		{"--quik", "not defined: --quik; see bench --help"},
 		{"--from nowhere.json", "--from: open nowhere.json: no such file or directory; give a results.json that a run has written"},
@@ -88,6 +90,20 @@ func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
 	copied, err := os.ReadFile(filepath.Join(again, report.MarkdownFile))
 	require.NoError(t, err)
 	require.Equal(t, string(text), string(copied))
+}
+
+func TestOneContestantCanBeProfiledAlone(t *testing.T) {
+	servertest.Require(t)
+	t.Chdir(t.TempDir())
+	args := "--quick --rounds 1 --only ^uncontended-[13]$ --contestants distlock --cpuprofile cpu.prof"
+	code, _, stderr := run(t.Context(), strings.Fields(args)...)
+	require.Zero(t, code, stderr)
+	text, err := os.ReadFile(filepath.Join("report-part", report.MarkdownFile))
+	require.NoError(t, err)
+	require.Regexp(t, `## Contestants\n\n- \*\*distlock\*\*.*\n$`, string(text))
+	profile, err := os.ReadFile("cpu.prof")
+	require.NoError(t, err)
+	require.NotEmpty(t, profile)
 }
 
 // A cancelWriter cancels a run when its output contains trigger.

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/pprof"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -57,7 +59,7 @@ func measure(ctx context.Context, cmd *cli.Command, chosen []*contest.Workload, 
 	if err := display.begin(dir); err != nil {
 		return err
 	}
-	failure := measureAll(ctx, chosen, b, record, display)
+	failure := profile(cmd.String("cpuprofile"), func() error { return measureAll(ctx, chosen, b, record, display) })
 	display.end()
 	record.Took = time.Since(record.Began)
 	if len(record.Results) == 0 && failure != nil {
@@ -67,6 +69,22 @@ func measure(ctx context.Context, cmd *cli.Command, chosen []*contest.Workload, 
 		return errors.Join(failure, err)
 	}
 	return failure
+}
+
+// profile calls run, and writes its CPU profile to the named file unless name is "".
+func profile(name string, run func() error) error {
+	if name == "" {
+		return run()
+	}
+	file, err := os.Create(name)
+	if err != nil {
+		return usageError("--cpuprofile: %v", err)
+	}
+	if err = pprof.StartCPUProfile(file); err == nil {
+		err = run()
+		pprof.StopCPUProfile()
+	}
+	return errors.Join(err, file.Close())
 }
 
 // measureAll runs the workloads and fills the record. It skips workloads that this system does not
@@ -110,8 +128,10 @@ func commandOf(cmd *cli.Command) string {
 	if cmd.Bool("quick") {
 		args = append(args, "--quick")
 	}
-	if only := cmd.String("only"); only != "" {
-		args = append(args, fmt.Sprintf("--only '%s'", only))
+	for _, name := range []string{"only", "contestants", "cpuprofile"} {
+		if value := cmd.String(name); value != "" {
+			args = append(args, fmt.Sprintf("--%s '%s'", name, value))
+		}
 	}
 	if cmd.IsSet("rounds") {
 		args = append(args, fmt.Sprintf("--rounds %d", cmd.Int("rounds")))
