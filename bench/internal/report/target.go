@@ -162,7 +162,7 @@ func renewedLeases() []Target {
 	return []Target{
 		worst(w, contest.Lost, contest.Count, 0),
 		value(w, contest.Cores, contest.Count, 0.3, false),
-		value(w, contest.BytesEach, contest.Bytes, 5000, false),
+		worst(w, contest.BytesEach, contest.Bytes, 5000), // the sample may include extensions in flight
 	}
 }
 
