@@ -36,4 +36,10 @@
 // A refusal is an answer, and only the caller knows whether it is an error. So only the outcome "error" sets the status
 // of the span to Error; error.type is then unavailable, rejected, closed, timeout or canceled. For a lease that was
 // lost, the status of "hold lock" is Error, and error.type is lost.
+//
+// # Long and binary strings
+//
+// OTLP accepts only valid UTF-8, so other bytes in keys, in the names from [WithKeyName] and in
+// error texts are escaped, like \xff. Before that, keys and names are cut to 512 bytes and error
+// texts to 4096, and "…" replaces the middle.
 package otellock

@@ -141,7 +141,7 @@ func (r *recorder) waited(e distlock.Event, outcome ...attribute.KeyValue) {
 	_, span := r.tracer.Start(e.Context, "acquire lock", trace.WithTimestamp(now.Add(-e.Elapsed)),
 		trace.WithAttributes(spanAttributes(e)...), trace.WithAttributes(outcome...))
 	if len(outcome) > 1 {
-		span.SetStatus(codes.Error, e.Err.Error())
+		span.SetStatus(codes.Error, sanitize(e.Err.Error(), maxStatusBytes))
 	}
 	span.End(trace.WithTimestamp(now))
 }
@@ -165,7 +165,7 @@ func (r *recorder) ended(e distlock.Event) {
 	}
 	if e.Err != nil {
 		h.span.SetAttributes(lost...)
-		h.span.SetStatus(codes.Error, e.Err.Error())
+		h.span.SetStatus(codes.Error, sanitize(e.Err.Error(), maxStatusBytes))
 	}
 	h.span.End()
 }
@@ -173,13 +173,13 @@ func (r *recorder) ended(e distlock.Event) {
 // attributes returns the attributes of a measurement.
 func (r *recorder) attributes(e distlock.Event, more ...attribute.KeyValue) metric.MeasurementOption {
 	if r.keyName != nil {
-		more = append(more, keyAttribute.String(r.keyName(e.Key)))
+		more = append(more, keyAttribute.String(sanitize(r.keyName(e.Key), maxKeyBytes)))
 	}
 	return metric.WithAttributes(more...)
 }
 
 func spanAttributes(e distlock.Event) []attribute.KeyValue {
-	attributes := []attribute.KeyValue{keyAttribute.String(e.Key)}
+	attributes := []attribute.KeyValue{keyAttribute.String(sanitize(e.Key, maxKeyBytes))}
 	if e.FencingToken > 0 {
 		attributes = append(attributes, tokenAttribute.Int64(e.FencingToken))
 	}
