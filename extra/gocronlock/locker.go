@@ -2,7 +2,6 @@ package gocronlock
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -18,44 +17,53 @@ import (
 // its instance dies, another one runs the job at its next tick after the lease has expired, which takes up to
 // Config.TTL. A run that takes longer than period leaves the job free for the next tick.
 //
-// While too few nodes answer, a run is delayed for up to period, and then skipped. A success counts for ten seconds at
-// least, or for period if that is shorter, so that other instances that waited too learn of it.
+// While too few nodes answer, a run is delayed for up to period, and then skipped. The same holds
+// while the nodes reject requests, as during the rotation of a password, but for a minute at most.
+// gocron.AfterLockError reports the cause; [distlock.Locker.Check] finds a wrong password at once.
+//
+// After a lost answer or a split vote, the lock may be a leftover instead of a running job. The
+// instance then waits up to about Config.TTL to find out, before it runs or skips the job.
+//
+// A success counts for ten seconds at least, or for period if that is shorter, so that other
+// instances that waited too learn of it.
 //
 // New panics if period is not positive, because gocron would skip every run and report nothing.
 func New(l *distlock.Locker, period time.Duration) gocron.Locker {
 	if period <= 0 {
 		panic("gocronlock: the period must be positive")
 	}
-	return &locker{l, period}
+	return &locker{l, period, make(chan struct{}, maxInFlight)}
 }
 
 type locker struct {
-	locker *distlock.Locker
-	period time.Duration
+	locker   *distlock.Locker
+	period   time.Duration
+	inFlight chan struct{} // a semaphore for attempts
 }
+
+// maxInFlight keeps a burst of jobs from overloading the nodes. Otherwise requests time out, and
+// their retries crowd out the requests that extend leases and record runs.
+const maxInFlight = 64
 
 // Lock implements gocron.Locker.
 func (l *locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, l.period)
 	defer cancel()
-	var handle *distlock.Handle
-	err := retry(ctx, func() (err error) {
-		handle, err = l.locker.TryAcquire(ctx, key, distlock.WithAutoExtend())
-		if !errors.Is(err, distlock.ErrHeld) || errors.Is(err, distlock.ErrCompleted) {
-			return err
+	c := claim{locker: l.locker, key: key}
+	err := retry(ctx, func() error {
+		select {
+		case l.inFlight <- struct{}{}:
+			defer func() { <-l.inFlight }()
+			return c.attempt(ctx)
+		case <-ctx.Done():
+			return fmt.Errorf("gocronlock: waiting for a turn to lock %q: %w", key, ctx.Err())
 		}
-		// Instances that start together can split the votes of a quorum. If all of them gave up, none would run the job.
-		locked, inspectErr := l.locker.IsLocked(ctx, key)
-		if !locked && (inspectErr == nil || errors.Is(inspectErr, distlock.ErrUnavailable)) {
-			return fmt.Errorf("%w: no instance has a majority", distlock.ErrUnavailable)
-		}
-		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &run{handle, max(l.period-time.Since(asked), min(l.period, minPeriod))}, nil
+	return &run{c.handle, max(l.period-time.Since(asked), min(l.period, minPeriod))}, nil
 }
 
 // minPeriod is longer than instances that waited for the nodes differ in noticing that these answer again.
@@ -76,19 +84,4 @@ func (r *run) Unlock(ctx context.Context) error {
 		_ = r.handle.Release(ctx)
 	}
 	return err
-}
-
-// retry calls f until enough nodes answer, or ctx ends.
-func retry(ctx context.Context, f func() error) error {
-	for delay := 100 * time.Millisecond; ; delay = min(2*delay, 2*time.Second) {
-		err := f()
-		if !errors.Is(err, distlock.ErrUnavailable) {
-			return err
-		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-			return err
-		}
-	}
 }

@@ -1,0 +1,62 @@
+package gocronlock_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/extra/gocronlock"
+	"github.com/lilith/distlock/memory"
+)
+
+// lossyStore carries out the first acquisition, but returns another result and does not roll back.
+type lossyStore struct {
+	distlock.Store
+	first *distlock.Result
+}
+
+func (s *lossyStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	res := s.Store.Acquire(ctx, req)
+	if s.first != nil {
+		res, s.first = *s.first, nil
+	}
+	return res
+}
+
+func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
+	for name, first := range map[string]distlock.Result{
+		"lost answer": {Verdict: distlock.Unanswered},
+		"split vote":  {Verdict: distlock.Denied, Split: true},
+		"late grant": {Verdict: distlock.Denied, Votes: []distlock.Vote{
+			{Outcome: distlock.Granted}, {Outcome: distlock.Refused}, {Outcome: distlock.Unreachable},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var server memory.Server
+				l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &first}), time.Hour)
+				_, err := l.Lock(background, "job")
+				require.NoError(t, err)
+			})
+		})
+	}
+}
+
+func TestAfterALostAnswerARunElsewhereStillSkipsTheJob(t *testing.T) {
+	for _, duration := range []time.Duration{time.Second, 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			run := lock(t, newLocker(t, &server, time.Hour))
+			time.AfterFunc(duration, func() { _ = run.Unlock(background) })
+			l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &distlock.Result{}}), time.Hour)
+			start := time.Now()
+			_, err := l.Lock(background, "job")
+			require.ErrorIs(t, err, distlock.ErrHeld)
+			require.Less(t, time.Since(start), min(duration, 30*time.Second)+3*time.Second)
+		})
+	}
+}
