@@ -19,6 +19,10 @@ type Elector struct {
 	failed atomic.Pointer[error]           // why it takes no part in the election, or nil
 	cancel context.CancelFunc
 	ended  chan struct{}
+
+	// decided is closed when the first election has a result or has timed out, and by Close. The
+	// winner sets handle before.
+	decided <-chan struct{}
 }
 
 var _ gocron.Elector = (*Elector)(nil)
@@ -26,31 +30,64 @@ var _ gocron.Elector = (*Elector)(nil)
 // NewElector takes part in the election of the leader, until Close is called. The instance that holds the lock on key
 // leads. If it ends or does not reach enough nodes, another one leads within about Config.TTL.
 //
-// It does not wait for the election, so jobs that start at the same moment may be skipped. While no instance leads, all
-// of them skip their jobs, and gocron does not run these later. So use [New] for a job that runs once a day.
+// NewElector does not wait for the first election; [Elector.IsLeader] does. The instance remains a
+// candidate however long the nodes are down or reject its requests.
+//
+// Jobs that are due between two leaders are skipped, so use [New] for a job that runs once a day.
+// The package documentation has the details.
 func NewElector(l *distlock.Locker, key string) *Elector {
 	ctx, cancel := context.WithCancel(context.Background())
-	e := &Elector{key: key, cancel: cancel, ended: make(chan struct{})}
+	first, decide := context.WithTimeout(ctx, firstElectionTimeout)
+	e := &Elector{key: key, cancel: cancel, ended: make(chan struct{}), decided: first.Done()}
 	go func() { // ends with ctx
 		defer close(e.ended)
-		for ctx.Err() == nil {
-			err := l.Lead(ctx, key, e.lead)
+		// Unlike Lead, a claim reports that another instance has won. A follower must not wait for
+		// confirmation: if it took over meanwhile, it would repeat the jobs that were waiting.
+		c := claim{locker: l, key: key, trustOwner: true}
+		err := retry(first, func() error { return c.attempt(first) })
+		e.handle.Store(c.handle)
+		if isPermanent(err) || errors.Is(err, distlock.ErrRejected) {
 			e.failed.Store(&err)
-			if !errors.Is(err, distlock.ErrRejected) {
-				return
-			}
-			select { // an administrator may mend a password or a right
-			case <-time.After(retryRejected):
-				e.failed.Store(nil)
+		}
+		decide()
+		if h := c.handle; h != nil {
+			select {
+			case <-h.Done():
 			case <-ctx.Done():
 			}
+			_ = h.Release(ctx) // if that fails, the key expires
+			e.handle.Store(nil)
 		}
+		e.campaign(ctx, l, err)
 	}()
 	return e
 }
 
-// retryRejected is the time between two attempts while the servers reject them.
-const retryRejected = 2 * time.Second
+// firstElectionTimeout counts from NewElector, not from each call of IsLeader, so that the waits of
+// jobs in a queue do not add up.
+const firstElectionTimeout = 10 * time.Second
+
+// campaign takes part in the elections after the first one, which ended with err.
+func (e *Elector) campaign(ctx context.Context, l *distlock.Locker, err error) {
+	for !isPermanent(err) {
+		if errors.Is(err, distlock.ErrRejected) {
+			select { // an administrator may correct a password or a permission
+			case <-time.After(maxRetryDelay):
+				e.failed.Store(nil)
+			case <-ctx.Done():
+				return
+			}
+		}
+		err = l.Lead(ctx, e.key, e.lead)
+		e.failed.Store(new(err))
+	}
+}
+
+// isPermanent reports whether err ends the candidacy.
+func isPermanent(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, distlock.ErrClosed) ||
+		errors.Is(err, distlock.ErrInvalidArgument)
+}
 
 // lead runs while this instance is the leader.
 func (e *Elector) lead(ctx context.Context) error {
@@ -60,15 +97,23 @@ func (e *Elector) lead(ctx context.Context) error {
 	return nil
 }
 
-// IsLeader returns nil if this instance leads. It does not wait.
-func (e *Elector) IsLeader(context.Context) error {
+// IsLeader returns nil if this instance leads. It waits for the result of the first election, at
+// most until ctx ends or until ten seconds after NewElector. Later calls do not wait.
+func (e *Elector) IsLeader(ctx context.Context) error {
+	select {
+	case <-e.decided:
+	case <-ctx.Done():
+	}
 	if h := e.handle.Load(); h != nil && h.IsHeld() {
 		return nil
 	}
 	if err := e.failed.Load(); err != nil {
 		return fmt.Errorf("gocronlock: this instance takes no part in the election for %q: %w", e.key, *err)
 	}
-	return fmt.Errorf("gocronlock: another instance is the leader for %q", e.key)
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("gocronlock: this instance has not been elected for %q: %w", e.key, err)
+	}
+	return fmt.Errorf("gocronlock: another instance is the leader for %q, or none is", e.key)
 }
 
 // Close ends the leadership, so that another instance can take over at once. Call it after the scheduler's Shutdown,

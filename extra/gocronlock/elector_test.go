@@ -2,6 +2,7 @@ package gocronlock_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -122,5 +123,108 @@ func TestOnlyTheLeaderRunsJobs(t *testing.T) {
 		time.Sleep(time.Hour + time.Second)
 		synctest.Wait()
 		require.Equal(t, [2]int{60, 0}, ran)
+	})
+}
+
+// distantStore takes a round trip for each acquisition.
+type distantStore struct{ distlock.Store }
+
+const roundTrip = 20 * time.Millisecond
+
+func (s distantStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	time.Sleep(roundTrip)
+	return s.Store.Acquire(ctx, req)
+}
+
+func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
+	const fault = 3 * time.Second
+	for name, store := range map[string]func(*memory.Server) distlock.Store{
+		"no fault": func(s *memory.Server) distlock.Store { return s.Store() },
+		"split":    func(s *memory.Server) distlock.Store { return splitStore{s.Store(), time.Now().Add(fault)} },
+		"rejected": func(s *memory.Server) distlock.Store { return rejectingStore{s.Store(), time.Now().Add(fault)} },
+		"outage": func(s *memory.Server) distlock.Store {
+			s.SetDown(true)
+			time.AfterFunc(fault, func() { s.SetDown(false) })
+			return s.Store()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var server memory.Server
+				var runs [20]atomic.Int32
+				for range 3 {
+					e := gocronlock.NewElector(lockerOn(t, distantStore{store(&server)}), "leader")
+					s, err := gocron.NewScheduler(gocron.WithDistributedElector(e))
+					require.NoError(t, err)
+					for i := range runs {
+						_, err = s.NewJob(gocron.DurationJob(time.Hour), gocron.NewTask(func() { runs[i].Add(1) }),
+							gocron.WithStartAt(gocron.WithStartImmediately()))
+						require.NoError(t, err)
+					}
+					s.Start()
+					defer func() {
+						require.NoError(t, s.Shutdown())
+						require.NoError(t, e.Close())
+					}()
+				}
+				time.Sleep(time.Minute)
+				for i := range runs {
+					require.EqualValues(t, 1, runs[i].Load())
+				}
+			})
+		})
+	}
+}
+
+func TestAFollowerWaitsOnlyUntilItKnowsOfTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		leader := newElector(t, &server)
+		defer func() { require.NoError(t, leader.Close()) }()
+		start := time.Now()
+		e := gocronlock.NewElector(lockerOn(t, distantStore{server.Store()}), "leader")
+		defer func() { require.NoError(t, e.Close()) }()
+		for range 2 {
+			require.ErrorContains(t, e.IsLeader(background), "another instance")
+			require.Equal(t, roundTrip, time.Since(start))
+		}
+	})
+}
+
+func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		server.SetDown(true)
+		start := time.Now()
+		e, closed := newElector(t, &server), newElector(t, &server)
+		defer func() { require.NoError(t, e.Close()) }()
+
+		require.NoError(t, closed.Close())
+		require.ErrorContains(t, closed.IsLeader(background), "takes no part")
+		ctx, cancel := context.WithTimeout(background, time.Second)
+		defer cancel()
+		require.ErrorIs(t, e.IsLeader(ctx), context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(start))
+		for range 2 {
+			require.Error(t, e.IsLeader(background))
+			require.Equal(t, 10*time.Second, time.Since(start))
+		}
+
+		server.SetDown(false)
+		time.Sleep(time.Minute)
+		require.NoError(t, e.IsLeader(background), "the instance is still a candidate")
+	})
+}
+
+func TestAShortOutageDoesNotInterruptTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		e := newElector(t, &server)
+		for second := range 60 {
+			server.SetDown(second >= 9 && second < 24) // from just before the first extension
+			require.NoError(t, e.IsLeader(background))
+			time.Sleep(time.Second)
+		}
+		require.NoError(t, e.Close())
 	})
 }
