@@ -18,18 +18,46 @@
 // A run counts for the period, from the moment at which gocron asks for the lock: until then, no instance runs the job
 // again. The right period depends on the schedules of the instances:
 //
-//   - With gocron.CronJob or gocron.WithStartAt, they are the same. Choose half of the interval.
-//   - With gocron.DurationJob alone, each counts from the start of its instance. Choose a little less than the interval,
-//     such as 55 minutes for an hour. Otherwise the job runs more often.
+//   - With gocron.CronJob, or with the same gocron.WithStartDateTime on all instances, the
+//     schedules are the same. Choose half of the interval.
+//   - With gocron.DurationJob, alone or with gocron.WithStartImmediately, each schedule counts from
+//     the start of its instance. Choose a little less than the interval, such as 55 minutes for an
+//     hour. Otherwise the job runs more often.
 //
-// If gocron limits the number of concurrent jobs, the period must also be longer than a job waits for its turn.
+// If gocron limits the number of concurrent jobs, a job asks for the lock when its turn comes. The
+// period must be longer than that wait, or the job can run twice. The period plus the wait must be
+// shorter than the interval, or the next run is skipped.
 //
-// For jobs with very different intervals, use a locker for each, with gocron.WithDistributedJobLocker.
+// For jobs with very different intervals, use a locker for each, with
+// gocron.WithDistributedJobLocker.
 //
-// # Limits
+// # Runs that fail or are skipped
 //
-// gocron does not tell a locker whether a job failed, so a job that returned an error counts as done, and one that
-// panicked, too. To run a failed job again, call [distlock.Locker.Once] in the job instead of using this package.
+// gocron does not tell a locker how a run ended. So a job counts as done on all instances also if
+// it returned an error, panicked, or was skipped by gocron.BeforeJobRunsSkipIfBeforeFuncErrors. To
+// let another instance run the job in these cases, disable the locker for the job, and call
+// [distlock.Locker.Once] in its task:
 //
-// The context that gocron gives to a job does not end when the lease is lost, and has no fencing token.
+//	task := gocron.NewTask(func(ctx context.Context) error {
+//		_, err := locker.Once(ctx, "report", 30*time.Minute, report)
+//		return err
+//	})
+//	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), task,
+//		gocron.WithDisabledDistributedJobLocker(true))
+//
+// This needs a scheduler without an elector. The context that Once gives to report ends when the
+// lease is lost, and has the fencing token; gocron's own context does neither.
+//
+// # Limits of the elector
+//
+// gocron does not tell an elector which job is due, so a new leader cannot know which jobs the
+// previous one has run. Use [New] for jobs that cannot accept the consequences:
+//
+//   - Jobs that are due between two leaders are skipped. The gap is a few round trips after
+//     [Elector.Close], and up to Config.TTL after a crash, even if the instance restarts at once.
+//     During an outage of Redis, the leader runs jobs until its lease ends, which takes at least
+//     about two thirds of Config.TTL.
+//   - A job can run twice if the leader runs it and stops while the same run is still pending on
+//     the next leader: because its clock is behind, or the job waits for its turn or for that
+//     instance's first election.
 package gocronlock
