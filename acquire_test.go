@@ -3,6 +3,7 @@ package distlock_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -232,4 +233,29 @@ func TestHandlesStayUsableAfterClose(t *testing.T) {
 		require.NoError(t, h.Release(context.Background()))
 		require.Empty(t, store.owner("k"))
 	})
+}
+
+func TestAKeyHasAtMostOneMiBAndErrorsShortenIt(t *testing.T) {
+	l, store := newLocker(t, distlock.Config{KeyPrefix: "shop:"})
+	longest := strings.Repeat("k", 1<<20-len("shop:"))
+	requireShort := func(err, want error) {
+		t.Helper()
+		require.ErrorIs(t, err, want)
+		require.Less(t, len(err.Error()), 2000)
+	}
+	_, err := l.TryAcquire(background, longest+"k")
+	requireShort(err, distlock.ErrInvalidArgument)
+	_, err = l.Inspect(background, longest+"k")
+	requireShort(err, distlock.ErrInvalidArgument)
+	require.Empty(t, store.calls)
+
+	h, err := l.TryAcquire(background, longest)
+	require.NoError(t, err)
+	_, err = l.TryAcquire(background, longest)
+	requireShort(err, distlock.ErrHeld)
+	store.err = errors.New("WRONGTYPE " + longest)
+	store.setVerdict("extend", distlock.Rejected)
+	requireShort(h.Extend(background, 0), distlock.ErrRejected)
+	require.NoError(t, h.Release(background))
+	requireShort(h.Extend(background, 0), distlock.ErrReleased)
 }

@@ -135,3 +135,13 @@ func TestAnInvalidCallSendsNoRequest(t *testing.T) {
 		require.NoError(t, h.Release(ctx))
 	})
 }
+
+func TestMinReplicasNeedsAStoreThatWaitsForReplicas(t *testing.T) {
+	store := newFakeStore()
+	_, err := distlock.New(store, distlock.Config{MinReplicas: 1})
+	require.ErrorIs(t, err, errors.ErrUnsupported)
+	_, err = store.server.Locker(distlock.Config{MinReplicas: 1, NoPipelining: true})
+	require.NoError(t, err)
+	_, err = store.server.Locker(distlock.Config{MinReplicas: -1})
+	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
+}

@@ -659,3 +659,26 @@ func TestAFailedHandOverAfterLostRacesIsRetried(t *testing.T) {
 		require.Equal(t, []int{0}, c.served)
 	})
 }
+
+func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := longBackoff
+		cfg.NoPipelining = true
+		l, store := newLocker(t, cfg)
+		store.lockAsOther("k", time.Hour)
+		var all sync.WaitGroup
+		for range 3 {
+			all.Go(func() {
+				require.NoError(t, l.Do(background, "k", func(context.Context) error { time.Sleep(time.Second); return nil }))
+			})
+		}
+		synctest.Wait()
+		require.Len(t, store.requests("acquire"), 3)
+		store.deleteKey("k")
+		began := time.Now()
+		require.True(t, store.notifyRelease())
+		all.Wait()
+		require.Equal(t, 3*time.Second, time.Since(began), "each release wakes the others")
+		require.Empty(t, store.requests("handover"))
+	})
+}

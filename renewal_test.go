@@ -194,3 +194,26 @@ func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
 		require.NoError(t, h.Release(context.Background()))
 	})
 }
+
+func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
+		store.setVerdict("extend", distlock.Unanswered)
+		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())
+		require.NoError(t, err)
+		firstEnd := h.ValidUntil()
+		time.Sleep(25 * time.Second)
+		tries := store.requests("extend")
+		require.Greater(t, len(tries), 5, "further tries go on meanwhile")
+
+		tries[0].req.OnLate(distlock.Result{Verdict: distlock.Agreed})
+		synctest.Wait()
+		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))
+
+		<-h.Done()
+		tries[len(tries)-1].req.OnLate(distlock.Result{Verdict: distlock.Agreed})
+		synctest.Wait()
+		require.ErrorIs(t, h.Err(), distlock.ErrLost)
+		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))
+	})
+}

@@ -27,18 +27,16 @@ func (p *pausing) pause() {
 	p.resume, p.held = make(chan struct{}), make(chan struct{}, 100)
 }
 
-func (p *pausing) DialHook(next redis.DialHook) redis.DialHook { return next }
-func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
+func (p *pausing) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (p *pausing) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
 
-func (p *pausing) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		err := next(ctx, cmd)
+func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := next(ctx, cmds)
 		p.mu.Lock()
 		resume, held := p.resume, p.held
 		p.mu.Unlock()
-		if resume != nil && cmd.Name() != "hello" && cmd.Name() != "client" {
+		if resume != nil && cmds[0].Name() != "client" {
 			held <- struct{}{}
 			<-resume
 		}
@@ -55,9 +53,7 @@ func TestS6LateGrantsAreNoLease(t *testing.T) {
 			p := &pausing{}
 			clients := make([]redis.UniversalClient, n)
 			for i, s := range r.servers {
-				// Without ContextTimeoutEnabled the library uses a clone of the client that has no hooks.
-				c := redis.NewClient(&redis.Options{Addr: s.Addr(), ContextTimeoutEnabled: true})
-				t.Cleanup(func() { _ = c.Close() })
+				c := redistest.NewClient(t, s.Addr())
 				c.AddHook(p)
 				clients[i] = c
 			}

@@ -106,6 +106,8 @@ func (n *network) roundTrip(c *client, to *node, cmd redis.Cmder) error {
 	case a := <-r.replied:
 		c.waitUnpausedFor(to)
 		return twin.Answer(cmd, a.value, a.err)
+	case <-c.run.closed:
+		return redis.ErrClosed
 	case <-expired.C:
 	}
 	c.waitUnpausedFor(to)

@@ -8,18 +8,18 @@ import (
 )
 
 type accept struct {
-	base     eval
+	base     scripts.Eval
 	proposal string
 }
 
 // Accept proposes token as the fencing token of a lock that was just granted.
 func Accept(req *distlock.Request, token int64) *Call {
 	proposal := strconv.FormatInt(token, 10)
-	keys, args := []string{req.Key, scripts.FenceKey(req.Key)}, []string{req.Token, proposal, millis(req.TTL)}
-	return &Call{op: &accept{eval{scripts.Accept, keys, args}, proposal}, timeout: req.NodeTimeout}
+	base := scripts.Accept.Eval([]string{req.Key, scripts.FenceKey(req.Key)}, req.Token, proposal, millis(req.TTL))
+	return &Call{op: &accept{base, proposal}, timeout: req.NodeTimeout}
 }
 
-func (a *accept) eval(*Node) eval { return a.base }
+func (a *accept) eval(*Node) scripts.Eval { return a.base }
 
 func (*accept) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
 

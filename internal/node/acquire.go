@@ -11,7 +11,7 @@ import (
 )
 
 type acquire struct {
-	base       eval // without the arguments of the restart guard
+	base       scripts.Eval // without the arguments of the restart guard
 	key, token string
 	ttl        time.Duration
 	guard      time.Duration // 0 for none
@@ -39,13 +39,13 @@ func newAcquire(req *distlock.Request, ttl time.Duration, hint int64) *acquire {
 	if hint != 0 {
 		keys = append(keys, scripts.FenceKey(req.Key))
 	}
-	args := []string{req.Token, millis(ttl), strconv.FormatInt(hint, 10)}
-	return &acquire{eval{scripts.Acquire, keys, args}, req.Key, req.Token, ttl, req.RestartGuard}
+	base := scripts.Acquire.Eval(keys, req.Token, millis(ttl), strconv.FormatInt(hint, 10))
+	return &acquire{base, req.Key, req.Token, ttl, req.RestartGuard}
 }
 
-func (a *acquire) eval(n *Node) eval {
+func (a *acquire) eval(n *Node) scripts.Eval {
 	if a.guard > 0 {
-		return a.base.with(n.guard.args(a.guard))
+		return a.base.With(n.guard.args(a.guard))
 	}
 	return a.base
 }
@@ -75,13 +75,13 @@ func (a *acquire) parse(n *Node, answer any) Reply {
 }
 
 // split sets the lock, and then raises its counter.
-func (a *acquire) split(r *Request, e eval) (any, error) {
-	answer, err := r.run(e.onLockAlone())
-	if fenced := len(e.keys) > 2; err != nil || !fenced || a.parse(r.node, answer).Outcome != distlock.Granted {
+func (a *acquire) split(r *Request, e scripts.Eval) (any, error) {
+	answer, err := r.run(e.OnFirstKey())
+	if fenced := len(e.Keys()) > 2; err != nil || !fenced || a.parse(r.node, answer).Outcome != distlock.Granted {
 		return answer, err
 	}
-	ttl, hint := e.args[1], e.args[2]
-	return r.run(evalOn(scripts.Raise, scripts.FenceKey(a.key), hint, ttl))
+	ttl, hint := e.Args()[1], e.Args()[2]
+	return r.run(scripts.Raise.EvalOn(scripts.FenceKey(a.key), hint, ttl))
 }
 
 func (*acquire) needsMore(n *Node, reply Reply) bool {

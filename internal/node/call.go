@@ -21,7 +21,7 @@ type Call struct {
 // An operation builds the arguments of a script and parses its answer. It may also be a splitter,
 // a follower or a finisher.
 type operation interface {
-	eval(*Node) eval
+	eval(*Node) scripts.Eval
 
 	// parse must return an error, never a vote, for an answer of a form that the head of the script
 	// does not list.
@@ -33,7 +33,7 @@ type operation interface {
 // notification are left, so a late request may set the key once more, until its TTL ends.
 type splitter interface {
 	// split does the work of e with one key at a time, and answers as its script does.
-	split(r *Request, e eval) (answer any, err error)
+	split(r *Request, e scripts.Eval) (answer any, err error)
 }
 
 // A follower needs further requests after some replies.
@@ -45,23 +45,6 @@ type follower interface {
 // A finisher completes each reply, also that for a caller who gives up. It must not block.
 type finisher interface {
 	finish(*Request, Reply) Reply
-}
-
-// An eval is a script with its keys and arguments. The slices may be shared, so they are read-only.
-type eval struct {
-	script     *scripts.Script
-	keys, args []string
-}
-
-func evalOn(s *scripts.Script, key string, args ...string) eval { return eval{s, []string{key}, args} }
-
-// onLockAlone returns e without the keys that follow the lock's.
-func (e eval) onLockAlone() eval { return eval{e.script, e.keys[:1], e.args} }
-
-// with returns e with more arguments.
-func (e eval) with(args ...string) eval {
-	e.args = append(e.args[:len(e.args):len(e.args)], args...)
-	return e
 }
 
 func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }

@@ -28,21 +28,21 @@ func CopySuccess(req *distlock.Request, value string, left time.Duration) *Call 
 	return &Call{op: c, timeout: req.NodeTimeout}
 }
 
-func (c *complete) eval(n *Node) eval {
-	e := c.replace(c.token, c.keep)
-	e.keys = append(e.keys, scripts.TombstoneKey(c.key, c.token))
+func (c *complete) eval(n *Node) scripts.Eval {
+	companions := []string{scripts.TombstoneKey(c.key, c.token)}
 	if !c.isCopy {
-		e.keys = append(e.keys, scripts.SuccessKey(c.key))
+		companions = append(companions, scripts.SuccessKey(c.key))
 	}
 	if c.notifies {
-		e.keys = append(e.keys, scripts.QueueKey(c.key))
+		companions = append(companions, scripts.QueueKey(c.key))
 	}
-	return n.withReleaseArgs(e, c.isCopy || n.resent.has(c.token), c.notifies)
+	return n.withReleaseArgs(c.replace(c.token, c.keep, companions...), c.isCopy || n.resent.has(c.token), c.notifies)
 }
 
 // replace returns the script that completes the lock if it has the given value.
-func (c *complete) replace(value string, keep time.Duration) eval {
-	return evalOn(scripts.Complete, c.key, value, millis(c.ttl), c.completed, millis(keep))
+func (c *complete) replace(value string, keep time.Duration, companions ...string) scripts.Eval {
+	keys := append([]string{c.key}, companions...)
+	return scripts.Complete.Eval(keys, value, millis(c.ttl), c.completed, millis(keep))
 }
 
 func (*complete) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
@@ -50,9 +50,9 @@ func (*complete) parse(_ *Node, answer any) Reply { return parseOwnership(answer
 // split marks the lock as completed for at least a TTL, records the success, and only then lets the
 // key end with the period. So a waiter finds the key or the record, and a call that fails between two
 // steps can be repeated.
-func (c *complete) split(r *Request, e eval) (any, error) {
+func (c *complete) split(r *Request, e scripts.Eval) (any, error) {
 	if c.isCopy {
-		return r.run(e.onLockAlone())
+		return r.run(e.OnFirstKey())
 	}
 	const done = int64(1)
 	record := scripts.SuccessKey(c.key)
@@ -61,12 +61,12 @@ func (c *complete) split(r *Request, e eval) (any, error) {
 		return nil, err
 	}
 	if answer != done { // an earlier request, which got no answer, may have done all
-		if recorded, err := r.run(evalOn(scripts.Confirm, record, c.token, "0")); err != nil || recorded == done {
+		if recorded, err := r.run(scripts.Confirm.EvalOn(record, c.token, "0")); err != nil || recorded == done {
 			return recorded, err
 		}
 		return answer, nil
 	}
-	_, err = r.run(evalOn(scripts.Success, record, c.token))
+	_, err = r.run(scripts.Success.EvalOn(record, c.token))
 	if err == nil && c.keep < c.ttl {
 		_, err = r.run(c.replace(c.completed, c.keep))
 	}

@@ -31,7 +31,7 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 	if !n.needsReplicas(reply) {
 		return reply
 	}
-	key := r.first.Keys[0]
+	key := r.first.Key()
 	if n.client.IsSharded() {
 		key = r.storedKey // the client's hooks do not see this request
 	}
@@ -39,7 +39,7 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 		key = w.companion(key)
 	}
 	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait)}
-	switch res := r.step(evalOn(scripts.Confirm, key, w.value, millis(w.ttl)), replicas); {
+	switch res := r.step(scripts.Confirm.EvalOn(key, w.value, millis(w.ttl)), replicas); {
 	case res.Err != nil:
 		reply = r.failed(res.Err)
 	case res.Value != int64(1):

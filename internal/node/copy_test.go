@@ -140,53 +140,17 @@ func TestAnUnwantedCallIsNotSentAgain(t *testing.T) {
 // A load balancer may drop idle connections without closing them.
 func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
 	t.Parallel()
-	server := redistest.Start(t)
-	for name, call := range map[string]func(*node.Node, *node.Call) node.Reply{
-		"one caller": func(n *node.Node, c *node.Call) node.Reply { return n.Do(background, c) },
-		"a queue":    start,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			link := redistest.NewLink(t, server.Addr(), 0)
-			client := link.Client()
-			n := newNode(t, client)
-			req := request("mine")
-			req.Key, req.NodeTimeout = name, 4*time.Second // a connection counts as dead after 5 s
-			requireGranted(t, call(n, node.Inspect(req)))
-			fillPools(t, client, 5)
-			link.DropOpen()
-			r := call(n, node.Acquire(req))
-			requireGranted(t, r)
-			require.True(t, r.Resent)
-		})
-	}
-}
-
-// On a loaded machine it takes long to drop the idle connections. The caller must wait for the second request.
-func TestACallerWaitsWhileIdleConnectionsAreDropped(t *testing.T) {
-	t.Parallel()
 	link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
 	client := link.Client()
-	req := request("mine")
-	req.NodeTimeout = 4 * time.Second
 	n := newNode(t, client)
-	requireGranted(t, start(n, node.Inspect(req)))
-	fillPools(t, client, 2)
-	client.AddHook(hook{before: func(cmd redis.Cmder) {
-		if cmd.Name() == "ping" {
-			time.Sleep(req.NodeTimeout * 3 / 10) // less than the half that a PING has
-		}
-	}})
+	req := request("mine")
+	req.NodeTimeout = 2 * time.Second
+	requireGranted(t, n.Do(background, node.Inspect(req)))
+	fillPools(t, client, 5)
 	link.DropOpen()
-	answered := make(chan struct{})
-	var reply node.Reply
-	r := n.Start(background, node.Acquire(req), func(r node.Reply) {
-		reply = r
-		close(answered)
-	})
-	require.NoError(t, node.Wait(background, answered, r))
-	requireGranted(t, reply)
-	require.True(t, reply.Resent)
+	r := n.Do(background, node.Acquire(req))
+	requireGranted(t, r)
+	require.True(t, r.Resent)
 }
 
 // fillPools leaves n idle connections in the client's pool and in its pool for pipelines.

@@ -25,8 +25,8 @@ func PassOn(key, token string, timeout time.Duration) *Call {
 	return &Call{op: &enqueue{key, []string{"", "0", "0", token}}, timeout: timeout}
 }
 
-func (e *enqueue) eval(*Node) eval {
-	return eval{scripts.Enqueue, []string{e.key, scripts.QueueKey(e.key)}, e.args}
+func (e *enqueue) eval(*Node) scripts.Eval {
+	return scripts.Enqueue.Eval([]string{e.key, scripts.QueueKey(e.key)}, e.args...)
 }
 
 func (*enqueue) parse(_ *Node, answer any) Reply {

@@ -8,7 +8,7 @@ import (
 )
 
 type extend struct {
-	base   eval
+	base   scripts.Eval
 	effect written
 }
 
@@ -18,18 +18,18 @@ func Extend(req *distlock.Request) *Call {
 	if req.FencingToken > 0 {
 		keys = append(keys, scripts.FenceKey(req.Key))
 	}
-	e := &extend{eval{scripts.Extend, keys, []string{req.Token, millis(req.TTL)}}, written{value: req.Token, ttl: req.TTL}}
+	e := &extend{scripts.Extend.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
 	if req.OnLate != nil {
 		e.effect.minWait = time.Second // replicas that lag must not cost the lease
 	}
 	return &Call{op: e, timeout: req.NodeTimeout}
 }
 
-func (e *extend) eval(*Node) eval { return e.base }
+func (e *extend) eval(*Node) scripts.Eval { return e.base }
 
 func (*extend) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
 
-func (*extend) split(r *Request, e eval) (any, error) { return r.run(e.onLockAlone()) }
+func (*extend) split(r *Request, e scripts.Eval) (any, error) { return r.run(e.OnFirstKey()) }
 
 func (*extend) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
 

@@ -24,14 +24,11 @@ func HandOver(req *distlock.Request) *Call {
 	}
 }
 
-func (h *handOver) eval(n *Node) eval {
+func (h *handOver) eval(n *Node) scripts.Eval {
 	release, acquire := h.release.base, h.acquire.eval(n)
 	tombstone := flag(n.resent.has(h.release.token))
-	return eval{
-		script: scripts.HandOver,
-		keys:   slices.Concat(release.keys[:2], acquire.keys[1:]),
-		args:   slices.Concat(release.args, []string{tombstone}, acquire.args),
-	}
+	keys := slices.Concat(release.Keys()[:2], acquire.Keys()[1:])
+	return scripts.HandOver.Eval(keys, slices.Concat(release.Args(), []string{tombstone}, acquire.Args())...)
 }
 
 func (h *handOver) parse(n *Node, answer any) Reply {
@@ -50,8 +47,8 @@ func (h *handOver) parse(n *Node, answer any) Reply {
 }
 
 // split only releases. The successor has to ask by itself.
-func (h *handOver) split(r *Request, _ eval) (any, error) {
-	released, err := r.run(h.release.base.onLockAlone())
+func (h *handOver) split(r *Request, _ scripts.Eval) (any, error) {
+	released, err := r.run(h.release.base.OnFirstKey())
 	return []any{released, errors.New("not acquired: the Cluster moves the slot")}, err
 }
 

@@ -1,15 +1,87 @@
 package node_test
 
 import (
+	"context"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
+
+// A hook calls before for each command that a client gets, and after with its result. Either may be nil.
+type hook struct {
+	before func(redis.Cmder)
+	after  func(redis.Cmder, error)
+}
+
+func (h hook) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (h hook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if h.before != nil {
+			h.before(cmd)
+		}
+		err := next(ctx, cmd)
+		if h.after != nil {
+			h.after(cmd, err)
+		}
+		return err
+	}
+}
+
+func (h hook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		for _, cmd := range cmds {
+			if h.before != nil {
+				h.before(cmd)
+			}
+		}
+		err := next(ctx, cmds)
+		for _, cmd := range cmds {
+			if h.after != nil {
+				h.after(cmd, cmd.Err())
+			}
+		}
+		return err
+	}
+}
+
+// The context ends while the node answers that it does not know the script. That answer says nothing about
+// the lock, and the lock must not stay.
+func TestAReleaseCancelledAfterNOSCRIPTIsRetried(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	client := server.Client()
+	var cancel atomic.Pointer[context.CancelFunc]
+	client.AddHook(hook{after: func(cmd redis.Cmder, err error) {
+		if redis.HasErrorPrefix(err, "NOSCRIPT") && fmt.Sprint(cmd.Args()[1]) == scripts.Release.SHA {
+			(*cancel.Load())()
+		}
+	}})
+	n := newNode(t, client)
+	for range 1000 { // the answer may be faster than the end of the context
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+		server.Do("SCRIPT", "FLUSH")
+		ctx, end := context.WithCancel(background)
+		cancel.Store(&end)
+		r := n.Do(ctx, node.Release(request("mine")))
+		require.False(t, r.Rejected, "%v", r.Err)
+		server.Await(func() bool { return server.Do("EXISTS", key) == int64(0) })
+		server.Do("DEL", scripts.TombstoneKey(key, "mine"))
+		if r.Outcome == distlock.Unreachable {
+			return
+		}
+	}
+	require.Fail(t, "the context never ended in time")
+}
 
 // Hooks that trace or log read the arguments of a command before there is a connection. The command does not count
 // as sent then.
@@ -31,5 +103,5 @@ func TestAHookThatReadsTheArgumentsSendsNothing(t *testing.T) {
 	client.AddHook(read)
 	r := doUntil(t, newNode(t, client), "no connection within 100ms")
 	requireNoVote(t, r, "no connection within 100ms")
-	require.False(t, r.MaySet)
+	require.False(t, start(newNode(t, client), node.Acquire(request("mine"))).MaySet)
 }

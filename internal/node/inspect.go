@@ -17,9 +17,9 @@ func Inspect(req *distlock.Request) *Call {
 	return &Call{op: &inspect{req.Key, req.NeedsSuccess}, timeout: req.NodeTimeout}
 }
 
-func (i *inspect) eval(*Node) eval {
+func (i *inspect) eval(*Node) scripts.Eval {
 	keys := []string{i.key, scripts.FenceKey(i.key), scripts.SuccessKey(i.key)}
-	return eval{scripts.Inspect, keys, []string{flag(i.needsSuccess)}}
+	return scripts.Inspect.Eval(keys, flag(i.needsSuccess))
 }
 
 func (*inspect) parse(_ *Node, answer any) Reply {
@@ -44,10 +44,10 @@ func (*inspect) parse(_ *Node, answer any) Reply {
 }
 
 // split leaves out the counter, which might be that of a later owner.
-func (i *inspect) split(r *Request, e eval) (any, error) {
-	answer, err := r.run(e.onLockAlone())
+func (i *inspect) split(r *Request, e scripts.Eval) (any, error) {
+	answer, err := r.run(e.OnFirstKey())
 	if fields, _ := answer.([]any); i.needsSuccess && err == nil && len(fields) > 0 {
-		fields[len(fields)-1], err = r.run(evalOn(scripts.Success, scripts.SuccessKey(i.key), ""))
+		fields[len(fields)-1], err = r.run(scripts.Success.EvalOn(scripts.SuccessKey(i.key), ""))
 	}
 	return answer, err
 }

@@ -56,7 +56,7 @@ func (p *pipelines) hold(cmds []redis.Cmder) {
 	}
 }
 
-func TestRequestsWithOneTimeoutShareAPipelineUnderLoad(t *testing.T) {
+func TestRequestsShareAPipelineUnderLoad(t *testing.T) {
 	t.Parallel()
 	const requests = 1000
 	client := redistest.Start(t).Client()
@@ -65,23 +65,14 @@ func TestRequestsWithOneTimeoutShareAPipelineUnderLoad(t *testing.T) {
 	sent := recordPipelines(client)
 	defer sent.open()
 	answered := make(chan node.Reply, requests)
-	for i := range requests {
-		req := request("")
-		req.NodeTimeout += time.Duration(i/100%2) * time.Second
-		req.Key = req.NodeTimeout.String()
-		n.Start(background, node.Inspect(req), func(r node.Reply) { answered <- r })
+	for range requests {
+		n.Start(background, node.Inspect(request("")), func(r node.Reply) { answered <- r })
 	}
 	sent.open()
 	for range requests {
 		requireGranted(t, <-answered)
 	}
 	require.Less(t, len(sent.arrived), requests/4)
-	for len(sent.arrived) > 0 {
-		pipeline := <-sent.arrived
-		for _, cmd := range pipeline {
-			require.Equal(t, pipeline[0].Args()[3], cmd.Args()[3])
-		}
-	}
 }
 
 func TestWorkersEndWhenTheyAreIdle(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 )
 
 type release struct {
-	base       eval // without the arguments that depend on the node
+	base       scripts.Eval // without the arguments that depend on the node
 	key, token string
 	ttl        time.Duration
 	abandons   bool // it leaves a tombstone in any case
@@ -28,24 +28,24 @@ func newRelease(req *distlock.Request) *release {
 		keys = append(keys, scripts.QueueKey(req.Key))
 	}
 	return &release{
-		base: eval{scripts.Release, keys, []string{req.Token, millis(req.TTL)}},
+		base: scripts.Release.Eval(keys, req.Token, millis(req.TTL)),
 		key:  req.Key, token: req.Token, ttl: req.TTL, abandons: req.Abandon, notifies: req.Wake,
 	}
 }
 
-func (l *release) eval(n *Node) eval {
+func (l *release) eval(n *Node) scripts.Eval {
 	return n.withReleaseArgs(l.base, l.abandons || n.resent.has(l.token), l.notifies && !l.isCleanup)
 }
 
 // withReleaseArgs adds the optional arguments of release.lua and complete.lua: whether to leave a
 // tombstone, and this process's entry in the queue if it is to be skipped. Nearly always there is
 // neither.
-func (n *Node) withReleaseArgs(e eval, tombstone, skipOwnEntry bool) eval {
+func (n *Node) withReleaseArgs(e scripts.Eval, tombstone, skipOwnEntry bool) scripts.Eval {
 	if own := n.subs.ownEntry(); own != "" && skipOwnEntry {
-		return e.with(flag(tombstone), own)
+		return e.With(flag(tombstone), own)
 	}
 	if tombstone {
-		return e.with(flag(true))
+		return e.With(flag(true))
 	}
 	return e
 }
@@ -57,11 +57,15 @@ func (*release) parse(_ *Node, answer any) Reply {
 	return parseOwnership(answer)
 }
 
-func (*release) split(r *Request, e eval) (any, error) { return r.run(e.onLockAlone()) }
+func (*release) split(r *Request, e scripts.Eval) (any, error) { return r.run(e.OnFirstKey()) }
 
 func (l *release) finish(r *Request, reply Reply) Reply {
-	if reply.Outcome == distlock.Unreachable && !l.isCleanup {
+	switch {
+	case l.isCleanup:
+	case reply.Outcome == distlock.Unreachable:
 		r.node.Abandon(r.ctx, l.key, l.token, l.ttl)
+	case reply.Latency > r.call.timeout:
+		r.node.subs.notify(l.key, l.token) // the script skips this process, whose caller may be gone
 	}
 	return reply
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -180,7 +181,7 @@ func (r *Request) interpret(op operation, res transport.Result) Reply {
 	return reply
 }
 
-func (r *Request) failed(err error) Reply { return r.node.failed(err, r.first.Keys[0]) }
+func (r *Request) failed(err error) Reply { return r.node.failed(err, r.first.Key()) }
 
 // do runs another operation as a further step.
 func (r *Request) do(op operation) Reply {
@@ -188,14 +189,14 @@ func (r *Request) do(op operation) Reply {
 }
 
 // run runs a script as a further step.
-func (r *Request) run(e eval) (answer any, err error) {
+func (r *Request) run(e scripts.Eval) (answer any, err error) {
 	res := r.step(e, transport.Replicas{})
 	return res.Value, res.Err
 }
 
 // step waits for the result without a limit: the caller's wait is bounded by Wait, and the number of
 // requests that hang by the transport.
-func (r *Request) step(e eval, replicas transport.Replicas) transport.Result {
+func (r *Request) step(e scripts.Eval, replicas transport.Replicas) transport.Result {
 	step, receiver := &transport.Request{Replicas: replicas}, stepReceiver{r, make(chan transport.Result, 1)}
 	r.prepare(step, e, receiver)
 	r.node.sender.Send(step)
@@ -205,9 +206,8 @@ func (r *Request) step(e eval, replicas transport.Replicas) transport.Result {
 	return res
 }
 
-func (r *Request) prepare(step *transport.Request, e eval, receiver transport.Receiver) {
-	step.Script, step.Keys, step.Args = e.script, e.keys, e.args
-	step.Context, step.Timeout, step.Receiver = r.ctx, r.call.timeout, receiver
+func (r *Request) prepare(step *transport.Request, e scripts.Eval, receiver transport.Receiver) {
+	step.Eval, step.Context, step.Timeout, step.Receiver = e, r.ctx, r.call.timeout, receiver
 }
 
 type stepReceiver struct {

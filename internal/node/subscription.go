@@ -143,6 +143,16 @@ func (sub *Subscription) Enqueue() {
 	})
 }
 
+// notify tells the subscription of key, if there is one, that token has released the lock.
+func (s *subscriptions) notify(key, token string) {
+	s.mu.Lock()
+	sub := s.byKey[key]
+	s.mu.Unlock()
+	if sub != nil {
+		sub.notify(token)
+	}
+}
+
 // ownEntry returns this process's entry in the node's queues, or "" if it can have none.
 func (s *subscriptions) ownEntry() string {
 	s.mu.Lock()

@@ -27,6 +27,8 @@ var everyCall = map[string]call{
 	"copy a success":             copySuccess(),
 	"enqueue":                    enqueue(0),
 	"notify the next":            notifyNext(),
+	"confirm":                    confirm(lock, own, week),
+	"confirm a success":          confirm(success, own, 0),
 	"inspect":                    inspect,
 	"raise":                      raise(-50, short),
 	"record a success":           recordSuccess(own),

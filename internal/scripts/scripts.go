@@ -26,6 +26,8 @@ type Script struct {
 	Name   string // the file's, without .lua
 	Source string
 	SHA    string // hex
+
+	shaWord any // SHA, converted once to what go-redis takes
 }
 
 //go:embed *.lua lib/*.lua
@@ -49,7 +51,8 @@ var (
 func newScript(name string) *Script {
 	source := expand(name + ".lua")
 	sum := sha1.Sum([]byte(source))
-	return &Script{Name: name, Source: source, SHA: hex.EncodeToString(sum[:])}
+	sha := hex.EncodeToString(sum[:])
+	return &Script{Name: name, Source: source, SHA: sha, shaWord: sha}
 }
 
 // expand returns the text of a file, with each line "--#include FILE" replaced by that file's text.

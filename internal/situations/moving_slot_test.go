@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // While an operator moves a slot of a Cluster, keys that have moved are on the target, and
@@ -201,6 +202,10 @@ func TestASuccessSurvivesAFailedStepWhileItsSlotMoves(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 1, 1)
 	admin := cluster.Client(t)
+	for _, n := range cluster.Nodes {
+		n.Do("SCRIPT", "LOAD", scripts.Complete.Source)
+		n.Do("SCRIPT", "LOAD", scripts.Success.Source)
+	}
 	for _, period := range []time.Duration{time.Millisecond, 10 * time.Minute} {
 		for _, fault := range []failedStep{{1, false}, {1, true}, {2, false}, {2, true}, {3, false}, {3, true}} {
 			key := fmt.Sprint("job ", period, fault.step, fault.ran)
@@ -228,21 +233,20 @@ type failedStep struct {
 
 func (*failedStep) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (*failedStep) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
+func (f *failedStep) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
 
-func (f *failedStep) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		if cmd.Name() != "eval" || cmd.Args()[2] != 1 {
-			return next(ctx, cmd)
+func (f *failedStep) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		cmd := cmds[0]
+		if cmd.Name() != "evalsha" || cmd.Args()[2] != 1 {
+			return next(ctx, cmds)
 		}
 		if f.step--; f.step != 0 {
-			return next(ctx, cmd)
+			return next(ctx, cmds)
 		}
 		if f.ran {
-			_ = next(ctx, cmd)
+			_ = next(ctx, []redis.Cmder{redis.NewCmd(ctx, cmd.Args()...)})
 		}
-		return errors.New("the network fails")
+		return redis.ErrClosed // after which the request is not sent again
 	}
 }

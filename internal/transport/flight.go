@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/topology"
 )
 
@@ -78,8 +79,8 @@ func (q *queue) fly(commands []command) (sent bool) {
 	for i := range commands {
 		commands[i].prepare(ctx, f)
 	}
-	f.mark = writeMark{first.Args[len(first.Args)-1], f}
 	args := commands[0].Args()
+	f.mark = writeMark{args[len(args)-1].(string), f}
 	args[len(args)-1] = &f.mark
 	q.health.expectBy(began + longestWait(first.Timeout))
 
@@ -102,27 +103,13 @@ func (q *queue) fly(commands []command) (sent bool) {
 // prepare makes the go-redis command. Its arguments are its own, because hooks may change them.
 func (c *command) prepare(ctx context.Context, f *flight) {
 	r := c.request
-	args := make([]any, firstKey, firstKey+len(r.Keys)+len(r.Args))
-	args[0], args[1], args[2] = "evalsha", r.Script.SHA, len(r.Keys)
-	if c.withSource {
-		args[0], args[1] = "eval", r.Script.Source
-	}
-	for _, key := range r.Keys {
-		args = append(args, key)
-	}
-	for _, arg := range r.Args {
-		args = append(args, arg)
-	}
-	c.Cmd = redis.NewCmd(ctx, args...)
-	c.SetFirstKeyPos(firstKey)
+	c.Cmd = redis.NewCmd(ctx, r.Command(c.withSource)...)
+	c.SetFirstKeyPos(scripts.FirstKey)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.flight = f
 }
-
-// firstKey is the position of the first key in EVAL and EVALSHA.
-const firstKey = 3
 
 // exec calls go-redis. Even a single request goes as a pipeline if it may: go-redis has a separate
 // pool for pipelines, which the program's blocking commands do not use up.
@@ -140,7 +127,7 @@ func (q *queue) exec(ctx context.Context, commands []command) {
 		return
 	}
 	for _, c := range commands { // the answer of another shard does not count
-		if server, _ := client.ServerOf(c.request.Keys[0]); server != q.server {
+		if server, _ := client.ServerOf(c.request.Key()); server != q.server {
 			c.SetErr(errors.New("the Ring has changed its shards"))
 		}
 	}

@@ -190,10 +190,10 @@ func (q *queue) reroute(batch []*Request) []*Request {
 	if !client.IsSharded() || len(batch) == 0 {
 		return batch
 	}
-	client.LoadSlots(detach(batch[0].Context), batch[0].Keys[0])
+	client.LoadSlots(detach(batch[0].Context), batch[0].Key())
 	own := batch[:0]
 	for _, r := range batch {
-		switch server, err := client.ServerOf(r.Keys[0]); {
+		switch server, err := client.ServerOf(r.Key()); {
 		case err != nil:
 			r.finish(Result{Err: err})
 		case server != q.server:

@@ -16,9 +16,7 @@ import (
 //	   ├─────► withdrawn ──► ▲       its caller gave up
 //	   └─────────────────────┘       its time ran out
 type Request struct {
-	Script   *scripts.Script
-	Keys     []string        // the first one chooses the server
-	Args     []string        // at least one
+	scripts.Eval
 	Context  context.Context // only its values count, which are for the client's hooks
 	Timeout  time.Duration   // the node timeout: see deadline
 	Replicas Replicas        // zero to wait for none

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // Idle connections go stale together: a load balancer forgets them, or their master becomes a
@@ -33,12 +36,13 @@ func (q *queue) carry(batch []*Request) {
 			case err != nil && r.needsAnotherConnection(err, sent, round < rounds):
 				again = append(again, command{request: r, withSource: c.withSource})
 			default:
-				key, _ := c.Args()[firstKey].(string)
-				r.finish(Result{Value: value, Err: err, Key: cmp.Or(key, r.Keys[0]), Sent: sent})
+				key, _ := c.Args()[scripts.FirstKey].(string)
+				r.finish(Result{Value: value, Err: err, Key: cmp.Or(key, r.Key()), Sent: sent})
 			}
 		}
 		if round == 0 && len(again) > 0 {
-			rounds += q.idleConnections()
+			idle, _ := q.idleConnections()
+			rounds += idle
 		}
 		if len(again) > 0 && !sent {
 			time.Sleep(time.Millisecond) // for a free connection
@@ -58,7 +62,7 @@ func (r *Request) needsAnotherConnection(err error, sent, mayBeStale bool) bool 
 	switch {
 	case errors.Is(err, redis.ErrPoolExhausted): // with MaxActiveConns, go-redis does not wait
 		return inTime
-	case !inTime || !sent || !mayBeStale:
+	case !inTime || !sent || !mayBeStale || errors.Is(err, redis.ErrClosed):
 		return false
 	case IsAnswer(err):
 		return redis.IsReadOnlyError(err) // the script has changed nothing
@@ -82,9 +86,9 @@ func (f *flight) resend() {
 	}
 	q := f.queue
 	q.sender.client.ReloadSlots()
-	copies := q.idleConnections() + 1
+	idle, room := q.idleConnections()
 	q.mu.Lock()
-	copies = min(copies, maxWorkers-q.busy)
+	copies := min(idle+1, maxWorkers-q.busy)
 	q.busy += copies
 	q.mu.Unlock()
 
@@ -94,45 +98,16 @@ func (f *flight) resend() {
 			batch = append(batch, r)
 		}
 	}
+	prepare := sync.OnceFunc(func() {
+		if !room && idle > 0 && len(batch) > 0 {
+			q.makeRoom(detach(batch[0].Context), batch[0].Timeout/2)
+		}
+	})
 	for range copies {
 		go func() {
+			prepare()
 			q.carry(batch)
 			q.work()
 		}()
 	}
-}
-
-// idleConnections returns how many connections go-redis hands out before it dials.
-func (q *queue) idleConnections() int {
-	if q.server == nil {
-		return 0
-	}
-	stats := q.server.PoolStats()
-	pipelines := stats.PipelineStats
-	if pipelines == nil || !q.sender.pipelines {
-		return int(stats.IdleConns)
-	}
-	if int(pipelines.TotalConns) < cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize) {
-		return int(pipelines.IdleConns)
-	}
-	return int(pipelines.IdleConns + stats.IdleConns) // a full pool spills into the main one
-}
-
-// poolSize returns how many connections the main pool may have.
-func (q *queue) poolSize() int {
-	o := q.server.Options()
-	if o.MaxActiveConns > 0 {
-		return min(o.PoolSize, o.MaxActiveConns)
-	}
-	return o.PoolSize
-}
-
-// poolIsFull reports whether requests need the main pool, and all its connections are in use.
-func (q *queue) poolIsFull() bool {
-	if q.server == nil {
-		return false
-	}
-	stats := q.server.PoolStats()
-	hasOwnPool := q.sender.pipelines && stats.PipelineStats != nil
-	return !hasOwnPool && int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
 }

@@ -54,7 +54,7 @@ func (s *Sender) now() instant { return time.Since(s.epoch) }
 
 // Send queues r and returns at once.
 func (s *Sender) Send(r *Request) {
-	server, _ := s.client.ServerOf(r.Keys[0]) // the worker checks it again
+	server, _ := s.client.ServerOf(r.Key()) // the worker checks it again
 	q := s.queueOf(route{server, r.Replicas})
 	r.since = s.now()
 	q.add(r)

@@ -1,0 +1,67 @@
+package scripts
+
+import "slices"
+
+// An Eval is a script with its keys and arguments. It never changes, so the nodes of a quorum share
+// one.
+type Eval struct {
+	script *Script
+	words  []any // the keys, then the arguments: strings, converted once to what go-redis takes
+	keys   int
+}
+
+// Eval returns a run of the script. It needs at least one key and one argument.
+func (s *Script) Eval(keys []string, args ...string) Eval {
+	words := make([]any, 0, len(keys)+len(args))
+	return Eval{s, appendWords(appendWords(words, keys), args), len(keys)}
+}
+
+// EvalOn is Eval with one key.
+func (s *Script) EvalOn(key string, args ...string) Eval { return s.Eval([]string{key}, args...) }
+
+// With returns e with more arguments.
+func (e Eval) With(args ...string) Eval {
+	e.words = appendWords(slices.Clip(e.words), args)
+	return e
+}
+
+// OnFirstKey returns e without its other keys.
+func (e Eval) OnFirstKey() Eval { return e.script.EvalOn(e.Key(), e.Args()...) }
+
+// Key returns the first key, which chooses the server.
+func (e Eval) Key() string { return e.words[0].(string) }
+
+// Keys returns a copy of the keys.
+func (e Eval) Keys() []string { return texts(e.words[:e.keys]) }
+
+// Args returns a copy of the arguments.
+func (e Eval) Args() []string { return texts(e.words[e.keys:]) }
+
+// FirstKey is the position of the first key in a command.
+const FirstKey = 3
+
+// Command returns the words of EVALSHA, or of EVAL if withSource is set. The caller may change them.
+func (e Eval) Command(withSource bool) []any {
+	command := make([]any, 0, FirstKey+len(e.words))
+	if withSource {
+		command = append(command, "eval", e.script.Source, e.keys)
+	} else {
+		command = append(command, "evalsha", e.script.shaWord, e.keys)
+	}
+	return append(command, e.words...)
+}
+
+func appendWords(words []any, texts []string) []any {
+	for _, text := range texts {
+		words = append(words, text)
+	}
+	return words
+}
+
+func texts(words []any) []string {
+	all := make([]string, len(words))
+	for i, word := range words {
+		all[i] = word.(string)
+	}
+	return all
+}

@@ -1,0 +1,47 @@
+package topology_test
+
+import (
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/topology"
+)
+
+type (
+	private interface{ redis.UniversalClient }
+	cache   struct{ redis.UniversalClient }
+	service struct {
+		*cache
+		replica *redis.Client
+	}
+)
+
+func TestTheClientInsideAWrapperIsFound(t *testing.T) {
+	client, other := redis.NewClient(&redis.Options{}), redis.NewClient(&redis.Options{})
+	defer client.Close()
+	defer other.Close()
+	auto, err := client.AutoPipeline()
+	require.NoError(t, err)
+	for _, wrapper := range []redis.UniversalClient{
+		client, cache{client}, &cache{client}, struct{ *redis.Client }{client}, struct{ private }{client},
+		service{&cache{client}, other}, auto, cache{auto},
+	} {
+		c := topology.Of(wrapper)
+		require.Equal(t, topology.Plain, c.Kind, "%T", wrapper)
+		require.Same(t, client, c.Inner, "%T", wrapper)
+	}
+
+	cycle := new(cache)
+	cycle.UniversalClient = cycle
+	for _, wrapper := range []redis.UniversalClient{
+		cache{}, service{replica: other}, cache{(*redis.Client)(nil)}, cycle,
+		struct {
+			private
+			service
+		}{client, service{cache: &cache{other}}},
+	} {
+		require.Equal(t, topology.Unknown, topology.Of(wrapper).Kind, "%T", wrapper)
+	}
+}

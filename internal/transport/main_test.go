@@ -1,0 +1,108 @@
+package transport_test
+
+import (
+	"context"
+	"encoding"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const (
+	timeout = 200 * time.Millisecond
+	forever = time.Hour
+)
+
+// A server is a hook that answers pipelines on virtual time, for a client without timeouts.
+type server struct {
+	*transport.Sender
+	login, answer atomic.Int64 // how long each takes, for pipelines that begin from now on
+
+	inFlight, commands, cancellable atomic.Int64
+}
+
+// withServer runs test on virtual time.
+func withServer(t *testing.T, test func(*testing.T, *server)) {
+	s := new(server)
+	client := redis.NewClient(&redis.Options{Addr: "never dialled"})
+	defer client.Close()
+	client.AddHook(s)
+	synctest.Test(t, func(t *testing.T) {
+		s.Sender = transport.New(topology.Of(client), true)
+		defer time.Sleep(3 * forever) // until the workers have ended
+		test(t, s)
+	})
+}
+
+func (s *server) takes(login, answer time.Duration) {
+	s.login.Store(int64(login))
+	s.answer.Store(int64(answer))
+}
+
+func (*server) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (*server) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+
+func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		s.inFlight.Add(1)
+		defer s.inFlight.Add(-1)
+		if ctx.Done() != nil {
+			s.cancellable.Add(1)
+		}
+		login, answer := s.login.Load(), s.answer.Load()
+		time.Sleep(time.Duration(login))
+		for _, cmd := range cmds {
+			s.commands.Add(1)
+			if m, is := cmd.Args()[len(cmd.Args())-1].(encoding.BinaryMarshaler); is {
+				_, _ = m.MarshalBinary() // as go-redis does when it writes
+			}
+			cmd.(interface{ SetVal(any) }).SetVal(int64(1))
+		}
+		time.Sleep(time.Duration(answer))
+		return nil
+	}
+}
+
+// A call is a request and its receiver.
+type call struct {
+	transport.Request
+	result chan transport.Result
+}
+
+func (*call) Resending() bool { return true }
+
+func (c *call) Receive(res transport.Result) {
+	c.result <- res
+	close(c.result) // a second result panics
+}
+
+func (s *server) start(t *testing.T) *call {
+	c := &call{result: make(chan transport.Result, 1)}
+	c.Eval, c.Context, c.Timeout, c.Receiver = scripts.Extend.EvalOn("job", "token"), t.Context(), timeout, c
+	s.Send(&c.Request)
+	return c
+}
+
+// wait returns the result that a caller gets, and after what time.
+func (c *call) wait() (transport.Result, time.Duration) {
+	began := time.Now()
+	for sleep := c.Poll(); sleep > 0; sleep = c.Poll() {
+		select {
+		case res := <-c.result:
+			return res, time.Since(began)
+		case <-time.After(sleep):
+		}
+	}
+	return c.GiveUp(transport.ErrTimeout), time.Since(began)
+}

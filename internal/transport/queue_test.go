@@ -1,0 +1,56 @@
+package transport_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTimeInTheQueueDoesNotCountWhileTheServerAnswers(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		var last *call
+		for range 20_000 {
+			last = s.start(t)
+		}
+		res, took := last.wait()
+		require.NoError(t, res.Err)
+		require.Greater(t, took, 4*timeout)
+		require.EqualValues(t, 20_000, s.commands.Load())
+	})
+}
+
+func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, forever)
+		var calls []*call
+		for range 30_000 {
+			calls = append(calls, s.start(t)) // nobody waits, as for a minority
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(4 * timeout)
+		pending := 0
+		for _, c := range calls {
+			pending += 1 - len(c.result)
+		}
+		require.EqualValues(t, 64, s.inFlight.Load())
+		require.LessOrEqual(t, pending, 64*128)
+		require.True(t, s.Close(0), "no answer is expected")
+	})
+}
+
+func TestARequestThatIsGivenUpInTheQueueIsNeverSent(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, time.Millisecond)
+		s.start(t)
+		synctest.Wait()
+		c := s.start(t)
+		require.False(t, c.GiveUp(context.Canceled).Sent)
+		require.False(t, (<-c.result).Sent)
+		require.True(t, s.Close(time.Second))
+		require.EqualValues(t, 1, s.commands.Load())
+	})
+}

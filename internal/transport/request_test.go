@@ -1,0 +1,67 @@
+package transport_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
+	for text, login := range map[string]time.Duration{"no answer": 0, "no connection": forever} {
+		withServer(t, func(t *testing.T, s *server) {
+			for range 2 {
+				s.takes(login, forever)
+				for _, limit := range []time.Duration{4 * timeout, timeout * 3 / 2, timeout * 3 / 2} {
+					res, took := s.start(t).wait()
+					require.ErrorContains(t, res.Err, text)
+					require.True(t, res.Sent)
+					require.Less(t, took, limit)
+					require.Greater(t, took, limit*2/3)
+				}
+				require.True(t, s.IsSilent("job"))
+				s.takes(0, time.Millisecond)
+				res, _ := s.start(t).wait()
+				require.NoError(t, res.Err)
+				require.False(t, s.IsSilent("job"))
+			}
+		})
+	}
+}
+
+func TestARequestGoesOnAfterItsCallerHasGivenUp(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(time.Minute, time.Minute)
+		c := s.start(t)
+		res, _ := c.wait()
+		require.Error(t, res.Err)
+		require.Equal(t, int64(1), (<-c.result).Value)
+		require.Zero(t, s.cancellable.Load(), "go-redis got a context that can end")
+		require.EqualValues(t, 1, s.commands.Load(), "a slow login is no dead connection")
+	})
+}
+
+func TestAnOverdueRequestIsSentOnAnotherConnection(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, forever)
+		c := s.start(t)
+		synctest.Wait()
+		s.takes(timeout, timeout)
+		res, took := c.wait()
+		require.NoError(t, res.Err)
+		require.True(t, res.Resent)
+		require.Equal(t, 3*timeout, took)
+	})
+}
+
+func TestAServerThatStaysSlowGetsNoFurtherCopies(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout*3/2)
+		for range 10 {
+			res, _ := s.start(t).wait()
+			require.NoError(t, res.Err)
+		}
+		require.EqualValues(t, 11, s.commands.Load())
+	})
+}
