@@ -1,0 +1,53 @@
+package redistest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Reports tells whether a section of the server's INFO contains text.
+func (s *Server) Reports(section, text string) bool {
+	return strings.Contains(fmt.Sprint(s.Do("INFO", section)), text)
+}
+
+// Follow makes the server a replica of master and waits until it confirms writes.
+func (s *Server) Follow(master *Server) {
+	master.Do("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+	s.Do("REPLICAOF", "127.0.0.1", master.port)
+	master.AwaitReplica()
+}
+
+// RestartAsReplica starts a killed server again, as a replica of master from its first moment.
+func (s *Server) RestartAsReplica(master *Server) {
+	args := s.args
+	s.args = slices.Concat(args, []string{"--replicaof", "127.0.0.1", strconv.Itoa(master.port)})
+	s.Restart()
+	s.args = args
+	s.Follow(master)
+}
+
+// AwaitReplica waits until a replica has confirmed a new write. In a Cluster, the server must be
+// the master that has nearly all slots.
+func (s *Server) AwaitReplica() {
+	s.tb.Helper()
+	client := redis.NewClient(&redis.Options{Addr: s.Addr(), PoolSize: 1}) // WAIT is per connection
+	defer client.Close()
+	ctx := context.Background()
+	s.Await(func() bool {
+		return client.Set(ctx, "replicated", "", time.Hour).Err() == nil &&
+			client.Wait(ctx, 1, 100*time.Millisecond).Val() > 0
+	})
+}
+
+// CutReplication disconnects a replica from master until restore is called. Both keep answering.
+func (s *Server) CutReplication(master *Server) (restore func()) {
+	s.Do("CONFIG", "SET", "masterauth", "wrong")
+	master.Do("CLIENT", "KILL", "TYPE", "replica")
+	return func() { s.Do("CONFIG", "SET", "masterauth", "") }
+}

@@ -1,0 +1,56 @@
+package redistest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// MasterName is the name by which [Sentinels] know their master.
+const MasterName = "locks"
+
+// Sentinels are the Sentinel processes that monitor one master.
+type Sentinels []*Server
+
+// StartSentinels starts n Sentinels and waits until they know each other. A majority of them
+// replaces a master that has been silent for downAfter.
+func StartSentinels(tb testing.TB, n int, master *Server, downAfter time.Duration) Sentinels {
+	tb.Helper()
+	config := fmt.Appendf(nil, "sentinel monitor %[1]s 127.0.0.1 %[2]d %[3]d\n"+
+		"sentinel down-after-milliseconds %[1]s %[4]d\nsentinel failover-timeout %[1]s 2000\n",
+		MasterName, master.port, n/2+1, downAfter.Milliseconds())
+	sentinels := make(Sentinels, n)
+	for i := range sentinels {
+		file := filepath.Join(tb.TempDir(), "sentinel.conf")
+		require.NoError(tb, os.WriteFile(file, config, 0o600))
+		sentinels[i] = StartSentinel(tb, file)
+		// Servers before Redis 7 refuse this, and only take longer.
+		_ = sentinels[i].Try("SENTINEL", "DEBUG", "info-period", 1000, "publish-period", 500, "tilt-period", 1000)
+	}
+	for _, s := range sentinels {
+		s.Await(func() bool { return s.Reports("sentinel", fmt.Sprint("sentinels=", n)) })
+	}
+	return sentinels
+}
+
+// Addrs returns host:port of each Sentinel.
+func (g Sentinels) Addrs() (addrs []string) {
+	for _, s := range g {
+		addrs = append(addrs, s.Addr())
+	}
+	return addrs
+}
+
+// Agree reports whether each Sentinel takes master for the working master of one replica.
+func (g Sentinels) Agree(master *Server) bool {
+	for _, s := range g {
+		if !s.Reports("sentinel", "status=ok,address="+master.Addr()+",slaves=1") {
+			return false
+		}
+	}
+	return true
+}
