@@ -225,10 +225,13 @@ type Vote struct {
 // String returns the vote on one line, as errors list it.
 func (v Vote) String() string { return v.format(v.Outcome.String()) }
 
+// maxErrorText bounds the text of a node's error, which may repeat a long key.
+const maxErrorText = 1200
+
 // format returns the vote on one line, with another word for the outcome.
 func (v Vote) format(outcome string) string {
 	if v.Outcome == Unreachable && v.Latency == 0 && v.Err != nil {
-		return v.Node + ": " + v.Err.Error()
+		return v.Node + ": " + shorten(v.Err.Error(), maxErrorText)
 	}
 	var answer interface{ RedisError() } // implemented by the errors that a server answers
 	if v.Outcome == Unreachable && errors.As(v.Err, &answer) {
@@ -247,7 +250,7 @@ func (v Vote) format(outcome string) string {
 		s += ", the key is gone"
 	}
 	if v.Err != nil {
-		s += ": " + shorten(v.Err.Error(), 1200) // it may repeat the key
+		s += ": " + shorten(v.Err.Error(), maxErrorText)
 	}
 	return s
 }

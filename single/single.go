@@ -5,8 +5,9 @@
 // a program moves from one to the other by changing one line.
 //
 // Limits: a lock that the Redis forgets is lost. A restart without persistence, and a failover to a
-// replica that has not received the lock, can make two owners. Config.RestartGuard covers restarts.
-// A resource that checks fencing tokens is safe from both, as long as clocks are right.
+// replica that has not received the lock, can make two owners. Config.RestartGuard covers restarts,
+// and Config.MinReplicas failovers. A resource that checks fencing tokens is safe from both, as long
+// as clocks are right.
 package single
 
 import (
@@ -19,9 +20,9 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// New returns a Locker over client: a plain client, a Sentinel failover client, a Cluster or a Ring.
-// It sends nothing and never blocks. All of go-redis's settings are supported. The caller closes the
-// client, after the Locker.
+// New returns a Locker over client: a plain client, a Sentinel failover client, a Cluster or a Ring,
+// also inside a struct that embeds it or an AutoPipeliner. It sends nothing and never blocks. All of
+// go-redis's settings are supported. The caller closes the client, after the Locker.
 //
 // A key of a Ring belongs to the shard chosen from all configured ones. While that shard is down, its
 // locks are [distlock.ErrUnavailable], also if the Ring would use another shard. After Ring.SetAddrs,
@@ -74,6 +75,7 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 
 // released is the result of a release that the node answered with r.
 func (s *store) released(req *distlock.Request, r node.Reply) distlock.Result {
+	s.node.Disown(req.Token) // a failover may bring the key back
 	res := s.result(req, r)
 	if r.Outcome == distlock.Refused && (req.Repeated || r.Resent) {
 		res.Verdict = distlock.Agreed // an earlier request, which got no answer, has deleted the key

@@ -73,7 +73,7 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "renewal-gives-up", Breaks: "renewal",
-		File: "extend.go", Old: "if err != nil { // unknown", New: "if err != nil { return // unknown",
+		File: "extend.go", Old: "{ // unknown", New: "{ return // unknown",
 		Test: ". TestARetriedRenewalKeepsTheLease",
 	},
 	{

@@ -64,27 +64,27 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "forgotten-script-is-an-error", Breaks: "I9",
-		File: "internal/node/send.go", Old: "return once(&r.withSource)", New: "return false",
+		File: "internal/transport/resend.go", Old: `"NOSCRIPT"`, New: `"NEVER"`,
 		Test: simulation,
 	},
 	{
 		Name: "moving-slot-gives-no-fencing-token", Breaks: "I2, rising tokens",
-		File: "internal/node/onekey.go", Old: "|| !fenced ||", New: "|| fenced ||",
+		File: "internal/node/acquire.go", Old: "|| !fenced ||", New: "|| fenced ||",
 		Test: "./internal/node TestAClusterLocksWhileASlotMoves",
 	},
 	{
 		Name: "moving-slot-hides-the-success", Breaks: "I14, one success",
-		File: "internal/node/onekey.go", Old: "needsSuccess && ", New: "!needsSuccess && ",
+		File: "internal/node/inspect.go", Old: "i.needsSuccess && ", New: "!i.needsSuccess && ",
 		Test: "./internal/situations TestAJobRunsOnceWhileItsSlotMoves",
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
-		File: "internal/node/send.go", Old: "\t\tn.resent.add(r.call.sets) // before", New: "\t\t// before",
+		File: "internal/node/request.go", Old: "\t\tr.node.resent.add(r.call.sets) // before", New: "\t\t// before",
 		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
 	},
 	{
 		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner",
-		File: "internal/node/route.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
+		File: "internal/topology/server.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
 		Test: "./internal/node TestARingWithoutTheShardOfAKeyHasNoVote",
 	},
 	{
@@ -93,6 +93,21 @@ var inStores = []Mutant{
 		Old:  "time.Since(g.since) >= length {",
 		New:  "time.Since(g.since) >= length/8 {",
 		Test: "./redlock TestS4ARestartedNodeAbstainsUntilTheGuardHasPassed",
+	},
+	{
+		Name: "unconfirmed-write-counts", Breaks: "I1, one owner",
+		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
+		Test: "./internal/situations TestMinReplicasKeepsOneOwnerInFailovers",
+	},
+	{
+		Name: "own-leftover-is-an-owner", Breaks: "I12",
+		File: "internal/node/cleanup.go", Old: "n.hasGivenUp(reply.Owner)", New: "false",
+		Test: "./internal/node TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp",
+	},
+	{
+		Name: "late-grant-stays", Breaks: "I4",
+		File: "internal/node/acquire.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
+		Test: "./internal/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
 	},
 	{
 		Name: "cleanup-tries-once", Breaks: "I4",

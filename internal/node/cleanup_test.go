@@ -198,3 +198,14 @@ func TestCloseIsBoundedWhileTheServerHangs(t *testing.T) {
 		})
 	}
 }
+
+func TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	n := newNode(t, server.Client())
+	requireGranted(t, n.Do(background, node.Acquire(request("old"))))
+	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("new"))).Outcome)
+	n.Disown("old")
+	requireGranted(t, n.Do(background, node.Acquire(request("new"))))
+	require.Equal(t, "new", server.Do("GET", key))
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -122,25 +123,31 @@ func requireLittle(t *testing.T, s *redistest.Server, maxBytes int64, maxTTL tim
 }
 
 // A connection may be ready only after its request has been given up.
-func TestARequestThatWasGivenUpIsNotSent(t *testing.T) {
+func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second}, server.Client()), "job")) // so the server knows the scripts
+	var logins atomic.Int64
 	connect := make(chan struct{})
 	client := redis.NewClusterClient(&redis.ClusterOptions{
 		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
 			return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: server.Addr()}}}}, nil
 		},
-		OnConnect: func(context.Context, *redis.Conn) error { <-connect; return nil },
+		OnConnect: func(context.Context, *redis.Conn) error {
+			if logins.Add(1) == 1 {
+				<-connect
+			}
+			return nil
+		},
 	})
 	t.Cleanup(func() { _ = client.Close() })
-	l := newLocker(t, distlock.Config{NodeTimeout: 200 * time.Millisecond}, client)
+	l := newLocker(t, distlock.Config{TTL: time.Hour}, client)
 	_, err := l.TryAcquire(background, "job")
 	require.ErrorIs(t, err, distlock.ErrUnavailable)
+	server.Await(func() bool { return len(server.Do("KEYS", "*:dead:*").([]any)) > 0 })
+	server.Do("FLUSHALL") // as if the tombstone had expired
 	close(connect)
-	require.Eventually(t, func() bool { // go-redis is done with the connection
-		stats := client.PoolStats()
-		return stats.TotalConns == stats.IdleConns
-	}, testTimeout, time.Millisecond)
-	require.Zero(t, server.Do("EXISTS", "job"))
+	server.Await(func() bool {
+		return len(server.Do("KEYS", "*").([]any)) > 0 && server.Do("EXISTS", "job") == int64(0)
+	})
 }
