@@ -49,11 +49,15 @@ type Checker interface {
 }
 
 // Check looks at the nodes and their settings for what would make a lock unsafe or unavailable. It
-// returns the worst findings first, and none for a sound deployment. It takes a few seconds at most.
+// returns the worst findings first, and none for a sound deployment.
 //
-// Check locks a key of its own for a moment, whose name begins with Config.KeyPrefix. A node that does not
-// answer is a [Risky] finding. If no node answers, Check fails with [ErrUnavailable]. With a Store that
-// is no [Checker], it fails with [errors.ErrUnsupported].
+// Check takes a lock of its own under Config.KeyPrefix on each server, also on each master of a
+// Cluster and each shard of a Ring, and removes its keys afterwards. What it cannot read is a
+// finding, and a server that does not answer is a [Risky] one. Such a server costs a few seconds.
+// Check returns when ctx ends, and after ten seconds at the latest, whatever the client's timeouts.
+//
+// If no server answers, Check fails with [ErrUnavailable]. If the Store does not implement
+// [Checker], it fails with [errors.ErrUnsupported].
 func (l *Locker) Check(ctx context.Context) ([]Finding, error) {
 	if err := l.check(ctx, "a key"); err != nil { // the Checker chooses the key
 		return nil, err

@@ -1,247 +1,91 @@
-// Package diagnose implements Locker.Check for Redis.
+// Package diagnose implements Locker.Check for Redis. It finds the servers behind each node, takes a
+// lock on each of them, and reads their settings. Whatever it cannot reach or read is a finding.
 package diagnose
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/server"
-	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/internal/topology"
 )
 
-// examineTimeout is the least time that a node gets for each answer. A check is in no hurry.
-const examineTimeout = time.Second
+const (
+	// The node timeout of a check is the Locker's, within these bounds: a slow server can still be
+	// examined, and one that hangs costs only seconds.
+	minTimeout = time.Second
+	maxTimeout = 1500 * time.Millisecond
 
-// An examination is what Locker.Check learns about one node.
+	// timeLimit ends the check of servers that answer each request just in time.
+	timeLimit = 10 * time.Second
+)
+
+// An examination is the check of one node.
 type examination struct {
-	n       *node.Node
-	cfg     distlock.Config
-	timeout time.Duration // for each answer
+	node     *node.Node
+	client   *topology.Client
+	cfg      distlock.Config
+	timeout  time.Duration
+	inQuorum bool
 
-	findings []distlock.Finding
-	servers  []*server.Server // that answered INFO
-	err      error            // why the node did not answer
-	again    bool             // another client leads to the same server
+	probes   []*probe           // one for each server
+	findings []distlock.Finding // about the node as a whole
 }
 
-// Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails if none of them
-// answers.
+// Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails
+// if no server answers.
 func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]distlock.Finding, error) {
-	req := distlock.Request{
-		Key:          cfg.KeyPrefix + "distlock:check:" + uuid.NewString(),
-		Token:        owner.Token(cfg.Owner, uuid.New()),
-		TTL:          10 * time.Second,
-		NodeTimeout:  max(cfg.NodeTimeout, examineTimeout),
-		RestartGuard: cfg.RestartGuard,
-	}
+	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
+	defer cancel()
+	timeout := min(max(cfg.NodeTimeout, minTimeout), maxTimeout)
 	all := make([]*examination, len(nodes))
-	var acquired, done sync.WaitGroup
-	acquired.Add(len(nodes))
 	for i, n := range nodes {
-		all[i] = &examination{n: n, cfg: cfg, timeout: req.NodeTimeout}
-		done.Go(func() { all[i].run(ctx, req, &acquired) })
+		all[i] = &examination{node: n, client: n.Client(), cfg: cfg, timeout: timeout, inQuorum: len(nodes) > 1}
 	}
-	done.Wait()
+	inParallel(all, func(e *examination) {
+		e.findServers(limited)
+		inParallel(e.probes, func(p *probe) { p.run(limited) })
+		e.checkClient()
+	})
 
 	var findings []distlock.Finding
-	silent := ""
-	answered := 0
+	var answered []*probe
 	for _, e := range all {
-		if e.err == nil {
-			answered++
-		} else {
-			silent += fmt.Sprintf("\n\t%s: %v", e.n.Name(), e.err)
-		}
 		findings = append(findings, e.findings...)
-	}
-	if answered == 0 {
-		return nil, errors.Join(fmt.Errorf("%w%s", distlock.ErrUnavailable, silent), context.Cause(ctx))
-	}
-	return append(findings, examineQuorum(all)...), nil
-}
-
-// run examines one node. acquired is done once each node has been asked for the lock.
-func (e *examination) run(ctx context.Context, req distlock.Request, acquired *sync.WaitGroup) {
-	r := e.tryLock(ctx, &req, acquired)
-	if e.err != nil {
-		e.addError(distlock.Risky, e.err)
-		return
-	}
-	if r.Outcome != distlock.Unreachable && !e.cfg.NoWakeups && e.n.CanNotify() {
-		e.tryWakeup(ctx, req.Key)
-	}
-	if !redis.IsAuthError(r.Err) {
-		e.readServers(ctx)
-	}
-	switch {
-	case r.Outcome != distlock.Unreachable:
-	case slices.ContainsFunc(e.servers, func(s *server.Server) bool { return s.Explains(r.Err) }):
-	case r.Rejected || redis.IsReadOnlyError(r.Err):
-		e.addError(distlock.Unsafe, r.Err)
-	default:
-		e.addError(distlock.Risky, r.Err)
-	}
-}
-
-// readServers looks at the settings of each server behind the node.
-func (e *examination) readServers(ctx context.Context) {
-	for _, client := range servers(ctx, e.n.Client().Inner) {
-		name, plain := e.n.Name(), !e.n.Client().IsSharded()
-		if !plain {
-			name = client.Options().Addr
-		}
-		ctx, cancel := context.WithTimeout(ctx, 4*e.timeout)
-		s, err := server.Read(ctx, client.WithTimeout(e.timeout), name, plain)
-		cancel()
-		if err != nil {
-			e.findings = append(e.findings, distlock.Finding{
-				Severity: distlock.Advice, Node: name, Problem: "its settings cannot be read: INFO: " + err.Error(),
-				Remedy: "grant +info, or see yourself that it is a master with maxmemory-policy noeviction that keeps its data in a restart",
-			})
-			continue
-		}
-		e.servers = append(e.servers, s)
-		e.findings = append(e.findings, s.Findings(&e.cfg)...)
-	}
-}
-
-// tryLock acquires, extends and releases a lock. It returns the first reply that is an error, or the last one.
-func (e *examination) tryLock(ctx context.Context, req *distlock.Request, acquired *sync.WaitGroup) node.Reply {
-	r := e.n.Do(ctx, node.Acquire(req))
-	e.again = r.HeldAlready
-	acquired.Done()
-	if r.Outcome == distlock.Unreachable && !transport.IsAnswer(r.Err) {
-		e.err = r.Err
-		if r.MaySet {
-			e.n.Abandon(ctx, req.Key, req.Token, req.TTL)
-		}
-		return r
-	}
-	acquired.Wait() // otherwise a node that shares this one's server would not find the lock
-	granted, longer := r.Outcome == distlock.Granted, *req
-	longer.TTL *= 2
-	for _, call := range []*node.Call{node.Inspect(req), node.Extend(&longer), node.Release(req)} {
-		if r.Outcome != distlock.Unreachable {
-			r = e.n.Do(ctx, call)
-		}
-	}
-	if granted && r.Outcome == distlock.Unreachable {
-		e.n.Abandon(ctx, req.Key, req.Token, longer.TTL)
-	}
-	return r
-}
-
-// tryWakeup looks for the rights without which waiters poll.
-func (e *examination) tryWakeup(ctx context.Context, key string) {
-	channel := scripts.ChannelPrefix + "check"
-	err := e.n.Do(ctx, node.Enqueue(key, "p"+channel, 0, time.Second, e.timeout)).Err
-	e.n.Do(ctx, node.PassOn(key, "", e.timeout)) // which removes it from the queue
-	client, _ := e.n.Client().ServerOf(key)
-	if client == nil {
-		return
-	}
-	client = client.WithTimeout(e.timeout)
-	if err == nil {
-		err = client.Publish(ctx, channel, "").Err()
-	}
-	if err == nil {
-		pubsub := client.Subscribe(ctx, channel)
-		defer pubsub.Close()
-		_, err = pubsub.ReceiveTimeout(ctx, e.timeout)
-	}
-	if err != nil && remedy.IsPermissionError(err.Error()) {
-		_, bare := remedy.Split(err)
-		e.add(distlock.Advice, "waiters poll instead of being notified: "+bare.Error(), e.rights()+"; or set Config.NoWakeups")
-	}
-}
-
-func (e *examination) add(severity distlock.Severity, problem, remedy string) {
-	e.findings = append(e.findings, distlock.Finding{Severity: severity, Node: e.n.Name(), Problem: problem, Remedy: remedy})
-}
-
-// addError adds an error that has gone through explain.
-func (e *examination) addError(severity distlock.Severity, err error) {
-	advice, bare := remedy.Split(err)
-	if remedy.IsPermissionError(bare.Error()) {
-		advice = e.rights()
-	}
-	e.add(severity, bare.Error(), cmp.Or(advice, "look at the server's log"))
-}
-
-// rights is the remedy for missing rights, for all locks of the Locker.
-func (e *examination) rights() string {
-	prefix := e.cfg.KeyPrefix
-	return "grant the rights: " + remedy.ACLLine(e.n.Client(), remedy.KeyPatterns(prefix+"x", len(prefix)))
-}
-
-// examineQuorum looks at what concerns several nodes.
-func examineQuorum(all []*examination) []distlock.Finding {
-	var findings []distlock.Finding
-	byRun := make(map[string]string) // names of the nodes by run_id
-	shared := false
-	for _, e := range all {
-		for _, s := range e.servers {
-			first, known := byRun[s.RunID()]
-			if known && s.RunID() != "" && first != e.n.Name() {
-				shared = true
-				findings = append(findings, sameServer(e.n.Name(), "this is the same server as "+first))
-			} else {
-				byRun[s.RunID()] = e.n.Name()
+		for _, p := range e.probes {
+			findings = append(findings, p.findings...)
+			if p.answered {
+				answered = append(answered, p)
 			}
 		}
 	}
-	for _, e := range all {
-		if e.again && !shared {
-			findings = append(findings, sameServer(e.n.Name(), "this is the same server as another node"))
-		}
+	if len(answered) == 0 {
+		return nil, errors.Join(unavailable(findings), context.Cause(ctx))
 	}
-	if n := len(all); n%2 == 0 {
-		findings = append(findings, distlock.Finding{
-			Severity: distlock.Advice,
-			Problem:  fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-n/2-1, n-1),
-			Remedy:   fmt.Sprintf("use %d or %d nodes", n-1, n+1),
-		})
-	}
-	return findings
+	return append(findings, checkQuorum(limited, len(nodes), answered)...), nil
 }
 
-func sameServer(node, problem string) distlock.Finding {
-	return distlock.Finding{
-		Severity: distlock.Unsafe, Node: node, Problem: problem + ", so it votes more than once",
-		Remedy: "name each independent server once",
+func unavailable(findings []distlock.Finding) error {
+	reasons := ""
+	for _, f := range findings {
+		reasons += fmt.Sprintf("\n\t%s: %s (%s)", f.Node, f.Problem, f.Remedy)
 	}
+	return fmt.Errorf("%w%s", distlock.ErrUnavailable, reasons)
 }
 
-// servers returns a client of each server behind the node.
-func servers(ctx context.Context, inner redis.UniversalClient) []*redis.Client {
-	var mu sync.Mutex
-	var all []*redis.Client
-	add := func(_ context.Context, client *redis.Client) error {
-		mu.Lock()
-		defer mu.Unlock()
-		all = append(all, client)
-		return nil
+func (e *examination) report(severity distlock.Severity, problem, remedy string) {
+	f := distlock.Finding{Severity: severity, Node: e.node.Name(), Problem: problem, Remedy: remedy}
+	e.findings = append(e.findings, f)
+}
+
+func inParallel[T any](items []T, do func(T)) {
+	var all sync.WaitGroup
+	for _, item := range items {
+		all.Go(func() { do(item) })
 	}
-	switch client := inner.(type) {
-	case *redis.Client:
-		all = append(all, client)
-	case *redis.ClusterClient:
-		_ = client.ForEachMaster(ctx, add)
-	case *redis.Ring:
-		_ = client.ForEachShard(ctx, add)
-	}
-	return all
+	all.Wait()
 }

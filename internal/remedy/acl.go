@@ -1,7 +1,8 @@
 package remedy
 
 import (
-	"cmp"
+	"context"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,43 +12,117 @@ import (
 	"github.com/lilith/distlock/internal/topology"
 )
 
-// IsPermissionError reports whether the text of an error of Redis says that the user lacks a right.
-func IsPermissionError(text string) bool {
-	for _, part := range []string{"NOPERM", "no permissions", "No permissions", "can't run this command"} {
-		if strings.Contains(text, part) {
-			return true
+var (
+	permissionError = regexp.MustCompile(`NOPERM|[Nn]o permissions|The user executing the script can't`)
+	deniedCommand   = regexp.MustCompile(`permissions to run the '([\w|-]+)' command`)
+	deniedKey       = regexp.MustCompile(`access .*\bkeys?\b`)
+	deniedChannel   = regexp.MustCompile(`(access|publish to) .*\bchannels?\b`)
+	deniedInScript  = regexp.MustCompile(`executing the script|failure in script`)
+)
+
+// IsPermissionError reports whether err says that the client's user lacks a permission.
+func IsPermissionError(err error) bool {
+	if err == nil {
+		return false
+	}
+	_, bare := Split(err)
+	return permissionError.MatchString(bare.Error()) && !strings.Contains(bare.Error(), noSentinel)
+}
+
+// A Grant is an ACL SETUSER command that adds the permissions that locks need, and removes none.
+//
+// Redis refuses the whole command if it adds a pattern to a user who has all keys or all channels.
+// So a Grant has the patterns only if there is a sign that they are missing.
+type Grant struct {
+	Keys, Channels bool // whether it has these patterns
+
+	user     string
+	commands []string
+}
+
+// NewGrant returns the Grant that mends the permission error err. If the user's name comes from a
+// credentials provider, NewGrant waits for it until ctx ends.
+func NewGrant(ctx context.Context, c *topology.Client, err error) Grant {
+	_, bare := Split(err)
+	text := bare.Error()
+	g := Grant{user: userOf(ctx, c, text), commands: commandsOf(c)}
+	denied := submatch(deniedCommand, text)
+	covers := func(command string) bool { return strings.HasPrefix(command+"|", denied+"|") }
+	if denied != "" && !slices.ContainsFunc(g.commands, covers) {
+		g.commands = append(g.commands, denied) // OnConnect or a hook sends it
+	}
+	switch {
+	case deniedChannel.MatchString(text):
+		g.Channels = true
+	case deniedKey.MatchString(text):
+		g.Keys = true
+	case denied == "wait" || deniedInScript.MatchString(text): // Redis has admitted the script's keys
+	default:
+		isRedis6 := strings.Contains(text, "or its subcommand") // its users have all channels by default
+		g.Keys, g.Channels = true, !isRedis6
+	}
+	return g
+}
+
+// Remedy returns the instruction to run the command, for the locks whose keys share their first
+// common bytes with key. The command comes last, quoted for a shell.
+func (g Grant) Remedy(key string, common int) string {
+	words := []string{g.user}
+	if g.Keys {
+		words = append(words, keyPatterns(key, common)...)
+	}
+	if g.Channels {
+		words = append(words, "&"+scripts.ChannelPrefix+"*")
+	}
+	for _, command := range g.commands {
+		words = append(words, "+"+command)
+	}
+	text := "grant the rights: ACL SETUSER"
+	if g.Channels {
+		text = "leaving out patterns that the user's ~* or &* covers, " + text
+	}
+	for _, word := range words {
+		text += " " + quote(word)
+	}
+	return text
+}
+
+// commandsOf returns the commands that locks, the client's login and its routing need.
+func commandsOf(c *topology.Client) []string {
+	commands := strings.Fields("evalsha eval get set del exists pttl pexpire time info " +
+		"zadd zrem zrange ping publish subscribe wait")
+	add := func(needed bool, more ...string) {
+		if needed {
+			commands = append(commands, more...)
 		}
 	}
-	return false
-}
-
-// ACLLine returns the command that gives the client's user all rights that locks need.
-func ACLLine(c *topology.Client, patterns []string) string {
-	words := []string{"ACL SETUSER", cmp.Or(user(c), "default")}
-	for _, pattern := range patterns {
-		words = append(words, "'~"+pattern+"'")
-	}
-	words = append(words, "'&"+scripts.ChannelPrefix+"*'",
-		"+evalsha +eval +get +set +del +exists +pttl +pexpire +time +info +zadd +zrem +zrange +ping +publish +subscribe")
-	if c.Kind == topology.Cluster {
-		words = append(words, "'+cluster|shards' '+cluster|slots' +asking")
-	}
-	return strings.Join(words, " ")
-}
-
-func user(c *topology.Client) string {
 	switch client := c.Inner.(type) {
 	case *redis.Client:
-		return client.Options().Username
-	case *redis.ClusterClient:
-		return client.Options().Username
+		o := client.Options()
+		add(o.DB != 0, "select")
+		add(o.ClientName != "", "client|setname")
+		add(o.ClientSideCache != nil || o.ClientSideCacheConfig != nil, "client|tracking")
 	case *redis.Ring:
-		return client.Options().Username
+		o := client.Options()
+		commands = append(commands, "command")
+		add(o.DB != 0, "select")
+		add(o.ClientName != "", "client|setname")
+	case *redis.ClusterClient:
+		o := client.Options()
+		commands = append(commands, "cluster|shards", "cluster|slots", "asking", "command")
+		add(c.UsesSentinels(), "select") // its options do not show the DB
+		add(o.ReadOnly, "readonly")
+		add(o.ClientName != "", "client|setname")
+		add(o.ClientSideCacheConfig != nil, "client|tracking")
+	default:
+		commands = append(commands, "cluster|shards", "cluster|slots", "asking",
+			"select", "readonly", "client|setname")
 	}
-	return ""
+	return commands
 }
 
-// programPart returns how many bytes of a lock's key are probably common to all keys of its program: up to a colon.
+// programPart returns how many bytes of a lock's key are probably common to all keys of its
+// program: up to a colon.
 func programPart(key string) int {
 	if i := strings.IndexByte(key, ':'); i >= 0 {
 		return i + 1
@@ -55,14 +130,50 @@ func programPart(key string) int {
 	return len(key)
 }
 
-// KeyPatterns returns the patterns of the locks whose keys begin with the same bytes as key, and of the keys beside
-// them, such as {key}:fence.
-func KeyPatterns(key string, common int) []string {
-	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "'", "?", " ", "?")
-	begin, beside := key[:common], scripts.FenceKey(key)
-	beside = beside[:strings.Index(beside, begin)+common]
-	if common == 0 {
-		beside = ""
+// keyPatterns returns the patterns of the locks whose keys share their first common bytes with key,
+// and of their companions, such as {key}:fence.
+func keyPatterns(key string, common int) []string {
+	const maxCommon = 64
+	prefix := escape(key[:min(common, maxCommon)])
+	switch {
+	case common == 0 || scripts.HashTag(key[:common]) != key[:common]:
+		return []string{"~" + prefix + "*"}
+	case scripts.HashTag(key) == key && strings.Contains(key, "}"): // companions get a tag of their own
+		return []string{"~" + prefix + "*", "~{*}" + prefix + "*"}
 	}
-	return slices.Compact([]string{escape.Replace(begin) + "*", escape.Replace(beside) + "*"})
+	return []string{"~" + prefix + "*", "~{" + prefix + "*"}
+}
+
+// escape returns a glob pattern that matches text. A byte that ACL rules or a terminal cannot take
+// becomes a wildcard.
+func escape(text string) string {
+	var pattern []byte
+	for _, b := range []byte(text) {
+		switch {
+		case b <= ' ' || b > '~' || strings.IndexByte(`'()`, b) >= 0:
+			pattern = append(pattern, '?')
+		case strings.IndexByte(`\*?[`, b) >= 0:
+			pattern = append(pattern, '\\', b)
+		default:
+			pattern = append(pattern, b)
+		}
+	}
+	return string(pattern)
+}
+
+var plainWord = regexp.MustCompile(`^[\w+@.:-]+$`)
+
+func quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// submatch returns the text of the first group of re, or "".
+func submatch(re *regexp.Regexp, text string) string {
+	if m := re.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package server
+package diagnose
 
 import (
 	"testing"
@@ -26,15 +26,14 @@ func TestVersionsWithFaultsAreReported(t *testing.T) {
 		{"redis_version:7.4.3\r\ngarnet_version:1.0.84", "", distlock.Risky, "enable it, or use another server"},
 		{"", "", 0, ""},
 	} {
-		s := &Server{name: "a:1", info: parseInfo("# Server\r\n" + c.info + "\r\n"), fsync: c.fsync}
-		findings := s.Findings(&distlock.Config{})
+		s := &settings{info: parseInfo("# Server\r\n" + c.info + "\r\n"), fsync: c.fsync}
+		f := s.checkVersion()
 		if c.remedy == "" {
-			require.Empty(t, findings, c.info)
+			require.Nil(t, f, c.info)
 			continue
 		}
-		require.Len(t, findings, 1, c.info)
-		require.Equal(t, c.severity, findings[0].Severity, c.info)
-		require.Equal(t, c.remedy, findings[0].Remedy, c.info)
-		require.Equal(t, "a:1", findings[0].Node, c.info)
+		require.NotNil(t, f, c.info)
+		require.Equal(t, c.severity, f.Severity, c.info)
+		require.Equal(t, c.remedy, f.Remedy, c.info)
 	}
 }

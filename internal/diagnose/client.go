@@ -1,0 +1,62 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
+)
+
+const useKnownClient = "give the go-redis client itself, or a struct that embeds it"
+
+// checkClient looks at the options of the node's client.
+func (e *examination) checkClient() {
+	switch {
+	case e.client.Kind == topology.Unknown:
+		e.report(distlock.Risky, fmt.Sprintf("no go-redis client was found in the %T, so the check cannot see its "+
+			"timeouts, or more than one of its servers; waiters poll, and with a Ring inside a lock can have "+
+			"two owners", e.client.Outer), useKnownClient)
+	case e.client.UsesSentinels():
+		e.checkSentinelTimeouts()
+	case slices.ContainsFunc(e.probes, (*probe).lacksReadTimeout):
+		e.report(distlock.Advice, "the client has no ReadTimeout: it never gives up a dead connection, "+
+			"for example after its host name has moved",
+			"set the client's ReadTimeout to a few seconds, if its connections support deadlines")
+	}
+}
+
+func (p *probe) lacksReadTimeout() bool {
+	server, _ := p.client.ServerOf(p.key)
+	return server != nil && server.Options().ReadTimeout <= 0
+}
+
+// checkSentinelTimeouts looks for timeouts with which a Sentinel that hangs stops locks for long.
+// go-redis asks its Sentinel during each dial, on an idle connection and then on a new one. It may
+// keep the Sentinel if the dial times out first, and needs about four read timeouts in any case.
+func (e *examination) checkSentinelTimeouts() {
+	const maxReadTimeout, readsPerDial = 2 * time.Second, 2
+	var read, dial time.Duration
+	switch client := e.client.Inner.(type) {
+	case *redis.Client:
+		read, dial = client.Options().ReadTimeout, client.Options().DialTimeout
+	case *redis.ClusterClient:
+		read, dial = client.Options().ReadTimeout, client.Options().DialTimeout
+	}
+	if read > 0 && read <= max(maxReadTimeout, e.cfg.NodeTimeout) && (dial <= 0 || dial > readsPerDial*read) {
+		return
+	}
+	e.report(distlock.Risky, fmt.Sprintf("the client's ReadTimeout is %s and its DialTimeout %s: one Sentinel that "+
+		"hangs can stop locks for a long time", formatTimeout(read), formatTimeout(dial)), remedy.SentinelSettings)
+}
+
+func formatTimeout(d time.Duration) string {
+	if d <= 0 {
+		return "off"
+	}
+	return d.String()
+}

@@ -1,0 +1,86 @@
+package diagnose
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+func (e *examination) newRequest(key string) *distlock.Request {
+	token := owner.Token(e.cfg.Owner, uuid.New())
+	return &distlock.Request{
+		Key: key, Token: token, Completed: owner.Completed(token), TTL: timeLimit, NodeTimeout: e.timeout,
+	}
+}
+
+// tryLock holds the lock twice: as Do does, and as Once does. It returns the first failure, or a
+// reply without an error.
+func (p *probe) tryLock(ctx context.Context) node.Reply {
+	reply := p.hold(ctx, node.Extend, node.Release)
+	if reply.Err == nil {
+		reply = p.hold(ctx, node.Complete)
+	}
+	if !isAnswered(reply.Err) {
+		p.purgeInBackground(ctx)
+	} else if err := p.purge(ctx); reply.Err == nil {
+		reply.Err = err
+	}
+	return reply
+}
+
+// hold acquires the lock and makes the calls, the last of which must free it.
+func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node.Call) node.Reply {
+	do := func(c *node.Call) node.Reply {
+		return p.node.DoOrLater(ctx, c, func(node.Reply) { p.purgeInBackground(ctx) })
+	}
+	req := p.newRequest(p.key)
+	req.RestartGuard, req.Wake = p.cfg.RestartGuard, p.wantsWakeups()
+	if !p.cfg.NoFencing {
+		req.FencingToken = time.Now().UnixMicro()
+	}
+	reply := do(node.Acquire(req))
+	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults
+		req.RestartGuard = 0
+		reply = do(node.Acquire(req))
+	}
+	maySet := reply.MaySet || reply.Outcome == distlock.Granted
+	req.TTL *= 2 // or an extension might write nothing
+	for _, newCall := range calls {
+		if reply.Outcome == distlock.Granted {
+			reply = do(newCall(req))
+		}
+	}
+	switch {
+	case reply.Outcome == distlock.Refused && !reply.Resent: // else the first copy has freed the lock
+		reply.Err = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
+	case reply.Err != nil && maySet:
+		p.node.Abandon(ctx, req.Key, req.Token, req.TTL)
+	}
+	return reply
+}
+
+// purgeScript deletes its keys, also for a user who lacks one of the two commands.
+const purgeScript = `
+for _, key in ipairs(KEYS) do
+  redis.pcall('DEL', key)
+  redis.pcall('PEXPIRE', key, '0')
+end
+return 1`
+
+// purge deletes the companions that would outlive the lock by more than an hour.
+func (p *probe) purge(ctx context.Context) error {
+	return p.eval(ctx, purgeScript, scripts.FenceKey(p.key), scripts.SuccessKey(p.key))
+}
+
+func (p *probe) purgeInBackground(ctx context.Context) {
+	noWait, cancel := context.WithCancel(ctx)
+	cancel()
+	_ = p.purge(noWait)
+}

@@ -1,0 +1,123 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
+)
+
+// A probe is the check of one server.
+type probe struct {
+	*examination
+	name string
+	key  string // of a lock on this server
+
+	answered bool
+	server   redis.UniversalClient // leads to this server; nil if there is no such client
+	settings settings
+	wakeups  wakeups
+	findings []distlock.Finding
+}
+
+func (p *probe) run(ctx context.Context) {
+	reply := p.reach(ctx)
+	p.answered = isAnswered(reply.Err)
+	if !p.answered || redis.IsAuthError(reply.Err) {
+		p.reportLock(ctx, reply)
+		return
+	}
+	if !p.client.IsSharded() {
+		p.server = p.client.Outer
+	} else if server, _ := p.client.ServerOf(p.key); server != nil {
+		p.server = server
+	}
+
+	var parts sync.WaitGroup
+	parts.Go(func() { p.settings = p.readSettings(ctx) })
+	parts.Go(func() { p.wakeups = p.tryWakeups(ctx) })
+	if reply.Err == nil {
+		reply = p.tryLock(ctx)
+	}
+	parts.Wait()
+
+	if reply.Err == nil {
+		p.reportWakeups(ctx)
+	} else if !p.settings.explains(reply.Err) {
+		p.reportLock(ctx, reply)
+	}
+	for _, f := range p.settings.findings() {
+		p.report(f.Severity, f.Problem, f.Remedy)
+	}
+}
+
+// reach inspects the lock. That writes nothing, so a server that hangs is left without keys.
+func (p *probe) reach(ctx context.Context) node.Reply {
+	if p.client.Kind == topology.Unknown { // a panic on a worker of the node would end the program
+		if err := p.eval(ctx, "return 1", p.key); !isAnswered(err) {
+			return node.Reply{Err: err}
+		}
+	}
+	return p.node.Do(ctx, node.Inspect(p.newRequest(p.key)))
+}
+
+func (p *probe) report(severity distlock.Severity, problem, remedy string) {
+	f := distlock.Finding{Severity: severity, Node: p.name, Problem: problem, Remedy: remedy}
+	p.findings = append(p.findings, f)
+}
+
+// reportLock reports the reply with which the lock failed.
+func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
+	severity := distlock.Risky
+	if reply.Rejected || redis.IsReadOnlyError(reply.Err) {
+		severity = distlock.Unsafe
+	}
+	problem, advice := p.explain(ctx, reply.Err)
+	if remedy.IsPermissionError(reply.Err) && p.server != nil {
+		g := p.newGrant(ctx, reply.Err)
+		g.Keys = g.Keys && !p.hasKeys(ctx)
+		g.Channels = p.lacksChannels(ctx)
+		advice = p.grantRemedy(g)
+	}
+	p.report(severity, problem, advice)
+}
+
+// hasKeys reports whether the user may write the lock and all its companions.
+func (p *probe) hasKeys(ctx context.Context) bool {
+	return p.send(ctx, p.client.Outer, redis.NewCmd(ctx, "del", p.key, scripts.FenceKey(p.key),
+		scripts.SuccessKey(p.key), scripts.QueueKey(p.key), scripts.TombstoneKey(p.key, ""))) == nil
+}
+
+// explain returns the two texts of a finding about err.
+func (e *examination) explain(ctx context.Context, err error) (problem, advice string) {
+	_, bare := remedy.Split(err)
+	switch {
+	case remedy.IsPermissionError(bare):
+		advice = e.grantRemedy(e.newGrant(ctx, bare))
+	case errors.Is(bare, errPanic):
+		advice = useKnownClient
+	case errors.Is(bare, context.Cause(ctx)):
+		advice = "the server hangs or is slow: check it, and give the check ten seconds"
+	default:
+		advice, _ = remedy.Split(remedy.Explain(bare, e.client, e.cfg.KeyPrefix))
+	}
+	return bare.Error(), cmp.Or(advice, "look at the server's log")
+}
+
+func (e *examination) newGrant(ctx context.Context, err error) remedy.Grant {
+	ctx, cancel := e.caller(e.node.Name()).bound(ctx)
+	defer cancel()
+	return remedy.NewGrant(ctx, e.client, err)
+}
+
+func (e *examination) grantRemedy(g remedy.Grant) string {
+	return g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
+}

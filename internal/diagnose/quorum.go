@@ -1,0 +1,68 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+)
+
+// checkQuorum looks at what concerns several of the n nodes. probes are those that were answered.
+func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlock.Finding) {
+	for i, p := range probes {
+		if first := slices.IndexFunc(probes[:i], p.sharesServer); first >= 0 {
+			findings = append(findings, sameServer(p.name, probes[first].name))
+		}
+	}
+	if n > 1 && len(findings) == 0 && slices.ContainsFunc(probes, func(p *probe) bool { return p.runID() == "" }) {
+		findings = findSharedKeys(ctx, probes)
+	}
+	if n%2 == 0 {
+		findings = append(findings, distlock.Finding{
+			Severity: distlock.Advice,
+			Problem:  fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-n/2-1, n-1),
+			Remedy:   fmt.Sprintf("use %d or %d nodes", n-1, n+1),
+		})
+	}
+	return findings
+}
+
+func (p *probe) runID() string { return p.settings.info["run_id"] }
+
+// sharesServer reports whether other has reached the same server through another node.
+func (p *probe) sharesServer(other *probe) bool {
+	switch {
+	case p.node == other.node:
+		return false
+	case p.runID() != "" && other.runID() != "":
+		return p.runID() == other.runID()
+	}
+	return p.name == other.name
+}
+
+// findSharedKeys takes one lock on all nodes. A node that has it already shares another's database.
+func findSharedKeys(ctx context.Context, probes []*probe) (findings []distlock.Finding) {
+	onePerNode := slices.CompactFunc(slices.Clone(probes), func(a, b *probe) bool { return a.node == b.node })
+	req := probes[0].newRequest(probes[0].newKey())
+	var mu sync.Mutex
+	inParallel(onePerNode, func(p *probe) {
+		if p.node.Do(ctx, node.Acquire(req)).HeldAlready {
+			mu.Lock()
+			defer mu.Unlock()
+			findings = append(findings, sameServer(p.node.Name(), "another node"))
+		}
+	})
+	inParallel(onePerNode, func(p *probe) { p.node.Do(ctx, node.Release(req)) })
+	return findings
+}
+
+func sameServer(name, other string) distlock.Finding {
+	return distlock.Finding{
+		Severity: distlock.Unsafe, Node: name,
+		Problem: "this is the same server as " + other + ", so it votes more than once",
+		Remedy:  "name each independent server once",
+	}
+}

@@ -1,0 +1,194 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
+)
+
+const (
+	fullMemory    = 0.9         // part of maxmemory from which on a server counts as nearly full
+	clockMargin   = time.Second // two clocks that NTP keeps differ by less
+	roundTripPart = 5           // a round trip may take this part of the node timeout
+)
+
+// findings returns what is wrong with the settings.
+func (s *settings) findings() (findings []*distlock.Finding) {
+	if cmp.Or(s.info["redis_mode"], s.info["server_mode"]) == "sentinel" {
+		return nil // the attempt to lock has shown it
+	}
+	for _, f := range []*distlock.Finding{
+		s.checkRole(), s.checkCluster(), s.checkVersion(), s.checkEviction(), s.checkMemory(),
+		s.checkPersistence(), s.checkReplicas(), s.checkHidden(), s.checkClock(), s.checkRoundTrip(),
+	} {
+		if f != nil {
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+// explains reports whether one of the findings is why a lock failed with err.
+func (s *settings) explains(err error) bool {
+	_, moved := redis.IsMovedError(err)
+	return redis.IsReadOnlyError(err) && s.checkRole() != nil ||
+		moved && s.checkCluster() != nil ||
+		remedy.IsUnconfirmed(err) && s.lacksReplicas()
+}
+
+func finding(severity distlock.Severity, problem, remedy string) *distlock.Finding {
+	return &distlock.Finding{Severity: severity, Problem: problem, Remedy: remedy}
+}
+
+// unreadable returns the finding about a command that failed. remedy is for one that was refused.
+func unreadable(what, command string, err error, remedy string) *distlock.Finding {
+	problem := fmt.Sprintf("%s cannot be read: %s: %v", what, command, err)
+	if !isAnswered(err) {
+		return finding(distlock.Risky, problem, "check that the server runs and answers "+command)
+	}
+	return finding(distlock.Advice, problem, remedy)
+}
+
+// checkHidden looks for fields of INFO without which other rules say nothing.
+func (s *settings) checkHidden() *distlock.Finding {
+	var fields, conditions []string
+	for _, f := range []struct {
+		field, condition string
+		matters          bool
+	}{
+		{"role", "it is a master", true},
+		{"maxmemory", "its memory is not full", true},
+		{"maxmemory_policy", "maxmemory-policy is noeviction", true},
+		{"aof_enabled", "it keeps its data in a restart", s.cfg.RestartGuard == 0},
+		{"connected_slaves", "Config.MinReplicas is the number of its replicas", true},
+		{"run_id", "no other node is the same server", s.inQuorum},
+		{"redis_version", "it is Redis 5 or later", true},
+	} {
+		if f.matters && s.info[f.field] == "" {
+			fields, conditions = append(fields, f.field), append(conditions, f.condition)
+		}
+	}
+	byHand := "make sure that " + strings.Join(conditions, ", that ")
+	switch {
+	case s.infoErr != nil:
+		return unreadable("its settings", "INFO", s.infoErr, "grant +info, or "+byHand)
+	case len(fields) > 0:
+		return finding(distlock.Advice, "some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
+	}
+	return nil
+}
+
+func (s *settings) checkRole() *distlock.Finding {
+	if role := s.info["role"]; role != "" && role != "master" {
+		return finding(distlock.Unsafe, "its role is "+role+": it loses locks, or refuses them",
+			"use the address of its master, or redis.NewFailoverClient")
+	}
+	return nil
+}
+
+func (s *settings) checkCluster() *distlock.Finding {
+	mayRedirect := s.client.Kind == topology.Cluster || s.client.Kind == topology.Unknown
+	if !mayRedirect && s.info["cluster_enabled"] == "1" {
+		return finding(distlock.Unsafe, "it belongs to a Cluster and refuses the keys of other nodes",
+			"use redis.NewClusterClient")
+	}
+	return nil
+}
+
+// checkEviction assumes that a service that hides maxmemory has a limit.
+func (s *settings) checkEviction() *distlock.Finding {
+	if policy := s.info["maxmemory_policy"]; s.info["maxmemory"] != "0" && policy != "" && policy != "noeviction" {
+		return finding(distlock.Unsafe,
+			"maxmemory-policy is "+policy+": once its memory is full, it deletes locks that are held",
+			"set maxmemory-policy to noeviction")
+	}
+	return nil
+}
+
+func (s *settings) checkMemory() *distlock.Finding {
+	if used, limit := s.number("used_memory"), s.number("maxmemory"); limit > 0 && used >= fullMemory*limit {
+		return finding(distlock.Risky,
+			fmt.Sprintf("it uses %.0f%% of its maxmemory: a full server refuses new locks", 100*used/limit),
+			"raise maxmemory, or delete data")
+	}
+	return nil
+}
+
+// checkPersistence looks for a server that forgets locks in a restart, and a Locker that does not
+// allow for it.
+func (s *settings) checkPersistence() *distlock.Finding {
+	advice := "set appendonly to yes and appendfsync to always"
+	if !s.client.IsSharded() {
+		advice = fmt.Sprintf("set Config.RestartGuard to the longest TTL that any process uses, at least %v; or %s",
+			s.cfg.TTL, advice)
+	}
+	const byHand = "make sure that it is always: otherwise a restart may forget locks that are held"
+	switch {
+	case s.cfg.RestartGuard > 0 || s.info["aof_enabled"] == "":
+	case s.info["aof_enabled"] != "1":
+		return finding(distlock.Risky, "appendonly is no: a restart forgets locks that are held", advice)
+	case s.fsyncErr != nil:
+		return unreadable("the setting appendfsync", "CONFIG GET", s.fsyncErr, "grant +config|get, or "+byHand)
+	case s.fsync == "":
+		return finding(distlock.Advice, "the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
+	case s.fsync != "always":
+		return finding(distlock.Risky, "appendfsync is "+s.fsync+": a crash forgets the last locks", advice)
+	}
+	return nil
+}
+
+func (s *settings) lacksReplicas() bool {
+	return s.info["connected_slaves"] != "" && int(s.number("connected_slaves")) < s.cfg.MinReplicas
+}
+
+func (s *settings) checkReplicas() *distlock.Finding {
+	connected, wanted := int(s.number("connected_slaves")), s.cfg.MinReplicas
+	state := fmt.Sprintf("its number of replicas is %d, and Config.MinReplicas is %d: ", connected, wanted)
+	advice := fmt.Sprintf("set Config.MinReplicas to %d", connected)
+	switch {
+	case s.lacksReplicas():
+		return finding(distlock.Unsafe, state+"no lock is granted", "connect more replicas, or "+advice)
+	case connected == 0 || connected == wanted:
+		return nil
+	case wanted == 0:
+		return finding(distlock.Risky, state+"a failover forgets locks that were not replicated yet", advice)
+	}
+	return finding(distlock.Advice, state+"a failover may promote a replica that lacks a lock",
+		advice+", if locks may stop while a replica is down")
+}
+
+func (s *settings) checkClock() *distlock.Finding {
+	const advice = "have NTP keep the clocks of both machines"
+	if s.clockErr != nil {
+		return unreadable("its clock and round trip", "TIME", s.clockErr, "grant +time, or "+advice)
+	}
+	off := s.ahead.Abs().Round(time.Millisecond)
+	if off-s.roundTrip/2 <= clockMargin {
+		return nil
+	}
+	direction := "ahead of"
+	if s.ahead < 0 {
+		direction = "behind"
+	}
+	return finding(distlock.Risky, fmt.Sprintf(
+		"its clock is %v %s this machine's: locks end early when a clock is corrected", off, direction), advice)
+}
+
+func (s *settings) checkRoundTrip() *distlock.Finding {
+	needed := s.roundTrip * roundTripPart
+	if needed <= s.cfg.NodeTimeout {
+		return nil
+	}
+	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower
+	return finding(distlock.Risky,
+		fmt.Sprintf("a round trip takes %v, and Config.NodeTimeout is %v: a slow moment counts as a failure",
+			s.roundTrip.Round(10*time.Microsecond), s.cfg.NodeTimeout),
+		fmt.Sprintf("raise Config.NodeTimeout to %v or more", advised))
+}

@@ -1,0 +1,123 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+const (
+	clusterSlots = 16384
+
+	// slotsTimeLimit outlasts go-redis's default ReadTimeout, which a new client spends if it first
+	// asks a server that hangs.
+	slotsTimeLimit = 5500 * time.Millisecond
+)
+
+// findServers makes a probe for each server that may get locks of the Locker.
+func (e *examination) findServers(ctx context.Context) {
+	switch client := e.client.Inner.(type) {
+	case *redis.ClusterClient:
+		e.findMasters(ctx, client)
+	case *redis.Ring:
+		o := client.Options() // the Ring's methods leave out the shards that are down
+		hash := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs)))
+		e.spread(ctx, slices.Collect(maps.Values(o.Addrs)), func(key string) string {
+			return o.Addrs[hash.Get(scripts.HashTag(key))]
+		})
+	default:
+		e.addProbe(e.node.Name(), e.newKey())
+	}
+}
+
+func (e *examination) findMasters(ctx context.Context, cluster *redis.ClusterClient) {
+	ranges, err := e.readSlots(ctx, cluster)
+	if err != nil {
+		problem, advice := e.explain(ctx, err)
+		if addrs := cluster.Options().Addrs; len(addrs) > 0 {
+			problem = strings.Join(addrs, ", ") + ": " + problem
+		}
+		e.report(distlock.Risky, "its masters cannot be listed: "+problem, advice)
+		if isAnswered(err) {
+			e.addProbe(e.node.Name(), e.newKey())
+		}
+		return
+	}
+	masters := make(map[int]string, clusterSlots)
+	for _, r := range ranges {
+		for slot := max(r.Start, 0); slot <= min(r.End, clusterSlots-1) && len(r.Nodes) > 0; slot++ {
+			masters[slot] = r.Nodes[0].Addr
+		}
+	}
+	masterOf := func(key string) string { return masters[scripts.Slot(key)] }
+	if missing := clusterSlots - len(masters); missing > 0 && (!e.hasHashTag() || masterOf(e.newKey()) == "") {
+		e.report(distlock.Unsafe,
+			fmt.Sprintf("%d of %d slots have no master: their keys cannot be locked", missing, clusterSlots),
+			"assign them with CLUSTER ADDSLOTS, or redis-cli --cluster fix")
+	}
+	e.spread(ctx, slices.Collect(maps.Values(masters)), masterOf)
+}
+
+// readSlots returns the Cluster's slots. It first lets the client update its own map, but waits
+// only briefly for that, because the client may ask a server that hangs.
+func (e *examination) readSlots(ctx context.Context, cluster *redis.ClusterClient) ([]redis.ClusterSlot, error) {
+	c := caller{e.client, e.node.Name(), e.timeout}
+	loadErr, _ := call(ctx, c, func(ctx context.Context) (loadErr, _ error) {
+		return cluster.ForEachMaster(ctx, func(context.Context, *redis.Client) error { return nil }), nil
+	})
+	if loadErr != nil {
+		return nil, loadErr
+	}
+	c.limit = slotsTimeLimit
+	if custom := cluster.Options().ClusterSlots; custom != nil {
+		return call(ctx, c, custom)
+	}
+	return hedge(ctx, c, func(ctx context.Context) ([]redis.ClusterSlot, error) {
+		return cluster.ClusterSlots(ctx).Result() //nolint:staticcheck // CLUSTER SHARDS needs Redis 7
+	})
+}
+
+// spread makes a probe for each of the servers, with a key that belongs there. It tries numbered
+// keys, because a hash tag would change the names of the companions, and so the ACL rules for them.
+func (e *examination) spread(ctx context.Context, servers []string, serverOf func(key string) string) {
+	const maxKeys = 64 * clusterSlots // finds a master that has one slot
+	base := e.newKey()
+	if e.hasHashTag() || len(servers) == 0 {
+		e.addProbe(cmp.Or(serverOf(base), e.node.Name()), base)
+		return
+	}
+	slices.Sort(servers)
+	servers = slices.Compact(servers)
+	for n := 0; n < maxKeys && len(servers) > 0 && ctx.Err() == nil; n++ {
+		key := base + ":" + strconv.Itoa(n)
+		if i, found := slices.BinarySearch(servers, serverOf(key)); found {
+			e.addProbe(servers[i], key)
+			servers = slices.Delete(servers, i, i+1)
+		}
+	}
+	slices.SortFunc(e.probes, func(a, b *probe) int { return cmp.Compare(a.name, b.name) })
+	if len(servers) > 0 {
+		e.report(distlock.Advice, "no key was found that belongs to "+strings.Join(servers, ", "),
+			"check these servers with a Config.KeyPrefix whose keys they get")
+	}
+}
+
+func (e *examination) addProbe(server, key string) {
+	e.probes = append(e.probes, &probe{examination: e, name: server, key: key})
+}
+
+func (e *examination) newKey() string { return e.cfg.KeyPrefix + "distlock:check:" + uuid.NewString() }
+
+// hasHashTag reports whether the prefix puts all locks on one server.
+func (e *examination) hasHashTag() bool { return scripts.HashTag(e.cfg.KeyPrefix) != e.cfg.KeyPrefix }

@@ -1,0 +1,83 @@
+package diagnose
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/topology"
+)
+
+// settings are the facts about one Redis process that matter for locks, and how the Locker uses it.
+type settings struct {
+	cfg      distlock.Config
+	client   *topology.Client
+	inQuorum bool
+
+	info    map[string]string // the fields of INFO
+	infoErr error
+
+	fsync    string // the setting appendfsync, or "" if it is not known
+	fsyncErr error
+
+	roundTrip time.Duration // the shortest of several
+	ahead     time.Duration // how far its clock is ahead of this machine's
+	clockErr  error
+}
+
+// readSettings asks the server for its settings, until it leaves a request unanswered.
+func (p *probe) readSettings(ctx context.Context) settings {
+	s := settings{cfg: p.cfg, client: p.client, inQuorum: p.inQuorum}
+	info := redis.NewStringCmd(ctx, "info")
+	if p.server == nil {
+		s.infoErr = errors.New("the client has no route to this server")
+	} else if s.infoErr = p.send(ctx, p.server, info); s.infoErr == nil {
+		s.info = parseInfo(info.Val())
+	}
+	if s.info["aof_enabled"] == "1" && p.cfg.RestartGuard == 0 {
+		config := redis.NewMapStringStringCmd(ctx, "config", "get", "appendfsync")
+		if s.fsyncErr = p.send(ctx, p.server, config); s.fsyncErr == nil {
+			s.fsync = config.Val()["appendfsync"]
+		}
+	}
+	if isAnswered(s.infoErr) && isAnswered(s.fsyncErr) {
+		s.roundTrip, s.ahead, s.clockErr = p.readClock(ctx)
+	}
+	return s
+}
+
+// readClock measures the round trip and the clock, by the fastest of a few answers.
+func (p *probe) readClock(ctx context.Context) (roundTrip, ahead time.Duration, err error) {
+	for i := range 5 {
+		now, sent := redis.NewTimeCmd(ctx, "time"), time.Now()
+		if err := p.send(ctx, p.server, now); err != nil {
+			return roundTrip, ahead, err
+		}
+		if took := time.Since(sent); i == 0 || took < roundTrip {
+			roundTrip, ahead = took, now.Val().Sub(sent.Add(took/2))
+		}
+	}
+	return roundTrip, ahead, nil
+}
+
+// parseInfo returns the fields of an answer to INFO.
+func parseInfo(text string) map[string]string {
+	fields := make(map[string]string)
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields
+}
+
+// number returns a field of INFO as a number, or 0.
+func (s *settings) number(field string) float64 {
+	n, _ := strconv.ParseFloat(s.info[field], 64)
+	return n
+}

@@ -1,0 +1,59 @@
+package diagnose
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/lilith/distlock"
+)
+
+// faults are the versions of servers that break locks.
+var faults = []struct {
+	field      string // of INFO, which has the version
+	from, to   string // the first version with the fault, and the first without it; to may be "": all
+	onlySynced bool   // it matters only if appendfsync is always
+	severity   distlock.Severity
+	problem    string
+}{
+	{"redis_version", "0", "5", false, distlock.Unsafe, "its scripts may not write after they have read the clock"},
+	// Release notes of 7.0.5: "Fix AOF rewrite to fsync the old AOF file when a new one is created".
+	{"redis_version", "7", "7.0.5", true, distlock.Risky, "a crash during an AOF rewrite may forget locks"},
+	// github.com/dragonflydb/dragonfly/issues/2105
+	{"dragonfly_version", "1.11.0", "1.11.1", false, distlock.Unsafe, "a lock that was extended never expires"},
+	{"garnet_version", "0", "", false, distlock.Risky, "its scripts are atomic only with LuaTransactionMode"},
+}
+
+func (s *settings) checkVersion() *distlock.Finding {
+	for _, f := range faults {
+		version := s.info[f.field]
+		affected := version != "" && !isOlder(version, f.from) && (f.to == "" || isOlder(version, f.to))
+		if !affected || f.onlySynced && s.fsync != "always" {
+			continue
+		}
+		remedy := "upgrade to " + f.to + " or later"
+		if f.to == "" {
+			remedy = "enable it, or use another server"
+		}
+		return finding(f.severity, f.field+" is "+version+": "+f.problem, remedy)
+	}
+	return nil
+}
+
+// isOlder compares versions such as 7.0.15 or df-v1.11.0.
+func isOlder(version, than string) bool {
+	notDigit := func(r rune) bool { return r < '0' || r > '9' }
+	a, b := strings.FieldsFunc(version, notDigit), strings.FieldsFunc(than, notDigit)
+	for i := range max(len(a), len(b)) {
+		x, y := 0, 0
+		if i < len(a) {
+			x, _ = strconv.Atoi(a[i])
+		}
+		if i < len(b) {
+			y, _ = strconv.Atoi(b[i])
+		}
+		if x != y {
+			return x < y
+		}
+	}
+	return false
+}

@@ -1,0 +1,65 @@
+package remedy_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+func TestMain(m *testing.M) { redistest.VerifyNoLeaks(m) }
+
+// An answer is an error of Redis.
+type answer string
+
+func (a answer) Error() string { return string(a) }
+func (answer) RedisError()     {}
+
+func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
+	for _, c := range []struct {
+		kind topology.Kind
+		err  error
+		want string
+	}{
+		{topology.Plain, answer("MOVED 1 a:1"), "NewClusterClient"},
+		{topology.Cluster, answer("MOVED 1 a:1"), "CLUSTER NODES"},
+		{topology.Cluster, answer("ERR Script attempted to write while the cluster is down"), "CLUSTER NODES"},
+		{topology.Plain, &transport.ReplicasError{}, "MinReplicas"},
+		{topology.Sentinel, errors.New("no replicas confirmed the write: no answer within 1s"), "MinReplicas"},
+		{topology.Plain, answer("ERR unknown command `WAIT`, with args beginning with: `1`"), "MinReplicas"},
+		{topology.Sentinel, errors.New("no connection within 1s: redis: connection pool timeout"), "ReadTimeout"},
+		{topology.Sentinel, errors.New("no answer within 1s"), "each Sentinel"},
+		{topology.Unknown, answer("NOPERM User app has no permissions to run the 'wait' command"), "SETUSER app +"},
+	} {
+		advice, _ := remedy.Split(remedy.Explain(c.err, &topology.Client{Kind: c.kind}, "job"))
+		require.Contains(t, advice, c.want, c.err)
+	}
+}
+
+func TestErrorsDoNotWaitForATokenService(t *testing.T) {
+	calls := 0
+	client := redis.NewClient(&redis.Options{CredentialsProvider: func() (string, string) {
+		calls++
+		time.Sleep(time.Second)
+		return "app", "secret"
+	}})
+	defer client.Close()
+	synctest.Test(t, func(t *testing.T) {
+		c, began := topology.Of(client), time.Now()
+		for range 100 {
+			require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job"), "SETUSER '<user>'")
+		}
+		require.LessOrEqual(t, time.Since(began), 20*time.Millisecond)
+		time.Sleep(time.Second)
+		require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job"), "SETUSER app")
+		require.Equal(t, 1, calls)
+	})
+}

@@ -1,0 +1,124 @@
+package remedy
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/auth"
+
+	"github.com/lilith/distlock/internal/topology"
+)
+
+const (
+	defaultUser = "default"
+	unknownUser = "<user>"
+
+	// providerGrace lets a provider that has its credentials at hand name the user in the first
+	// error. It counts from the start of a lookup, so later errors do not wait at all.
+	providerGrace = 20 * time.Millisecond
+
+	// lookupRetention limits calls of a provider, and the age of a name that rotates.
+	lookupRetention = time.Minute
+)
+
+var deniedUser = regexp.MustCompile(`User (\S+) has no permissions`) // not in Redis 7.0 and older
+
+// A lookup is one call of a client's credentials provider, on a goroutine of its own.
+type lookup struct {
+	began time.Time
+	done  chan struct{}
+	user  string // valid once done is closed
+}
+
+var lookups sync.Map // *topology.Client to *lookup
+
+// userOf returns the user whom Redis has denied something with the given text. It waits for a
+// credentials provider until both ctx and providerGrace have ended.
+func userOf(ctx context.Context, c *topology.Client, denial string) string {
+	if user := submatch(deniedUser, denial); user != "" {
+		return user
+	}
+	login := loginOf(c)
+	if login.streaming == nil && login.withContext == nil && login.provider == nil {
+		return cmp.Or(login.user, defaultUser)
+	}
+	entry, started := lookups.LoadOrStore(c, &lookup{began: time.Now(), done: make(chan struct{})})
+	l := entry.(*lookup)
+	if !started {
+		go func() { // ends when the provider returns
+			l.user = login.askProvider(context.WithoutCancel(ctx))
+			close(l.done)
+			time.AfterFunc(lookupRetention, func() { lookups.Delete(c) })
+		}()
+	}
+	grace, cancel := context.WithDeadline(context.Background(), l.began.Add(providerGrace))
+	defer cancel()
+	if l.await(grace) || l.await(ctx) {
+		return l.user
+	}
+	return unknownUser
+}
+
+// await reports whether the lookup is done by the end of ctx.
+func (l *lookup) await(ctx context.Context) bool {
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// A login has the sources of a client's credentials, in the order in which go-redis prefers them.
+type login struct {
+	streaming   auth.StreamingCredentialsProvider
+	withContext func(context.Context) (user, password string, err error)
+	provider    func() (user, password string)
+	user        string
+}
+
+func loginOf(c *topology.Client) login {
+	switch client := c.Inner.(type) {
+	case *redis.Client:
+		o := client.Options()
+		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
+	case *redis.ClusterClient:
+		o := client.Options()
+		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
+	case *redis.Ring:
+		o := client.Options()
+		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
+	}
+	return login{user: unknownUser}
+}
+
+func (l login) askProvider(ctx context.Context) (user string) {
+	switch {
+	case l.streaming != nil:
+		ignore := auth.NewReAuthCredentialsListener(func(auth.Credentials) error { return nil }, func(error) {})
+		credentials, unsubscribe, err := l.streaming.Subscribe(ignore)
+		if err != nil {
+			return unknownUser
+		}
+		user, _ = credentials.BasicAuth()
+		if unsubscribe != nil {
+			_ = unsubscribe()
+		}
+	case l.withContext != nil:
+		var err error
+		if user, _, err = l.withContext(ctx); err != nil {
+			return unknownUser
+		}
+	default:
+		user, _ = l.provider()
+	}
+	return cmp.Or(user, defaultUser)
+}
