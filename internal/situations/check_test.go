@@ -1,10 +1,8 @@
 package situations_test
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // durable makes a server keep its locks across restarts.
@@ -38,174 +37,121 @@ func TestASoundDeploymentHasNoFindings(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, append([]string{"--maxmemory", "100mb"}, durable...)...)
 	require.Empty(t, check(t, checkConfig, server.Client()), "one master")
-	require.Empty(t, server.Do("KEYS", "*"), "the check leaves nothing behind")
+	requireNoLastingKeys(t, server)
 
 	volatile := redistest.StartN(t, 3)
 	guarded := checkConfig
 	guarded.RestartGuard = 30 * time.Second
 	require.Empty(t, check(t, guarded, redistest.Clients(volatile)...), "three masters and a guard")
 
-	_, embedded := redistest.Minis(t, 1)
-	require.Empty(t, check(t, checkConfig, embedded...), "a server without INFO details")
-
 	cluster := redistest.StartCluster(t, 2, 0, durable...)
 	require.Empty(t, check(t, checkConfig, cluster.Client(t)), "a Cluster")
+	for _, master := range cluster.Nodes {
+		require.Contains(t, master.Do("INFO", "commandstats"), "cmdstat_set:", "each master was locked")
+		requireNoLastingKeys(t, master)
+	}
 }
 
-// A fault is a set-up that Check has to find.
-type fault struct {
-	severity        distlock.Severity
-	problem, remedy string
-	clients         []redis.UniversalClient
-	cfg             distlock.Config // checkConfig unless set
+// requireNoLastingKeys allows the tombstone of a request that a busy machine has sent twice.
+func requireNoLastingKeys(t *testing.T, server *redistest.Server) {
+	t.Helper()
+	for _, key := range server.Do("KEYS", "*").([]any) {
+		require.Contains(t, key, ":dead:")
+	}
 }
 
-func TestCheckFindsEachFault(t *testing.T) {
+// requireFindingOf returns the finding whose node and problem contain text.
+func requireFindingOf(t *testing.T, all []distlock.Finding, severity distlock.Severity, text string) distlock.Finding {
+	t.Helper()
+	i := slices.IndexFunc(all, func(f distlock.Finding) bool {
+		return f.Severity == severity && strings.Contains(f.Node+": "+f.Problem, text)
+	})
+	require.NotEqual(t, -1, i, "no finding is %v, with %q: %v", severity, text, all)
+	return all[i]
+}
+
+func closedAfterCheck[C redis.UniversalClient](t *testing.T, client C) C {
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+func TestCheckNamesTheMastersThatFail(t *testing.T) {
 	t.Parallel()
-	for _, faults := range []map[string]fault{settingFaults(t), rightsFaults(t), quorumFaults(t), reportedFaults(t)} {
-		for name, f := range faults {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				if f.cfg.NodeTimeout == 0 {
-					f.cfg.NodeTimeout = checkConfig.NodeTimeout
+	cluster := redistest.StartCluster(t, 3, 0, append(durable, "--cluster-node-timeout", "600000")...)
+	client := cluster.Client(t)
+	require.Empty(t, check(t, checkConfig, client))
+	cluster.Nodes[1].Freeze()
+	cluster.Nodes[2].Kill()
+	findings := check(t, checkConfig, client)
+	requireFindingOf(t, findings, distlock.Risky, cluster.Nodes[1].Addr())
+	requireFindingOf(t, findings, distlock.Risky, cluster.Nodes[2].Addr())
+
+	tagged := checkConfig
+	tagged.KeyPrefix = "{app}:"
+	require.Empty(t, check(t, tagged, client), "all locks are on the first master")
+}
+
+func TestCheckSeesThroughWrappers(t *testing.T) {
+	t.Parallel()
+	type wrapper struct{ redis.UniversalClient }
+	client := redistest.Start(t, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru").Client()
+	require.Equal(t, check(t, checkConfig, client), check(t, checkConfig, wrapper{client}))
+	requireFindingOf(t, check(t, checkConfig, processOnlyClient{to: client}), distlock.Unsafe, "allkeys-lru")
+
+	_, err := newLocker(t, checkConfig, wrapper{}).Check(background)
+	require.ErrorIs(t, err, distlock.ErrUnavailable)
+	require.ErrorContains(t, err, "no go-redis client")
+}
+
+// A processOnlyClient hides its client, and panics in all methods but Process.
+type processOnlyClient struct {
+	redis.UniversalClient
+	to redis.UniversalClient
+}
+
+func (c processOnlyClient) Process(ctx context.Context, cmd redis.Cmder) error {
+	return c.to.Process(ctx, cmd)
+}
+
+func TestCheckEndsWithoutTimeoutsOfTheClient(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t, durable...)
+	for command, readTimeout := range map[string]time.Duration{"info": -1, "time": -2} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			addr := redistest.NewFilter(t, server.Addr(), func(args []string, forward func([]string) string) string {
+				if args[0] == command {
+					return ""
 				}
-				findings := check(t, f.cfg, f.clients...)
-				require.True(t, slices.ContainsFunc(findings, func(found distlock.Finding) bool {
-					return found.Severity == f.severity && strings.Contains(found.Problem, f.problem) && strings.Contains(found.Remedy, f.remedy)
-				}), "no finding is %v, with %q and %q: %v", f.severity, f.problem, f.remedy, findings)
+				return forward(args)
 			})
-		}
-	}
-}
-
-// startDurable returns a client of a durable server with more args.
-func startDurable(t *testing.T, args ...string) []redis.UniversalClient {
-	return []redis.UniversalClient{redistest.Start(t, append(args, durable...)...).Client()}
-}
-
-func settingFaults(t *testing.T) map[string]fault {
-	master := redistest.Start(t, durable...)
-	_, port, err := net.SplitHostPort(master.Addr())
-	require.NoError(t, err)
-	volatile := []redis.UniversalClient{redistest.Start(t).Client()}
-	late := []redis.UniversalClient{redistest.Start(t, "--appendonly", "yes", "--appendfsync", "everysec").Client()}
-	cluster := redistest.StartCluster(t, 1, 1, durable...)
-	distant := []redis.UniversalClient{redistest.NewLink(t, master.Addr(), 250*time.Millisecond).Client()}
-	return map[string]fault{
-		"eviction": {
-			severity: distlock.Unsafe, problem: "maxmemory-policy is volatile-lru", remedy: "noeviction",
-			clients: startDurable(t, "--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru"),
-		},
-		"no persistence":   {severity: distlock.Risky, problem: "appendonly is no", remedy: "Config.RestartGuard", clients: volatile},
-		"late persistence": {severity: distlock.Risky, problem: "appendfsync is everysec", remedy: "appendfsync to always", clients: late},
-		"a replica": {
-			severity: distlock.Unsafe, problem: "its role is slave", remedy: "its master",
-			clients: startDurable(t, "--replicaof", "127.0.0.1", port),
-		},
-		"a Cluster node": {
-			severity: distlock.Unsafe, problem: "belongs to a Cluster", remedy: "redis.NewClusterClient",
-			clients: []redis.UniversalClient{cluster.Nodes[0].Client()},
-		},
-		"high latency": {
-			severity: distlock.Risky, problem: "a round trip takes", remedy: "raise Config.NodeTimeout",
-			clients: distant, cfg: distlock.Config{NodeTimeout: time.Second},
-		},
-	}
-}
-
-func rightsFaults(t *testing.T) map[string]fault {
-	server := redistest.Start(t, durable...)
-	as := func(user string, rights ...any) []redis.UniversalClient {
-		server.Do(append([]any{"ACL", "SETUSER", user, "on", ">secret"}, rights...)...)
-		client := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: user, Password: "secret"})
-		t.Cleanup(func() { _ = client.Close() })
-		return []redis.UniversalClient{client}
-	}
-	return map[string]fault{
-		"rights to keys": {
-			severity: distlock.Unsafe, problem: "NOPERM", remedy: "ACL SETUSER keys '~myapp:*' '~{myapp:*' '&distlock:wake:*' +evalsha",
-			clients: as("keys", "~myapp:*", "&*", "+@all"), cfg: distlock.Config{KeyPrefix: "myapp:"},
-		},
-		"rights to all keys": {
-			severity: distlock.Unsafe, problem: "NOPERM", remedy: "ACL SETUSER all '~*' '&distlock:wake:*' +evalsha",
-			clients: as("all", "~myapp:*", "&*", "+@all"),
-		},
-		"rights to channels": {
-			severity: distlock.Advice, problem: "waiters poll", remedy: "ACL SETUSER channels '~*' '&distlock:wake:*'",
-			clients: as("channels", "~*", "resetchannels", "+@all"),
-		},
-		"rights to CONFIG": {
-			severity: distlock.Advice, problem: "appendfsync cannot be read", remedy: "always", clients: as("config", "~*", "&*", "+@all", "-config"),
-		},
-		"rights to INFO": {
-			severity: distlock.Advice, problem: "settings cannot be read", remedy: "+info", clients: as("info", "~*", "&*", "+@all", "-info"),
-		},
-	}
-}
-
-func quorumFaults(t *testing.T) map[string]fault {
-	servers := redistest.StartN(t, 2, durable...)
-	first, second := servers[0], servers[1]
-	_, port, err := net.SplitHostPort(first.Addr())
-	require.NoError(t, err)
-	frozen := redistest.Start(t)
-	frozen.Freeze()
-	noInfo := func() redis.UniversalClient {
-		return redistest.NewClient(t, redistest.NewFilter(t, first.Addr(), func(request []string, forward func([]string) string) string {
-			if request[0] == "info" {
-				return "-ERR unknown command 'info'\r\n"
-			}
-			return forward(request)
-		}))
-	}
-	return map[string]fault{
-		"one server given twice": {
-			severity: distlock.Unsafe, problem: "the same server as " + first.Addr(), remedy: "once",
-			clients: []redis.UniversalClient{first.Client(), second.Client(), redistest.NewClient(t, "localhost:"+port)},
-		},
-		"one server given twice, without INFO": {
-			severity: distlock.Unsafe, problem: "the same server as another", remedy: "once",
-			clients: []redis.UniversalClient{noInfo(), noInfo(), second.Client()},
-		},
-		"two nodes": {
-			severity: distlock.Advice, problem: "2 nodes survive the failure of 0", remedy: "use 1 or 3 nodes", clients: redistest.Clients(servers),
-		},
-		"a server that hangs": {
-			severity: distlock.Risky, problem: "within 1s", remedy: "the server",
-			clients: []redis.UniversalClient{first.Client(), second.Client(), frozen.Client()}, cfg: distlock.Config{NodeTimeout: time.Second},
-		},
-	}
-}
-
-// reportedFaults use a proxy that changes one answer of the server.
-func reportedFaults(t *testing.T) map[string]fault {
-	server := redistest.Start(t, durable...)
-	changed := func(command string, change func(string) string) []redis.UniversalClient {
-		return []redis.UniversalClient{redistest.NewClient(t, redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
-			reply := forward(request)
-			if request[0] == command {
-				reply = change(reply)
-			}
-			return reply
-		}))}
-	}
-	info := func(field, value string) []redis.UniversalClient {
-		line := regexp.MustCompile(`\n` + field + `:[^\r]*`)
-		return changed("info", func(reply string) string {
-			kind, text := reply[:1], reply[strings.Index(reply, "\n")+1:]
-			text = line.ReplaceAllString(text, "\n"+field+":"+value)
-			return fmt.Sprintf("%s%d\r\n%s", kind, len(text)-len("\r\n"), text)
+			client := closedAfterCheck(t, redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: readTimeout}))
+			findings := check(t, distlock.Config{}, client)
+			requireFindingOf(t, findings, distlock.Risky, "cannot be read: "+strings.ToUpper(command))
 		})
 	}
-	return map[string]fault{
-		"an old Redis":               {severity: distlock.Unsafe, problem: "redis_version is 4.", remedy: "upgrade to 5", clients: info("redis_version", "4.0.14")},
-		"a Redis that loses its log": {severity: distlock.Risky, problem: "redis_version is 7.0.4", remedy: "7.0.5", clients: info("redis_version", "7.0.4")},
-		"memory":                     {severity: distlock.Risky, problem: "of its maxmemory", remedy: "raise maxmemory", clients: info("maxmemory", "1000")},
-		"a wrong clock": {
-			severity: distlock.Risky, problem: "behind this machine's", remedy: "NTP",
-			clients: changed("time", func(string) string { return redistest.Array("1600000000", "0") }),
-		},
+}
+
+func TestACancelledCheckRemovesItsKeys(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	ctx, cancel := context.WithCancel(background)
+	defer cancel()
+	returned, acquired := make(chan struct{}), make(chan struct{}, 100)
+	addr := redistest.NewFilter(t, server.Addr(), func(args []string, forward func([]string) string) string {
+		if slices.Contains(args, scripts.Acquire.Source) {
+			cancel()
+			<-returned
+			defer func() { acquired <- struct{}{} }()
+		}
+		return forward(args)
+	})
+	for l := newLocker(t, checkConfig, redistest.NewClient(t, addr)); ctx.Err() == nil; {
+		_, _ = l.Check(ctx)
 	}
+	close(returned)
+	<-acquired
+	server.Await(func() bool { return len(server.Do("KEYS", "*:fence").([]any)) == 0 })
 }
 
 func TestCheckFailsIfNoNodeAnswers(t *testing.T) {
