@@ -2,6 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -52,4 +55,17 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, server.Addr())
 	require.Contains(t, stderr, "start it")
+}
+
+func TestCheckReportsOnlyTheSentinelTimeoutsOfTheURL(t *testing.T) {
+	master := redistest.Start(t)
+	config := filepath.Join(t.TempDir(), "sentinel.conf")
+	monitor := "sentinel monitor main " + strings.Replace(master.Addr(), ":", " ", 1) + " 1\n"
+	require.NoError(t, os.WriteFile(config, []byte(monitor), 0o600))
+	url := "redis://" + redistest.StartSentinel(t, config).Addr() + "?master_name=main"
+	for flags, reported := range map[string]bool{"": false, " --node-timeout 5s": false, "&read_timeout=30s": true} {
+		code, stdout, stderr := inProcess(strings.Fields("check --sentinel " + url + flags)...)
+		require.Zero(t, code, stderr)
+		require.Equal(t, reported, strings.Contains(stdout, "ReadTimeout is"), stdout)
+	}
 }

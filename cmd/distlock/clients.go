@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -29,9 +30,12 @@ func (t *target) connect() (_ *connection, err error) {
 			_ = c.Close()
 		}
 	}()
+	if t.cfg.NodeTimeout == 0 {
+		t.cfg.NodeTimeout = defaultTimeout(t.cfg.TTL)
+	}
 	at := make(map[string]int, len(t.urls))
 	for i, raw := range t.urls {
-		client, addr, err := newClient(t.kind, raw)
+		client, addr, err := newClient(t.kind, raw, t.cfg.NodeTimeout)
 		if err != nil && t.kind.flag != "--node" {
 			return nil, usageError("%s: %v", t.from, err)
 		}
@@ -44,9 +48,6 @@ func (t *target) connect() (_ *connection, err error) {
 				t.from, first+1, i+1, shown(addr))
 		}
 		at[addr] = i
-	}
-	if t.cfg.NodeTimeout == 0 {
-		t.cfg.NodeTimeout = defaultTimeout(t.cfg.TTL)
 	}
 	if len(c.clients) == 1 {
 		c.Locker, err = single.New(c.clients[0], t.cfg)
@@ -79,7 +80,7 @@ func (c *connection) Close() error {
 }
 
 // newClient returns a client for a URL, and the address that identifies the server.
-func newClient(k kind, raw string) (client redis.UniversalClient, addr string, err error) {
+func newClient(k kind, raw string, nodeTimeout time.Duration) (client redis.UniversalClient, addr string, err error) {
 	if err := checkURL(k, raw); err != nil {
 		return nil, "", err
 	}
@@ -105,6 +106,10 @@ func newClient(k kind, raw string) (client redis.UniversalClient, addr string, e
 			return nil, "", errors.New("a lock needs the master: leave out options that read from replicas")
 		}
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
+		// go-redis may keep a Sentinel that hangs unless its reads time out before the dial.
+		const readsPerDial = 5
+		opts.ReadTimeout = cmp.Or(opts.ReadTimeout, max(nodeTimeout, time.Second))
+		opts.DialTimeout = cmp.Or(opts.DialTimeout, readsPerDial*max(opts.ReadTimeout, time.Second))
 		return redis.NewFailoverClient(opts), "", nil
 	default:
 		opts, err := redis.ParseURL(raw)
