@@ -5,7 +5,7 @@ import "github.com/lilith/distlock/chaos/internal/check"
 // Limits are the tolerances and time limits of [Check].
 type Limits = check.Limits
 
-// Check checks a history against the invariants I1 to I14 of DESIGN.md. It does not change its
+// Check checks a history against the invariants I1 to I14 of docs/testing.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End

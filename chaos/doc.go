@@ -1,6 +1,6 @@
 // Package chaos tests distributed locks under faults. It crashes, freezes and restarts Redis nodes,
 // drops and delays network traffic, moves clocks, and pauses and kills clients. It records a
-// [History] and checks it against the invariants of DESIGN.md.
+// [History] and checks it against the invariants of docs/testing.md.
 //
 // [Run] does all of this, as the command "distlock chaos" does. A test of your own starts nodes
 // with [Embedded] or [Processes], gives their clients to the program under test, injects faults,

@@ -43,6 +43,7 @@ func lockFlags() []cli.Flag {
 			Name: "node-timeout", HideDefault: true,
 			Usage: "how long a server may take to answer (default: 2s, or a quarter of the TTL if that is shorter)",
 		},
+		&cli.IntFlag{Name: "min-replicas", Usage: "count a lock only once `N` replicas have it, so that a failover keeps it"},
 	}
 }
 
@@ -73,7 +74,7 @@ func targetOf(cmd *cli.Command) (*target, error) {
 	case t.key == "" && cmd.Name != "check":
 		return nil, usageError("--key is missing: name what the lock guards")
 	}
-	t.cfg.NodeTimeout = cmd.Duration("node-timeout")
+	t.cfg.NodeTimeout, t.cfg.MinReplicas = cmd.Duration("node-timeout"), cmd.Int("min-replicas")
 	if cmd.IsSet("node-timeout") && t.cfg.NodeTimeout <= 0 {
 		return nil, usageError("--node-timeout is %v: it must be above 0", t.cfg.NodeTimeout)
 	}

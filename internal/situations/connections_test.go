@@ -1,6 +1,7 @@
 package situations_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -60,7 +61,7 @@ const idleConns = 30
 // idle connections.
 func lockerWithFullPools(t *testing.T, d *deployment, o clientOptions) (*distlock.Locker, *distlock.Handle) {
 	bare := *d
-	bare.wrapper, o.PoolSize = "", idleConns
+	bare.wrapper, o.PoolSize = "", cmp.Or(o.PoolSize, idleConns)
 	var clients []redis.UniversalClient
 	for _, client := range bare.clients(t, o) {
 		clients = append(clients, wrapClient(t, d.wrapper, client))
@@ -139,7 +140,7 @@ func TestAPauseClosesNoConnectionOfTheProgram(t *testing.T) {
 	onKinds(t, commonKinds, func(t *testing.T, d *deployment) {
 		var closed atomic.Int64
 		dial := wrapConns(func(conn net.Conn) net.Conn { return closeCountingConn{conn, &closed} })
-		l, _ := lockerWithFullPools(t, d, clientOptions{Dialer: dial, ReadTimeout: time.Minute})
+		l, _ := lockerWithFullPools(t, d, clientOptions{Dialer: dial, ReadTimeout: time.Minute, PoolSize: 2 * idleConns})
 		closed.Store(0)
 		thaw := freeze(t, d.masters...)
 		// The short TTL shortens NodeTimeout, and so the pause.

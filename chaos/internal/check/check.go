@@ -39,7 +39,7 @@ type Limits struct {
 	Unfenced bool // Config.NoFencing: fencing tokens are not checked
 }
 
-// History checks a history against the invariants I1 to I14 of DESIGN.md. It does not change its
+// History checks a history against the invariants I1 to I14 of docs/testing.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End
