@@ -34,7 +34,7 @@ func New(client redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, e
 	if err := node.Validate(client, "client", cfg); err != nil {
 		return nil, err
 	}
-	return distlock.New(&store{node.New(client, 0, cfg)}, cfg)
+	return distlock.New(&store{node.NewSingle(client, cfg)}, cfg)
 }
 
 // A store is what package distlock asks of one node.

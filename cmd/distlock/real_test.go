@@ -82,3 +82,11 @@ func TestRestartGuardExcludesANewServer(t *testing.T) {
 	stdout, _ := runUnderLock(t, flags, "echo ran").endsWith(exitUnavailable)
 	require.Empty(t, stdout)
 }
+
+func TestMinReplicasExcludesAServerWithoutThem(t *testing.T) {
+	t.Parallel()
+	_, flags := onServers(t, 1, "--min-replicas", "1")
+	stdout, stderr := runUnderLock(t, flags, "echo ran").endsWith(exitUnavailable)
+	require.Empty(t, stdout)
+	require.Contains(t, stderr, "--min-replicas")
+}

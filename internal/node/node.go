@@ -42,6 +42,15 @@ type Node struct {
 
 // New returns the node behind client, the index-th of its Locker, counted from 0.
 func New(client redis.UniversalClient, index int, cfg distlock.Config) *Node {
+	return newNode(client, index, cfg, transport.Options{NoPipelining: cfg.NoPipelining})
+}
+
+// NewSingle returns the only node of a Locker.
+func NewSingle(client redis.UniversalClient, cfg distlock.Config) *Node {
+	return newNode(client, 0, cfg, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: true})
+}
+
+func newNode(client redis.UniversalClient, index int, cfg distlock.Config, o transport.Options) *Node {
 	n := &Node{
 		name: fmt.Sprintf("node %d", index+1), client: topology.Of(client), minReplicas: cfg.MinReplicas,
 		resent: tokens{size: maxLeftovers}, unsent: tokens{size: 4096},
@@ -50,7 +59,7 @@ func New(client redis.UniversalClient, index int, cfg distlock.Config) *Node {
 	if n.client.Kind == topology.Plain {
 		n.name = n.client.Inner.(*redis.Client).Options().Addr
 	}
-	n.sender = transport.New(n.client, !cfg.NoPipelining)
+	n.sender = transport.New(n.client, o)
 	n.cleanup.init(n)
 	n.subs.init(n)
 	return n

@@ -71,7 +71,7 @@ func (n *Node) DoOrLater(ctx context.Context, c *Call, late func(Reply)) Reply {
 // Wait waits until done is closed and returns nil, or until ctx ends or the time is over for all
 // requests, and returns the reason. It ignores requests that are nil.
 func Wait(ctx context.Context, done <-chan struct{}, requests ...*Request) error {
-	timer := time.NewTimer(poll(requests))
+	timer := time.NewTimer(firstPoll(requests))
 	defer timer.Stop()
 	for {
 		select {
@@ -87,6 +87,16 @@ func Wait(ctx context.Context, done <-chan struct{}, requests ...*Request) error
 		}
 		timer.Reset(sleep)
 	}
+}
+
+// firstPoll returns when the first of the requests can be overdue.
+func firstPoll(requests []*Request) time.Duration {
+	for _, r := range requests {
+		if r != nil {
+			return r.call.timeout - time.Since(r.began)
+		}
+	}
+	return 0
 }
 
 // poll returns when to poll the requests again, or 0 if none has time left.

@@ -38,7 +38,7 @@ func withServer(t *testing.T, test func(*testing.T, *server)) {
 	defer client.Close()
 	client.AddHook(s)
 	synctest.Test(t, func(t *testing.T) {
-		s.Sender = transport.New(topology.Of(client), true)
+		s.Sender = transport.New(topology.Of(client), transport.Options{})
 		defer time.Sleep(3 * forever) // until the workers have ended
 		test(t, s)
 	})

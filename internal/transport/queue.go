@@ -65,14 +65,14 @@ func (q *queue) add(r *Request) {
 
 // workersWanted returns how many workers serve a server that answers at once.
 func (q *queue) workersWanted() int {
-	const enoughForAPipeline = 4
+	const enoughForAPipeline = 3
 	switch {
 	case q.sender.client.Kind == topology.Unknown:
 		return maxWorkers
 	case !q.sender.pipelines && q.server != nil:
 		return max(q.poolSize()/2, 1) // the rest is the program's
-	case len(q.waiting) >= enoughForAPipeline:
-		return 2 // the server works on one pipeline while this process prepares the other
+	case q.sender.alone && len(q.waiting) >= enoughForAPipeline:
+		return 3 // the server works on one pipeline while this process writes and reads others
 	}
 	return 1
 }

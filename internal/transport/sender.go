@@ -20,6 +20,7 @@ import (
 type Sender struct {
 	client    *topology.Client
 	pipelines bool          // requests may share a pipeline
+	alone     bool          // its one server gets all requests of the Locker
 	epoch     time.Time     // the origin of instants
 	closed    chan struct{} // ends idle workers
 
@@ -38,12 +39,19 @@ type instant = time.Duration
 
 const never instant = 1 << 62
 
+// Options are the settings of a Sender.
+type Options struct {
+	NoPipelining bool // each request goes alone
+	OnlyNode     bool // the Locker has no other Sender
+}
+
 // New returns a Sender. Behind a client of an unknown kind it uses no pipelines, because the keys
 // may be on different servers.
-func New(client *topology.Client, pipelines bool) *Sender {
+func New(client *topology.Client, o Options) *Sender {
 	return &Sender{
 		client:    client,
-		pipelines: pipelines && client.Kind != topology.Unknown,
+		pipelines: !o.NoPipelining && client.Kind != topology.Unknown,
+		alone:     o.OnlyNode && !client.IsSharded(),
 		epoch:     time.Now(),
 		closed:    make(chan struct{}),
 		queues:    make(map[route]*queue),
