@@ -2,9 +2,9 @@ package memory
 
 import (
 	"context"
-	"math"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 

@@ -25,8 +25,14 @@ func TestTheClientInsideAWrapperIsFound(t *testing.T) {
 	auto, err := client.AutoPipeline()
 	require.NoError(t, err)
 	for _, wrapper := range []redis.UniversalClient{
-		client, cache{client}, &cache{client}, struct{ *redis.Client }{client}, struct{ private }{client},
-		service{&cache{client}, other}, auto, cache{auto},
+		client,
+		cache{client},
+		&cache{client},
+		struct{ *redis.Client }{client},
+		struct{ private }{client},
+		service{&cache{client}, other},
+		auto,
+		cache{auto},
 	} {
 		c := topology.Of(wrapper)
 		require.Equal(t, topology.Plain, c.Kind, "%T", wrapper)
@@ -36,7 +42,10 @@ func TestTheClientInsideAWrapperIsFound(t *testing.T) {
 	cycle := new(cache)
 	cycle.UniversalClient = cycle
 	for _, wrapper := range []redis.UniversalClient{
-		cache{}, service{replica: other}, cache{(*redis.Client)(nil)}, cycle,
+		cache{},
+		service{replica: other},
+		cache{(*redis.Client)(nil)},
+		cycle,
 		struct {
 			private
 			service
