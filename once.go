@@ -39,7 +39,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 		return false, err
 	}
 	opts = append(renewing(opts), outlastingRejections(), func(t *terms) { t.once = true })
-	for {
+	for lockedOut := false; ; {
 		h, err := l.acquire(ctx, key, math.MaxInt, opts)
 		if errors.Is(err, ErrCompleted) {
 			return false, nil
@@ -51,7 +51,11 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 		if err == nil && !succeeded {
 			return true, h.run(ctx, fn, func(succeeded bool) error { return h.endOnce(ctx, succeeded, period) })
 		}
-		_ = h.Release(ctx) // if that fails, the key expires
+		released := h.Release(ctx) // if that fails, the key expires
+		if !lockedOut && errors.Is(err, ErrRejected) && errors.Is(released, ErrRejected) {
+			lockedOut = true // not the record is at fault, but the login: the next acquisition waits for it
+			continue
+		}
 		if succeeded || !errors.Is(err, ErrLost) {
 			return false, err
 		}

@@ -22,7 +22,7 @@ type queue struct {
 	leader    *acquisition
 	followers []*acquisition
 
-	// sibling is the next queue of the same key. With Config.NoPipelining each caller has its own,
+	// sibling is the next older queue of the same key. With Config.NoPipelining each caller has its own,
 	// because a hook of the client may turn one key into different ones for different callers.
 	sibling *queue
 
@@ -219,6 +219,19 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 	}
 }
 
+// oldest returns the first of the few oldest queues of key, or nil. Only those are woken, and the
+// others poll: to wake all of n waiters at each release would cost n² requests.
+func (qs *queues) oldest(key string) *queue {
+	const few = 4
+	first := qs.byKey[key]
+	for q, n := first, 0; q != nil; q, n = q.sibling, n+1 {
+		if n >= few {
+			first = first.sibling
+		}
+	}
+	return first
+}
+
 func (qs *queues) remove(key string, q *queue) {
 	first := qs.byKey[key]
 	link := &first
@@ -261,7 +274,7 @@ func (qs *queues) released(key string, othersWait bool) {
 	defer qs.mu.Unlock()
 	now := clock.Now()
 	qs.streaks.release(key, othersWait, now)
-	for q := qs.byKey[key]; q != nil; q = q.sibling {
+	for q := qs.oldest(key); q != nil; q = q.sibling {
 		q.nextAttempt = qs.streaks.pauseEnd(key, now)
 		q.leader.wake()
 	}
@@ -271,7 +284,7 @@ func (qs *queues) released(key string, othersWait bool) {
 func (qs *queues) wake(key string) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	for q := qs.byKey[key]; q != nil; q = q.sibling {
+	for q := qs.oldest(key); q != nil; q = q.sibling {
 		q.attemptBy(clock.Now())
 	}
 }
@@ -282,7 +295,7 @@ func (qs *queues) wake(key string) {
 func (qs *queues) notified(key string, released bool) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	for q := qs.byKey[key]; q != nil; q = q.sibling {
+	for q := qs.oldest(key); q != nil; q = q.sibling {
 		if q.last != nil && (released || q.last.isHeld()) {
 			q.attemptBy(clock.Now())
 		}

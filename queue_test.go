@@ -667,18 +667,19 @@ func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
 		l, store := newLocker(t, cfg)
 		store.lockAsOther("k", time.Hour)
 		var all sync.WaitGroup
-		for range 3 {
+		for range 50 {
 			all.Go(func() {
 				require.NoError(t, l.Do(background, "k", func(context.Context) error { time.Sleep(time.Second); return nil }))
 			})
 		}
 		synctest.Wait()
-		require.Len(t, store.requests("acquire"), 3)
+		require.Len(t, store.requests("acquire"), 50)
 		store.deleteKey("k")
 		began := time.Now()
 		require.True(t, store.notifyRelease())
 		all.Wait()
-		require.Equal(t, 3*time.Second, time.Since(began), "each release wakes the others")
+		require.Equal(t, 50*time.Second, time.Since(began), "each release wakes another")
+		require.LessOrEqual(t, len(store.requests("acquire")), 50*5)
 		require.Empty(t, store.requests("handover"))
 	})
 }

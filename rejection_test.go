@@ -43,6 +43,19 @@ func TestLeadAndOnceOutlastAMinuteOfRejectionsOnceAccepted(t *testing.T) {
 	}
 }
 
+func TestOnceOutlastsRejectionsThatBeginWithItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{})
+		for _, op := range []string{"inspect", "release"} {
+			store.setVerdict(op, distlock.Rejected)
+			time.AfterFunc(3*time.Second, func() { store.setVerdict(op, distlock.Agreed) })
+		}
+		ran, err := l.Once(background, "k", time.Hour, func(context.Context) error { return nil })
+		require.NoError(t, err)
+		require.True(t, ran)
+	})
+}
+
 func TestOnceRepeatsTheRecordOfASuccessThatIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})

@@ -68,17 +68,17 @@ type handOvers struct{ number atomic.Int64 }
 
 func (c *handOvers) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (c *handOvers) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (c *handOvers) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if args := cmd.Args(); len(args) > 1 && args[1] == scripts.HandOver.SHA {
+			c.number.Add(1)
+		}
+		return next(ctx, cmd)
+	}
+}
 
 func (c *handOvers) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		for _, cmd := range cmds {
-			if args := cmd.Args(); len(args) > 1 && args[1] == scripts.HandOver.SHA {
-				c.number.Add(1)
-			}
-		}
-		return next(ctx, cmds)
-	}
+	return next
 }
 
 func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
@@ -98,6 +98,8 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 	}
 	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
 		for _, c := range clients {
+			c := c.(*redis.Client)
+			c.Options().ContextTimeoutEnabled = true // so that hooks see the library's requests
 			c.AddHook(&counted)
 		}
 		return redlock.New(clients, cfg)

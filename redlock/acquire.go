@@ -104,8 +104,10 @@ func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quor
 	released := make(chan struct{}, len(s.nodes))
 	granted := 0
 	for i, n := range s.nodes {
-		n.Disown(req.Token)
 		r := grant.replies[i]
+		if r.Outcome != distlock.Refused || r.MaySet {
+			n.Disown(req.Token)
+		}
 		abstained := copies && r.Outcome == distlock.Abstained // it may refuse before it votes again
 		switch {
 		case abstained && !r.MaySet:
@@ -121,7 +123,7 @@ func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quor
 				released <- struct{}{}
 			})
 		case r.MaySet || !grant.known[i]:
-			n.Start(ctx, release, func(node.Reply) {})
+			n.Start(ctx, release, func(node.Reply) {}).Forget()
 		}
 	}
 	if granted == 0 {

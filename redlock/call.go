@@ -162,8 +162,11 @@ func (q *quorumCall) wait(ctx context.Context) distlock.Verdict {
 	for i, r := range q.requests {
 		switch {
 		case q.known[i]:
-		case !gaveUp || r == nil:
+		case r == nil:
 			q.replies[i] = node.Reply{Err: errNotAwaited}
+		case !gaveUp:
+			q.replies[i] = node.Reply{Err: errNotAwaited}
+			r.Forget()
 		default:
 			q.replies[i] = r.GiveUp(reason)
 			if q.timedOut && q.onVote != nil {

@@ -74,7 +74,7 @@ func (s *store) newRelease(req *distlock.Request) *quorumCall {
 func (s *store) released(q *quorumCall, token string) distlock.Result {
 	for i, n := range s.nodes {
 		if !q.known[i] {
-			n.Disown(token)
+			n.NoteRelease(token)
 		}
 	}
 	res := q.result()

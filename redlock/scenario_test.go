@@ -27,8 +27,13 @@ func (p *pausing) pause() {
 	p.resume, p.held = make(chan struct{}), make(chan struct{}, 100)
 }
 
-func (p *pausing) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (p *pausing) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (p *pausing) DialHook(next redis.DialHook) redis.DialHook { return next }
+func (p *pausing) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		alone := func(ctx context.Context, _ []redis.Cmder) error { return next(ctx, cmd) }
+		return p.ProcessPipelineHook(alone)(ctx, []redis.Cmder{cmd})
+	}
+}
 
 func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
@@ -36,7 +41,7 @@ func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 		p.mu.Lock()
 		resume, held := p.resume, p.held
 		p.mu.Unlock()
-		if resume != nil && cmds[0].Name() != "client" {
+		if resume != nil && cmds[0].Name() != "hello" && cmds[0].Name() != "client" {
 			held <- struct{}{}
 			<-resume
 		}

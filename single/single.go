@@ -75,7 +75,7 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 
 // released is the result of a release that the node answered with r.
 func (s *store) released(req *distlock.Request, r node.Reply) distlock.Result {
-	s.node.Disown(req.Token) // a failover may bring the key back
+	s.node.NoteRelease(req.Token)
 	res := s.result(req, r)
 	if r.Outcome == distlock.Refused && (req.Repeated || r.Resent) {
 		res.Verdict = distlock.Agreed // an earlier request, which got no answer, has deleted the key

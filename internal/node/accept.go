@@ -26,5 +26,6 @@ func (*accept) parse(_ *Node, answer any) Reply { return parseOwnership(answer) 
 func (*accept) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
 
 func (a *accept) follow(r *Request, reply Reply) Reply {
-	return r.confirm(reply, written{companion: scripts.FenceKey, value: a.proposal})
+	const counter = 1
+	return r.confirm(reply, written{key: counter, value: a.proposal})
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,19 +36,21 @@ type leftover struct {
 // in flight. It does so in the background, until the node answers or the key has expired.
 func (n *Node) Abandon(ctx context.Context, key, token string, ttl time.Duration) {
 	if n.mayHave(token) {
-		n.abandoned.add(token)
 		n.cleanup.add(leftover{ctx: ctx, key: key, token: token, ttl: ttl})
 	}
 }
 
-// Disown notes that nobody waits for the release of token any more. An acquisition that meets the
-// token removes it.
+// Disown notes that the attempt of token has failed. An acquisition that meets the token removes it.
 func (n *Node) Disown(token string) { n.disowned.add(token) }
+
+// NoteRelease does the same for a token whose release has returned. That release may still be in
+// flight, or be lost in a failover.
+func (n *Node) NoteRelease(token string) { n.released.add(token) }
 
 // mayHave reports whether a request that sets the key for token may have left for the node.
 func (n *Node) mayHave(token string) bool { return !n.unsent.has(token) || n.resent.has(token) }
 
-func (n *Node) hasGivenUp(token string) bool { return n.abandoned.has(token) || n.disowned.has(token) }
+func (n *Node) hasGivenUp(token string) bool { return n.disowned.has(token) || n.released.has(token) }
 
 // isOwnLeftover reports whether an acquisition was refused because of a token that this process has
 // given up.
@@ -71,6 +74,7 @@ func (c *cleanup) add(left ...leftover) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, l := range left {
+		c.n.Disown(l.token) // again with each attempt, so that newer tokens do not displace it
 		if l.until == 0 {
 			l.until = clock.Now().Add(max(2*l.ttl, minKept))
 		}
@@ -109,18 +113,26 @@ func (c *cleanup) run() {
 	}
 }
 
-// take returns the oldest leftovers that have not expired. If there are none, or the last attempt
-// has been made, the goroutine must end.
+// take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a
+// silent master wait for the others. If there are none, the goroutine must end.
 func (c *cleanup) take(final bool) []leftover {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Now()
 	var batch []leftover
-	for len(c.leftovers) > 0 && (final || len(batch) < cleanupBatch) {
-		if l := c.leftovers[0]; now.Before(l.until) && c.n.mayHave(l.token) {
-			batch = append(batch, l)
+	for _, evenSilent := range []bool{final, true} {
+		c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool {
+			if len(batch) >= cleanupBatch && !final || !evenSilent && c.n.Silent(l.key) {
+				return false
+			}
+			if now.Before(l.until) && c.n.mayHave(l.token) {
+				batch = append(batch, l)
+			}
+			return true
+		})
+		if len(batch) > 0 {
+			break
 		}
-		c.leftovers = c.leftovers[1:]
 	}
 	if len(batch) == 0 {
 		close(c.done)

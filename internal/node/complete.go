@@ -77,7 +77,8 @@ func (c *complete) needsMore(n *Node, reply Reply) bool { return !c.isCopy && n.
 
 func (c *complete) follow(r *Request, reply Reply) Reply {
 	if c.keep <= r.call.timeout { // the lock's key may be gone
-		return r.confirm(reply, written{companion: scripts.SuccessKey, value: c.token})
+		const record = 2
+		return r.confirm(reply, written{key: record, value: c.token})
 	}
 	return r.confirm(reply, written{value: c.completed})
 }

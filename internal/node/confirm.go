@@ -11,10 +11,10 @@ import (
 
 // written is what an operation has left on the node.
 type written struct {
-	companion func(lock string) string // names the key; nil for the lock's own
-	value     string
-	ttl       time.Duration // the key must last this long; 0 if the value alone proves the write
-	minWait   time.Duration // for the replicas, if the node timeout is shorter
+	key     int // its index in the keys of the script; 0 is the lock
+	value   string
+	ttl     time.Duration // the key must last this long; 0 if the value alone proves the write
+	minWait time.Duration // for the replicas, if the node timeout is shorter
 }
 
 func (n *Node) needsReplicas(reply Reply) bool {
@@ -31,12 +31,9 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 	if !n.needsReplicas(reply) {
 		return reply
 	}
-	key := r.first.Key()
+	key := r.first.Keys()[w.key]
 	if n.client.IsSharded() {
-		key = r.storedKey // the client's hooks do not see this request
-	}
-	if w.companion != nil {
-		key = w.companion(key)
+		key = r.storedKey(w.key) // the client's hooks do not see this request
 	}
 	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait)}
 	switch res := r.step(scripts.Confirm.EvalOn(key, w.value, millis(w.ttl)), replicas); {

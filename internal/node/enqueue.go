@@ -39,3 +39,10 @@ func (*enqueue) parse(_ *Node, answer any) Reply {
 		return Reply{Outcome: distlock.Refused, Remaining: remaining(left)}
 	}
 }
+
+func (*enqueue) finish(r *Request, reply Reply) Reply {
+	if reply.Outcome == distlock.Refused {
+		reply.storedKey = r.storedKey(0)
+	}
+	return reply
+}

@@ -20,7 +20,8 @@ func Extend(req *distlock.Request) *Call {
 	}
 	e := &extend{scripts.Extend.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
 	if req.OnLate != nil {
-		e.effect.minWait = time.Second // replicas that lag must not cost the lease
+		// Replicas may lag. Whole seconds let the renewals of different leases share a pipeline.
+		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second).Truncate(time.Second)
 	}
 	return &Call{op: e, timeout: req.NodeTimeout}
 }

@@ -35,9 +35,9 @@ type Node struct {
 	// theirs, so thousands of them cannot displace the leftovers of a node that hangs.
 	unsent tokens
 
-	// The tokens that this process has given up, and that the node may still have: those of the
-	// clean-up, and those whose release nobody waits for. The latter are many and short-lived.
-	abandoned, disowned tokens
+	// The tokens that this process has given up, and that the node may still have: see Disown and
+	// NoteRelease. Releases are so many that they would displace the others.
+	disowned, released tokens
 }
 
 // New returns the node behind client, the index-th of its Locker, counted from 0.
@@ -54,7 +54,7 @@ func newNode(client redis.UniversalClient, index int, cfg distlock.Config, o tra
 	n := &Node{
 		name: fmt.Sprintf("node %d", index+1), client: topology.Of(client), minReplicas: cfg.MinReplicas,
 		resent: tokens{size: maxLeftovers}, unsent: tokens{size: 4096},
-		abandoned: tokens{size: maxLeftovers}, disowned: tokens{size: 512},
+		disowned: tokens{size: maxLeftovers}, released: tokens{size: 512},
 	}
 	if n.client.Kind == topology.Plain {
 		n.name = n.client.Inner.(*redis.Client).Options().Addr

@@ -36,7 +36,7 @@ type Reply struct {
 	Latency   time.Duration
 	Err       error
 
-	storedKey string // the key as the client's hooks left it
+	storedKey string // of Enqueue: the key as the client's hooks left it
 
 	// Released, of a HandOver, is the reply to its release. The rest is the reply to its acquisition.
 	Released *Reply

@@ -1,7 +1,6 @@
 package situations_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -61,7 +60,7 @@ const idleConns = 30
 // idle connections.
 func lockerWithFullPools(t *testing.T, d *deployment, o clientOptions) (*distlock.Locker, *distlock.Handle) {
 	bare := *d
-	bare.wrapper, o.PoolSize = "", cmp.Or(o.PoolSize, idleConns)
+	bare.wrapper, o.PoolSize = "", idleConns
 	var clients []redis.UniversalClient
 	for _, client := range bare.clients(t, o) {
 		clients = append(clients, wrapClient(t, d.wrapper, client))
@@ -135,12 +134,12 @@ func (c closeCountingConn) Close() error {
 }
 
 // The pause is shorter than the client's ReadTimeout, so go-redis has no reason to close a connection.
-// Only if the pools have no room for a new one does a request test one of them.
-func TestAPauseClosesNoConnectionOfTheProgram(t *testing.T) {
+// The pool for pipelines is full, so one of its connections makes room for a new one.
+func TestAPauseClosesAtMostOneConnection(t *testing.T) {
 	onKinds(t, commonKinds, func(t *testing.T, d *deployment) {
 		var closed atomic.Int64
 		dial := wrapConns(func(conn net.Conn) net.Conn { return closeCountingConn{conn, &closed} })
-		l, _ := lockerWithFullPools(t, d, clientOptions{Dialer: dial, ReadTimeout: time.Minute, PoolSize: 2 * idleConns})
+		l, _ := lockerWithFullPools(t, d, clientOptions{Dialer: dial, ReadTimeout: time.Minute})
 		closed.Store(0)
 		thaw := freeze(t, d.masters...)
 		// The short TTL shortens NodeTimeout, and so the pause.
@@ -148,7 +147,7 @@ func TestAPauseClosesNoConnectionOfTheProgram(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		thaw()
 		mustLock(t, l, "after")
-		require.Zero(t, closed.Load(), "closed connections")
+		require.LessOrEqual(t, int(closed.Load()), len(d.masters), "closed connections")
 	})
 }
 

@@ -233,7 +233,12 @@ type failedStep struct {
 
 func (*failedStep) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (f *failedStep) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (f *failedStep) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		alone := func(ctx context.Context, cmds []redis.Cmder) error { return next(ctx, cmds[0]) }
+		return f.ProcessPipelineHook(alone)(ctx, []redis.Cmder{cmd})
+	}
+}
 
 func (f *failedStep) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {

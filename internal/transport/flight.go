@@ -71,7 +71,7 @@ func detach(ctx context.Context) context.Context {
 
 // fly sends the commands, and returns when each has its value or error. sent is false if the server
 // has got none of them.
-func (q *queue) fly(commands []command) (sent bool) {
+func (q *queue) fly(commands []command, asPipeline bool) (sent bool) {
 	f := &flight{queue: q, commands: commands}
 	f.writtenAt.Store(int64(never))
 	first := commands[0].request
@@ -84,7 +84,7 @@ func (q *queue) fly(commands []command) (sent bool) {
 	args[len(args)-1] = &f.mark
 	q.health.expectBy(began + longestWait(first.Timeout))
 
-	q.exec(ctx, commands)
+	q.exec(ctx, commands, asPipeline)
 
 	err, now := commands[0].Err(), q.sender.now()
 	sent = f.isWritten() || args[len(args)-1] != any(&f.mark) // a hook may have replaced the mark
@@ -111,14 +111,13 @@ func (c *command) prepare(ctx context.Context, f *flight) {
 	r.flight = f
 }
 
-// exec calls go-redis. Even a single request goes as a pipeline if it may: go-redis has a separate
-// pool for pipelines, which the program's blocking commands do not use up.
-func (q *queue) exec(ctx context.Context, commands []command) {
+// exec calls go-redis.
+func (q *queue) exec(ctx context.Context, commands []command, asPipeline bool) {
 	client := q.sender.client
 	switch {
 	case q.replicas.Count > 0:
 		q.execAndWait(ctx, commands)
-	case q.sender.pipelines:
+	case asPipeline:
 		execPipeline(ctx, client.Outer.Pipeline(), commands, nil)
 	default:
 		commands[0].settle(client.Outer.Process(ctx, &commands[0]))

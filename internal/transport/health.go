@@ -21,6 +21,7 @@ type health struct {
 	silentFrom instant // never if no request was sent since the last answer
 	answeredAt instant
 	roundTrip  time.Duration // of the last answer
+	resent     bool          // copies have tried other connections since
 	connectErr error         // of the last failure since, if it had no connection
 }
 
@@ -35,6 +36,7 @@ func (h *health) answered(now instant, roundTrip time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.silentFrom, h.answeredAt, h.roundTrip, h.connectErr = never, now, roundTrip, nil
+	h.resent = false
 }
 
 // failed records the failure of a request that was sent at the given time. It says nothing about a
@@ -51,6 +53,19 @@ func (h *health) isSilentAt(t instant) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.silentFrom <= t
+}
+
+func (h *health) noteResend() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.resent = true
+}
+
+// hangsSince reports whether the server was silent at t, and other connections did not help.
+func (h *health) hangsSince(t instant) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.resent && h.silentFrom <= t
 }
 
 func (h *health) lastAnswer() instant {

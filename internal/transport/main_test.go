@@ -28,7 +28,7 @@ type server struct {
 	*transport.Sender
 	login, answer atomic.Int64 // how long each takes, for pipelines that begin from now on
 
-	inFlight, commands, cancellable atomic.Int64
+	inFlight, commands, plain, cancellable atomic.Int64
 }
 
 // withServer runs test on virtual time.
@@ -51,7 +51,12 @@ func (s *server) takes(login, answer time.Duration) {
 
 func (*server) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (*server) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (s *server) ProcessHook(redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		s.plain.Add(1)
+		return s.ProcessPipelineHook(nil)(ctx, []redis.Cmder{cmd})
+	}
+}
 
 func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {

@@ -8,34 +8,46 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// idleConnections returns how many connections go-redis hands out before it needs a new one, and
-// whether its pools have room for that.
+// go-redis has two pools for a server. The program's commands use the main one, and may block in all
+// of its connections. So only a lone request goes there, as a plain command. All others, and all
+// copies, use the pool for pipelines.
+
+// needsPipeline reports whether a worker sends its requests as a pipeline. isLone means that there
+// is one request, and none in flight.
+func (q *queue) needsPipeline(isLone bool) bool {
+	if !q.sender.pipelines || !isLone || q.server == nil {
+		return q.sender.pipelines
+	}
+	stats := q.server.PoolStats()
+	return 2*int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
+}
+
+// idleConnections returns how many connections go-redis hands out for copies before it needs a new
+// one, and whether the pool has room for that.
 func (q *queue) idleConnections() (idle int, room bool) {
 	if q.server == nil {
 		return 0, true
 	}
 	stats := q.server.PoolStats()
 	if own := stats.PipelineStats; own != nil && q.sender.pipelines {
-		idle = int(own.IdleConns)
-		if int(own.TotalConns) < cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize) {
-			return idle, true
-		}
+		size := cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize)
+		return int(own.IdleConns), int(own.TotalConns) < size
 	}
-	return idle + int(stats.IdleConns), int(stats.TotalConns) < q.poolSize() // pipelines spill into the main pool
+	return int(stats.IdleConns), int(stats.TotalConns) < q.poolSize()
 }
 
 // makeRoom has go-redis drop one idle connection unless it answers in time. It is the last resort
-// for pools that are full of connections which may all be dead, and the only use of a timeout other
+// for a pool that is full of connections which may all be dead, and the only use of a timeout other
 // than the client's own.
 func (q *queue) makeRoom(ctx context.Context, within time.Duration) {
 	if q.server.Options().ReadTimeout < 0 { // its connections do not support deadlines
 		return
 	}
 	impatient, ping := q.server.WithTimeout(within), []command{{Cmd: redis.NewCmd(ctx, "ping")}}
-	if q.server.PoolStats().IdleConns > 0 {
-		_ = impatient.Process(ctx, &ping[0])
-	} else {
+	if q.sender.pipelines {
 		execPipeline(ctx, impatient.Pipeline(), ping, nil)
+	} else {
+		_ = impatient.Process(ctx, &ping[0])
 	}
 }
 

@@ -81,6 +81,7 @@ func (q *queue) workersWanted() int {
 func (q *queue) startWorker() {
 	switch {
 	case q.busy >= maxWorkers:
+	case q.busy >= fewWorkers && q.replicas.Count > 0: // each blocks a connection while a replica is down
 	case q.idle > 0:
 		q.idle--
 		q.busy++
@@ -176,9 +177,10 @@ func (q *queue) drain(batch []*Request) []*Request {
 		}
 		var expired []*Request
 		batch, expired = q.take(batch[:0], limit)
+		isLone := len(batch) == 1 && q.busy == 1
 		q.mu.Unlock()
 		drop(expired)
-		q.carry(q.reroute(batch))
+		q.carry(q.reroute(batch), isLone)
 		clear(batch)
 	}
 }

@@ -37,6 +37,7 @@ func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
 			pending += 1 - len(c.result)
 		}
 		require.EqualValues(t, 64, s.inFlight.Load())
+		require.EqualValues(t, 1, s.plain.Load(), "only a lone request uses the main pool")
 		require.LessOrEqual(t, pending, 64*128)
 		require.True(t, s.Close(0), "no answer is expected")
 	})
@@ -52,5 +53,17 @@ func TestARequestThatIsGivenUpInTheQueueIsNeverSent(t *testing.T) {
 		require.False(t, (<-c.result).Sent)
 		require.True(t, s.Close(time.Second))
 		require.EqualValues(t, 1, s.commands.Load())
+	})
+}
+
+func TestForgottenRequestsBuildNoBacklog(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		for range 60_000 {
+			s.start(t).Forget()
+		}
+		res, took := s.start(t).wait()
+		require.NoError(t, res.Err)
+		require.Less(t, took, 5*timeout)
 	})
 }

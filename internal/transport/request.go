@@ -22,14 +22,15 @@ type Request struct {
 	Replicas Replicas        // zero to wait for none
 	Receiver Receiver
 
-	mu       sync.Mutex // may be locked while that of a queue is held
-	state    state
-	queue    *queue
-	since    instant // from when its time counts
-	flight   *flight // the latest one that carries it
-	carriers int     // workers that send a copy
-	written  bool    // a copy that has failed may have reached the server
-	resent   bool    // see Result.Resent
+	mu        sync.Mutex // may be locked while that of a queue is held
+	state     state
+	queue     *queue
+	since     instant // from when its time counts
+	flight    *flight // the latest one that carries it
+	carriers  int     // workers that send a copy
+	written   bool    // a copy that has failed may have reached the server
+	forgotten bool    // see Forget
+	resent    bool    // see Result.Resent
 }
 
 type state uint8
@@ -55,9 +56,9 @@ type Receiver interface {
 type Result struct {
 	Value  any
 	Err    error
-	Key    string // the first key, as the client's hooks left it
-	Sent   bool   // the server may have got the request, or may still get it
-	Resent bool   // another copy may have run before, or may still run
+	Words  []any // the keys and arguments, as the client's hooks left it
+	Sent   bool  // the server may have got the request, or may still get it
+	Resent bool  // another copy may have run before, or may still run
 }
 
 // ErrTimeout is the reason for GiveUp once Poll has returned 0.
@@ -70,7 +71,7 @@ var ErrTimeout = errors.New("no answer in time")
 // and a half, that Config.NodeTimeout promises.
 func (r *Request) deadline() instant {
 	health := &r.queue.health
-	if r.state == queued {
+	if r.state == queued && !r.forgotten {
 		r.since = max(r.since, health.lastAnswer()) // a queue that advances costs no time
 	}
 	if health.isSilentAt(r.since) {
@@ -86,7 +87,7 @@ func longestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 func (r *Request) Poll() time.Duration {
 	r.mu.Lock()
 	now, deadline, f := r.queue.sender.now(), r.deadline(), r.flight
-	mayResend := r.state == sending && f != nil && !r.resent && !r.queue.health.isSilentAt(r.since)
+	mayResend := r.state == sending && f != nil && !r.resent && !r.queue.health.hangsSince(r.since)
 	r.mu.Unlock()
 
 	next := min(deadline, now+r.Timeout)
@@ -98,6 +99,15 @@ func (r *Request) Poll() time.Duration {
 		}
 	}
 	return max(next-now, 0)
+}
+
+// Forget says that no caller waits for r. From now on its time in the queue counts, so that a slow
+// node of a quorum builds no backlog.
+func (r *Request) Forget() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deadline() // brings since up to date
+	r.forgotten = true
 }
 
 // GiveUp returns the result for a caller that waits no longer. A request that is still queued is

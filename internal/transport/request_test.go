@@ -65,3 +65,16 @@ func TestAServerThatStaysSlowGetsNoFurtherCopies(t *testing.T) {
 		require.EqualValues(t, 11, s.commands.Load())
 	})
 }
+
+func TestOtherConnectionsAreTriedAlsoIfTheFirstCallerLeftEarly(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, forever)
+		s.start(t)
+		time.Sleep(time.Minute)
+		c := s.start(t)
+		time.Sleep(timeout / 2)
+		s.takes(0, time.Millisecond)
+		res, _ := c.wait()
+		require.NoError(t, res.Err)
+	})
+}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"errors"
 	"net"
 	"sync"
@@ -18,13 +17,13 @@ import (
 // go at once if they hang.
 
 // carry sends the requests, with further copies where those can help, and finishes each of them.
-func (q *queue) carry(batch []*Request) {
+func (q *queue) carry(batch []*Request, isLone bool) {
 	commands := make([]command, len(batch))
 	for i, r := range batch {
 		commands[i].request = r
 	}
 	for round, rounds := 0, 1; len(commands) > 0; round++ {
-		sent := q.fly(commands)
+		sent := q.fly(commands, q.needsPipeline(isLone))
 		var again []command
 		for _, c := range commands {
 			r := c.request
@@ -34,10 +33,10 @@ func (q *queue) carry(batch []*Request) {
 				r.restartClock()
 				again = append(again, command{request: r, withSource: true})
 			case err != nil && r.needsAnotherConnection(err, sent, round < rounds):
+				isLone = false
 				again = append(again, command{request: r, withSource: c.withSource})
 			default:
-				key, _ := c.Args()[scripts.FirstKey].(string)
-				r.finish(Result{Value: value, Err: err, Key: cmp.Or(key, r.Key()), Sent: sent})
+				r.finish(Result{Value: value, Err: err, Words: c.Args()[scripts.FirstKey:], Sent: sent})
 			}
 		}
 		if round == 0 && len(again) > 0 {
@@ -79,16 +78,21 @@ func (r *Request) restartClock() {
 	r.since = r.queue.sender.now()
 }
 
+// maxCopies bounds the connections that one flight takes to a server that hangs. go-redis closes
+// them if that lasts for its read timeout.
+const maxCopies = 16
+
 // resend sends the requests of an overdue flight on other connections, once. The flight goes on.
 func (f *flight) resend() {
 	if f.resent.Swap(true) {
 		return
 	}
 	q := f.queue
+	q.health.noteResend()
 	q.sender.client.ReloadSlots()
 	idle, room := q.idleConnections()
 	q.mu.Lock()
-	copies := min(idle+1, maxWorkers-q.busy)
+	copies := min(idle+1, maxCopies, maxWorkers-q.busy)
 	q.busy += copies
 	q.mu.Unlock()
 
@@ -106,7 +110,7 @@ func (f *flight) resend() {
 	for range copies {
 		go func() {
 			prepare()
-			q.carry(batch)
+			q.carry(batch, false)
 			q.work()
 		}()
 	}

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/lilith/distlock/internal/transport"
+)
+
+// Do makes the call and waits for the reply, as Wait does.
+func (n *Node) Do(ctx context.Context, c *Call) Reply { return n.DoOrLater(ctx, c, nil) }
+
+// DoOrLater is Do. If the wait ends first, late gets the reply when it comes, unless it is nil.
+func (n *Node) DoOrLater(ctx context.Context, c *Call, late func(Reply)) Reply {
+	if ctx.Err() != nil {
+		r := &Request{node: n, call: c, ctx: ctx, began: time.Now()}
+		return r.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, false)
+	}
+	var outcome struct {
+		claimed atomic.Bool // by the answer, or by the end of the wait
+		reply   Reply
+	}
+	done := make(chan struct{})
+	r := n.Start(ctx, c, func(reply Reply) {
+		if !outcome.claimed.Swap(true) {
+			outcome.reply = reply
+			close(done)
+		} else if late != nil {
+			late(reply)
+		}
+	})
+	if err := Wait(ctx, done, r); err != nil && !outcome.claimed.Swap(true) {
+		return r.GiveUp(err)
+	}
+	<-done
+	return outcome.reply
+}
+
+// Wait waits until done is closed and returns nil, or until ctx ends or the time is over for all
+// requests, and returns the reason. It ignores requests that are nil.
+func Wait(ctx context.Context, done <-chan struct{}, requests ...*Request) error {
+	timer := time.NewTimer(firstPoll(requests))
+	defer timer.Stop()
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-timer.C:
+		}
+		sleep := poll(requests)
+		if sleep == 0 {
+			return transport.ErrTimeout
+		}
+		timer.Reset(sleep)
+	}
+}
+
+// firstPoll returns when the first of the requests can be overdue.
+func firstPoll(requests []*Request) time.Duration {
+	for _, r := range requests {
+		if r != nil {
+			return r.call.timeout - time.Since(r.began)
+		}
+	}
+	return 0
+}
+
+// poll returns when to poll the requests again, or 0 if none has time left.
+func poll(requests []*Request) (sleep time.Duration) {
+	for _, r := range requests {
+		if r == nil || r.answered.Load() {
+			continue
+		}
+		if d := r.current.Load().Poll(); d > 0 && (sleep == 0 || d < sleep) {
+			sleep = d
+		}
+	}
+	return sleep
+}
+
+// Forget says that the call was decided without r. It is still sent, unless the node is too slow.
+func (r *Request) Forget() { r.current.Load().Forget() }
+
+// GiveUp returns the reply for a caller that waits no longer. reason is the error of Wait.
+func (r *Request) GiveUp(reason error) Reply {
+	step := r.current.Load()
+	res := step.GiveUp(reason)
+	if errors.Is(reason, transport.ErrTimeout) {
+		if step.Replicas.Count > 0 {
+			res.Err = fmt.Errorf("no replicas confirmed the write: %w", res.Err)
+		}
+		res.Err = r.failed(res.Err).Err
+	}
+	return r.finish(Reply{Err: res.Err, MaySet: res.Sent || step != &r.first}, res.Resent)
+}
