@@ -14,7 +14,7 @@ type Severity uint8
 // The severities, the worst one first.
 const (
 	Unsafe Severity = iota // two processes can hold one lock, or locks do not work, until the setting is changed
-	Risky                  // one more event, such as a restart or a full memory, makes locks fail
+	Risky                  // a server is out of service, or one more event, such as a restart, makes locks fail
 	Advice                 // locks work; look at it when there is time
 )
 

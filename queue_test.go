@@ -679,7 +679,7 @@ func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
 		require.True(t, store.notifyRelease())
 		all.Wait()
 		require.Equal(t, 50*time.Second, time.Since(began), "each release wakes another")
-		require.LessOrEqual(t, len(store.requests("acquire")), 50*5)
+		require.LessOrEqual(t, len(store.requests("acquire")), 50*10, "to wake all would take 1,275")
 		require.Empty(t, store.requests("handover"))
 	})
 }

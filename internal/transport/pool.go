@@ -8,18 +8,18 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// go-redis has two pools for a server. The program's commands use the main one, and may block in all
-// of its connections. So only a lone request goes there, as a plain command. All others, and all
-// copies, use the pool for pipelines.
-
-// needsPipeline reports whether a worker sends its requests as a pipeline. isLone means that there
-// is one request, and none in flight.
+// needsPipeline reports whether a worker sends its requests as a pipeline or as a plain command.
+// isLone means that it has one request, which is no copy, and that few are in flight.
+//
+// go-redis has a pool for each of the two. The program's commands use the main one and may block in
+// all of its connections, so a request goes there only while half of it is free.
 func (q *queue) needsPipeline(isLone bool) bool {
 	if !q.sender.pipelines || !isLone || q.server == nil {
 		return q.sender.pipelines
 	}
 	stats := q.server.PoolStats()
-	return 2*int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
+	savesALogin := stats.IdleConns == 0 && stats.PipelineStats != nil && stats.PipelineStats.IdleConns > 0
+	return savesALogin || 2*int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
 }
 
 // idleConnections returns how many connections go-redis hands out for copies before it needs a new

@@ -30,6 +30,7 @@ const (
 	maxPipeline = 128         // requests
 	maxWorkers  = 64          // bounds what a server that hangs can cost
 	fewWorkers  = 8           // fit into go-redis's default pool for pipelines
+	maxLone     = 2           // workers that may use the main pool
 	workerIdle  = time.Second // how long a worker waits for the next request
 
 	// While no worker returns, another one starts after stuckAfter, and beyond fewWorkers after
@@ -177,7 +178,7 @@ func (q *queue) drain(batch []*Request) []*Request {
 		}
 		var expired []*Request
 		batch, expired = q.take(batch[:0], limit)
-		isLone := len(batch) == 1 && q.busy == 1
+		isLone := len(batch) == 1 && q.busy <= maxLone
 		q.mu.Unlock()
 		drop(expired)
 		q.carry(q.reroute(batch), isLone)

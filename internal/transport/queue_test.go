@@ -37,7 +37,7 @@ func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
 			pending += 1 - len(c.result)
 		}
 		require.EqualValues(t, 64, s.inFlight.Load())
-		require.EqualValues(t, 1, s.plain.Load(), "only a lone request uses the main pool")
+		require.Contains(t, []int64{1, 2}, s.plain.Load(), "only lone requests use the main pool")
 		require.LessOrEqual(t, pending, 64*128)
 		require.True(t, s.Close(0), "no answer is expected")
 	})
