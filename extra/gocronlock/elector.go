@@ -14,11 +14,12 @@ import (
 
 // An Elector chooses one of several instances to run all jobs. It implements gocron.Elector.
 type Elector struct {
-	key    string
-	handle atomic.Pointer[distlock.Handle] // nil while another instance leads
-	failed atomic.Pointer[error]           // why it takes no part in the election, or nil
-	cancel context.CancelFunc
-	ended  chan struct{}
+	key       string
+	handle    atomic.Pointer[distlock.Handle] // nil while another instance leads
+	failed    atomic.Pointer[error]           // why it takes no part in the election, or nil
+	undecided atomic.Pointer[error]           // why the first election has no result yet, or nil
+	cancel    context.CancelFunc
+	ended     chan struct{}
 
 	// decided is closed when the first election has a result or has timed out, and by Close. The
 	// winner sets handle before.
@@ -44,11 +45,19 @@ func NewElector(l *distlock.Locker, key string) *Elector {
 		// Unlike Lead, a claim reports that another instance has won. A follower must not wait for
 		// confirmation: if it took over meanwhile, it would repeat the jobs that were waiting.
 		c := claim{locker: l, key: key, trustOwner: true}
-		err := retry(first, func() error { return c.attempt(first) })
+		// The claim outlasts the timeout, because Lead does not report why it is still waiting.
+		err := retry(ctx, func() error {
+			err := c.attempt(ctx)
+			if err != nil {
+				e.undecided.Store(&err)
+			}
+			return err
+		})
 		e.handle.Store(c.handle)
 		if isPermanent(err) || errors.Is(err, distlock.ErrRejected) {
 			e.failed.Store(&err)
 		}
+		e.undecided.Store(nil)
 		decide()
 		if h := c.handle; h != nil {
 			select {
@@ -99,6 +108,9 @@ func (e *Elector) lead(ctx context.Context) error {
 
 // IsLeader returns nil if this instance leads. It waits for the result of the first election, at
 // most until ctx ends or until ten seconds after NewElector. Later calls do not wait.
+//
+// Until the first election has a result, the error wraps that of the last attempt. It does not name
+// an outage that begins later.
 func (e *Elector) IsLeader(ctx context.Context) error {
 	select {
 	case <-e.decided:
@@ -110,7 +122,11 @@ func (e *Elector) IsLeader(ctx context.Context) error {
 	if err := e.failed.Load(); err != nil {
 		return fmt.Errorf("gocronlock: this instance takes no part in the election for %q: %w", e.key, *err)
 	}
-	if err := ctx.Err(); err != nil {
+	err := ctx.Err()
+	if cause := e.undecided.Load(); cause != nil {
+		err = errors.Join(err, *cause)
+	}
+	if err != nil {
 		return fmt.Errorf("gocronlock: this instance has not been elected for %q: %w", e.key, err)
 	}
 	return fmt.Errorf("gocronlock: another instance is the leader for %q, or none is", e.key)

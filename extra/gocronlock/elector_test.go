@@ -85,7 +85,8 @@ func TestAnElectorGoesOnAfterARejection(t *testing.T) {
 		l, err := distlock.New(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
 		require.NoError(t, err)
 		e := gocronlock.NewElector(l, "leader")
-		time.Sleep(59 * time.Second)
+		require.ErrorIs(t, e.IsLeader(background), distlock.ErrRejected, "when the wait times out")
+		time.Sleep(49 * time.Second)
 		require.ErrorIs(t, e.IsLeader(background), distlock.ErrRejected)
 		time.Sleep(4 * time.Second)
 		require.NoError(t, e.IsLeader(background))
@@ -206,7 +207,7 @@ func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
 		require.ErrorIs(t, e.IsLeader(ctx), context.DeadlineExceeded)
 		require.Equal(t, time.Second, time.Since(start))
 		for range 2 {
-			require.Error(t, e.IsLeader(background))
+			require.ErrorIs(t, e.IsLeader(background), distlock.ErrUnavailable)
 			require.Equal(t, 10*time.Second, time.Since(start))
 		}
 

@@ -13,17 +13,18 @@ const (
 	minRetryDelay = 100 * time.Millisecond
 	maxRetryDelay = 2 * time.Second
 
-	// rejectionBudget is how long consecutive rejections count as transient, like those during the
+	// rejectionBudget is how long rejections count as transient, like those during the
 	// rotation of a password. It applies to a first request too: for a nightly job, that comes hours
-	// after the start of the program.
+	// after the start of the program. An outage between rejections neither uses nor renews it.
 	rejectionBudget = time.Minute
 )
 
 // retry calls f until it returns nil or a permanent error, or until ctx ends.
 func retry(ctx context.Context, f func() error) error {
 	var previous error
-	var rejectedSince time.Time
+	var rejectedFor time.Duration
 	for delay := minRetryDelay; ; delay = min(2*delay, maxRetryDelay) {
+		began := time.Now()
 		err := f()
 		switch {
 		case previous != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()):
@@ -31,9 +32,7 @@ func retry(ctx context.Context, f func() error) error {
 		case errors.Is(err, distlock.ErrUnavailable), errors.Is(err, errUnconfirmed):
 		case !errors.Is(err, distlock.ErrRejected):
 			return err
-		case !errors.Is(previous, distlock.ErrRejected):
-			rejectedSince = time.Now()
-		case time.Since(rejectedSince) >= rejectionBudget:
+		case rejectedFor >= rejectionBudget:
 			return err
 		}
 		previous = err
@@ -42,6 +41,9 @@ func retry(ctx context.Context, f func() error) error {
 		case <-time.After(delay - rand.N(delay/2)):
 		case <-ctx.Done():
 			return err
+		}
+		if errors.Is(err, distlock.ErrRejected) {
+			rejectedFor += time.Since(began)
 		}
 	}
 }

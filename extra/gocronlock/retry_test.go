@@ -40,6 +40,29 @@ func TestARejectionSkipsARunOnlyAfterAMinute(t *testing.T) {
 	})
 }
 
+// flakyStore leaves every twentieth acquisition unanswered, and rejects the others.
+type flakyStore struct {
+	distlock.Store
+	calls atomic.Int32
+}
+
+func (s *flakyStore) Acquire(context.Context, distlock.Request) distlock.Result {
+	if s.calls.Add(1)%20 == 0 {
+		return distlock.Result{Verdict: distlock.Unanswered}
+	}
+	return distlock.Result{Verdict: distlock.Rejected}
+}
+
+func TestALostAnswerDoesNotRestartTheMinuteOfRejections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		start := time.Now()
+		_, err := gocronlock.New(lockerOn(t, &flakyStore{Store: server.Store()}), time.Hour).Lock(background, "job")
+		require.ErrorIs(t, err, distlock.ErrRejected)
+		require.Less(t, time.Since(start), 70*time.Second)
+	})
+}
+
 func TestARotatingPasswordNeitherSkipsNorRepeatsARun(t *testing.T) {
 	server := redistest.Start(t)
 	setPassword := func(password string) {
