@@ -18,7 +18,16 @@ const (
 // It cuts out the middle, because keys often differ at the end, and errors end with their cause.
 func sanitize(s string, limit int) string {
 	if len(s) > limit {
-		s = s[:limit/2] + "…" + s[len(s)-limit/2:]
+		head, tail := limit/2, len(s)-limit/2
+		for range utf8.UTFMax - 1 { // binary data may have no rune boundary
+			if !utf8.RuneStart(s[head]) {
+				head--
+			}
+			if !utf8.RuneStart(s[tail]) {
+				tail++
+			}
+		}
+		s = s[:head] + "…" + s[tail:]
 	}
 	if utf8.ValidString(s) {
 		return s

@@ -24,7 +24,7 @@ func TestKeysAreValidUTF8AndBounded(t *testing.T) {
 		"binary":       {"ö\uFFFD\xff\xc3", "ö\uFFFD" + `\xff\xc3`},
 		"at the limit": {repeat("k", 512), repeat("k", 512)},
 		"long":         {repeat("\xff", 1<<20), repeat(`\xff`, 256) + "…" + repeat(`\xff`, 256)},
-		"cut rune":     {repeat("€", 200), repeat("€", 85) + `\xe2…\xac` + repeat("€", 85)},
+		"cut rune":     {repeat("€", 200), repeat("€", 85) + "…" + repeat("€", 85)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
