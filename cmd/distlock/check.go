@@ -18,8 +18,9 @@ func newCheck() *cli.Command {
 		Usage:     "look for settings of the servers that make locks unsafe or unavailable",
 		UsageText: "distlock check --node URL [--node URL ...] [--key PREFIX] [--json]",
 		Description: `It lists each fault with its remedy. The severity is one of
-   unsafe  two processes can hold one lock, or locks do not work
-   risky   one more event, such as a restart, makes locks fail
+   unsafe  two processes can hold one lock, or a setting keeps locks from working
+   risky   one more event, such as a restart, makes locks fail; or a server is
+           down or failing, even if no lock can be acquired right now
    advice  locks work; look at it when there is time
 
 It locks a key of its own for a moment, whose name begins with --key. Give the prefix
@@ -27,7 +28,7 @@ of your locks if the user has rights to some keys only, and the --ttl and
 --restart-guard that your locks use.
 
 Exit codes:
-   0    nothing is unsafe
+   0    nothing is unsafe; there may still be an outage
    1    something is unsafe
    64   usage: a flag is missing or wrong
    69   unavailable: no server answered`,

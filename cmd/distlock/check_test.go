@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -66,6 +67,31 @@ func TestCheckReportsOnlyTheSentinelTimeoutsOfTheURL(t *testing.T) {
 	for flags, reported := range map[string]bool{"": false, " --node-timeout 5s": false, "&read_timeout=30s": true} {
 		code, stdout, stderr := inProcess(strings.Fields("check --sentinel " + url + flags)...)
 		require.Zero(t, code, stderr)
-		require.Equal(t, reported, strings.Contains(stdout, "ReadTimeout is"), stdout)
+		require.Equal(t, reported, strings.Contains(stdout, "read_timeout is"), stdout)
+	}
+}
+
+func TestCheckGivesOneRemedyForOneFaultInTermsOfTheCommand(t *testing.T) {
+	servers := redistest.StartN(t, 3, "--appendonly", "yes", "--appendfsync", "always")
+	servers[0].Do("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "~{app:*", "resetchannels", "+@all")
+	servers[2].Follow(servers[1])
+	addr, replica := servers[0].Addr(), servers[2].Addr()
+	sentinel := redistest.StartSentinels(t, 1, servers[0], time.Hour).Addrs()[0]
+	for _, c := range []struct{ flags, remedy string }{
+		{"--node redis://" + addr + "/99", "lower DB"},
+		{"--cluster redis://" + addr, "use --node"},
+		{"--node redis://" + sentinel, "use --sentinel"},
+		{"--sentinel redis://" + sentinel + "?master_name=typo", "no such master: compare the client's master_name"},
+		{"--node redis://app:secret@" + addr, "^if the user is restricted to a prefix, give it as --key"},
+		{"--key app: --node redis://app:secret@" + addr, "^accept polling"},
+		{"--min-replicas 1 --node redis://" + replica, "address of its master"},
+	} {
+		t.Run(c.remedy, func(t *testing.T) {
+			_, stdout, stderr := inProcess(strings.Fields("check --json --node-timeout 5s " + c.flags)...)
+			var findings []map[string]string
+			require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stderr)
+			require.Len(t, findings, 1)
+			require.Regexp(t, c.remedy, findings[0]["remedy"])
+		})
 	}
 }

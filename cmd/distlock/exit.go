@@ -87,7 +87,14 @@ var flagNames = strings.NewReplacer(
 	"check Username and Password of the client", "check the user and the password in its URL",
 	"check the Password of the client", "check the password in its URL",
 	"use redis.NewClusterClient", "use --cluster",
-	"or redis.NewFailoverClient", "or --sentinel",
+	"redis.NewFailoverClient", "--sentinel",
+	"redis.NewClient", "--node",
+	"another key or Config.KeyPrefix", "another --key",
+	"Config.KeyPrefix", "--key",
+	"set Config.NoWakeups", "accept polling",
+	"the client's SentinelAddrs, MasterName, SentinelUsername, SentinelPassword",
+	"the URL's addresses, master_name, user, password",
+	"MasterName", "master_name",
 )
 
 // lockError adds the exit code to an error of the library.

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,8 +51,11 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]di
 	inParallel(all, func(e *examination) {
 		e.findServers(limited)
 		inParallel(e.probes, func(p *probe) { p.run(limited) })
+		e.mergeRepeated()
 		e.checkClient()
 	})
+
+	noteMissingMajority(all)
 
 	var findings []distlock.Finding
 	var answered []*probe
@@ -67,6 +72,20 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]di
 		return nil, errors.Join(unavailable(findings), context.Cause(ctx))
 	}
 	return append(findings, checkQuorum(limited, len(nodes), answered)...), nil
+}
+
+// mergeRepeated merges a finding about the node into that of a lock that failed with the same error.
+// The first has the addresses, the second the severity.
+func (e *examination) mergeRepeated() {
+	for _, p := range e.probes {
+		i := slices.IndexFunc(e.findings, func(f distlock.Finding) bool {
+			return p.failure != "" && strings.HasSuffix(f.Problem, p.failure)
+		})
+		if i >= 0 {
+			p.rewordFailure(e.findings[i].Problem)
+			e.findings = slices.Delete(e.findings, i, i+1)
+		}
+	}
 }
 
 func unavailable(findings []distlock.Finding) error {

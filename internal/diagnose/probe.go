@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -22,6 +23,8 @@ type probe struct {
 	key  string // of a lock on this server
 
 	answered bool
+	locked   bool
+	failure  string                // the Problem of the finding that says why the lock failed
 	server   redis.UniversalClient // leads to this server; nil if there is no such client
 	settings settings
 	wakeups  wakeups
@@ -50,9 +53,15 @@ func (p *probe) run(ctx context.Context) {
 	parts.Wait()
 
 	if reply.Err == nil {
+		p.locked = true
 		p.reportWakeups(ctx)
-	} else if !p.settings.explains(reply.Err) {
+	} else if cause := p.settings.causeOf(reply.Err); cause != nil {
+		p.failure = cause.Problem
+	} else {
 		p.reportLock(ctx, reply)
+	}
+	if !p.locked && (p.server == nil || p.settings.failedWith(reply.Err)) {
+		return // unreadable settings are no second fault
 	}
 	for _, f := range p.settings.findings() {
 		p.report(f.Severity, f.Problem, f.Remedy)
@@ -87,7 +96,14 @@ func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
 		g.Channels = p.lacksChannels(ctx)
 		advice = p.grantRemedy(g)
 	}
+	p.failure = problem
 	p.report(severity, problem, advice)
+}
+
+func (p *probe) rewordFailure(problem string) {
+	if i := slices.IndexFunc(p.findings, func(f distlock.Finding) bool { return f.Problem == p.failure }); i >= 0 {
+		p.findings[i].Problem, p.failure = problem, problem
+	}
 }
 
 // hasKeys reports whether the user may write the lock and all its companions.
@@ -119,5 +135,10 @@ func (e *examination) newGrant(ctx context.Context, err error) remedy.Grant {
 }
 
 func (e *examination) grantRemedy(g remedy.Grant) string {
-	return g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
+	advice := g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
+	if g.Keys && e.cfg.KeyPrefix == "" { // the line grants all keys
+		return "if the user is restricted to a prefix, give it as Config.KeyPrefix and check again; " +
+			"otherwise, " + advice
+	}
+	return advice
 }

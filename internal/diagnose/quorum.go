@@ -30,6 +30,25 @@ func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlo
 	return findings
 }
 
+// noteMissingMajority adds to the finding of each failed lock that the quorum is lost, if it is.
+func noteMissingMajority(nodes []*examination) {
+	locked := 0
+	for _, e := range nodes {
+		if slices.ContainsFunc(e.probes, func(p *probe) bool { return p.locked }) {
+			locked++
+		}
+	}
+	if len(nodes) == 1 || locked > len(nodes)/2 {
+		return
+	}
+	note := fmt.Sprintf("; %d of %d nodes could lock, so no lock can be acquired", locked, len(nodes))
+	for _, e := range nodes {
+		for _, p := range e.probes {
+			p.rewordFailure(p.failure + note)
+		}
+	}
+}
+
 func (p *probe) runID() string { return p.settings.info["run_id"] }
 
 // sharesServer reports whether other has reached the same server through another node.

@@ -35,12 +35,23 @@ func (s *settings) findings() (findings []*distlock.Finding) {
 	return findings
 }
 
-// explains reports whether one of the findings is why a lock failed with err.
-func (s *settings) explains(err error) bool {
-	_, moved := redis.IsMovedError(err)
-	return redis.IsReadOnlyError(err) && s.checkRole() != nil ||
-		moved && s.checkCluster() != nil ||
-		remedy.IsUnconfirmed(err) && s.lacksReplicas()
+// causeOf returns the finding that is why a lock failed with err, or nil.
+func (s *settings) causeOf(err error) *distlock.Finding {
+	switch _, moved := redis.IsMovedError(err); {
+	case redis.IsReadOnlyError(err):
+		return s.checkRole()
+	case moved:
+		return s.checkCluster()
+	case remedy.IsUnconfirmed(err) && s.lacksReplicas():
+		return s.checkReplicas()
+	}
+	return nil
+}
+
+// failedWith reports whether INFO failed for the same reason as the lock, such as a wrong DB.
+func (s *settings) failedWith(err error) bool {
+	return s.infoErr != nil &&
+		(strings.Contains(err.Error(), s.infoErr.Error()) || remedy.IsUnknownMaster(s.infoErr))
 }
 
 func finding(severity distlock.Severity, problem, remedy string) *distlock.Finding {
@@ -66,7 +77,7 @@ func (s *settings) checkHidden() *distlock.Finding {
 		{"role", "it is a master", true},
 		{"maxmemory", "its memory is not full", true},
 		{"maxmemory_policy", "maxmemory-policy is noeviction", true},
-		{"aof_enabled", "it keeps its data in a restart", s.cfg.RestartGuard == 0},
+		{"aof_enabled", "it keeps its data in a restart", s.needsPersistence()},
 		{"connected_slaves", "Config.MinReplicas is the number of its replicas", true},
 		{"run_id", "no other node is the same server", s.inQuorum},
 		{"redis_version", "it is Redis 5 or later", true},
@@ -125,21 +136,27 @@ func (s *settings) checkMemory() *distlock.Finding {
 // allow for it.
 func (s *settings) checkPersistence() *distlock.Finding {
 	advice := "set appendonly to yes and appendfsync to always"
-	if !s.client.IsSharded() {
+	severity := distlock.Risky
+	if s.cfg.RestartGuard > 0 {
+		severity = distlock.Advice // it takes a restart and a failover
+	}
+	if s.client.UsesSentinels() {
+		advice += ", also on the replicas: behind Sentinel, a restart guard does not replace persistence"
+	} else if !s.client.IsSharded() {
 		advice = fmt.Sprintf("set Config.RestartGuard to the longest TTL that any process uses, at least %v; or %s",
 			s.cfg.TTL, advice)
 	}
 	const byHand = "make sure that it is always: otherwise a restart may forget locks that are held"
 	switch {
-	case s.cfg.RestartGuard > 0 || s.info["aof_enabled"] == "":
+	case !s.needsPersistence() || s.info["aof_enabled"] == "":
 	case s.info["aof_enabled"] != "1":
-		return finding(distlock.Risky, "appendonly is no: a restart forgets locks that are held", advice)
+		return finding(severity, "appendonly is no: a restart forgets locks that are held", advice)
 	case s.fsyncErr != nil:
 		return unreadable("the setting appendfsync", "CONFIG GET", s.fsyncErr, "grant +config|get, or "+byHand)
 	case s.fsync == "":
 		return finding(distlock.Advice, "the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	case s.fsync != "always":
-		return finding(distlock.Risky, "appendfsync is "+s.fsync+": a crash forgets the last locks", advice)
+		return finding(severity, "appendfsync is "+s.fsync+": a crash forgets the last locks", advice)
 	}
 	return nil
 }
@@ -153,8 +170,17 @@ func (s *settings) checkReplicas() *distlock.Finding {
 	state := fmt.Sprintf("its number of replicas is %d, and Config.MinReplicas is %d: ", connected, wanted)
 	advice := fmt.Sprintf("set Config.MinReplicas to %d", connected)
 	switch {
+	case s.client.Kind == topology.Unknown: // it is refused with MinReplicas
+		advice = useKnownClient + "; then " + advice
+	case connected > wanted && (s.client.IsSharded() || s.inQuorum):
+		advice += " (each master needs that many replicas, or it grants no locks)"
+	}
+	switch {
+	case s.checkRole() != nil: // only the replicas of its master count
+		return nil
 	case s.lacksReplicas():
-		return finding(distlock.Unsafe, state+"no lock is granted", "connect more replicas, or "+advice)
+		return finding(distlock.Unsafe, state+"no lock is granted", "wait if a failover is under way; "+
+			"otherwise connect more replicas, or "+advice+" and accept that a failover may lose locks")
 	case connected == 0 || connected == wanted:
 		return nil
 	case wanted == 0:

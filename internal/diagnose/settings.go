@@ -39,7 +39,7 @@ func (p *probe) readSettings(ctx context.Context) settings {
 	} else if s.infoErr = p.send(ctx, p.server, info); s.infoErr == nil {
 		s.info = parseInfo(info.Val())
 	}
-	if s.info["aof_enabled"] == "1" && p.cfg.RestartGuard == 0 {
+	if s.info["aof_enabled"] == "1" && s.needsPersistence() {
 		config := redis.NewMapStringStringCmd(ctx, "config", "get", "appendfsync")
 		if s.fsyncErr = p.send(ctx, p.server, config); s.fsyncErr == nil {
 			s.fsync = config.Val()["appendfsync"]
@@ -80,4 +80,10 @@ func parseInfo(text string) map[string]string {
 func (s *settings) number(field string) float64 {
 	n, _ := strconv.ParseFloat(s.info[field], 64)
 	return n
+}
+
+// needsPersistence reports whether a restart without data can give a lock two owners. Behind
+// Sentinel, a new process takes a promoted replica for an old node, so RestartGuard is not enough.
+func (s *settings) needsPersistence() bool {
+	return s.cfg.RestartGuard == 0 || s.client.UsesSentinels()
 }

@@ -51,12 +51,15 @@ func Split(err error) (remedy string, bare error) {
 func remedyFor(err error, c *topology.Client, key string) string {
 	text := err.Error()
 	switch {
+	case IsUnknownMaster(err):
+		return "the Sentinels know no such master: compare the client's MasterName with SENTINEL MASTERS"
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return "check that the Sentinels run, and the client's SentinelAddrs, MasterName, SentinelUsername, " +
 			"SentinelPassword and ReadTimeout; their user needs +sentinel and +subscribe"
 	case IsUnconfirmed(err):
-		return "repair the replicas (see INFO replication), or lower Config.MinReplicas; " +
-			"if they are far away, raise Config.NodeTimeout"
+		return "wait if a failover is under way; otherwise repair the replicas (see INFO replication), or " +
+			"lower Config.MinReplicas and accept that a failover may lose locks; if they are slow or far away, " +
+			"raise Config.NodeTimeout and the client's ReadTimeout, half of which caps WAIT"
 	case !transport.IsAnswer(err):
 		return connectionRemedy(text, c)
 	case IsPermissionError(err):
@@ -65,6 +68,11 @@ func remedyFor(err error, c *topology.Client, key string) string {
 		return NewGrant(noWait, c, err).Remedy(key, programPart(key))
 	}
 	return answerRemedy(text, c)
+}
+
+// IsUnknownMaster reports whether err says that the Sentinels do not know the client's MasterName.
+func IsUnknownMaster(err error) bool {
+	return strings.Contains(err.Error(), noSentinel) && strings.Contains(err.Error(), redis.Nil.Error())
 }
 
 // IsUnconfirmed reports whether err says that too few replicas confirmed a write.
@@ -82,7 +90,7 @@ func connectionRemedy(text string, c *topology.Client) string {
 	advice := find(connectionRemedies, text)
 	if c.UsesSentinels() && timedOut.MatchString(text) {
 		advice = "check the master and each Sentinel; to get past a Sentinel that hangs, " + SentinelSettings +
-			"; if they are far away, raise Config.NodeTimeout"
+			"; if these are set, or the servers are far away, retry or raise Config.NodeTimeout"
 	}
 	client, plain := c.Inner.(*redis.Client)
 	if plain && client.Options().TLSConfig != nil && strings.Contains(text, noConnection) {

@@ -37,6 +37,8 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{topology.Plain, answer("ERR unknown command `WAIT`, with args beginning with: `1`"), "MinReplicas"},
 		{topology.Sentinel, errors.New("no connection within 1s: redis: connection pool timeout"), "ReadTimeout"},
 		{topology.Sentinel, errors.New("no answer within 1s"), "each Sentinel"},
+		{topology.Sentinel, errors.New("no answer within 200ms"), "retry or raise Config.NodeTimeout"},
+		{topology.Plain, &transport.ReplicasError{}, "ReadTimeout, half of which caps WAIT"},
 		{topology.Unknown, answer("NOPERM User app has no permissions to run the 'wait' command"), "SETUSER app +"},
 	} {
 		advice, _ := remedy.Split(remedy.Explain(c.err, &topology.Client{Kind: c.kind}, "job"))

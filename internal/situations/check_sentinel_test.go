@@ -49,3 +49,15 @@ func TestTheTimeoutsThatCheckAdvisesGetPastAHungSentinel(t *testing.T) {
 	_, err := l.WaitForLock(background, "job", time.Minute)
 	require.NoError(t, err)
 }
+
+func TestBehindSentinelCheckAsksForPersistence(t *testing.T) {
+	t.Parallel()
+	d, cfg := startDeployment(t, "Sentinel", false), checkConfig
+	clients := d.clients(t, clientOptions{ReadTimeout: 2 * time.Second})
+	f := requireFindingOf(t, check(t, cfg, clients...), distlock.Risky, "appendonly is no")
+	require.NotContains(t, f.Remedy, "Config.RestartGuard")
+	cfg.RestartGuard = time.Minute
+	requireFindingOf(t, check(t, cfg, clients...), distlock.Advice, "appendonly is no")
+	d.do("CONFIG", "SET", "appendonly", "yes")
+	requireFindingOf(t, check(t, cfg, clients...), distlock.Advice, "appendfsync is everysec")
+}

@@ -169,3 +169,19 @@ func TestCheckFailsIfNoNodeAnswers(t *testing.T) {
 		require.ErrorContains(t, err, s.Addr())
 	}
 }
+
+func TestCheckSaysWhenNoMajorityCanLock(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 3, durable...)
+	clients := redistest.Clients(servers)
+	servers[0].Kill()
+	require.NotContains(t, check(t, checkConfig, clients...)[0].Problem, "could lock")
+	servers[1].Kill()
+	requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "1 of 3 nodes could lock")
+}
+
+func TestCheckSaysThatEachMasterNeedsTheReplicas(t *testing.T) {
+	t.Parallel()
+	findings := check(t, checkConfig, startDeployment(t, "Ring", true).clients(t, clientOptions{})...)
+	require.Contains(t, requireFindingOf(t, findings, distlock.Risky, "a failover").Remedy, "each master needs")
+}

@@ -77,13 +77,16 @@ var printedRemedies = []struct {
 	{distlock.Risky, "a failover forgets", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
 	{distlock.Advice, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
 	{distlock.Unsafe, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
+	{distlock.Unsafe, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
+	{distlock.Risky, "a failover forgets", "; then", faultyTogether(
+		faultyReplicas(1, 0), (*checkedSite).hiddenClient)},
 	{distlock.Risky, "replicas confirmed", "repair the replicas", (*checkedSite).hungReplica},
 	{distlock.Unsafe, "NOPERM", "+wait", faultyTogether(faultyReplicas(1, 1), faultyUser("-wait"))},
 	{distlock.Unsafe, "'wait'", "WAIT: enable it", faultyTogether(faultyReplicas(1, 1), faultyCommand("wait"))},
 	{distlock.Unsafe, "its role is slave", "its master", (*checkedSite).onReplica},
 
 	{distlock.Unsafe, "belongs to a Cluster", "redis.NewClusterClient", (*checkedSite).onClusterNode},
-	{distlock.Risky, "masters cannot be listed", "redis.NewClient", (*checkedSite).noCluster},
+	{distlock.Unsafe, "masters cannot be listed", "redis.NewClient", (*checkedSite).noCluster},
 	{distlock.Unsafe, "1 of 16384 slots", "CLUSTER ADDSLOTS", (*checkedSite).uncoveredSlot},
 	{distlock.Risky, "shard b", "restart that shard", (*checkedSite).deadShard},
 	{distlock.Risky, "no go-redis client", "the go-redis client itself", (*checkedSite).hiddenClient},
