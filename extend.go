@@ -64,7 +64,9 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration, automatic bool) 
 }
 
 // applyExtension applies the result of an extension that was sent at start, and calls the hook.
-func (h *Handle) applyExtension(ctx context.Context, res Result, ttl time.Duration, start clock.Instant, startWall time.Time) error {
+func (h *Handle) applyExtension(
+	ctx context.Context, res Result, ttl time.Duration, start clock.Instant, startWall time.Time,
+) error {
 	validity := h.l.cfg.validity(ttl)
 	err := h.endExtend(ctx, res, start.Add(validity), startWall.Add(validity))
 	if h.l.trace.Extended != nil {

@@ -79,7 +79,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
-		File: "internal/node/request.go", Old: "\t\tr.node.resent.add(r.call.sets) // before", New: "\t\t// before",
+		File: "internal/node/request.go", Old: "\t\tr.node.resent.add(r.call.sets.token) // before", New: "\t\t// before",
 		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
 	},
 	{
@@ -106,7 +106,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",
-		File: "internal/node/acquire.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
+		File: "internal/node/request.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
 		Test: "./internal/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
 	},
 	{

@@ -19,7 +19,8 @@ type acquire struct {
 
 // Acquire asks for the lock. A FencingToken of 0 is no fencing.
 func Acquire(req *distlock.Request) *Call {
-	return &Call{op: newAcquire(req, req.TTL, req.FencingToken), timeout: req.NodeTimeout, sets: req.Token}
+	a := newAcquire(req, req.TTL, req.FencingToken)
+	return &Call{op: a, timeout: req.NodeTimeout, sets: a}
 }
 
 // Repair sets the lock again where it is free, for a holder that a quorum has just confirmed. It does
@@ -29,7 +30,8 @@ func (n *Node) Repair(ctx context.Context, req *distlock.Request) {
 	// A release leaves a tombstone from now on. One that began before has ended the lease.
 	n.resent.add(req.Token)
 	if req.Held() {
-		call := &Call{op: newAcquire(req, req.RepairTTL, -req.FencingToken), timeout: req.NodeTimeout, sets: req.Token}
+		a := newAcquire(req, req.RepairTTL, -req.FencingToken)
+		call := &Call{op: a, timeout: req.NodeTimeout, sets: a}
 		n.Start(ctx, call, func(Reply) {}) // if it fails, the next extension repeats it
 	}
 }
@@ -102,13 +104,4 @@ func (a *acquire) follow(r *Request, reply Reply) Reply {
 		reply = r.do(a)
 	}
 	return r.confirm(reply, written{value: a.token})
-}
-
-// finish cleans up a grant that comes after its token was given up. The tombstone may have expired
-// while the request waited for a connection.
-func (a *acquire) finish(r *Request, reply Reply) Reply {
-	if reply.Outcome == distlock.Granted && reply.Latency > r.call.timeout && r.node.hasGivenUp(a.token) {
-		r.node.Abandon(r.ctx, a.key, a.token, a.ttl)
-	}
-	return reply
 }

@@ -11,7 +11,7 @@ import (
 type Call struct {
 	op      operation
 	timeout time.Duration
-	sets    string // the token that it may set the key for, or ""
+	sets    *acquire // the lock that it may set, or nil
 
 	// Wanted, if not nil, reports whether to send another copy of a request that got no answer. It
 	// must return false once the lock may have been released.

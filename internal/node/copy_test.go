@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -151,6 +152,30 @@ func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
 	r := n.Do(background, node.Acquire(req))
 	requireGranted(t, r)
 	require.True(t, r.Resent)
+}
+
+// The first copy is held up until the lock has been released and its tombstone has expired.
+func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
+	var held atomic.Bool
+	proceed := make(chan struct{})
+	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+		if redistest.IsScript(request) && !held.Swap(true) {
+			<-proceed
+		}
+		return forward(request)
+	})
+	n := newNode(t, closing(t, redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})))
+	req := request("mine")
+	req.TTL, req.NodeTimeout = 3*time.Second, 2*time.Second
+	requireGranted(t, n.Do(background, node.Acquire(req)))
+	require.NoError(t, n.Do(background, node.Release(req)).Err)
+	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, "mine")) == int64(0) })
+	close(proceed)
+	awaitTombstone(server, key, "mine")
+	require.Nil(t, server.Do("GET", key))
 }
 
 // fillPools leaves n idle connections in the client's pool and in its pool for pipelines.

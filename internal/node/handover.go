@@ -17,10 +17,11 @@ type handOver struct {
 // for replicas, so a Locker with MinReplicas releases and acquires separately.
 func HandOver(req *distlock.Request) *Call {
 	next := req.Successor
+	a := newAcquire(next, next.TTL, next.FencingToken)
 	return &Call{
-		op:      &handOver{newRelease(req), newAcquire(next, next.TTL, next.FencingToken)},
+		op:      &handOver{newRelease(req), a},
 		timeout: max(req.NodeTimeout, next.NodeTimeout), // the release keeps its own, however short the successor's is
-		sets:    next.Token,
+		sets:    a,
 	}
 }
 
@@ -59,5 +60,5 @@ func (h *handOver) finish(r *Request, reply Reply) Reply {
 	}
 	released.Resent, released.Latency = reply.Resent, reply.Latency
 	reply.Released = new(h.release.finish(r, released))
-	return h.acquire.finish(r, reply)
+	return reply
 }

@@ -60,6 +60,9 @@ func (*release) parse(_ *Node, answer any) Reply {
 func (*release) split(r *Request, e scripts.Eval) (any, error) { return r.run(e.OnFirstKey()) }
 
 func (l *release) finish(r *Request, reply Reply) Reply {
+	if r.node.resent.has(l.token) {
+		r.node.Disown(l.token) // a copy of its acquisition may still come
+	}
 	switch {
 	case l.isCleanup:
 	case reply.Outcome == distlock.Unreachable:

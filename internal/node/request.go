@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -43,8 +44,8 @@ func (r *Request) storedKey(i int) string { return fmt.Sprintf("%s", r.words[i])
 
 // Resending implements [transport.Receiver].
 func (r *Request) Resending() bool {
-	if r.call.sets != "" {
-		r.node.resent.add(r.call.sets) // before Wanted: a release that comes after it finds the token
+	if r.call.sets != nil {
+		r.node.resent.add(r.call.sets.token) // before Wanted: a release that comes after it finds the token
 	}
 	return r.call.Wanted == nil || r.call.Wanted()
 }
@@ -52,13 +53,28 @@ func (r *Request) Resending() bool {
 // Receive implements [transport.Receiver], for the first step.
 func (r *Request) Receive(res transport.Result) {
 	r.resent, r.words = res.Resent, res.Words
-	if !res.Sent && r.call.sets != "" {
-		r.node.unsent.add(r.call.sets)
+	if !res.Sent && r.call.sets != nil {
+		r.node.unsent.add(r.call.sets.token)
 	}
 	if r.mustSplit(r.call.op, res.Err) {
 		go func() { r.conclude(r.interpret(r.call.op, res)) }()
 	} else {
 		r.conclude(r.interpret(r.call.op, res))
+	}
+}
+
+// RanAgain implements [transport.Receiver].
+func (r *Request) RanAgain() {
+	if a := r.call.sets; a != nil && time.Since(r.began) > a.ttl { // until then, a tombstone refuses it
+		r.cleanUpLateGrant()
+	}
+}
+
+// cleanUpLateGrant releases a lock that was set after its token had been given up. The tombstone may
+// have expired while the request waited for a connection.
+func (r *Request) cleanUpLateGrant() {
+	if a := r.call.sets; a != nil && time.Since(r.began) > r.call.timeout && r.node.hasGivenUp(a.token) {
+		r.node.Abandon(r.ctx, a.key, a.token, a.ttl)
 	}
 }
 
@@ -72,12 +88,15 @@ func (r *Request) conclude(reply Reply) {
 }
 
 func (r *Request) deliver(reply Reply) {
+	if reply.Outcome == distlock.Granted {
+		r.cleanUpLateGrant()
+	}
 	r.answer(r.finish(reply, r.resent))
 	r.answered.Store(true) // not before: Wait would end without the reply
 }
 
 func (r *Request) finish(reply Reply, resent bool) Reply {
-	reply.MaySet = r.call.sets != "" && (reply.MaySet || resent)
+	reply.MaySet = r.call.sets != nil && (reply.MaySet || resent)
 	reply.Resent, reply.HeldAlready = resent, reply.HeldAlready && !resent
 	reply.Latency = time.Since(r.began)
 	if f, is := r.call.op.(finisher); is {

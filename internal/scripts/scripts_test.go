@@ -21,7 +21,8 @@ import (
 // the keys must be as the scenario says, and no key may have lost its expiry.
 func TestScripts(t *testing.T) {
 	scenarios := slices.Concat(
-		acquireScenarios, counterScenarios, longTTLScenarios(), guardScenarios, acceptScenarios, extendScenarios, confirmScenarios,
+		acquireScenarios, counterScenarios, longTTLScenarios(), guardScenarios, acceptScenarios, extendScenarios,
+		confirmScenarios,
 		releaseScenarios, notifyScenarios, handOverScenarios, enqueueScenarios, inspectScenarios, oneKeyScenarios,
 		completeScenarios,
 	)

@@ -81,11 +81,13 @@ func rightsSetups(t *testing.T) map[string]wrongSetup {
 	locked := redistest.Start(t, "--requirepass", "right")
 	noScripts := redistest.Start(t, "--rename-command", "EVAL", "", "--rename-command", "EVALSHA", "")
 	return map[string]wrongSetup{
-		"wrong password":       {cause: "WRONGPASS", remedy: "check Username and Password", options: redis.Options{Addr: locked.Addr(), Password: "wrong"}},
-		"no password":          {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
-		"no such user":         {cause: "WRONGPASS", remedy: "ACL LIST", options: as("nobody")},
-		"a command is missing": {cause: "command", remedy: "ACL SETUSER no-command +evalsha +eval +get", options: as("no-command")},
-		"scripts are missing":  {cause: "NOPERM", remedy: "ACL SETUSER no-scripts", options: as("no-scripts")},
+		"wrong password": {cause: "WRONGPASS", remedy: "check Username and Password", options: redis.Options{Addr: locked.Addr(), Password: "wrong"}},
+		"no password":    {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
+		"no such user":   {cause: "WRONGPASS", remedy: "ACL LIST", options: as("nobody")},
+		"a command is missing": {
+			cause: "command", remedy: "ACL SETUSER no-command +evalsha +eval +get", options: as("no-command"),
+		},
+		"scripts are missing": {cause: "NOPERM", remedy: "ACL SETUSER no-scripts", options: as("no-scripts")},
 		"the keys beside the lock are missing": {
 			cause: "NOPERM", remedy: "'~myapp:*' '~{myapp:*'", options: as("own-prefix"), cfg: distlock.Config{KeyPrefix: "myapp:"},
 		},

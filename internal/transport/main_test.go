@@ -87,6 +87,8 @@ type call struct {
 
 func (*call) Resending() bool { return true }
 
+func (*call) RanAgain() {}
+
 func (c *call) Receive(res transport.Result) {
 	c.result <- res
 	close(c.result) // a second result panics

@@ -50,6 +50,9 @@ type Receiver interface {
 
 	// Receive is called exactly once, also after GiveUp.
 	Receive(Result)
+
+	// RanAgain is called for each copy that the server answers after the one that gave the result.
+	RanAgain()
 }
 
 // A Result is the outcome of a request.
@@ -176,5 +179,7 @@ func (r *Request) finish(res Result) {
 	r.mu.Unlock()
 	if decides {
 		r.Receiver.Receive(res)
+	} else if res.Err == nil {
+		r.Receiver.RanAgain()
 	}
 }

@@ -42,7 +42,7 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 
 func TestANodeIsNamedByItsAddress(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "127.0.0.1:1", node.New(closing(t, redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"})), 0, distlock.Config{}).Vote(node.Reply{}).Node)
+	require.Equal(t, "127.0.0.1:1", newNode(t, closing(t, redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}))).Name())
 	require.Equal(t, "node 3", node.New(newRing(t), 2, distlock.Config{}).Vote(node.Reply{}).Node)
 }
 
