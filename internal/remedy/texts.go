@@ -77,7 +77,8 @@ var connectionRemedies = []remedy{
 	{"permission denied", "this user may not use the server's socket: see unixsocketperm"},
 	{
 		"connection pool",
-		"the program itself uses all connections of the client: raise its PoolSize and MaxActiveConns",
+		"the program uses all connections of the client, or the server hangs: if it answers, raise " +
+			"PoolSize and MaxActiveConns",
 	},
 	{"ring shards are down", "no server listens at the addresses of the Ring: start them"},
 	{"which has this key, is down", "restart that shard: its keys cannot be locked elsewhere"},

@@ -81,9 +81,12 @@ func rightsSetups(t *testing.T) map[string]wrongSetup {
 	locked := redistest.Start(t, "--requirepass", "right")
 	noScripts := redistest.Start(t, "--rename-command", "EVAL", "", "--rename-command", "EVALSHA", "")
 	return map[string]wrongSetup{
-		"wrong password": {cause: "WRONGPASS", remedy: "check Username and Password", options: redis.Options{Addr: locked.Addr(), Password: "wrong"}},
-		"no password":    {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
-		"no such user":   {cause: "WRONGPASS", remedy: "ACL LIST", options: as("nobody")},
+		"wrong password": {
+			cause: "WRONGPASS", remedy: "check Username and Password",
+			options: redis.Options{Addr: locked.Addr(), Password: "wrong"},
+		},
+		"no password":  {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
+		"no such user": {cause: "WRONGPASS", remedy: "ACL LIST", options: as("nobody")},
 		"a command is missing": {
 			cause: "command", remedy: "ACL SETUSER no-command +evalsha +eval +get", options: as("no-command"),
 		},
@@ -182,7 +185,7 @@ func connectionSetups(t *testing.T) map[string]wrongSetup {
 func TestAClientWithoutAFreeConnectionNamesItsPool(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	client := redis.NewClient(&redis.Options{Addr: server.Addr(), PoolSize: 1, PipelinePoolSize: 1})
+	client := redis.NewClient(&redis.Options{Addr: server.Addr(), PoolSize: 1, PipelinePoolSize: 1, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
 	var blocked sync.WaitGroup
 	blocked.Go(func() { client.BLPop(background, time.Minute, "jobs") })
@@ -194,9 +197,6 @@ func TestAClientWithoutAFreeConnectionNamesItsPool(t *testing.T) {
 	server.Await(func() bool { return strings.Count(server.Do("CLIENT", "LIST").(string), "cmd=blpop") == 2 })
 	l := newLocker(t, distlock.Config{}, client)
 	_, err := l.TryAcquire(background, "job")
-	for end := time.Now().Add(testTimeout); err != nil && !strings.Contains(err.Error(), "PoolSize") && time.Now().Before(end); {
-		_, err = l.TryAcquire(background, "job") // this process was paused
-	}
 	require.ErrorContains(t, err, server.Addr())
 	require.ErrorContains(t, err, "PoolSize")
 }

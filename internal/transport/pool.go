@@ -30,8 +30,7 @@ func (q *queue) idleConnections() (idle int, room bool) {
 	}
 	stats := q.server.PoolStats()
 	if own := stats.PipelineStats; own != nil && q.sender.pipelines {
-		size := cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize)
-		return int(own.IdleConns), int(own.TotalConns) < size
+		return int(own.IdleConns), int(own.TotalConns) < q.pipelinePoolSize()
 	}
 	return int(stats.IdleConns), int(stats.TotalConns) < q.poolSize()
 }
@@ -60,12 +59,20 @@ func (q *queue) poolSize() int {
 	return o.PoolSize
 }
 
-// poolIsFull reports whether requests need the main pool, and all its connections are in use.
+func (q *queue) pipelinePoolSize() int {
+	return cmp.Or(q.server.Options().PipelinePoolSize, redis.DefaultPipelinePoolSize)
+}
+
+// poolIsFull reports whether all connections that a request could get are in use. A pipeline takes
+// one of the main pool if its own pool is full.
 func (q *queue) poolIsFull() bool {
 	if q.server == nil {
 		return false
 	}
 	stats := q.server.PoolStats()
-	hasOwnPool := q.sender.pipelines && stats.PipelineStats != nil
-	return !hasOwnPool && int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
+	own := stats.PipelineStats
+	if own != nil && q.sender.pipelines && int(own.TotalConns-own.IdleConns) < q.pipelinePoolSize() {
+		return false
+	}
+	return int(stats.TotalConns-stats.IdleConns) >= q.poolSize()
 }
