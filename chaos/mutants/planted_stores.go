@@ -19,8 +19,13 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "silence-counts-as-a-refusal", Breaks: "I12",
-		File: "redlock/call.go", Old: "return unreachable", New: "return no",
+		File: "redlock/quorum.go", Old: "final.got[unreachable] +=", New: "final.got[no] +=",
 		Test: "./redlock TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey/three_nodes",
+	},
+	{
+		Name: "error-counts-as-a-refusal", Breaks: "I12",
+		File: "redlock/call.go", Old: "return unreachable", New: "return no",
+		Test: "./redlock TestS27ErrorsOfNodesAreNamedAndAreNotOwners/OOM",
 	},
 	{
 		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
@@ -97,7 +102,7 @@ var inStores = []Mutant{
 	{
 		Name: "unconfirmed-write-counts", Breaks: "I1, one owner",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
-		Test: "./internal/situations TestMinReplicasKeepsOneOwnerInFailovers",
+		Test: "./internal/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
 	},
 	{
 		Name: "own-leftover-is-an-owner", Breaks: "I12",

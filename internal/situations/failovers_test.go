@@ -21,8 +21,14 @@ import (
 	"github.com/lilith/distlock/internal/redistest"
 )
 
-// failoverTimeout allows for several elections without a winner.
-const failoverTimeout = time.Minute
+const (
+	failoverTimeout     = time.Minute // allows for several elections without a winner
+	failoverNodeTimeout = 500 * time.Millisecond
+
+	// A Cluster node starts a new election only four seconds after its last one. Before that, it may
+	// promote itself with the old votes and epoch, and be demoted at once. The pair takes turns.
+	betweenElections = 2 * time.Second
+)
 
 // A replicaPair is a master and its only replica, under Sentinels or in a Cluster.
 type replicaPair struct {
@@ -52,6 +58,17 @@ func (p *replicaPair) promoted() bool {
 	return p.replica.Reports("replication", "role:master") && p.sentinels.Agree(p.replica)
 }
 
+// logOnFailure tells a fault of the servers from one of the locks.
+func (p *replicaPair) logOnFailure(t *testing.T) {
+	if !t.Failed() {
+		return
+	}
+	for _, s := range []*redistest.Server{p.master, p.replica} {
+		c := s.Client()
+		t.Log(s.Addr(), c.Info(background, "replication"), c.ClusterNodes(background))
+	}
+}
+
 // switchOver exchanges the roles as an operator does. With force, a Cluster does not pause its master.
 func (p *replicaPair) switchOver(t *testing.T, force bool) {
 	server, command := p.replica, []any{"CLUSTER", "FAILOVER"}
@@ -78,7 +95,7 @@ func (p *replicaPair) switchOver(t *testing.T, force bool) {
 func (p *replicaPair) crash(t *testing.T, lag bool) {
 	if lag {
 		defer p.replica.CutReplication(p.master)()
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(3 * failoverNodeTimeout) // so that WAIT answers
 	}
 	p.master.Kill()
 	require.Eventually(t, p.promoted, failoverTimeout, 50*time.Millisecond, "the promotion")
@@ -208,12 +225,16 @@ func TestMinReplicasKeepsOneOwnerInFailovers(t *testing.T) {
 		connect := func(noPipelining bool) *distlock.Locker {
 			return newLocker(t, distlock.Config{
 				MinReplicas: 1, NoPipelining: noPipelining,
-				TTL: 3 * time.Second, NodeTimeout: 500 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond,
+				TTL: 3 * time.Second, NodeTimeout: failoverNodeTimeout, MaxRetryDelay: 200 * time.Millisecond,
 			}, p.connect())
 		}
+		t.Cleanup(func() { p.logOnFailure(t) })
 		var g ledger
 		awaitProgress := g.startLoad(t, connect(false), connect(false), connect(true))
 		for round := 1; round <= rounds; round++ {
+			if round > 1 && name == "Cluster planned" {
+				time.Sleep(betweenElections)
+			}
 			awaitProgress(fmt.Sprint("before failover ", round))
 			began := time.Now()
 			if cause == "planned" {
