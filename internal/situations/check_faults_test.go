@@ -1,7 +1,10 @@
 package situations_test
 
 import (
+	"crypto/tls"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -42,6 +45,58 @@ func (s *checkedSite) withoutPublish() (mend func()) {
 func (s *checkedSite) wrongPassword() (mend func()) {
 	s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), Username: "nobody", Password: "wrong"}))
 	return s.useServer
+}
+
+func (s *checkedSite) noPassword() (mend func()) {
+	s.server.Do("CONFIG", "SET", "requirepass", "secret")
+	return func() { s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), Password: "secret"})) }
+}
+
+func (s *checkedSite) missingDatabase() (mend func()) {
+	s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), DB: 99}))
+	return s.useServer
+}
+
+func (s *checkedSite) needlessTLS() (mend func()) {
+	s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}}))
+	return s.useServer
+}
+
+func (s *checkedSite) stopped() (mend func()) {
+	s.server.Kill()
+	return s.server.Restart
+}
+
+func (s *checkedSite) tooManyClients() (mend func()) {
+	admin := s.server.Client()
+	require.NoError(s.t, admin.ConfigSet(background, "maxclients", "1").Err())
+	return func() { require.NoError(s.t, admin.ConfigSet(background, "maxclients", "100").Err()) }
+}
+
+// failedSnapshot puts a directory where the server wants its snapshot.
+func (s *checkedSite) failedSnapshot() (mend func()) {
+	config, err := s.server.Client().ConfigGet(background, "d*").Result()
+	require.NoError(s.t, err)
+	snapshot := filepath.Join(config["dir"], config["dbfilename"])
+	require.NoError(s.t, os.Mkdir(snapshot, 0o700))
+	s.server.Do("CONFIG", "SET", "save", "3600 1")
+	s.server.Do("BGSAVE")
+	s.server.Await(func() bool { return s.server.Reports("persistence", "rdb_last_bgsave_status:err") })
+	return func() {
+		require.NoError(s.t, os.Remove(snapshot))
+		s.server.Do("SAVE")
+	}
+}
+
+func (s *checkedSite) endlessScript() (mend func()) {
+	s.server.Do("CONFIG", "SET", "lua-time-limit", 10)
+	other := closedAfterCheck(s.t, redis.NewClient(&redis.Options{Addr: s.server.Addr(), ReadTimeout: -1}))
+	ended := inBackground(func() error { return other.Eval(background, "while true do end", nil).Err() })
+	s.server.Await(func() bool { return redis.HasErrorPrefix(s.server.Try("GET", "job"), "BUSY") })
+	return func() {
+		s.server.Do("SCRIPT", "KILL")
+		require.ErrorContains(s.t, <-ended, "killed")
+	}
 }
 
 func (s *checkedSite) hungReplica() (mend func()) {

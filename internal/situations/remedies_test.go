@@ -2,6 +2,7 @@ package situations_test
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"regexp"
 	"strings"
@@ -38,7 +39,10 @@ var printedRemedies = []struct {
 	{distlock.Risky, "appendonly is no", "Config.RestartGuard", (*checkedSite).unguarded},
 	{distlock.Risky, "is everysec", "appendfsync to always", faultySetting("appendfsync", "everysec", "always")},
 	{distlock.Risky, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
-	{distlock.Risky, "NOREPLICAS", "lower min-replicas-to-write", faultyAnswer("evalsha", "-NOREPLICAS too few\r\n")},
+	{distlock.Risky, "NOREPLICAS", "lower min-replicas-to-write", faultySetting("min-replicas-to-write", "1", "0")},
+	{distlock.Risky, "MISCONF", "cannot write to its disk", (*checkedSite).failedSnapshot},
+	{distlock.Risky, "BUSY", "SCRIPT KILL", (*checkedSite).endlessScript},
+	{distlock.Risky, "LOADING", "wait", faultyAnswer("evalsha", "-LOADING the dataset\r\n")},
 	{distlock.Risky, "a round trip takes", "raise Config.NodeTimeout", (*checkedSite).distant},
 	{distlock.Risky, "behind this", "NTP", faultyAnswer("time", redistest.Array("1600000000", "0"))},
 	{distlock.Unsafe, "version is 4.", "upgrade to 5", faultyInfo("redis_version", "4.0.14")},
@@ -73,6 +77,14 @@ var printedRemedies = []struct {
 	{distlock.Advice, "settings cannot be read", "grant +info", faultyUser("-info")},
 	{distlock.Advice, "appendfsync cannot be read", "grant +config|get", faultyUser("-config")},
 	{distlock.Unsafe, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
+	{distlock.Unsafe, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
+	{distlock.Unsafe, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
+
+	{distlock.Risky, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
+	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(&tls.Config{MinVersion: tls.VersionTLS12}))},
+	{distlock.Risky, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
+	{distlock.Risky, "connection refused", "start it", besideSoundNodes((*checkedSite).stopped)},
+	{distlock.Risky, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
 	{distlock.Risky, "a failover forgets", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
 	{distlock.Advice, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
@@ -212,5 +224,24 @@ func faultyTwin(host string, db int) siteFault {
 		addr := strings.Replace(s.clients[0].(*redis.Client).Options().Addr, "127.0.0.1", host, 1)
 		s.clients = append(s.clients, closedAfterCheck(s.t, redis.NewClient(&redis.Options{Addr: addr, DB: db})))
 		return func() { s.clients = s.clients[:1] }
+	}
+}
+
+// besideSoundNodes makes the faulty node one of three. Check has findings only if a node answers.
+func besideSoundNodes(fault siteFault) siteFault {
+	return func(s *checkedSite) func() {
+		mend := fault(s)
+		s.addNode()
+		s.addNode()
+		return func() { s.clients = s.clients[:1]; mend() }
+	}
+}
+
+// faultyTLS puts the server behind TLS, and gives the client the wrong settings.
+func faultyTLS(wrong *tls.Config) siteFault {
+	return func(s *checkedSite) func() {
+		addr, right := redistest.NewTLS(s.t, s.server.Addr())
+		s.use(redis.NewClient(&redis.Options{Addr: addr, TLSConfig: wrong}))
+		return func() { s.use(redis.NewClient(&redis.Options{Addr: addr, TLSConfig: right})) }
 	}
 }
