@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -208,4 +209,24 @@ func TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp(t *testing.T) {
 	n.Disown("old")
 	requireGranted(t, n.Do(background, node.Acquire(request("new"))))
 	require.Equal(t, "new", server.Do("GET", key))
+}
+
+// In their order, the leftovers of the hung master would take more than a minute.
+func TestCleanUpDoesNotWaitBehindAHungMaster(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 2, 0, "--cluster-node-timeout", "60000")
+	healthy, hung := cluster.Nodes[0], cluster.Nodes[1]
+	cluster.StartMove("hung", healthy, hung).Finish()
+	n := newNode(t, cluster.Client(t))
+	requireGranted(t, n.Do(background, node.Acquire(request("token"))))
+
+	hung.Freeze()
+	defer hung.Thaw()
+	for i := range 8000 {
+		n.Abandon(background, "{hung}", strconv.Itoa(i), time.Hour)
+	}
+	healthy.Do("PEXPIRE", key, time.Hour.Milliseconds())
+	n.Abandon(background, key, "token", time.Hour)
+	healthy.Await(func() bool { return healthy.Do("EXISTS", key) == int64(0) })
 }

@@ -3,6 +3,7 @@ package situations_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +90,21 @@ func testReleaseWithoutReplicas(t *testing.T, d *deployment) {
 	}
 	thaw()
 	require.NoError(t, <-waiter)
+}
+
+func TestALeaseOutlivesAReplicaThatLagsBehindNodeTimeout(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	master := redistest.Start(t, "--repl-diskless-sync-delay", "0")
+	replication := redistest.NewProxy(t, master.Addr())
+	host, port, _ := strings.Cut(replication.Addr(), ":")
+	redistest.Start(t, "--replicaof", host, port)
+	master.AwaitReplica()
+
+	cfg := distlock.Config{TTL: 9 * time.Second, NodeTimeout: 60 * time.Millisecond, MinReplicas: 1}
+	h := mustLock(t, newLocker(t, cfg, master.Client()), "export", distlock.WithAutoExtend())
+	replication.Delay(5 * cfg.NodeTimeout)
+	requireRenewal(t, h)
 }
 
 // WAIT has no key, so it does not follow a redirect. Only the replica of the master that executed

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 // An outage breaks each connection that sends a request about leftoverKey.
@@ -86,4 +89,28 @@ func testOwnLeftover(t *testing.T, d *deployment, failed string) {
 
 	require.NoError(t, whenAvailable(func() error { return second(l.TryAcquire(background, leftoverKey)) }))
 	require.ErrorIs(t, tryOnce(l, leftoverKey), distlock.ErrHeld, "a lease of the same Locker is no leftover")
+}
+
+// The servers execute the first attempts after their callers have given up. The test is not
+// parallel because it keeps the processors busy.
+func TestABurstAfterAPauseMeetsNoOwner(t *testing.T) {
+	redistest.Slow(t)
+	d := startDeployment(t, "redlock", false)
+	l := d.locker(t, distlock.Config{TTL: time.Hour}, clientOptions{})
+	mustLock(t, l, "warm-up") // the servers cache the script
+	thaw := freeze(t, d.masters...)
+	var firstAttempts sync.WaitGroup
+	var calls errgroup.Group
+	for i := range 1000 {
+		firstAttempts.Add(1)
+		calls.Go(func() error {
+			attempt := func() error { return second(l.TryAcquire(background, fmt.Sprint("order:", i))) }
+			_ = attempt()
+			firstAttempts.Done()
+			return whenAvailable(attempt)
+		})
+	}
+	firstAttempts.Wait()
+	thaw()
+	require.NoError(t, calls.Wait())
 }

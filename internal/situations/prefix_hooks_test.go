@@ -66,6 +66,20 @@ func TestEachOperationWorksBehindAPrefixHook(t *testing.T) {
 	})
 }
 
+// The request that waits for replicas bypasses the hooks of a Cluster or a Ring.
+func TestMinReplicasWorksBehindAPrefixHook(t *testing.T) {
+	inParallel(t, []string{"plain", "Cluster", "Ring"}, func(t *testing.T, kind string) {
+		d, cfg := startDeployment(t, kind, true), replicatedConfig(5*time.Second)
+		hook := &prefixHook{prefix: func(context.Context) string { return "{staging}:" }}
+		requireEachOperation(t, d, cfg, hook)
+
+		h := mustLock(t, d.locker(t, cfg, clientOptions{}, hook), "long job")
+		const period = 20 * time.Millisecond
+		time.Sleep(2 * period) // then only a companion key has the success
+		require.NoError(t, h.Complete(background, period))
+	})
+}
+
 // AutoPipeliners are left out because they merge the requests of several callers themselves.
 func TestNoPipeliningGivesHooksEachCallersContext(t *testing.T) {
 	type tenantKey struct{}
