@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -29,7 +30,8 @@ import (
 // and it is unknown whether it has succeeded elsewhere.
 //
 // Only ctx bounds the wait, also while too few nodes answer. [ErrRejected], [ErrInvalidArgument]
-// and [ErrClosed] end it as they end [Locker.Lead]. Config.MaxRetries does not matter.
+// and [ErrClosed] end it as they end [Locker.Lead], except that a record of success that cannot be
+// read for another reason than a refused login ends it at once. Config.MaxRetries does not matter.
 func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn func(ctx context.Context) error, opts ...Option) (ran bool, err error) {
 	called := clock.Now()
 	if fn == nil {
@@ -39,7 +41,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 		return false, err
 	}
 	opts = append(renewing(opts), outlastingRejections(), func(t *terms) { t.once = true })
-	for lockedOut := false; ; {
+	for {
 		h, err := l.acquire(ctx, key, math.MaxInt, opts)
 		if errors.Is(err, ErrCompleted) {
 			return false, nil
@@ -51,11 +53,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 		if err == nil && !succeeded {
 			return true, h.run(ctx, fn, func(succeeded bool) error { return h.endOnce(ctx, succeeded, period) })
 		}
-		released := h.Release(ctx) // if that fails, the key expires
-		if !lockedOut && errors.Is(err, ErrRejected) && errors.Is(released, ErrRejected) {
-			lockedOut = true // not the record is at fault, but the login: the next acquisition waits for it
-			continue
-		}
+		_ = h.Release(ctx) // if that fails, the key expires
 		if succeeded || !errors.Is(err, ErrLost) {
 			return false, err
 		}
@@ -83,11 +81,14 @@ func (l *Locker) checkPeriod(period time.Duration) error {
 // No run has succeeded if a majority of the nodes still has this lease and knows of no success since
 // then: a majority that records one shares a node with it.
 func (h *Handle) succeededSince(ctx context.Context, since clock.Instant) (bool, error) {
+	logins := rejections{accepted: true}
 	for retries := 0; ; retries++ {
 		res := h.l.store.Inspect(ctx, Request{
 			Key: h.redisKey, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), OwnerOnly: retries == 0, NeedsSuccess: true,
 			OnVote: h.l.onVote(ctx, h.key, h.token, "inspect", 0),
 		})
+		logins.note(res.Verdict)
+		mayRotate := slices.ContainsFunc(res.Votes, refusesLogin) && !logins.areFinal()
 		switch ended := ctx.Err() != nil; { // read once, so that the cases agree
 		// The answer may be late, so the time counts until now. A success just before the call may count, too.
 		case res.Succeeded > 0 && res.Succeeded < clock.Since(since):
@@ -96,7 +97,7 @@ func (h *Handle) succeededSince(ctx context.Context, since clock.Instant) (bool,
 			return false, h.Err()
 		case res.Verdict == Agreed && (retries > 0 || ended): // Once tries again, so not without a pause
 			return false, h.invalid("inspect", ErrLost, res.Votes)
-		case res.Verdict == Rejected || ended:
+		case res.Verdict == Rejected && !mayRotate || ended:
 			return false, &OperationError{
 				Key: h.key, Op: "inspect", Votes: res.Votes, verdict: res.Verdict.err(), context: contextErrors(ctx),
 			}

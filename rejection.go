@@ -1,6 +1,7 @@
 package distlock
 
 import (
+	"errors"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -14,8 +15,8 @@ const rejectionGrace = time.Minute
 // goroutine, and to the queue while the call sleeps there.
 type rejections struct {
 	accepted bool          // the nodes have accepted a request of this call
-	since    clock.Instant // the first rejection after the last request that they accepted; 0 if none
-	lasted   time.Duration // from since to the last rejection
+	last     clock.Instant // of the latest attempt if it was rejected, and otherwise 0
+	lasted   time.Duration // the rejections since the last accepted request, without outages between them
 }
 
 // outlastingRejections returns the option that one call gives to all of its acquisitions.
@@ -26,16 +27,27 @@ func outlastingRejections() Option {
 
 // note records the verdict of an attempt. r may be nil.
 func (r *rejections) note(v Verdict) {
-	switch {
-	case r == nil || v == Unanswered:
-	case v != Rejected:
-		*r = rejections{accepted: true}
-	case r.since == 0:
-		r.since = clock.Now()
+	if r == nil {
+		return
+	}
+	if r.last != 0 {
+		r.lasted += clock.Since(r.last)
+	}
+	switch v {
+	case Rejected:
+		r.last = clock.Now()
+	case Unanswered:
+		r.last = 0
 	default:
-		r.lasted = clock.Since(r.since)
+		*r = rejections{accepted: true}
 	}
 }
 
 // areFinal reports whether a rejection ends the call. r may be nil.
 func (r *rejections) areFinal() bool { return r == nil || !r.accepted || r.lasted >= rejectionGrace }
+
+// refusesLogin reports whether the node has rejected the client's credentials, and not its request.
+func refusesLogin(v Vote) bool {
+	var login interface{ RefusedLogin() }
+	return errors.As(v.Err, &login)
+}

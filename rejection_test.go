@@ -43,17 +43,47 @@ func TestLeadAndOnceOutlastAMinuteOfRejectionsOnceAccepted(t *testing.T) {
 	}
 }
 
-func TestOnceOutlastsRejectionsThatBeginWithItsLease(t *testing.T) {
+func TestAnOutageDoesNotCountAsRejections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
-		for _, op := range []string{"inspect", "release"} {
-			store.setVerdict(op, distlock.Rejected)
-			time.AfterFunc(3*time.Second, func() { store.setVerdict(op, distlock.Agreed) })
+		store.lockAsOther("k", time.Hour)
+		for after, verdict := range map[time.Duration]distlock.Verdict{
+			10 * time.Second: distlock.Rejected, 40 * time.Second: distlock.Unanswered, 200 * time.Second: distlock.Rejected,
+		} {
+			time.AfterFunc(after, func() { store.setVerdict("acquire", verdict) })
 		}
-		ran, err := l.Once(background, "k", time.Hour, func(context.Context) error { return nil })
-		require.NoError(t, err)
-		require.True(t, ran)
+		began := time.Now()
+		require.ErrorIs(t, l.Lead(background, "k", func(context.Context) error { return nil }), distlock.ErrRejected)
+		require.InDelta(t, 230, time.Since(began).Seconds(), 8)
 	})
+}
+
+// rejectsInspections is a Store whose node answers each inspection with err.
+type rejectsInspections struct {
+	*fakeStore
+	err error
+}
+
+func (s rejectsInspections) Inspect(context.Context, distlock.Request) distlock.Result {
+	return distlock.Result{Verdict: distlock.Rejected, Votes: []distlock.Vote{{Outcome: distlock.Unreachable, Err: s.err}}}
+}
+
+type refusedLogin struct{ serverError }
+
+func (refusedLogin) RefusedLogin() {}
+
+func TestOnceThatHasTheLockOutlastsOnlyRefusedLogins(t *testing.T) {
+	for answer, seconds := range map[error]float64{refusedLogin{"WRONGPASS"}: 60, serverError("WRONGTYPE"): 0} {
+		synctest.Test(t, func(t *testing.T) {
+			l, err := distlock.New(rejectsInspections{newFakeStore(), answer}, distlock.Config{})
+			require.NoError(t, err)
+			began := time.Now()
+			ran, err := l.Once(background, "k", time.Hour, succeed)
+			require.ErrorIs(t, err, distlock.ErrRejected)
+			require.False(t, ran)
+			require.InDelta(t, seconds, time.Since(began).Seconds(), 4)
+		})
+	}
 }
 
 func TestOnceRepeatsTheRecordOfASuccessThatIsRejected(t *testing.T) {

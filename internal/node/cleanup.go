@@ -150,7 +150,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 		op := newRelease(&distlock.Request{Key: l.key, Token: l.token, TTL: l.ttl, Abandon: true, Wake: true})
 		op.isCleanup = true
 		requests[i] = c.n.Start(l.ctx, &Call{op: op, timeout: cleanupTimeout}, func(r Reply) {
-			hopeless := r.Rejected && !redis.IsAuthError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
+			hopeless := r.Rejected && !isLoginError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
 			settled[i].Store(r.Outcome != distlock.Unreachable || hopeless)
 			if answers.Add(1) == int64(len(batch)) {
 				close(done)

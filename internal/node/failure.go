@@ -14,8 +14,24 @@ import (
 
 // failed returns the reply to a request for key that ended with err.
 func (n *Node) failed(err error, key string) Reply {
-	return Reply{Rejected: n.isPermanent(err), Err: remedy.Explain(err, n.client, key)}
+	reply := Reply{Rejected: n.isPermanent(err), Err: remedy.Explain(err, n.client, key)}
+	if isLoginError(err) {
+		reply.Err = loginError{reply.Err}
+	}
+	return reply
 }
+
+func isLoginError(err error) bool {
+	return redis.IsAuthError(err) || redis.HasErrorPrefix(err, "invalid password") // Redis 5
+}
+
+// A loginError may end when a password has rotated.
+type loginError struct{ error }
+
+// RefusedLogin marks the error for the root package, which does not import go-redis.
+func (loginError) RefusedLogin() {}
+
+func (e loginError) Unwrap() error { return e.error }
 
 // transientCodes has the errors of Redis that end without a change of the server, the client's settings
 // or the key (redis.io; src/server.c, createSharedObjects).

@@ -2,6 +2,7 @@ package situations_test
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 func TestALoginMayTakeLongerThanNodeTimeout(t *testing.T) {
@@ -57,5 +60,24 @@ func TestACandidateOutlivesAPasswordRotation(t *testing.T) {
 		password.Store("new")
 		require.NoError(t, leader.Release(ctx))
 		require.NoError(t, <-result)
+	})
+}
+
+// During a rotation, open connections work and new ones are refused, so any request may fail alone.
+func TestOnceOutlivesRefusedLoginsBetweenItsRequests(t *testing.T) {
+	onKinds(t, []string{"plain", "redlock"}, func(t *testing.T, d *deployment) {
+		dial := d.via(func(master string) string {
+			var inspections atomic.Int64
+			return redistest.NewFilter(t, master, func(request []string, forward func([]string) string) string {
+				if slices.Contains(request, scripts.Inspect.SHA) && inspections.Add(1) <= 3 {
+					return "-WRONGPASS invalid username-password pair\r\n"
+				}
+				return forward(request)
+			})
+		})
+		l := d.locker(t, patientConfig(), clientOptions{Dialer: dial})
+		ran, err := l.Once(boundedContext(t), "report", time.Hour, noWork)
+		require.NoError(t, err)
+		require.True(t, ran)
 	})
 }
