@@ -96,6 +96,19 @@ func TestEachKindOfClientOutlivesDeadConnectionsInBothPools(t *testing.T) {
 	})
 }
 
+func TestNoPipeliningOutlivesAPoolOfDeadConnections(t *testing.T) {
+	t.Parallel()
+	link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
+	client := redis.NewClient(&redis.Options{Addr: link.Addr(), PoolSize: idleConns, ReadTimeout: time.Minute})
+	t.Cleanup(func() { _ = client.Close() })
+	fillPools(t, client, idleConns)
+	l := newLocker(t, distlock.Config{TTL: time.Hour, NodeTimeout: time.Second, NoPipelining: true}, client)
+	h := mustLock(t, l, "held")
+	link.DropOpen()
+	require.NoError(t, second(l.TryAcquire(background, "new")))
+	require.NoError(t, h.Release(background))
+}
+
 // A managed service points its host name at the new master. Open connections still lead to the old
 // master, which answers READONLY.
 func TestLocksFollowAHostNameToTheNewMaster(t *testing.T) {

@@ -26,7 +26,8 @@ const (
 // A server is a hook that answers pipelines on virtual time, for a client without timeouts.
 type server struct {
 	*transport.Sender
-	login, answer atomic.Int64 // how long each takes, for pipelines that begin from now on
+	replicas      transport.Replicas // of the requests that start from now on
+	login, answer atomic.Int64       // how long each takes, for pipelines that begin from now on
 
 	inFlight, commands, plain, cancellable atomic.Int64
 }
@@ -68,6 +69,10 @@ func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPip
 		login, answer := s.login.Load(), s.answer.Load()
 		time.Sleep(time.Duration(login))
 		for _, cmd := range cmds {
+			if wait, is := cmd.(*redis.IntCmd); is {
+				wait.SetVal(1)
+				continue
+			}
 			s.commands.Add(1)
 			if m, is := cmd.Args()[len(cmd.Args())-1].(encoding.BinaryMarshaler); is {
 				_, _ = m.MarshalBinary() // as go-redis does when it writes
@@ -97,6 +102,7 @@ func (c *call) Receive(res transport.Result) {
 func (s *server) start(t *testing.T) *call {
 	c := &call{result: make(chan transport.Result, 1)}
 	c.Eval, c.Context, c.Timeout, c.Receiver = scripts.Extend.EvalOn("job", "token"), t.Context(), timeout, c
+	c.Replicas = s.replicas
 	s.Send(&c.Request)
 	return c
 }

@@ -21,7 +21,7 @@ type queue struct {
 	spare   [16]*Request // what waiting begins with, so that few requests allocate nothing
 	busy    int          // workers that send
 	idle    int          // workers that wait for wake
-	takenAt instant      // when a worker last took requests
+	takenAt instant      // when a worker last took requests; -never once that worker is idle
 	watched bool         // watch will run
 }
 
@@ -34,7 +34,7 @@ const (
 	workerIdle  = time.Second // how long a worker waits for the next request
 
 	// While no worker returns, another one starts after stuckAfter, and beyond fewWorkers after
-	// hungAfter.
+	// hungAfter and the wait for replicas.
 	stuckAfter = 5 * time.Millisecond
 	hungAfter  = 200 * time.Millisecond
 )
@@ -70,6 +70,8 @@ func (q *queue) workersWanted() int {
 	switch {
 	case q.sender.client.Kind == topology.Unknown:
 		return maxWorkers
+	case !q.sender.pipelines && q.replicas.Count > 0:
+		return fewWorkers // each blocks a connection while a replica is down
 	case !q.sender.pipelines && q.server != nil:
 		return max(q.poolSize()/2, 1) // the rest is the program's
 	case q.sender.alone && len(q.waiting) >= enoughForAPipeline:
@@ -82,7 +84,6 @@ func (q *queue) workersWanted() int {
 func (q *queue) startWorker() {
 	switch {
 	case q.busy >= maxWorkers:
-	case q.busy >= fewWorkers && q.replicas.Count > 0: // each blocks a connection while a replica is down
 	case q.idle > 0:
 		q.idle--
 		q.busy++
@@ -99,7 +100,8 @@ func (q *queue) watch() {
 	q.mu.Lock()
 	_, expired := q.take(nil, 0)
 	if q.watched = len(q.waiting) > 0; q.watched {
-		if stuck := q.sender.now() - q.takenAt; stuck >= hungAfter || stuck >= stuckAfter && q.busy < fewWorkers {
+		stuck := q.sender.now() - q.takenAt
+		if stuck >= hungAfter+q.replicas.Within || stuck >= stuckAfter && q.busy < fewWorkers {
 			q.startWorker()
 		}
 		time.AfterFunc(stuckAfter, q.watch)
@@ -168,9 +170,12 @@ func (q *queue) drain(batch []*Request) []*Request {
 	if q.sender.pipelines {
 		limit = maxPipeline
 	}
-	for {
+	for tookAt := never; ; {
 		q.mu.Lock()
 		if len(q.waiting) == 0 {
+			if q.takenAt == tookAt {
+				q.takenAt = -never // it has overtaken the busy workers, so they must not hold up the next one
+			}
 			q.busy--
 			q.idle++
 			q.mu.Unlock()
@@ -178,6 +183,9 @@ func (q *queue) drain(batch []*Request) []*Request {
 		}
 		var expired []*Request
 		batch, expired = q.take(batch[:0], limit)
+		if len(batch) > 0 {
+			tookAt = q.takenAt
+		}
 		isLone := len(batch) == 1 && q.busy <= maxLone
 		q.mu.Unlock()
 		drop(expired)

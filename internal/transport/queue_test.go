@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestTimeInTheQueueDoesNotCountWhileTheServerAnswers(t *testing.T) {
@@ -65,5 +67,36 @@ func TestForgottenRequestsBuildNoBacklog(t *testing.T) {
 		res, took := s.start(t).wait()
 		require.NoError(t, res.Err)
 		require.Less(t, took, 5*timeout)
+	})
+}
+
+func TestDeadConnectionsDoNotHoldUpAServerThatAnswers(t *testing.T) {
+	for _, replicas := range []transport.Replicas{{}, {Count: 1, Within: timeout}} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.replicas = replicas
+			s.takes(0, forever)
+			for range 20 {
+				s.start(t)
+				time.Sleep(time.Second)
+			}
+			s.takes(0, time.Millisecond)
+			for range 20 {
+				res, took := s.start(t).wait()
+				require.NoError(t, res.Err)
+				require.Less(t, took, 10*time.Millisecond)
+			}
+		})
+	}
+}
+
+func TestWaitsForReplicasStayWithinThePoolForPipelines(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.replicas = transport.Replicas{Count: 1, Within: 3 * time.Second}
+		s.takes(0, s.replicas.Within)
+		for range 1000 {
+			s.start(t)
+			time.Sleep(10 * time.Millisecond)
+			require.LessOrEqual(t, s.inFlight.Load(), int64(8))
+		}
 	})
 }

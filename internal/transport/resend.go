@@ -78,23 +78,21 @@ func (r *Request) restartClock() {
 	r.since = r.queue.sender.now()
 }
 
-// maxCopies bounds the connections that one flight takes to a server that hangs. go-redis closes
-// them if that lasts for its read timeout.
-const maxCopies = 16
-
 // resend sends the requests of an overdue flight on other connections, once. The flight goes on.
 func (f *flight) resend() {
 	if f.resent.Swap(true) {
 		return
 	}
 	q := f.queue
-	q.health.noteResend()
 	q.sender.client.ReloadSlots()
 	idle, room := q.idleConnections()
 	q.mu.Lock()
-	copies := min(idle+1, maxCopies, maxWorkers-q.busy)
+	copies := min(idle+1, maxWorkers-q.busy)
 	q.busy += copies
 	q.mu.Unlock()
+	if copies > idle { // one of them gets a new connection
+		q.health.noteResend()
+	}
 
 	var batch []*Request
 	for i := range f.commands {
