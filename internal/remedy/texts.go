@@ -81,6 +81,7 @@ var connectionRemedies = []remedy{
 			"PoolSize and MaxActiveConns",
 	},
 	{"ring shards are down", "no server listens at the addresses of the Ring: start them"},
+	{"a hook renames keys", "restart that shard; with Config.KeyPrefix instead of the hook, the others keep working"},
 	{"which has this key, is down", "restart that shard: its keys cannot be locked elsewhere"},
 	{
 		noConnection,

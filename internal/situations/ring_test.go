@@ -69,3 +69,26 @@ func TestARingHasOneOwnerWhenAShardIsDown(t *testing.T) {
 		})
 	}
 }
+
+// The Ring routes by the key that the hook has made.
+func TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2)
+	ring := redis.NewRing(&redis.RingOptions{
+		Addrs: map[string]string{"a": servers[0].Addr(), "b": servers[1].Addr()}, DialerRetries: 1,
+	})
+	t.Cleanup(func() { _ = ring.Close() })
+	ring.AddHook(&prefixHook{prefix: func(context.Context) string { return "staging:" }})
+	first, other := newLocker(t, patientConfig(), ring), newLocker(t, patientConfig(), ring)
+	const keys = 40
+	for i := range keys {
+		mustLock(t, first, fmt.Sprint("job:", i))
+	}
+	servers[0].Kill()
+	await(t, "the Ring takes the shard out", func() bool { return ring.Len() == 1 })
+	for i := range keys {
+		require.ErrorIs(t, second(other.TryAcquire(background, fmt.Sprint("job:", i))), distlock.ErrUnavailable)
+	}
+	servers[0].Restart()
+	mustLock(t, other, "afterwards")
+}

@@ -61,6 +61,12 @@ func (c *Client) MasterAt(ctx context.Context, addr string) *redis.Client {
 	return found.Load()
 }
 
+// LacksShards reports whether the client is a Ring that has taken out a shard.
+func (c *Client) LacksShards() bool {
+	ring, is := c.Inner.(*redis.Ring)
+	return is && ring.Len() < len(ring.Options().Addrs)
+}
+
 // shardOf returns the shard of a Ring that key belongs to: the one chosen from all configured
 // shards. The Ring itself chooses from those that this process can reach, so two processes could use
 // different ones.

@@ -114,6 +114,7 @@ func (c *command) prepare(ctx context.Context, f *flight) {
 // exec calls go-redis.
 func (q *queue) exec(ctx context.Context, commands []command, asPipeline bool) {
 	client := q.sender.client
+	lackedShards := client.LacksShards()
 	switch {
 	case q.replicas.Count > 0:
 		q.execAndWait(ctx, commands)
@@ -122,12 +123,20 @@ func (q *queue) exec(ctx context.Context, commands []command, asPipeline bool) {
 	default:
 		commands[0].settle(client.Outer.Process(ctx, &commands[0]))
 	}
-	if client.Kind != topology.Ring {
-		return
+	if client.Kind == topology.Ring {
+		q.voidMisrouted(commands, lackedShards || client.LacksShards())
 	}
-	for _, c := range commands { // the answer of another shard does not count
-		if server, _ := client.ServerOf(c.request.Key()); server != q.server {
+}
+
+// voidMisrouted fails the commands that a Ring may have sent to a substitute for their shard. The
+// route of a key that a hook has renamed was not checked beforehand.
+func (q *queue) voidMisrouted(commands []command, lacksShards bool) {
+	for _, c := range commands {
+		key := c.request.Key()
+		if server, _ := q.sender.client.ServerOf(key); server != q.server {
 			c.SetErr(errors.New("the Ring has changed its shards"))
+		} else if lacksShards && c.Args()[scripts.FirstKey] != any(key) {
+			c.SetErr(errors.New("a shard of the Ring is down, and a hook renames keys"))
 		}
 	}
 }
