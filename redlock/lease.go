@@ -9,23 +9,30 @@ import (
 
 // Extend implements [distlock.Store].
 func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.confirm(ctx, &req, node.Extend(&req), &req).result()
+	return s.confirm(ctx, &req, node.Extend(&req), func(n *node.Node, r node.Reply) {
+		if r.Absent {
+			n.Repair(ctx, &req)
+		}
+	}).result()
 }
 
-// confirm makes a call that only nodes with the token agree to. A minority that has lost the key gets it back, as
-// repair says, but only after a quorum has confirmed the token in this very call: then no other owner can have a majority.
-func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.Call, repair *distlock.Request) *quorumCall {
+// confirm makes a call that only nodes with the token agree to. mend gets each reply, however late, but
+// only after a quorum has confirmed the token in this very call. No other owner can have a majority
+// then, so a minority that has lost the key may get it back.
+func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.Call,
+	mend func(*node.Node, node.Reply),
+) *quorumCall {
 	q := s.newCall(req)
 	q.tally.lease, q.onLate = true, req.OnLate
 	q.late = func(i int, r node.Reply) {
-		if r.Absent && q.verdict == distlock.Agreed {
-			s.nodes[i].Repair(ctx, repair)
+		if q.verdict == distlock.Agreed {
+			mend(s.nodes[i], r)
 		}
 	}
 	if q.ask(ctx, call) == distlock.Agreed {
 		for i, r := range q.replies {
-			if r.Absent {
-				s.nodes[i].Repair(ctx, repair)
+			if q.known[i] {
+				mend(s.nodes[i], r)
 			}
 		}
 	}
@@ -44,7 +51,14 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }
-	q := s.confirm(ctx, &req, node.Complete(&req), &kept)
+	mend := func(n *node.Node, r node.Reply) {
+		if r.Absent {
+			n.Repair(ctx, &kept)
+		} else if r.Outcome == distlock.Unreachable { // it would refuse the next run for a TTL
+			n.Abandon(ctx, req.Key, req.Token, req.TTL)
+		}
+	}
+	q := s.confirm(ctx, &req, node.Complete(&req), mend)
 	res := q.result()
 	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
 		for i, r := range q.replies {

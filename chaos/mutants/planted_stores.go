@@ -58,8 +58,8 @@ var inStores = []Mutant{
 	{
 		Name: "minority-records-a-success", Breaks: "I14, one success",
 		File: "redlock/lease.go",
-		Old:  "q := s.confirm(ctx, &req, node.Complete(&req), &kept)",
-		New:  "_ = kept\n\tq := s.newRelease(&req)\n\tq.ask(ctx, node.Complete(&req))",
+		Old:  "q := s.confirm(ctx, &req, node.Complete(&req), mend)",
+		New:  "_ = mend\n\tq := s.newRelease(&req)\n\tq.ask(ctx, node.Complete(&req))",
 		Test: "./redlock TestASuccessCountsOnlyIfAMajorityHasRecordedIt",
 	},
 	{
@@ -103,6 +103,11 @@ var inStores = []Mutant{
 		Name: "unconfirmed-write-counts", Breaks: "I1, one owner",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
 		Test: "./internal/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
+	},
+	{
+		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner",
+		File: "internal/transport/flight.go", Old: "if lacksShards &&", New: "if false &&",
+		Test: "./internal/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
 	},
 	{
 		Name: "own-leftover-is-an-owner", Breaks: "I12",

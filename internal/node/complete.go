@@ -82,3 +82,10 @@ func (c *complete) follow(r *Request, reply Reply) Reply {
 	}
 	return r.confirm(reply, written{value: c.completed})
 }
+
+func (c *complete) finish(r *Request, reply Reply) Reply {
+	if reply.Outcome != distlock.Unreachable && r.node.resent.has(c.token) {
+		r.node.Disown(c.token) // a copy of its acquisition may still come
+	}
+	return reply
+}

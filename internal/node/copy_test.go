@@ -157,6 +157,12 @@ func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
 // The first copy is held up until the lock has been released and its tombstone has expired.
 func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 	t.Parallel()
+	t.Run("release", func(t *testing.T) { testLateCopy(t, node.Release) })
+	t.Run("complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
+}
+
+func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
+	t.Parallel()
 	server := redistest.Start(t)
 	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 	var held atomic.Bool
@@ -169,9 +175,9 @@ func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 	})
 	n := newNode(t, closing(t, redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})))
 	req := request("mine")
-	req.TTL, req.NodeTimeout = 3*time.Second, 2*time.Second
+	req.TTL, req.NodeTimeout, req.Completed = 3*time.Second, 2*time.Second, "done"
 	requireGranted(t, n.Do(background, node.Acquire(req)))
-	require.NoError(t, n.Do(background, node.Release(req)).Err)
+	require.NoError(t, n.Do(background, end(req)).Err)
 	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, "mine")) == int64(0) })
 	close(proceed)
 	awaitTombstone(server, key, "mine")

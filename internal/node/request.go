@@ -88,7 +88,7 @@ func (r *Request) conclude(reply Reply) {
 }
 
 func (r *Request) deliver(reply Reply) {
-	if reply.Outcome == distlock.Granted {
+	if reply.Outcome == distlock.Granted || reply.MaySet {
 		r.cleanUpLateGrant()
 	}
 	r.answer(r.finish(reply, r.resent))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A program takes a lock for each order, by a name that is used once. However a lock ends, the keys
@@ -125,6 +127,12 @@ func requireLittle(t *testing.T, s *redistest.Server, maxBytes int64, maxTTL tim
 // A connection may be ready only after its request has been given up.
 func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent(t *testing.T) {
 	t.Parallel()
+	t.Run("granted", func(t *testing.T) { testLateRequest(t, distlock.Config{TTL: time.Hour}) })
+	t.Run("unconfirmed", func(t *testing.T) { testLateRequest(t, distlock.Config{TTL: time.Hour, MinReplicas: 1}) })
+}
+
+func testLateRequest(t *testing.T, cfg distlock.Config) {
+	t.Parallel()
 	server := redistest.Start(t)
 	require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second}, server.Client()), "job")) // so the server knows the scripts
 	var logins atomic.Int64
@@ -141,8 +149,7 @@ func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent(t *testing.T) {
 		},
 	})
 	t.Cleanup(func() { _ = client.Close() })
-	l := newLocker(t, distlock.Config{TTL: time.Hour}, client)
-	_, err := l.TryAcquire(background, "job")
+	_, err := newLocker(t, cfg, client).TryAcquire(background, "job")
 	require.ErrorIs(t, err, distlock.ErrUnavailable)
 	server.Await(func() bool { return len(server.Do("KEYS", "*:dead:*").([]any)) > 0 })
 	server.Do("FLUSHALL") // as if the tombstone had expired
@@ -150,4 +157,22 @@ func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent(t *testing.T) {
 	server.Await(func() bool {
 		return len(server.Do("KEYS", "*").([]any)) > 0 && server.Do("EXISTS", "job") == int64(0)
 	})
+}
+
+func TestANodeThatMissesASuccessDoesNotKeepTheLock(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 3)
+	clients := redistest.Clients(servers)
+	addr := redistest.NewFilter(t, servers[2].Addr(), func(request []string, forward func([]string) string) string {
+		if slices.Contains(request, scripts.Complete.SHA) {
+			return "-LOADING the dataset\r\n"
+		}
+		return forward(request)
+	})
+	clients[2] = redistest.NewClient(t, addr)
+	h := mustLock(t, newLocker(t, patientConfig(), clients...), "job")
+	await(t, "each node has the lock", func() bool { return copies("job", servers...) == 3 })
+	require.NoError(t, h.Complete(background, time.Hour))
+	await(t, "the clean-up", func() bool { return copies("job", servers[2]) == 0 })
+	require.Equal(t, 2, copies("job", servers...))
 }
