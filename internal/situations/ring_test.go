@@ -84,11 +84,13 @@ func TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown(t *testing.T) {
 	for i := range keys {
 		mustLock(t, first, fmt.Sprint("job:", i))
 	}
+	held := copies("staging:job:*", servers[1])
 	servers[0].Kill()
 	await(t, "the Ring takes the shard out", func() bool { return ring.Len() == 1 })
 	for i := range keys {
 		require.ErrorIs(t, second(other.TryAcquire(background, fmt.Sprint("job:", i))), distlock.ErrUnavailable)
 	}
+	await(t, "the clean-up of the substitute", func() bool { return copies("staging:job:*", servers[1]) == held })
 	servers[0].Restart()
 	mustLock(t, other, "afterwards")
 }

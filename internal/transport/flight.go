@@ -129,13 +129,14 @@ func (q *queue) exec(ctx context.Context, commands []command, asPipeline bool) {
 }
 
 // voidMisrouted fails the commands that a Ring may have sent to a substitute for their shard. The
-// route of a key that a hook has renamed was not checked beforehand.
+// route of a key that a hook has renamed was not checked beforehand. Its errors stay, because the
+// clean-up has to get past NOSCRIPT.
 func (q *queue) voidMisrouted(commands []command, lacksShards bool) {
 	for _, c := range commands {
 		key := c.request.Key()
 		if server, _ := q.sender.client.ServerOf(key); server != q.server {
 			c.SetErr(errors.New("the Ring has changed its shards"))
-		} else if lacksShards && c.Args()[scripts.FirstKey] != any(key) {
+		} else if lacksShards && c.Err() == nil && c.Args()[scripts.FirstKey] != any(key) {
 			c.SetErr(errors.New("a shard of the Ring is down, and a hook renames keys"))
 		}
 	}
