@@ -1,26 +1,255 @@
 package chaos
 
-import "github.com/lilith/distlock/chaos/internal/check"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
 
 // Limits are the tolerances and time limits of [Check].
-type Limits = check.Limits
+type Limits struct {
+	// Slack is how late goroutines may run, in real time. Bounds, signals and releases may be
+	// exceeded by it. It is 0 in simulations. It does not apply to overlaps and to the order of
+	// tokens, because recorded times can only hide these.
+	Slack time.Duration
+
+	// Guarded is set if Config.RestartGuard is at least as long as every lease. A node that
+	// restarts without data then excuses no overlap.
+	Guarded bool
+	Guard   time.Duration // Config.RestartGuard; 0: unknown
+
+	// LongestTTL is the longest TTL of all clients. Longer TTLs in the history count too.
+	LongestTTL time.Duration
+
+	// LiveWithin is the time after History.Healed within which each requested key must be acquired;
+	// 0 disables the check.
+	LiveWithin time.Duration
+
+	// DriftFactor is Config.DriftFactor, to check how long before their keys leases end; 0 checks
+	// only that they do not end later.
+	DriftFactor float64
+
+	// Late is how long after it was sent a request may be executed without a fault that delays it:
+	// 0 if the network is reliable between faults.
+	Late time.Duration
+
+	Unfenced bool // Config.NoFencing: fencing tokens are not checked
+}
 
 // Check checks a history against the invariants I1 to I14 of docs/testing.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End
-// after the return. If a client is killed, its operation in progress has the outcome Unknown. An
-// injection's Start is read before the fault is injected, and its End after it is healed.
+// after the return. If a client is killed, its operation in progress has the outcome Unknown;
+// otherwise less is checked. An injection's Start is read before the fault is injected, and its End
+// after it is healed. Where the records leave a doubt, nothing is reported, so each violation is
+// real.
+//
+//	I1   leases of one key do not overlap              overlap.go, resource.go
+//	I2   fencing tokens increase                       tokens.go
+//	I3   the resource accepts no stale token           resource.go, linear.go
+//	I4   keys do not outlive their leases              keys.go
+//	I5   the release of a lost lease returns an error  lease.go
+//	I6   an extension extends a lease that is held     lease.go
+//	I7   leases end before their keys                  lease.go
+//	I8   operations end within their bounds            time.go
+//	I9   locks are acquired again after faults         time.go
+//	I10  the end of a lease is signalled in time       time.go
+//	I11  goroutines and connections do not leak        time.go
+//	I12  outcomes and errors are correct               outcome.go
+//	I13  keys expire, and tokens are exact             keys.go, tokens.go
+//	I14  a job succeeds once a period                  once.go
 func Check(h *History, l Limits) Verdict {
-	return check.History(h, l)
+	c := newChecker(h, l)
+	c.checkOverlaps()
+	c.checkTokens()
+	c.checkStale()
+	c.checkOrders()
+	c.checkErasures()
+	c.checkLeases()
+	c.checkBounds()
+	c.checkSignals()
+	c.checkLife()
+	c.checkLevels()
+	c.checkFailures()
+	c.checkRefusals()
+	c.checkSightings()
+	c.checkOnce()
+	return c.conclude()
 }
 
-// A Violation is an invariant that did not hold.
-type Violation = check.Violation
+// A checker checks one history. It indexes the operations and collects the findings.
+type checker struct {
+	h       *History
+	l       Limits
+	longest time.Duration // the longest TTL
+	keys    []*keyHistory // sorted by name
+	leases  map[string]*lease
+	found   Verdict
 
-// A Demonstration is an anomaly that leases cannot prevent. It occurred while an assumption was
-// broken. It says whether the fencing token protected the resource.
-type Demonstration = check.Demonstration
+	breaks  *faultIndex // injections that excuse an overlap
+	clocks  *faultIndex // injections that change a node's clock
+	pauses  clientFaults
+	crashes clientFaults
+}
 
-// A Verdict is the result of [Check].
-type Verdict = check.Verdict
+// A keyHistory has the operations on one key.
+type keyHistory struct {
+	key      string
+	acquires []*Op    // with any outcome, in the order of the records
+	leases   []*lease // sorted by the time of the grant
+	fenced   []*Op    // opens and writes, in the order of the records
+}
+
+func newChecker(h *History, l Limits) *checker {
+	c := &checker{
+		h: h, l: l, longest: wholeMillis(l.LongestTTL),
+		leases:  make(map[string]*lease),
+		pauses:  clientFaultsOf(h, ClientPause),
+		crashes: clientFaultsOf(h, HolderCrash),
+	}
+	for i := range h.Ops {
+		if h.Ops[i].Outcome == Done {
+			c.longest = max(c.longest, wholeMillis(h.Ops[i].TTL))
+		}
+	}
+	guarded := l.Guarded && (l.Guard == 0 || l.Guard >= c.longest)
+	c.breaks = indexFaults(h, func(in *Injection) bool {
+		noticed := guarded && in.Breaks == KeptMemory && restartsNode(in.Row)
+		return in.Breaks != "" && !noticed
+	})
+	c.clocks = indexFaults(h, func(in *Injection) bool { return movesClock(in.Row) })
+	c.sortOps()
+	return c
+}
+
+// sortOps assigns each operation to its key and its lease.
+func (c *checker) sortOps() {
+	byKey := make(map[string]*keyHistory)
+	for i := range c.h.Ops {
+		o := &c.h.Ops[i]
+		k := byKey[o.Key]
+		if k == nil {
+			k = &keyHistory{key: o.Key}
+			byKey[o.Key] = k
+			c.keys = append(c.keys, k)
+		}
+		switch o.Kind {
+		case OpOnce: // it requests the lock, and also succeeds if the job is done
+			k.acquires = append(k.acquires, o)
+		case OpAcquire:
+			k.acquires = append(k.acquires, o)
+			if o.Outcome == Done && c.leases[o.Token] == nil {
+				c.leases[o.Token] = &lease{acquire: o, called: c.called(o)}
+				k.leases = append(k.leases, c.leases[o.Token])
+			}
+		case OpOpen, OpWrite:
+			k.fenced = append(k.fenced, o)
+		case OpExtend, OpRenew, OpRelease, OpSignal, OpAdd, OpRun:
+		}
+	}
+	for i := range c.h.Ops {
+		if l := c.leases[c.h.Ops[i].Token]; l != nil {
+			l.add(&c.h.Ops[i])
+		}
+	}
+	slices.SortFunc(c.keys, func(a, b *keyHistory) int { return cmp.Compare(a.key, b.key) })
+	for _, k := range c.keys {
+		slices.SortStableFunc(k.leases, func(a, b *lease) int { return cmp.Compare(a.acquire.End, b.acquire.End) })
+		for _, l := range k.leases {
+			l.sort()
+			if c.crashes.during(l.acquire.Client, l.acquire.Start, forever) {
+				l.endAtKill()
+			}
+		}
+	}
+}
+
+// clientFaults has the faults of one row for each client. Those under "" act on all clients.
+type clientFaults map[string]*faultIndex
+
+func clientFaultsOf(h *History, row Row) clientFaults {
+	return indexByClient(h, func(in *Injection) bool { return in.Row == row })
+}
+
+func (f clientFaults) during(client string, from, to time.Duration) bool {
+	return f[client].During(from, to) != nil || f[""].During(from, to) != nil
+}
+
+// paused reports whether the client was paused at any time in [from, to]. What it did then may have
+// taken any time.
+func (c *checker) paused(client string, from, to time.Duration) bool {
+	return c.pauses.during(client, from-c.l.Slack, to+c.l.Slack)
+}
+
+// violated records a violation by the clients of ops.
+func (c *checker) violated(invariant, key string, at time.Duration, ops []*Op, format string, args ...any) {
+	v := Violation{Invariant: invariant, Key: key, At: at, Text: fmt.Sprintf(format, args...)}
+	for _, o := range ops {
+		if o.Client != "" && !slices.Contains(v.Clients, o.Client) {
+			v.Clients = append(v.Clients, o.Client)
+		}
+	}
+	c.found.Violations = append(c.found.Violations, v)
+}
+
+func (c *checker) demonstrated(a Assumption, at time.Duration, format string, args ...any) {
+	c.found.Demonstrations = append(c.found.Demonstrations, Demonstration{
+		Assumption: a, At: at, Text: fmt.Sprintf(format, args...),
+	})
+}
+
+// Maximum numbers of findings in a Verdict.
+const (
+	maxViolations     = 100 // for each invariant
+	maxDemonstrations = 20  // for each assumption
+)
+
+// conclude sorts the findings and limits their number.
+func (c *checker) conclude() Verdict {
+	v := c.found
+	slices.SortFunc(v.Violations, func(a, b Violation) int {
+		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Invariant, b.Invariant),
+			cmp.Compare(a.Key, b.Key), cmp.Compare(a.Text, b.Text))
+	})
+	slices.SortFunc(v.Demonstrations, func(a, b Demonstration) int {
+		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Assumption, b.Assumption), cmp.Compare(a.Text, b.Text))
+	})
+	seen := make(map[string]int)
+	last := make(map[string]time.Duration)
+	v.Violations = slices.DeleteFunc(v.Violations, func(x Violation) bool {
+		seen[x.Invariant]++
+		last[x.Invariant] = x.At
+		return seen[x.Invariant] > maxViolations
+	})
+	for i := 1; i <= 14; i++ {
+		name := fmt.Sprintf("I%d", i)
+		if more := seen[name] - maxViolations; more > 0 {
+			v.Violations = append(v.Violations, Violation{
+				Invariant: name, At: last[name], Text: fmt.Sprintf("and %d more times", more),
+			})
+		}
+	}
+	shown := make(map[Assumption]int)
+	v.Demonstrations = slices.DeleteFunc(v.Demonstrations, func(x Demonstration) bool {
+		shown[x.Assumption]++
+		return shown[x.Assumption] > maxDemonstrations
+	})
+	return v
+}
+
+func movesClock(r Row) bool {
+	return r == ClockForward || r == ClockBackward || r == ClockRate
+}
+
+// wholeMillis rounds up to milliseconds, as the library does with each TTL.
+func wholeMillis(d time.Duration) time.Duration {
+	return (d + time.Millisecond - 1).Truncate(time.Millisecond)
+}
+
+// formatTime rounds a time for the text of a violation.
+func formatTime(d time.Duration) time.Duration { return d.Round(time.Microsecond) }
+
+// forever is later than any time in a history. Sums with it do not overflow.
+const forever = time.Duration(1 << 61)

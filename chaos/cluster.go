@@ -1,53 +1,160 @@
 package chaos
 
 import (
-	"testing"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net/url"
+	"strconv"
+	"sync"
 
-	"github.com/lilith/distlock/chaos/internal/cluster"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // ClusterOptions configures a cluster. The zero value is ready to use.
-type ClusterOptions = cluster.Options
+type ClusterOptions struct {
+	// TLS makes the nodes use TLS, with certificates of the cluster's own authority: see
+	// Cluster.CA. BadCertificate needs it.
+	TLS bool
+
+	// Dir is the data directory for StartProcesses. Each server has a subdirectory, which is
+	// emptied first and not removed. Default: a temporary directory that Close removes.
+	Dir string
+
+	// AllowDestructive permits faults that may destroy other data than that of locks on existing
+	// servers: FLUSHALL, CONFIG, ACL, DEBUG, and clock jumps of all keys.
+	AllowDestructive bool
+
+	// Prefix is the prefix of the keys that clock jumps may change on existing servers without
+	// AllowDestructive. The keys that the library keeps for a lock, such as {key}:fence, are
+	// included.
+	Prefix string
+
+	_ struct{}
+}
 
 // A Cluster is a [World] of Redis nodes. Each node is behind a proxy that injects network faults.
 // The proxies listen on free ports of 127.0.0.1. All methods are safe for concurrent use.
-type Cluster = cluster.Cluster
+type Cluster struct {
+	nodes   []*node
+	trusted *server.Authority // nil: no TLS
+	login   []*redis.Options  // credentials of the clients; nil: none
+	prefix  string
+	cleanup func() error
 
-// StartEmbedded starts n miniredis servers in this process. Close the cluster after use.
-//
-// The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
-// has a clock of its own. A clock jump changes TIME and the uptime in INFO, as well as the keys.
-func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
-	return cluster.StartEmbedded(n, o)
+	mu      sync.Mutex
+	clients []*redis.Client
+	closed  bool
 }
 
-// Embedded calls StartEmbedded for a test, and closes the cluster when the test ends.
-func Embedded(tb testing.TB, n int) *Cluster {
-	return cluster.Embedded(tb, n)
+var _ World = (*Cluster)(nil)
+
+// Nodes returns the nodes.
+func (c *Cluster) Nodes() []Node {
+	nodes := make([]Node, len(c.nodes))
+	for i, n := range c.nodes {
+		nodes[i] = n
+	}
+	return nodes
 }
 
-// StartProcesses starts n redis-server processes, version 6.2 or later. They listen on Unix sockets
-// only. On Linux they end with this process even if it is killed. Close the cluster after use.
-//
-// The servers write each change to their append-only files before they reply, so it survives a
-// kill. The proxy simulates loading, since no server can be kept in that state. A clock jump
-// changes keys, but not TIME or the uptime in INFO.
-func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
-	return cluster.StartProcesses(n, o)
+// Clients returns nil: the program under test owns the clients.
+func (c *Cluster) Clients() []Client { return nil }
+
+// Prefix returns the options' Prefix. Faults that delete keys delete only those with this prefix.
+func (c *Cluster) Prefix() string { return c.prefix }
+
+// Dial returns a new client with default settings for each node. The clients connect through the
+// proxies. Close closes them; they may be closed earlier.
+func (c *Cluster) Dial() []redis.UniversalClient {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clients := make([]redis.UniversalClient, len(c.nodes))
+	for i := range c.nodes {
+		client := redis.NewClient(c.options(i))
+		c.clients = append(c.clients, client)
+		clients[i] = client
+	}
+	return clients
 }
 
-// Processes calls StartProcesses for a test, and closes the cluster when the test ends. It skips
-// the test if redis-server is not installed. With DISTLOCK_REDIS=require in the environment the
-// test fails instead.
-func Processes(tb testing.TB, n int) *Cluster {
-	return cluster.Processes(tb, n)
+func (c *Cluster) options(i int) *redis.Options {
+	o := &redis.Options{Addr: c.nodes[i].name, TLSConfig: c.clientTLS()}
+	if c.login != nil {
+		o.Username, o.Password, o.DB = c.login[i].Username, c.login[i].Password, c.login[i].DB
+	}
+	return o
 }
 
-// Connect puts a proxy in front of each existing server. The URLs are those of redis.ParseURL. It
-// neither stops the servers nor changes their configuration: the proxies simulate crashes, freezes
-// and errors. So a node never loses data, and its run_id never changes. Clock jumps change only
-// keys with the options' Prefix, unless AllowDestructive is set. Close the cluster after use; the
-// servers keep running.
-func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
-	return cluster.Connect(urls, o)
+func (c *Cluster) clientTLS() *tls.Config {
+	if c.trusted == nil {
+		return nil
+	}
+	return c.trusted.Trust()
+}
+
+// CA returns the certificate in PEM format that clients in other processes must trust. It is nil
+// without TLS.
+func (c *Cluster) CA() []byte {
+	if c.trusted == nil {
+		return nil
+	}
+	return c.trusted.PEM()
+}
+
+// URLs returns the addresses of the nodes' proxies for other processes, such as
+// redis://127.0.0.1:4711, or rediss:// with TLS. They include the password, if there is one.
+func (c *Cluster) URLs() []string {
+	urls := make([]string, len(c.nodes))
+	for i := range c.nodes {
+		o := c.options(i)
+		u := url.URL{Scheme: "redis", Host: o.Addr}
+		if o.TLSConfig != nil {
+			u.Scheme = "rediss"
+		}
+		if o.Username != "" || o.Password != "" {
+			u.User = url.UserPassword(o.Username, o.Password)
+		}
+		if c.login != nil {
+			u.Path = "/" + strconv.Itoa(o.DB)
+		}
+		urls[i] = u.String()
+	}
+	return urls
+}
+
+// Connections returns the number of open client connections to each node's proxy.
+func (c *Cluster) Connections(context.Context) (map[string]int, error) {
+	open := make(map[string]int, len(c.nodes))
+	for _, n := range c.nodes {
+		open[n.name] = n.p.Connections()
+	}
+	return open, nil
+}
+
+// Close closes the clients of Dial, the proxies and the servers, and removes their data.
+func (c *Cluster) Close() error {
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return nil
+	}
+	c.closed = true
+	clients := c.clients
+	c.mu.Unlock()
+	for _, client := range clients {
+		_ = client.Close() // the caller may have closed it
+	}
+	errs := make([]error, len(c.nodes), len(c.nodes)+1)
+	var closing sync.WaitGroup
+	for i, n := range c.nodes {
+		closing.Go(func() { errs[i] = n.close(context.Background()) })
+	}
+	closing.Wait()
+	if c.cleanup != nil {
+		errs = append(errs, c.cleanup())
+	}
+	return errors.Join(errs...)
 }

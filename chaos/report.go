@@ -1,187 +1,54 @@
 package chaos
 
 import (
-	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"runtime"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"github.com/redis/go-redis/v9"
-
-	"github.com/lilith/distlock/chaos/internal/fault"
-	"github.com/lilith/distlock/chaos/internal/report"
 )
+
+// A Report is the result of one run.
+type Report struct {
+	Layer     string            `json:"layer"` // "embedded", "processes", "servers", "simulation"
+	Seed      uint64            `json:"seed"`
+	Seeds     int               `json:"seeds,omitempty"` // number of seeds, starting with Seed, that the report summarizes without a history; 0: one run
+	Command   string            `json:"command"`         // repeats the run
+	Version   map[string]string `json:"version"`         // of Go, Redis, go-redis, the machine
+	Began     time.Time         `json:"began"`
+	Nodes     []string          `json:"nodes"`
+	Clients   []string          `json:"clients"`
+	TTL       time.Duration     `json:"ttl"`
+	Guard     time.Duration     `json:"guard"`
+	Stopped   string            `json:"stopped,omitempty"` // why the run ended early
+	Verdict   Verdict           `json:"verdict"`
+	Matrix    *Matrix           `json:"matrix"`
+	Unreached map[string]string `json:"unreached,omitempty"` // row name, or row/column, to the reason
+	Counts    map[string]int    `json:"counts"`              // "acquired", "faults", ...
+	Latency   []Latency         `json:"latency"`
+	History   *History          `json:"history"`
+}
+
+// OK reports whether no invariant was violated.
+func (r *Report) OK() bool { return len(r.Verdict.Violations) == 0 }
+
+// WriteJSON writes the report as one line of JSON, which [ReadReport] reads back unchanged. Durations are
+// in nanoseconds. Call it after the run, because it does not lock the history.
+func (r *Report) WriteJSON(w io.Writer) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false) // the output is not embedded in HTML
+	return e.Encode(r)
+}
 
 // ReadReport reads a report that WriteJSON wrote. It returns an error if data follows the report.
 func ReadReport(from io.Reader) (*Report, error) {
-	return report.Read(from)
-}
-
-// A Report is the result of one run.
-type Report = report.Report
-
-// A liveCheck is the latest result of checking the history during the run.
-type liveCheck struct {
-	checked    time.Time
-	violations int
-}
-
-// violations returns the number of violations so far. It checks at most once a second, and stops
-// checking when the history is long. It leaves out the last five seconds, because faults are
-// recorded after they have begun.
-func (r *run) violations() int {
-	const every, most = time.Second, 20_000
-	if time.Since(r.live.checked) < every {
-		return r.live.violations
+	d := json.NewDecoder(from)
+	r := new(Report)
+	if err := d.Decode(r); err != nil {
+		return nil, fmt.Errorf("chaos: reading a report: %w", err)
 	}
-	r.live.checked = time.Now()
-	r.archive.limits.Slack = r.stalls.slack()
-	h := r.shared.recorder.History()
-	h.Elapsed -= 5 * time.Second
-	if len(h.Ops) > most {
-		return r.live.violations
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return nil, errors.New("chaos: reading a report: unexpected data after it")
 	}
-	h.Ops = slices.DeleteFunc(h.Ops, func(o Op) bool {
-		// A release counts from its start, because the next holder may be recorded before it
-		// returns.
-		return o.End > h.Elapsed && (o.Kind != OpRelease || o.Start > h.Elapsed)
-	})
-	v := Check(h, r.archive.limits)
-	r.live.violations = len(v.Violations) + len(r.archive.verdict.Violations)
-	return r.live.violations
-}
-
-// observe calls Options.Observe.
-func (r *run) observe(phase string, violations int) {
-	if r.o.Observe == nil {
-		return
-	}
-	p := Progress{
-		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations,
-		Faults: r.nemesis.Injected(), Active: r.nemesis.Active(), Acquired: r.archive.counts["acquired"],
-	}
-	if phase == "done" || phase == "checking" {
-		p.Violations = max(violations, r.live.violations)
-	}
-	if phase != "done" { // in phase "done" all operations are in the archive
-		p.Acquired = r.acquired()
-	}
-	r.o.Observe(p)
-}
-
-// acquired returns the number of leases so far. Do not call it once all operations are archived: it
-// would count the last ones twice.
-func (r *run) acquired() int {
-	n := r.archive.counts["acquired"]
-	r.shared.recorder.Amend(func(h *History) {
-		for i := range h.Ops {
-			if h.Ops[i].Kind == OpAcquire && h.Ops[i].Outcome == Done {
-				n++
-			}
-		}
-	})
-	return n
-}
-
-// report checks the rest of the history and returns the report.
-func (r *run) report(stopped string) *Report {
-	r.archive.limits.Slack = r.stalls.slack()
-	h := r.shared.recorder.History()
-	if stopped != "" {
-		h.Healed = 0 // the run did not wait for progress, so do not check it
-	}
-	present := make(map[string]bool)
-	for i := range h.Ops {
-		present[h.Ops[i].Key] = true
-	}
-	h.Erased = slices.DeleteFunc(h.Erased, func(e Erasure) bool { return !present[e.Key] }) // the others are in the archive
-	r.archive.add(h)
-	r.live.violations = len(r.archive.verdict.Violations)
-	for what, n := range Counts(&History{Injections: h.Injections}) {
-		r.archive.counts[what] += n
-	}
-	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
-	h.Ops = append(r.archive.kept, h.Ops...)
-	report := &Report{
-		Layer: r.o.layer(), Seed: r.o.Seed, Command: r.o.command(), Version: r.version, Began: r.began,
-		Clients: r.clientNames(h), TTL: r.o.TTL, Guard: max(r.o.Guard, 0), Stopped: stopped,
-		Verdict: r.archive.verdict, Matrix: &r.archive.matrix, Counts: r.archive.counts,
-		Latency: r.archive.latency, History: h,
-	}
-	for _, n := range r.world.Nodes() {
-		report.Nodes = append(report.Nodes, n.Name())
-	}
-	report.Unreached = r.unreached(report)
-	return report
-}
-
-// clientNames returns the names of all clients, including those that replaced a killed one.
-func (r *run) clientNames(h *History) []string {
-	var names []string
-	seen := make(map[string]bool)
-	for i := range h.Ops {
-		if name := h.Ops[i].Client; !seen[name] {
-			seen[name] = true
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// unreached returns, for each empty row or cell of the matrix, the reason.
-func (r *run) unreached(result *Report) map[string]string {
-	reasons := make(map[string]string)
-	unsupported := r.nemesis.Unsupported()
-	injected := report.FaultCounts(result)
-	kinds := r.o.kinds()
-	for _, row := range Rows() {
-		why := ""
-		switch {
-		case !slices.ContainsFunc(kinds, func(k Kind) bool { return k.Row == row }):
-			why = "not among the faults to choose from"
-		case injected[row] == 0 && unsupported[row] != "":
-			why = unsupported[row]
-		case injected[row] == 0:
-			why = "not in the plan of " + r.o.Duration.String() + ", or it found no target"
-		}
-		if why != "" {
-			reasons[row.String()] = why
-			continue
-		}
-		for _, c := range Columns() {
-			if result.Matrix[row][c] == 0 {
-				reasons[row.String()+"/"+c.String()] = "injected, but no such operation was in progress"
-			}
-		}
-	}
-	return reasons
-}
-
-// versions returns the versions of the software that the run uses.
-func (r *run) versions() map[string]string {
-	v := map[string]string{
-		"go": runtime.Version(), "go-redis": redis.Version(), "os": runtime.GOOS + "/" + runtime.GOARCH,
-		"processors": strconv.Itoa(runtime.NumCPU()), "redis": "unknown",
-	}
-	if r.o.layer() == "embedded" {
-		v["redis"] = "miniredis, embedded"
-		return v
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), fault.HealWithin)
-	defer cancel()
-	info, err := r.world.Nodes()[0].Do(ctx, "info", "server")
-	if err != nil {
-		return v
-	}
-	for line := range strings.Lines(fmt.Sprint(info)) {
-		if version, ok := strings.CutPrefix(strings.TrimSpace(line), "redis_version:"); ok {
-			v["redis"] = version
-		}
-	}
-	return v
+	return r, nil
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/fault"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
@@ -165,7 +163,7 @@ const observeEvery = 200 * time.Millisecond
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.shared.recorder, &r.archive.limits
 	r.stalls.recent.Store(0) // the faults themselves keep a machine busy
-	longest := max(limits.LiveWithin+check.UsualSlack, maxSettleTime)
+	longest := max(limits.LiveWithin+usualSlack, maxSettleTime)
 	var healed time.Duration
 	recorder.Amend(func(h *History) { healed = h.Healed })
 	for ctx.Err() == nil {
@@ -180,10 +178,10 @@ func (r *run) awaitProgress(ctx context.Context) {
 		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), minLeases)):
 			return
 		case live:
-		case since > longest && r.stalls.slack() > check.UsualSlack:
+		case since > longest && r.stalls.slack() > usualSlack:
 			limits.LiveWithin = 0 // no verdict
 			return
-		case since > min(limits.LiveWithin+check.UsualSlack, longest):
+		case since > min(limits.LiveWithin+usualSlack, longest):
 			return
 		}
 		wait.For(ctx, observeEvery)
@@ -227,7 +225,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 	recorder := r.shared.recorder
 	// A clock at half its rate, or one that was set back, makes keys live this long.
-	deadline := recorder.Now() + 2*maxTTL(r.o.TTL) + r.o.TTL*3/2 + check.UsualSlack
+	deadline := recorder.Now() + 2*maxTTL(r.o.TTL) + r.o.TTL*3/2 + usualSlack
 	for {
 		now := recorder.Now()
 		found, err := r.world.Sightings(ctx, r.world.prefix, now)
@@ -252,12 +250,12 @@ func (r *run) deleteKeys(ctx context.Context) error {
 	if len(r.o.URLs) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, fault.HealWithin)
+	ctx, cancel := context.WithTimeout(ctx, healWithin)
 	defer cancel()
 	var errs []error
 	for _, n := range r.world.Nodes() {
-		k, err := fault.KeysOf(ctx, r.world, n)
-		for _, key := range k.All {
+		k, err := keysOf(ctx, r.world, n)
+		for _, key := range k.all {
 			if err == nil {
 				_, err = n.Do(ctx, "del", key)
 			}

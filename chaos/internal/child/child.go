@@ -58,3 +58,6 @@ func (p *Process) Kill() error {
 	}
 	return err
 }
+
+// ErrUnsupported is chaos.ErrUnsupported: not every system can suspend a process.
+var ErrUnsupported = errors.New("chaos: fault not supported")

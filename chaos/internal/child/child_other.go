@@ -4,14 +4,12 @@ package child
 
 import (
 	"syscall"
-
-	"github.com/lilith/distlock/chaos/internal/fault"
 )
 
 func attributes() *syscall.SysProcAttr { return nil }
 
 // Suspend returns an error: this system cannot stop a process.
-func (p *Process) Suspend() error { return fault.ErrUnsupported }
+func (p *Process) Suspend() error { return ErrUnsupported }
 
 // Resume returns an error, like Suspend.
-func (p *Process) Resume() error { return fault.ErrUnsupported }
+func (p *Process) Resume() error { return ErrUnsupported }

@@ -6,9 +6,15 @@ import (
 	"net"
 	"sync"
 	"time"
-
-	"github.com/lilith/distlock/chaos/internal/fault"
 )
+
+// Faults are the network faults of a proxy. chaos.Trouble, which converts to it, describes them.
+type Faults struct {
+	Delay                             time.Duration
+	DropRequests, DropReplies, Refuse bool
+	LoseReplies, CutReplies           int
+	HalfOpen                          bool
+}
 
 // A Proxy is a TCP proxy in front of a node that injects network faults. It parses the Redis
 // protocol, so that it can drop whole replies, and only replies to commands, not those of a
@@ -22,7 +28,7 @@ type Proxy struct {
 	done   sync.WaitGroup // accept and all links
 
 	mu         sync.Mutex
-	trouble    fault.Trouble
+	trouble    Faults
 	down       bool                        // no server behind the proxy
 	stalled    bool                        // data is held back, not lost
 	ownReplyTo func(command string) string // returns the proxy's own reply to a command, or "" for the server's; may be nil
@@ -132,7 +138,7 @@ func (p *Proxy) waitUnstalled(ended <-chan struct{}) bool {
 }
 
 // current returns the current faults and replies.
-func (p *Proxy) current() (fault.Trouble, func(string) string) {
+func (p *Proxy) current() (Faults, func(string) string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.trouble, p.ownReplyTo
@@ -140,7 +146,7 @@ func (p *Proxy) current() (fault.Trouble, func(string) string) {
 
 // SetFaults replaces the network faults. A connection from which something was dropped stays
 // silent.
-func (p *Proxy) SetFaults(t fault.Trouble) {
+func (p *Proxy) SetFaults(t Faults) {
 	p.mu.Lock()
 	p.trouble = t
 	p.mu.Unlock()

@@ -1,0 +1,168 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+)
+
+// A lease is one successful acquisition with the operations on it.
+type lease struct {
+	acquire    *Op
+	called     time.Duration   // earliest start of the successful attempt
+	extensions []*Op           // and renewals, with any outcome, sorted by Start
+	untils     []time.Duration // latest end of the lease after each of extensions
+	successful []*Op           // successful extensions, sorted by End
+	releases   []*Op           // sorted by Start
+	endedAt    time.Duration   // when the holder released it or learned that it is lost
+	lastOpEnd  time.Duration   // end of the last operation on it
+	killedInOp bool            // its holder was killed during an operation, which was recorded
+}
+
+// called returns the earliest start of the acquisition's last attempt. A lease counts from before
+// the attempt's first request, so Until minus TTL gives it. If the client was paused, Until may
+// already include a renewal, and only the start of the call is certain.
+func (c *checker) called(o *Op) time.Duration {
+	if o.Until == 0 || o.TTL == 0 || c.paused(o.Client, o.Start, o.End) {
+		return o.Start
+	}
+	return max(o.Start, min(o.Until-wholeMillis(o.TTL), o.End))
+}
+
+func (l *lease) add(o *Op) {
+	l.lastOpEnd = max(l.lastOpEnd, o.End)
+	l.killedInOp = l.killedInOp || o.Outcome == Unknown
+	switch o.Kind {
+	case OpExtend, OpRenew:
+		l.extensions = append(l.extensions, o)
+		if o.Outcome == Done {
+			l.successful = append(l.successful, o)
+		}
+	case OpRelease:
+		l.releases = append(l.releases, o)
+	case OpAcquire, OpOpen, OpWrite, OpAdd, OpSignal, OpOnce, OpRun:
+	}
+	if endsLease(o) {
+		end := o.End
+		if o.Kind == OpRelease {
+			end = o.Start
+		}
+		if l.endedAt == 0 || end < l.endedAt {
+			l.endedAt = end
+		}
+	}
+}
+
+// endsLease reports whether the holder released the lease or learned that it is lost.
+func endsLease(o *Op) bool {
+	switch o.Kind {
+	case OpRelease, OpSignal:
+		return true
+	case OpExtend, OpRenew:
+		return o.Outcome == Lost
+	default:
+		return false
+	}
+}
+
+// sort sorts the operations. Call it once all are added.
+func (l *lease) sort() {
+	byStart := func(a, b *Op) int { return cmp.Compare(a.Start, b.Start) }
+	slices.SortStableFunc(l.extensions, byStart)
+	slices.SortStableFunc(l.releases, byStart)
+	slices.SortStableFunc(l.successful, func(a, b *Op) int { return cmp.Compare(a.End, b.End) })
+	if l.endedAt == 0 {
+		l.endedAt = forever
+	}
+	until := l.acquire.Until
+	l.untils = make([]time.Duration, len(l.extensions))
+	for i, o := range l.extensions {
+		if o.Outcome == Done {
+			until = max(until, o.Until)
+		}
+		l.untils[i] = until
+	}
+}
+
+// endAtKill ends the lease of a killed holder at its last recorded operation, because it may have
+// released the lease later. If the operation in which it was killed is recorded, the lease was not
+// released.
+func (l *lease) endAtKill() {
+	if len(l.releases) == 0 && !l.killedInOp {
+		l.endedAt = min(l.endedAt, l.lastOpEnd)
+	}
+}
+
+// until returns the latest possible end of the lease at the given time, considering all operations
+// that began before.
+func (l *lease) until(at time.Duration) time.Duration {
+	begun := sort.Search(len(l.extensions), func(i int) bool { return l.extensions[i].Start > at })
+	if begun == 0 {
+		return l.acquire.Until
+	}
+	return l.untils[begun-1]
+}
+
+// confirmed returns the last time, known at the time by, at which a quorum set the lease's key. A
+// fault before it cannot be the reason that the key is missing later. It is the start of the
+// successful attempt, or of the last successful extension that reached the lease's end. One with a
+// shorter TTL left the end to the request before it.
+func (l *lease) confirmed(by time.Duration) time.Duration {
+	ended := sort.Search(len(l.successful), func(i int) bool { return l.successful[i].End > by })
+	for _, o := range slices.Backward(l.successful[:ended]) {
+		if o.TTL == 0 || o.Start+wholeMillis(o.TTL) >= o.Until {
+			return max(l.called, o.Start)
+		}
+	}
+	return l.called
+}
+
+// A window is an interval in which a lease was held with certainty.
+type window struct {
+	l        *lease
+	from, to time.Duration
+}
+
+// windows returns the intervals in which the lease was held. They start with the grant, and end
+// when the lease expires, when the holder releases it, or when the holder learns that it is lost.
+// An extension counts from its success. If it succeeded after the expiry, which violates I6, there
+// are two windows.
+func (l *lease) windows() []window {
+	var all []window
+	w := window{l, l.acquire.End, l.acquire.Until}
+	add := func() {
+		if w.to = min(w.to, l.endedAt); w.to > w.from {
+			all = append(all, w)
+		}
+	}
+	for _, o := range l.successful {
+		if o.End <= w.to {
+			w.to = max(w.to, o.Until)
+			continue
+		}
+		add()
+		w = window{l, o.End, o.Until}
+	}
+	add()
+	return all
+}
+
+// holds reports whether the lease was held during the whole operation.
+func (l *lease) holds(o *Op) bool {
+	for _, w := range l.windows() {
+		if w.from <= o.Start && o.End <= w.to {
+			return true
+		}
+	}
+	return false
+}
+
+// actorName returns the client's name, and the worker's number if there are several.
+func actorName(o *Op) string {
+	if o.Worker == 0 {
+		return o.Client
+	}
+	return fmt.Sprintf("%s (worker %d)", o.Client, o.Worker)
+}

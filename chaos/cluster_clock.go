@@ -1,0 +1,75 @@
+package chaos
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+)
+
+// rateTick is the interval at which a clock with another rate is adjusted. A new key may be off by
+// as much.
+const rateTick = 20 * time.Millisecond
+
+// A rate makes a node's clock run fast or slow, by a small jump each tick.
+type rate struct {
+	n *node
+
+	mu   sync.Mutex // held while the goroutine is started or stopped
+	stop context.CancelFunc
+	done sync.WaitGroup
+}
+
+// set changes the rate. 1 stops the adjustments.
+func (r *rate) set(times float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stop != nil {
+		r.stop()
+		r.done.Wait()
+		r.stop = nil
+	}
+	if times == 1 {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	r.stop = cancel
+	r.done.Go(func() { r.run(ctx, times) })
+}
+
+func (r *rate) run(ctx context.Context, times float64) {
+	ticker := time.NewTicker(rateTick)
+	defer ticker.Stop()
+	last, pending := time.Now(), 0.0 // the next jump in milliseconds; TTLs are whole milliseconds
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-ticker.C:
+			pending += float64(now.Sub(last)) / float64(time.Millisecond) * (times - 1)
+			last = now
+		}
+		whole := math.Trunc(pending)
+		if whole == 0 {
+			continue
+		}
+		pending -= whole
+		// This fails while the node is down or frozen, and the time is skipped: the node may have
+		// other keys later.
+		_ = r.n.JumpClock(ctx, time.Duration(whole)*time.Millisecond)
+	}
+}
+
+// RateClock makes the node's clock run at the given multiple of its correct speed.
+func (n *node) RateClock(ctx context.Context, times float64) error {
+	if !(times > 0) || math.IsInf(times, 1) {
+		return n.err("rate clock", ErrUnsupported)
+	}
+	if times != 1 {
+		if err := n.JumpClock(ctx, 0); err != nil { // fails if the jumps at each tick would fail
+			return err
+		}
+	}
+	n.rate.set(times)
+	return nil
+}

@@ -1,0 +1,70 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/server"
+)
+
+// Sightings returns the keys with the given prefix on each node that is up, including those that
+// the library keeps for them. It bypasses the proxies. at becomes the time of each Sighting.
+func (c *Cluster) Sightings(ctx context.Context, prefix string, at time.Duration) ([]Sighting, error) {
+	var all []Sighting
+	for _, n := range c.nodes {
+		found, err := n.sightings(ctx, prefix, at)
+		if err != nil {
+			return all, n.err("sightings", err)
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) ([]Sighting, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.upLocked() != nil {
+		return nil, nil
+	}
+	client := n.s.Admin()
+	seen := make(map[string]bool) // SCAN may return a key twice
+	var all []Sighting
+	scan := client.Scan(ctx, 0, "*"+server.EscapeGlob(prefix)+"*", 1000).Iterator()
+	for key := range scan.Vals(ctx) {
+		if seen[key] || !server.IsOf(prefix, key) {
+			continue
+		}
+		seen[key] = true
+		s, err := sight(ctx, client, key)
+		if err != nil {
+			return all, err
+		}
+		if s != nil {
+			s.Node, s.At = n.name, at
+			all = append(all, *s)
+		}
+	}
+	return all, scan.Err()
+}
+
+// sight reads one key. It returns nil if the key does not exist any more.
+func sight(ctx context.Context, client *redis.Client, key string) (*Sighting, error) {
+	ms, err := client.Do(ctx, "PTTL", key).Int64()
+	if err != nil || ms == -2 {
+		return nil, err
+	}
+	s := &Sighting{Key: key, TTL: time.Duration(ms) * time.Millisecond}
+	s.Value, err = client.Get(ctx, key).Result()
+	switch {
+	case errors.Is(err, redis.Nil):
+		return nil, nil
+	case err != nil && strings.HasPrefix(err.Error(), "WRONGTYPE"):
+		return s, nil
+	}
+	return s, err
+}

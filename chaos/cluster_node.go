@@ -1,0 +1,239 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/chaos/internal/server"
+)
+
+// A node is a server with its proxy.
+type node struct {
+	name string
+	p    *proxy.Proxy
+	s    server.Server
+	tls  *server.Identity // nil: no TLS
+
+	mu        sync.Mutex // held while the server's state changes
+	dead      bool
+	frozen    bool
+	closed    bool
+	condition Condition
+
+	rate rate
+}
+
+var _ Node = (*node)(nil)
+
+// newNode starts s behind a new proxy.
+func newNode(ctx context.Context, s server.Server, trusted *server.Authority) (*node, error) {
+	n := &node{s: s, dead: true}
+	var err error
+	if trusted != nil {
+		if n.tls, err = server.NewIdentity(trusted); err != nil {
+			return nil, err
+		}
+		n.p, err = proxy.New(s.Dial, n.tls.Config())
+	} else {
+		n.p, err = proxy.New(s.Dial, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	n.name = n.p.Addr()
+	n.rate.n = n
+	if err := n.Start(ctx, Kept); err != nil {
+		return nil, errors.Join(err, n.close(ctx))
+	}
+	return n, nil
+}
+
+// Name returns the proxy's address as host:port.
+func (n *node) Name() string { return n.name }
+
+func (n *node) err(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("chaos: node %s: %s: %w", n.name, what, err)
+}
+
+var (
+	errDown   = errors.New("it is down")
+	errFrozen = errors.New("it is frozen")
+	errClosed = errors.New("it is closed")
+)
+
+// upLocked returns an error if the server cannot execute commands.
+func (n *node) upLocked() error {
+	switch {
+	case n.dead || n.exitedLocked():
+		return errDown
+	case n.frozen:
+		return errFrozen
+	}
+	return nil
+}
+
+// exitedLocked reports whether the server has exited unexpectedly.
+func (n *node) exitedLocked() bool {
+	e, ok := n.s.(*server.Process)
+	return ok && !n.dead && e.HasExited()
+}
+
+// Crash kills the server, even if it is frozen.
+func (n *node) Crash(ctx context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.dead {
+		return n.err("crash", errDown)
+	}
+	return n.crashLocked(ctx)
+}
+
+func (n *node) crashLocked(ctx context.Context) error {
+	n.p.SetDown(true)
+	if err := n.s.Crash(ctx); err != nil {
+		n.p.SetDown(false)
+		return n.err("crash", err)
+	}
+	n.dead, n.frozen = true, false
+	n.p.Stall(false)
+	return nil
+}
+
+// Start restarts the server, in the condition that Suffer set last. It does nothing if the server
+// runs.
+func (n *node) Start(ctx context.Context, with Memory) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case n.closed:
+		return n.err("start", errClosed)
+	case n.exitedLocked():
+		if err := n.crashLocked(ctx); err != nil {
+			return err
+		}
+	case !n.dead:
+		return nil
+	}
+	if err := n.startServer(ctx, with); err != nil {
+		return n.err("start", err)
+	}
+	n.dead = false
+	if err := n.sufferLocked(ctx, n.condition); err != nil {
+		n.dead = true
+		return n.err("start", errors.Join(err, n.s.Crash(ctx)))
+	}
+	n.p.SetDown(false)
+	return nil
+}
+
+func (n *node) startServer(ctx context.Context, with Memory) (err error) {
+	switch with {
+	case Empty:
+		err = n.s.Erase()
+	case Older:
+		err = n.s.Restore()
+	}
+	if err != nil {
+		return err
+	}
+	return n.s.Start(ctx)
+}
+
+// Remember saves the state that a Start with Older restores.
+func (n *node) Remember(ctx context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err := n.upLocked(); err != nil {
+		return n.err("remember", err)
+	}
+	return n.err("remember", n.s.Remember(ctx))
+}
+
+// Freeze stops the server. Connections stay open, new ones are accepted, and requests wait.
+func (n *node) Freeze(context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.dead {
+		return n.err("freeze", errDown)
+	}
+	if n.frozen {
+		return nil
+	}
+	return n.err("freeze", n.freezeLocked(true))
+}
+
+// Thaw continues the server, which then executes the waiting requests. It does nothing if the
+// server is not frozen.
+func (n *node) Thaw(context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.frozen {
+		return nil
+	}
+	return n.err("thaw", n.freezeLocked(false))
+}
+
+func (n *node) freezeLocked(on bool) error {
+	if f, ok := n.s.(*server.Process); !ok {
+		n.p.Stall(on)
+	} else if err := f.Freeze(on); err != nil {
+		return err
+	}
+	n.frozen = on
+	return nil
+}
+
+// Trouble replaces the network faults.
+func (n *node) Trouble(_ context.Context, t Trouble) error {
+	n.p.SetFaults(proxy.Faults(t))
+	return nil
+}
+
+// JumpClock subtracts the jump from the TTL of each key.
+func (n *node) JumpClock(ctx context.Context, by time.Duration) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err := n.upLocked(); err != nil {
+		return n.err("jump clock", err)
+	}
+	return n.err("jump clock", n.s.Jump(ctx, by))
+}
+
+// Do runs a command, bypassing the proxy. For a missing key it returns nil.
+func (n *node) Do(ctx context.Context, args ...any) (any, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	err := n.upLocked()
+	if err == nil {
+		err = n.s.Permits(args)
+	}
+	if err != nil {
+		return nil, n.err("do", err)
+	}
+	v, err := n.s.Admin().Do(ctx, args...).Result()
+	if errors.Is(err, redis.Nil) {
+		return nil, nil
+	}
+	return v, n.err("do", err)
+}
+
+func (n *node) close(ctx context.Context) error {
+	n.rate.set(1)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.closed {
+		return nil
+	}
+	n.p.Close()
+	n.dead, n.closed = true, true
+	return n.err("close", n.s.Close(ctx))
+}

@@ -1,0 +1,133 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/server"
+)
+
+// StartEmbedded starts n miniredis servers in this process. Close the cluster after use.
+//
+// The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
+// has its own clock. A clock jump changes TIME and the uptime in INFO, as well as the keys.
+func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
+	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{}, nil }, nil)
+}
+
+// Embedded calls StartEmbedded for a test, and closes the cluster when the test ends.
+func Embedded(tb testing.TB, n int) *Cluster {
+	tb.Helper()
+	return forTest(tb, n, StartEmbedded)
+}
+
+// StartProcesses starts n redis-server processes, version 6.2 or later. They listen on Unix sockets
+// only. On Linux they end with this process even if it is killed. Close the cluster after use.
+//
+// The servers write each change to their append-only files before they reply, so it survives a
+// kill. The proxy simulates loading, since no server can be kept in that state. A clock jump
+// changes keys, but not TIME or the uptime in INFO.
+func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
+	program, err := exec.LookPath("redis-server")
+	if err != nil {
+		return nil, fmt.Errorf("chaos: redis-server is not installed (apt-get install redis-server): %w", err)
+	}
+	// Sockets are in a directory of their own, because their paths must be short.
+	temporary, err := os.MkdirTemp("", "distlock-")
+	if err != nil {
+		return nil, err
+	}
+	data := o.Dir
+	if data == "" {
+		data = temporary
+	}
+	return startCluster(n, o, func(i int) (server.Server, error) {
+		return server.NewProcess(program, filepath.Join(data, fmt.Sprintf("node-%d", i)), filepath.Join(temporary, fmt.Sprintf("%d.sock", i)))
+	}, func() error { return server.RemoveAll(temporary) })
+}
+
+// Processes calls StartProcesses for a test, and closes the cluster when the test ends. It skips
+// the test if redis-server is not installed. With DISTLOCK_REDIS=require in the environment the
+// test fails instead.
+func Processes(tb testing.TB, n int) *Cluster {
+	tb.Helper()
+	if _, err := exec.LookPath("redis-server"); err != nil {
+		if os.Getenv("DISTLOCK_REDIS") == "require" {
+			tb.Fatal("redis-server is not installed, and DISTLOCK_REDIS=require")
+		}
+		tb.Skip("needs real Redis servers: install redis-server (apt-get install redis-server), then go test ./...")
+	}
+	return forTest(tb, n, StartProcesses)
+}
+
+// Connect puts a proxy in front of each existing server. The URLs are those of redis.ParseURL. It
+// neither stops the servers nor changes their configuration: the proxies simulate crashes, freezes
+// and errors. So a node never loses data, and its run_id never changes. Clock jumps change only
+// keys with the options' Prefix, unless AllowDestructive is set. Close the cluster after use; the
+// servers keep running.
+func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
+	logins := make([]*redis.Options, len(urls))
+	for i, u := range urls {
+		login, err := redis.ParseURL(u)
+		if err != nil { // omits err, which may contain the password
+			return nil, fmt.Errorf("chaos: URL %d is not that of a Redis server: use redis://host:port or rediss://host:port", i+1)
+		}
+		logins[i] = login
+	}
+	c, err := startCluster(len(urls), o, func(i int) (server.Server, error) {
+		return &server.Existing{Login: logins[i], Prefix: o.Prefix, AllowDestructive: o.AllowDestructive}, nil
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+	c.login = logins
+	return c, nil
+}
+
+func forTest(tb testing.TB, n int, start func(int, ClusterOptions) (*Cluster, error)) *Cluster {
+	tb.Helper()
+	c, err := start(n, ClusterOptions{})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := c.Close(); err != nil {
+			tb.Error(err)
+		}
+	})
+	return c
+}
+
+func startCluster(n int, o ClusterOptions, make func(i int) (server.Server, error), cleanup func() error) (*Cluster, error) {
+	c := &Cluster{cleanup: cleanup, prefix: o.Prefix}
+	var err error
+	if n < 1 {
+		err = errors.New("chaos: a cluster has at least one node")
+	}
+	if err == nil && o.TLS {
+		c.trusted, err = server.NewAuthority()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), server.StartTimeout)
+	defer cancel()
+	for i := 0; i < n && err == nil; i++ {
+		var s server.Server
+		if s, err = make(i); err != nil {
+			break
+		}
+		var node *node
+		if node, err = newNode(ctx, s, c.trusted); err == nil {
+			c.nodes = append(c.nodes, node)
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}

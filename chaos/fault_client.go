@@ -1,0 +1,103 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+)
+
+// Pause pauses a client and resumes it later.
+type Pause struct {
+	Client int
+	In     OpKind // operation during which to pause the client; "": at any time
+}
+
+// Row implements [Fault].
+func (Pause) Row() Row { return ClientPause }
+
+func (f Pause) String() string { return fmt.Sprintf("pause%s of client %d", inside(f.In), f.Client) }
+
+// Target implements [Fault].
+func (f Pause) Target(w World) (node, client string) { return "", clientName(w, f.Client) }
+
+// Breaks implements [Fault]. Leases allow for paused holders.
+func (Pause) Breaks() Assumption { return "" }
+
+// Aim implements [Aimed].
+func (f Pause) Aim(ctx context.Context, w World) error { return awaitOp(ctx, w, f.Client, f.In) }
+
+// Inject implements [Fault].
+func (f Pause) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
+	c, err := clientAt(w, f.Client)
+	if err != nil {
+		return nil, err
+	}
+	return c.Resume, c.Pause(ctx)
+}
+
+// Kill kills a client, which releases nothing. Another client replaces it.
+type Kill struct {
+	Client int
+	In     OpKind // operation during which to kill the client; "": at any time
+}
+
+// Row implements [Fault].
+func (Kill) Row() Row { return HolderCrash }
+
+func (f Kill) String() string { return fmt.Sprintf("crash%s of client %d", inside(f.In), f.Client) }
+
+// Target implements [Fault].
+func (f Kill) Target(w World) (node, client string) { return "", clientName(w, f.Client) }
+
+// Breaks implements [Fault].
+func (Kill) Breaks() Assumption { return "" }
+
+// Aim implements [Aimed].
+func (f Kill) Aim(ctx context.Context, w World) error { return awaitOp(ctx, w, f.Client, f.In) }
+
+// Inject implements [Fault].
+func (f Kill) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
+	c, err := clientAt(w, f.Client)
+	if err != nil {
+		return nil, err
+	}
+	return c.Start, c.Crash(ctx)
+}
+
+func inside(op OpKind) string {
+	if op == "" {
+		return ""
+	}
+	return " in " + string(op)
+}
+
+// An awaitable client has a method Await that returns when the client begins an operation, or when
+// ctx ends.
+type awaitable interface {
+	Await(ctx context.Context, op OpKind) error
+}
+
+// awaitOp waits until client i begins op, if the client supports that.
+func awaitOp(ctx context.Context, w World, i int, op OpKind) error {
+	c, err := clientAt(w, i)
+	if err != nil || op == "" {
+		return err
+	}
+	if c, ok := c.(awaitable); ok {
+		return c.Await(ctx, op)
+	}
+	return nil
+}
+
+func clientAt(w World, i int) (Client, error) {
+	if all := w.Clients(); i >= 0 && i < len(all) {
+		return all[i], nil
+	}
+	return nil, fmt.Errorf("%w: there is no client %d", ErrUnsupported, i)
+}
+
+func clientName(w World, i int) string {
+	if c, err := clientAt(w, i); err == nil {
+		return c.Name()
+	}
+	return fmt.Sprintf("client %d", i)
+}

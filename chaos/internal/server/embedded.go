@@ -1,0 +1,221 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/alicebob/miniredis/v2/server"
+	"github.com/redis/go-redis/v9"
+)
+
+// An Embedded server is a miniredis server. It adds what the library needs: run_id and uptime in
+// INFO, also for scripts, and its own clock.
+type Embedded struct {
+	mu     sync.Mutex // guards the following fields; held briefly
+	m      *miniredis.Miniredis
+	addr   string
+	client *redis.Client
+
+	runID     string
+	began     time.Time
+	skew      time.Duration // offset of its clock
+	beganSkew time.Duration // offset of its clock at the start
+	condition Refusal
+
+	remembered []savedKey // the elements are not modified
+}
+
+// Dial implements [Server].
+func (e *Embedded) Dial(ctx context.Context) (net.Conn, error) {
+	e.mu.Lock()
+	addr := e.addr
+	e.mu.Unlock()
+	var d net.Dialer
+	return d.DialContext(ctx, "tcp", addr)
+}
+
+// Admin implements [Server].
+func (e *Embedded) Admin() *redis.Client {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.client
+}
+
+// Crash implements [Server].
+func (e *Embedded) Crash(context.Context) error {
+	e.mu.Lock()
+	m, client := e.m, e.client
+	e.mu.Unlock()
+	err := client.Close()
+	m.Close()
+	return err
+}
+
+// Erase implements [Server].
+func (e *Embedded) Erase() error { return e.load(nil) }
+
+// Restore implements [Server].
+func (e *Embedded) Restore() error {
+	e.mu.Lock()
+	remembered := e.remembered
+	e.mu.Unlock()
+	if remembered == nil {
+		return errNoSnapshot
+	}
+	return e.load(remembered)
+}
+
+// load replaces the data of a server that is not running.
+func (e *Embedded) load(keys []savedKey) error {
+	m := newMiniredis()
+	for _, k := range keys {
+		if err := k.restore(m); err != nil {
+			return err
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.m = m
+	return nil
+}
+
+func newMiniredis() *miniredis.Miniredis {
+	m := miniredis.NewMiniRedis()
+	m.ClockTTL(true)
+	return m
+}
+
+// Start implements [Server].
+func (e *Embedded) Start(ctx context.Context) error {
+	e.mu.Lock()
+	m := e.m // after a crash it still has the keys, which have aged
+	e.mu.Unlock()
+	if m == nil {
+		m = newMiniredis()
+	}
+	m.Ctx, m.CtxCancel = context.WithCancel(context.Background())
+	if err := m.StartAddr("127.0.0.1:0"); err != nil {
+		return err
+	}
+	id := make([]byte, 20)
+	_, _ = rand.Read(id) // never fails
+	m.Server().SetPreHook(e.hook)
+	client := redis.NewClient(adminOptions(&redis.Options{Addr: m.Addr()}))
+	e.mu.Lock()
+	e.m, e.addr, e.client = m, m.Addr(), client
+	e.runID, e.began, e.beganSkew = hex.EncodeToString(id), time.Now(), e.skew
+	e.mu.Unlock()
+	if err := client.ScriptFlush(ctx).Err(); err != nil { // a new process has no cached scripts
+		return errors.Join(err, e.Crash(ctx))
+	}
+	return nil
+}
+
+// nowLocked returns the time of the server's clock.
+func (e *Embedded) nowLocked() time.Time { return time.Now().Add(e.skew) }
+
+// hook handles some commands instead of miniredis, including those from scripts.
+func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch {
+	case name == "INFO" && (len(args) == 0 || strings.EqualFold(args[0], "server")):
+		c.WriteBulk(e.infoLocked())
+	case name == "TIME":
+		now := e.nowLocked()
+		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})
+	default:
+		text := refusesWrites(e.condition, name)
+		if text != "" {
+			c.WriteError(text)
+		}
+		return text != ""
+	}
+	return true
+}
+
+// infoLocked returns the server section of INFO. Like Redis it computes the uptime from whole
+// seconds of the wall clock, so it may be one second too high.
+func (e *Embedded) infoLocked() string {
+	return fmt.Sprintf("# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:%s\r\nuptime_in_seconds:%d\r\n",
+		e.runID, e.nowLocked().Unix()-e.began.Add(e.beganSkew).Unix())
+}
+
+// Remember implements [Server].
+func (e *Embedded) Remember(ctx context.Context) error {
+	keys, err := snapshot(ctx, e.Admin())
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	e.remembered = keys
+	e.mu.Unlock()
+	return nil
+}
+
+// Jump moves the server's clock. As with a machine's clock, this changes TIME and INFO too.
+func (e *Embedded) Jump(_ context.Context, by time.Duration) error {
+	e.mu.Lock()
+	e.skew += by
+	m := e.m
+	e.mu.Unlock()
+	m.FastForward(by)
+	return nil
+}
+
+// SetClock implements [Server].
+func (e *Embedded) SetClock() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.skew, e.beganSkew = 0, 0
+}
+
+// Refuse implements [Server].
+func (e *Embedded) Refuse(_ context.Context, c Refusal) (func(string) string, error) {
+	refuses := c
+	switch c {
+	case ReadOnly, OOM, Misconf:
+	default:
+		refuses = None
+	}
+	e.mu.Lock()
+	m := e.m
+	e.mu.Unlock()
+	m.Lock() // waits for running scripts
+	e.mu.Lock()
+	e.condition = refuses
+	e.mu.Unlock()
+	m.Unlock()
+	if refuses != None {
+		return nil, nil // hook refuses the writes, including those of scripts
+	}
+	return answers(c), nil
+}
+
+// Permits implements [Server].
+func (e *Embedded) Permits([]any) error { return nil }
+
+// Close implements [Server].
+func (e *Embedded) Close(context.Context) error {
+	e.mu.Lock()
+	m, client := e.m, e.client
+	e.mu.Unlock()
+	if m == nil {
+		return nil
+	}
+	err := client.Close()
+	m.Close()
+	if errors.Is(err, redis.ErrClosed) { // the server has crashed
+		return nil
+	}
+	return err
+}

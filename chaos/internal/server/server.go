@@ -1,0 +1,49 @@
+// Package server controls the Redis servers behind the proxies of a chaos.Cluster: miniredis in this
+// process, redis-server processes, and servers that exist already.
+package server
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/child"
+)
+
+// ErrUnsupported is returned for what a kind of server cannot do.
+var ErrUnsupported = child.ErrUnsupported
+
+// A Server is a Redis server. Calls must not overlap, except for Dial and Admin.
+type Server interface {
+	Dial(ctx context.Context) (net.Conn, error)
+	Admin() *redis.Client     // a client that bypasses the proxy, until the server crashes or is closed
+	Permits(args []any) error // returns an error if a fault may not run the command
+
+	Start(ctx context.Context) error // also for the first start
+	Crash(ctx context.Context) error
+	Close(ctx context.Context) error
+
+	Remember(ctx context.Context) error // takes a snapshot of the data
+	Restore() error                     // replaces the data of a crashed server by the snapshot
+	Erase() error                       // deletes the data of a crashed server
+
+	Jump(ctx context.Context, by time.Duration) error // moves the clock
+	SetClock()                                        // corrects the clock; keys do not change
+
+	// Refuse makes the server answer with the error r, replacing the previous one. If the server
+	// cannot do that itself, instead is the function with which its proxy has to reply.
+	Refuse(ctx context.Context, r Refusal) (instead func(command string) string, err error)
+}
+
+// StartTimeout is how long a server may take to start.
+const StartTimeout = 30 * time.Second
+
+// adminOptions completes the options of a server's admin client. It sends each command once, and
+// waits for the reply until the context's deadline.
+func adminOptions(o *redis.Options) *redis.Options {
+	o.MaxRetries, o.ContextTimeoutEnabled = -1, true
+	o.DialTimeout, o.ReadTimeout, o.WriteTimeout = StartTimeout, StartTimeout, StartTimeout
+	return o
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// healthySettings undo all conditions that suffer sets.
+var healthySettings = [][]any{
+	{"CONFIG", "SET", "maxmemory", "0"},
+	{"CONFIG", "SET", "save", ""},
+	{"CONFIG", "SET", "requirepass", ""},
+	{"ACL", "SETUSER", "default", "on", "nopass", "+@all"},
+	{"REPLICAOF", "NO", "ONE"},
+}
+
+// Refuse configures the server so that it is in the condition c.
+func (p *Process) Refuse(ctx context.Context, c Refusal) (func(string) string, error) {
+	client := p.Admin()
+	settings := healthySettings
+	switch c {
+	case ReadOnly: // of a master that does not exist
+		settings = append(settings[:len(settings)-1:len(settings)-1], []any{"REPLICAOF", "127.0.0.1", "1"})
+	case OOM:
+		settings = append(settings[:len(settings):len(settings)], []any{"CONFIG", "SET", "maxmemory", "1"})
+	case Misconf: // enable snapshots, and let one fail
+		settings = append(settings[:len(settings):len(settings)], []any{"CONFIG", "SET", "save", "86400 1000000000"})
+	case NoAuth:
+		settings = append(settings[:len(settings):len(settings)], []any{"CONFIG", "SET", "requirepass", "not yours"})
+	case NoPerm:
+		settings = append(settings[:len(settings):len(settings)],
+			[]any{"ACL", "SETUSER", "default", "-eval", "-evalsha", "-script"})
+	case None, Loading:
+	}
+	for _, command := range settings {
+		if err := client.Do(ctx, command...).Err(); err != nil {
+			return nil, fmt.Errorf("%v: %w", command, err)
+		}
+	}
+	switch c {
+	case Misconf:
+		return nil, failSnapshot(ctx, client)
+	case Loading: // no server can be kept in this state
+		return answers(c), nil
+	}
+	return nil, nil
+}
+
+// failSnapshot starts a snapshot and waits until it has failed.
+func failSnapshot(ctx context.Context, client *redis.Client) error {
+	for {
+		info, err := client.Info(ctx, "persistence").Result()
+		switch {
+		case err != nil:
+			return err
+		case strings.Contains(info, "rdb_last_bgsave_status:err"):
+			return nil
+		case strings.Contains(info, "rdb_bgsave_in_progress:0"):
+			// It is refused during a rewrite of the append-only file, so retry.
+			_ = client.Do(ctx, "BGSAVE").Err()
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}

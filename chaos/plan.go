@@ -1,0 +1,113 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Planned is one fault of a plan. A plan is a list of them. It can be printed, repeated, and
+// reduced to the faults that make a run fail.
+type Planned struct {
+	At    time.Duration // since the start of the plan
+	For   time.Duration // from its injection to its healing
+	Fault Fault
+}
+
+func (p Planned) String() string {
+	return fmt.Sprintf("at %v for %v: %v", p.At.Round(time.Millisecond), p.For.Round(time.Millisecond), p.Fault)
+}
+
+// Plan draws faults from kinds for the given numbers of nodes and clients, and returns them in
+// order of time. The same arguments give the same plan.
+//
+// lease is the TTL of a typical lease. Faults last from 1/40 to 3/2 of it, and about a dozen start
+// in each. They come in phases of one to three leases. Most phases leave a majority of the nodes
+// healthy and keep all assumptions of the protocol. Some phases disable a majority. In some, nodes
+// lose data or clocks jump, which breaks the assumptions of mutual exclusion. Mutual exclusion is
+// checked in all other phases. A node or a client has at most one fault at a time.
+func Plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Duration) []Planned {
+	p := newPlanner(seed, kinds, nodes, clients, lease)
+	if len(p.themes) == 0 {
+		return nil
+	}
+	for now := time.Duration(0); now < duration; {
+		phase := p.nextPhase()
+		end := min(now+share(p.rand, lease, 1, 3), duration)
+		for phase.faults {
+			now += time.Duration(p.rand.ExpFloat64() * float64(lease) / faultsPerLease).Truncate(time.Microsecond)
+			if now >= end {
+				break
+			}
+			p.add(now, phase)
+		}
+		now = end
+	}
+	slices.SortStableFunc(p.plan, func(a, b Planned) int { return cmp.Compare(a.At, b.At) })
+	return p.plan
+}
+
+// faultsPerLease is the number of faults that are tried for each lease. Those that the phase does
+// not allow are left out.
+const faultsPerLease = 20
+
+// A theme is the assumption that the faults of a phase may break.
+type theme uint8
+
+const (
+	safeTheme     theme = iota // none
+	dataLossTheme              // nodes lose data in a restart, which a restart guard covers
+	clockTheme                 // clocks run ahead
+	keyTheme                   // running nodes lose keys
+)
+
+func themeOf(f Fault) theme {
+	switch f.Breaks() {
+	case "":
+		return safeTheme
+	case SoundClocks:
+		return clockTheme
+	}
+	switch f.Row() {
+	case CrashMemoryLost, DelayedRestart, OlderData:
+		return dataLossTheme
+	default:
+		return keyTheme
+	}
+}
+
+// A phase determines which faults are allowed.
+type phase struct {
+	theme    theme
+	faults   bool // false: a time for recovery
+	majority bool // faults may disable a majority
+}
+
+// phases are the phases of one round. Each comes once, in random order.
+var phases = []phase{
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true, majority: true},
+	{theme: dataLossTheme, faults: true},
+	{theme: dataLossTheme, faults: true, majority: true},
+	{theme: clockTheme, faults: true},
+	{theme: keyTheme, faults: true},
+	{},
+}
+
+// allows reports whether the phase allows faults of theme t.
+func (p phase) allows(t theme) bool { return t == safeTheme || t == p.theme }
+
+// costsVotes reports whether a node may be unable to vote while it has a fault of row r. A clock
+// fault does not prevent votes, and a lost reply prevents only one.
+func costsVotes(r Row) bool {
+	switch r {
+	case NodeCrash, CrashMemoryLost, DelayedRestart, OlderData, NodeFrozen, SlowNode, Partition, HalfOpen,
+		ReadOnly, Loading, OutOfMemory, Misconf, WrongType, AuthFailure, TLSFailure:
+		return true
+	default:
+		return false
+	}
+}

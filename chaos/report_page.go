@@ -1,0 +1,223 @@
+package chaos
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock/chaos/internal/page"
+)
+
+// WriteHTML writes the report as one HTML page. The page loads nothing: its content security policy
+// permits only its own style and script. All text from the run is escaped. Of histories with more
+// than 50,000 operations it draws a part, and says so. Call it after the run, because it does not
+// lock the history.
+func (r *Report) WriteHTML(w io.Writer) error {
+	t := newTimeline(r)
+	// json.Marshal escapes <, > and &, so no text can end the script element or start a comment in
+	// it.
+	data, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	p := newPage(r, t)
+	p.Data = template.JS(data) // valid JSON, escaped above
+	var b bytes.Buffer
+	if err := page.Template().Execute(&b, p); err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, validUTF8(b.String())) // texts from nodes may contain any bytes
+	return err
+}
+
+// A pageContent is the data for the HTML template.
+type pageContent struct {
+	Data template.JS
+
+	Verdict, Scope    string
+	OK, Empty         bool
+	Sum               bool // sum over many seeds, without a history
+	CanSay, CannotSay []string
+	Command, Seed     string
+	Facts, Counts     []pageFact
+	Violations        pageFindings
+	Demonstrations    pageFindings
+	Omitted           string
+	Matrix            pageMatrix
+	Latency           pageLatency
+	Levels            []Level
+	Sightings         []pageSighting
+	MoreSightings     int
+}
+
+// A pageFact is a name with its value.
+type pageFact struct{ Name, Value string }
+
+// A pageFinding is a violation or a demonstration.
+type pageFinding struct {
+	Title, Meaning, Text string
+	At                   string
+	Micros               int64
+	Key, Clients         string
+}
+
+// pageFindings is a list of findings: those that are always visible, those in a fold, and the
+// number of those that are left out.
+type pageFindings struct {
+	Class         string // CSS class
+	First, Folded []pageFinding
+	More          int
+}
+
+// Next returns the number of the first folded finding.
+func (f pageFindings) Next() int { return len(f.First) + 1 }
+
+// fold divides list into visible and folded findings. all is the number of findings in the
+// report.
+func fold(class string, list []pageFinding, all int) pageFindings {
+	first := firstN(list, pageUnfolded)
+	return pageFindings{Class: class, First: first, Folded: list[len(first):], More: all - len(list)}
+}
+
+// A pageSighting is a key that was left on a node.
+type pageSighting struct{ Node, Key, Value, TTL, At string }
+
+// pageRows is the maximum number of findings, and of leftover keys, on the page. pageUnfolded
+// findings are visible without a click, so that the timeline is near the top.
+const (
+	pageRows     = 200
+	pageUnfolded = 5
+)
+
+// invariantMeanings has a short description of each invariant.
+var invariantMeanings = map[string]string{
+	"I1":  "no two holders at one time",
+	"I2":  "fencing tokens are unique and increase",
+	"I3":  "a resource that checks fencing tokens accepts no stale write",
+	"I4":  "no key outlives its lease",
+	"I5":  "a release never changes another owner's lock",
+	"I6":  "an extension never creates, shortens or revives a lease",
+	"I7":  "a lease ends before its keys expire",
+	"I8":  "every operation ends within its bound",
+	"I9":  "after faults are healed, locks are acquired again",
+	"I10": "the end of a lease is signalled in time",
+	"I11": "goroutines and connections do not leak",
+	"I12": "outcomes and errors are correct",
+	"I13": "all keys expire, and tokens are exact",
+	"I14": "a job succeeds at most once a period, and is skipped only if it has succeeded",
+}
+
+// newPage returns the data for the template, without the parts that WriteHTML adds.
+func newPage(r *Report, t *timeline) *pageContent {
+	p := &pageContent{
+		Verdict: r.verdict(), Scope: r.scope(),
+		OK: r.OK(), Empty: r.count("acquired") == 0, Sum: r.Seeds > 0,
+		Command: r.Command, Seed: fmt.Sprint(r.Seed),
+		Facts: r.pageFacts(), Counts: r.pageCounts(),
+		Matrix: newPageMatrix(r), Latency: newPageLatency(r.Latency),
+		Levels: r.history().Levels, Omitted: strings.Join(t.omitted, ", and "),
+	}
+	p.CanSay, p.CannotSay = r.pageLimits()
+	var violations, demonstrations []pageFinding
+	for _, v := range firstN(r.Verdict.Violations, pageRows) {
+		violations = append(violations, pageFinding{
+			Title: v.Invariant, Meaning: invariantMeanings[v.Invariant], Text: r.withNodeNames(v.Text),
+			At: roundTime(v.At).String(), Micros: micros(v.At), Key: v.Key, Clients: strings.Join(v.Clients, ", "),
+		})
+	}
+	p.Violations = fold("bad", violations, len(r.Verdict.Violations))
+	for _, d := range firstN(r.Verdict.Demonstrations, pageRows) {
+		demonstrations = append(demonstrations, pageFinding{
+			Title: causeOf(d.Assumption), Text: r.withNodeNames(d.Text), At: roundTime(d.At).String(), Micros: micros(d.At),
+		})
+	}
+	p.Demonstrations = fold("demo", demonstrations, len(r.Verdict.Demonstrations))
+	for _, s := range firstN(r.history().Sightings, pageRows) {
+		ttl := "none"
+		if s.TTL >= 0 {
+			ttl = roundDuration(s.TTL).String()
+		}
+		p.Sightings = append(p.Sightings, pageSighting{s.Node, s.Key, s.Value, ttl, roundTime(s.At).String()})
+	}
+	p.MoreSightings = len(r.history().Sightings) - len(p.Sightings)
+	return p
+}
+
+// pageFacts describes the environment of the run.
+func (r *Report) pageFacts() []pageFact {
+	h := r.history()
+	facts := []pageFact{{"Layer", r.Layer}}
+	if r.Seeds > 0 {
+		facts = append(facts, pageFact{"Seeds", r.seeds()})
+	} else {
+		facts = append(facts,
+			pageFact{"Nodes", fmt.Sprintf("%d: %s", len(r.Nodes), strings.Join(r.Nodes, ", "))},
+			pageFact{"Clients", r.clients() + ": " + strings.Join(r.Clients, ", ")},
+			pageFact{"Lease", r.TTL.String()},
+			pageFact{"Restart guard", r.Guard.String()})
+	}
+	facts = append(facts, pageFact{"Began", r.Began.Format(time.RFC1123Z)}, pageFact{"Duration", r.duration()})
+	if h.Healed > 0 {
+		facts = append(facts, pageFact{"Faults healed", "after " + roundDuration(h.Healed).String()})
+	}
+	var versions []pageFact
+	for name, value := range r.Version {
+		versions = append(versions, pageFact{name, value})
+	}
+	slices.SortFunc(versions, func(a, b pageFact) int { return cmp.Compare(a.Name, b.Name) })
+	return append(facts, versions...)
+}
+
+// pageCounts returns the counts of operations, faults and anomalies.
+func (r *Report) pageCounts() []pageFact {
+	counts := []pageFact{
+		{"acquired", fmt.Sprint(r.count("acquired"))},
+		{"faults", fmt.Sprint(r.count("faults"))},
+		{"operations", fmt.Sprint(r.count("ops"))},
+	}
+	var more []pageFact
+	for name, n := range r.Counts {
+		switch {
+		case name == "acquired", name == "faults", name == "ops", name == "lost updates":
+			continue // in the list below or above
+		case strings.HasPrefix(name, "fault "):
+			continue // in the matrix
+		}
+		more = append(more, pageFact{name, fmt.Sprint(n)})
+	}
+	slices.SortFunc(more, func(a, b pageFact) int { return cmp.Compare(a.Name, b.Name) })
+	return append(append(counts, more...),
+		pageFact{"overlaps while an assumption was broken", fmt.Sprint(r.Verdict.Overlaps)},
+		pageFact{"stale writes refused by the resource", fmt.Sprint(r.Verdict.StaleWrites)},
+		pageFact{"lost updates without fencing", fmt.Sprint(r.Verdict.LostUpdates)})
+}
+
+// pageLimits returns what the run shows, and what it does not.
+func (r *Report) pageLimits() (can, cannot []string) {
+	n, of := r.reached()
+	can = []string{
+		fmt.Sprintf("%s during %s were checked against the invariants of the library.",
+			plural(r.count("ops"), "operation"), plural(r.count("faults"), "fault")),
+		fmt.Sprintf("%d of the %d cells of the fault matrix were reached: the operation was in progress during the fault.", n, of),
+	}
+	cannot = []string{"That the library has no errors. A run without violations proves nothing about what it did not reach."}
+	switch r.Layer {
+	case "embedded":
+		cannot = append(cannot, "How real servers, disks and networks behave. The nodes were miniredis servers in the clients' process.")
+	case "processes":
+		cannot = append(cannot, "How separate machines behave. All processes ran on one machine, and clock faults changed the expiry of keys.")
+	case "servers":
+		cannot = append(cannot, "How the servers' own network fails. Proxies and commands injected the faults.")
+	case "simulation":
+		cannot = append(cannot, "How real servers, threads and networks behave. All but the library was simulated in virtual time.")
+	}
+	cannot = append(cannot, "That leases never overlap when a clock runs ahead, a node loses data or a holder is paused. "+
+		"No lock with leases can guarantee that. Such overlaps are listed as expected anomalies. Only a resource that checks fencing tokens is safe then.")
+	return can, cannot
+}

@@ -1,0 +1,245 @@
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock"
+)
+
+// Options configures [Run]. The zero value is a run of half a minute on five embedded nodes.
+type Options struct {
+	// Seed determines the planned faults and the decisions of the clients; 0 means a random seed.
+	// The timing of threads and networks still differs between runs of one seed. Package sim
+	// repeats runs exactly.
+	Seed uint64
+
+	Duration time.Duration // how long faults are injected; default 25 s; the run then takes about 5 s more
+	Nodes    int           // default 5; ignored if URLs is set
+	Clients  int           // default 6; in about half of them several workers share a Locker
+	Keys     int           // default 2
+	TTL      time.Duration // of most leases, default 800 ms
+	Guard    time.Duration // Config.RestartGuard; default 5/4 of TTL; negative: none
+
+	// Kinds are the faults to choose from; default all that the nodes support.
+	Kinds []Kind
+
+	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
+	// and Trace.
+	Config distlock.Config
+
+	// Processes starts redis-server processes, and runs each client in a process of its own. The
+	// program must call [Worker] at the start of main or TestMain.
+	Processes bool
+
+	// Plain disables TLS on the nodes that the run starts. TLS faults are then impossible.
+	Plain bool
+
+	// URLs are existing servers, redis:// or rediss://. The run connects to them through proxies.
+	// Faults that destroy data other than the run's own need AllowDestructive.
+	URLs             []string
+	AllowDestructive bool
+
+	// Observe, if not nil, is called a few times a second with the progress.
+	Observe func(Progress)
+
+	// Command is the program's name in the command line that repeats the run.
+	Command string
+
+	locker newLocker     // makes the clients' Lockers; nil: newLibraryLocker
+	leaks  time.Duration // how long goroutines and connections may take to end; 0: leakTimeout
+	epoch  time.Duration // how long clients use the same keys: see archive; 0: epochLength
+}
+
+// Progress describes a run that is in progress.
+type Progress struct {
+	Elapsed, Of time.Duration
+	Phase       string // "starting", "faults", "settling", "checking", "done"
+	Faults      int    // injected so far
+	Active      []string
+	Acquired    int // leases so far
+	Violations  int // found so far
+}
+
+// ServerPrefix is the prefix of all keys that Run uses on existing servers.
+const ServerPrefix = "distlock-chaos:"
+
+// setDefaults sets the fields that are zero, and returns an error if o is invalid.
+func (o *Options) setDefaults() error {
+	if os.Getenv(workerVariable) != "" {
+		return errors.New("chaos: this process is a client of a run: call chaos.Worker at the start of main or TestMain")
+	}
+	if o.Processes && len(o.URLs) > 0 {
+		return errors.New("chaos: Options.Processes and Options.URLs exclude each other: set one of them")
+	}
+	if len(o.URLs) > 0 {
+		o.Nodes = len(o.URLs)
+	}
+	if o.Seed == 0 {
+		o.Seed = rand.Uint64()>>32 | 1 // short enough to type
+	}
+	setDefault(&o.Duration, 25*time.Second)
+	setDefault(&o.Nodes, 5)
+	setDefault(&o.Clients, 6)
+	setDefault(&o.Keys, 2)
+	setDefault(&o.TTL, 800*time.Millisecond)
+	setDefault(&o.Command, "distlock chaos")
+	setDefault(&o.epoch, epochLength)
+	setDefault(&o.leaks, leakTimeout)
+	for what, n := range map[string]int{"Nodes": o.Nodes, "Clients": o.Clients, "Keys": o.Keys} {
+		if n < 1 || n > 64 {
+			return fmt.Errorf("chaos: Options.%s is %d: it must be from 1 to 64", what, n)
+		}
+	}
+	if o.TTL < 100*time.Millisecond || o.Duration < 0 {
+		return fmt.Errorf("chaos: Options.TTL is %v and Options.Duration is %v: leases must last 100ms at least, and the duration may not be negative", o.TTL, o.Duration)
+	}
+	switch {
+	case o.Guard == 0:
+		o.Guard = maxTTL(o.TTL)
+	case o.Guard > 0 && o.Guard < maxTTL(o.TTL):
+		return fmt.Errorf("chaos: Options.Guard is %v: it must be at least %v, the longest lease of the clients", o.Guard, maxTTL(o.TTL))
+	}
+	if o.locker == nil {
+		o.locker = newLibraryLocker
+	}
+	return nil
+}
+
+func setDefault[T comparable](value *T, fallback T) {
+	var zero T
+	if *value == zero {
+		*value = fallback
+	}
+}
+
+// layer returns the kind of the run's nodes, for Report.Layer.
+func (o *Options) layer() string {
+	switch {
+	case o.Processes:
+		return "processes"
+	case len(o.URLs) > 0:
+		return "servers"
+	default:
+		return "embedded"
+	}
+}
+
+// prefix returns the prefix of the run's keys. On existing servers it is unique to the seed.
+func (o *Options) prefix() string {
+	if len(o.URLs) > 0 {
+		return fmt.Sprintf("%s%d:", ServerPrefix, o.Seed)
+	}
+	return "chaos:"
+}
+
+// cluster starts the nodes, or connects to existing ones.
+func (o *Options) cluster() (*Cluster, error) {
+	switch {
+	case o.Processes:
+		return StartProcesses(o.Nodes, ClusterOptions{TLS: !o.Plain})
+	case len(o.URLs) > 0:
+		return Connect(o.URLs, ClusterOptions{Prefix: o.prefix(), AllowDestructive: o.AllowDestructive})
+	default:
+		return StartEmbedded(o.Nodes, ClusterOptions{TLS: !o.Plain})
+	}
+}
+
+// kinds returns the faults to choose from.
+func (o *Options) kinds() []Kind {
+	kinds := o.Kinds
+	if kinds == nil {
+		kinds = Kinds()
+	}
+	if len(o.URLs) > 0 && !o.AllowDestructive {
+		kinds = Harmless(kinds)
+	}
+	return kinds
+}
+
+// lockerConfig returns the configuration of the clients' Lockers. Its delays are short, so that
+// many operations fit into a short run.
+func (o *Options) lockerConfig() (distlock.Config, error) {
+	c := o.Config
+	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), nil
+	setDefault(&c.NodeTimeout, min(250*time.Millisecond, o.TTL/4))
+	setDefault(&c.RetryDelay, o.TTL/80)
+	setDefault(&c.MaxRetryDelay, o.TTL/10)
+	setDefault(&c.MaxRetries, 5)
+	return c.Validate()
+}
+
+// keys returns the keys to lock in an epoch. Each epoch has keys of its own, so its history can be
+// checked separately.
+func (o *Options) keys(epoch int) []string {
+	keys := make([]string, o.Keys)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("key-%d", i+1)
+		if epoch > 0 {
+			keys[i] += fmt.Sprintf(".%d", epoch+1)
+		}
+	}
+	return keys
+}
+
+// limits returns the limits that the run's history is checked against.
+func (o *Options) limits(c distlock.Config) Limits {
+	l := Limits{
+		Slack: usualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL),
+		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing,
+	}
+	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set
+	// back, the guard, which counts whole seconds, and some attempts.
+	l.LiveWithin = 2*l.LongestTTL + o.TTL*3/2 + l.Guard + time.Second + 5*c.MaxRetryDelay
+	return l
+}
+
+// margin is how long after its bound an operation may end. An operation that hangs takes five
+// seconds.
+const margin = time.Second
+
+// command returns the command line that repeats the run.
+func (o *Options) command() string {
+	words := []string{o.Command, fmt.Sprintf("--seed %d --duration %v --clients %d", o.Seed, o.Duration, o.Clients)}
+	switch {
+	case o.Processes:
+		words = append(words, "--processes")
+		fallthrough
+	case len(o.URLs) == 0:
+		words = append(words, fmt.Sprintf("--nodes %d", o.Nodes))
+	}
+	if o.Plain {
+		words = append(words, "--plain")
+	}
+	for _, u := range o.URLs {
+		words = append(words, "--node "+redacted(u))
+	}
+	if o.AllowDestructive {
+		words = append(words, "--allow-destructive")
+	}
+	if o.Kinds != nil {
+		var names []string
+		for _, k := range o.Kinds {
+			if name := k.Row.String(); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+		words = append(words, "--faults "+strings.Join(names, ","))
+	}
+	return strings.Join(words, " ")
+}
+
+// redacted returns a URL without its password.
+func redacted(u string) string {
+	parsed, err := url.Parse(u)
+	if err != nil {
+		return "URL"
+	}
+	return parsed.Redacted()
+}

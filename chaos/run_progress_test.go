@@ -1,0 +1,74 @@
+package chaos
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
+	t.Parallel()
+	const within = time.Second
+	for _, tc := range []struct {
+		name     string
+		late     time.Duration // how late threads run
+		after    time.Duration // when the lock is acquired
+		old      bool          // a key of an earlier epoch is acquired in time
+		violated []string
+	}{
+		{"idle, in time", 0, within, false, nil},
+		{"idle, too late", 0, within + time.Second, false, []string{"I9"}},
+		{"idle, with another key in time", 0, within + time.Second, true, []string{"I9"}},
+		{"busy, soon after", 10 * time.Millisecond, within + 790*time.Millisecond, false, nil},
+		{"busy, much later", 10 * time.Millisecond, 20190 * time.Millisecond, false, nil},
+		{"busy, not at all", 10 * time.Millisecond, 2 * maxSettleTime, false, []string{"I9"}},
+		{"overloaded, not at all", 100 * time.Millisecond, 2 * maxSettleTime, false, nil},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				shared := &sharedState{recorder: NewRecorder(), keys: []string{"new"}}
+				shared.config.Config.NodeTimeout = 50 * time.Millisecond
+				r := &run{
+					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, stalls: &stallMeter{},
+					archive: archive{limits: Limits{Slack: usualSlack, LiveWithin: within, Unfenced: true}},
+				}
+				r.stalls.worst.Store(int64(tc.late))
+				time.Sleep(time.Second)
+				healed := shared.recorder.Now()
+				shared.recorder.Amend(func(h *History) { h.Healed = healed })
+				if tc.old {
+					shared.recorder.Op(Op{Client: "a", Kind: OpAcquire, Key: "old", Start: healed, End: healed, Outcome: Done, Token: "1"})
+				}
+
+				ctx, cancel := context.WithCancel(t.Context())
+				var client sync.WaitGroup
+				client.Go(func() {
+					try := Op{Client: "a", Kind: OpAcquire, Key: "new", Outcome: Unavailable}
+					for try.End = healed; try.End < healed+tc.after && ctx.Err() == nil; try.End = shared.recorder.Now() {
+						r.stalls.recent.Store(int64(tc.late))
+						shared.recorder.Op(try)
+						try.Start = try.End
+						time.Sleep(10 * time.Millisecond)
+					}
+					try.Outcome, try.Token = Done, "2"
+					shared.recorder.Op(try)
+				})
+				r.awaitProgress(ctx)
+				h := shared.recorder.History()
+				cancel()
+				client.Wait()
+				r.archive.limits.Slack = r.stalls.slack()
+				var violated []string
+				for _, v := range Check(h, r.archive.limits).Violations {
+					violated = append(violated, v.Invariant)
+				}
+				require.Equal(t, tc.violated, violated)
+			})
+		})
+	}
+}

@@ -1,0 +1,175 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A liveCheck is the latest result of checking the history during the run.
+type liveCheck struct {
+	checked    time.Time
+	violations int
+}
+
+// violations returns the number of violations so far. It checks at most once a second, and stops
+// checking when the history is long. It leaves out the last five seconds, because faults are
+// recorded after they have begun.
+func (r *run) violations() int {
+	const every, most = time.Second, 20_000
+	if time.Since(r.live.checked) < every {
+		return r.live.violations
+	}
+	r.live.checked = time.Now()
+	r.archive.limits.Slack = r.stalls.slack()
+	h := r.shared.recorder.History()
+	h.Elapsed -= 5 * time.Second
+	if len(h.Ops) > most {
+		return r.live.violations
+	}
+	h.Ops = slices.DeleteFunc(h.Ops, func(o Op) bool {
+		// A release counts from its start, because the next holder may be recorded before it
+		// returns.
+		return o.End > h.Elapsed && (o.Kind != OpRelease || o.Start > h.Elapsed)
+	})
+	v := Check(h, r.archive.limits)
+	r.live.violations = len(v.Violations) + len(r.archive.verdict.Violations)
+	return r.live.violations
+}
+
+// observe calls Options.Observe.
+func (r *run) observe(phase string, violations int) {
+	if r.o.Observe == nil {
+		return
+	}
+	p := Progress{
+		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations,
+		Faults: r.nemesis.Injected(), Active: r.nemesis.Active(), Acquired: r.archive.counts["acquired"],
+	}
+	if phase == "done" || phase == "checking" {
+		p.Violations = max(violations, r.live.violations)
+	}
+	if phase != "done" { // in phase "done" all operations are in the archive
+		p.Acquired = r.acquired()
+	}
+	r.o.Observe(p)
+}
+
+// acquired returns the number of leases so far. Do not call it once all operations are archived: it
+// would count the last ones twice.
+func (r *run) acquired() int {
+	n := r.archive.counts["acquired"]
+	r.shared.recorder.Amend(func(h *History) {
+		for i := range h.Ops {
+			if h.Ops[i].Kind == OpAcquire && h.Ops[i].Outcome == Done {
+				n++
+			}
+		}
+	})
+	return n
+}
+
+// report checks the rest of the history and returns the report.
+func (r *run) report(stopped string) *Report {
+	r.archive.limits.Slack = r.stalls.slack()
+	h := r.shared.recorder.History()
+	if stopped != "" {
+		h.Healed = 0 // the run did not wait for progress, so do not check it
+	}
+	present := make(map[string]bool)
+	for i := range h.Ops {
+		present[h.Ops[i].Key] = true
+	}
+	h.Erased = slices.DeleteFunc(h.Erased, func(e Erasure) bool { return !present[e.Key] }) // the others are in the archive
+	r.archive.add(h)
+	r.live.violations = len(r.archive.verdict.Violations)
+	for what, n := range Counts(&History{Injections: h.Injections}) {
+		r.archive.counts[what] += n
+	}
+	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
+	h.Ops = append(r.archive.kept, h.Ops...)
+	report := &Report{
+		Layer: r.o.layer(), Seed: r.o.Seed, Command: r.o.command(), Version: r.version, Began: r.began,
+		Clients: r.clientNames(h), TTL: r.o.TTL, Guard: max(r.o.Guard, 0), Stopped: stopped,
+		Verdict: r.archive.verdict, Matrix: &r.archive.matrix, Counts: r.archive.counts,
+		Latency: r.archive.latency, History: h,
+	}
+	for _, n := range r.world.Nodes() {
+		report.Nodes = append(report.Nodes, n.Name())
+	}
+	report.Unreached = r.unreached(report)
+	return report
+}
+
+// clientNames returns the names of all clients, including those that replaced a killed one.
+func (r *run) clientNames(h *History) []string {
+	var names []string
+	seen := make(map[string]bool)
+	for i := range h.Ops {
+		if name := h.Ops[i].Client; !seen[name] {
+			seen[name] = true
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// unreached returns, for each empty row or cell of the matrix, the reason.
+func (r *run) unreached(result *Report) map[string]string {
+	reasons := make(map[string]string)
+	unsupported := r.nemesis.Unsupported()
+	injected := faultCounts(result)
+	kinds := r.o.kinds()
+	for _, row := range Rows() {
+		why := ""
+		switch {
+		case !slices.ContainsFunc(kinds, func(k Kind) bool { return k.Row == row }):
+			why = "not among the faults to choose from"
+		case injected[row] == 0 && unsupported[row] != "":
+			why = unsupported[row]
+		case injected[row] == 0:
+			why = "not in the plan of " + r.o.Duration.String() + ", or it found no target"
+		}
+		if why != "" {
+			reasons[row.String()] = why
+			continue
+		}
+		for _, c := range Columns() {
+			if result.Matrix[row][c] == 0 {
+				reasons[row.String()+"/"+c.String()] = "injected, but no such operation was in progress"
+			}
+		}
+	}
+	return reasons
+}
+
+// versions returns the versions of the software that the run uses.
+func (r *run) versions() map[string]string {
+	v := map[string]string{
+		"go": runtime.Version(), "go-redis": redis.Version(), "os": runtime.GOOS + "/" + runtime.GOARCH,
+		"processors": strconv.Itoa(runtime.NumCPU()), "redis": "unknown",
+	}
+	if r.o.layer() == "embedded" {
+		v["redis"] = "miniredis, embedded"
+		return v
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), healWithin)
+	defer cancel()
+	info, err := r.world.Nodes()[0].Do(ctx, "info", "server")
+	if err != nil {
+		return v
+	}
+	for line := range strings.Lines(fmt.Sprint(info)) {
+		if version, ok := strings.CutPrefix(strings.TrimSpace(line), "redis_version:"); ok {
+			v["redis"] = version
+		}
+	}
+	return v
+}
