@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Limits are the tolerances and time limits of [Check].
+// Limits are the tolerances and time limits of [Check]. For a test in real time, set Slack, as in
+// Limits{Slack: time.Second}; the other fields tighten the checks, or describe the Lockers.
 type Limits struct {
 	// Slack is how late goroutines may run, in real time. Bounds, signals and releases may be
 	// exceeded by it. It is 0 in simulations. It does not apply to overlaps and to the order of
@@ -46,22 +47,28 @@ type Limits struct {
 // after it is healed. Where the records leave a doubt, nothing is reported, so each violation is
 // real.
 //
-//	I1   leases of one key do not overlap              overlap.go, resource.go
-//	I2   fencing tokens increase                       tokens.go
-//	I3   the resource accepts no stale token           resource.go, linear.go
-//	I4   keys do not outlive their leases              keys.go
-//	I5   the release of a lost lease returns an error  lease.go
-//	I6   an extension extends a lease that is held     lease.go
-//	I7   leases end before their keys                  lease.go
-//	I8   operations end within their bounds            time.go
-//	I9   locks are acquired again after faults         time.go
-//	I10  the end of a lease is signalled in time       time.go
-//	I11  goroutines and connections do not leak        time.go
-//	I12  outcomes and errors are correct               outcome.go
-//	I13  keys expire, and tokens are exact             keys.go, tokens.go
-//	I14  a job succeeds once a period                  once.go
+//	I1   leases of one key do not overlap
+//	I2   fencing tokens increase
+//	I3   the resource accepts no stale token
+//	I4   keys do not outlive their leases
+//	I5   the release of a lost lease returns an error
+//	I6   an extension extends a lease that is held
+//	I7   leases end before their keys
+//	I8   operations end within their bounds
+//	I9   locks are acquired again after faults
+//	I10  the end of a lease is signalled in time
+//	I11  goroutines and connections do not leak
+//	I12  outcomes and errors are correct
+//	I13  keys expire, and tokens are exact
+//	I14  a job succeeds once a period
+//
+// An invariant is checked only as far as the history has the records for it. Those of [Recorder.Trace]
+// serve I1, I2, I5 to I7, I10 and I12; [Run] records more. Check does not look at sections: use [Verify].
 func Check(h *History, l Limits) Verdict {
-	c := newChecker(h, l)
+	return newChecker(h, l).check()
+}
+
+func (c *checker) check() Verdict {
 	c.checkOverlaps()
 	c.checkTokens()
 	c.checkStale()
@@ -141,7 +148,7 @@ func (c *checker) sortOps() {
 		case OpAcquire:
 			k.acquires = append(k.acquires, o)
 			if o.Outcome == Done && c.leases[o.Token] == nil {
-				c.leases[o.Token] = &lease{acquire: o, called: c.called(o)}
+				c.leases[o.Token] = &lease{acquire: o, called: c.called(o), endedAt: forever}
 				k.leases = append(k.leases, c.leases[o.Token])
 			}
 		case OpOpen, OpWrite:

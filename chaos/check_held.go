@@ -49,9 +49,7 @@ func (l *lease) add(o *Op) {
 		if o.Kind == OpRelease {
 			end = o.Start
 		}
-		if l.endedAt == 0 || end < l.endedAt {
-			l.endedAt = end
-		}
+		l.endedAt = min(l.endedAt, end)
 	}
 }
 
@@ -73,9 +71,6 @@ func (l *lease) sort() {
 	slices.SortStableFunc(l.extensions, byStart)
 	slices.SortStableFunc(l.releases, byStart)
 	slices.SortStableFunc(l.successful, func(a, b *Op) int { return cmp.Compare(a.End, b.End) })
-	if l.endedAt == 0 {
-		l.endedAt = forever
-	}
 	until := l.acquire.Until
 	l.untils = make([]time.Duration, len(l.extensions))
 	for i, o := range l.extensions {
@@ -104,6 +99,9 @@ func (l *lease) until(at time.Duration) time.Duration {
 	}
 	return l.untils[begun-1]
 }
+
+// end returns when the lease was released, was lost, or expires.
+func (l *lease) end() time.Duration { return min(l.until(forever), l.endedAt) }
 
 // confirmed returns the last time, known at the time by, at which a quorum set the lease's key. A
 // fault before it cannot be the reason that the key is missing later. It is the start of the

@@ -106,8 +106,8 @@ func (c *checker) checkExtension(l *lease, o *Op, before, others, latest, shown 
 			actorName(o), o.Key, formatTime(o.Start), o.TTL, formatTime(o.Until), formatTime(latest))
 	}
 	// Not after the start of the release: it is recorded before the call, so an extension may begin
-	// in between.
-	if len(l.releases) > 0 && o.Start > l.releases[0].End {
+	// in between. A hook that runs late records a late start.
+	if len(l.releases) > 0 && o.Start > l.releases[0].End+slack {
 		c.violated("I6", o.Key, o.End, by, "%s began to extend %s at %v, after its release at %v",
 			actorName(o), o.Key, formatTime(o.Start), formatTime(l.releases[0].Start))
 	}

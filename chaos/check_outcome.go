@@ -49,6 +49,9 @@ func errorText(err error) string { return strings.TrimPrefix(err.Error(), "distl
 // checks acquisitions of one attempt only, because keys of an earlier attempt may be in the way,
 // and only if no fault could have left or kept keys.
 func (c *checker) checkRefusals() {
+	if c.h.Partial {
+		return
+	}
 	far := 2 * c.longest
 	leavingKeys := indexFaults(c.h, func(in *Injection) bool { return !leavesNoKeys(in.Row) })
 	for _, k := range c.keys {

@@ -36,7 +36,8 @@ type ClusterOptions struct {
 }
 
 // A Cluster is a [World] of Redis nodes. Each node is behind a proxy that injects network faults.
-// The proxies listen on free ports of 127.0.0.1. All methods are safe for concurrent use.
+// The nodes are independent servers, not a Redis Cluster. Create one with [Embedded], [Processes] or
+// [Connect]. The proxies listen on free ports of 127.0.0.1. All methods are safe for concurrent use.
 type Cluster struct {
 	nodes   []*node
 	trusted *server.Authority // nil: no TLS
@@ -66,8 +67,14 @@ func (c *Cluster) Clients() []Client { return nil }
 // Prefix returns the options' Prefix. Faults that delete keys delete only those with this prefix.
 func (c *Cluster) Prefix() string { return c.prefix }
 
-// Dial returns a new client with default settings for each node. The clients connect through the
-// proxies. Close closes them; they may be closed earlier.
+// Dial returns a new client with default settings for each node, in the order of [Cluster.Nodes]. The
+// clients connect through the proxies, so they meet the faults. Call it once for each process that the
+// test imitates:
+//
+//	locker, err := redlock.New(cluster.Dial(), cfg)   // a quorum
+//	locker, err := single.New(cluster.Dial()[0], cfg) // one node
+//
+// [Cluster.Close] closes the clients; they may be closed earlier.
 func (c *Cluster) Dial() []redis.UniversalClient {
 	c.mu.Lock()
 	defer c.mu.Unlock()

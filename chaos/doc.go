@@ -1,24 +1,59 @@
-// Package chaos tests distributed locks under faults. It crashes, freezes and restarts Redis nodes,
-// drops and delays network traffic, moves clocks, and pauses and kills clients. It records a
-// [History] and checks it against the invariants of docs/testing.md.
+// Package chaos tests programs that use distributed locks, and the locks themselves, under faults. It
+// crashes, freezes and restarts Redis nodes, drops and delays network traffic, and moves clocks.
 //
-// [Run] does all of this, as the command "distlock chaos" does. A test of your own starts nodes
-// with [Embedded] or [Processes], gives their clients to the program under test, injects faults,
-// and checks the recorded history with [Check]:
+// # A test of your program
 //
-//	cluster.go    starts nodes, or connects to existing servers
-//	fault.go      faults, and plans of faults drawn from a seed
-//	history.go    the recorded operations, and the fault matrix
-//	check.go      checks a history
-//	resource.go   resources that a lock guards, with and without a fencing token
-//	options.go    options of Run
-//	report.go     the report of a run
+// Start nodes with [Embedded] or [Processes], and faults with [StartNemesis]. Give each worker the
+// clients of [Cluster.Dial] and the hooks of [Recorder.Trace], mark its work with [Recorder.Section],
+// and end with [Verify]:
 //
-// Package sim does the same in virtual time, and repeats a run exactly from its seed.
+//	cluster, recorder := chaos.Embedded(t, 3), chaos.NewRecorder()
+//	chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{})
 //
-// go-redis logs each failed connection. Call logging.Disable of go-redis in TestMain to keep the
-// output of tests readable.
+//	// Each of several workers:
+//	locker, err := redlock.New(cluster.Dial(), distlock.Config{TTL: time.Second, Trace: recorder.Trace(name)})
+//	...
+//	err = locker.Do(ctx, "export", func(ctx context.Context) error {
+//		defer recorder.Section(name, "export")()
+//		return export(ctx)
+//	})
 //
-// A run without violations proves nothing about what it did not reach. Report.Matrix counts which
-// operations met which faults, and Report.Unreached says why a cell is empty.
+//	// When all have stopped:
+//	chaos.Verify(t, recorder)
+//
+// docs/testing.md has the whole test. go-redis logs each failed connection; logging.Disable of go-redis
+// keeps the output readable.
+//
+// # Faults of your choice
+//
+// A [Fault] is a value. [Inject] injects one, and a [Nemesis] a list of them, written by hand or drawn
+// by [Plan]. Nodes are numbered from 0.
+//
+//   - Processes: [Crash], [Freeze], [Forget], [GoBack], [StayDown], [PowerCut]
+//   - Networks: [Slow], [Cut], [Partitioned], [LoseReplies], [CutReplies], [Deaden]
+//   - Error replies: [Suffer], [FlushScripts]
+//   - Clocks: [JumpClock], [JumpClocks], [SkewClock]
+//   - Keys: [DeleteLock], [Evict], [FlushAll], [Usurp]
+//   - Clients, if the [World] has any: [Pause], [Kill]
+//
+// [Check] judges a [History] with [Limits] of your choice, and returns a [Verdict].
+//
+// # A test of a deployment
+//
+// [Run] brings clients of its own, as the command "distlock chaos" does, and returns a [Report]. A run
+// proves nothing about what it did not reach: see [Report.Conclusion]. Package sim does the same in
+// virtual time, and repeats a run exactly from its seed.
 package chaos
+
+// The first word of a file's name is its topic:
+//
+//	cluster, world       nodes, and what faults can do to them
+//	fault                the faults
+//	plan, nemesis        when faults occur
+//	recorder, section    recording
+//	history, resource    what is recorded
+//	check, verdict       the invariants of the library
+//	verify               the checks of a user's program
+//	run                  Run
+//	client, workload     the clients of Run, and the program that they execute
+//	report               the result of Run as text, HTML and JSON

@@ -36,9 +36,9 @@ const (
 	Rejected    Outcome = "rejected"    // distlock.ErrRejected
 	Lost        Outcome = "lost"        // distlock.ErrLost
 	Stale       Outcome = "stale"       // the resource refused the fencing token
-	Ended       Outcome = "ended"       // the caller's context ended
+	Ended       Outcome = "ended"       // the caller's context ended, or a release cancelled the extension
 	Failed      Outcome = "failed"      // any other error
-	Unknown     Outcome = "unknown"     // the client was killed first
+	Unknown     Outcome = "unknown"     // the client was killed first, or the operation is in progress
 )
 
 // OutcomeOf returns the outcome for an error of the library.
@@ -146,4 +146,8 @@ type History struct {
 	Healed     time.Duration `json:"healed,omitempty"`  // when the last fault was healed
 	Settled    time.Duration `json:"settled,omitempty"` // when the Sightings were taken
 	Elapsed    time.Duration `json:"elapsed"`
+
+	// Partial is set if keys may have holders that the history does not show, such as a success of
+	// Once or a Locker without hooks. [Check] then accepts every ErrHeld. [Recorder.Trace] sets it.
+	Partial bool `json:"partial,omitempty"`
 }

@@ -13,7 +13,8 @@ import (
 )
 
 // A Nemesis injects the faults of a plan into a world, and heals them. Its zero value is ready to
-// use. Run may be called once; the other methods may be called concurrently.
+// use. Calls of Run must not overlap; the other methods may be called concurrently. In a test,
+// [StartNemesis] is simpler.
 type Nemesis struct {
 	mu          sync.Mutex
 	active      []string // in order of injection

@@ -1,32 +1,69 @@
 package chaos
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
 
-// A Recorder records a [History]. Its methods are safe for concurrent use.
+// A Recorder records what happens in a test: the operations of Lockers with [Recorder.Trace], the
+// work that they protect with [Recorder.Section], and the faults of a nemesis or of [Inject]. Create
+// one with [NewRecorder]. Its methods are safe for concurrent use.
 type Recorder struct {
 	now func() time.Duration
 
-	mu sync.Mutex
-	h  History
+	mu           sync.Mutex
+	h            History
+	releasing    map[string]Op    // releases that have not returned, by token
+	sections     []section        // in the order of their starts
+	openSections map[string][]int // ascending indexes into sections, by key
+	firstTTL     time.Duration    // of the first lease; 0 before it
+	granted      chan struct{}    // closed at the next lease; nil if nobody waits for one
+	seed         uint64           // of StartNemesis; 0 without it
 }
 
 // NewRecorder returns a Recorder for a history that starts now.
 func NewRecorder() *Recorder {
 	start := time.Now()
-	return &Recorder{now: func() time.Duration { return time.Since(start) }}
+	return NewRecorderAt(func() time.Duration { return time.Since(start) })
+}
+
+// NewRecorderAt returns a Recorder that uses the caller's clock. now returns the time since the
+// start of the history.
+func NewRecorderAt(now func() time.Duration) *Recorder {
+	return &Recorder{now: now, releasing: make(map[string]Op), openSections: make(map[string][]int)}
 }
 
 // Now returns the time since the start of the history.
 func (r *Recorder) Now() time.Duration { return r.now() }
 
-// Op records an operation.
+// Op records an operation that has ended.
 func (r *Recorder) Op(o Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if begun, ok := r.releasing[o.Token]; ok && o.Kind == OpRelease {
+		o.Start = min(o.Start, begun.Start)
+		delete(r.releasing, o.Token)
+	}
 	r.h.Ops = append(r.h.Ops, o)
+	if o.Kind == OpAcquire && o.Outcome == Done {
+		setDefault(&r.firstTTL, o.TTL)
+		if r.granted != nil {
+			close(r.granted)
+			r.granted = nil
+		}
+	}
+}
+
+// nextLease returns a channel that is closed when the next lease is recorded, and the TTL of the
+// first lease, or 0 if there has been none.
+func (r *Recorder) nextLease() (granted <-chan struct{}, firstTTL time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.granted == nil {
+		r.granted = make(chan struct{})
+	}
+	return r.granted, r.firstTTL
 }
 
 // Injection records a fault that was injected. Call the returned function when the fault is healed;
@@ -44,14 +81,22 @@ func (r *Recorder) Injection(in Injection) (healed func()) {
 	}
 }
 
-// History returns a copy of the history so far.
+// History returns a copy of the history so far. A release in progress has the outcome [Unknown].
 func (r *Recorder) History() *History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.historyLocked()
+}
+
+func (r *Recorder) historyLocked() *History {
 	h := r.h
 	h.Elapsed = r.now()
-	h.Ops = append([]Op(nil), h.Ops...)
-	h.Injections = append([]Injection(nil), h.Injections...)
+	h.Ops = slices.Clone(h.Ops)
+	for _, o := range r.releasing {
+		o.End, o.Outcome = h.Elapsed, Unknown
+		h.Ops = append(h.Ops, o)
+	}
+	h.Injections = slices.Clone(h.Injections)
 	for i := range h.Injections {
 		if h.Injections[i].End < 0 {
 			h.Injections[i].End = h.Elapsed
@@ -66,7 +111,3 @@ func (r *Recorder) Amend(change func(*History)) {
 	defer r.mu.Unlock()
 	change(&r.h)
 }
-
-// NewRecorderAt returns a Recorder that uses the caller's clock. now returns the time since the
-// start of the history.
-func NewRecorderAt(now func() time.Duration) *Recorder { return &Recorder{now: now} }

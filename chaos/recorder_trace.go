@@ -1,54 +1,70 @@
 package chaos
 
 import (
+	"errors"
 	"time"
 
 	"github.com/lilith/distlock"
 )
 
-// Trace returns hooks that record the operations of one Locker under the given client name. Set
-// them as Config.Trace. They record leases, extensions, renewals, releases and losses when they
-// end, and each failed attempt as an acquisition. They do not record uses of the guarded resource:
-// record those with Op.
+// Trace returns hooks that record the operations of one Locker under the given client name:
+//
+//	locker, err := redlock.New(cluster.Dial(), distlock.Config{Trace: recorder.Trace("worker-1")})
+//
+// They record leases, extensions, releases and losses, and each failed attempt as an acquisition.
+// They do not see the work that a lock protects: record that with [Recorder.Section].
+//
+// Keys are recorded without Config.KeyPrefix, so all Lockers of one Recorder must have the same prefix
+// and the same nodes.
 func (r *Recorder) Trace(client string) *distlock.Trace {
-	record := func(kind OpKind, e distlock.Event) {
-		now := r.now()
-		o := Op{
-			Client: client, Kind: kind, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL,
-			Start: max(now-e.Elapsed, 0), End: now, Outcome: OutcomeOf(e.Err),
-		}
-		if !e.ValidUntil.IsZero() {
-			o.Until = r.at(e.ValidUntil)
-		}
-		switch kind {
-		case OpAcquire:
-			o.Attempts = e.Attempt
-		case OpRelease:
-			if o.Outcome != Lost {
-				o.Start = min(o.Start, o.Until) // the lease had not ended at the release, even if the hook ran late
-			}
-			o.Until = 0
-		}
-		if e.Err != nil {
-			o.Err = e.Err.Error()
-		}
-		r.Op(o)
+	r.Amend(func(h *History) { h.Partial = true })
+	record := func(kind OpKind) func(distlock.Event) {
+		return func(e distlock.Event) { r.Op(r.opOf(client, kind, e)) }
 	}
 	return &distlock.Trace{
 		Attempt: func(e distlock.Event) {
 			if e.Err != nil {
-				record(OpAcquire, e)
+				record(OpAcquire)(e)
 			}
 		},
-		Acquired: func(e distlock.Event) { record(OpAcquire, e) },
-		Extended: func(e distlock.Event) { record(OpExtend, e) },
-		Lost:     func(e distlock.Event) { record(OpSignal, e) },
-		Released: func(e distlock.Event) { record(OpRelease, e) },
+		Acquired: record(OpAcquire),
+		Extended: record(OpExtend),
+		Lost:     record(OpSignal),
+		Released: record(OpRelease),
+		Ended: func(e distlock.Event) {
+			if e.Err != nil {
+				return
+			}
+			// A release begins. The next holder may be recorded before it returns.
+			e.Elapsed = 0
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.releasing[e.Token] = r.opOf(client, OpRelease, e)
+		},
 	}
 }
 
-// at converts t to the history's time.
-func (r *Recorder) at(t time.Time) time.Duration {
-	now := r.now() // read first, so that the result is never too late
-	return now + time.Until(t)
+// opOf returns the operation that has just ended with the event e.
+func (r *Recorder) opOf(client string, kind OpKind, e distlock.Event) Op {
+	now := r.now() // read before time.Until, so that Until is never too late
+	o := Op{
+		Client: client, Kind: kind, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL,
+		Start: max(now-e.Elapsed, 0), End: now, Outcome: OutcomeOf(e.Err), Attempts: e.Attempt,
+	}
+	if !e.ValidUntil.IsZero() {
+		o.Until = now + time.Until(e.ValidUntil)
+	}
+	if e.Err != nil {
+		o.Err = e.Err.Error()
+	}
+	switch {
+	case kind == OpExtend && errors.Is(e.Err, distlock.ErrReleased):
+		o.Outcome = Ended // a release cancels the extensions in flight
+	case kind == OpRelease:
+		if o.Outcome != Lost {
+			o.Start = min(o.Start, o.Until) // the lease had not ended at the release, even if the hook ran late
+		}
+		o.Until = 0
+	}
+	return o
 }

@@ -1,0 +1,153 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lilith/distlock/chaos/internal/wait"
+)
+
+// NemesisOptions configures [StartNemesis]. The zero value is ready to use.
+type NemesisOptions struct {
+	// Seed determines the faults and their order, but not the timing of goroutines. Default: the
+	// environment variable DISTLOCK_SEED, or else a random one.
+	Seed uint64
+
+	// TTL is that of the program's leases; faults last for up to one and a half times as long.
+	// Default: the TTL of the first recorded lease. Set it if the program uses several.
+	TTL time.Duration
+
+	// Kinds replaces the default faults, including the outages: see [KindsOf]. After a fault that
+	// breaks an [Assumption], the sections of a correct program may overlap.
+	Kinds []Kind
+
+	_ struct{}
+}
+
+// StartNemesis injects faults into w, such as a [Cluster], from the first lease that r records until
+// the test ends. It repeats a round of about seven TTLs, so give the program a short TTL:
+//
+//  1. An outage of all nodes for one TTL, just after a grant if there is one. Holders lose their leases.
+//  2. Two TTLs without faults, in which other clients take over.
+//  3. Three TTLs of faults from the seed, as by [Plan]: crashes, freezes, delays, partitions, lost
+//     replies, LOADING, READONLY and NOSCRIPT.
+//
+// These faults break no assumption of the lock, so a correct program passes [Verify]. It has to expect
+// distlock.ErrUnavailable and distlock.ErrLost.
+//
+// The test fails if it ends before the first fault, or if a fault cannot be healed. To test how the
+// program recovers, call stop: it heals all faults and ends the nemesis early.
+func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop func()) {
+	t.Helper()
+	if err := o.setDefaults(); err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("chaos: %s", describeSeed(o.Seed))
+	r.mu.Lock()
+	r.seed = o.Seed
+	r.mu.Unlock()
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var n Nemesis
+	done := make(chan error, 1)
+	go func() { done <- n.runRounds(ctx, w, r, o) }() // stop waits for it
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Errorf("%v", err)
+		} else if n.Injected() == 0 && !t.Failed() && !t.Skipped() {
+			t.Errorf("chaos: no fault was injected (%d skipped): run the program for several TTLs after its first lease",
+				n.Skipped())
+		}
+	})
+	t.Cleanup(stop)
+	return stop
+}
+
+const seedVariable = "DISTLOCK_SEED"
+
+func describeSeed(seed uint64) string {
+	return fmt.Sprintf("seed %d; %s=%[1]d repeats the faults", seed, seedVariable)
+}
+
+// randomSeed returns a seed that is not 0, and short enough to type.
+func randomSeed() uint64 { return rand.Uint64()>>32 | 1 }
+
+func (o *NemesisOptions) setDefaults() (err error) {
+	const minTTL = 10 * time.Millisecond // as in distlock.Config
+	if o.TTL != 0 && o.TTL < minTTL {
+		return fmt.Errorf("chaos: NemesisOptions.TTL is %v: a lease lasts at least %v", o.TTL, minTTL)
+	}
+	if text := os.Getenv(seedVariable); o.Seed == 0 && text != "" {
+		if o.Seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return fmt.Errorf("chaos: %s is %q: it must be a positive number", seedVariable, text)
+		}
+	}
+	setDefault(&o.Seed, randomSeed())
+	return nil
+}
+
+// Lengths of the parts of a round, in TTLs.
+const (
+	aimTTLs      = 1 // the outage waits this long for a grant; a leader gets no new lease
+	takeOverTTLs = 2
+	planTTLs     = 3
+)
+
+// runRounds injects the faults that StartNemesis describes until ctx ends.
+func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o NemesisOptions) error {
+	setDefault(&o.TTL, awaitFirstLease(ctx, r))
+	seeds, nodes, kinds := rand.New(rand.NewPCG(o.Seed, 0)), len(w.Nodes()), o.Kinds
+	var outage []Planned
+	var takeOver time.Duration
+	if kinds == nil {
+		kinds, takeOver = transientKinds(), takeOverTTLs*o.TTL
+		outage = []Planned{{For: o.TTL, Fault: Partitioned{Nodes: 1<<nodes - 1, Way: WithReset}}}
+	}
+	for ctx.Err() == nil {
+		if err := n.Run(ctx, outage, w, r); err != nil {
+			return err
+		}
+		wait.For(ctx, takeOver)
+		plan := Plan(seeds.Uint64(), kinds, nodes, len(w.Clients()), o.TTL, planTTLs*o.TTL)
+		if err := n.Run(ctx, plan, w, r); err != nil {
+			return err
+		}
+		granted, _ := r.nextLease()
+		select {
+		case <-granted:
+		case <-time.After(aimTTLs * o.TTL):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// awaitFirstLease returns the TTL of the first lease that r records, or 0 if ctx ends before.
+func awaitFirstLease(ctx context.Context, r *Recorder) time.Duration {
+	for {
+		granted, ttl := r.nextLease()
+		if ttl > 0 {
+			return ttl
+		}
+		select {
+		case <-granted:
+		case <-ctx.Done():
+			return 0
+		}
+	}
+}
+
+// transientKinds returns the faults that every program has to survive. They change no key, and cause
+// no permanent error.
+func transientKinds() []Kind {
+	rows := []Row{NodeCrash, NodeFrozen, SlowNode, Partition, ReplyLost, ResetMidReply, HalfOpen, Loading, ReadOnly, NoScript}
+	return slices.DeleteFunc(Kinds(), func(k Kind) bool { return !slices.Contains(rows, k.Row) })
+}

@@ -1,0 +1,210 @@
+package chaos_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+const programTTL = 400 * time.Millisecond
+
+// A program is one turn of a worker. work is a section of about two TTLs that ends with its context.
+type program func(ctx context.Context, l *distlock.Locker, work func(context.Context) error)
+
+var correctPrograms = map[string]program{
+	"Do": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		_ = l.Do(ctx, "k", work)
+	},
+	"Once": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		_, _ = l.Once(ctx, "k", 3*programTTL, work)
+	},
+	"Lead": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		_ = l.Lead(ctx, "k", work)
+	},
+}
+
+var wrongPrograms = map[string]program{
+	"but its lease expired": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		if h, err := l.Acquire(ctx, "k"); err == nil {
+			_ = work(ctx)
+			_ = h.Release(ctx)
+		}
+	},
+	"but lost its lease": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		_ = l.Do(ctx, "k", func(context.Context) error { return work(ctx) })
+	},
+	"although its attempt had failed": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		if h, _ := l.TryAcquire(ctx, "k", distlock.WithAutoExtend()); h != nil {
+			defer h.Release(ctx)
+		}
+		_ = work(ctx)
+	},
+}
+
+// startProgram runs three workers under a nemesis, on 1, 3 or 5 nodes, until stop is called.
+func startProgram(t *testing.T, seed uint64, p program) (recorder *chaos.Recorder, stop func()) {
+	cluster, recorder := chaos.Embedded(t, 1+2*int(seed%3)), chaos.NewRecorder()
+	heal := chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{Seed: seed})
+	ctx, cancel := context.WithCancel(t.Context())
+	var workers sync.WaitGroup
+	for _, name := range []string{"a", "b", "c"} {
+		cfg := distlock.Config{TTL: programTTL, DriftFactor: 0.4, MaxRetryDelay: programTTL / 4, Trace: recorder.Trace(name)}
+		newLocker := redlock.New
+		if len(cluster.Nodes()) == 1 {
+			newLocker = func(c []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+				return single.New(c[0], cfg)
+			}
+		}
+		locker, err := newLocker(cluster.Dial(), cfg)
+		require.NoError(t, err)
+		workers.Go(func() {
+			defer locker.Close()
+			for wait.For(ctx, 10*ms) {
+				p(ctx, locker, func(ctx context.Context) error {
+					if ctx.Err() == nil {
+						defer recorder.Section(name, "k")()
+						wait.For(ctx, 2*programTTL) // ends when a renewal is due
+					}
+					return ctx.Err()
+				})
+			}
+		})
+	}
+	stop = func() { heal(); cancel(); workers.Wait() }
+	t.Cleanup(stop)
+	return recorder, stop
+}
+
+// forEachSeed runs test in parallel for each program and DISTLOCK_SEEDS seeds, by default one.
+func forEachSeed(t *testing.T, programs map[string]program, test func(t *testing.T, name string, seed uint64)) {
+	seeds, _ := strconv.ParseUint(os.Getenv("DISTLOCK_SEEDS"), 10, 64)
+	first := redistest.Seed(t)
+	for name := range programs {
+		for seed := first; seed < first+max(seeds, 1); seed++ {
+			t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {
+				t.Parallel()
+				test(t, name, seed)
+			})
+		}
+	}
+}
+
+func TestCorrectProgramsPassUnderANemesis(t *testing.T) {
+	t.Parallel()
+	forEachSeed(t, correctPrograms, func(t *testing.T, name string, seed uint64) {
+		recorder, stop := startProgram(t, seed, correctPrograms[name])
+		require.Eventually(t, func() bool {
+			h := recorder.History()
+			counts := chaos.Counts(h)
+			if counts["acquired"] > 0 {
+				chaos.Verify(quietTest{t}, recorder) // also while the program runs
+			}
+			return t.Failed() || h.Elapsed > 10*programTTL && counts["faults"] >= 4 && counts["acquired"] >= 3 && counts["lost"] > 0
+		}, time.Minute, 50*ms)
+		stop()
+		chaos.Verify(t, recorder)
+		chaos.VerifyReleased(t, recorder)
+		for _, in := range recorder.History().Injections {
+			require.Empty(t, in.Breaks, in.Fault)
+		}
+	})
+}
+
+func TestWrongProgramsFailUnderANemesis(t *testing.T) {
+	t.Parallel()
+	forEachSeed(t, wrongPrograms, func(t *testing.T, mistake string, seed uint64) {
+		recorder, _ := startProgram(t, seed, wrongPrograms[mistake])
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			failure := failureOf(t, chaos.Verify, recorder)
+			require.Contains(c, failure, mistake)
+			require.Contains(c, failure, fmt.Sprintf("DISTLOCK_SEED=%d ", seed))
+			require.NotEmpty(c, recorder.History().Injections)
+		}, time.Minute, 50*ms)
+	})
+}
+
+// A passiveWorld has nodes that accept the default faults, without a network.
+type passiveWorld struct{}
+
+type passiveNode struct {
+	chaos.Node
+	name string
+}
+
+func (passiveWorld) Clients() []chaos.Client { return nil }
+func (passiveWorld) Nodes() []chaos.Node {
+	return []chaos.Node{passiveNode{name: "0"}, passiveNode{name: "1"}, passiveNode{name: "2"}}
+}
+
+func (n passiveNode) Name() string                                { return n.name }
+func (passiveNode) Crash(context.Context) error                   { return nil }
+func (passiveNode) Start(context.Context, chaos.Memory) error     { return nil }
+func (passiveNode) Freeze(context.Context) error                  { return nil }
+func (passiveNode) Thaw(context.Context) error                    { return nil }
+func (passiveNode) Trouble(context.Context, chaos.Trouble) error  { return nil }
+func (passiveNode) Suffer(context.Context, chaos.Condition) error { return nil }
+func (passiveNode) Do(context.Context, ...any) (any, error)       { return nil, nil }
+
+// faultsOf returns the faults of a minute in which one lease of a second is granted at 10 s.
+func faultsOf(t *testing.T, o chaos.NemesisOptions) (faults []chaos.Injection) {
+	synctest.Test(t, func(t *testing.T) {
+		recorder := chaos.NewRecorder()
+		stop := chaos.StartNemesis(t, passiveWorld{}, recorder, o)
+		time.Sleep(10 * time.Second)
+		recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
+		time.Sleep(50 * time.Second)
+		stop()
+		time.Sleep(time.Minute)
+		faults = recorder.History().Injections
+	})
+	return faults
+}
+
+func TestANemesisRunsFromTheFirstLeaseUntilItIsStopped(t *testing.T) {
+	faults := faultsOf(t, chaos.NemesisOptions{Seed: 1})
+	require.Equal(t, "partition (refusing) of nodes 0, 1, 2", faults[0].Fault)
+	require.Equal(t, 10*time.Second, faults[0].Start)
+	require.Equal(t, 11*time.Second, faults[0].End)
+	require.GreaterOrEqual(t, faults[1].Start, 13*time.Second)
+	require.Greater(t, faults[len(faults)-1].Start, 55*time.Second)
+	for _, in := range faults {
+		require.Empty(t, in.Breaks, in.Fault)
+		require.LessOrEqual(t, in.End, time.Minute)
+	}
+}
+
+func TestTheOptionsOfANemesisChooseItsFaults(t *testing.T) {
+	t.Setenv("DISTLOCK_SEED", "7")
+	seven := faultsOf(t, chaos.NemesisOptions{})
+	require.Equal(t, seven, faultsOf(t, chaos.NemesisOptions{Seed: 7}))
+	require.NotEqual(t, seven, faultsOf(t, chaos.NemesisOptions{Seed: 8}))
+	require.Equal(t, 15*time.Second, faultsOf(t, chaos.NemesisOptions{TTL: 5 * time.Second})[0].End)
+	kinds, err := chaos.KindsOf("slow")
+	require.NoError(t, err)
+	for _, in := range faultsOf(t, chaos.NemesisOptions{Kinds: kinds}) {
+		require.Equal(t, chaos.SlowNode, in.Row)
+	}
+}
+
+func TestATestThatEndsBeforeTheFirstFaultFails(t *testing.T) {
+	failure := failureOf(t, func(t testing.TB, r *chaos.Recorder) {
+		chaos.StartNemesis(t, passiveWorld{}, r, chaos.NemesisOptions{})()
+	}, chaos.NewRecorder())
+	require.Contains(t, failure, "no fault was injected")
+}

@@ -1,0 +1,188 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"testing"
+	"time"
+)
+
+// Verify fails the test if
+//
+//   - two sections of a key overlap, for whatever reason: see [Recorder.Section]
+//   - a section goes on for more than a second after its lease, or runs although its client's attempt
+//     to acquire the key has failed
+//   - [Check] finds a violation, with a Slack of one second
+//   - no lease was recorded: see [Recorder.Trace]
+//
+// It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
+// continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
+// been recorded so far.
+//
+// Letting a lease expire is no failure. [VerifyReleased] finds such leases.
+func Verify(t testing.TB, r *Recorder) {
+	t.Helper()
+	v := newVerifier(r)
+	failures := slices.Concat(v.overlappingSections(), v.unprotectedSections(), v.violations(), v.missingLeases())
+	if len(failures) > 0 {
+		t.Errorf("%s", v.message(failures))
+		return
+	}
+	t.Logf("chaos: verified %s", v.scope())
+}
+
+// VerifyReleased fails the test if Release or Complete was not called for a lease, so that its key
+// was left on the nodes until it expired. A release that failed counts as a release. Call it when the
+// program has stopped.
+func VerifyReleased(t testing.TB, r *Recorder) {
+	t.Helper()
+	v := newVerifier(r)
+	failures := describeFirst(v.unreleased(), func(l *lease) string {
+		o := l.acquire
+		return fmt.Sprintf("%q acquired %q at %v and never released it", o.Client, o.Key, roundTime(o.End))
+	})
+	if len(failures) > 0 {
+		t.Errorf("%s", v.message(failures))
+	}
+}
+
+// verifySlack is how late the goroutines of a test may run.
+const verifySlack = time.Second
+
+// A verifier judges a copy of what a Recorder has.
+type verifier struct {
+	*checker
+	sections []section
+	seed     uint64
+	attempts map[clientKey][]*Op // acquisitions with any outcome, sorted by End
+	grants   map[clientKey][]*Op // the successful ones
+}
+
+type clientKey struct{ client, key string }
+
+func newVerifier(r *Recorder) *verifier {
+	v := &verifier{attempts: make(map[clientKey][]*Op), grants: make(map[clientKey][]*Op)}
+	r.mu.Lock()
+	h := r.historyLocked()
+	v.sections, v.seed = slices.Clone(r.sections), r.seed
+	r.mu.Unlock()
+
+	slices.SortStableFunc(h.Ops, func(a, b Op) int { return cmp.Compare(a.End, b.End) })
+	limits := Limits{Slack: verifySlack}
+	for i := range h.Ops {
+		o := &h.Ops[i]
+		if o.Kind != OpAcquire {
+			continue
+		}
+		id := clientKey{o.Client, o.Key}
+		v.attempts[id] = append(v.attempts[id], o)
+		if o.Outcome == Done {
+			v.grants[id] = append(v.grants[id], o)
+			limits.Unfenced = limits.Unfenced || o.Fencing == 0 // Config.NoFencing
+		}
+	}
+	v.checker = newChecker(h, limits)
+	return v
+}
+
+func (v *verifier) overlappingSections() []string {
+	overlapping := slices.DeleteFunc(slices.Clone(v.sections), func(s section) bool { return s.within < 0 })
+	return describeFirst(overlapping, func(second section) string {
+		first := v.sections[second.within]
+		return fmt.Sprintf("sections of %q overlap at %v:", first.key, roundTime(second.start)) +
+			v.describeSection(first) + v.describeSection(second) + v.describeFaults(v.lastConfirmed(first), second.start)
+	})
+}
+
+// unprotectedSections describes the sections that ran without their lock, although no other section
+// happened to overlap them.
+func (v *verifier) unprotectedSections() []string {
+	overlapped := make(map[int]bool)
+	for _, s := range v.sections {
+		overlapped[s.within] = true
+	}
+	var found []section
+	for i, s := range v.sections {
+		if s.within < 0 && !overlapped[i] && v.isUnprotected(s) {
+			found = append(found, s)
+		}
+	}
+	return describeFirst(found, func(s section) string {
+		return fmt.Sprintf("a section of %q ran without the lock:", s.key) +
+			v.describeSection(s) + v.describeFaults(v.lastConfirmed(s), s.end)
+	})
+}
+
+// isUnprotected reports whether the records prove that a section ran without its lock. If its client
+// has not asked for its key, they prove nothing: the lock may have another name.
+func (v *verifier) isUnprotected(s section) bool {
+	end := min(s.end, v.h.Elapsed)
+	l := v.lastLease(s, end)
+	switch {
+	case l == nil:
+		return v.failedAttempt(s) != nil
+	case len(l.releases) > 0 && l.releases[0].Start < s.start && v.failedAttempt(s) != nil:
+		return true
+	default:
+		return end > l.end()+verifySlack
+	}
+}
+
+// lastLease returns the last lease that the client of s had got on the key by the given time, or nil.
+func (v *verifier) lastLease(s section, by time.Duration) *lease {
+	if o := lastEnded(v.grants[clientKey{s.client, s.key}], by); o != nil {
+		return v.leases[o.Token]
+	}
+	return nil
+}
+
+// failedAttempt returns the last acquisition of the client of s before the section, if it failed.
+func (v *verifier) failedAttempt(s section) *Op {
+	if o := lastEnded(v.attempts[clientKey{s.client, s.key}], s.start); o != nil && o.Outcome != Done {
+		return o
+	}
+	return nil
+}
+
+// lastEnded returns the last of ops, which are sorted by End, that had ended by the given time.
+func lastEnded(ops []*Op, by time.Duration) *Op {
+	if n := sort.Search(len(ops), func(i int) bool { return ops[i].End > by }); n > 0 {
+		return ops[n-1]
+	}
+	return nil
+}
+
+func (v *verifier) violations() []string {
+	return describeFirst(v.check().Violations, func(x Violation) string {
+		return fmt.Sprintf("invariant %s (%s) is violated at %v:\n  %s",
+			x.Invariant, invariantMeanings[x.Invariant], roundTime(x.At), printable(x.Text)) +
+			v.describeFaults(x.At-v.longest, x.At)
+	})
+}
+
+func (v *verifier) missingLeases() []string {
+	const failure = "no lease was recorded, so nothing was tested: "
+	if len(v.leases) > 0 {
+		return nil
+	}
+	for _, o := range slices.Backward(v.h.Ops) {
+		if o.Kind == OpAcquire && o.Outcome != Ended {
+			return []string{failure + "the last attempt failed with: " + printable(o.Err)}
+		}
+	}
+	return []string{failure + "set Config.Trace to recorder.Trace(name), and run the program before Verify"}
+}
+
+func (v *verifier) unreleased() []*lease {
+	var found []*lease
+	for _, k := range v.keys {
+		for _, l := range k.leases {
+			if len(l.releases) == 0 {
+				found = append(found, l)
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,109 @@
+package chaos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Limits of the message of Verify.
+const (
+	describedFailures = 2 // of each kind
+	describedFaults   = 5 // for each failure
+)
+
+// message returns the text with which a test fails.
+func (v *verifier) message(failures []string) string {
+	text := "chaos: " + strings.Join(failures, "\n") + "\nrecorded " + v.scope()
+	if v.seed != 0 {
+		text += "\n" + describeSeed(v.seed)
+	}
+	return text
+}
+
+// scope says how much was recorded.
+func (v *verifier) scope() string {
+	leases := plural(len(v.leases), "lease")
+	if n := len(v.unreleased()); n > 0 {
+		leases += fmt.Sprintf(" (%d not released)", n)
+	}
+	text := fmt.Sprintf("%s, %s and %s in %v",
+		leases, plural(len(v.sections), "section"), plural(Counts(v.h)["faults"], "fault"), roundDuration(v.h.Elapsed))
+	if len(v.sections) == 0 {
+		text += "; without Recorder.Section, the program's own work is not checked"
+	}
+	return text
+}
+
+// describeFirst describes the first few failures, and counts the rest.
+func describeFirst[T any](failures []T, describe func(T) string) []string {
+	var texts []string
+	for _, f := range firstN(failures, describedFailures) {
+		texts = append(texts, describe(f))
+	}
+	if more := len(failures) - len(texts); more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more of this kind", more))
+	}
+	return texts
+}
+
+// describeSection returns a line about a section and its lease.
+func (v *verifier) describeSection(s section) string {
+	text := fmt.Sprintf("\n  %q worked from %v to %v", s.client, roundTime(s.start), roundTime(s.end))
+	if s.end == forever {
+		text = fmt.Sprintf("\n  %q has been working since %v", s.client, roundTime(s.start))
+	}
+	l, failed := v.lastLease(s, s.start), v.failedAttempt(s)
+	switch {
+	case l != nil && l.end() >= min(s.end, v.h.Elapsed):
+		return text + ", under a lease"
+	case failed != nil && (l == nil || l.end() <= s.start):
+		return fmt.Sprintf("%s, although its attempt had failed at %v: %s",
+			text, roundTime(failed.End), truncate(printable(failed.Err), textWidth))
+	case l == nil:
+		return text + "; no lease is recorded for this client and key at the start"
+	case len(l.releases) > 0 && l.releases[0].Start <= l.end() && l.releases[0].Outcome != Lost:
+		return fmt.Sprintf("%s, but released its lease at %v", text, roundTime(l.end()))
+	case len(l.extensions) == 0:
+		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it", text, roundTime(l.end()))
+	default:
+		return fmt.Sprintf("%s, but lost its lease at %v: stop when the context ends", text, roundTime(l.end()))
+	}
+}
+
+// lastConfirmed returns the time from which on a fault may have cost a section its lock.
+func (v *verifier) lastConfirmed(s section) time.Duration {
+	if l := v.lastLease(s, s.start); l != nil && l.end() > s.start {
+		return l.confirmed(l.end())
+	}
+	return s.start - v.longest
+}
+
+// describeFaults returns a line for each fault that was in effect in [from, to], or for the last one
+// before. Of many, it prefers those that break an assumption, and then the long ones.
+func (v *verifier) describeFaults(from, to time.Duration) string {
+	faults := slices.DeleteFunc(slices.Clone(v.h.Injections), func(in Injection) bool { return in.Err != "" || in.Start > to })
+	if len(faults) == 0 {
+		return "\n  no fault had been injected"
+	}
+	last := slices.MaxFunc(faults, func(a, b Injection) int { return cmp.Compare(a.End, b.End) })
+	faults = slices.DeleteFunc(faults, func(in Injection) bool { return in.End < min(from, last.End) })
+	slices.SortStableFunc(faults, func(a, b Injection) int {
+		return cmp.Or(cmp.Compare(b.Breaks, a.Breaks), cmp.Compare(b.End-b.Start, a.End-a.Start))
+	})
+	shown := firstN(faults, describedFaults)
+	slices.SortStableFunc(shown, func(a, b Injection) int { return cmp.Compare(a.Start, b.Start) })
+	var b strings.Builder
+	for _, in := range shown {
+		fmt.Fprintf(&b, "\n  fault from %v to %v: %s", roundTime(in.Start), roundTime(in.End), printable(in.Fault))
+		if in.Breaks != "" {
+			fmt.Fprintf(&b, ", which breaks an assumption of the lock (%s)", causeOf(in.Breaks))
+		}
+	}
+	if more := len(faults) - len(shown); more > 0 {
+		fmt.Fprintf(&b, "\n  and %s", plural(more, "more fault"))
+	}
+	return b.String()
+}
