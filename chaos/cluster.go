@@ -32,7 +32,7 @@ type ClusterOptions struct {
 	// included.
 	Prefix string
 
-	_ struct{}
+	serverNames bool // nodes have the names of existing servers instead of those of their proxies
 }
 
 // A Cluster is a [World] of Redis nodes. Each node is behind a proxy that injects network faults.
@@ -88,7 +88,7 @@ func (c *Cluster) Dial() []redis.UniversalClient {
 }
 
 func (c *Cluster) options(i int) *redis.Options {
-	o := &redis.Options{Addr: c.nodes[i].name, TLSConfig: c.clientTLS()}
+	o := &redis.Options{Addr: c.nodes[i].p.Addr(), TLSConfig: c.clientTLS()}
 	if c.login != nil {
 		o.Username, o.Password, o.DB = c.login[i].Username, c.login[i].Password, c.login[i].DB
 	}

@@ -32,14 +32,12 @@ func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) (
 		return nil, nil
 	}
 	client := n.s.Admin()
-	seen := make(map[string]bool) // SCAN may return a key twice
+	keys, err := server.Keys(ctx, client, prefix)
+	if err != nil {
+		return nil, err
+	}
 	var all []Sighting
-	scan := client.Scan(ctx, 0, "*"+server.EscapeGlob(prefix)+"*", 1000).Iterator()
-	for key := range scan.Vals(ctx) {
-		if seen[key] || !server.IsOf(prefix, key) {
-			continue
-		}
-		seen[key] = true
+	for _, key := range keys {
 		s, err := sight(ctx, client, key)
 		if err != nil {
 			return all, err
@@ -49,7 +47,7 @@ func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) (
 			all = append(all, *s)
 		}
 	}
-	return all, scan.Err()
+	return all, nil
 }
 
 // sight reads one key. It returns nil if the key does not exist any more.

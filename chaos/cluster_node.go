@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,8 +32,8 @@ type node struct {
 
 var _ Node = (*node)(nil)
 
-// newNode starts s behind a new proxy.
-func newNode(ctx context.Context, s server.Server, trusted *server.Authority) (*node, error) {
+// newNode starts s behind a new proxy. If name is "", the node has the address of the proxy.
+func newNode(ctx context.Context, name string, s server.Server, trusted *server.Authority) (*node, error) {
 	n := &node{s: s, dead: true}
 	var err error
 	if trusted != nil {
@@ -46,7 +47,7 @@ func newNode(ctx context.Context, s server.Server, trusted *server.Authority) (*
 	if err != nil {
 		return nil, err
 	}
-	n.name = n.p.Addr()
+	n.name = cmp.Or(name, n.p.Addr())
 	n.rate.n = n
 	if err := n.Start(ctx, Kept); err != nil {
 		return nil, errors.Join(err, n.close(ctx))
@@ -54,7 +55,7 @@ func newNode(ctx context.Context, s server.Server, trusted *server.Authority) (*
 	return n, nil
 }
 
-// Name returns the proxy's address as host:port.
+// Name returns the node's address as host:port.
 func (n *node) Name() string { return n.name }
 
 func (n *node) err(what string, err error) error {
@@ -222,6 +223,9 @@ func (n *node) Do(ctx context.Context, args ...any) (any, error) {
 	v, err := n.s.Admin().Do(ctx, args...).Result()
 	if errors.Is(err, redis.Nil) {
 		return nil, nil
+	}
+	if _, existing := n.s.(*server.Existing); existing && server.IsForbidden(err) {
+		err = fmt.Errorf("%w: %w", ErrUnsupported, err)
 	}
 	return v, n.err("do", err)
 }

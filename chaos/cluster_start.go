@@ -73,13 +73,9 @@ func Processes(tb testing.TB, n int) *Cluster {
 // keys with the options' Prefix, unless AllowDestructive is set. Close the cluster after use; the
 // servers keep running.
 func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
-	logins := make([]*redis.Options, len(urls))
-	for i, u := range urls {
-		login, err := redis.ParseURL(u)
-		if err != nil { // omits err, which may contain the password
-			return nil, fmt.Errorf("chaos: URL %d is not that of a Redis server: use redis://host:port or rediss://host:port", i+1)
-		}
-		logins[i] = login
+	logins, err := parseURLs(urls)
+	if err != nil {
+		return nil, err
 	}
 	c, err := startCluster(len(urls), o, func(i int) (server.Server, error) {
 		return &server.Existing{Login: logins[i], Prefix: o.Prefix, AllowDestructive: o.AllowDestructive}, nil
@@ -89,6 +85,18 @@ func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
 	}
 	c.login = logins
 	return c, nil
+}
+
+func parseURLs(urls []string) ([]*redis.Options, error) {
+	logins := make([]*redis.Options, len(urls))
+	for i, u := range urls {
+		login, err := redis.ParseURL(u)
+		if err != nil { // omits err, which may contain the password
+			return nil, fmt.Errorf("chaos: URL %d is not that of a Redis server: use redis://host:port or rediss://host:port", i+1)
+		}
+		logins[i] = login
+	}
+	return logins, nil
 }
 
 func forTest(tb testing.TB, n int, start func(int, ClusterOptions) (*Cluster, error)) *Cluster {
@@ -121,8 +129,12 @@ func startCluster(n int, o ClusterOptions, make func(i int) (server.Server, erro
 		if s, err = make(i); err != nil {
 			break
 		}
+		name := ""
+		if existing, ok := s.(*server.Existing); ok && o.serverNames {
+			name = existing.Login.Addr
+		}
 		var node *node
-		if node, err = newNode(ctx, s, c.trusted); err == nil {
+		if node, err = newNode(ctx, name, s, c.trusted); err == nil {
 			c.nodes = append(c.nodes, node)
 		}
 	}

@@ -2,7 +2,9 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 )
 
 // FlushAll runs FLUSHALL on a node. It destroys all data on it.
@@ -136,14 +138,17 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 		}
 	}
 	heal := func(ctx context.Context) error {
-		kind, err := n.Do(ctx, "type", key)
-		if err == nil && fmt.Sprint(kind) == "hash" {
+		_, err := n.Do(ctx, "get", key) // unlike TYPE, every user of locks may run it
+		if err != nil && strings.Contains(err.Error(), "WRONGTYPE") {
 			_, err = n.Do(ctx, "del", key)
 		}
 		return err
 	}
 	// This fails if a client has acquired the lock meanwhile, so the lock is not overwritten.
 	if _, err := n.Do(ctx, "hset", key, "owner", "another program"); err != nil {
+		if f.Overwrite { // not ErrUnsupported: the history must show that the lock is gone
+			err = errors.New("chaos: the lock was deleted, but not replaced: " + err.Error())
+		}
 		return nil, err
 	}
 	return heal, nil

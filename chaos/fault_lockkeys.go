@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // nodeKeys are the keys of locks on a node, sorted.
@@ -58,24 +59,30 @@ func keysOf(ctx context.Context, w World, n Node) (k nodeKeys, err error) {
 // add adds a key to the list it belongs to, if it is a lock's. It returns counters with the lock
 // appended if the key is a fencing counter.
 func (k *nodeKeys) add(name, prefix string, counters []string) []string {
-	lock, isCounter := strings.CutSuffix(name, ":fence")
-	auxiliary := isCounter || strings.Contains(name, ":dead:") || strings.HasSuffix(name, ":queue")
-	if auxiliary {
-		if tag, ok := strings.CutPrefix(lock, "{"); ok {
-			lock = strings.Replace(tag, "}", "", 1)
-		}
-	}
-	if !strings.HasPrefix(lock, prefix) {
+	if !server.IsOf(prefix, name) {
 		return counters
 	}
 	k.all = append(k.all, name)
-	switch {
-	case isCounter:
-		return append(counters, lock)
-	case !auxiliary:
+	if !isCompanion(name) {
 		k.held = append(k.held, name)
 	}
+	tagged, isCounter := strings.CutSuffix(name, ":fence")
+	if !isCounter {
+		return counters
+	}
+	// The counter is {lock}:fence, {slot}lock:fence, or lock:fence if the lock has a hash tag.
+	inside, after, _ := strings.Cut(strings.TrimPrefix(tagged, "{"), "}")
+	for _, lock := range []string{inside, after, tagged} {
+		if strings.HasPrefix(lock, prefix) && scripts.FenceKey(lock) == name {
+			return append(counters, lock)
+		}
+	}
 	return counters
+}
+
+// isCompanion reports whether a key is the fencing counter, a tombstone or the queue of a lock.
+func isCompanion(name string) bool {
+	return strings.HasSuffix(name, ":fence") || strings.Contains(name, ":dead:") || strings.HasSuffix(name, ":queue")
 }
 
 var errNoKey = errors.New("chaos: the node has no suitable key")

@@ -34,7 +34,8 @@ type NemesisOptions struct {
 // StartNemesis injects faults into w, such as a [Cluster], from the first lease that r records until
 // the test ends. It repeats a round of about seven TTLs, so give the program a short TTL:
 //
-//  1. An outage of all nodes for one TTL, just after a grant if there is one. Holders lose their leases.
+//  1. An outage of all nodes for one TTL, if possible just after work has begun. Holders lose
+//     their leases.
 //  2. Two TTLs without faults, in which other clients take over.
 //  3. Three TTLs of faults from the seed, as by [Plan]: crashes, freezes, delays, partitions, lost
 //     replies, LOADING, READONLY and NOSCRIPT.
@@ -112,6 +113,7 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		outage = []Planned{{For: o.TTL, Fault: Partitioned{Nodes: 1<<nodes - 1, Way: WithReset}}}
 	}
 	for ctx.Err() == nil {
+		awaitSection(ctx, r, o.TTL/4)
 		if err := n.Run(ctx, outage, w, r); err != nil {
 			return err
 		}
@@ -141,6 +143,17 @@ func awaitFirstLease(ctx context.Context, r *Recorder) time.Duration {
 		case <-granted:
 		case <-ctx.Done():
 			return 0
+		}
+	}
+}
+
+// awaitSection waits up to d for an open section. Work may not begin with the grant: Once makes
+// another request first.
+func awaitSection(ctx context.Context, r *Recorder, d time.Duration) {
+	const polls = 25
+	for range polls {
+		if r.inSection() || !wait.For(ctx, d/polls) {
+			return
 		}
 	}
 }

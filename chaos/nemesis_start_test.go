@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,9 @@ var wrongPrograms = map[string]program{
 	},
 	"but lost its lease": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
 		_ = l.Do(ctx, "k", func(context.Context) error { return work(ctx) })
+	},
+	"stop when the context ends": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+		_, _ = l.Once(ctx, "k", programTTL, func(context.Context) error { return work(ctx) })
 	},
 	"although its attempt had failed": func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
 		if h, _ := l.TryAcquire(ctx, "k", distlock.WithAutoExtend()); h != nil {
@@ -108,14 +112,17 @@ func forEachSeed(t *testing.T, programs map[string]program, test func(t *testing
 func TestCorrectProgramsPassUnderANemesis(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, correctPrograms, func(t *testing.T, name string, seed uint64) {
-		recorder, stop := startProgram(t, seed, correctPrograms[name])
+		var runs atomic.Int64
+		recorder, stop := startProgram(t, seed, func(ctx context.Context, l *distlock.Locker, work func(context.Context) error) {
+			correctPrograms[name](ctx, l, func(ctx context.Context) error { runs.Add(1); return work(ctx) })
+		})
 		require.Eventually(t, func() bool {
 			h := recorder.History()
 			counts := chaos.Counts(h)
 			if counts["acquired"] > 0 {
 				chaos.Verify(quietTest{t}, recorder) // also while the program runs
 			}
-			return t.Failed() || h.Elapsed > 10*programTTL && counts["faults"] >= 4 && counts["acquired"] >= 3 && counts["lost"] > 0
+			return t.Failed() || h.Elapsed > 10*programTTL && counts["faults"] >= 4 && runs.Load() >= 3 && counts["lost"] > 0
 		}, time.Minute, 50*ms)
 		stop()
 		chaos.Verify(t, recorder)
@@ -161,13 +168,15 @@ func (passiveNode) Trouble(context.Context, chaos.Trouble) error  { return nil }
 func (passiveNode) Suffer(context.Context, chaos.Condition) error { return nil }
 func (passiveNode) Do(context.Context, ...any) (any, error)       { return nil, nil }
 
-// faultsOf returns the faults of a minute in which one lease of a second is granted at 10 s.
+// faultsOf returns the faults of a minute in which work under a lease of a second begins at 10 s.
 func faultsOf(t *testing.T, o chaos.NemesisOptions) (faults []chaos.Injection) {
 	synctest.Test(t, func(t *testing.T) {
 		recorder := chaos.NewRecorder()
 		stop := chaos.StartNemesis(t, passiveWorld{}, recorder, o)
-		time.Sleep(10 * time.Second)
+		time.Sleep(9900 * ms)
 		recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
+		time.Sleep(95 * ms)
+		recorder.Section("a", "k")
 		time.Sleep(50 * time.Second)
 		stop()
 		time.Sleep(time.Minute)

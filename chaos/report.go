@@ -27,17 +27,30 @@ type Report struct {
 	Counts    map[string]int    `json:"counts"`              // "acquired", "faults", ...
 	Latency   []Latency         `json:"latency"`
 	History   *History          `json:"history"`
+
+	// With TTL and Guard, the settings under which the conclusion holds.
+	NodeTimeout time.Duration `json:"nodeTimeout,omitempty"`
+	MinReplicas int           `json:"minReplicas,omitempty"`
+	KeyPrefix   string        `json:"keyPrefix,omitempty"`
+
+	Findings []Finding `json:"findings,omitempty"` // of Locker.Check on existing servers, the worst first
+	Doubts   []string  `json:"doubts,omitempty"`   // reasons for Inconclusive that the other fields do not show
 }
 
-// OK reports whether no invariant was violated.
+// OK reports whether no invariant was violated. That is also true of a run that tested nothing: see
+// [Report.Conclusion].
 func (r *Report) OK() bool { return len(r.Verdict.Violations) == 0 }
 
 // WriteJSON writes the report as one line of JSON, which [ReadReport] reads back unchanged. Durations are
-// in nanoseconds. Call it after the run, because it does not lock the history.
+// in nanoseconds, and the field "conclusion" has the headline. Call it after the run, because
+// it does not lock the history.
 func (r *Report) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false) // the output is not embedded in HTML
-	return e.Encode(r)
+	return e.Encode(struct {
+		Conclusion Conclusion `json:"conclusion"`
+		*Report
+	}{r.Conclusion(), r})
 }
 
 // ReadReport reads a report that WriteJSON wrote. It returns an error if data follows the report.

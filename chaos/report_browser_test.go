@@ -36,9 +36,12 @@ func render(t *testing.T, chromium, page string) string {
 	require.NoError(t, os.WriteFile(file, []byte(page), 0o600))
 	ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic",
+	cmd := exec.CommandContext(ctx, chromium, "--headless", "--disable-gpu", "--disable-quic",
 		"--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
 		"--user-data-dir="+filepath.Join(dir, "profile"), "--virtual-time-budget=10000", "--dump-dom", "file://"+file)
+	if os.Geteuid() == 0 { // Chromium has no sandbox for root
+		cmd.Args = append(cmd.Args, "--no-sandbox")
+	}
 	cmd.WaitDelay = time.Second
 	shown, err := cmd.Output()
 	if err != nil {

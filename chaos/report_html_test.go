@@ -111,13 +111,13 @@ func TestPagePolicyPermitsOnlyItsStyleAndScript(t *testing.T) {
 func TestPageShowsVerdictSeedAndCommand(t *testing.T) {
 	good, bad := sampleReport(8, false), sampleReport(8, true)
 	page := pageOf(t, good)
-	require.Contains(t, page, "<h1>No violation found</h1>")
+	require.Contains(t, page, "<h1>Safe</h1>\n<p><strong>No violation found.")
 	require.NotContains(t, page, `<section id="violations"`)
 	require.NotContains(t, page, `<section id="demonstrations"`)
 
 	bad.Stopped = "the disk was full"
 	page = pageOf(t, bad)
-	require.Contains(t, page, "<h1>2 violations</h1>")
+	require.Contains(t, page, "<h1>Violated</h1>\n<p><strong>2 violations.")
 	require.Contains(t, page, "the disk was full")
 	list := textIn(section(t, page, "violations"))
 	for _, v := range bad.Verdict.Violations {
@@ -185,6 +185,7 @@ func TestPageEscapesAllTexts(t *testing.T) {
 	r.Layer, r.Command, r.Stopped = evil, evil, evil
 	r.Nodes[0], r.Clients[0] = evil, evil
 	r.Version[evil], r.Counts[evil], r.Unreached["tls"], r.Unreached["noscript/fence"] = evil, 3, evil, evil
+	r.KeyPrefix, r.Findings = evil, []chaos.Finding{{Severity: "risky", Node: evil, Problem: evil, Remedy: evil}}
 	r.Verdict.Violations[0] = chaos.Violation{Invariant: evil, Text: evil, At: time.Second, Clients: []string{evil}, Key: evil}
 	r.Verdict.Demonstrations[0] = chaos.Demonstration{Assumption: evil, Text: evil, At: time.Second}
 	r.Latency[0].Kind = evil

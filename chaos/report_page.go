@@ -40,24 +40,26 @@ func (r *Report) WriteHTML(w io.Writer) error {
 type pageContent struct {
 	Data template.JS
 
-	Verdict, Scope    string
-	OK, Empty         bool
-	Sum               bool // sum over many seeds, without a history
-	CanSay, CannotSay []string
-	Command, Seed     string
-	Facts, Counts     []pageFact
-	Violations        pageFindings
-	Demonstrations    pageFindings
-	Omitted           string
-	Matrix            pageMatrix
-	Latency           pageLatency
-	Levels            []Level
-	Sightings         []pageSighting
-	MoreSightings     int
+	Conclusion           Conclusion
+	Title, Reason, Scope string
+	Conditions           []fact
+	Check                []Finding
+	HasHistory           bool // false for a sum over seeds, and for a run that did not begin
+	CanSay, CannotSay    []string
+	Command, Seed        string
+	Facts, Counts        []fact
+	Violations           pageFindings
+	Demonstrations       pageFindings
+	Omitted              string
+	Matrix               pageMatrix
+	Latency              pageLatency
+	Levels               []Level
+	Sightings            []pageSighting
+	MoreSightings        int
 }
 
-// A pageFact is a name with its value.
-type pageFact struct{ Name, Value string }
+// A fact is a name with its value.
+type fact struct{ Name, Value string }
 
 // A pageFinding is a violation or a demonstration.
 type pageFinding struct {
@@ -116,13 +118,14 @@ var invariantMeanings = map[string]string{
 // newPage returns the data for the template, without the parts that WriteHTML adds.
 func newPage(r *Report, t *timeline) *pageContent {
 	p := &pageContent{
-		Verdict: r.verdict(), Scope: r.scope(),
-		OK: r.OK(), Empty: r.count("acquired") == 0, Sum: r.Seeds > 0,
-		Command: r.Command, Seed: fmt.Sprint(r.Seed),
+		Conclusion: r.Conclusion(), Scope: r.scope(), Conditions: r.conditions(), Check: r.groupedFindings(),
+		HasHistory: r.Seeds == 0 && r.count("ops")+r.count("faults") > 0,
+		Command:    r.Command, Seed: fmt.Sprint(r.Seed),
 		Facts: r.pageFacts(), Counts: r.pageCounts(),
 		Matrix: newPageMatrix(r), Latency: newPageLatency(r.Latency),
 		Levels: r.history().Levels, Omitted: strings.Join(t.omitted, ", and "),
 	}
+	p.Title, p.Reason = r.headline()
 	p.CanSay, p.CannotSay = r.pageLimits()
 	var violations, demonstrations []pageFinding
 	for _, v := range firstN(r.Verdict.Violations, pageRows) {
@@ -150,38 +153,36 @@ func newPage(r *Report, t *timeline) *pageContent {
 }
 
 // pageFacts describes the environment of the run.
-func (r *Report) pageFacts() []pageFact {
+func (r *Report) pageFacts() []fact {
 	h := r.history()
-	facts := []pageFact{{"Layer", r.Layer}}
+	facts := []fact{{"Layer", r.Layer}}
 	if r.Seeds > 0 {
-		facts = append(facts, pageFact{"Seeds", r.seeds()})
+		facts = append(facts, fact{"Seeds", r.seeds()})
 	} else {
 		facts = append(facts,
-			pageFact{"Nodes", fmt.Sprintf("%d: %s", len(r.Nodes), strings.Join(r.Nodes, ", "))},
-			pageFact{"Clients", r.clients() + ": " + strings.Join(r.Clients, ", ")},
-			pageFact{"Lease", r.TTL.String()},
-			pageFact{"Restart guard", r.Guard.String()})
+			fact{"Nodes", fmt.Sprintf("%d: %s", len(r.Nodes), strings.Join(r.Nodes, ", "))},
+			fact{"Clients", r.clients() + ": " + strings.Join(r.Clients, ", ")})
 	}
-	facts = append(facts, pageFact{"Began", r.Began.Format(time.RFC1123Z)}, pageFact{"Duration", r.duration()})
+	facts = append(facts, fact{"Began", r.Began.Format(time.RFC1123Z)}, fact{"Duration", r.duration()})
 	if h.Healed > 0 {
-		facts = append(facts, pageFact{"Faults healed", "after " + roundDuration(h.Healed).String()})
+		facts = append(facts, fact{"Faults healed", "after " + roundDuration(h.Healed).String()})
 	}
-	var versions []pageFact
+	var versions []fact
 	for name, value := range r.Version {
-		versions = append(versions, pageFact{name, value})
+		versions = append(versions, fact{name, value})
 	}
-	slices.SortFunc(versions, func(a, b pageFact) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(versions, func(a, b fact) int { return cmp.Compare(a.Name, b.Name) })
 	return append(facts, versions...)
 }
 
 // pageCounts returns the counts of operations, faults and anomalies.
-func (r *Report) pageCounts() []pageFact {
-	counts := []pageFact{
+func (r *Report) pageCounts() []fact {
+	counts := []fact{
 		{"acquired", fmt.Sprint(r.count("acquired"))},
 		{"faults", fmt.Sprint(r.count("faults"))},
 		{"operations", fmt.Sprint(r.count("ops"))},
 	}
-	var more []pageFact
+	var more []fact
 	for name, n := range r.Counts {
 		switch {
 		case name == "acquired", name == "faults", name == "ops", name == "lost updates":
@@ -189,13 +190,13 @@ func (r *Report) pageCounts() []pageFact {
 		case strings.HasPrefix(name, "fault "):
 			continue // in the matrix
 		}
-		more = append(more, pageFact{name, fmt.Sprint(n)})
+		more = append(more, fact{name, fmt.Sprint(n)})
 	}
-	slices.SortFunc(more, func(a, b pageFact) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(more, func(a, b fact) int { return cmp.Compare(a.Name, b.Name) })
 	return append(append(counts, more...),
-		pageFact{"overlaps while an assumption was broken", fmt.Sprint(r.Verdict.Overlaps)},
-		pageFact{"stale writes refused by the resource", fmt.Sprint(r.Verdict.StaleWrites)},
-		pageFact{"lost updates without fencing", fmt.Sprint(r.Verdict.LostUpdates)})
+		fact{"overlaps while an assumption was broken", fmt.Sprint(r.Verdict.Overlaps)},
+		fact{"stale writes refused by the resource", fmt.Sprint(r.Verdict.StaleWrites)},
+		fact{"lost updates without fencing", fmt.Sprint(r.Verdict.LostUpdates)})
 }
 
 // pageLimits returns what the run shows, and what it does not.

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -19,8 +20,11 @@ const (
 	textWidth    = 160 // runes in a finding
 )
 
-// Summary returns the verdict and the size of the run in one line, without a newline.
-func (r *Report) Summary() string { return r.verdict() + ": " + r.scope() }
+// Summary returns the headline and the size of the run in one line, without a newline.
+func (r *Report) Summary() string {
+	title, reason := r.headline()
+	return title + ": " + reason + "; " + r.scope()
+}
 
 // scope returns the size of the run.
 func (r *Report) scope() string {
@@ -57,14 +61,17 @@ func (r *Report) duration() string {
 	}
 }
 
-// WriteText writes a summary of about twenty lines for a terminal. The verdict and the violations
+// WriteText writes a summary of about twenty lines for a terminal. The headline and the violations
 // come first, the command that repeats the run last. Control characters in texts from the run are
 // replaced.
 func (r *Report) WriteText(w io.Writer) error {
 	var b bytes.Buffer
 	r.textHead(&b)
+	r.textCheck(&b)
 	r.textFindings(&b)
-	r.textMatrix(&b)
+	if r.count("ops") > 0 {
+		r.textMatrix(&b)
+	}
 	r.textLatency(&b)
 	seeds := r.seeds()
 	fmt.Fprintf(&b, "%s. To repeat:\n  %s\n", strings.ToUpper(seeds[:1])+seeds[1:], printable(r.Command))
@@ -72,35 +79,39 @@ func (r *Report) WriteText(w io.Writer) error {
 	return err
 }
 
-// verdict returns the verdict as text.
-func (r *Report) verdict() string {
-	if r.OK() {
-		return "No violation found"
-	}
-	return plural(len(r.Verdict.Violations), "violation")
-}
-
 func (r *Report) textHead(b *bytes.Buffer) {
-	fmt.Fprintf(b, "%s\n", r.verdict())
+	title, reason := r.headline()
+	fmt.Fprintf(b, "%s: %s\n", title, reason)
+	for _, f := range r.conditions() {
+		fmt.Fprintf(b, "  %s: %s\n", f.Name, f.Value)
+	}
 	if r.Stopped != "" {
 		fmt.Fprintf(b, "  ended early: %s\n", printable(r.Stopped))
+	}
+	nodes := plural(len(r.Nodes), "node")
+	if r.Layer == "servers" {
+		nodes += " (" + printable(strings.Join(r.Nodes, ", ")) + ")"
 	}
 	if r.Seeds > 0 {
 		fmt.Fprintf(b, "  %s: %s, %s\n", printable(r.Layer), r.seeds(), r.duration())
 	} else {
-		fmt.Fprintf(b, "  %s: %s, %s, lease %v, guard %v, %s\n", printable(r.Layer),
-			plural(len(r.Nodes), "node"), r.clients(), r.TTL, r.Guard, r.duration())
+		fmt.Fprintf(b, "  %s: %s, %s, %s\n", printable(r.Layer), nodes, r.clients(), r.duration())
 	}
 	fmt.Fprintf(b, "  %s, %s, %s\n", plural(r.count("acquired"), "acquisition"),
 		plural(r.count("ops"), "operation"), plural(r.count("faults"), "fault"))
 	if list := r.commonFaults(); list != "" {
 		fmt.Fprintf(b, "  faults: %s\n", list)
 	}
-	fmt.Fprintf(b, "  %s while an assumption was broken, %s refused, %s without fencing\n",
-		plural(r.Verdict.Overlaps, "overlap"), plural(r.Verdict.StaleWrites, "stale write"),
-		plural(r.Verdict.LostUpdates, "lost update"))
-	if r.count("acquired") == 0 {
-		fmt.Fprintln(b, "  no lease was acquired, so the run did not test held locks")
+}
+
+// textCheck writes the findings of Locker.Check.
+func (r *Report) textCheck(b *bytes.Buffer) {
+	for i, f := range r.groupedFindings() {
+		if i == 0 {
+			fmt.Fprintln(b, "Check of the servers:")
+		}
+		fmt.Fprintf(b, "  %-8s%s: %s\n          %s\n",
+			printable(f.Severity), printable(cmp.Or(f.Node, "all")), printable(f.Problem), printable(f.Remedy))
 	}
 }
 

@@ -24,7 +24,7 @@ func smallReport() *chaos.Report {
 	m[chaos.NodeCrash][chaos.ExtendColumn] = 0
 	return &chaos.Report{
 		Layer: "embedded", Seed: 42, Command: "distlock chaos --seed 42", TTL: 800 * time.Millisecond, Guard: time.Second,
-		Nodes: []string{"n0", "n1", "n2"}, Clients: []string{"c0"}, Matrix: m,
+		Nodes: []string{"n0", "n1", "n2"}, Clients: []string{"c0"}, Matrix: m, NodeTimeout: 200 * ms,
 		Unreached: map[string]string{"tls": "no TLS here", "noscript/fence": "runs no script"},
 		Counts:    map[string]int{"acquired": 1234, "faults": 2},
 		Latency: []chaos.Latency{
@@ -40,11 +40,12 @@ func smallReport() *chaos.Report {
 	}
 }
 
-const textWithout = `No violation found
-  embedded: 3 nodes, 1 client, lease 800ms, guard 1s, 30.1s
+const textWithout = `Safe: No violation found
+  settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
+  only fencing stopped: 0 overlaps of leases and 0 stale writes; a resource without fencing lost 0 updates
+  embedded: 3 nodes, 1 client, 30.1s
   1234 acquisitions, 1 operation, 2 faults
   faults: crash 1, slow 1
-  0 overlaps while an assumption was broken, 0 stale writes refused, 0 lost updates without fencing
 Matrix: 136 of 144 cells reached; not reached:
   crash/extend: injected, but no such operation was in progress
   noscript/fence: runs no script
@@ -57,12 +58,13 @@ Seed 42. To repeat:
   distlock chaos --seed 42
 `
 
-const textWith = `1 violation
+const textWith = `Violated: 1 violation
+  settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
+  only fencing stopped: 1 overlap of leases and 2 stale writes; a resource without fencing lost 0 updates
   ended early: interrupted
-  embedded: 3 nodes, 1 client, lease 800ms, guard 1s, 30.1s
+  embedded: 3 nodes, 1 client, 30.1s
   1234 acquisitions, 1 operation, 2 faults
   faults: crash 1, slow 1
-  1 overlap while an assumption was broken, 2 stale writes refused, 0 lost updates without fencing
 Violations:
   I1 at 12.346s, key "jobs", by c0 and c1:
     both held it
@@ -76,7 +78,8 @@ func TestTextWithoutViolations(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, smallReport().WriteText(&b))
 	require.Equal(t, textWithout, b.String())
-	require.Equal(t, "No violation found: 1234 acquisitions, 2 faults, 136 of 144 cells reached, seed 42, 30.1s", smallReport().Summary())
+	require.Equal(t, "Safe: No violation found; 1234 acquisitions, 2 faults, 136 of 144 cells reached, seed 42, 30.1s",
+		smallReport().Summary())
 }
 
 func TestTextWithAViolation(t *testing.T) {
@@ -95,7 +98,8 @@ func TestTextWithAViolation(t *testing.T) {
 	require.NoError(t, r.WriteText(&b))
 	_, rest, _ := strings.Cut(textWithout, "Matrix:")
 	require.Equal(t, textWith+"Matrix:"+rest, b.String())
-	require.Equal(t, "1 violation: 1234 acquisitions, 2 faults, 136 of 144 cells reached, seed 42, 30.1s, ended early: interrupted", r.Summary())
+	require.Equal(t, "Violated: 1 violation; 1234 acquisitions, 2 faults, 136 of 144 cells reached, "+
+		"seed 42, 30.1s, ended early: interrupted", r.Summary())
 }
 
 func TestTextIsLimited(t *testing.T) {
@@ -124,6 +128,7 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 	r.Unreached["tls"] = evil
 	r.Verdict.Violations = []chaos.Violation{{Invariant: evil, Text: evil, Key: evil, Clients: []string{evil}}}
 	r.Verdict.Demonstrations = []chaos.Demonstration{{Assumption: evil, Text: evil}}
+	r.KeyPrefix, r.Findings = evil, []chaos.Finding{{Severity: evil, Node: evil, Problem: evil, Remedy: evil}}
 	r.Latency[0].Kind = evil
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
@@ -136,7 +141,7 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 		require.NotContains(t, text, "\nNo violation found")
 		require.Equal(t, strings.ToValidUTF8(text, ""), text)
 	}
-	require.True(t, strings.HasPrefix(b.String(), "1 violation\n"))
+	require.True(t, strings.HasPrefix(b.String(), "Violated: 1 violation\n"))
 }
 
 func TestReportWithoutLeases(t *testing.T) {
@@ -144,7 +149,7 @@ func TestReportWithoutLeases(t *testing.T) {
 	r.Counts["acquired"] = 0
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
-	require.Contains(t, b.String(), "no lease was acquired")
+	require.Contains(t, b.String(), "No lease was acquired")
 	b.Reset()
 	require.NoError(t, r.WriteHTML(&b))
 	require.Contains(t, b.String(), "No lease was acquired")

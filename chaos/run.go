@@ -6,34 +6,57 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
 // Run starts nodes and clients, injects faults while the clients compete for locks, heals all
 // faults, lets the clients continue for a few seconds, and checks the history. It takes
-// Options.Duration plus about ten seconds.
+// Options.Duration plus about ten TTLs, and waits for the restart guard of new nodes.
+//
+// On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
+// them, it injects no fault, and returns an error and an [Inconclusive] report.
 //
 // If ctx ends, Run stops injecting faults, heals those in effect, stops the clients and reports
 // what it has recorded, with Report.Stopped set. The error is not nil if the run could not be
 // started or completed; the report may then be nil. Violations are not an error: see
-// Report.Verdict.
+// [Report.Conclusion].
 //
 // Memory does not grow with the duration, except for about 200 bytes per fault. Every five minutes
 // the clients switch to new keys. The operations on the old keys are then checked and dropped,
 // except those near a violation. In such a run Report.History has the operations of the last five
-// to ten minutes, and the percentiles of Report.Latency are means over the parts.
+// to ten minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above five
+// seconds, the parts last 60 TTLs.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
-	r, err := newRun(o)
+	cfg, err := o.lockerConfig()
 	if err != nil {
 		return nil, err
 	}
+	logins, err := parseURLs(o.URLs)
+	if err != nil {
+		return nil, err
+	}
+	var findings []Finding
+	if len(logins) > 0 {
+		if findings, err = o.checkServers(ctx, logins, cfg); err != nil {
+			report := o.newReport(cfg, findings, stopReason(findings, err))
+			for _, login := range logins {
+				report.Nodes = append(report.Nodes, login.Addr)
+			}
+			return report, err
+		}
+	}
+	r, err := newRun(o, cfg)
+	if err != nil {
+		return nil, err
+	}
+	r.findings = findings
 	r.observe("starting", 0)
 	stopped, err := r.runFaults(ctx)
 	err = errors.Join(err, r.stopClients(ctx, stopped))
@@ -47,27 +70,25 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 
 // A run is one call of Run.
 type run struct {
-	o       Options
-	began   time.Time
-	world   *runWorld
-	shared  *sharedState
-	nemesis Nemesis
-	archive archive
-	before  map[string]int // connections to each node before the clients start
-	version map[string]string
-	plan    []Planned
-	live    liveCheck
-	stalls  *stallMeter
+	o        Options
+	began    time.Time
+	world    *runWorld
+	shared   *sharedState
+	nemesis  Nemesis
+	archive  archive
+	before   map[string]int // connections to each node before the clients start
+	version  map[string]string
+	plan     []Planned
+	live     liveCheck
+	stalls   *stallMeter
+	findings []Finding
+	starved  bool // faults were injected, and no lease was acquired meanwhile
 }
 
 // runs counts the runs of this process. The number labels a run's goroutines.
 var runs atomic.Int64
 
-func newRun(o Options) (*run, error) {
-	lockerConfig, err := o.lockerConfig()
-	if err != nil {
-		return nil, err
-	}
+func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	c, err := o.cluster()
 	if err != nil {
 		return nil, err
@@ -96,10 +117,15 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	if err := r.world.startAll(); err != nil {
 		return err.Error(), err
 	}
-	r.warmUp(ctx)
+	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == usualSlack {
+		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s", r.archive.limits.LiveWithin, r.lastError())
+		return err.Error(), err
+	}
+	before := r.acquired()
 	done := make(chan error, 1)
 	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.shared.recorder) }() // observeFaults waits for it
 	if err = r.observeFaults(done); err == nil {
+		r.starved = r.nemesis.Injected() > 0 && r.acquired() == before
 		r.awaitProgress(ctx)
 	}
 	switch {
@@ -111,16 +137,18 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	return "", nil
 }
 
-// warmUp waits for the first lease. With a restart guard, new nodes do not vote at first.
-func (r *run) warmUp(ctx context.Context) {
+// warmUp waits for the first lease, and reports whether it came. With a restart guard, new nodes do
+// not vote at first.
+func (r *run) warmUp(ctx context.Context) bool {
 	deadline := r.shared.recorder.Now() + r.archive.limits.LiveWithin
 	for ctx.Err() == nil && r.shared.recorder.Now() < deadline {
 		if len(r.acquiredSince(0)) > 0 {
-			return
+			return true
 		}
 		r.observe("starting", 0)
 		wait.For(ctx, observeEvery/4)
 	}
+	return false
 }
 
 // acquiredSince returns the keys that were acquired after the given time.
@@ -188,8 +216,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 	}
 }
 
-// minLeases is the number of leases that a run needs for a useful result. A run on an idle machine
-// has about a thousand.
+// minLeases is the number of leases that a run needs for a useful result.
 const minLeases = 100
 
 // maxSettleTime bounds how long a run waits for progress. On an overloaded machine, a lack of it is
@@ -225,7 +252,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 	recorder := r.shared.recorder
 	// A clock at half its rate, or one that was set back, makes keys live this long.
-	deadline := recorder.Now() + 2*maxTTL(r.o.TTL) + r.o.TTL*3/2 + usualSlack
+	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + usualSlack
 	for {
 		now := recorder.Now()
 		found, err := r.world.Sightings(ctx, r.world.prefix, now)
@@ -234,7 +261,7 @@ func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 		}
 		locks := 0
 		for _, s := range found {
-			if !strings.HasPrefix(s.Key, "{") {
+			if !isCompanion(s.Key) {
 				locks++
 			}
 		}
@@ -243,26 +270,4 @@ func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 		}
 		wait.For(ctx, 20*time.Millisecond)
 	}
-}
-
-// deleteKeys deletes the run's keys on existing servers.
-func (r *run) deleteKeys(ctx context.Context) error {
-	if len(r.o.URLs) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, healWithin)
-	defer cancel()
-	var errs []error
-	for _, n := range r.world.Nodes() {
-		k, err := keysOf(ctx, r.world, n)
-		for _, key := range k.all {
-			if err == nil {
-				_, err = n.Do(ctx, "del", key)
-			}
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("chaos: keys named %s* may be left: %w", r.world.prefix, err))
-		}
-	}
-	return errors.Join(errs...)
 }

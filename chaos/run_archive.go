@@ -23,6 +23,7 @@ type archive struct {
 const (
 	epochLength = 5 * time.Minute
 	epochGrace  = 30 * time.Second // time for late events of an epoch's leases, at the default TTL
+	graceTTLs   = 30               // the same for longer TTLs
 	keepAround  = 3 * time.Second  // operations this close to a violation are kept
 )
 
@@ -145,7 +146,7 @@ func (e *keyRotation) rotate(r *run) {
 	case e.old == nil:
 	case slices.ContainsFunc(r.world.clients, func(c runClient) bool { return c.uses(e.old) }):
 		e.used = now
-	case now.Sub(e.used) >= min(max(epochGrace, 30*r.o.TTL), r.o.epoch/2):
+	case now.Sub(e.used) >= min(max(epochGrace, graceTTLs*r.o.TTL), r.o.epoch/2):
 		r.archive.limits.Slack = r.stalls.slack()
 		r.archive.take(r.shared.recorder, r.shared.ledger.Erased(), e.old)
 		e.old = nil

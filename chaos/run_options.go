@@ -3,11 +3,7 @@ package chaos
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net/url"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -20,12 +16,16 @@ type Options struct {
 	// repeats runs exactly.
 	Seed uint64
 
-	Duration time.Duration // how long faults are injected; default 25 s; the run then takes about 5 s more
+	Duration time.Duration // how long faults are injected; default 25 s
 	Nodes    int           // default 5; ignored if URLs is set
 	Clients  int           // default 6; in about half of them several workers share a Locker
 	Keys     int           // default 2
 	TTL      time.Duration // of most leases, default 800 ms
-	Guard    time.Duration // Config.RestartGuard; default 5/4 of TTL; negative: none
+	Guard    time.Duration // Config.RestartGuard; at least TTL; default 5/4 of it; negative: none
+
+	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
+	// of one program. That program's keys are not changed. It has at most 1,024 bytes.
+	KeyPrefix string
 
 	// Kinds are the faults to choose from; default all that the nodes support.
 	Kinds []Kind
@@ -41,8 +41,8 @@ type Options struct {
 	// Plain disables TLS on the nodes that the run starts. TLS faults are then impossible.
 	Plain bool
 
-	// URLs are existing servers, redis:// or rediss://. The run connects to them through proxies.
-	// Faults that destroy data other than the run's own need AllowDestructive.
+	// URLs are existing servers, redis:// or rediss://. The run calls Locker.Check on them, and then
+	// connects through proxies. Faults that destroy data other than the run's own need AllowDestructive.
 	URLs             []string
 	AllowDestructive bool
 
@@ -63,12 +63,18 @@ type Progress struct {
 	Phase       string // "starting", "faults", "settling", "checking", "done"
 	Faults      int    // injected so far
 	Active      []string
-	Acquired    int // leases so far
-	Violations  int // found so far
+	Acquired    int       // leases so far
+	Violations  int       // found so far
+	Findings    []Finding // as in the Report
 }
 
-// ServerPrefix is the prefix of all keys that Run uses on existing servers.
+// ServerPrefix is the prefix of all keys that Run uses on existing servers, after Options.KeyPrefix.
 const ServerPrefix = "distlock-chaos:"
+
+const (
+	defaultTTL   = 800 * time.Millisecond
+	maxKeyPrefix = 1024
+)
 
 // setDefaults sets the fields that are zero, and returns an error if o is invalid.
 func (o *Options) setDefaults() error {
@@ -81,16 +87,17 @@ func (o *Options) setDefaults() error {
 	if len(o.URLs) > 0 {
 		o.Nodes = len(o.URLs)
 	}
-	if o.Seed == 0 {
-		o.Seed = rand.Uint64()>>32 | 1 // short enough to type
+	if len(o.KeyPrefix) > maxKeyPrefix {
+		return fmt.Errorf("chaos: Options.KeyPrefix has %d bytes: it may have at most %d", len(o.KeyPrefix), maxKeyPrefix)
 	}
+	setDefault(&o.Seed, randomSeed())
 	setDefault(&o.Duration, 25*time.Second)
 	setDefault(&o.Nodes, 5)
 	setDefault(&o.Clients, 6)
 	setDefault(&o.Keys, 2)
-	setDefault(&o.TTL, 800*time.Millisecond)
+	setDefault(&o.TTL, defaultTTL)
 	setDefault(&o.Command, "distlock chaos")
-	setDefault(&o.epoch, epochLength)
+	setDefault(&o.epoch, max(epochLength, 2*graceTTLs*o.TTL))
 	setDefault(&o.leaks, leakTimeout)
 	for what, n := range map[string]int{"Nodes": o.Nodes, "Clients": o.Clients, "Keys": o.Keys} {
 		if n < 1 || n > 64 {
@@ -102,9 +109,9 @@ func (o *Options) setDefaults() error {
 	}
 	switch {
 	case o.Guard == 0:
-		o.Guard = maxTTL(o.TTL)
-	case o.Guard > 0 && o.Guard < maxTTL(o.TTL):
-		return fmt.Errorf("chaos: Options.Guard is %v: it must be at least %v, the longest lease of the clients", o.Guard, maxTTL(o.TTL))
+		o.Guard = maxTTL(o.TTL, 0)
+	case o.Guard > 0 && o.Guard < o.TTL:
+		return fmt.Errorf("chaos: Options.Guard is %v: it must be at least the TTL, %v", o.Guard, o.TTL)
 	}
 	if o.locker == nil {
 		o.locker = newLibraryLocker
@@ -134,9 +141,9 @@ func (o *Options) layer() string {
 // prefix returns the prefix of the run's keys. On existing servers it is unique to the seed.
 func (o *Options) prefix() string {
 	if len(o.URLs) > 0 {
-		return fmt.Sprintf("%s%d:", ServerPrefix, o.Seed)
+		return fmt.Sprintf("%s%s%d:", o.KeyPrefix, ServerPrefix, o.Seed)
 	}
-	return "chaos:"
+	return o.KeyPrefix + "chaos:"
 }
 
 // cluster starts the nodes, or connects to existing ones.
@@ -145,7 +152,7 @@ func (o *Options) cluster() (*Cluster, error) {
 	case o.Processes:
 		return StartProcesses(o.Nodes, ClusterOptions{TLS: !o.Plain})
 	case len(o.URLs) > 0:
-		return Connect(o.URLs, ClusterOptions{Prefix: o.prefix(), AllowDestructive: o.AllowDestructive})
+		return Connect(o.URLs, ClusterOptions{Prefix: o.prefix(), AllowDestructive: o.AllowDestructive, serverNames: true})
 	default:
 		return StartEmbedded(o.Nodes, ClusterOptions{TLS: !o.Plain})
 	}
@@ -191,7 +198,7 @@ func (o *Options) keys(epoch int) []string {
 // limits returns the limits that the run's history is checked against.
 func (o *Options) limits(c distlock.Config) Limits {
 	l := Limits{
-		Slack: usualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL),
+		Slack: usualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
 		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing,
 	}
 	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set
@@ -203,43 +210,3 @@ func (o *Options) limits(c distlock.Config) Limits {
 // margin is how long after its bound an operation may end. An operation that hangs takes five
 // seconds.
 const margin = time.Second
-
-// command returns the command line that repeats the run.
-func (o *Options) command() string {
-	words := []string{o.Command, fmt.Sprintf("--seed %d --duration %v --clients %d", o.Seed, o.Duration, o.Clients)}
-	switch {
-	case o.Processes:
-		words = append(words, "--processes")
-		fallthrough
-	case len(o.URLs) == 0:
-		words = append(words, fmt.Sprintf("--nodes %d", o.Nodes))
-	}
-	if o.Plain {
-		words = append(words, "--plain")
-	}
-	for _, u := range o.URLs {
-		words = append(words, "--node "+redacted(u))
-	}
-	if o.AllowDestructive {
-		words = append(words, "--allow-destructive")
-	}
-	if o.Kinds != nil {
-		var names []string
-		for _, k := range o.Kinds {
-			if name := k.Row.String(); !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-		}
-		words = append(words, "--faults "+strings.Join(names, ","))
-	}
-	return strings.Join(words, " ")
-}
-
-// redacted returns a URL without its password.
-func redacted(u string) string {
-	parsed, err := url.Parse(u)
-	if err != nil {
-		return "URL"
-	}
-	return parsed.Redacted()
-}

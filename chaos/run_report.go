@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
 )
 
 // A liveCheck is the latest result of checking the history during the run.
@@ -49,7 +51,7 @@ func (r *run) observe(phase string, violations int) {
 		return
 	}
 	p := Progress{
-		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations,
+		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations, Findings: r.findings,
 		Faults: r.nemesis.Injected(), Active: r.nemesis.Active(), Acquired: r.archive.counts["acquired"],
 	}
 	if phase == "done" || phase == "checking" {
@@ -94,17 +96,47 @@ func (r *run) report(stopped string) *Report {
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
 	h.Ops = append(r.archive.kept, h.Ops...)
-	report := &Report{
-		Layer: r.o.layer(), Seed: r.o.Seed, Command: r.o.command(), Version: r.version, Began: r.began,
-		Clients: r.clientNames(h), TTL: r.o.TTL, Guard: max(r.o.Guard, 0), Stopped: stopped,
-		Verdict: r.archive.verdict, Matrix: &r.archive.matrix, Counts: r.archive.counts,
-		Latency: r.archive.latency, History: h,
+	report := r.o.newReport(r.shared.config.Config, r.findings, stopped)
+	report.Version, report.Began, report.Clients, report.Doubts = r.version, r.began, r.clientNames(h), r.doubts()
+	report.Verdict, report.Matrix, report.Counts = r.archive.verdict, &r.archive.matrix, r.archive.counts
+	report.Latency, report.History = r.archive.latency, h
+	if len(r.o.URLs) > 0 {
+		for i := range h.Ops {
+			h.Ops[i].Err = r.world.withServerNames(h.Ops[i].Err)
+		}
+		for i, v := range report.Verdict.Violations {
+			report.Verdict.Violations[i].Text = r.world.withServerNames(v.Text)
+		}
 	}
 	for _, n := range r.world.Nodes() {
 		report.Nodes = append(report.Nodes, n.Name())
 	}
 	report.Unreached = r.unreached(report)
 	return report
+}
+
+// newReport returns the report of a run in which nothing has happened.
+func (o *Options) newReport(cfg distlock.Config, findings []Finding, stopped string) *Report {
+	return &Report{
+		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped, Findings: findings,
+		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: cfg.MinReplicas, KeyPrefix: o.KeyPrefix,
+		Matrix: new(Matrix), History: new(History),
+	}
+}
+
+// doubts returns Report.Doubts.
+func (r *run) doubts() []string {
+	var all []string
+	if r.o.Duration < 2*r.o.TTL {
+		all = append(all, "Faults were injected for less than two TTLs")
+	}
+	if r.starved {
+		all = append(all, "No lease was acquired during the faults")
+	}
+	if r.archive.limits.LiveWithin == 0 {
+		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
+	}
+	return all
 }
 
 // clientNames returns the names of all clients, including those that replaced a killed one.

@@ -38,5 +38,15 @@ func (r *Recorder) Section(client, key string) (end func()) {
 			r.sections[index].end = r.now()
 			r.openSections[key] = slices.Delete(r.openSections[key], i, i+1)
 		}
+		if len(r.openSections[key]) == 0 {
+			delete(r.openSections, key)
+		}
 	}
+}
+
+// inSection reports whether any section is open.
+func (r *Recorder) inSection() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.openSections) > 0
 }

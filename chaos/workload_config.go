@@ -48,8 +48,14 @@ func (s lockerSettings) config() distlock.Config {
 	}
 }
 
-// maxTTL returns the longest TTL that clients use, for a given default TTL.
-func maxTTL(ttl time.Duration) time.Duration { return ttl * 5 / 4 }
+// maxTTL returns the longest TTL that clients use, for a given default TTL and restart guard.
+func maxTTL(ttl, guard time.Duration) time.Duration {
+	longest := ttl * 5 / 4
+	if guard > 0 {
+		longest = min(longest, guard.Truncate(time.Millisecond))
+	}
+	return longest
+}
 
 // cleanupTime is how long a failed attempt may take to release the votes that it got.
 const cleanupTime = 100 * time.Millisecond

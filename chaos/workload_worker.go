@@ -128,7 +128,8 @@ func (w *worker) randomTerms() (ttl time.Duration, opts []distlock.Option) {
 
 // randomTTL returns a random TTL between low and high times the longest one.
 func (w *worker) randomTTL(low, high float64) time.Duration {
-	return max(w.randomFraction(maxTTL(w.Config.TTL), low, high), 20*time.Millisecond).Round(time.Millisecond)
+	longest := maxTTL(w.Config.TTL, w.Config.RestartGuard)
+	return max(w.randomFraction(longest, low, high), 20*time.Millisecond).Round(time.Millisecond)
 }
 
 func (w *worker) acquire(ctx context.Context) *distlock.Handle {

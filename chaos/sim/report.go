@@ -40,7 +40,7 @@ func (r *Result) Report() *chaos.Report {
 	report := &chaos.Report{
 		Layer: "simulation", Seed: c.Seed, Command: c.Command(),
 		Version: version(), Began: time.Now(),
-		TTL: c.Library.TTL, Guard: c.Library.RestartGuard,
+		TTL: c.Library.TTL, Guard: c.Library.RestartGuard, NodeTimeout: c.Library.NodeTimeout,
 		Verdict: r.Verdict, Matrix: chaos.Reached(r.History), Counts: chaos.Counts(r.History),
 		Latency: chaos.Latencies(r.History), History: r.History, Unreached: unreachableFaults(),
 	}

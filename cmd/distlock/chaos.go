@@ -36,17 +36,21 @@ assumptions hold, fencing tokens always rise, and no key is left behind. Without
 a run takes half a minute and needs no server: five are embedded.
 
    --processes  use five redis-server processes, and clients in processes of their own
-   --node       use your own servers, behind proxies. Only keys named distlock-chaos:*
-                are changed. Faults such as FLUSHALL and CONFIG need --allow-destructive
+   --node       check your own servers, then use them behind proxies. Only keys named
+                distlock-chaos:*, after --prefix, are changed. FLUSHALL needs
+                --allow-destructive
    --simulate   run the library on virtual time, thousands of runs a minute. The same
                 seed gives the same run
+
+The headline is safe, violated or inconclusive. It holds for the settings beside it:
+give yours with --ttl, --node-timeout, --restart-guard and --prefix.
 
 Faults: ` + strings.Join(rowNames(), " ") + `
 
 Exit codes:
-   0  nothing was violated
+   0  nothing was violated; a short or interrupted run is inconclusive all the same
    1  something was violated: the report describes it and has the command that repeats it
-   2  it could not run, or was interrupted before a lock was acquired`,
+   2  it could not run, no lock was acquired, or a setting of the servers is unsafe`,
 		Flags:  chaosFlags(),
 		Action: chaosAction,
 
@@ -69,13 +73,23 @@ func rowNames() []string {
 func chaosFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.Uint64Flag{Name: "seed", Usage: "plan the run from seed `N`; 0 chooses one and prints it"},
-		&cli.DurationFlag{Name: "duration", Usage: "inject faults for `TIME`; also ends a simulation", DefaultText: "25s"},
+		&cli.DurationFlag{Name: "duration", Usage: "inject faults for `TIME`; also ends a simulation", DefaultText: "25s, or 20 TTLs"},
 		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
 		&cli.StringFlag{Name: "faults", Usage: "inject only `NAMES`, separated by commas"},
+		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "TTL/4, at most 250ms"},
+		&cli.DurationFlag{
+			Name: "restart-guard", DefaultText: "5/4 of the TTL",
+			Usage: "your Config.RestartGuard, a `TIME`; 0 turns it off, which is the library's default",
+		},
+		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix: all keys begin with `PREFIX`"},
 		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
 		&cli.BoolFlag{Name: "plain", Usage: "start the servers without TLS"},
 		&cli.StringSliceFlag{Name: "node", Usage: "use the server at `URL` (redis://, rediss://); repeat it for more servers"},
+		&cli.BoolFlag{Name: "nodes-from-env", Usage: "like --node, with the URLs in $" + nodesEnv + ", which is ignored otherwise"},
+		&cli.StringFlag{Name: "password-file", Usage: "`FILE` with the password for URLs without one; or set $" + passwordEnv},
+		&cli.IntFlag{Name: "min-replicas", Usage: "with --node: your Config.MinReplicas, `N`"},
 		&cli.BoolFlag{Name: "allow-destructive", Usage: "with --node: allow faults that destroy other data on those servers"},
 		&cli.BoolFlag{Name: "simulate", Usage: "run on virtual time"},
 		&cli.IntFlag{Name: "seeds", Usage: "with --simulate: run `N` seeds, beginning with --seed", DefaultText: "2000"},
@@ -118,27 +132,32 @@ func chaosAction(ctx context.Context, cmd *cli.Command) error {
 // chaosConflict returns an error for options that cannot be combined.
 func chaosConflict(cmd *cli.Command) error {
 	modes := 0
-	for _, name := range []string{"processes", "node", "simulate"} {
-		if cmd.IsSet(name) {
+	for _, chosen := range []bool{cmd.IsSet("processes"), cmd.IsSet("node"), cmd.Bool("nodes-from-env"), cmd.IsSet("simulate")} {
+		if chosen {
 			modes++
 		}
 	}
 	switch {
 	case modes > 1:
-		return usageError("--processes, --node and --simulate exclude one another: choose one")
-	case cmd.IsSet("node") && cmd.IsSet("nodes"):
+		return usageError("--processes, --node, --nodes-from-env and --simulate exclude one another: choose one")
+	case usesServers(cmd) && cmd.IsSet("nodes"):
 		return usageError("--nodes cannot be combined with --node: the number of URLs is the number of servers")
-	case cmd.Bool("plain") && (cmd.IsSet("node") || cmd.IsSet("simulate")):
-		return usageError("--plain is for servers that the run starts: leave it out with --node, where the URL decides, and with --simulate")
-	case cmd.Bool("allow-destructive") && !cmd.IsSet("node"):
+	case cmd.Bool("plain") && (usesServers(cmd) || cmd.IsSet("simulate")):
+		return usageError("--plain is for servers that the run starts: leave it out with --node and with --simulate")
+	case cmd.Bool("allow-destructive") && !usesServers(cmd):
 		return usageError("--allow-destructive is for servers given by --node: leave it out")
+	}
+	for _, name := range []string{"password-file", "min-replicas"} {
+		if cmd.IsSet(name) && !usesServers(cmd) {
+			return usageError("--%s is for servers given by --node: leave it out", name)
+		}
 	}
 	for _, name := range []string{"seeds", "jobs", "miniredis", "months"} {
 		if cmd.IsSet(name) && !cmd.Bool("simulate") {
 			return usageError("--%s needs --simulate", name)
 		}
 	}
-	for _, name := range []string{"nodes", "clients", "faults"} {
+	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "prefix"} {
 		if cmd.IsSet(name) && cmd.Bool("simulate") {
 			return usageError("--%s cannot be combined with --simulate: the seed decides", name)
 		}
@@ -148,30 +167,19 @@ func chaosConflict(cmd *cli.Command) error {
 			return usageError("--%s is %d: it must be at least 1", name, cmd.Int(name))
 		}
 	}
-	if cmd.IsSet("duration") && cmd.Duration("duration") <= 0 {
-		return usageError("--duration is %v: it must be above 0", cmd.Duration("duration"))
+	for _, name := range []string{"duration", "node-timeout"} {
+		if cmd.IsSet(name) && cmd.Duration(name) <= 0 {
+			return usageError("--%s is %v: it must be above 0", name, cmd.Duration(name))
+		}
 	}
 	return nil
 }
 
 // runReal runs clients and faults in real time.
 func runReal(ctx context.Context, cmd *cli.Command) error {
-	o := chaos.Options{
-		Seed:             cmd.Uint64("seed"),
-		Duration:         cmd.Duration("duration"),
-		Nodes:            cmd.Int("nodes"),
-		Clients:          cmd.Int("clients"),
-		Processes:        cmd.Bool("processes"),
-		Plain:            cmd.Bool("plain"),
-		URLs:             cmd.StringSlice("node"),
-		AllowDestructive: cmd.Bool("allow-destructive"),
-		Command:          "distlock chaos",
-	}
-	if names := cmd.String("faults"); names != "" {
-		var err error
-		if o.Kinds, err = chaos.KindsOf(strings.Split(names, ",")...); err != nil {
-			return noRun(usageError("--faults: %s", strings.TrimPrefix(err.Error(), "chaos: ")))
-		}
+	o, err := chaosOptions(cmd)
+	if err != nil {
+		return noRun(err)
 	}
 	out := cmd.Root().Writer
 	if len(o.URLs) > 0 {
@@ -181,80 +189,26 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	o.Observe = display.show
 	report, err := chaos.Run(ctx, o)
 	display.end()
-	if report == nil {
-		return noRun(errors.Join(err, ctx.Err()))
+	if err != nil {
+		err = noRun(errors.New(chaosFlagNames(err.Error())))
 	}
-	return errors.Join(finish(cmd, report), noRun(err))
+	if report == nil {
+		return err
+	}
+	report.Command, report.Stopped = withSecretFlags(cmd, report.Command), chaosFlagNames(report.Stopped)
+	for i, f := range report.Findings {
+		report.Findings[i].Problem, report.Findings[i].Remedy = chaosFlagNames(f.Problem), chaosFlagNames(f.Remedy)
+	}
+	return errors.Join(finish(cmd, report), err)
 }
 
 // warn describes what the run changes on existing servers.
 func warn(out io.Writer, o *chaos.Options) {
-	_, _ = fmt.Fprintf(out, "%d servers are used through proxies; keys named %s* are created and deleted on them.\n", len(o.URLs), chaos.ServerPrefix)
+	_, _ = fmt.Fprintf(out, "The servers are checked, then used through proxies; keys named %s are created and deleted on them.\n",
+		shown(o.KeyPrefix+chaos.ServerPrefix+"*"))
 	if o.AllowDestructive {
-		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, and CONFIG and ACL change their settings temporarily.")
+		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, and clock faults change the expiry of all keys.")
 	} else {
 		_, _ = fmt.Fprintln(out, "No other key and no setting is touched; the script cache is flushed.")
 	}
-}
-
-// finish prints and writes the report, and returns an error with its exit code.
-func finish(cmd *cli.Command, report *chaos.Report) error {
-	out := cmd.Root().Writer
-	if err := report.WriteText(out); err != nil {
-		return noRun(err)
-	}
-	if err := writeReport(out, cmd.String("report"), report); err != nil {
-		return noRun(err)
-	}
-	if !report.OK() {
-		return &exitError{exitViolation, ""} // the report has described it
-	}
-	if report.Stopped != "" && report.Counts["acquired"] == 0 {
-		return noRun(errors.New("the run ended before a lock was acquired: nothing was checked"))
-	}
-	return nil
-}
-
-// jsonName returns the name of the JSON file next to a report.
-func jsonName(name string) string { return strings.TrimSuffix(name, ".html") + ".json" }
-
-// checkReport checks before the run that the report can be written.
-func checkReport(name string) error {
-	if name == "" {
-		return nil
-	}
-	for _, name := range []string{name, jsonName(name)} {
-		_, missing := os.Stat(name)
-		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o666)
-		if err != nil {
-			return fmt.Errorf("the report cannot be written: %w; choose another file with --report, or --report \"\" for none", err)
-		}
-		_ = file.Close()
-		if missing != nil {
-			_ = os.Remove(name)
-		}
-	}
-	return nil
-}
-
-// writeReport writes the report as HTML, and as JSON next to it.
-func writeReport(out io.Writer, name string, report *chaos.Report) error {
-	if name == "" {
-		return nil
-	}
-	jsonFile := jsonName(name)
-	for _, f := range []struct {
-		name  string
-		write func(io.Writer) error
-	}{{name, report.WriteHTML}, {jsonFile, report.WriteJSON}} {
-		file, err := os.Create(f.name)
-		if err != nil {
-			return fmt.Errorf("the report: %w", err)
-		}
-		if err := errors.Join(f.write(file), file.Close()); err != nil {
-			return fmt.Errorf("the report %s: %w", f.name, err)
-		}
-	}
-	_, err := fmt.Fprintf(out, "report: %s, %s\n", name, jsonFile)
-	return err
 }

@@ -23,7 +23,7 @@ func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {
 	}
 	s.signal(syscall.SIGINT)
 	stdout, _ := s.endsWith(0)
-	require.Contains(t, strings.Join(stdout, "\n"), "No violation found")
+	require.Contains(t, strings.Join(stdout, "\n"), "Inconclusive: The run ended early")
 	require.NotEmpty(t, readReport(t, dir).Stopped)
 }
 

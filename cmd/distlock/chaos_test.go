@@ -60,6 +60,13 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"negative clients":         {[]string{"--clients", "-1"}, "--clients"},
 		"zero time":                {[]string{"--duration", "0s"}, "--duration"},
 		"an invalid time":          {[]string{"--duration", "long"}, "--duration"},
+		"a short TTL":              {[]string{"--ttl", "1ms"}, "--ttl is 1ms"},
+		"a guard below the TTL":    {[]string{"--ttl", "5s", "--restart-guard", "4s"}, "--restart-guard is 4s"},
+		"a negative guard":         {[]string{"--restart-guard", "-1s"}, "--restart-guard is -1s"},
+		"a timeout above the TTL":  {[]string{"--node-timeout", "1s"}, "--node-timeout is 1s"},
+		"a huge prefix":            {[]string{"--prefix", strings.Repeat("p", 1025)}, "--prefix has 1025 bytes"},
+		"settings in simulation":   {[]string{"--simulate", "--ttl", "1s"}, "--ttl cannot"},
+		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},
 		"an invalid URL":           {[]string{"--node", "127.0.0.1:6379"}, "URL 1"},
 		"an unreachable server":    {[]string{"--node", "redis://127.0.0.1:1"}, "127.0.0.1:1"},
 	} {
@@ -88,7 +95,6 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t, "--seed", "5", "--duration", "3s", "--nodes", "3", "--clients", "4")
 	require.Zero(t, code, "%s%s", stdout, stderr)
-	require.Contains(t, stdout, "No violation found")
 	require.Contains(t, stdout, "distlock chaos --seed 5 --duration 3s")
 	report := readReport(t, dir)
 	require.True(t, report.OK())
@@ -98,7 +104,9 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	require.Positive(t, report.Counts["faults"])
 	html, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.html"))
 	require.NoError(t, err)
-	require.Contains(t, string(html), "No violation found")
+	// A busy machine has too few leases for Safe.
+	require.Contains(t, strings.ToLower(stdout), "\n"+string(report.Conclusion())+": ")
+	require.Contains(t, strings.ToLower(string(html)), "<h1>"+string(report.Conclusion())+"</h1>")
 }
 
 func TestChaosInjectsOnlyTheNamedFaults(t *testing.T) {

@@ -85,12 +85,22 @@ func targetOf(cmd *cli.Command) (*target, error) {
 // scheme.
 var commas = regexp.MustCompile(`,\s*(redis|rediss|unix)://`)
 
+// nodeFlags returns the URLs of the flags --node.
+func nodeFlags(cmd *cli.Command) (urls []string) {
+	for _, raw := range cmd.StringSlice("node") {
+		urls = append(urls, strings.Split(commas.ReplaceAllString(raw, "\n$1://"), "\n")...)
+	}
+	return urls
+}
+
+// splitNodes returns the URLs in a value of nodesEnv.
+func splitNodes(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(", \t\r\n", r) })
+}
+
 // findURLs reads the URLs from the flags or from the environment.
 func (t *target) findURLs(cmd *cli.Command) error {
-	t.kind, t.from = kinds[0], kinds[0].flag
-	for _, raw := range cmd.StringSlice("node") {
-		t.urls = append(t.urls, strings.Split(commas.ReplaceAllString(raw, "\n$1://"), "\n")...)
-	}
+	t.kind, t.from, t.urls = kinds[0], kinds[0].flag, nodeFlags(cmd)
 	for _, k := range kinds[1:] {
 		if raw := cmd.String(strings.TrimPrefix(k.flag, "--")); raw != "" {
 			if len(t.urls) > 0 {
@@ -112,7 +122,7 @@ func (t *target) findURLs(cmd *cli.Command) error {
 		}
 		t.kind, t.from, t.urls = k, k.env, []string{strings.TrimSpace(value)}
 		if k.flag == "--node" {
-			t.urls = strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(", \t\r\n", r) })
+			t.urls = splitNodes(value)
 		}
 	}
 	return nil

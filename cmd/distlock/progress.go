@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock/chaos"
@@ -17,6 +19,9 @@ type progressDisplay struct {
 	out  io.Writer
 	room func() int // returns the maximum width of a line; nil if lines cannot be overwritten
 	now  func() time.Time
+
+	warned      sync.Once    // of unsafe settings
+	faultsBegin atomic.Int64 // Progress.Elapsed at the end of the phase "starting"
 
 	mu    sync.Mutex
 	next  time.Time
@@ -40,8 +45,21 @@ func newProgressDisplay(out io.Writer, now func() time.Time) *progressDisplay {
 
 // show displays the progress if enough time has passed.
 func (b *progressDisplay) show(p chaos.Progress) {
-	line := fmt.Sprintf("%-8s %5.1fs of %.0fs  faults %d  acquired %d  violations %d",
-		p.Phase, p.Elapsed.Seconds(), p.Of.Seconds(), p.Faults, p.Acquired, p.Violations)
+	b.warned.Do(func() { // at once, because a run may be long
+		for _, f := range p.Findings {
+			if f.Unsafe() {
+				_, _ = fmt.Fprintf(b.out, "unsafe: %s\n", printable(cmp.Or(f.Node, "all")+": "+chaosFlagNames(f.Problem)))
+			}
+		}
+	})
+	clock := fmt.Sprintf("%5.1fs", p.Elapsed.Seconds())
+	switch p.Phase {
+	case "starting":
+		b.faultsBegin.Store(int64(p.Elapsed))
+	case "faults": // the last ones are healed after the planned time
+		clock = fmt.Sprintf("%5.1fs of %.0fs", min(p.Elapsed-time.Duration(b.faultsBegin.Load()), p.Of).Seconds(), p.Of.Seconds())
+	}
+	line := fmt.Sprintf("%-8s %s  faults %d  acquired %d  violations %d", p.Phase, clock, p.Faults, p.Acquired, p.Violations)
 	active := ""
 	if len(p.Active) > 0 {
 		active = "  now: " + strings.Join(p.Active, ", ")

@@ -129,7 +129,7 @@ func TestChaosProgressOnATerminal(t *testing.T) {
 		if strings.Contains(line, "\r") {
 			live = line
 		}
-		return line == "No violation found"
+		return strings.HasPrefix(line, "Inconclusive: ") // it is too short
 	})
 	for _, phase := range []string{"starting", "faults", "settling", "done"} {
 		require.Contains(t, live, "\r"+phase)

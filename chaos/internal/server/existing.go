@@ -66,11 +66,11 @@ func (f *Existing) Remember(context.Context) error { return ErrUnsupported }
 func (f *Existing) Jump(ctx context.Context, by time.Duration) error {
 	switch {
 	case f.AllowDestructive:
-		return jumpKeys(ctx, f.client, by, "", 0)
+		return jumpPrefix(ctx, f.client, by, "")
 	case f.Prefix == "":
 		return fmt.Errorf("%w: it would change all keys; set Prefix or AllowDestructive", ErrUnsupported)
 	}
-	return jumpKeys(ctx, f.client, by, f.Prefix, 0)
+	return jumpPrefix(ctx, f.client, by, f.Prefix)
 }
 
 // SetClock implements [Server].
@@ -110,4 +110,10 @@ func (f *Existing) Close(context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// IsForbidden reports whether err says that the user may not run a command, or that the server has
+// none of that name, as with services that disable it.
+func IsForbidden(err error) bool {
+	return redis.HasErrorPrefix(err, "NOPERM") || redis.HasErrorPrefix(err, "unknown command")
 }

@@ -2,7 +2,7 @@ package server
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,44 +28,58 @@ func EscapeGlob(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(s)
 }
 
-// jumpScript subtracts ARGV[1] milliseconds from the TTL of each key, as a clock jump does. ARGV[2]
-// is the prefix of the keys. ARGV[3] is the number of databases; 0 means the current one.
-const jumpScript = `
-local by, prefix, dbs = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3])
-local function begins(text) return string.sub(text, 1, #prefix) == prefix end
-local function matches(key)
-  if begins(key) then return true end
-  local braced = string.match(key, '^{(.*)$')
-  return braced and (begins(braced) or begins(string.match(braced, '^[^}]*}(.*)$') or ''))
-end
-local function jump()
-  local seen, cursor = {}, '0' -- SCAN may return a key twice
-  repeat
-    local page = redis.call('SCAN', cursor, 'COUNT', 1000)
-    cursor = page[1]
-    for _, key in ipairs(page[2]) do
-      if not seen[key] and matches(key) then
-        seen[key] = true
-        local left = redis.call('PTTL', key)
-        if left >= 0 then
-          if left > by then redis.call('PEXPIRE', key, string.format('%.0f', left - by))
-          else redis.call('DEL', key) end
-        end
-      end
+// jumpFunction defines jump, which subtracts ARGV[1] milliseconds from the TTL of each key, as a jump
+// of the clock does.
+const jumpFunction = `
+local function jump(keys)
+  local by = tonumber(ARGV[1])
+  for _, key in ipairs(keys) do
+    local left = redis.call('PTTL', key)
+    if left >= 0 then
+      if left > by then redis.call('PEXPIRE', key, string.format('%.0f', left - by))
+      else redis.call('DEL', key) end
     end
-  until cursor == '0'
+  end
 end
-if dbs == 0 then jump() end
-for db = 1, dbs do
-  redis.call('SELECT', db - 1)
-  jump()
-end`
+`
 
-// jumpKeys changes the TTLs on a real server as if its clock had jumped.
-func jumpKeys(ctx context.Context, client *redis.Client, by time.Duration, prefix string, dbs int) error {
-	err := client.Eval(ctx, jumpScript, nil, by.Milliseconds(), prefix, dbs).Err()
-	if errors.Is(err, redis.Nil) { // the script returns nil
-		return nil
+// jumpAll changes the TTLs in all databases in one step. The server is blocked meanwhile.
+func jumpAll(ctx context.Context, client *redis.Client, by time.Duration) error {
+	const script = jumpFunction + `
+for db = 0, 15 do
+  redis.call('SELECT', db)
+  jump(redis.call('KEYS', '*'))
+end
+return 0`
+	return client.Eval(ctx, script, nil, by.Milliseconds()).Err()
+}
+
+// jumpPrefix changes the TTLs of the keys with a prefix. It does not block a server with many keys.
+func jumpPrefix(ctx context.Context, client *redis.Client, by time.Duration, prefix string) error {
+	keys, err := Keys(ctx, client, prefix)
+	if err != nil {
+		return err
 	}
-	return err
+	for page := range slices.Chunk(keys, pageSize) {
+		if err := client.Eval(ctx, jumpFunction+"jump(KEYS) return 0", page, by.Milliseconds()).Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pageSize is the number of keys that one request deals with.
+const pageSize = 1000
+
+// Keys returns the keys for which IsOf is true, sorted.
+func Keys(ctx context.Context, client *redis.Client, prefix string) ([]string, error) {
+	var keys []string
+	scan := client.Scan(ctx, 0, "*"+EscapeGlob(prefix)+"*", pageSize).Iterator()
+	for key := range scan.Vals(ctx) {
+		if IsOf(prefix, key) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), scan.Err() // SCAN may return a key twice
 }

@@ -156,7 +156,7 @@ func (p *Process) Freeze(on bool) error {
 
 // Jump implements [Server].
 func (p *Process) Jump(ctx context.Context, by time.Duration) error {
-	return jumpKeys(ctx, p.Admin(), by, "", 16)
+	return jumpAll(ctx, p.Admin(), by)
 }
 
 // SetClock implements [Server].

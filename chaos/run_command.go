@@ -1,0 +1,54 @@
+package chaos
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/lilith/distlock/internal/shell"
+)
+
+// command returns the command line that repeats the run. It has no passwords.
+func (o *Options) command() string {
+	line := fmt.Sprintf("%s --seed %d --duration %v --clients %d", o.Command, o.Seed, o.Duration, o.Clients)
+	addIf := func(needed bool, format string, args ...any) {
+		if needed {
+			line += " " + fmt.Sprintf(format, args...)
+		}
+	}
+	addIf(o.Processes, "--processes")
+	addIf(len(o.URLs) == 0, "--nodes %d", o.Nodes)
+	addIf(o.Plain, "--plain")
+	for _, u := range o.URLs {
+		line += " --node " + shell.Quote(withoutPassword(u))
+	}
+	addIf(o.AllowDestructive, "--allow-destructive")
+	addIf(o.TTL != defaultTTL, "--ttl %v", o.TTL)
+	addIf(o.Config.NodeTimeout != 0, "--node-timeout %v", o.Config.NodeTimeout)
+	addIf(o.Guard != maxTTL(o.TTL, 0), "--restart-guard %v", max(o.Guard, 0))
+	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
+	addIf(o.KeyPrefix != "", "--prefix %s", shell.Quote(o.KeyPrefix))
+	var names []string
+	for _, k := range o.Kinds {
+		if name := k.Row.String(); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	addIf(o.Kinds != nil, "--faults %s", strings.Join(names, ","))
+	return line
+}
+
+// withoutPassword returns a URL for which the command takes the password from its environment.
+func withoutPassword(raw string) string {
+	u, err := url.Parse(raw)
+	if err != nil {
+		return "URL"
+	}
+	name := u.User.Username()
+	u.User = nil
+	if name != "" {
+		u.User = url.User(name)
+	}
+	return u.String()
+}

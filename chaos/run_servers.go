@@ -1,0 +1,165 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// checkServers runs Locker.Check on the existing servers, without proxies. It returns an error if a
+// run on them is pointless or impossible.
+func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg distlock.Config) ([]Finding, error) {
+	clients := make([]redis.UniversalClient, len(logins))
+	for i, login := range logins {
+		// A server that refuses a connection is down. By default, go-redis dials it five times.
+		login.DialerRetries, login.DialerRetryTimeout, login.ContextTimeoutEnabled = 1, time.Millisecond, true
+		clients[i] = redis.NewClient(login)
+		defer clients[i].Close()
+	}
+	checked := cfg
+	checked.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every seed
+	findings, err := findingsOf(ctx, clients, checked)
+	if err != nil {
+		return nil, err
+	}
+	if err := tryLock(ctx, clients, cfg); err != nil {
+		hint := ""
+		if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) { // in the suggested ACL rule
+			hint = "\nif the user may touch only the keys of one program, give their prefix as Options.KeyPrefix"
+		}
+		return findings, fmt.Errorf("%w: %w%s", errNoLock, err, hint)
+	}
+	for i, client := range clients {
+		if err := tryScan(ctx, client); err != nil {
+			return findings, fmt.Errorf("chaos: each server must answer and permit SCAN (+scan): %s: %w", logins[i].Addr, err)
+		}
+	}
+	return findings, nil
+}
+
+var errNoLock = errors.New("chaos: no lock can be acquired")
+
+// stopReason returns Report.Stopped for an error of checkServers, without repeating the findings.
+func stopReason(findings []Finding, err error) string {
+	if errors.Is(err, errNoLock) && slices.ContainsFunc(findings, Finding.Unsafe) {
+		err = errNoLock
+	}
+	return strings.TrimPrefix(err.Error(), "chaos: ")
+}
+
+func findingsOf(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) ([]Finding, error) {
+	locker, err := newLibraryLocker(clients, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer locker.Close()
+	found, err := locker.Check(ctx)
+	var findings []Finding
+	for _, f := range found {
+		findings = append(findings, Finding{f.Severity.String(), f.Node, f.Problem, f.Remedy})
+	}
+	return findings, err
+}
+
+// probeTimeout bounds each step of checkServers after Locker.Check.
+const probeTimeout = 3 * time.Second
+
+// tryLock acquires and releases a lock. Nodes that abstain because they have just started are no
+// error: the run waits for them.
+func tryLock(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) error {
+	const key = "probe"
+	cfg.RetryDelay, cfg.MaxRetryDelay, cfg.NoWakeups = 0, 0, true // the run's delays grow with its TTL
+	locker, err := newLibraryLocker(clients, cfg)
+	if err != nil {
+		return err
+	}
+	h, err := locker.Acquire(ctx, key)
+	if err == nil {
+		_ = h.Release(ctx) // otherwise the key expires
+	}
+	_ = locker.Close()
+	deleteOnAll(ctx, clients, scripts.FenceKey(cfg.KeyPrefix+key))
+
+	var failure *distlock.AcquisitionError
+	abstained := func(v distlock.Vote) bool { return v.Outcome == distlock.Abstained }
+	if cfg.RestartGuard > 0 && errors.As(err, &failure) && !errors.Is(err, distlock.ErrRejected) &&
+		slices.ContainsFunc(failure.Votes, abstained) {
+		cfg.RestartGuard = 0
+		return tryLock(ctx, clients, cfg)
+	}
+	return err
+}
+
+// deleteOnAll deletes a key that would otherwise expire much later.
+func deleteOnAll(ctx context.Context, clients []redis.UniversalClient, key string) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, client := range clients {
+		all.Go(func() { client.Del(ctx, key) })
+	}
+	all.Wait()
+}
+
+// tryScan reports whether the run will be able to find and delete its keys.
+func tryScan(ctx context.Context, client redis.UniversalClient) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return client.Scan(ctx, 0, ServerPrefix, 1).Err()
+}
+
+var loopbackAddress = regexp.MustCompile(`\b127\.0\.0\.1:\d+`)
+
+// withServerNames replaces the addresses of the proxies in an error of a client by the nodes' names.
+func (c *Cluster) withServerNames(text string) string {
+	return loopbackAddress.ReplaceAllStringFunc(text, func(addr string) string {
+		for _, n := range c.nodes {
+			if n.p.Addr() == addr {
+				return n.name
+			}
+		}
+		return addr
+	})
+}
+
+// deleteKeys deletes the run's keys on existing servers.
+func (r *run) deleteKeys(ctx context.Context) error {
+	if len(r.o.URLs) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, healWithin)
+	defer cancel()
+	var errs []error
+	for _, n := range r.world.Nodes() {
+		k, err := keysOf(ctx, r.world, n)
+		for _, key := range k.all {
+			if err == nil {
+				_, err = n.Do(ctx, "del", key)
+			}
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("chaos: keys named %s* may be left: %w", r.world.prefix, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// lastError returns the error of the last operation that the nodes made fail.
+func (r *run) lastError() string {
+	for _, o := range slices.Backward(r.shared.recorder.History().Ops) {
+		if o.Err != "" && o.Outcome != Ended {
+			return r.world.withServerNames(o.Err)
+		}
+	}
+	return "no attempt has ended"
+}

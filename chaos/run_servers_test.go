@@ -1,0 +1,97 @@
+package chaos_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/redistest"
+)
+
+// lockRules are the permissions of docs/operating.md for one server, without the keys.
+const lockRules = "&distlock:wake:* +evalsha +eval +get +set +del +exists +pttl +pexpire +time +info " +
+	"+zadd +zrem +zrange +ping +publish +subscribe +wait"
+
+// serverWithUser starts a server, and returns the URL of a user with the given ACL rules.
+func serverWithUser(t *testing.T, rules string) (*redistest.Server, string) {
+	s := redistest.Start(t)
+	require.NoError(t, s.Client().ACLSetUser(t.Context(), "app", strings.Fields("on >secret "+rules)...).Err())
+	return s, "redis://app:secret@" + s.Addr()
+}
+
+func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
+	t.Parallel()
+	for want, c := range map[string]struct {
+		rules    string
+		breakIt  []any
+		replicas int
+	}{
+		"NOPERM":    {rules: "~myapp:* &* +@all"},
+		"KeyPrefix": {rules: "~myapp:* &* +@all"},
+		"WRONGPASS": {rules: "off"},
+		"+scan":     {rules: "~* " + lockRules},
+		"+info":     {rules: "~* &* +@all -info"},
+		"OOM":       {rules: "~* &* +@all", breakIt: []any{"config", "set", "maxmemory", "1"}},
+		"replicas":  {rules: "~* &* +@all", replicas: 1},
+	} {
+		t.Run(want, func(t *testing.T) {
+			if c.rules == "~* &* +@all" {
+				redistest.Slow(t) // a transient error is retried
+			}
+			t.Parallel()
+			s, url := serverWithUser(t, c.rules)
+			if c.breakIt != nil {
+				s.Do(c.breakIt...)
+			}
+			report, err := chaos.Run(t.Context(), chaos.Options{
+				URLs: []string{url}, Config: distlock.Config{MinReplicas: c.replicas},
+				Observe: func(chaos.Progress) { t.Error("the run has begun") },
+			})
+			require.ErrorContains(t, err, want)
+			require.ErrorContains(t, err, s.Addr())
+			require.Equal(t, chaos.Inconclusive, report.Conclusion())
+			require.Equal(t, []string{s.Addr()}, report.Nodes)
+			require.NotContains(t, pageOf(t, report), "secret")
+		})
+	}
+}
+
+func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	for prefix, rules := range map[string]string{"myapp:": "~myapp:* ~{myapp:*", "{myapp}:": "~{myapp}:* +hset +script|flush"} {
+		t.Run(prefix, func(t *testing.T) {
+			t.Parallel()
+			s, url := serverWithUser(t, rules+" +scan "+lockRules)
+			s.Do("set", prefix+"key-1", "data", "ex", 3600)
+			kinds, err := chaos.KindsOf("noscript", "wrongtype", "keys-lost", "clock-forward", "loading")
+			require.NoError(t, err)
+			const ttl = 300 * ms
+			report, err := chaos.Run(t.Context(), chaos.Options{
+				Seed: 2, URLs: []string{url}, KeyPrefix: prefix, TTL: ttl, Guard: ttl, Duration: 6 * time.Second, Kinds: kinds,
+			})
+			require.NoError(t, err)
+			require.Equal(t, chaos.Safe, report.Conclusion(), "%s %v", report.Summary(), report.Verdict.Violations)
+			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
+			require.Positive(t, report.Counts["fault clock-forward"])
+			if strings.Contains(rules, "+script") {
+				require.Positive(t, report.Counts["fault noscript"])
+			} else {
+				require.Contains(t, report.Unreached["noscript"], "NOPERM")
+			}
+			var json strings.Builder
+			require.NoError(t, report.WriteJSON(&json))
+			require.Contains(t, json.String(), "LOADING Redis", "errors of clients name their node")
+			for _, addr := range regexp.MustCompile(`127\.0\.0\.1:\d+(->)?`).FindAllString(json.String(), -1) {
+				if !strings.HasSuffix(addr, "->") { // the local end of a connection
+					require.Equal(t, s.Addr(), addr)
+				}
+			}
+		})
+	}
+}
