@@ -44,7 +44,7 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 	tests, err := filepath.Glob("*_test.go")
 	require.NoError(t, err)
 	var source strings.Builder
-	for _, file := range tests {
+	for _, file := range append(tests, "faults/export_test.go") {
 		source.WriteString(read(t, file))
 	}
 	indent := regexp.MustCompile(`(?m)^\t+`)

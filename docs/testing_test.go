@@ -2,6 +2,10 @@ package docs_test
 
 import (
 	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,15 +60,29 @@ func TestTheExportStopsWhenItsLeaseEnds(t *testing.T) {
 	require.ErrorIs(t, err, distlock.ErrLost)
 }
 
-func TestNoExportRunsTwice(t *testing.T) {
-	cluster, recorder := chaos.Embedded(t, 5), chaos.NewRecorder()
-	locker, err := redlock.New(cluster.Dial(), distlock.Config{Trace: recorder.Trace("worker-1")})
+func TestAnExportSurvivesAFrozenNode(t *testing.T) {
+	cluster, recorder := chaos.Embedded(t, 3), chaos.NewRecorder()
+	locker, err := redlock.New(cluster.Dial(), distlock.Config{Trace: recorder.Trace("web-1")})
 	require.NoError(t, err)
 	defer locker.Close()
 	heal, err := chaos.Inject(t.Context(), chaos.Freeze{Node: 1}, cluster, recorder)
 	require.NoError(t, err)
 	require.NoError(t, locker.Do(t.Context(), "export", export))
 	require.NoError(t, heal())
-	verdict := chaos.Check(recorder.History(), chaos.Limits{Slack: time.Second})
-	require.Empty(t, verdict.Violations)
+	chaos.Verify(t, recorder)
+}
+
+func TestTheFaultTestFindsTheUsualMistake(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "export_test.go")
+	wrong := strings.Replace(read(t, "faults/export_test.go"), "export(held)", "export(ctx)", 1)
+	require.NoError(t, os.WriteFile(file, []byte(wrong), 0o600))
+	cmd := exec.Command("go", "test", file)
+	cmd.Env = append(os.Environ(), "DISTLOCK_SEED=7")
+	output, err := cmd.CombinedOutput()
+	require.Error(t, err, "%s", output)
+	for _, part := range []string{"stop when the context ends", "partition (refusing) of nodes 0, 1, 2", "seed 7; DISTLOCK_SEED=7"} {
+		require.Contains(t, string(output), part)
+		require.Contains(t, read(t, "testing.md"), part)
+	}
 }

@@ -1,0 +1,53 @@
+package export_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/redlock"
+)
+
+func TestExportsNeverOverlap(t *testing.T) {
+	cluster, recorder := chaos.Embedded(t, 3), chaos.NewRecorder()
+	chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{})
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	var workers sync.WaitGroup
+	for _, name := range []string{"web-1", "web-2", "web-3"} {
+		cfg := distlock.Config{TTL: time.Second, DriftFactor: 0.2, Trace: recorder.Trace(name)}
+		locker, err := redlock.New(cluster.Dial(), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer locker.Close()
+		workers.Go(func() {
+			for ctx.Err() == nil { // under faults, errors are expected
+				_ = locker.Do(ctx, "export", func(held context.Context) error {
+					defer recorder.Section(name, "export")()
+					return export(held)
+				})
+			}
+		})
+	}
+	workers.Wait()
+	chaos.Verify(t, recorder)
+	chaos.VerifyReleased(t, recorder)
+}
+
+// export stands for your work. It takes two TTLs, and stops when its context ends.
+func export(ctx context.Context) error {
+	select {
+	case <-time.After(2 * time.Second):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func init() { logging.Disable() } // go-redis logs each failed connection
