@@ -8,17 +8,18 @@ import (
 )
 
 // Limits are the tolerances and time limits of [Check]. For a test in real time, set Slack, as in
-// Limits{Slack: time.Second}; the other fields tighten the checks, or describe the Lockers.
+// Limits{Slack: time.Second}; the other fields tighten the checks, or describe the Lockers. [Verify]
+// needs no Limits.
 type Limits struct {
-	// Slack is how late goroutines may run, in real time. Bounds, signals and releases may be
-	// exceeded by it. It is 0 in simulations. It does not apply to overlaps and to the order of
-	// tokens, because recorded times can only hide these.
+	// Slack is how late goroutines may run, in real time. An operation may exceed its Op.Bound by
+	// this much, and the end of a lease may be noticed this late. It is 0 in simulations. It does not
+	// apply to overlaps and to the order of tokens, because recorded times can only hide these.
 	Slack time.Duration
 
 	// Guarded is set if Config.RestartGuard is at least as long as every lease. A node that
 	// restarts without data then excuses no overlap.
 	Guarded bool
-	Guard   time.Duration // Config.RestartGuard; 0: unknown
+	Guard   time.Duration // Config.RestartGuard, or 0; a lease that is longer cancels Guarded
 
 	// LongestTTL is the longest TTL of all clients. Longer TTLs in the history count too.
 	LongestTTL time.Duration

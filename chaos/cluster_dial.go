@@ -28,7 +28,9 @@ func dialURLs(urls []string, ca []byte) ([]redis.UniversalClient, error) {
 			return nil, fmt.Errorf("node %d: %w", i, err)
 		}
 		if o.TLSConfig != nil && roots != nil {
-			o.TLSConfig = &tls.Config{RootCAs: roots, ServerName: o.TLSConfig.ServerName, MinVersion: tls.VersionTLS12, CurvePreferences: server.Curves}
+			o.TLSConfig = &tls.Config{
+				RootCAs: roots, ServerName: o.TLSConfig.ServerName, MinVersion: tls.VersionTLS12, CurvePreferences: server.Curves,
+			}
 		}
 		clients[i] = redis.NewClient(o)
 	}

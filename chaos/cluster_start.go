@@ -49,7 +49,8 @@ func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
 		data = temporary
 	}
 	return startCluster(n, o, func(i int) (server.Server, error) {
-		return server.NewProcess(program, filepath.Join(data, fmt.Sprintf("node-%d", i)), filepath.Join(temporary, fmt.Sprintf("%d.sock", i)))
+		dir := filepath.Join(data, fmt.Sprintf("node-%d", i))
+		return server.NewProcess(program, dir, filepath.Join(temporary, fmt.Sprintf("%d.sock", i)))
 	}, func() error { return server.RemoveAll(temporary) })
 }
 

@@ -11,7 +11,8 @@
 //	chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{})
 //
 //	// Each of several workers:
-//	locker, err := redlock.New(cluster.Dial(), distlock.Config{TTL: time.Second, Trace: recorder.Trace(name)})
+//	cfg := distlock.Config{TTL: time.Second, DriftFactor: 0.2, Trace: recorder.Trace(name)}
+//	locker, err := redlock.New(cluster.Dial(), cfg)
 //	...
 //	err = locker.Do(ctx, "export", func(ctx context.Context) error {
 //		defer recorder.Section(name, "export")()
@@ -20,6 +21,7 @@
 //
 //	// When all have stopped:
 //	chaos.Verify(t, recorder)
+//	chaos.VerifyReleased(t, recorder)
 //
 // docs/testing.md has the whole test. go-redis logs each failed connection; logging.Disable of go-redis
 // keeps the output readable.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock/chaos/internal/wait"
@@ -16,6 +17,8 @@ import (
 // use. Calls of Run must not overlap; the other methods may be called concurrently. In a test,
 // [StartNemesis] is simpler.
 type Nemesis struct {
+	late atomic.Int64 // faults that were skipped because their node still had another one
+
 	mu          sync.Mutex
 	active      []string // in order of injection
 	injected    int
@@ -140,6 +143,9 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 		select {
 		case <-before:
 		case <-waiting.Done():
+			if ctx.Err() == nil {
+				n.late.Add(1)
+			}
 			<-before // so that later faults do not overtake earlier ones
 			n.skip(p.Fault, nil)
 			return nil

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -43,8 +44,8 @@ type NemesisOptions struct {
 // These faults break no assumption of the lock, so a correct program passes [Verify]. It has to expect
 // distlock.ErrUnavailable and distlock.ErrLost.
 //
-// The test fails if it ends before the first fault, or if a fault cannot be healed. To test how the
-// program recovers, call stop: it heals all faults and ends the nemesis early.
+// The test fails if it ends before the first outage does, if no fault was injected, or if one cannot be
+// healed. To test how the program recovers, call stop: it heals all faults and ends the nemesis.
 func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop func()) {
 	t.Helper()
 	if err := o.setDefaults(); err != nil {
@@ -61,11 +62,10 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 	go func() { done <- n.runRounds(ctx, w, r, o) }() // stop waits for it
 	stop = sync.OnceFunc(func() {
 		cancel()
-		if err := <-done; err != nil {
+		err := <-done
+		aborted := errors.Is(err, errTooShort) && (t.Failed() || t.Skipped())
+		if err != nil && !aborted {
 			t.Errorf("%v", err)
-		} else if n.Injected() == 0 && !t.Failed() && !t.Skipped() {
-			t.Errorf("chaos: no fault was injected (%d skipped): run the program for several TTLs after its first lease",
-				n.Skipped())
 		}
 	})
 	t.Cleanup(stop)
@@ -112,10 +112,13 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		kinds, takeOver = transientKinds(), takeOverTTLs*o.TTL
 		outage = []Planned{{For: o.TTL, Fault: Partitioned{Nodes: 1<<nodes - 1, Way: WithReset}}}
 	}
-	for ctx.Err() == nil {
+	for round := 0; ctx.Err() == nil; round++ {
 		awaitSection(ctx, r, o.TTL/4)
 		if err := n.Run(ctx, outage, w, r); err != nil {
 			return err
+		}
+		if round == 0 && outage != nil && ctx.Err() != nil {
+			return fmt.Errorf("%w: its first outage had not ended; run it for ten TTLs, or shorten the TTL of %v", errTooShort, o.TTL)
 		}
 		wait.For(ctx, takeOver)
 		plan := Plan(seeds.Uint64(), kinds, nodes, len(w.Clients()), o.TTL, planTTLs*o.TTL)
@@ -129,8 +132,13 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		case <-ctx.Done():
 		}
 	}
+	if n.Injected() == 0 {
+		return fmt.Errorf("%w: no fault was injected (%d skipped); run it for ten TTLs after its first lease", errTooShort, n.Skipped())
+	}
 	return nil
 }
+
+var errTooShort = errors.New("chaos: the test was too short")
 
 // awaitFirstLease returns the TTL of the first lease that r records, or 0 if ctx ends before.
 func awaitFirstLease(ctx context.Context, r *Recorder) time.Duration {

@@ -119,7 +119,7 @@ func TestCorrectProgramsPassUnderANemesis(t *testing.T) {
 		require.Eventually(t, func() bool {
 			h := recorder.History()
 			counts := chaos.Counts(h)
-			if counts["acquired"] > 0 {
+			if runs.Load() > 2 {
 				chaos.Verify(quietTest{t}, recorder) // also while the program runs
 			}
 			return t.Failed() || h.Elapsed > 10*programTTL && counts["faults"] >= 4 && runs.Load() >= 3 && counts["lost"] > 0
@@ -141,7 +141,7 @@ func TestWrongProgramsFailUnderANemesis(t *testing.T) {
 			failure := failureOf(t, chaos.Verify, recorder)
 			require.Contains(c, failure, mistake)
 			require.Contains(c, failure, fmt.Sprintf("DISTLOCK_SEED=%d ", seed))
-			require.NotEmpty(c, recorder.History().Injections)
+			require.Greater(c, len(recorder.History().Injections), 1)
 		}, time.Minute, 50*ms)
 	})
 }
@@ -216,4 +216,13 @@ func TestATestThatEndsBeforeTheFirstFaultFails(t *testing.T) {
 		chaos.StartNemesis(t, passiveWorld{}, r, chaos.NemesisOptions{})()
 	}, chaos.NewRecorder())
 	require.Contains(t, failure, "no fault was injected")
+}
+
+func TestATestThatEndsInTheFirstOutageFails(t *testing.T) {
+	onStage(t, func(t *testing.T, s *stage) {
+		require.Contains(t, failureOf(t, func(t testing.TB, r *chaos.Recorder) {
+			defer chaos.StartNemesis(t, passiveWorld{}, r, chaos.NemesisOptions{})()
+			s.do("a", 5*time.Second)
+		}, s.Recorder), "shorten the TTL of 10s")
+	})
 }

@@ -26,7 +26,7 @@ func (r *Report) Conclusion() Conclusion {
 	switch {
 	case !r.OK():
 		return Violated
-	case len(r.doubts()) > 0:
+	case len(r.whyInconclusive()) > 0:
 		return Inconclusive
 	default:
 		return Safe
@@ -47,8 +47,8 @@ func (f Finding) Unsafe() bool { return f.Severity == distlock.Unsafe.String() }
 // conclusiveLeases is the minimum number of leases of a run that is Safe.
 const conclusiveLeases = 10
 
-// doubts returns the reasons why a lack of violations shows too little, as sentences.
-func (r *Report) doubts() []string {
+// whyInconclusive returns the reasons why a lack of violations shows too little, as sentences.
+func (r *Report) whyInconclusive() []string {
 	leases := r.count("acquired")
 	if leases == 0 {
 		return []string{"No lease was acquired"}
@@ -75,7 +75,7 @@ func (r *Report) headline() (title, reason string) {
 	case Violated:
 		return "Violated", plural(len(r.Verdict.Violations), "violation")
 	case Inconclusive:
-		return "Inconclusive", printable(strings.Join(r.doubts(), ". "))
+		return "Inconclusive", printable(strings.Join(r.whyInconclusive(), ". "))
 	default:
 		return "Safe", "No violation found"
 	}
@@ -90,6 +90,11 @@ func (r *Report) conditions() []fact {
 	v := &r.Verdict
 	all = append(all, fact{"only fencing stopped", fmt.Sprintf("%s and %s; a resource without fencing lost %s",
 		plural(v.Overlaps, "overlap")+" of leases", plural(v.StaleWrites, "stale write"), plural(v.LostUpdates, "update"))})
+	for _, f := range r.groupedFindings() {
+		if f.Severity == distlock.Risky.String() {
+			all = append(all, fact{"risky", printable(f.Problem)})
+		}
+	}
 	if r.Layer == "servers" {
 		all = append(all, fact{"not tested", "real restarts and failovers of these servers, which may lose locks"})
 	}

@@ -43,9 +43,12 @@ func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 	r := smallReport()
 	r.Guard, r.MinReplicas, r.Verdict = 0, 2, chaos.Verdict{Overlaps: 3, StaleWrites: 4, LostUpdates: 5}
 	r.Findings = []chaos.Finding{{Node: "n0", Problem: "evicts"}, {Node: "n1", Problem: "forgets"}, {Node: "n2", Problem: "evicts"}}
+	r.Findings[1].Severity = "risky"
 	page := pageOf(t, r)
 	head, _, _ := strings.Cut(page, "<nav")
-	for _, want := range []string{"TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates"} {
+	for _, want := range []string{
+		"forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates",
+	} {
 		require.Contains(t, head, want)
 	}
 	require.Regexp(t, `(?s)evicts.*n0, n2.*forgets.*n1`, section(t, page, "check"))

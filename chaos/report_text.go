@@ -152,7 +152,7 @@ func (r *Report) textFindings(b *bytes.Buffer) {
 	}
 	for i, d := range r.Verdict.Demonstrations {
 		if i == 0 {
-			fmt.Fprintln(b, "Expected anomalies, which no lease can prevent:")
+			fmt.Fprintln(b, "Expected anomalies, after a broken assumption or a late write:")
 		}
 		if i == textFindings {
 			fmt.Fprintf(b, "  … and %d more\n", len(r.Verdict.Demonstrations)-i)

@@ -68,7 +68,7 @@ const textWith = `Violated: 1 violation
 Violations:
   I1 at 12.346s, key "jobs", by c0 and c1:
     both held it
-Expected anomalies, which no lease can prevent:
+Expected anomalies, after a broken assumption or a late write:
   clock ran ahead at 1.5ms: seen
   node lost data at 2s: seen
   holder was paused at 3s: seen

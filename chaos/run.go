@@ -60,6 +60,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r.observe("starting", 0)
 	stopped, err := r.runFaults(ctx)
 	err = errors.Join(err, r.stopClients(ctx, stopped))
+	if stopped == "" && err != nil {
+		stopped = err.Error() // the last checks have no data
+	}
+	err = errors.Join(err, r.deleteKeys(ctx))
 	r.stalls.stop()
 	r.observe("checking", 0)
 	report := r.report(stopped)
@@ -82,7 +86,7 @@ type run struct {
 	live     liveCheck
 	stalls   *stallMeter
 	findings []Finding
-	starved  bool // faults were injected, and no lease was acquired meanwhile
+	gaps     leaseGaps
 }
 
 // runs counts the runs of this process. The number labels a run's goroutines.
@@ -121,12 +125,12 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s", r.archive.limits.LiveWithin, r.lastError())
 		return err.Error(), err
 	}
-	before := r.acquired()
+	r.gaps.leases = r.acquired()
 	done := make(chan error, 1)
 	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.shared.recorder) }() // observeFaults waits for it
 	if err = r.observeFaults(done); err == nil {
-		r.starved = r.nemesis.Injected() > 0 && r.acquired() == before
 		r.awaitProgress(ctx)
+		err = r.pingServers(ctx)
 	}
 	switch {
 	case err != nil:
@@ -175,6 +179,7 @@ func (r *run) observeFaults(done <-chan error) error {
 			return err
 		case <-tick.C:
 			r.observe("faults", r.violations())
+			r.gaps.sample(r.acquired(), observeEvery)
 			rotation.rotate(r)
 		}
 	}
@@ -186,7 +191,7 @@ const observeEvery = 200 * time.Millisecond
 // awaitProgress waits until each key has been acquired after the last fault was healed, or until
 // LiveWithin has passed. If threads run so late that healthy nodes may miss their timeouts, it
 // extends LiveWithin, usually up to maxSettleTime. On such a machine it also continues, for at most
-// another Options.Duration, until minLeases leases have been recorded: with fewer, a broken lock may
+// another Options.Duration, until wantedLeases leases have been recorded: with fewer, a broken lock may
 // go unnoticed.
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.shared.recorder, &r.archive.limits
@@ -203,7 +208,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 			limits.LiveWithin = max(limits.LiveWithin, since)
 		}
 		switch {
-		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), minLeases)):
+		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), wantedLeases)):
 			return
 		case live:
 		case since > longest && r.stalls.slack() > usualSlack:
@@ -216,8 +221,8 @@ func (r *run) awaitProgress(ctx context.Context) {
 	}
 }
 
-// minLeases is the number of leases that a run needs for a useful result.
-const minLeases = 100
+// wantedLeases is the number of leases for which a run on a busy machine is prolonged.
+const wantedLeases = 100
 
 // maxSettleTime bounds how long a run waits for progress. On an overloaded machine, a lack of it is
 // then no violation.
@@ -231,7 +236,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 	r.observe("settling", r.violations())
 	r.shared.recorder.Amend(func(h *History) { h.Erased = r.shared.ledger.Erased() })
 	if stopped != "" || err != nil {
-		return errors.Join(err, r.deleteKeys(ctx))
+		return err
 	}
 	sightings, err := r.awaitExpiry(ctx)
 	if err != nil {
@@ -244,7 +249,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 			h.Settled = sightings[0].At
 		}
 	})
-	return errors.Join(err, r.deleteKeys(ctx))
+	return err
 }
 
 // awaitExpiry waits until no lock is left, or until all locks must have expired. It returns the

@@ -124,21 +124,6 @@ func (o *Options) newReport(cfg distlock.Config, findings []Finding, stopped str
 	}
 }
 
-// doubts returns Report.Doubts.
-func (r *run) doubts() []string {
-	var all []string
-	if r.o.Duration < 2*r.o.TTL {
-		all = append(all, "Faults were injected for less than two TTLs")
-	}
-	if r.starved {
-		all = append(all, "No lease was acquired during the faults")
-	}
-	if r.archive.limits.LiveWithin == 0 {
-		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
-	}
-	return all
-}
-
 // clientNames returns the names of all clients, including those that replaced a killed one.
 func (r *run) clientNames(h *History) []string {
 	var names []string
@@ -158,6 +143,11 @@ func (r *run) unreached(result *Report) map[string]string {
 	reasons := make(map[string]string)
 	unsupported := r.nemesis.Unsupported()
 	injected := faultCounts(result)
+	for _, in := range result.History.Injections {
+		if in.Err != "" && unsupported[in.Row] == "" {
+			unsupported[in.Row] = in.Err
+		}
+	}
 	kinds := r.o.kinds()
 	for _, row := range Rows() {
 		why := ""
@@ -167,7 +157,7 @@ func (r *run) unreached(result *Report) map[string]string {
 		case injected[row] == 0 && unsupported[row] != "":
 			why = unsupported[row]
 		case injected[row] == 0:
-			why = "not in the plan of " + r.o.Duration.String() + ", or it found no target"
+			why = "not in the plan of " + r.o.Duration.String() + ", or its node still had another fault"
 		}
 		if why != "" {
 			reasons[row.String()] = why

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -33,18 +34,27 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		return nil, err
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
-		hint := ""
-		if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) { // in the suggested ACL rule
-			hint = "\nif the user may touch only the keys of one program, give their prefix as Options.KeyPrefix"
-		}
-		return findings, fmt.Errorf("%w: %w%s", errNoLock, err, hint)
+		return findings, fmt.Errorf("%w: %w%s", errNoLock, err, o.permissionHints(err))
 	}
 	for i, client := range clients {
-		if err := tryScan(ctx, client); err != nil {
-			return findings, fmt.Errorf("chaos: each server must answer and permit SCAN (+scan): %s: %w", logins[i].Addr, err)
+		if err := tryScan(ctx, client); server.IsForbidden(err) {
+			return findings, fmt.Errorf("chaos: %s: the run needs the permission +scan to find its keys: %w", logins[i].Addr, err)
+		} else if err != nil {
+			return findings, fmt.Errorf("chaos: %s: a run needs all its servers: %w", logins[i].Addr, err)
 		}
 	}
 	return findings, nil
+}
+
+// permissionHints returns lines that supplement an ACL rule in err, which is meant for locks alone.
+func (o *Options) permissionHints(err error) (hints string) {
+	if strings.Contains(err.Error(), "ACL SETUSER") {
+		hints = "\nthe run also needs +scan"
+	}
+	if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) {
+		hints += "\nif the user may touch only the keys of one program, give their prefix as Options.KeyPrefix"
+	}
+	return hints
 }
 
 var errNoLock = errors.New("chaos: no lock can be acquired")
@@ -111,7 +121,7 @@ func deleteOnAll(ctx context.Context, clients []redis.UniversalClient, key strin
 	all.Wait()
 }
 
-// tryScan reports whether the run will be able to find and delete its keys.
+// tryScan returns an error if the run will not be able to find and delete its keys.
 func tryScan(ctx context.Context, client redis.UniversalClient) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -132,15 +142,20 @@ func (c *Cluster) withServerNames(text string) string {
 	})
 }
 
+// pingServers returns an error if an existing server has failed by itself. A lack of progress is then
+// no violation.
+func (r *run) pingServers(ctx context.Context) error {
+	return r.onServers(ctx, probeTimeout, func(ctx context.Context, n Node) error {
+		if _, err := n.Do(ctx, "ping"); err != nil {
+			return fmt.Errorf("a server has failed, and not by a fault of the run: %w", err)
+		}
+		return nil
+	})
+}
+
 // deleteKeys deletes the run's keys on existing servers.
 func (r *run) deleteKeys(ctx context.Context) error {
-	if len(r.o.URLs) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, healWithin)
-	defer cancel()
-	var errs []error
-	for _, n := range r.world.Nodes() {
+	return r.onServers(ctx, healWithin, func(ctx context.Context, n Node) error {
 		k, err := keysOf(ctx, r.world, n)
 		for _, key := range k.all {
 			if err == nil {
@@ -148,9 +163,22 @@ func (r *run) deleteKeys(ctx context.Context) error {
 			}
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("chaos: keys named %s* may be left: %w", r.world.prefix, err))
+			return fmt.Errorf("keys named %s* may be left: %w", r.world.prefix, err)
 		}
+		return nil
+	})
+}
+
+// onServers calls f for all existing servers at once, even if ctx has ended.
+func (r *run) onServers(ctx context.Context, timeout time.Duration, f func(context.Context, Node) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	errs := make([]error, len(r.o.URLs))
+	var all sync.WaitGroup
+	for i := range errs {
+		all.Go(func() { errs[i] = f(ctx, r.world.nodes[i]) })
 	}
+	all.Wait()
 	return errors.Join(errs...)
 }
 

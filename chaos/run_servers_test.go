@@ -3,6 +3,7 @@ package chaos_test
 import (
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -94,4 +95,26 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAServerThatFailsByItselfMakesARunInconclusive(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	servers := redistest.StartN(t, 3)
+	kinds, err := chaos.KindsOf("slow")
+	require.NoError(t, err)
+	kill := sync.OnceFunc(servers[0].Kill)
+	o := chaos.Options{Seed: 1, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds, Observe: func(p chaos.Progress) {
+		if p.Phase == "settling" {
+			kill()
+		}
+	}}
+	for _, s := range servers {
+		o.URLs = append(o.URLs, "redis://"+s.Addr())
+	}
+	report, err := chaos.Run(t.Context(), o)
+	require.ErrorContains(t, err, "may be left")
+	require.Equal(t, chaos.Inconclusive, report.Conclusion())
+	require.Regexp(t, "not by a fault of the run.*"+servers[0].Addr(), report.Stopped)
+	require.Empty(t, servers[2].Do("keys", "*"))
 }

@@ -3,6 +3,7 @@ package chaos
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"testing"
@@ -16,6 +17,7 @@ import (
 //     to acquire the key has failed
 //   - [Check] finds a violation, with a Slack of one second
 //   - no lease was recorded: see [Recorder.Trace]
+//   - after [StartNemesis], no section has the key of a lease
 //
 // It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
@@ -25,7 +27,8 @@ import (
 func Verify(t testing.TB, r *Recorder) {
 	t.Helper()
 	v := newVerifier(r)
-	failures := slices.Concat(v.overlappingSections(), v.unprotectedSections(), v.violations(), v.missingLeases())
+	failures := slices.Concat(v.overlappingSections(), v.unprotectedSections(), v.violations(), v.missingLeases(),
+		v.missingSections())
 	if len(failures) > 0 {
 		t.Errorf("%s", v.message(failures))
 		return
@@ -110,24 +113,27 @@ func (v *verifier) unprotectedSections() []string {
 		}
 	}
 	return describeFirst(found, func(s section) string {
+		since := v.lastConfirmed(s)
 		return fmt.Sprintf("a section of %q ran without the lock:", s.key) +
-			v.describeSection(s) + v.describeFaults(v.lastConfirmed(s), s.end)
+			v.describeSection(s) + v.describeFaults(since, since+v.longest)
 	})
 }
 
 // isUnprotected reports whether the records prove that a section ran without its lock. If its client
 // has not asked for its key, they prove nothing: the lock may have another name.
 func (v *verifier) isUnprotected(s section) bool {
-	end := min(s.end, v.h.Elapsed)
-	l := v.lastLease(s, end)
-	switch {
-	case l == nil:
-		return v.failedAttempt(s) != nil
-	case len(l.releases) > 0 && l.releases[0].Start < s.start && v.failedAttempt(s) != nil:
+	l, end := v.lastLease(s, s.start), min(s.end, v.h.Elapsed)
+	if v.failedAttempt(s) != nil && (l == nil || len(l.releases) > 0 && l.releases[0].Start < s.start) {
 		return true
-	default:
-		return end > l.end()+verifySlack
 	}
+	for l != nil && l.end()+verifySlack < end { // further leases may follow without a long gap
+		next := v.lastLease(s, l.end()+verifySlack)
+		if next == nil || next.end() <= l.end() {
+			return true
+		}
+		l = next
+	}
+	return false
 }
 
 // lastLease returns the last lease that the client of s had got on the key by the given time, or nil.
@@ -173,6 +179,20 @@ func (v *verifier) missingLeases() []string {
 		}
 	}
 	return []string{failure + "set Config.Trace to recorder.Trace(name), and run the program before Verify"}
+}
+
+// missingSections finds a test of a program whose work Verify cannot see. A test without a nemesis may
+// be about the leases alone.
+func (v *verifier) missingSections() []string {
+	leased := make(map[string]bool)
+	for id := range v.grants {
+		leased[id.key] = true
+	}
+	if v.seed == 0 || len(leased) == 0 || slices.ContainsFunc(v.sections, func(s section) bool { return leased[s.key] }) {
+		return nil
+	}
+	return []string{fmt.Sprintf("no section has the key of a lease, so no work was checked: "+
+		"begin the work with defer recorder.Section(name, %q)()", slices.Min(slices.Collect(maps.Keys(leased))))}
 }
 
 func (v *verifier) unreleased() []*lease {

@@ -77,6 +77,13 @@ func TestVerifyPassesCorrectPrograms(t *testing.T) {
 		"no fencing":                      func(s *stage) { s.cfg.NoFencing = true; s.do("a", ms) },
 		"a lease left to expire":          func(s *stage) { s.try("a"); s.work("a", ms); time.Sleep(time.Hour) },
 		"sections of different keys":      func(s *stage) { s.Section("a", "other"); s.do("a", time.Hour) },
+		"one lease after another": func(s *stage) {
+			s.try("a")
+			defer s.Section("a", "k")()
+			time.Sleep(10100 * ms)
+			s.try("a")
+			time.Sleep(5 * time.Second)
+		},
 		"a section ended twice": func(s *stage) {
 			s.try("a")
 			end := s.Section("a", "k")
@@ -124,6 +131,18 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 			time.Sleep(ms)
 			s.try("b")
 			s.work("b", ms)
+		},
+		`"a" worked from 0s to 1m0s`: func(s *stage) {
+			s.try("a")
+			defer s.Section("a", "k")()
+			time.Sleep(time.Minute)
+			s.try("a")
+		},
+		`defer recorder.Section(name, "k")()`: func(s *stage) {
+			chaos.StartNemesis(s.t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
+			s.try("a")
+			defer s.Section("k", "a")()
+			time.Sleep(time.Minute)
 		},
 		"invariant I1 (no two holders at one time)": func(s *stage) { s.try("a"); s.server.Delete("k"); s.try("b") },
 		"and 97 more of this kind": func(s *stage) {

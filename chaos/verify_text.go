@@ -53,7 +53,8 @@ func describeFirst[T any](failures []T, describe func(T) string) []string {
 func (v *verifier) describeSection(s section) string {
 	text := fmt.Sprintf("\n  %q worked from %v to %v", s.client, roundTime(s.start), roundTime(s.end))
 	if s.end == forever {
-		text = fmt.Sprintf("\n  %q has been working since %v", s.client, roundTime(s.start))
+		text = fmt.Sprintf("\n  %q has been working since %v (the function that Section returned was not called)",
+			s.client, roundTime(s.start))
 	}
 	l, failed := v.lastLease(s, s.start), v.failedAttempt(s)
 	switch {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ a run takes half a minute and needs no server: five are embedded.
                 distlock-chaos:*, after --prefix, are changed. FLUSHALL needs
                 --allow-destructive
    --simulate   run the library on virtual time, thousands of runs a minute. The same
-                seed gives the same run
+                seed gives the same run, and chooses the settings
 
 The headline is safe, violated or inconclusive. It holds for the settings beside it:
 give yours with --ttl, --node-timeout, --restart-guard and --prefix.
@@ -78,7 +79,7 @@ func chaosFlags() []cli.Flag {
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
 		&cli.StringFlag{Name: "faults", Usage: "inject only `NAMES`, separated by commas"},
 		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
-		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "TTL/4, at most 250ms"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "200ms, at most TTL/2"},
 		&cli.DurationFlag{
 			Name: "restart-guard", DefaultText: "5/4 of the TTL",
 			Usage: "your Config.RestartGuard, a `TIME`; 0 turns it off, which is the library's default",
@@ -126,6 +127,7 @@ func chaosAction(ctx context.Context, cmd *cli.Command) error {
 	if cmd.Bool("simulate") {
 		return simulate(ctx, cmd)
 	}
+	context.AfterFunc(ctx, stop) // a second signal ends the process, in case a server hangs
 	return runReal(ctx, cmd)
 }
 
@@ -190,7 +192,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	report, err := chaos.Run(ctx, o)
 	display.end()
 	if err != nil {
-		err = noRun(errors.New(chaosFlagNames(err.Error())))
+		err = noRun(errors.New(strings.ReplaceAll(chaosFlagNames(err.Error()), "distlock: ", "")))
 	}
 	if report == nil {
 		return err
@@ -199,7 +201,11 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	for i, f := range report.Findings {
 		report.Findings[i].Problem, report.Findings[i].Remedy = chaosFlagNames(f.Problem), chaosFlagNames(f.Remedy)
 	}
-	return errors.Join(finish(cmd, report), err)
+	finished := finish(cmd, report)
+	if err == nil || finished == nil {
+		return cmp.Or(err, finished)
+	}
+	return &exitError{codeOf(finished), strings.TrimSpace(err.Error() + "\n" + finished.Error())}
 }
 
 // warn describes what the run changes on existing servers.
@@ -207,7 +213,8 @@ func warn(out io.Writer, o *chaos.Options) {
 	_, _ = fmt.Fprintf(out, "The servers are checked, then used through proxies; keys named %s are created and deleted on them.\n",
 		shown(o.KeyPrefix+chaos.ServerPrefix+"*"))
 	if o.AllowDestructive {
-		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, and clock faults change the expiry of all keys.")
+		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, "+
+			"and clock faults change the expiry of all keys.")
 	} else {
 		_, _ = fmt.Fprintln(out, "No other key and no setting is touched; the script cache is flushed.")
 	}

@@ -43,6 +43,10 @@ func chaosOptions(cmd *cli.Command) (o chaos.Options, err error) {
 	case o.Guard == 0 && cmd.IsSet("restart-guard"):
 		o.Guard = -1
 	}
+	if cmd.IsSet("ttl") && o.Config.NodeTimeout == 0 {
+		defaults, _ := distlock.Config{TTL: o.TTL}.Validate() // the TTL is within bounds
+		o.Config.NodeTimeout = defaults.NodeTimeout
+	}
 	if o.Duration == 0 {
 		o.Duration = max(chaosTTLs*o.TTL, minChaosDuration)
 	}
@@ -99,6 +103,7 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 // chaosFlagNames replaces the fields of Options and Config in a message by the flags that set them.
 func chaosFlagNames(text string) string {
 	own := strings.NewReplacer("Options.Guard", "--restart-guard", "Options.KeyPrefix", "--prefix", "Config.KeyPrefix", "--prefix",
-		"Options.Nodes", "--nodes", "Options.Clients", "--clients")
+		"Options.Nodes", "--nodes", "Options.Clients", "--clients",
+		"check Username and Password of the client", "check the user, and the password in the URL, --password-file or "+passwordEnv)
 	return flagNames.Replace(own.Replace(text))
 }

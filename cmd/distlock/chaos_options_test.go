@@ -17,7 +17,7 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 	server.RequireAuth("s3cret")
 	t.Setenv(nodesEnv, "redis://"+server.Addr())
 	t.Setenv(passwordEnv, "s3cret")
-	brief := []string{"--ttl", "200ms", "--node-timeout", "100ms", "--restart-guard", "0", "--duration", "1ms", "--clients", "1"}
+	brief := []string{"--ttl", "200ms", "--restart-guard", "0", "--duration", "1ms", "--clients", "1"}
 
 	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain")...)
 	require.Zero(t, code, "%s%s", stdout, stderr)

@@ -26,7 +26,7 @@ func finish(cmd *cli.Command, report *chaos.Report) error {
 		return &exitError{exitViolation, ""} // the report has described it
 	}
 	if report.Counts["acquired"] == 0 {
-		return noRun(errors.New("the run ended before a lock was acquired: nothing was checked"))
+		return noRun(errors.New("the run ended before a lock was acquired: nothing was checked under faults"))
 	}
 	if slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe) {
 		return noRun(errors.New("a setting of the servers is unsafe: correct it, and repeat the run"))

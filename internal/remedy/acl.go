@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/shell"
 	"github.com/lilith/distlock/internal/topology"
 )
 
@@ -82,7 +83,7 @@ func (g Grant) Remedy(key string, common int) string {
 		text = "leaving out patterns that the user's ~* or &* covers, " + text
 	}
 	for _, word := range words {
-		text += " " + quote(word)
+		text += " " + shell.Quote(word)
 	}
 	return text
 }
@@ -159,15 +160,6 @@ func escape(text string) string {
 		}
 	}
 	return string(pattern)
-}
-
-var plainWord = regexp.MustCompile(`^[\w+@.:-]+$`)
-
-func quote(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // submatch returns the text of the first group of re, or "".

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// healthySettings undo all conditions that suffer sets.
+// healthySettings undo all conditions that Refuse sets.
 var healthySettings = [][]any{
 	{"CONFIG", "SET", "maxmemory", "0"},
 	{"CONFIG", "SET", "save", ""},

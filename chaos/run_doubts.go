@@ -1,0 +1,60 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// doubts returns Report.Doubts.
+func (r *run) doubts() []string {
+	var all []string
+	if r.o.Duration < 2*r.o.TTL {
+		all = append(all, "Faults were injected for less than two TTLs")
+	} else if r.nemesis.Injected() > 0 && r.gaps.tooLong(r.o.TTL) {
+		text := fmt.Sprintf("No lease was acquired for %v of the faults", roundDuration(r.gaps.longest))
+		if r.o.Guard > 2*r.o.TTL {
+			text += "; restarted nodes abstain for the RestartGuard, so test with a TTL near it"
+		}
+		all = append(all, text)
+	}
+	if late := r.nemesis.late.Load(); late > int64(r.nemesis.Injected())/2 {
+		all = append(all, "The run skipped "+plural(int(late), "fault")+
+			" because earlier ones took too long, as on a busy machine or a database with many keys")
+	}
+	if r.archive.limits.LiveWithin == 0 {
+		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
+	}
+	// go-redis does not log in without a password.
+	if slices.ContainsFunc(r.world.login, func(o *redis.Options) bool {
+		return o.Password == "" && o.Username != "" && o.Username != "default"
+	}) {
+		all = append(all, `A URL has a user but no password, so the run was made as the user "default"`)
+	}
+	return all
+}
+
+// leaseGaps measures the times without a new lease while faults are injected. Faults in such a time
+// test no holder.
+type leaseGaps struct {
+	leases                  int           // at the last sample
+	total, current, longest time.Duration // all sampled time; since the last lease; the maximum of that
+}
+
+// sample records the number of leases, elapsed after the last sample.
+func (g *leaseGaps) sample(leases int, elapsed time.Duration) {
+	g.total += elapsed
+	if g.current += elapsed; leases > g.leases {
+		g.leases, g.current = leases, 0
+	}
+	g.longest = max(g.longest, g.current)
+}
+
+// tooLong reports whether a gap took all of the time, or most of it and more than one phase of a plan
+// explains.
+func (g *leaseGaps) tooLong(ttl time.Duration) bool {
+	const phaseTTLs = 5 // with its last fault
+	return g.longest > 0 && g.longest == g.total || g.longest > max(g.total/2, phaseTTLs*ttl)
+}

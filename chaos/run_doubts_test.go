@@ -1,0 +1,40 @@
+package chaos
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+)
+
+func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
+	// leases has a character for each second: x if a lease was acquired in it.
+	leases := func(seconds string) func(*run) {
+		return func(r *run) {
+			for i := range seconds {
+				r.gaps.sample(strings.Count(seconds[:i+1], "x"), time.Second)
+			}
+		}
+	}
+	for _, c := range []struct {
+		want   string
+		change func(*run)
+	}{
+		{"^$", leases("x......xxxxx......x")},
+		{"^$", leases("x....")},
+		{"for 3s of the faults$", leases("...")},
+		{"for 9s of the faults$", leases("xx.........x")},
+		{"abstain for the RestartGuard", func(r *run) { r.o.Guard = time.Minute; leases("...")(r) }},
+		{"less than two TTLs", func(r *run) { r.o.Duration = time.Second }},
+		{"skipped 6 faults", func(r *run) { r.nemesis.late.Store(6) }},
+		{"too busy", func(r *run) { r.archive.limits.LiveWithin = 0 }},
+		{"a user but no password", func(r *run) { r.world.login = []*redis.Options{{Username: "app"}} }},
+	} {
+		r := &run{o: Options{TTL: time.Second, Duration: time.Minute}, world: &runWorld{Cluster: &Cluster{}}}
+		r.nemesis.injected, r.archive.limits.LiveWithin = 10, time.Second
+		c.change(r)
+		require.Regexp(t, c.want, strings.Join(r.doubts(), ". "))
+	}
+}
