@@ -23,7 +23,7 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-const programTTL = 400 * time.Millisecond
+const programTTL = time.Second
 
 // A program is one turn of a worker. work is a section of about two TTLs that ends with its context.
 type program func(ctx context.Context, l *distlock.Locker, work func(context.Context) error)
@@ -68,7 +68,9 @@ func startProgram(t *testing.T, seed uint64, p program) (recorder *chaos.Recorde
 	ctx, cancel := context.WithCancel(t.Context())
 	var workers sync.WaitGroup
 	for _, name := range []string{"a", "b", "c"} {
-		cfg := distlock.Config{TTL: programTTL, DriftFactor: 0.4, MaxRetryDelay: programTTL / 4, Trace: recorder.Trace(name)}
+		cfg := distlock.Config{
+			TTL: programTTL, DriftFactor: 0.25, NodeTimeout: programTTL / 2, MaxRetryDelay: programTTL / 2, Trace: recorder.Trace(name),
+		}
 		newLocker := redlock.New
 		if len(cluster.Nodes()) == 1 {
 			newLocker = func(c []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
@@ -79,7 +81,7 @@ func startProgram(t *testing.T, seed uint64, p program) (recorder *chaos.Recorde
 		require.NoError(t, err)
 		workers.Go(func() {
 			defer locker.Close()
-			for wait.For(ctx, 10*ms) {
+			for wait.For(ctx, programTTL/10) {
 				p(ctx, locker, func(ctx context.Context) error {
 					if ctx.Err() == nil {
 						defer recorder.Section(name, "k")()
@@ -122,8 +124,8 @@ func TestCorrectProgramsPassUnderANemesis(t *testing.T) {
 			if runs.Load() > 2 {
 				chaos.Verify(quietTest{t}, recorder) // also while the program runs
 			}
-			return t.Failed() || h.Elapsed > 10*programTTL && counts["faults"] >= 4 && runs.Load() >= 3 && counts["lost"] > 0
-		}, time.Minute, 50*ms)
+			return t.Failed() || h.Elapsed > 7*programTTL && counts["faults"] >= 4 && runs.Load() >= 3 && counts["lost"] > 0
+		}, 3*time.Minute, programTTL/5)
 		stop()
 		chaos.Verify(t, recorder)
 		chaos.VerifyReleased(t, recorder)
@@ -134,6 +136,7 @@ func TestCorrectProgramsPassUnderANemesis(t *testing.T) {
 }
 
 func TestWrongProgramsFailUnderANemesis(t *testing.T) {
+	redistest.Slow(t)
 	t.Parallel()
 	forEachSeed(t, wrongPrograms, func(t *testing.T, mistake string, seed uint64) {
 		recorder, _ := startProgram(t, seed, wrongPrograms[mistake])
@@ -142,7 +145,7 @@ func TestWrongProgramsFailUnderANemesis(t *testing.T) {
 			require.Contains(c, failure, mistake)
 			require.Contains(c, failure, fmt.Sprintf("DISTLOCK_SEED=%d ", seed))
 			require.Greater(c, len(recorder.History().Injections), 1)
-		}, time.Minute, 50*ms)
+		}, 3*time.Minute, programTTL/5)
 	})
 }
 

@@ -20,7 +20,9 @@ func (r *run) doubts() []string {
 		}
 		all = append(all, text)
 	}
-	if late := r.nemesis.late.Load(); late > int64(r.nemesis.Injected())/2 {
+	late := r.nemesis.late.Load()
+	overran := r.gaps.total > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs
+	if late > int64(r.nemesis.Injected())/2 || late > 0 && overran {
 		all = append(all, "The run skipped "+plural(int(late), "fault")+
 			" because earlier ones took too long, as on a busy machine or a database with many keys")
 	}

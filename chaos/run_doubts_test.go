@@ -29,6 +29,7 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"abstain for the RestartGuard", func(r *run) { r.o.Guard = time.Minute; leases("...")(r) }},
 		{"less than two TTLs", func(r *run) { r.o.Duration = time.Second }},
 		{"skipped 6 faults", func(r *run) { r.nemesis.late.Store(6) }},
+		{"skipped 1 fault", func(r *run) { r.nemesis.late.Store(1); r.gaps.total = time.Hour }},
 		{"too busy", func(r *run) { r.archive.limits.LiveWithin = 0 }},
 		{"a user but no password", func(r *run) { r.world.login = []*redis.Options{{Username: "app"}} }},
 	} {

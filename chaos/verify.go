@@ -126,6 +126,9 @@ func (v *verifier) isUnprotected(s section) bool {
 	if v.failedAttempt(s) != nil && (l == nil || len(l.releases) > 0 && l.releases[0].Start < s.start) {
 		return true
 	}
+	if grants := v.grants[clientKey{s.client, s.key}]; l == nil && len(grants) > 0 {
+		l = v.leases[grants[0].Token] // granted after the start
+	}
 	for l != nil && l.end()+verifySlack < end { // further leases may follow without a long gap
 		next := v.lastLease(s, l.end()+verifySlack)
 		if next == nil || next.end() <= l.end() {
@@ -175,7 +178,11 @@ func (v *verifier) missingLeases() []string {
 	}
 	for _, o := range slices.Backward(v.h.Ops) {
 		if o.Kind == OpAcquire && o.Outcome != Ended {
-			return []string{failure + "the last attempt failed with: " + printable(o.Err)}
+			hint := ""
+			if o.Outcome == Unavailable {
+				hint = "\non a busy machine, lengthen TTL and NodeTimeout, or run fewer tests in parallel"
+			}
+			return []string{failure + "the last attempt failed with: " + printable(o.Err) + hint}
 		}
 	}
 	return []string{failure + "set Config.Trace to recorder.Trace(name), and run the program before Verify"}

@@ -144,6 +144,12 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 			defer s.Section("k", "a")()
 			time.Sleep(time.Minute)
 		},
+		"no lease is recorded for this client and key at the start": func(s *stage) {
+			defer s.Section("a", "k")()
+			time.Sleep(ms)
+			s.try("a")
+			time.Sleep(time.Minute)
+		},
 		"invariant I1 (no two holders at one time)": func(s *stage) { s.try("a"); s.server.Delete("k"); s.try("b") },
 		"and 97 more of this kind": func(s *stage) {
 			for range 100 {
