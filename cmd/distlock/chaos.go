@@ -127,7 +127,9 @@ func chaosAction(ctx context.Context, cmd *cli.Command) error {
 	if cmd.Bool("simulate") {
 		return simulate(ctx, cmd)
 	}
-	context.AfterFunc(ctx, stop) // a second signal ends the process, in case a server hangs
+	// A later signal ends the process, in case a server hangs. One that follows at once does not:
+	// timeout(1) signals both the process and its group.
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })()
 	return runReal(ctx, cmd)
 }
 
