@@ -23,7 +23,11 @@ if entries then
   local time = redis.call('TIME')
   redis.call('ZADD', KEYS[2], string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[2]), ARGV[1])
   if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[3]) then
-    redis.call('PEXPIRE', KEYS[2], ARGV[3])
+    local expiry = redis.pcall('PEXPIRE', KEYS[2], ARGV[3])
+    if type(expiry) == 'table' then -- no permission: a new queue would stay for ever
+      redis.pcall('ZREM', KEYS[2], ARGV[1])
+      return expiry
+    end
   end
 end
 return err or left

@@ -6,6 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -148,4 +153,15 @@ func TestTheScoreIsTheStartOfTheWait(t *testing.T) {
 		score := int64(s.client.ZScore(context.Background(), queue, caller).Val())
 		r.match(now{}, score+time.Hour.Microseconds(), "score")
 	})
+}
+
+func TestAUserWithoutPEXPIRELeavesNoQueue(t *testing.T) {
+	redisServer := redistest.Start(t)
+	redisServer.Do("ACL", "SETUSER", "limited", "on", ">pw", "~*", "+@all", "-pexpire")
+	limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
+	defer limited.Close()
+	r := &runner{T: t, server: server{client: limited}}
+	err, _ := r.eval(enqueue(0)).(error)
+	require.True(t, remedy.IsPermissionError(err), "%v", err)
+	require.Empty(t, redisServer.Do("KEYS", "*"))
 }
