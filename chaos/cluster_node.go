@@ -74,6 +74,8 @@ var (
 // upLocked returns an error if the server cannot execute commands.
 func (n *node) upLocked() error {
 	switch {
+	case n.closed:
+		return errClosed
 	case n.dead || n.exitedLocked():
 		return errDown
 	case n.frozen:
@@ -238,6 +240,6 @@ func (n *node) close(ctx context.Context) error {
 		return nil
 	}
 	n.p.Close()
-	n.dead, n.closed = true, true
+	n.dead, n.frozen, n.closed = true, false, true
 	return n.err("close", n.s.Close(ctx))
 }

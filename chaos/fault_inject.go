@@ -46,13 +46,14 @@ const healWithin = 30 * time.Second
 
 const healPause = 20 * time.Millisecond
 
-// healWithRetries retries heal until it succeeds or healWithin has passed, even if ctx has ended.
+// healWithRetries retries heal until it succeeds, its node is closed or healWithin has passed, even if
+// ctx has ended.
 func healWithRetries(ctx context.Context, heal func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healWithin)
 	defer cancel()
 	for {
 		err := heal(ctx)
-		if err == nil || !wait.For(ctx, healPause) {
+		if err == nil || errors.Is(err, errClosed) || !wait.For(ctx, healPause) {
 			return err
 		}
 	}

@@ -44,8 +44,9 @@ type NemesisOptions struct {
 // These faults break no assumption of the lock, so a correct program passes [Verify]. It has to expect
 // distlock.ErrUnavailable and distlock.ErrLost.
 //
-// The test fails if it ends before the first outage does, if no fault was injected, or if one cannot be
-// healed. To test how the program recovers, call stop: it heals all faults and ends the nemesis.
+// The test fails if it ends before a client could take over after the first outage, if no fault was
+// injected, or if one cannot be healed. To test how the program recovers, call stop: it heals all faults
+// and ends the nemesis.
 func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop func()) {
 	t.Helper()
 	if err := o.setDefaults(); err != nil {
@@ -64,7 +65,7 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 		cancel()
 		err := <-done
 		aborted := errors.Is(err, errTooShort) && (t.Failed() || t.Skipped())
-		if err != nil && !aborted {
+		if err != nil && !aborted && !errors.Is(err, errClosed) { // a deferred Close precedes t.Cleanup
 			t.Errorf("%v", err)
 		}
 	})
@@ -117,10 +118,10 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		if err := n.Run(ctx, outage, w, r); err != nil {
 			return err
 		}
-		if round == 0 && outage != nil && ctx.Err() != nil {
-			return fmt.Errorf("%w: its first outage had not ended; run it for ten TTLs, or shorten the TTL of %v", errTooShort, o.TTL)
+		if !awaitTakeOver(ctx, r, takeOver) && round == 0 && outage != nil {
+			return fmt.Errorf("%w: no client had taken over after its first outage; "+
+				"run it for ten TTLs, or shorten the TTL of %v", errTooShort, o.TTL)
 		}
-		wait.For(ctx, takeOver)
 		plan := Plan(seeds.Uint64(), kinds, nodes, len(w.Clients()), o.TTL, planTTLs*o.TTL)
 		if err := n.Run(ctx, plan, w, r); err != nil {
 			return err
@@ -163,6 +164,18 @@ func awaitSection(ctx context.Context, r *Recorder, d time.Duration) {
 		if r.inSection() || !wait.For(ctx, d/polls) {
 			return
 		}
+	}
+}
+
+// awaitTakeOver waits for d. It returns false if ctx ends earlier and no lease was recorded meanwhile.
+func awaitTakeOver(ctx context.Context, r *Recorder, d time.Duration) bool {
+	granted, _ := r.nextLease()
+	waited := wait.For(ctx, d)
+	select {
+	case <-granted:
+		return true
+	default:
+		return waited
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -221,11 +222,43 @@ func TestATestThatEndsBeforeTheFirstFaultFails(t *testing.T) {
 	require.Contains(t, failure, "no fault was injected")
 }
 
-func TestATestThatEndsInTheFirstOutageFails(t *testing.T) {
-	onStage(t, func(t *testing.T, s *stage) {
-		require.Contains(t, failureOf(t, func(t testing.TB, r *chaos.Recorder) {
-			defer chaos.StartNemesis(t, passiveWorld{}, r, chaos.NemesisOptions{})()
-			s.do("a", 5*time.Second)
-		}, s.Recorder), "shorten the TTL of 10s")
-	})
+func TestATestFailsIfItEndsBeforeAClientCouldTakeOver(t *testing.T) {
+	for name, c := range map[string]struct {
+		program func(s *stage)
+		want    string
+	}{
+		"in the outage":      {func(s *stage) { s.do("a", 5*time.Second) }, "shorten the TTL of 10s"},
+		"just after it":      {func(s *stage) { s.do("a", 15*time.Second) }, "shorten the TTL of 10s"},
+		"after a take-over":  {func(s *stage) { s.do("a", 15*time.Second); s.do("b", ms) }, "^$"},
+		"after time for one": {func(s *stage) { s.do("a", 35*time.Second) }, "^$"},
+	} {
+		onStage(t, func(t *testing.T, s *stage) {
+			require.Regexp(t, c.want, failureOf(t, func(t testing.TB, r *chaos.Recorder) {
+				defer chaos.StartNemesis(t, passiveWorld{}, r, chaos.NemesisOptions{})()
+				c.program(s)
+			}, s.Recorder), name)
+		})
+	}
+}
+
+func TestAClusterMayBeClosedBeforeItsNemesisStops(t *testing.T) {
+	for _, name := range []string{"crash", "frozen"} {
+		for layer, start := range map[string]func(testing.TB, int) *chaos.Cluster{
+			"embedded": chaos.Embedded, "processes": chaos.Processes,
+		} {
+			t.Run(name+"/"+layer, func(t *testing.T) {
+				t.Parallel()
+				kinds, err := chaos.KindsOf(name)
+				require.NoError(t, err)
+				cluster, recorder := start(t, 1), chaos.NewRecorder()
+				chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{Seed: 1, TTL: time.Second, Kinds: kinds})
+				recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
+				require.Eventually(t, func() bool { // a fault is in effect
+					h := recorder.History()
+					return slices.ContainsFunc(h.Injections, func(in chaos.Injection) bool { return in.Err == "" && in.End == h.Elapsed })
+				}, time.Minute, ms)
+				require.NoError(t, cluster.Close())
+			})
+		}
+	}
 }
