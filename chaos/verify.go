@@ -17,7 +17,8 @@ import (
 //     to acquire the key has failed
 //   - [Check] finds a violation, with a Slack of one second
 //   - no lease was recorded: see [Recorder.Trace]
-//   - after [StartNemesis], no section has the key of a lease
+//   - after [StartNemesis], no section has the key of a lease, or all have the name of one client that
+//     has no lease
 //
 // It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
@@ -37,14 +38,15 @@ func Verify(t testing.TB, r *Recorder) {
 }
 
 // VerifyReleased fails the test if Release or Complete was not called for a lease, so that its key
-// was left on the nodes until it expired. A release that failed counts as a release. Call it when the
-// program has stopped.
+// was left on the nodes until it expired. Some nodes may have the key even after a loss. A release that
+// failed counts as a release. Call it when the program has stopped.
 func VerifyReleased(t testing.TB, r *Recorder) {
 	t.Helper()
 	v := newVerifier(r)
 	failures := describeFirst(v.unreleased(), func(l *lease) string {
 		o := l.acquire
-		return fmt.Sprintf("%q acquired %q at %v and never released it", o.Client, o.Key, roundTime(o.End))
+		return fmt.Sprintf("%q acquired %q at %v and never released it: call Release, also after a loss",
+			o.Client, o.Key, roundTime(o.End))
 	})
 	if len(failures) > 0 {
 		t.Errorf("%s", v.message(failures))
@@ -59,6 +61,7 @@ type verifier struct {
 	*checker
 	sections []section
 	seed     uint64
+	firstTTL time.Duration
 	attempts map[clientKey][]*Op // acquisitions with any outcome, sorted by End
 	grants   map[clientKey][]*Op // the successful ones
 }
@@ -69,7 +72,7 @@ func newVerifier(r *Recorder) *verifier {
 	v := &verifier{attempts: make(map[clientKey][]*Op), grants: make(map[clientKey][]*Op)}
 	r.mu.Lock()
 	h := r.historyLocked()
-	v.sections, v.seed = slices.Clone(r.sections), r.seed
+	v.sections, v.seed, v.firstTTL = slices.Clone(r.sections), r.seed, r.firstTTL
 	r.mu.Unlock()
 
 	slices.SortStableFunc(h.Ops, func(a, b Op) int { return cmp.Compare(a.End, b.End) })
@@ -191,15 +194,30 @@ func (v *verifier) missingLeases() []string {
 // missingSections finds a test of a program whose work Verify cannot see. A test without a nemesis may
 // be about the leases alone.
 func (v *verifier) missingSections() []string {
-	leased := make(map[string]bool)
-	for id := range v.grants {
-		leased[id.key] = true
-	}
-	if v.seed == 0 || len(leased) == 0 || slices.ContainsFunc(v.sections, func(s section) bool { return leased[s.key] }) {
+	if v.seed == 0 || len(v.grants) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("no section has the key of a lease, so no work was checked: "+
-		"begin the work with defer recorder.Section(name, %q)()", slices.Min(slices.Collect(maps.Keys(leased))))}
+	workers := make(map[string]string) // a client with a section, for each key with a lease
+	for id := range v.grants {
+		workers[id.key] = ""
+	}
+	for _, s := range v.sections {
+		other, leased := workers[s.key]
+		if !leased {
+			continue
+		}
+		// A section is compared with the leases of its client, and with the sections of others.
+		if len(v.grants[clientKey{s.client, s.key}]) > 0 || other != "" && other != s.client {
+			return nil
+		}
+		workers[s.key] = s.client
+	}
+	example := slices.MinFunc(slices.Collect(maps.Keys(v.grants)), func(a, b clientKey) int {
+		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.client, b.client))
+	})
+	return []string{fmt.Sprintf("no section has the client and the key of a lease, so no work was checked: "+
+		"begin the work with defer recorder.Section(%q, %q)(); if it does, the work never began, as on a busy machine",
+		example.client, example.key)}
 }
 
 func (v *verifier) unreleased() []*lease {

@@ -3,6 +3,7 @@ package chaos_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,6 +78,7 @@ func TestVerifyPassesCorrectPrograms(t *testing.T) {
 		"no fencing":                      func(s *stage) { s.cfg.NoFencing = true; s.do("a", ms) },
 		"a lease left to expire":          func(s *stage) { s.try("a"); s.work("a", ms); time.Sleep(time.Hour) },
 		"sections of different keys":      func(s *stage) { s.Section("a", "other"); s.do("a", time.Hour) },
+		"work that stops within a second": func(s *stage) { s.try("a"); s.work("a", 10800*ms) },
 		"one lease after another": func(s *stage) {
 			s.try("a")
 			defer s.Section("a", "k")()
@@ -90,6 +92,13 @@ func TestVerifyPassesCorrectPrograms(t *testing.T) {
 			end()
 			time.Sleep(time.Hour)
 			end()
+		},
+		"workers that share a Locker and have names of their own": func(s *stage) {
+			chaos.StartNemesis(s.t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
+			s.try("process")
+			s.work("a", ms)
+			s.work("b", ms)
+			time.Sleep(time.Minute)
 		},
 		"a failed attempt of another goroutine": func(s *stage) { s.try("a"); s.try("a"); s.work("a", ms) },
 		"a success that keeps the key": func(s *stage) {
@@ -123,6 +132,7 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 		`sections of "k" overlap at 0s`:         func(s *stage) { s.try("a"); defer s.Section("a", "k")(); s.work("a", 0) },
 		`"\x1b" has been working since 0s`:      func(s *stage) { s.Section("\x1b", "k"); s.do("b", ms) },
 		"but its lease expired at 9.89":         func(s *stage) { s.try("a"); s.work("a", time.Minute) },
+		`"a" worked from 0s to 11s`:             func(s *stage) { s.try("a"); s.work("a", 11*time.Second) },
 		"but released its lease at 0s":          func(s *stage) { s.do("a", 0); s.work("a", time.Minute) },
 		"although its attempt had failed at 0s": func(s *stage) { s.try("a"); s.try("b"); s.work("b", ms) },
 		"although its attempt had failed at 1ms": func(s *stage) {
@@ -138,7 +148,12 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 			time.Sleep(time.Minute)
 			s.try("a")
 		},
-		`defer recorder.Section(name, "k")()`: func(s *stage) {
+		`defer recorder.Section("b", "k")()`: func(s *stage) {
+			chaos.StartNemesis(s.t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
+			s.try("b")
+			s.work("another name", time.Minute)
+		},
+		`defer recorder.Section("a", "k")()`: func(s *stage) {
 			chaos.StartNemesis(s.t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
 			s.try("a")
 			defer s.Section("k", "a")()
@@ -182,6 +197,27 @@ func TestVerifyTellsTheStoryOfAnOverlapThatCheckExcuses(t *testing.T) {
   fault from 2s to 2s: FLUSHALL on node 0, which breaks an assumption of the lock (node lost data)
 recorded 2 leases, 2 sections and 3 faults in 10s`, failureOf(t, chaos.Verify, s.Recorder))
 	})
+}
+
+// A loggingTest collects its log.
+type loggingTest struct {
+	testing.TB
+	text string
+}
+
+func (t *loggingTest) Logf(format string, args ...any) { t.text += fmt.Sprintf(format, args...) }
+
+func TestVerifyWarnsOfSectionsThatAreTooShort(t *testing.T) {
+	for work, warns := range map[time.Duration]bool{0: true, 9 * time.Second: true, 10 * time.Second: false} {
+		onStage(t, func(t *testing.T, s *stage) {
+			chaos.StartNemesis(t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
+			s.do("a", work)
+			time.Sleep(time.Minute)
+			log := &loggingTest{TB: t}
+			chaos.Verify(log, s.Recorder)
+			require.Equal(t, warns, strings.Contains(log.text, "no section lasted a TTL"), log.text)
+		})
+	}
 }
 
 func TestVerifyReleasedFindsAKeyThatWasLeftBehind(t *testing.T) {

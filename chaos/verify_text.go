@@ -31,8 +31,12 @@ func (v *verifier) scope() string {
 	}
 	text := fmt.Sprintf("%s, %s and %s in %v",
 		leases, plural(len(v.sections), "section"), plural(Counts(v.h)["faults"], "fault"), roundDuration(v.h.Elapsed))
-	if len(v.sections) == 0 {
+	lastedATTL := func(s section) bool { return s.end-s.start >= v.firstTTL }
+	switch {
+	case len(v.sections) == 0:
 		text += "; without Recorder.Section, the program's own work is not checked"
+	case v.seed != 0 && !slices.ContainsFunc(v.sections, lastedATTL):
+		text += "; no section lasted a TTL, so work that ignores its context may have gone unnoticed"
 	}
 	return text
 }
