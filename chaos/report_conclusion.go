@@ -88,11 +88,12 @@ func (r *Report) conditions() []fact {
 		return all
 	}
 	v := &r.Verdict
-	all = append(all, fact{"only fencing stopped", fmt.Sprintf("%s and %s; a resource without fencing lost %s",
-		plural(v.Overlaps, "overlap")+" of leases", plural(v.StaleWrites, "stale write"), plural(v.LostUpdates, "update"))})
+	all = append(all, fact{"only fencing stopped", fmt.Sprintf(
+		"%s of leases and %s, which the run provoked; a resource without fencing lost %s",
+		plural(v.Overlaps, "overlap"), plural(v.StaleWrites, "stale write"), plural(v.LostUpdates, "update"))})
 	for _, f := range r.groupedFindings() {
-		if f.Severity == distlock.Risky.String() {
-			all = append(all, fact{"risky", printable(f.Problem)})
+		if f.Unsafe() || f.Severity == distlock.Risky.String() {
+			all = append(all, fact{f.Severity, printable(f.Problem)})
 		}
 	}
 	if r.Layer == "servers" {

@@ -43,11 +43,11 @@ func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 	r := smallReport()
 	r.Guard, r.MinReplicas, r.Verdict = 0, 2, chaos.Verdict{Overlaps: 3, StaleWrites: 4, LostUpdates: 5}
 	r.Findings = []chaos.Finding{{Node: "n0", Problem: "evicts"}, {Node: "n1", Problem: "forgets"}, {Node: "n2", Problem: "evicts"}}
-	r.Findings[1].Severity = "risky"
+	r.Findings[0].Severity, r.Findings[1].Severity, r.Findings[2].Severity = "unsafe", "risky", "unsafe"
 	page := pageOf(t, r)
 	head, _, _ := strings.Cut(page, "<nav")
 	for _, want := range []string{
-		"forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates",
+		"evicts", "forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates",
 	} {
 		require.Contains(t, head, want)
 	}

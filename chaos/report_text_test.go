@@ -42,7 +42,7 @@ func smallReport() *chaos.Report {
 
 const textWithout = `Safe: No violation found
   settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  only fencing stopped: 0 overlaps of leases and 0 stale writes; a resource without fencing lost 0 updates
+  only fencing stopped: 0 overlaps of leases and 0 stale writes, which the run provoked; a resource without fencing lost 0 updates
   embedded: 3 nodes, 1 client, 30.1s
   1234 acquisitions, 1 operation, 2 faults
   faults: crash 1, slow 1
@@ -60,7 +60,7 @@ Seed 42. To repeat:
 
 const textWith = `Violated: 1 violation
   settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  only fencing stopped: 1 overlap of leases and 2 stale writes; a resource without fencing lost 0 updates
+  only fencing stopped: 1 overlap of leases and 2 stale writes, which the run provoked; a resource without fencing lost 0 updates
   ended early: interrupted
   embedded: 3 nodes, 1 client, 30.1s
   1234 acquisitions, 1 operation, 2 faults

@@ -18,7 +18,7 @@ import (
 // Options.Duration plus about ten TTLs, and waits for the restart guard of new nodes.
 //
 // On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
-// them, it injects no fault, and returns an error and an [Inconclusive] report.
+// them, or a permission is missing, it injects no fault, and returns an error and an [Inconclusive] report.
 //
 // If ctx ends, Run stops injecting faults, heals those in effect, stops the clients and reports
 // what it has recorded, with Report.Stopped set. The error is not nil if the run could not be
@@ -42,10 +42,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	var findings []Finding
+	var checked serverCheck
 	if len(logins) > 0 {
-		if findings, err = o.checkServers(ctx, logins, cfg); err != nil {
-			report := o.newReport(cfg, findings, stopReason(findings, err))
+		if checked, err = o.checkServers(ctx, logins, cfg); err != nil {
+			report := o.newReport(cfg, checked.findings, stopReason(checked.findings, err))
 			for _, login := range logins {
 				report.Nodes = append(report.Nodes, login.Addr)
 			}
@@ -56,7 +56,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.findings = findings
+	r.checked = checked
 	r.observe("starting", 0)
 	stopped, err := r.runFaults(ctx)
 	err = errors.Join(err, r.stopClients(ctx, stopped))
@@ -74,19 +74,19 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 
 // A run is one call of Run.
 type run struct {
-	o        Options
-	began    time.Time
-	world    *runWorld
-	shared   *sharedState
-	nemesis  Nemesis
-	archive  archive
-	before   map[string]int // connections to each node before the clients start
-	version  map[string]string
-	plan     []Planned
-	live     liveCheck
-	stalls   *stallMeter
-	findings []Finding
-	gaps     leaseGaps
+	o       Options
+	began   time.Time
+	world   *runWorld
+	shared  *sharedState
+	nemesis Nemesis
+	archive archive
+	before  map[string]int // connections to each node before the clients start
+	version map[string]string
+	plan    []Planned
+	live    liveCheck
+	stalls  *stallMeter
+	checked serverCheck
+	gaps    leaseGaps
 }
 
 // runs counts the runs of this process. The number labels a run's goroutines.

@@ -39,15 +39,17 @@ func (o *Options) command() string {
 	return line
 }
 
-// withoutPassword returns a URL for which the command takes the password from its environment.
+// withoutPassword returns a URL for which the command takes the password from its environment. A user
+// without a password is left out: go-redis ignores it, and redis-cli takes it for the password.
 func withoutPassword(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return "URL"
 	}
 	name := u.User.Username()
+	password, _ := u.User.Password()
 	u.User = nil
-	if name != "" {
+	if name != "" && password != "" {
 		u.User = url.User(name)
 	}
 	return u.String()

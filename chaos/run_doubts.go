@@ -3,9 +3,8 @@ package chaos
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // doubts returns Report.Doubts.
@@ -29,13 +28,31 @@ func (r *run) doubts() []string {
 	if r.archive.limits.LiveWithin == 0 {
 		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
 	}
-	// go-redis does not log in without a password.
-	if slices.ContainsFunc(r.world.login, func(o *redis.Options) bool {
-		return o.Password == "" && o.Username != "" && o.Username != "default"
-	}) {
+	if r.o.Clients == 1 {
+		all = append(all, "The only client had no competitor")
+	}
+	if missed := r.missedRows(); len(missed) > 0 {
+		all = append(all, "Faults that were asked for were never injected: "+strings.Join(missed, ", "))
+	}
+	if len(r.checked.unread) > 0 {
+		all = append(all, "INFO does not show the maxmemory-policy of "+strings.Join(r.checked.unread, ", ")+
+			", which must be noeviction")
+	}
+	if slices.ContainsFunc(r.world.login, lacksPassword) {
 		all = append(all, `A URL has a user but no password, so the run was made as the user "default"`)
 	}
 	return all
+}
+
+// missedRows returns the names of the rows of Options.Kinds without an injected fault.
+func (r *run) missedRows() (names []string) {
+	for _, row := range Rows() {
+		asked := slices.ContainsFunc(r.o.Kinds, func(k Kind) bool { return k.Row == row })
+		if asked && r.archive.counts["fault "+row.String()] == 0 {
+			names = append(names, row.String())
+		}
+	}
+	return names
 }
 
 // leaseGaps measures the times without a new lease while faults are injected. Faults in such a time

@@ -31,6 +31,10 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"skipped 6 faults", func(r *run) { r.nemesis.late.Store(6) }},
 		{"skipped 1 fault", func(r *run) { r.nemesis.late.Store(1); r.gaps.total = time.Hour }},
 		{"too busy", func(r *run) { r.archive.limits.LiveWithin = 0 }},
+		{"no competitor", func(r *run) { r.o.Clients = 1 }},
+		{"never injected: crash$", func(r *run) {
+			r.o.Kinds, r.archive.counts = []Kind{{Row: NodeCrash}, {Row: SlowNode}}, map[string]int{"fault slow": 1}
+		}},
 		{"a user but no password", func(r *run) { r.world.login = []*redis.Options{{Username: "app"}} }},
 	} {
 		r := &run{o: Options{TTL: time.Second, Duration: time.Minute}, world: &runWorld{Cluster: &Cluster{}}}

@@ -3,6 +3,7 @@ package chaos
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"time"
 
@@ -27,7 +28,8 @@ type Options struct {
 	// of one program. That program's keys are not changed. It has at most 1,024 bytes.
 	KeyPrefix string
 
-	// Kinds are the faults to choose from; default all that the nodes support.
+	// Kinds are the faults to choose from; default all that the nodes support. If it is set, a run that
+	// does not inject a fault of each of its rows is [Inconclusive].
 	Kinds []Kind
 
 	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
@@ -52,6 +54,7 @@ type Options struct {
 	// Command is the program's name in the command line that repeats the run.
 	Command string
 
+	id     uint32        // random: see prefix
 	locker newLocker     // makes the clients' Lockers; nil: newLibraryLocker
 	leaks  time.Duration // how long goroutines and connections may take to end; 0: leakTimeout
 	epoch  time.Duration // how long clients use the same keys: see archive; 0: epochLength
@@ -90,6 +93,7 @@ func (o *Options) setDefaults() error {
 	if len(o.KeyPrefix) > maxKeyPrefix {
 		return fmt.Errorf("chaos: Options.KeyPrefix has %d bytes: it may have at most %d", len(o.KeyPrefix), maxKeyPrefix)
 	}
+	o.id = rand.Uint32()
 	setDefault(&o.Seed, randomSeed())
 	setDefault(&o.Duration, 25*time.Second)
 	setDefault(&o.Nodes, 5)
@@ -138,10 +142,11 @@ func (o *Options) layer() string {
 	}
 }
 
-// prefix returns the prefix of the run's keys. On existing servers it is unique to the seed.
+// prefix returns the prefix of the run's keys. On existing servers it is unique to the run: another run
+// with the same seed may be under way, or may have left keys.
 func (o *Options) prefix() string {
 	if len(o.URLs) > 0 {
-		return fmt.Sprintf("%s%s%d:", o.KeyPrefix, ServerPrefix, o.Seed)
+		return fmt.Sprintf("%s%s%d-%08x:", o.KeyPrefix, ServerPrefix, o.Seed, o.id)
 	}
 	return o.KeyPrefix + "chaos:"
 }

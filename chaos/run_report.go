@@ -51,7 +51,7 @@ func (r *run) observe(phase string, violations int) {
 		return
 	}
 	p := Progress{
-		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations, Findings: r.findings,
+		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations, Findings: r.checked.findings,
 		Faults: r.nemesis.Injected(), Active: r.nemesis.Active(), Acquired: r.archive.counts["acquired"],
 	}
 	if phase == "done" || phase == "checking" {
@@ -96,7 +96,7 @@ func (r *run) report(stopped string) *Report {
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
 	h.Ops = append(r.archive.kept, h.Ops...)
-	report := r.o.newReport(r.shared.config.Config, r.findings, stopped)
+	report := r.o.newReport(r.shared.config.Config, r.checked.findings, stopped)
 	report.Version, report.Began, report.Clients, report.Doubts = r.version, r.began, r.clientNames(h), r.doubts()
 	report.Verdict, report.Matrix, report.Counts = r.archive.verdict, &r.archive.matrix, r.archive.counts
 	report.Latency, report.History = r.archive.latency, h

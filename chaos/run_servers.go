@@ -17,9 +17,15 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
+// A serverCheck is what a run learns about existing servers before its faults.
+type serverCheck struct {
+	findings []Finding
+	unread   []string // servers whose eviction policy is unknown, and may be unsafe
+}
+
 // checkServers runs Locker.Check on the existing servers, without proxies. It returns an error if a
 // run on them is pointless or impossible.
-func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg distlock.Config) ([]Finding, error) {
+func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg distlock.Config) (c serverCheck, err error) {
 	clients := make([]redis.UniversalClient, len(logins))
 	for i, login := range logins {
 		// A server that refuses a connection is down. By default, go-redis dials it five times.
@@ -28,33 +34,49 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		defer clients[i].Close()
 	}
 	checked := cfg
-	checked.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every seed
-	findings, err := findingsOf(ctx, clients, checked)
-	if err != nil {
-		return nil, err
+	checked.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
+	if c.findings, err = findingsOf(ctx, clients, checked); err != nil {
+		return serverCheck{}, err
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
-		return findings, fmt.Errorf("%w: %w%s", errNoLock, err, o.permissionHints(err))
+		return c, fmt.Errorf("%w: %w%s", errNoLock, err, o.loginHints(logins, err))
+	}
+	// Check has also extended and released a lock, on each server.
+	if i := slices.IndexFunc(c.findings, func(f Finding) bool { return f.Unsafe() && grantsPermissions(f.Remedy) }); i >= 0 {
+		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", c.findings[i].Node, c.findings[i].Remedy)
 	}
 	for i, client := range clients {
-		if err := tryScan(ctx, client); server.IsForbidden(err) {
-			return findings, fmt.Errorf("chaos: %s: the run needs the permission +scan to find its keys: %w", logins[i].Addr, err)
-		} else if err != nil {
-			return findings, fmt.Errorf("chaos: %s: a run needs all its servers: %w", logins[i].Addr, err)
+		info, err := probeServer(ctx, client)
+		if err != nil {
+			return c, fmt.Errorf("chaos: %s: %w", logins[i].Addr, err)
+		}
+		if !strings.Contains(info, "maxmemory_policy:") {
+			c.unread = append(c.unread, logins[i].Addr)
 		}
 	}
-	return findings, nil
+	return c, nil
 }
 
-// permissionHints returns lines that supplement an ACL rule in err, which is meant for locks alone.
-func (o *Options) permissionHints(err error) (hints string) {
-	if strings.Contains(err.Error(), "ACL SETUSER") {
+// grantsPermissions reports whether the text of an error or a remedy has an ACL rule.
+func grantsPermissions(text string) bool { return strings.Contains(text, "ACL SETUSER") }
+
+// loginHints returns lines that supplement the remedy in err, which is meant for locks alone.
+func (o *Options) loginHints(logins []*redis.Options, err error) (hints string) {
+	if grantsPermissions(err.Error()) {
 		hints = "\nthe run also needs +scan"
 	}
 	if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) {
 		hints += "\nif the user may touch only the keys of one program, give their prefix as Options.KeyPrefix"
 	}
+	if slices.ContainsFunc(logins, lacksPassword) {
+		hints += "\na URL has a user but no password; a password follows a colon, as in redis://:password@host"
+	}
 	return hints
+}
+
+// lacksPassword reports whether a URL names a user as whom go-redis will not log in.
+func lacksPassword(login *redis.Options) bool {
+	return login.Password == "" && login.Username != "" && login.Username != "default"
 }
 
 var errNoLock = errors.New("chaos: no lock can be acquired")
@@ -121,11 +143,22 @@ func deleteOnAll(ctx context.Context, clients []redis.UniversalClient, key strin
 	all.Wait()
 }
 
-// tryScan returns an error if the run will not be able to find and delete its keys.
-func tryScan(ctx context.Context, client redis.UniversalClient) error {
+// probeServer returns an error if the run cannot use a server. info is the answer to INFO, or "" if the
+// server refuses that.
+func probeServer(ctx context.Context, client redis.UniversalClient) (info string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	return client.Scan(ctx, 0, ServerPrefix, 1).Err()
+	for _, args := range [][]any{{"ping"}, {"scan", 0, "count", 1}} {
+		if err := client.Do(ctx, args...).Err(); server.IsForbidden(err) {
+			return "", fmt.Errorf("the run needs the permission +%s: %w", args[0], err)
+		} else if err != nil {
+			return "", fmt.Errorf("a run needs all its servers: %w", err)
+		}
+	}
+	if info = client.Info(ctx).Val(); strings.Contains(info, "cluster_enabled:1") {
+		return "", errors.New("it belongs to a Cluster, and a run needs independent masters")
+	}
+	return info, nil
 }
 
 var loopbackAddress = regexp.MustCompile(`\b127\.0\.0\.1:\d+`)

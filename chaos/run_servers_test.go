@@ -2,11 +2,14 @@ package chaos_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/alicebob/miniredis/v2"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -37,6 +40,10 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 		"WRONGPASS": {rules: "off"},
 		"+scan":     {rules: "~* " + lockRules},
 		"+info":     {rules: "~* &* +@all -info"},
+		"+ping":     {rules: "~* &* +@all -ping"},
+		"+del":      {rules: "~* &* +@all -del"},
+		"+pttl":     {rules: "~* &* +@all -pttl"},
+		"+pexpire":  {rules: "~* &* +@all -pexpire"},
 		"OOM":       {rules: "~* &* +@all", breakIt: []any{"config", "set", "maxmemory", "1"}},
 		"replicas":  {rules: "~* &* +@all", replicas: 1},
 	} {
@@ -58,8 +65,76 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 			require.Equal(t, chaos.Inconclusive, report.Conclusion())
 			require.Equal(t, []string{s.Addr()}, report.Nodes)
 			require.NotContains(t, pageOf(t, report), "secret")
+			for _, key := range s.Do("keys", "*").([]any) {
+				require.NotEqual(t, int64(-1), s.Do("pttl", key), "%v never expires", key)
+			}
 		})
 	}
+}
+
+func TestARunStopsAtOnceOnANodeOfACluster(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	addr := redistest.StartCluster(t, 1, 0).Nodes[0].Addr()
+	_, err := chaos.Run(t.Context(), chaos.Options{
+		URLs: []string{"redis://" + addr}, Observe: func(chaos.Progress) { t.Error("the run has begun") },
+	})
+	require.ErrorContains(t, err, addr+": it belongs to a Cluster")
+}
+
+func TestAPasswordInThePlaceOfTheUserIsNotReported(t *testing.T) {
+	t.Parallel()
+	s := miniredis.RunT(t)
+	s.RequireAuth("s3cret")
+	report, err := chaos.Run(t.Context(), chaos.Options{URLs: []string{"redis://s3cret@" + s.Addr()}})
+	require.ErrorContains(t, err, "redis://:password@host")
+	var json strings.Builder
+	require.NoError(t, report.WriteJSON(&json))
+	require.NotContains(t, err.Error()+json.String()+pageOf(t, report), "s3cret")
+}
+
+// briefRun returns the options of a run that has only slow nodes, for a second.
+func briefRun(t *testing.T, urls ...string) chaos.Options {
+	kinds, err := chaos.KindsOf("slow")
+	require.NoError(t, err)
+	return chaos.Options{Seed: 1, URLs: urls, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds}
+}
+
+func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	s, url := serverWithUser(t, "~* &* +@all -info")
+	report, err := chaos.Run(t.Context(), briefRun(t, url))
+	require.NoError(t, err)
+	require.Equal(t, chaos.Inconclusive, report.Conclusion())
+	require.Contains(t, report.Summary(), "INFO does not show the maxmemory-policy of "+s.Addr())
+}
+
+func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	s := redistest.Start(t)
+	var mu sync.Mutex
+	counters := make(map[string]bool)
+	o := briefRun(t, "redis://"+s.Addr())
+	o.Keys, o.Observe = 1, func(chaos.Progress) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, key := range s.Do("keys", "*key-1}:fence").([]any) {
+			counters[key.(string)] = true
+		}
+	}
+	var runs sync.WaitGroup
+	for range 2 {
+		runs.Go(func() {
+			report, err := chaos.Run(t.Context(), o)
+			if assert.NoError(t, err) {
+				assert.Empty(t, report.Verdict.Violations)
+			}
+		})
+	}
+	runs.Wait()
+	require.Len(t, counters, 2)
 }
 
 func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
@@ -77,13 +152,17 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 				Seed: 2, URLs: []string{url}, KeyPrefix: prefix, TTL: ttl, Guard: ttl, Duration: 6 * time.Second, Kinds: kinds,
 			})
 			require.NoError(t, err)
-			require.Equal(t, chaos.Safe, report.Conclusion(), "%s %v", report.Summary(), report.Verdict.Violations)
+			require.Empty(t, report.Verdict.Violations) // a busy machine may be too slow for Safe
+			require.Empty(t, report.Stopped)
+			require.False(t, slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe), "%v", report.Findings)
+			require.NotContains(t, report.Summary(), "INFO")
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
 			require.Positive(t, report.Counts["fault clock-forward"])
 			if strings.Contains(rules, "+script") {
 				require.Positive(t, report.Counts["fault noscript"])
 			} else {
 				require.Contains(t, report.Unreached["noscript"], "NOPERM")
+				require.Regexp(t, "Inconclusive: .*never injected: .*noscript", report.Summary())
 			}
 			var json strings.Builder
 			require.NoError(t, report.WriteJSON(&json))
@@ -101,14 +180,13 @@ func TestAServerThatFailsByItselfMakesARunInconclusive(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	servers := redistest.StartN(t, 3)
-	kinds, err := chaos.KindsOf("slow")
-	require.NoError(t, err)
 	kill := sync.OnceFunc(servers[0].Kill)
-	o := chaos.Options{Seed: 1, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds, Observe: func(p chaos.Progress) {
+	o := briefRun(t)
+	o.Observe = func(p chaos.Progress) {
 		if p.Phase == "settling" {
 			kill()
 		}
-	}}
+	}
 	for _, s := range servers {
 		o.URLs = append(o.URLs, "redis://"+s.Addr())
 	}

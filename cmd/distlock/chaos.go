@@ -40,8 +40,8 @@ a run takes half a minute and needs no server: five are embedded.
    --node       check your own servers, then use them behind proxies. Only keys named
                 distlock-chaos:*, after --prefix, are changed. FLUSHALL needs
                 --allow-destructive
-   --simulate   run the library on virtual time, thousands of runs a minute. The same
-                seed gives the same run, and chooses the settings
+   --simulate   run the library on virtual time, hundreds of runs a minute for each
+                processor. The same seed gives the same run, and chooses the settings
 
 The headline is safe, violated or inconclusive. It holds for the settings beside it:
 give yours with --ttl, --node-timeout, --restart-guard and --prefix.

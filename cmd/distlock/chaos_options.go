@@ -104,6 +104,8 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 func chaosFlagNames(text string) string {
 	own := strings.NewReplacer("Options.Guard", "--restart-guard", "Options.KeyPrefix", "--prefix", "Config.KeyPrefix", "--prefix",
 		"Options.Nodes", "--nodes", "Options.Clients", "--clients",
+		"use redis.NewClusterClient", "give independent masters: distlock chaos does not support a Cluster",
+		", or redis.NewFailoverClient", "", "for a Sentinel, use redis.NewFailoverClient", "distlock chaos does not support Sentinels",
 		"check Username and Password of the client", "check the user, and the password in the URL, --password-file or "+passwordEnv)
 	return flagNames.Replace(own.Replace(text))
 }

@@ -72,3 +72,19 @@ func TestAnUnusablePasswordFileIsRefused(t *testing.T) {
 func TestThePasswordOfAURLComesFirst(t *testing.T) {
 	require.Equal(t, "redis://app:own@host", withPassword("redis://app:own@host", "other"))
 }
+
+func TestChaosSuggestsNoFlagThatItLacks(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	replica := redistest.Start(t)
+	replica.Follow(redistest.Start(t))
+	for want, addr := range map[string]string{
+		"does not support a Cluster":    redistest.StartCluster(t, 1, 0).Nodes[0].Addr(),
+		"use the address of its master": replica.Addr(),
+	} {
+		code, stdout, stderr, _ := chaosProcess(t, "--node", "redis://"+addr)
+		require.Equal(t, exitNoRun, code)
+		require.Contains(t, stdout, want)
+		require.NotRegexp(t, "--cluster|--sentinel|redis.New", stdout+stderr)
+	}
+}
