@@ -115,10 +115,11 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 	}
 	for round := 0; ctx.Err() == nil; round++ {
 		awaitSection(ctx, r, o.TTL/4)
+		outageEnd := r.Now() + o.TTL
 		if err := n.Run(ctx, outage, w, r); err != nil {
 			return err
 		}
-		if !awaitTakeOver(ctx, r, takeOver) && round == 0 && outage != nil {
+		if !wait.For(ctx, takeOver) && round == 0 && outage != nil && !leasedAgain(r.History(), outageEnd) {
 			return fmt.Errorf("%w: no client had taken over after its first outage; "+
 				"run it for ten TTLs, or shorten the TTL of %v", errTooShort, o.TTL)
 		}
@@ -167,16 +168,19 @@ func awaitSection(ctx context.Context, r *Recorder, d time.Duration) {
 	}
 }
 
-// awaitTakeOver waits for d. It returns false if ctx ends earlier and no lease was recorded meanwhile.
-func awaitTakeOver(ctx context.Context, r *Recorder, d time.Duration) bool {
-	granted, _ := r.nextLease()
-	waited := wait.For(ctx, d)
-	select {
-	case <-granted:
-		return true
-	default:
-		return waited
+// leasedAgain reports whether a key was acquired both before and after the given time.
+func leasedAgain(h *History, at time.Duration) bool {
+	before := make(map[string]bool)
+	for i := range h.Ops {
+		switch o := &h.Ops[i]; {
+		case o.Kind != OpAcquire || o.Outcome != Done:
+		case o.End < at:
+			before[o.Key] = true
+		case before[o.Key]:
+			return true
+		}
 	}
+	return false
 }
 
 // transientKinds returns the faults that every program has to survive. They change no key, and cause

@@ -227,9 +227,13 @@ func TestATestFailsIfItEndsBeforeAClientCouldTakeOver(t *testing.T) {
 		program func(s *stage)
 		want    string
 	}{
-		"in the outage":      {func(s *stage) { s.do("a", 5*time.Second) }, "shorten the TTL of 10s"},
-		"just after it":      {func(s *stage) { s.do("a", 15*time.Second) }, "shorten the TTL of 10s"},
-		"after a take-over":  {func(s *stage) { s.do("a", 15*time.Second); s.do("b", ms) }, "^$"},
+		"in the outage":     {func(s *stage) { s.do("a", 5*time.Second) }, "shorten the TTL of 10s"},
+		"just after it":     {func(s *stage) { s.do("a", 15*time.Second) }, "shorten the TTL of 10s"},
+		"after a take-over": {func(s *stage) { s.do("a", 15*time.Second); s.do("b", ms) }, "^$"},
+		"after a lease of another key": {func(s *stage) {
+			s.do("a", 15*time.Second)
+			_, _ = s.locker("a").TryAcquire(s.t.Context(), "other")
+		}, "shorten the TTL of 10s"},
 		"after time for one": {func(s *stage) { s.do("a", 35*time.Second) }, "^$"},
 	} {
 		onStage(t, func(t *testing.T, s *stage) {
@@ -242,7 +246,7 @@ func TestATestFailsIfItEndsBeforeAClientCouldTakeOver(t *testing.T) {
 }
 
 func TestAClusterMayBeClosedBeforeItsNemesisStops(t *testing.T) {
-	for _, name := range []string{"crash", "frozen"} {
+	for _, name := range []string{"crash", "frozen", "wrongtype"} {
 		for layer, start := range map[string]func(testing.TB, int) *chaos.Cluster{
 			"embedded": chaos.Embedded, "processes": chaos.Processes,
 		} {
@@ -251,13 +255,17 @@ func TestAClusterMayBeClosedBeforeItsNemesisStops(t *testing.T) {
 				kinds, err := chaos.KindsOf(name)
 				require.NoError(t, err)
 				cluster, recorder := start(t, 1), chaos.NewRecorder()
-				chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{Seed: 1, TTL: time.Second, Kinds: kinds})
+				require.NoError(t, cluster.Dial()[0].Set(t.Context(), "{k}:fence", 1, time.Hour).Err()) // a target for wrongtype
+				stop := chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{Seed: 1, TTL: time.Second, Kinds: kinds})
 				recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
 				require.Eventually(t, func() bool { // a fault is in effect
 					h := recorder.History()
 					return slices.ContainsFunc(h.Injections, func(in chaos.Injection) bool { return in.Err == "" && in.End == h.Elapsed })
 				}, time.Minute, ms)
 				require.NoError(t, cluster.Close())
+				closed := time.Now()
+				stop()
+				require.Less(t, time.Since(closed), 25*time.Second, "healing was retried for half a minute")
 			})
 		}
 	}

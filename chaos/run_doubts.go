@@ -34,8 +34,8 @@ func (r *run) doubts() []string {
 	if missed := r.missedRows(); len(missed) > 0 {
 		all = append(all, "Faults that were asked for were never injected: "+strings.Join(missed, ", "))
 	}
-	if len(r.checked.unread) > 0 {
-		all = append(all, "INFO does not show the maxmemory-policy of "+strings.Join(r.checked.unread, ", ")+
+	if len(r.checked.unknownPolicy) > 0 {
+		all = append(all, "INFO does not show the maxmemory-policy of "+strings.Join(r.checked.unknownPolicy, ", ")+
 			", which must be noeviction")
 	}
 	if slices.ContainsFunc(r.world.login, lacksPassword) {

@@ -19,8 +19,8 @@ import (
 
 // A serverCheck is what a run learns about existing servers before its faults.
 type serverCheck struct {
-	findings []Finding
-	unread   []string // servers whose eviction policy is unknown, and may be unsafe
+	findings      []Finding
+	unknownPolicy []string // servers whose INFO does not show the eviction policy
 }
 
 // checkServers runs Locker.Check on the existing servers, without proxies. It returns an error if a
@@ -33,16 +33,16 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		clients[i] = redis.NewClient(login)
 		defer clients[i].Close()
 	}
-	checked := cfg
-	checked.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
-	if c.findings, err = findingsOf(ctx, clients, checked); err != nil {
+	anyRun := cfg
+	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
+	if c.findings, err = findingsOf(ctx, clients, anyRun); err != nil {
 		return serverCheck{}, err
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		return c, fmt.Errorf("%w: %w%s", errNoLock, err, o.loginHints(logins, err))
 	}
 	// Check has also extended and released a lock, on each server.
-	if i := slices.IndexFunc(c.findings, func(f Finding) bool { return f.Unsafe() && grantsPermissions(f.Remedy) }); i >= 0 {
+	if i := slices.IndexFunc(c.findings, func(f Finding) bool { return f.Unsafe() && hasACLRule(f.Remedy) }); i >= 0 {
 		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", c.findings[i].Node, c.findings[i].Remedy)
 	}
 	for i, client := range clients {
@@ -51,18 +51,18 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 			return c, fmt.Errorf("chaos: %s: %w", logins[i].Addr, err)
 		}
 		if !strings.Contains(info, "maxmemory_policy:") {
-			c.unread = append(c.unread, logins[i].Addr)
+			c.unknownPolicy = append(c.unknownPolicy, logins[i].Addr)
 		}
 	}
 	return c, nil
 }
 
-// grantsPermissions reports whether the text of an error or a remedy has an ACL rule.
-func grantsPermissions(text string) bool { return strings.Contains(text, "ACL SETUSER") }
+// hasACLRule reports whether the text of an error or a remedy has an ACL rule.
+func hasACLRule(text string) bool { return strings.Contains(text, "ACL SETUSER") }
 
 // loginHints returns lines that supplement the remedy in err, which is meant for locks alone.
 func (o *Options) loginHints(logins []*redis.Options, err error) (hints string) {
-	if grantsPermissions(err.Error()) {
+	if hasACLRule(err.Error()) {
 		hints = "\nthe run also needs +scan"
 	}
 	if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) {

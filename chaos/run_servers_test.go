@@ -155,11 +155,14 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			require.Empty(t, report.Verdict.Violations) // a busy machine may be too slow for Safe
 			require.Empty(t, report.Stopped)
 			require.False(t, slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe), "%v", report.Findings)
-			require.NotContains(t, report.Summary(), "INFO")
+			for _, doubt := range report.Doubts {
+				require.Regexp(t, "^No lease was acquired|busy|never injected", doubt)
+			}
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
 			require.Positive(t, report.Counts["fault clock-forward"])
 			if strings.Contains(rules, "+script") {
 				require.Positive(t, report.Counts["fault noscript"])
+				require.NotRegexp(t, "noscript|clock-forward", report.Summary())
 			} else {
 				require.Contains(t, report.Unreached["noscript"], "NOPERM")
 				require.Regexp(t, "Inconclusive: .*never injected: .*noscript", report.Summary())

@@ -142,6 +142,9 @@ func (v *verifier) isUnprotected(s section) bool {
 	return false
 }
 
+// hasLeases reports whether the client of s ever acquired its key.
+func (v *verifier) hasLeases(s section) bool { return len(v.grants[clientKey{s.client, s.key}]) > 0 }
+
 // lastLease returns the last lease that the client of s had got on the key by the given time, or nil.
 func (v *verifier) lastLease(s section, by time.Duration) *lease {
 	if o := lastEnded(v.grants[clientKey{s.client, s.key}], by); o != nil {
@@ -207,7 +210,7 @@ func (v *verifier) missingSections() []string {
 			continue
 		}
 		// A section is compared with the leases of its client, and with the sections of others.
-		if len(v.grants[clientKey{s.client, s.key}]) > 0 || other != "" && other != s.client {
+		if v.hasLeases(s) || other != "" && other != s.client {
 			return nil
 		}
 		workers[s.key] = s.client
@@ -216,7 +219,7 @@ func (v *verifier) missingSections() []string {
 		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.client, b.client))
 	})
 	return []string{fmt.Sprintf("no section has the client and the key of a lease, so no work was checked: "+
-		"begin the work with defer recorder.Section(%q, %q)(); if it does, the work never began, as on a busy machine",
+		"begin the work with defer recorder.Section(%q, %q)()\non a busy machine, a lease may also end before its work begins",
 		example.client, example.key)}
 }
 

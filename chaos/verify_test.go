@@ -220,6 +220,16 @@ func TestVerifyWarnsOfSectionsThatAreTooShort(t *testing.T) {
 	}
 }
 
+func TestVerifyWarnsOfSectionsWithOtherNamesThanTheLeases(t *testing.T) {
+	onStage(t, func(t *testing.T, s *stage) {
+		s.try("process")
+		s.work("a", ms)
+		log := &loggingTest{TB: t}
+		chaos.Verify(log, s.Recorder)
+		require.Contains(t, log.text, "only overlaps were checked")
+	})
+}
+
 func TestVerifyReleasedFindsAKeyThatWasLeftBehind(t *testing.T) {
 	onStage(t, func(t *testing.T, s *stage) {
 		s.do("a", ms)

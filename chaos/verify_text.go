@@ -35,6 +35,8 @@ func (v *verifier) scope() string {
 	switch {
 	case len(v.sections) == 0:
 		text += "; without Recorder.Section, the program's own work is not checked"
+	case len(v.leases) > 0 && !slices.ContainsFunc(v.sections, v.hasLeases):
+		text += "; no section has the client and the key of a lease, so only overlaps were checked"
 	case v.seed != 0 && !slices.ContainsFunc(v.sections, lastedATTL):
 		text += "; no section lasted a TTL, so work that ignores its context may have gone unnoticed"
 	}
