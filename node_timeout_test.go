@@ -46,7 +46,14 @@ func TestACallerBehindAShortTTLInBackoffLeadsAtOnce(t *testing.T) {
 	for name, retries := range map[string]int{"counted": 3, "uncounted": distlock.RetryForever} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l, store := newLocker(t, distlock.Config{MaxRetries: retries, MaxRetryDelay: time.Hour})
+				inLongBackoff := make(chan struct{})
+				signal := sync.OnceFunc(func() { close(inLongBackoff) })
+				trace := &distlock.Trace{Waiting: func(e distlock.Event) {
+					if e.Delay > time.Minute {
+						signal()
+					}
+				}}
+				l, store := newLocker(t, distlock.Config{MaxRetries: retries, MaxRetryDelay: time.Hour, Trace: trace})
 				store.setDelay("acquire", 110*time.Millisecond)
 				store.setDelay("handover", 110*time.Millisecond)
 				ctx, cancel := context.WithCancel(background)
@@ -55,7 +62,8 @@ func TestACallerBehindAShortTTLInBackoffLeadsAtOnce(t *testing.T) {
 					_, err := l.WaitForLock(ctx, "k", time.Hour, distlock.WithTTL(100*time.Millisecond))
 					require.ErrorIs(t, err, context.Canceled)
 				})
-				time.Sleep(10 * time.Minute) // the backoff is now minutes long
+				<-inLongBackoff
+				synctest.Wait()
 				called := time.Now()
 				h, err := l.Acquire(background, "k")
 				require.NoError(t, err)
