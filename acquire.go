@@ -3,7 +3,6 @@ package distlock
 import (
 	"context"
 	"errors"
-	"math/bits"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -63,34 +62,6 @@ func (l *Locker) acquire(ctx context.Context, key string, retries int, opts []Op
 	return h, nil
 }
 
-// maxKeySize is in bytes, with the prefix. A request has the key up to four times.
-const maxKeySize = 1 << 20
-
-// check returns the error of a call that cannot begin.
-func (l *Locker) check(ctx context.Context, key string) error {
-	switch {
-	case ctx == nil:
-		return errNilContext
-	case key == "":
-		return invalid("the key is empty")
-	case len(l.cfg.KeyPrefix)+len(key) > maxKeySize:
-		return invalid("the key %q has %d bytes with Config.KeyPrefix: it may have at most %d; use a hash of it",
-			shortKey(key), len(l.cfg.KeyPrefix)+len(key), maxKeySize)
-	case l.isClosed():
-		return ErrClosed
-	}
-	return nil
-}
-
-func (l *Locker) isClosed() bool {
-	select {
-	case <-l.closed:
-		return true
-	default:
-		return false
-	}
-}
-
 // try makes one attempt without joining the queue, and further ones only while the vote is
 // split.
 func (a *acquisition) try() *Handle {
@@ -148,68 +119,6 @@ func (a *acquisition) sleep(d time.Duration) {
 	case <-a.ctx.Done():
 	case <-a.l.closed:
 	}
-}
-
-// retryDelay returns how long to wait after a failed attempt, and calls the Waiting hook. After a failed hand-over,
-// it is 0, because the lock was released.
-func (a *acquisition) retryDelay() time.Duration {
-	delay := a.backoff()
-	if a.current.handOvers > 0 {
-		delay = 0
-	}
-	if a.l.trace.Waiting != nil {
-		a.l.trace.Waiting(Event{Context: a.ctx, Key: a.key, Attempt: a.attempts, Delay: delay, TTL: a.ttl, Err: a.last.Verdict.err()})
-	}
-	return delay
-}
-
-func (a *acquisition) backoff() time.Duration {
-	now := clock.Now()
-	if left := a.splitTime(now); left > 0 {
-		// Callers that split a vote pause for random times. The range grows with the time
-		// passed, so that soon one of them is alone for a round trip.
-		return a.random(min(max(4*now.Sub(a.splitSince), minBackoff), left))
-	}
-	nominal := a.l.cfg.backoff(a.failures)
-	delay := nominal - a.random(nominal/2)
-	if a.last.Remaining > 0 {
-		// Redis rounds the remaining time to 1 ms. Waiters of several processes see the same
-		// end, so spread them.
-		free := a.last.Remaining + time.Millisecond + a.random(time.Millisecond)
-		if free <= delay {
-			delay, a.splitSince = free, 0 // if the vote is split then, that is another one
-		}
-	}
-	return max(delay, minBackoff)
-}
-
-// minBackoff prevents a hot loop if Config.RetryDelay is tiny.
-const minBackoff = time.Millisecond
-
-// splitTime returns for how long a split vote is still tried again soon. Such attempts do not
-// count against the retries. They end after the node timeout, or earlier if that is very long.
-func (a *acquisition) splitTime(now clock.Instant) time.Duration {
-	if a.splitSince == 0 {
-		return 0
-	}
-	enough := max(500*time.Millisecond, 10*now.Sub(a.current.start))
-	return min(a.nodeTimeout, enough) - now.Sub(a.splitSince) - minBackoff
-}
-
-// random returns a duration from 0 to limit. All randomness comes from the token of the last
-// attempt, so that a test with a fixed source of tokens is repeatable.
-func (a *acquisition) random(limit time.Duration) time.Duration {
-	part, _ := bits.Mul64(a.current.jitter, uint64(limit+1))
-	return time.Duration(part)
-}
-
-// backoff returns the nominal delay after the given number of failures.
-func (c *Config) backoff(failures int) time.Duration {
-	delay := max(min(c.RetryDelay, c.MaxRetryDelay), minBackoff)
-	for i := 1; i < failures && delay < c.MaxRetryDelay; i++ {
-		delay = min(2*delay, c.MaxRetryDelay)
-	}
-	return delay
 }
 
 // patience returns how long the given number of retries takes, without the attempts.

@@ -54,7 +54,9 @@ type Config struct {
 	// of it. Default 100 ms.
 	RetryDelay time.Duration
 
-	// MaxRetryDelay is the maximum backoff between two attempts. Default 2 s.
+	// MaxRetryDelay is the maximum backoff between two attempts. It also caps the first one: a
+	// RetryDelay above it has the effect of MaxRetryDelay, so set both for a longer backoff.
+	// Default 2 s.
 	MaxRetryDelay time.Duration
 
 	// NodeTimeout is how long a node may take to answer. It bounds only how long a caller waits:
@@ -95,7 +97,7 @@ type Config struct {
 	NoFencing bool
 
 	// NoWakeups disables notifications between processes: waiters poll. Set it if the Redis
-	// user has no right to PUBLISH and SUBSCRIBE. If one process sets it, all should: a
+	// user has no permission to PUBLISH and SUBSCRIBE. If one process sets it, all should: a
 	// polling process rarely gets a lock that others are notified about. Within a process,
 	// a release still hands the lock to the next waiter.
 	NoWakeups bool

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/lilith/distlock/internal/owner"
 )
 
 // A Locker acquires locks. Create one with single.New or redlock.New. All methods are safe
@@ -91,48 +89,6 @@ func (l *Locker) WaitForLock(ctx context.Context, key string, timeout time.Durat
 	return l.acquire(ctx, key, math.MaxInt, opts)
 }
 
-var errNilContext = invalid("the context is nil: pass context.Background()")
-
-// IsLocked reports whether some owner holds key; on a quorum, whether one owner holds it on a
-// majority of the nodes. It does not wait for nodes that cannot
-// change the answer. It fails with [ErrUnavailable] if too few nodes answered.
-func (l *Locker) IsLocked(ctx context.Context, key string) (bool, error) {
-	status, err := l.inspect(ctx, key, true)
-	return status.Locked, err
-}
-
-// Inspect returns who holds key, and the answer of each node. It waits for all nodes, as
-// [Config].NodeTimeout says, but hardly for one that left its last request unanswered. If too few
-// answered it fails with [ErrUnavailable], and the Status still has their votes.
-func (l *Locker) Inspect(ctx context.Context, key string) (Status, error) {
-	return l.inspect(ctx, key, false)
-}
-
-func (l *Locker) inspect(ctx context.Context, key string, ownerOnly bool) (Status, error) {
-	if err := l.check(ctx, key); err != nil {
-		return Status{}, err
-	}
-	res := l.store.Inspect(ctx, Request{
-		Key:         l.cfg.KeyPrefix + key,
-		NodeTimeout: l.cfg.NodeTimeout,
-		OwnerOnly:   ownerOnly,
-		OnVote:      l.onVote(ctx, key, "", "inspect", 0),
-	})
-	status := Status{
-		Locked:       res.Held,
-		Completed:    owner.IsCompleted(res.Owner),
-		Token:        res.Owner,
-		Owner:        owner.Name(res.Owner),
-		FencingToken: res.FencingToken,
-		Remaining:    res.Remaining,
-		Votes:        res.Votes,
-	}
-	if res.Verdict == Agreed {
-		return status, nil
-	}
-	return status, &OperationError{Key: key, Op: "inspect", Votes: res.Votes, verdict: res.Verdict.err(), context: contextErrors(ctx)}
-}
-
 // Close stops acquiring locks: waiters and later calls fail with [ErrClosed]. It then waits
 // up to two seconds for requests in flight and for clean-up. Calling it is optional, and
 // calling it again returns nil.
@@ -147,4 +103,34 @@ func (l *Locker) Close() (err error) {
 		err = l.store.Close()
 	})
 	return err
+}
+
+var errNilContext = invalid("the context is nil: pass context.Background()")
+
+// maxKeySize is in bytes, with the prefix. A request has the key up to four times.
+const maxKeySize = 1 << 20
+
+// check returns the error of a call that cannot begin.
+func (l *Locker) check(ctx context.Context, key string) error {
+	switch {
+	case ctx == nil:
+		return errNilContext
+	case key == "":
+		return invalid("the key is empty")
+	case len(l.cfg.KeyPrefix)+len(key) > maxKeySize:
+		return invalid("the key %q has %d bytes with Config.KeyPrefix: it may have at most %d; use a hash of it",
+			shortKey(key), len(l.cfg.KeyPrefix)+len(key), maxKeySize)
+	case l.isClosed():
+		return ErrClosed
+	}
+	return nil
+}
+
+func (l *Locker) isClosed() bool {
+	select {
+	case <-l.closed:
+		return true
+	default:
+		return false
+	}
 }

@@ -63,7 +63,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 func (l *Locker) checkPeriod(period time.Duration) error {
 	switch _, ok := l.store.(Completer); {
 	case !ok:
-		return fmt.Errorf("distlock: complete: %w: the Store is no Completer", errors.ErrUnsupported)
+		return fmt.Errorf("distlock: complete: %w: the Store does not implement Completer", errors.ErrUnsupported)
 	case period <= 0:
 		return invalid("the period is %v: it must be positive; it is how long a success counts", period)
 	case period < time.Millisecond:

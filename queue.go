@@ -127,7 +127,7 @@ func (qs *queues) failed(a *acquisition, delay time.Duration) {
 	if n := len(q.followers); n > 0 && q.followers[n-1].state == waiting {
 		// The newest caller would try more often than a, which may have waited for long.
 		nominal := a.l.cfg.backoff(q.attempts - q.followers[n-1].attemptsBefore)
-		q.attemptBy(now.Add(max(nominal-a.random(nominal/2), minBackoff)))
+		q.attemptBy(now.Add(max(a.jittered(nominal), minBackoff)))
 	}
 	qs.mu.Unlock()
 

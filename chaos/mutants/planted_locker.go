@@ -29,7 +29,7 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "backoff-beyond-the-owners-lease", Breaks: "I9",
-		File: "acquire.go", Old: "if free <= delay {", New: "if free > delay {",
+		File: "backoff.go", Old: "if free <= delay {", New: "if free > delay {",
 		Test: ". TestBackoffEndsWithTheOwnersLease",
 	},
 	{

@@ -1,0 +1,59 @@
+package distlock
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// A Status is the state of a key on the nodes.
+type Status struct {
+	Locked       bool          // one owner holds the key, on a quorum on a majority of nodes
+	Completed    bool          // the key is held because a run succeeded, see Locker.Once
+	Token        string        // value of the key; "" if no owner has a majority
+	Owner        string        // Config.Owner of the owner; "" if it has none
+	FencingToken int64         // of the owner; 0 if there is none, or too few nodes agree on it
+	Remaining    time.Duration // rest of the owner's lease
+	Votes        []Vote        // Granted if the key is free on the node, Refused if it has an owner
+}
+
+// IsLocked reports whether some owner holds key; on a quorum, whether one owner holds it on a
+// majority of the nodes. It does not wait for nodes that cannot
+// change the answer. It fails with [ErrUnavailable] if too few nodes answered.
+func (l *Locker) IsLocked(ctx context.Context, key string) (bool, error) {
+	status, err := l.inspect(ctx, key, true)
+	return status.Locked, err
+}
+
+// Inspect returns who holds key, and the answer of each node. It waits for all nodes, as
+// [Config].NodeTimeout says, but hardly for one that left its last request unanswered. If too few
+// answered it fails with [ErrUnavailable], and the Status still has their votes.
+func (l *Locker) Inspect(ctx context.Context, key string) (Status, error) {
+	return l.inspect(ctx, key, false)
+}
+
+func (l *Locker) inspect(ctx context.Context, key string, ownerOnly bool) (Status, error) {
+	if err := l.check(ctx, key); err != nil {
+		return Status{}, err
+	}
+	res := l.store.Inspect(ctx, Request{
+		Key:         l.cfg.KeyPrefix + key,
+		NodeTimeout: l.cfg.NodeTimeout,
+		OwnerOnly:   ownerOnly,
+		OnVote:      l.onVote(ctx, key, "", "inspect", 0),
+	})
+	status := Status{
+		Locked:       res.Held,
+		Completed:    owner.IsCompleted(res.Owner),
+		Token:        res.Owner,
+		Owner:        owner.Name(res.Owner),
+		FencingToken: res.FencingToken,
+		Remaining:    res.Remaining,
+		Votes:        res.Votes,
+	}
+	if res.Verdict == Agreed {
+		return status, nil
+	}
+	return status, &OperationError{Key: key, Op: "inspect", Votes: res.Votes, verdict: res.Verdict.err(), context: contextErrors(ctx)}
+}
