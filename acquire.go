@@ -11,7 +11,7 @@ import (
 
 // An acquisition is one call that needs a lock: Acquire, Do, Once and the like.
 type acquisition struct {
-	terms
+	acquireOptions
 	l        *Locker
 	ctx      context.Context // of the call
 	key      string
@@ -37,12 +37,13 @@ func (l *Locker) acquire(ctx context.Context, key string, retries int, opts []Op
 		}
 		return nil, err
 	}
-	terms, err := l.cfg.terms(opts)
+	options, err := l.cfg.acquireOptions(opts)
 	if err != nil {
 		return nil, err
 	}
 	a := &acquisition{
-		terms: terms, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key, called: called, retries: retries,
+		acquireOptions: options, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key,
+		called: called, retries: retries,
 	}
 	var h *Handle
 	switch {
@@ -121,8 +122,8 @@ func (a *acquisition) sleep(d time.Duration) {
 	}
 }
 
-// patience returns how long the given number of retries takes, without the attempts.
-func (c *Config) patience(retries int) time.Duration {
+// retryBudget returns how long the given number of retries takes, without the attempts.
+func (c *Config) retryBudget(retries int) time.Duration {
 	total, delay := time.Duration(0), c.backoff(1)
 	for ; retries > 0 && delay < c.MaxRetryDelay; retries-- {
 		total += delay

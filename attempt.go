@@ -121,7 +121,7 @@ func (a *acquisition) abandon() {
 	defer cancel()
 	a.l.store.Release(ctx, req)
 	if a.queue == nil {
-		a.l.queues.wake(a.redisKey) // this grant may have made the leader's attempt fail
+		a.l.queues.wake(a.redisKey) // this grant may have made the head's attempt fail
 	}
 }
 

@@ -7,7 +7,7 @@ func Waiting(l *Locker) int {
 	n := 0
 	for _, q := range l.queues.byKey {
 		n += len(q.followers)
-		if q.leader.state != attempting {
+		if q.head.state != attempting {
 			n++
 		}
 	}

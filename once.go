@@ -40,7 +40,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 	if err := l.checkPeriod(period); err != nil {
 		return false, err
 	}
-	opts = append(renewing(opts), outlastingRejections(), func(t *terms) { t.once = true })
+	opts = append(renewing(opts), outlastingRejections(), func(o *acquireOptions) { o.once = true })
 	for {
 		h, err := l.acquire(ctx, key, math.MaxInt, opts)
 		if errors.Is(err, ErrCompleted) {

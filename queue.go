@@ -17,17 +17,17 @@ type queues struct {
 	streaks streaks
 }
 
-// A queue is the FIFO of callers for one key. Its leader sends requests for all of them.
+// A queue is the FIFO of callers for one key. Its head sends requests for all of them.
 type queue struct {
-	leader    *acquisition
+	head      *acquisition
 	followers []*acquisition
 
 	// sibling is the next older queue of the same key. With Config.NoPipelining each caller has its own,
 	// because a hook of the client may turn one key into different ones for different callers.
 	sibling *queue
 
-	nextAttempt clock.Instant // of the leader; during an attempt: never, unless a wake-up or a new caller has set it
-	attempts    int           // that have ended, of all leaders
+	nextAttempt clock.Instant // of the head; during an attempt: never, unless a wake-up or a new caller has set it
+	attempts    int           // that have ended, of all heads
 	busy        time.Duration // time that they took in all
 	busySince   clock.Instant // start of the attempt in flight; 0 if there is none
 	last        *Result       // of the last failed attempt
@@ -45,7 +45,7 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	a.signal = make(chan struct{}, 1)
 	q := qs.byKey[a.redisKey]
 	if q == nil || a.l.cfg.NoPipelining {
-		q = &queue{leader: a, nextAttempt: start, sibling: q}
+		q = &queue{head: a, nextAttempt: start, sibling: q}
 		if qs.byKey == nil {
 			qs.byKey = make(map[string]*queue)
 		}
@@ -53,7 +53,7 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	} else {
 		start = max(start, now.Add(a.l.cfg.backoff(1)))
 		q.followers = append(q.followers, a)
-		q.attemptBy(start) // the leader may be far into its backoff
+		q.attemptBy(start) // the head may be far into its backoff
 		q.preferLongerTimeout()
 	}
 	a.queue, a.waitStart, a.attemptsBefore, a.busyBefore = q, start, q.attempts, q.busy
@@ -69,7 +69,7 @@ func (qs *queues) next(a *acquisition) (waiterState, time.Duration) {
 
 func (a *acquisition) nextLocked(now clock.Instant) (waiterState, time.Duration) {
 	q := a.queue
-	isLeader := q.leader == a
+	isHead := q.head == a
 	var until clock.Instant
 	switch {
 	case a.state != waiting:
@@ -77,7 +77,7 @@ func (a *acquisition) nextLocked(now clock.Instant) (waiterState, time.Duration)
 	case a.ctx.Err() != nil || a.l.isClosed():
 		a.state = done
 		return done, 0
-	case isLeader:
+	case isHead:
 		until = q.nextAttempt
 		if end, ok := a.ctx.Deadline(); ok && time.Until(end) <= until.Sub(now) {
 			if inPause := until == a.l.queues.streaks.pauseEnd(a.redisKey, now); inPause {
@@ -85,7 +85,7 @@ func (a *acquisition) nextLocked(now clock.Instant) (waiterState, time.Duration)
 			}
 		}
 	default:
-		until = a.waitEnd(now)
+		until = a.retryDeadline(now)
 		attemptInTime := q.busySince != 0 && now.Before(until)
 		if attemptInTime || q.attempts == a.attemptsBefore { // or no attempt has ended since a joined
 			until = max(until, now.Add(a.l.cfg.backoff(1))) // wait for its result
@@ -94,7 +94,7 @@ func (a *acquisition) nextLocked(now clock.Instant) (waiterState, time.Duration)
 	if now.Before(until) {
 		return waiting, until.Sub(now)
 	}
-	if isLeader {
+	if isHead {
 		a.state, q.nextAttempt, q.busySince = attempting, never, now
 	} else {
 		a.state = done
@@ -102,26 +102,26 @@ func (a *acquisition) nextLocked(now clock.Instant) (waiterState, time.Duration)
 	return a.state, 0
 }
 
-// mayGiveUp reports whether the leader a may leave after its last attempt. Notifications and other callers may have
+// mayGiveUp reports whether the head a may leave after its last attempt. Notifications and other callers may have
 // made its attempts early. Each backoff is at least half of its nominal length, so the shortest wait is half of that, too.
 func (qs *queues) mayGiveUp(a *acquisition) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	now := clock.Now()
-	end := a.waitEnd(now)
+	end := a.retryDeadline(now)
 	if len(a.queue.followers) == 0 {
-		end = end.Add(-a.l.cfg.patience(a.retries) / 2)
+		end = end.Add(-a.l.cfg.retryBudget(a.retries) / 2)
 	}
 	return !now.Before(end)
 }
 
-// failed records a failed attempt of the leader a, which tries again after delay.
+// failed records a failed attempt of the head a, which tries again after delay.
 func (qs *queues) failed(a *acquisition, delay time.Duration) {
 	qs.mu.Lock()
 	q, now := a.queue, clock.Now()
 	qs.record(a, now)
 	q.attemptBy(now.Add(delay))
-	if end := a.waitEnd(now); a.failures > a.retries && now.Before(end) {
+	if end := a.retryDeadline(now); a.failures > a.retries && now.Before(end) {
 		q.attemptBy(end) // the last one, see mayGiveUp
 	}
 	if n := len(q.followers); n > 0 && q.followers[n-1].state == waiting {
@@ -133,7 +133,7 @@ func (qs *queues) failed(a *acquisition, delay time.Duration) {
 
 	// Nodes drop a subscription once they have notified it, so subscribe again after each
 	// failed attempt. The store may call notified with a lock of its own held, so mu must be
-	// free here. The leader cannot change meanwhile, because a is not waiting yet.
+	// free here. The head cannot change meanwhile, because a is not waiting yet.
 	unsubscribe := a.subscribe()
 
 	qs.mu.Lock()
@@ -146,7 +146,7 @@ func (qs *queues) failed(a *acquisition, delay time.Duration) {
 	}
 }
 
-// record applies the result of a failed attempt of the leader a to all callers of its queue.
+// record applies the result of a failed attempt of the head a to all callers of its queue.
 func (qs *queues) record(a *acquisition, now clock.Instant) {
 	q := a.queue
 	q.last = a.last
@@ -194,7 +194,7 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 	}
 	var unsubscribe func()
 	switch {
-	case q.leader != a:
+	case q.head != a:
 		i := slices.Index(q.followers, a)
 		q.followers = slices.Delete(q.followers, i, i+1)
 	case len(q.followers) == 0:
@@ -202,7 +202,7 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 		unsubscribe = q.unsubscribe
 	default:
 		next := max(0, slices.IndexFunc(q.followers, func(f *acquisition) bool { return f.state == waiting }))
-		q.leader = q.followers[next]
+		q.head = q.followers[next]
 		q.followers = slices.Delete(q.followers, next, next+1)
 		if acquired {
 			q.nextAttempt = now.Add(min(a.l.cfg.backoff(1), a.ttl+time.Millisecond))
@@ -211,7 +211,7 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 			}
 			q.attemptEnded(now)
 		}
-		q.leader.wake()
+		q.head.wake()
 	}
 	qs.mu.Unlock()
 	if unsubscribe != nil {
@@ -251,12 +251,12 @@ func (qs *queues) offer(key string, handOvers int) *acquisition {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	q := qs.byKey[key]
-	if q == nil || q.leader.state != waiting || q.leader.ctx.Err() != nil || handOvers > maxHandOvers {
+	if q == nil || q.head.state != waiting || q.head.ctx.Err() != nil || handOvers > maxHandOvers {
 		return nil
 	}
-	q.leader.state, q.nextAttempt, q.busySince = receiving, never, clock.Now()
-	q.leader.begin(handOvers)
-	return q.leader
+	q.head.state, q.nextAttempt, q.busySince = receiving, never, clock.Now()
+	q.head.begin(handOvers)
+	return q.head
 }
 
 // deliver gives a the result of its hand-over.
@@ -267,7 +267,7 @@ func (qs *queues) deliver(a *acquisition, res Result) {
 	a.wake()
 }
 
-// released makes the leader try at once, or after a pause that leaves the lock to other
+// released makes the head try at once, or after a pause that leaves the lock to other
 // processes. othersWait is true if any may wait for it.
 func (qs *queues) released(key string, othersWait bool) {
 	qs.mu.Lock()
@@ -276,11 +276,11 @@ func (qs *queues) released(key string, othersWait bool) {
 	qs.streaks.release(key, othersWait, now)
 	for q := qs.oldest(key); q != nil; q = q.sibling {
 		q.nextAttempt = qs.streaks.pauseEnd(key, now)
-		q.leader.wake()
+		q.head.wake()
 	}
 }
 
-// wake makes the leader try at once, because the lock may be free.
+// wake makes the head try at once, because the lock may be free.
 func (qs *queues) wake(key string) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
@@ -306,22 +306,22 @@ func (qs *queues) notified(key string, released bool) {
 func (q *queue) attemptBy(t clock.Instant) {
 	if t.Before(q.nextAttempt) {
 		q.nextAttempt = t
-		q.leader.wake()
+		q.head.wake()
 	}
 }
 
-// preferLongerTimeout makes another caller the leader if the nodes did not answer in time and
+// preferLongerTimeout makes another caller the head if the nodes did not answer in time and
 // it allows them more. Otherwise a caller with a short TTL would keep the others from a free
 // lock.
 func (q *queue) preferLongerTimeout() {
-	leader := q.leader
-	if q.last == nil || q.last.Verdict != Unanswered || leader.state != waiting {
+	head := q.head
+	if q.last == nil || q.last.Verdict != Unanswered || head.state != waiting {
 		return
 	}
 	for i, f := range q.followers {
-		if f.state == waiting && f.nodeTimeout > leader.nodeTimeout {
+		if f.state == waiting && f.nodeTimeout > head.nodeTimeout {
 			copy(q.followers[1:], q.followers[:i]) // the order of the others stays
-			q.leader, q.followers[0] = f, leader
+			q.head, q.followers[0] = f, head
 			q.nextAttempt = clock.Now()
 			f.wake()
 			return

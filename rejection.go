@@ -22,7 +22,7 @@ type rejections struct {
 // outlastingRejections returns the option that one call gives to all of its acquisitions.
 func outlastingRejections() Option {
 	r := new(rejections)
-	return func(t *terms) { t.rejections = r }
+	return func(o *acquireOptions) { o.rejections = r }
 }
 
 // note records the verdict of an attempt. r may be nil.

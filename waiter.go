@@ -11,7 +11,7 @@ type waiter struct {
 	queue     *queue // nil outside a queue
 	state     waiterState
 	signal    chan struct{} // capacity 1: the state or the time to sleep has changed
-	waitStart clock.Instant // since when its backoffs count: see waitEnd
+	waitStart clock.Instant // since when its backoffs count: see retryDeadline
 	delivered Result        // of the hand-over, in the state received
 
 	// Those of the queue when it joined.
@@ -21,9 +21,9 @@ type waiter struct {
 
 // A waiterState is the state of a caller in a queue:
 //
-//	waiting     → attempting   the next attempt of the leader is due
-//	waiting     → receiving    a Release hands the lock to the leader
-//	waiting     → done         the context, Close, a permanent error or waitEnd ends the wait
+//	waiting     → attempting   the next attempt of the head is due
+//	waiting     → receiving    a Release hands the lock to the head
+//	waiting     → done         the context, Close, a permanent error or retryDeadline ends the wait
 //	attempting  → waiting      the attempt has failed
 //	receiving   → received     the nodes have answered
 //	received    → waiting      they did not grant the lock
@@ -47,13 +47,13 @@ func (w *waiter) wake() {
 	}
 }
 
-// waitEnd returns when a may give up: after the backoffs and the attempts that it would make alone. Those of its queue
+// retryDeadline returns when a may give up: after the backoffs and the attempts that it would make alone. Those of its queue
 // take as long, but new callers cause more of them.
-func (a *acquisition) waitEnd(now clock.Instant) clock.Instant {
+func (a *acquisition) retryDeadline(now clock.Instant) clock.Instant {
 	busy := a.queue.busy - a.busyBefore
 	if since := a.queue.busySince; since != 0 {
 		busy += now.Sub(since)
 	}
 	longest := 2 * a.nodeTimeout // of an attempt on nodes that answer
-	return a.waitStart.Add(a.l.cfg.patience(a.retries) + min(busy, longest+times(a.retries, longest)))
+	return a.waitStart.Add(a.l.cfg.retryBudget(a.retries) + min(busy, longest+times(a.retries, longest)))
 }

@@ -37,7 +37,7 @@ func (s *store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	res.Remaining = freeIn(grant.replies)
 	value, held := majorityOwner(grant.replies)
 	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held
-	s.giveBack(ctx, req, grant, value)
+	s.rollback(ctx, req, grant, value)
 	return res
 }
 
@@ -83,15 +83,15 @@ func (s *store) propose(ctx context.Context, req *distlock.Request, grant *quoru
 	return accept.result()
 }
 
-// giveBackTime bounds how long a lost attempt waits until its grants have been given back, so that the
-// next attempt does not meet them.
-const giveBackTime = 100 * time.Millisecond
+// rollbackTimeout bounds how long a failed attempt waits for the release of its grants, which the
+// next attempt would meet otherwise.
+const rollbackTimeout = 100 * time.Millisecond
 
-// giveBack releases the lock on every node that may have granted it. The release leaves a
+// rollback releases the lock on every node that may have granted it. The release leaves a
 // tombstone for requests that are still in flight. If at least half of the nodes have
 // value because of a run that succeeded, the other nodes get it too. Then the nodes can restart one after
 // the other without losing it.
-func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quorumCall, value string) {
+func (s *store) rollback(ctx context.Context, req *distlock.Request, grant *quorumCall, value string) {
 	again := *req
 	again.Abandon = true
 	again.OnVote = nil
@@ -129,7 +129,7 @@ func (s *store) giveBack(ctx context.Context, req *distlock.Request, grant *quor
 	if granted == 0 {
 		return
 	}
-	timer := time.NewTimer(min(giveBackTime, req.NodeTimeout))
+	timer := time.NewTimer(min(rollbackTimeout, req.NodeTimeout))
 	defer timer.Stop()
 	for range granted {
 		select {

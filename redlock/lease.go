@@ -47,7 +47,7 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 }
 
 // Complete implements [distlock.Completer]. Nodes that lack the key get it, too, so that a minority may lose it
-// later. The next caller copies it to nodes that did not answer: see giveBack.
+// later. The next caller copies it to nodes that did not answer: see rollback.
 func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }

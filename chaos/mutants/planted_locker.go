@@ -104,8 +104,8 @@ var inLocker = []Mutant{
 	{
 		Name: "last-waiter-served-first", Breaks: "order of waiters",
 		File: "queue.go",
-		Old:  "q.leader = q.followers[next]\n",
-		New:  "next = len(q.followers) - 1\n\t\tq.leader = q.followers[next]\n",
+		Old:  "q.head = q.followers[next]\n",
+		New:  "next = len(q.followers) - 1\n\t\tq.head = q.followers[next]\n",
 		Test: ". TestWaitersOfAProcessAreServedInFIFOOrder",
 	},
 	{
@@ -116,7 +116,7 @@ var inLocker = []Mutant{
 	{
 		Name: "release-wakes-no-caller", Breaks: "I9",
 		File: "queue.go",
-		Old:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)\n\t\tq.leader.wake()",
+		Old:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)\n\t\tq.head.wake()",
 		New:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)",
 		Test: ". TestAWaiterThatJoinsDuringAReleaseGetsTheLock",
 	},
