@@ -3,7 +3,6 @@ package distlock
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -145,34 +144,5 @@ func (h *Handle) askRelease(ctx context.Context, req Request, lost bool) Result 
 	}
 	res := h.l.store.Release(ctx, req)
 	h.l.queues.released(h.redisKey, !lost && res.Verdict == Agreed && (res.Woken || h.l.polls))
-	return res
-}
-
-// handsOver reports whether one request may release a lock and acquire it for the next caller. A
-// release must not wait for replicas, and a request has the context of only one caller.
-func (c *Config) handsOver() bool { return c.MinReplicas == 0 && !c.NoPipelining }
-
-// maxHandOvers is how many times in a row a lock is handed over within this process. Then it
-// is released, so that other processes can get it.
-const maxHandOvers = 8
-
-// handOver releases the lock and acquires it for next, in one round trip.
-func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition) Result {
-	successor := next.current.request // a copy: the store may keep it longer than next does
-	req.Successor = &successor
-	var once sync.Once
-	returned := false
-	defer func() {
-		if !returned { // a hook panicked: next must not wait for ever
-			once.Do(func() {
-				defer h.l.queues.deliver(next, Result{}) // also if the hook panics again
-				next.abandon()
-			})
-		}
-	}()
-	res := h.l.store.HandOver(ctx, req, func(res Result) {
-		once.Do(func() { h.l.queues.deliver(next, res) })
-	})
-	returned = true
 	return res
 }

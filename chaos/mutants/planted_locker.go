@@ -19,12 +19,12 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "one-retry-too-many", Breaks: "I8, bounded calls",
-		File: "acquire.go", Old: "counts && a.failures >", New: "counts && a.failures-1 >",
+		File: "waiter.go", Old: "counts && a.failures >", New: "counts && a.failures-1 >",
 		Test: ". TestAcquireMakesExactlyOneAndMaxRetriesAttempts",
 	},
 	{
 		Name: "backoff-outlives-the-context", Breaks: "I8, bounded calls",
-		File: "acquire.go", Old: "\tcase <-a.ctx.Done():\n", New: "",
+		File: "waiter.go", Old: "\tcase <-a.ctx.Done():\n", New: "",
 		Test: ". TestTheContextEndsTheWaitWithItsErrorAndCause",
 	},
 	{
@@ -105,7 +105,7 @@ var inLocker = []Mutant{
 		Name: "last-waiter-served-first", Breaks: "order of waiters",
 		File: "queue.go",
 		Old:  "q.head = q.followers[next]\n",
-		New:  "next = len(q.followers) - 1\n\t\tq.head = q.followers[next]\n",
+		New:  "next = len(q.followers) - 1\n\tq.head = q.followers[next]\n",
 		Test: ". TestWaitersOfAProcessAreServedInFIFOOrder",
 	},
 	{
@@ -115,14 +115,14 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "release-wakes-no-caller", Breaks: "I9",
-		File: "queue.go",
+		File: "wakeup.go",
 		Old:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)\n\t\tq.head.wake()",
 		New:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)",
 		Test: ". TestAWaiterThatJoinsDuringAReleaseGetsTheLock",
 	},
 	{
 		Name: "handovers-without-end", Breaks: "order of waiters",
-		File: "queue.go", Old: " || handOvers > maxHandOvers {", New: " {",
+		File: "handover.go", Old: " || handOvers > maxHandOvers {", New: " {",
 		Test: ". TestALockIsHandedOverAtMostEightTimesInARow",
 	},
 }
