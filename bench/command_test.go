@@ -79,7 +79,7 @@ func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, report.MarkdownFile))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"## Targets", "`go -C bench run . --quick --only '^uncontended-1$,^contended-1-8-one$' --rounds 1`",
+		"`go -C bench run . --quick --only '^uncontended-1$,^contended-1-8-one$' --rounds 1`",
 		"### Uncontended, one node", "(bars-uncontended.svg)", "(latency-uncontended-1.svg)", "(timeline-contended-1-8-one.svg)",
 	} {
 		require.Contains(t, string(text), want)

@@ -17,7 +17,6 @@ func (r *Record) WriteMarkdown(w io.Writer, figures []figure.Figure) error {
 	p := &page{}
 	p.head(r)
 	p.machine(r)
-	p.targets(r)
 	for _, chapter := range contest.Chapters(r.Results) {
 		p.chapter(chapter, figures)
 	}
@@ -67,33 +66,6 @@ func (p *page) machine(r *Record) {
 	}
 	row("rounds", fmt.Sprintf("%d (fewer for long turns), seed %d", r.Budget.Rounds, r.Budget.Seed))
 	p.line("")
-}
-
-func (p *page) targets(r *Record) {
-	all := Targets()
-	measured := slices.ContainsFunc(all, func(t Target) bool { s, _ := t.verdict(r.Results); return s.Known() })
-	if !measured {
-		return
-	}
-	p.line("## Targets\n")
-	p.line("Performance targets of the library, computed from this run.\n")
-	p.line("| workload | figure | target | measured | |\n|---|---|---|---|---|")
-	reached, known := 0, 0
-	for _, t := range all {
-		s, verdict := t.verdict(r.Results)
-		sign := "≤"
-		if t.AtLeast {
-			sign = "≥"
-		}
-		p.line("| %s | %s | %s %s | %s | %s |", t.Workload, clean(t.What), sign, t.Format(t.Bound), spread(s, t.Format), verdict)
-		if s.Known() {
-			known++
-			if t.Reached(s) {
-				reached++
-			}
-		}
-	}
-	p.line("\n%d of %d reached.\n", reached, known)
 }
 
 func (p *page) chapter(c contest.Chapter, figures []figure.Figure) {
