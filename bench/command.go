@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,10 +19,15 @@ import (
 	"github.com/lilith/distlock/bench/internal/report"
 )
 
-// Report directories. fullDir is committed, so only a complete run writes to it.
+// committedDir has the summary and the results of one complete run. --update writes it.
+const committedDir = "report"
+
+// Default directories of the full report, which Git ignores. They differ so that nothing but a
+// complete run overwrites the results of a complete run.
 const (
-	fullDir = "report"
-	partDir = "report-part"
+	fullDir     = "report-full"      // of a complete run
+	partDir     = "report-part"      // of a run that leaves something out
+	renderedDir = "report-committed" // of the results in committedDir
 )
 
 func newCommand() *cli.Command {
@@ -30,12 +36,13 @@ func newCommand() *cli.Command {
 		Usage: "compare the library with its peers on real redis-server processes",
 		UsageText: "bench [--quick] [--only NAMES] [--contestants REGEXP] [--rounds N] [--seed N]\n" +
 			"      [--out DIR] [--cpuprofile FILE]\n" +
-			"bench --from results.json [--out DIR]\n" +
+			"bench --update [--seed N] [--out DIR]\n" +
+			"bench --from results.json [--update] [--out DIR]\n" +
 			"bench --list",
 		Description: `Starts redis-servers, measures each lock implementation on them, and writes REPORT.md
-with figures, and the results as JSON. Ratios are computed within a round, so they are
-stable even if the machine's speed changes. Still, avoid other load during a run.
-Ctrl-C ends the run and writes the report so far.`,
+with figures, a short SUMMARY.md, and the results as JSON. Ratios are computed within a
+round, so they are stable even if the machine's speed changes. Still, avoid other load
+during a run. Ctrl-C ends the run and writes the report so far.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "only", Usage: "measure only workloads that match one of `NAMES`, regular expressions separated by commas"},
 			&cli.StringFlag{Name: "contestants", Usage: "measure only contestants whose whole name matches `REGEXP`"},
@@ -44,7 +51,8 @@ Ctrl-C ends the run and writes the report so far.`,
 			&cli.Uint64Flag{Name: "seed", Usage: "order the turns by seed `N`; 0 chooses one", DefaultText: "random"},
 			&cli.StringFlag{Name: "out", Usage: "write to `DIR`", DefaultText: fullDir + "; " + partDir + " if anything is left out"},
 			&cli.StringFlag{Name: "cpuprofile", Usage: "write a CPU profile of the clients to `FILE`"},
-			&cli.StringFlag{Name: "from", Usage: "write the report from the saved results in `FILE`, without measuring"},
+			&cli.StringFlag{Name: "from", Usage: "write the report from the saved results in `FILE`, without measuring: beside FILE, or for " + committedDir + "/ into " + renderedDir},
+			&cli.BoolFlag{Name: "update", Usage: "also replace the committed summary and results in " + committedDir + "/; needs a complete run"},
 			&cli.BoolFlag{Name: "list", Usage: "list the workloads, and about how long each takes"},
 		},
 		Action:          action,
@@ -75,17 +83,21 @@ func action(ctx context.Context, cmd *cli.Command) error {
 	if cmd.Bool("list") {
 		return list(cmd.Root().Writer, chosen, b)
 	}
-	dir := cmd.String("out")
-	if dir == "" {
-		dir = fullDir
-		if slices.ContainsFunc([]string{"quick", "only", "contestants", "rounds", "cpuprofile"}, cmd.IsSet) {
-			dir = partDir
+	dir := fullDir
+	for _, name := range []string{"quick", "only", "contestants", "rounds", "cpuprofile"} {
+		if !cmd.IsSet(name) {
+			continue
 		}
+		if cmd.Bool("update") {
+			return usageError("--%s cannot be combined with --update, which needs a complete run", name)
+		}
+		dir = partDir
 	}
-	return measure(ctx, cmd, chosen, b, dir)
+	return measure(ctx, cmd, chosen, b, cmp.Or(cmd.String("out"), dir))
 }
 
-// render writes the report of saved results, by default to their directory.
+// render writes the report of saved results, by default to their directory unless that is the
+// committed one.
 func render(cmd *cli.Command) error {
 	for _, name := range []string{"quick", "only", "contestants", "rounds", "seed", "cpuprofile", "list"} {
 		if cmd.IsSet(name) {
@@ -101,11 +113,18 @@ func render(cmd *cli.Command) error {
 	if err := errors.Join(err, file.Close()); err != nil {
 		return fmt.Errorf("--from %s: %w", name, err)
 	}
-	dir := cmd.String("out")
-	if dir == "" {
-		dir = filepath.Dir(name)
+	dir := filepath.Dir(name)
+	if isCommitted(dir) {
+		dir = renderedDir
 	}
-	return write(cmd.Root().Writer, record, dir)
+	return write(cmd, record, cmp.Or(cmd.String("out"), dir))
+}
+
+// isCommitted reports whether dir is committedDir, by whatever path.
+func isCommitted(dir string) bool {
+	a, errA := os.Stat(dir)
+	b, errB := os.Stat(committedDir)
+	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
 func budget(cmd *cli.Command) (contest.Budget, error) {

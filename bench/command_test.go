@@ -3,8 +3,10 @@ package main_test
 import (
 	"bytes"
 	"context"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +62,7 @@ func TestUsageErrors(t *testing.T) {
 		{"--quik", "not defined: --quik; see bench --help"},
 		{"--from nowhere.json", "--from: open nowhere.json: no such file or directory; give a results.json that a run has written"},
 		{"--from x --quick", "--quick cannot be combined with --from, which measures nothing"},
+		{"--update --quick", "--quick cannot be combined with --update, which needs a complete run"},
 	} {
 		code, _, stderr := run(t.Context(), strings.Fields(c.args)...)
 		require.Equal(t, 64, code, c.args)
@@ -90,6 +93,71 @@ func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
 	copied, err := os.ReadFile(filepath.Join(again, report.MarkdownFile))
 	require.NoError(t, err)
 	require.Equal(t, string(text), string(copied))
+}
+
+// readFile returns the text of a file.
+func readFile(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(text)
+}
+
+// inCopy changes to a temporary directory with a copy of the committed report.
+func inCopy(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "report"), os.DirFS("report")))
+	t.Chdir(dir)
+}
+
+func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
+	inCopy(t)
+	code, _, stderr := run(t.Context(), "--from", "./report/results.json")
+	require.Zero(t, code, stderr)
+	require.Equal(t, readFile(t, "report-committed", report.SummaryFile), readFile(t, "report", report.MarkdownFile),
+		"run: go -C bench run . --from report/results.json --update")
+	require.FileExists(t, "report-committed/bars-uncontended.svg")
+	files, err := fs.Glob(os.DirFS("report"), "*")
+	require.NoError(t, err)
+	require.Equal(t, []string{report.MarkdownFile, report.ResultsFile}, files)
+}
+
+// The manual's table is copied from the report, so it would otherwise go stale after --update.
+func TestTheManualHasTheCommittedValues(t *testing.T) {
+	dir := t.TempDir()
+	code, _, stderr := run(t.Context(), "--from", "report/results.json", "--out", dir)
+	require.Zero(t, code, stderr)
+	full := readFile(t, dir, report.MarkdownFile)
+	_, table, _ := strings.Cut(readFile(t, "../docs/performance.md"), "<!-- figures -->")
+	table, _, _ = strings.Cut(table, "<!-- /figures -->")
+	values := regexp.MustCompile(`\| \**([0-9][0-9.,]*(?: [µm]?s| KiB| B|/s)?)\** `).FindAllStringSubmatch(table, -1)
+	require.NotEmpty(t, values)
+	for _, value := range values {
+		require.True(t, strings.Contains(full, " "+value[1]+" "), "%s is not in the report", value[1])
+	}
+}
+
+func TestUpdateTakesOnlyACompleteRun(t *testing.T) {
+	inCopy(t)
+	committed := readFile(t, "report", report.ResultsFile)
+	update := func(from, to string) (code int, stderr string) {
+		require.NoError(t, os.WriteFile("new.json", []byte(strings.Replace(committed, from, to, 1)), 0o600))
+		code, _, stderr = run(t.Context(), "--from", "new.json", "--update")
+		return code, stderr
+	}
+	for _, partial := range []string{`run . --quick"`, `run .","stopped":"interrupted"`} {
+		code, stderr := update(`run ."`, partial)
+		require.Equal(t, 1, code, partial)
+		require.Contains(t, stderr, "--update: the run is not complete, so report is unchanged")
+		require.True(t, committed == readFile(t, "report", report.ResultsFile), partial)
+	}
+
+	code, stderr := update(`"cpu":"`, `"cpu":"Another `)
+	require.Zero(t, code, stderr)
+	require.Contains(t, readFile(t, "report", report.ResultsFile), `"cpu":"Another `)
+	require.Contains(t, readFile(t, "report", report.MarkdownFile), "| processor | Another ")
+	require.Equal(t, readFile(t, report.SummaryFile), readFile(t, "report", report.MarkdownFile))
 }
 
 func TestOneContestantCanBeProfiledAlone(t *testing.T) {

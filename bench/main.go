@@ -1,9 +1,13 @@
 // Command bench compares the library with redsync, redislock, rueidislock and minimal reference
 // implementations. It starts its own redis-server processes and writes a report with figures:
 //
-//	go -C bench run .            a complete run, into bench/report
-//	go -C bench run . --quick    a short run, into bench/report-part
-//	go -C bench run . --list     lists the workloads
+//	go -C bench run .                              a complete run, into bench/report-full
+//	go -C bench run . --update                     the same, and refreshes bench/report
+//	go -C bench run . --quick                      a short run, into bench/report-part
+//	go -C bench run . --from report/results.json   the committed run, into bench/report-committed
+//	go -C bench run . --list                       lists the workloads
+//
+// Only bench/report is committed. It has the summary and the results of one complete run.
 //
 // It is a separate module, so that users of the library do not depend on its peers.
 package main

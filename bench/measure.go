@@ -53,9 +53,8 @@ func measure(ctx context.Context, cmd *cli.Command, chosen []*contest.Workload, 
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		return server.ErrMissing
 	}
-	out := cmd.Root().Writer
 	record := &report.Record{Began: time.Now(), Budget: b, Machine: report.ThisMachine(), Command: commandOf(cmd)}
-	display := newProgress(out, chosen, b, time.Now)
+	display := newProgress(cmd.Root().Writer, chosen, b, time.Now)
 	if err := display.begin(dir); err != nil {
 		return err
 	}
@@ -65,7 +64,7 @@ func measure(ctx context.Context, cmd *cli.Command, chosen []*contest.Workload, 
 	if len(record.Results) == 0 && failure != nil {
 		return failure
 	}
-	if err := write(out, record, dir); err != nil {
+	if err := write(cmd, record, dir); err != nil {
 		return errors.Join(failure, err)
 	}
 	return failure
@@ -112,19 +111,35 @@ func measureAll(ctx context.Context, chosen []*contest.Workload, b contest.Budge
 	return nil
 }
 
-// write writes the report and prints its path.
-func write(out io.Writer, record *report.Record, dir string) error {
+// write writes the reports and prints their paths. With --update it also replaces the committed
+// files.
+func write(cmd *cli.Command, record *report.Record, dir string) error {
 	if err := record.Write(dir); err != nil {
 		return fmt.Errorf("--out %s: %w", dir, err)
 	}
-	_, err := fmt.Fprintf(out, "report: %s\nto write it again without measuring: --from %s\n",
-		filepath.Join(dir, report.MarkdownFile), filepath.Join(dir, report.ResultsFile))
+	out := cmd.Root().Writer
+	_, err := fmt.Fprintf(out, "report: %s\nsummary: %s\nto write them again without measuring: --from %s\n",
+		filepath.Join(dir, report.MarkdownFile), filepath.Join(dir, report.SummaryFile), filepath.Join(dir, report.ResultsFile))
+	if err != nil || !cmd.Bool("update") {
+		return err
+	}
+	if record.Command != completeRun || record.Stopped != "" {
+		return fmt.Errorf("--update: the run is not complete, so %s is unchanged; measure with `%s --update`", committedDir, completeRun)
+	}
+	if err := record.WriteCommitted(committedDir); err != nil {
+		return fmt.Errorf("--update: %w", err)
+	}
+	_, err = fmt.Fprintf(out, "updated: %s; copy its values to docs/performance.md and README.md\n",
+		filepath.Join(committedDir, report.MarkdownFile))
 	return err
 }
 
+// completeRun is the command line of a run that leaves nothing out.
+const completeRun = "go -C bench run ."
+
 // commandOf returns the command line that repeats the run.
 func commandOf(cmd *cli.Command) string {
-	args := []string{"go", "-C", "bench", "run", "."}
+	args := []string{completeRun}
 	if cmd.Bool("quick") {
 		args = append(args, "--quick")
 	}

@@ -1,3 +1,3 @@
-// Package report writes the results of a run as Markdown with figures, and as JSON, from which the
-// report can be written again without measuring.
+// Package report writes the results of a run as a full report with figures, as a summary, and as
+// JSON, from which both can be written again without measuring.
 package report

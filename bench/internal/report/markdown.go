@@ -12,15 +12,15 @@ import (
 	"github.com/lilith/distlock/bench/internal/peer"
 )
 
-// WriteMarkdown writes the report. It refers to the figures as files in the same directory.
+// WriteMarkdown writes the full report. It refers to the figures as files in the same directory.
 func (r *Record) WriteMarkdown(w io.Writer, figures []figure.Figure) error {
 	p := &page{}
-	p.head(r)
-	p.machine(r)
+	p.head()
+	p.run(r)
 	for _, chapter := range contest.Chapters(r.Results) {
 		p.chapter(chapter, figures)
 	}
-	p.contestants(r)
+	p.contestants(r, func(string) bool { return true })
 	_, err := io.WriteString(w, p.String())
 	return err
 }
@@ -30,23 +30,24 @@ type page struct{ strings.Builder }
 
 func (p *page) line(format string, args ...any) { fmt.Fprintf(p, format+"\n", args...) }
 
-func (p *page) head(r *Record) {
+func (p *page) head() {
 	p.line("# distlock compared with other locks on Redis\n")
 	p.line("All contestants ran on the same redis-server processes. In each round, each had one turn, in")
 	p.line("random order, so that changes of the machine's speed affect all alike. Each value is the")
 	p.line("median of the rounds, with the quartiles in brackets. Ratios (×) are computed within each")
 	p.line("round, so they are stable even if absolute times are not. Compare ratios; absolute")
 	p.line("values depend on the machine.\n")
-	p.line("Written by `%s`; see its `--help`.\n", r.Command)
+}
+
+// run describes the run: its command, what it left out, the machine and the versions.
+func (p *page) run(r *Record) {
+	p.line("Measured by `%s`; see its `--help`.\n", r.Command)
 	if r.Stopped != "" {
 		p.line("**This run ended early: %s.** The report has what was measured by then.\n", clean(r.Stopped))
 	}
 	for _, s := range r.Skipped {
 		p.line("Left out: %s.\n", clean(s))
 	}
-}
-
-func (p *page) machine(r *Record) {
 	m := r.Machine
 	p.line("| | |\n|---|---|")
 	row := func(name, value string) {
@@ -107,11 +108,12 @@ func (p *page) notes(r *contest.Result) {
 	}
 }
 
-func (p *page) contestants(r *Record) {
+// contestants describes the contestants of the run that the page shows.
+func (p *page) contestants(r *Record, shown func(name string) bool) {
 	var named []peer.Contestant
 	for _, result := range r.Results {
 		for _, c := range result.Workload.Contestants {
-			if !slices.ContainsFunc(named, func(n peer.Contestant) bool { return n.Name == c.Name }) {
+			if shown(c.Name) && !slices.ContainsFunc(named, func(n peer.Contestant) bool { return n.Name == c.Name }) {
 				named = append(named, c)
 			}
 		}

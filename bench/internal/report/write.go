@@ -3,6 +3,7 @@ package report
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -12,11 +13,12 @@ import (
 // File names of a report.
 const (
 	MarkdownFile = "REPORT.md"
+	SummaryFile  = "SUMMARY.md"
 	ResultsFile  = "results.json"
 )
 
-// Write writes the report, the figures and the results to dir. It creates dir if necessary, and
-// does not remove other files.
+// Write writes the full report with its figures, the summary and the results to dir. It creates dir
+// if necessary, and does not remove other files.
 func (r *Record) Write(dir string) error {
 	figures, err := figure.All(r.Results)
 	if err != nil {
@@ -31,11 +33,20 @@ func (r *Record) Write(dir string) error {
 		}
 	}
 	return errors.Join(
-		writeFile(filepath.Join(dir, MarkdownFile), func(f *os.File) error { return r.WriteMarkdown(f, figures) }),
-		writeFile(filepath.Join(dir, ResultsFile), func(f *os.File) error { return r.Save(f) }))
+		writeFile(filepath.Join(dir, MarkdownFile), func(w io.Writer) error { return r.WriteMarkdown(w, figures) }),
+		writeFile(filepath.Join(dir, SummaryFile), r.WriteSummary),
+		writeFile(filepath.Join(dir, ResultsFile), r.Save))
 }
 
-func writeFile(name string, write func(*os.File) error) error {
+// WriteCommitted writes the files that the repository keeps to dir, which must exist: the summary
+// as its report, and the results, from which Write can produce the rest.
+func (r *Record) WriteCommitted(dir string) error {
+	return errors.Join(
+		writeFile(filepath.Join(dir, MarkdownFile), r.WriteSummary),
+		writeFile(filepath.Join(dir, ResultsFile), r.Save))
+}
+
+func writeFile(name string, write func(io.Writer) error) error {
 	f, err := os.Create(name)
 	if err != nil {
 		return fmt.Errorf("the report: %w", err)

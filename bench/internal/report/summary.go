@@ -1,0 +1,136 @@
+package report
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lilith/distlock/bench/internal/contest"
+	"github.com/lilith/distlock/bench/internal/peer"
+)
+
+// A comparison is a table of the summary. It has a row for each workload whose first metric is
+// metrics[0], and a column for each library and for the baseline.
+type comparison struct {
+	title    string
+	about    string
+	metrics  []string        // the values of a cell; a workload need not have all of them
+	baseline peer.Contestant // a minimal implementation, if the workloads have one
+}
+
+var libraries = []peer.Contestant{
+	peer.Distlock, peer.Redsync, peer.RedsyncFailFast, peer.Redislock, peer.Rueidislock,
+}
+
+var comparisons = []comparison{
+	{
+		title: "One caller",
+		about: "One goroutine acquires and releases free locks. A long tail delays one reply in twenty by 20 ms.\n" +
+			"Cells: p50 of acquire + release · p99 of acquire alone.",
+		metrics:  []string{contest.Pair, contest.AcquireP99},
+		baseline: peer.ByHand,
+	},
+	{
+		title:    "Many callers, distinct keys",
+		about:    "Goroutines share one Locker. Cells: locks a second · p99 of acquire + release.",
+		metrics:  []string{contest.Rate, contest.LockP99},
+		baseline: peer.AutoPipelined,
+	},
+	{
+		title:    "Many callers, one key",
+		about:    "Each critical section holds the lock for 1 ms. Cells: time a section · longest wait · requests a section.",
+		metrics:  []string{contest.SectionTime, contest.LongestWait, contest.PerSection},
+		baseline: peer.Queued,
+	},
+	{
+		title: "Memory",
+		about: "One Locker holds many locks, or has many waiters for one key: 10,000 in a complete run.\n" +
+			"Cells: memory of a lock, or of a waiter besides its goroutine · requests a second of all waiters.",
+		metrics: []string{contest.BytesEach, contest.Traffic},
+	},
+	{
+		title: "Renewal",
+		about: "One Locker renews 10,000 leases of 10 s in a complete run.\n" +
+			"Cells: cores that the client uses · leases lost · memory of a lease.",
+		metrics: []string{contest.Cores, contest.Lost, contest.BytesEach},
+	},
+}
+
+// WriteSummary writes the short report: one row for each workload, without figures.
+func (r *Record) WriteSummary(w io.Writer) error {
+	p := &page{}
+	p.line("# distlock compared with other locks on Redis: summary\n")
+	p.line("All contestants took turns on the same redis-server processes, in random order. Each value is")
+	p.line("the median of the rounds. **Bold** marks a median that is better than distlock's; an empty cell")
+	p.line("was not measured. Times depend on the machine, so compare only values of one run.\n")
+	p.line("The full report adds quartiles, more metrics, more contestants and figures. To write it without")
+	p.line("measuring, run `go -C bench run . --from report/%s`, or name the file of another run.\n", ResultsFile)
+	p.run(r)
+	for _, c := range comparisons {
+		p.comparison(c, r.Results)
+	}
+	p.contestants(r, func(name string) bool {
+		return slices.ContainsFunc(comparisons, func(c comparison) bool { return slices.Contains(c.names(), name) })
+	})
+	_, err := io.WriteString(w, p.String())
+	return err
+}
+
+// names returns the contestants that can have a column.
+func (c comparison) names() []string {
+	var names []string
+	for _, library := range libraries {
+		names = append(names, library.Name)
+	}
+	return append(names, c.baseline.Name)
+}
+
+func (p *page) comparison(c comparison, all []*contest.Result) {
+	results := slices.DeleteFunc(slices.Clone(all), func(r *contest.Result) bool {
+		return r.Workload.Metrics[0].Name != c.metrics[0]
+	})
+	columns := slices.DeleteFunc(c.names(), func(name string) bool {
+		return !slices.ContainsFunc(results, func(r *contest.Result) bool { return r.Entry(name) != nil })
+	})
+	if len(columns) == 0 {
+		return
+	}
+	p.line("## %s\n\n%s\n", c.title, c.about)
+	p.line("| workload | %s |\n|---|%s", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
+	for _, r := range results {
+		cells := []string{r.Workload.Title}
+		for _, name := range columns {
+			cells = append(cells, c.cell(r, name))
+		}
+		p.line("| %s |", strings.Join(cells, " | "))
+	}
+	p.line("")
+}
+
+// cell returns a contestant's medians in the last phase, which is the one with the fault.
+func (c comparison) cell(r *contest.Result, name string) string {
+	e := r.Entry(name)
+	if e == nil {
+		return ""
+	}
+	phases := r.Workload.AllPhases()
+	phase := phases[len(phases)-1]
+	var values []string
+	for _, metric := range c.metrics {
+		i := slices.IndexFunc(r.Workload.Metrics, func(m contest.Metric) bool { return m.Name == metric })
+		if i < 0 {
+			continue
+		}
+		m := r.Workload.Metrics[i]
+		value, ours := r.Value(name, phase.In(metric)).Median, r.Value(peer.Distlock.Name, phase.In(metric)).Median
+		text := m.Unit.Format(value)
+		if better := m.More && value > ours || !m.More && value < ours; better && text != m.Unit.Format(ours) {
+			text = "**" + text + "**"
+		}
+		values = append(values, text)
+	}
+	if e.Err != "" {
+		return strings.Join(values, " · ") + " (with errors)"
+	}
+	return strings.Join(values, " · ")
+}
