@@ -3,6 +3,8 @@ package distlock_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -85,101 +87,184 @@ func TestBackoffEndsWithTheOwnersLease(t *testing.T) {
 	})
 }
 
-func TestWaitForLockIgnoresMaxRetries(t *testing.T) {
+// A quorumStore is the Store of one process over several nodes in memory. Each node has a
+// latency of its own for this process.
+type quorumStore struct {
+	*fakeStore // for the other methods
+	nodes      []*voter
+	latency    []time.Duration // one way
+}
+
+// A voter is the state of one node.
+type voter struct {
+	mu    sync.Mutex
+	owner string
+}
+
+func (v *voter) set(token string) (owner string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.owner == "" {
+		v.owner = token
+	}
+	return v.owner
+}
+
+func (v *voter) delete(token string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.owner == token {
+		v.owner = ""
+	}
+}
+
+// each sends a request to every node, where it calls f, and waits for all answers.
+func (s *quorumStore) each(f func(i int, v *voter)) {
+	var all sync.WaitGroup
+	for i, v := range s.nodes {
+		all.Go(func() {
+			time.Sleep(s.latency[i])
+			f(i, v)
+			time.Sleep(s.latency[i])
+		})
+	}
+	all.Wait()
+}
+
+func (s *quorumStore) Acquire(_ context.Context, req distlock.Request) distlock.Result {
+	owners := make([]string, len(s.nodes))
+	s.each(func(i int, v *voter) { owners[i] = v.set(req.Token) })
+	votes := make(map[string]int)
+	winner := ""
+	for _, owner := range owners {
+		if votes[owner]++; votes[owner] > votes[winner] {
+			winner = owner
+		}
+	}
+	res := distlock.Result{Verdict: distlock.Denied, Votes: make([]distlock.Vote, len(s.nodes))}
+	res.Split = 2*votes[winner] <= len(s.nodes)
+	if winner == req.Token && !res.Split {
+		return distlock.Result{Verdict: distlock.Agreed, FencingToken: req.FencingToken}
+	}
+	s.each(func(_ int, v *voter) { v.delete(req.Token) })
+	return res
+}
+
+func (s *quorumStore) Release(_ context.Context, req distlock.Request) distlock.Result {
+	s.each(func(_ int, v *voter) { v.delete(req.Token) })
+	return distlock.Result{Verdict: distlock.Agreed}
+}
+
+// A leaseStore splits each vote. The leases that cause that end at a known time.
+type leaseStore struct {
+	*fakeStore
+	end time.Time
+}
+
+func (s *leaseStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	time.Sleep(time.Millisecond)
+	res := s.fakeStore.Acquire(ctx, req)
+	res.Remaining = max(time.Until(s.end), 0)
+	return res
+}
+
+// Several callers wait for the end of a lease that has only a minority. Then they split the vote again.
+func TestAVoteThatIsSplitAfterALeaseIsTriedAgainSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.NoRetries})
-		store.lockAsOther("k", time.Minute)
-		h, err := l.WaitForLock(context.Background(), "k", 2*time.Minute)
+		end := time.Now().Add(10 * time.Second)
+		store := &leaseStore{newFakeStore(), end}
+		store.split = true
+		l, err := distlock.New(store, distlock.Config{RetryDelay: time.Minute, MaxRetryDelay: time.Minute})
 		require.NoError(t, err)
-		require.NoError(t, h.Release(context.Background()))
+		_, err = l.WaitForLock(background, "k", 11*time.Second)
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		after := 0
+		for _, c := range store.requests("acquire") {
+			if c.at.After(end) {
+				after++
+			}
+		}
+		require.Greater(t, after, 2)
 	})
 }
 
-func TestWaitForLockFailsWithTheLastResult(t *testing.T) {
+// openQuorum returns n Lockers over three nodes. Each is close to one of them and rtt/2 away
+// from the others.
+func openQuorum(t *testing.T, n int, rtt time.Duration, cfg distlock.Config) []*distlock.Locker {
+	nodes := []*voter{{}, {}, {}}
+	lockers := make([]*distlock.Locker, n)
+	for i := range lockers {
+		latency := []time.Duration{rtt / 2, rtt / 2, rtt / 2}
+		latency[i%3] = 0
+		var err error
+		lockers[i], err = distlock.New(&quorumStore{newFakeStore(), nodes, latency}, cfg)
+		require.NoError(t, err)
+	}
+	return lockers
+}
+
+// Each caller gets the vote of the closest node, so all first attempts fail.
+func TestOneOfSeveralCallersThatStartTogetherGetsTheLock(t *testing.T) {
+	for _, callers := range []int{2, 3, 5, 10} {
+		for _, rtt := range []time.Duration{200 * time.Microsecond, 2 * time.Millisecond, 10 * time.Millisecond} {
+			t.Run(fmt.Sprintf("%d callers, %v", callers, rtt), func(t *testing.T) {
+				for range 100 {
+					synctest.Test(t, func(t *testing.T) { tryTogether(t, callers, rtt) })
+				}
+			})
+		}
+	}
+}
+
+func tryTogether(t *testing.T, callers int, rtt time.Duration) {
+	start := time.Now()
+	var winners atomic.Int32
+	var all sync.WaitGroup
+	for _, l := range openQuorum(t, callers, rtt, distlock.Config{}) {
+		all.Go(func() {
+			_, err := l.TryAcquire(t.Context(), "k")
+			if err == nil {
+				winners.Add(1)
+			} else if !errors.Is(err, distlock.ErrHeld) {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	require.EqualValues(t, 1, winners.Load())
+	require.Less(t, time.Since(start), 250*time.Millisecond, "NodeTimeout and an attempt")
+}
+
+func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
-		store.lockAsOther("k", time.Hour)
+		store.split = true
 		start := time.Now()
-		_, err := l.WaitForLock(context.Background(), "k", 5*time.Second)
+		_, err := l.TryAcquire(t.Context(), "k")
 		require.ErrorIs(t, err, distlock.ErrHeld)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, 5*time.Second, time.Since(start))
+		require.Greater(t, time.Since(start), 190*time.Millisecond)
+		require.Less(t, time.Since(start), 210*time.Millisecond)
+		require.Less(t, len(store.requests("acquire")), 40)
 	})
 }
 
-func TestTheContextEndsTheWaitWithItsErrorAndCause(t *testing.T) {
+// A majority of the nodes reports that the lock is free, but does not grant it.
+func TestAVoteThatStaysSplitIsNoHotLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
-		store.lockAsOther("k", time.Hour)
-		shutdown := errors.New("shutting down")
-		ctx, cancel := context.WithCancelCause(context.Background())
-		time.AfterFunc(10*time.Second, func() { cancel(shutdown) })
-		start := time.Now()
-		_, err := l.Acquire(ctx, "k")
-		require.Equal(t, 10*time.Second, time.Since(start))
-		for _, want := range []error{distlock.ErrHeld, context.Canceled, shutdown} {
-			require.ErrorIs(t, err, want)
-		}
-		require.ErrorContains(t, err, "shutting down")
-	})
-}
-
-func TestAnInterruptedAttemptDoesNotHideTheResultBeforeIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NodeTimeout: time.Second})
-		store.lockAsOther("k", time.Hour)
-		ctx, cancel := context.WithCancel(context.Background())
-		time.AfterFunc(60*time.Second, func() { store.setDelay("acquire", 900*time.Millisecond) })
-		time.AfterFunc(64*time.Second, cancel)
-		_, err := l.Acquire(ctx, "k")
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		require.ErrorIs(t, err, context.Canceled)
-		require.NotErrorIs(t, err, distlock.ErrUnavailable)
-	})
-}
-
-func TestAnEndedContextSendsNoRequest(t *testing.T) {
-	l, store := newLocker(t, distlock.Config{})
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	_, err := l.Acquire(ctx, "k")
-	require.ErrorIs(t, err, context.Canceled)
-	var failed *distlock.AcquisitionError
-	require.ErrorAs(t, err, &failed)
-	require.Zero(t, failed.Attempts)
-	require.Empty(t, store.calls)
-}
-
-func TestAGrantAfterTheEndOfTheContextIsReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		l, err := distlock.New(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
-		require.NoError(t, err)
-		store.setDelay("acquire", 100*time.Millisecond)
-		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+		l, store := newLocker(t, distlock.Config{})
+		store.split = true
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err = l.Acquire(ctx, "k")
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Empty(t, store.owner("k"))
-	})
-}
-
-// ignoresContext is a Store whose Acquire ignores the end of its context.
-type ignoresContext struct{ *fakeStore }
-
-func (d ignoresContext) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	return d.fakeStore.Acquire(context.WithoutCancel(ctx), req)
-}
-
-func TestAHandleOutlivesTheContextThatAcquiredIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, _ := newLocker(t, distlock.Config{})
-		ctx, cancel := context.WithCancel(context.Background())
-		h, err := l.Acquire(ctx, "k", distlock.WithAutoExtend())
-		require.NoError(t, err)
-		cancel()
-		time.Sleep(time.Hour)
-		require.True(t, h.IsHeld())
-		require.NoError(t, h.Release(ctx))
+		var nodes sync.WaitGroup
+		defer nodes.Wait()
+		nodes.Go(func() {
+			for ctx.Err() == nil {
+				time.Sleep(time.Millisecond)
+				store.notify(false)
+			}
+		})
+		_, err := l.WaitForLock(ctx, "k", time.Hour)
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.Less(t, len(store.requests("acquire")), 150)
 	})
 }

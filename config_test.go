@@ -1,12 +1,9 @@
 package distlock_test
 
 import (
-	"context"
-	"errors"
 	"math"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -80,68 +77,5 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 		}
 	}
 	_, err := distlock.New(nil, distlock.Config{})
-	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
-}
-
-func TestAnInvalidCallSendsNoRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: time.Minute, RestartGuard: time.Minute})
-		ctx := context.Background()
-		var nilContext context.Context
-		acquire := func(key string, opts ...distlock.Option) error {
-			_, err := l.Acquire(ctx, key, opts...)
-			return err
-		}
-		_, noContext := l.Acquire(nilContext, "k")
-		_, noContextWait := l.WaitForLock(nilContext, "k", time.Second)
-		_, noWait := l.WaitForLock(ctx, "k", 0)
-		_, negativeWait := l.WaitForLock(ctx, "k", -time.Second)
-		_, noKeyTry := l.TryAcquire(ctx, "")
-		_, noKeyLook := l.IsLocked(ctx, "")
-		_, noKeyInspect := l.Inspect(ctx, "")
-		for name, err := range map[string]error{
-			"empty key":          acquire(""),
-			"empty key, try":     noKeyTry,
-			"empty key, look":    noKeyLook,
-			"empty key, inspect": noKeyInspect,
-			"empty key, Do":      l.Do(ctx, "", func(context.Context) error { return errors.New("ran") }),
-			"nil function":       l.Do(ctx, "k", nil),
-			"nil option":         acquire("k", nil),
-			"nil context":        noContext,
-			"nil context, wait":  noContextWait,
-			"TTL of 0":           acquire("k", distlock.WithTTL(0)),
-			"TTL of 500µs":       acquire("k", distlock.WithTTL(500*time.Microsecond)),
-			"negative TTL":       acquire("k", distlock.WithTTL(-time.Second)),
-			"TTL over the guard": acquire("k", distlock.WithTTL(time.Minute+time.Millisecond)),
-			"MaxHold of 0":       acquire("k", distlock.WithMaxHold(0)),
-			"negative MaxHold":   acquire("k", distlock.WithMaxHold(-1)),
-			"no time to wait":    noWait,
-			"negative wait":      negativeWait,
-		} {
-			require.ErrorIs(t, err, distlock.ErrInvalidArgument, name)
-		}
-		require.Empty(t, store.calls)
-
-		h, err := l.Acquire(ctx, "k")
-		require.NoError(t, err)
-		require.ErrorIs(t, h.Extend(ctx, 9*time.Millisecond), distlock.ErrInvalidArgument)
-		require.ErrorIs(t, h.Extend(ctx, -1), distlock.ErrInvalidArgument)
-		require.ErrorIs(t, h.Extend(ctx, time.Hour), distlock.ErrInvalidArgument)
-		require.ErrorIs(t, h.Extend(nilContext, 0), distlock.ErrInvalidArgument)
-		require.ErrorIs(t, h.Release(nilContext), distlock.ErrInvalidArgument)
-		require.Empty(t, store.requests("extend"))
-		require.Empty(t, store.requests("release"))
-		require.True(t, h.IsHeld())
-		require.NoError(t, h.Release(ctx))
-	})
-}
-
-func TestMinReplicasNeedsAStoreThatWaitsForReplicas(t *testing.T) {
-	store := newFakeStore()
-	_, err := distlock.New(store, distlock.Config{MinReplicas: 1})
-	require.ErrorIs(t, err, errors.ErrUnsupported)
-	_, err = store.server.Locker(distlock.Config{MinReplicas: 1, NoPipelining: true})
-	require.NoError(t, err)
-	_, err = store.server.Locker(distlock.Config{MinReplicas: -1})
 	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
 }

@@ -2,7 +2,6 @@ package distlock_test
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/lilith/distlock"
 )
-
-var errWork = errors.New("the work failed")
 
 func TestDoHoldsTheLockWhileTheFunctionRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -3,20 +3,16 @@ package distlock_test
 import (
 	"context"
 	"errors"
-	"math"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 )
-
-var forever = distlock.Config{MaxRetries: distlock.RetryForever}
 
 // waiters are callers that wait for "k", and their results.
 type waiters struct {
@@ -72,7 +68,7 @@ func TestWaitersOfAProcessAreServedInFIFOOrder(t *testing.T) {
 	})
 }
 
-func TestOnlyTheLeaderOfAQueueSendsRequests(t *testing.T) {
+func TestOnlyTheHeadOfAQueueSendsRequests(t *testing.T) {
 	attempts := func(waiters int) int {
 		n := 0
 		synctest.Test(t, func(t *testing.T) {
@@ -92,93 +88,13 @@ func TestOnlyTheLeaderOfAQueueSendsRequests(t *testing.T) {
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 				var failed *distlock.AcquisitionError
 				require.ErrorAs(t, err, &failed)
-				require.Greater(t, failed.Attempts, 10, "the attempts of the leader count for all")
+				require.Greater(t, failed.Attempts, 10, "the attempts of the head count for all")
 				require.Len(t, failed.Votes, 1)
 			}
 		})
 		return n
 	}
 	require.InDelta(t, attempts(1), attempts(1000), 10)
-}
-
-func TestManyCallersWithFewRetriesShareTheAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 3})
-		store.lockAsOther("k", time.Minute)
-		c := newWaiters(t, l)
-		for i := range 200 {
-			c.join(background, i, 0)
-		}
-		c.done.Wait()
-		require.Len(t, c.errs, 200)
-		for _, err := range c.errs {
-			var failed *distlock.AcquisitionError
-			require.ErrorAs(t, err, &failed)
-			require.ErrorIs(t, err, distlock.ErrHeld)
-			require.GreaterOrEqual(t, failed.Attempts, 1)
-		}
-		require.Less(t, len(store.requests("acquire")), 40)
-	})
-}
-
-func TestACallerBehindOthersWaitsAsLongAsItsAttemptsWouldTake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 3, RetryDelay: 100 * time.Millisecond, MaxRetryDelay: time.Second})
-		store.lockAsOther("k", time.Hour)
-		var all sync.WaitGroup
-		for range 10 {
-			time.Sleep(30 * time.Millisecond)
-			all.Go(func() {
-				called := time.Now()
-				_, err := l.Acquire(background, "k")
-				var failed *distlock.AcquisitionError
-				if !errors.As(err, &failed) || failed.Attempts < 1 {
-					t.Errorf("%v", err)
-				}
-				if waited := time.Since(called); waited < 350*time.Millisecond { // half of 100, 200 and 400
-					t.Errorf("gave up after %v", waited)
-				}
-			})
-		}
-		all.Wait()
-	})
-}
-
-func TestALongMaxRetryDelayDoesNotOverflow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 100, MaxRetryDelay: math.MaxInt64})
-		store.lockAsOther("k", time.Hour)
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served)
-	})
-}
-
-func TestACallerBehindOthersAllowsForTheTimeOfTheAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 3, RetryDelay: 10 * time.Millisecond})
-		store.setDelay("acquire", 100*time.Millisecond)
-		store.lockAsOther("k", 350*time.Millisecond) // until the fourth attempt
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served)
-	})
-}
-
-func TestACallerDoesNotGiveUpDuringTheFirstAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Millisecond})
-		store.setDelay("acquire", 2*time.Second) // as if it had to connect first
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served)
-	})
 }
 
 func TestANewCallerEndsALongBackoff(t *testing.T) {
@@ -248,53 +164,7 @@ func TestAWaiterGetsTheLockWhenALeaseOfItsProcessExpires(t *testing.T) {
 	}
 }
 
-func TestALockIsHandedOverAtMostEightTimesInARow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		for i := range 20 {
-			c.join(background, i, time.Millisecond)
-		}
-		start := time.Now()
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Len(t, c.served, 20)
-		require.Len(t, store.requests("release"), 3, "after each eight hand-overs, and at the end")
-		require.Equal(t, 20*time.Millisecond, time.Since(start), "without a pause")
-	})
-}
-
-func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
-		require.NoError(t, acquire(t, l).Release(background)) // begins a streak, so the next release may pause
-		late := acquire(t, l)
-		time.Sleep(1100 * time.Millisecond)
-		require.ErrorIs(t, late.Release(background), distlock.ErrLost)
-		released := time.Now()
-		require.NoError(t, acquire(t, l).Release(background))
-		require.Zero(t, time.Since(released))
-	})
-}
-
-func TestTryAcquireJoinsNoQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		store.lockAsOther("k", 10*time.Second)
-		ctx, cancel := context.WithCancel(background)
-		c := newWaiters(t, l)
-		c.join(ctx, 0, 0)
-		start := time.Now()
-		_, err := l.TryAcquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		require.Zero(t, time.Since(start))
-		cancel()
-		c.done.Wait()
-	})
-}
-
-func TestTheNextWaiterLeadsWhenTheLeaderLeaves(t *testing.T) {
+func TestTheNextWaiterTakesOverWhenTheHeadLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("k", 5*time.Second)
@@ -314,22 +184,6 @@ func TestTheNextWaiterLeadsWhenTheLeaderLeaves(t *testing.T) {
 		c.done.Wait()
 		require.Equal(t, []int{1}, c.served)
 		require.Zero(t, distlock.Waiting(l))
-	})
-}
-
-func TestAWaiterStaysFirstAfterAFailedHandOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		store.setVerdict("handover", distlock.Unanswered)
-		require.ErrorIs(t, h.Release(background), distlock.ErrUnavailable)
-		store.setVerdict("handover", distlock.Agreed)
-		store.deleteKey("k") // as the clean-up does
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served)
 	})
 }
 
@@ -355,199 +209,6 @@ func TestAPermanentErrorEndsAllWaits(t *testing.T) {
 	})
 }
 
-func TestALockHandedToACancelledWaiterGoesToTheNext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		h := acquire(t, l)
-		ctx, cancel := context.WithCancel(background)
-		c := newWaiters(t, l)
-		c.join(ctx, 0, 0)
-		c.join(background, 1, 0)
-		store.setDelay("handover", 50*time.Millisecond)
-		go func() {
-			time.Sleep(20 * time.Millisecond)
-			cancel()
-		}()
-		start := time.Now()
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.ErrorIs(t, c.errs[0], context.Canceled)
-		require.Equal(t, []int{1}, c.served)
-		require.Equal(t, 50*time.Millisecond, time.Since(start), "the next one does not wait for its backoff")
-		require.Empty(t, store.owner("k"))
-	})
-}
-
-func TestAHandOverUsesTheOptionsOfTheWaiter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		h := acquire(t, l)
-		got := make(chan *distlock.Handle)
-		go func() {
-			next, err := l.Acquire(background, "k", distlock.WithTTL(3*time.Second), distlock.WithAutoExtend())
-			if err != nil {
-				t.Error(err)
-			}
-			got <- next
-		}()
-		synctest.Wait()
-		before := time.Now()
-		require.NoError(t, h.Release(background))
-		next := <-got
-		require.Greater(t, next.FencingToken(), h.FencingToken())
-		require.Equal(t, 3*time.Second, store.requests("handover")[0].req.Successor.TTL)
-		require.WithinDuration(t, before.Add(3*time.Second-32*time.Millisecond), next.ValidUntil(), time.Millisecond)
-		time.Sleep(10 * time.Second)
-		require.True(t, next.IsHeld(), "it is extended")
-		require.NoError(t, next.Release(background))
-	})
-}
-
-func TestALateHandOverIsReleasedAndRetried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: time.Second, NodeTimeout: 900 * time.Millisecond, MaxRetries: distlock.RetryForever})
-		h := acquire(t, l, distlock.WithTTL(time.Minute))
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		store.setDelay("handover", 995*time.Millisecond)
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Equal(t, []int{0}, c.served)
-		require.Len(t, store.requests("acquire"), 3, "one more after the late hand-over")
-	})
-}
-
-func TestANotificationEndsTheBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour})
-		store.lockAsOther("k", 24*time.Hour)
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		store.deleteKey("k")
-		start := time.Now()
-		time.Sleep(time.Minute)
-		require.True(t, store.notifyRelease())
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served)
-		require.Equal(t, time.Minute, time.Since(start))
-		require.False(t, store.notifyRelease(), "the subscription has ended")
-	})
-}
-
-func TestNoWakeupsDisablesNotifications(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 2, NoWakeups: true})
-		h := acquire(t, l)
-		_, err := l.Acquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		require.NoError(t, h.Release(background))
-		require.Empty(t, store.requests("await"))
-		require.False(t, store.requests("release")[0].req.Wake)
-	})
-}
-
-func TestCloseEndsAllWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		store.lockAsOther("k", time.Minute)
-		c := newWaiters(t, l)
-		for i := range 10 {
-			c.join(background, i, 0)
-		}
-		require.NoError(t, l.Close())
-		c.done.Wait()
-		for _, err := range c.errs {
-			require.ErrorIs(t, err, distlock.ErrClosed)
-			require.ErrorIs(t, err, distlock.ErrHeld)
-		}
-		require.Len(t, c.errs, 10)
-		require.Zero(t, distlock.Waiting(l))
-	})
-}
-
-// TestCallersThatKeepComingDoNotProlongEachOthersWait has an outage in which each attempt takes 250 ms.
-func TestCallersThatKeepComingDoNotProlongEachOthersWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		store.setVerdict("acquire", distlock.Unanswered)
-		store.setDelay("acquire", 250*time.Millisecond)
-		var callers sync.WaitGroup
-		for range 200 {
-			callers.Go(func() {
-				called := time.Now()
-				_, err := l.Acquire(background, "k")
-				assert.ErrorIs(t, err, distlock.ErrUnavailable)
-				assert.Less(t, time.Since(called), 5*time.Second) // 1.7 s behind others, and as much in front
-			})
-			time.Sleep(50 * time.Millisecond)
-		}
-		callers.Wait()
-	})
-}
-
-// TestALongListOfRetriesEnds has two callers, because the one in front makes attempts for the other, too.
-func TestALongListOfRetriesEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 1500, RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 10 * time.Millisecond})
-		store.lockAsOther("k", time.Hour)
-		c := newWaiters(t, l)
-		began := time.Now()
-		c.join(background, 0, 0)
-		c.join(background, 1, 0)
-		c.done.Wait()
-		require.ErrorIs(t, c.errs[0], distlock.ErrHeld)
-		require.ErrorIs(t, c.errs[1], distlock.ErrHeld)
-		require.Less(t, time.Since(began), 30*time.Second)
-	})
-}
-
-// TestCallersGiveUpWhileTheLockChangesHands has more callers than the lock can serve.
-func TestCallersGiveUpWhileTheLockChangesHands(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		store.lockAsOther("k", 50*time.Millisecond)
-		var callers sync.WaitGroup
-		served := 0
-		for range 2000 {
-			callers.Go(func() {
-				called := time.Now()
-				err := l.Do(background, "k", func(context.Context) error {
-					served++
-					time.Sleep(10 * time.Millisecond)
-					return nil
-				})
-				if err != nil {
-					assert.ErrorIs(t, err, distlock.ErrHeld)
-				}
-				assert.Less(t, time.Since(called), 2*time.Second)
-			})
-			time.Sleep(5 * time.Millisecond)
-		}
-		callers.Wait()
-		require.Greater(t, served, 500)
-	})
-}
-
-// TestLostRacesDoNotEndAWaitEarly notifies a caller of releases after which another process gets the lock.
-func TestLostRacesDoNotEndAWaitEarly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		store.lockAsOther("k", time.Hour)
-		began, c := time.Now(), newWaiters(t, l)
-		c.join(background, 0, 0)
-		for range 5 {
-			time.Sleep(5 * time.Millisecond)
-			store.notifyRelease()
-			synctest.Wait()
-		}
-		c.done.Wait()
-		require.ErrorIs(t, c.errs[0], distlock.ErrHeld)
-		require.GreaterOrEqual(t, time.Since(began), 350*time.Millisecond, "half of 100, 200 and 400 ms")
-		require.LessOrEqual(t, time.Since(began), 700*time.Millisecond)
-	})
-}
-
 // TestASuccessWhosePeriodIsOverEndsNoWait has a caller that joins while another one has the lock after the period.
 func TestASuccessWhosePeriodIsOverEndsNoWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -565,98 +226,6 @@ func TestASuccessWhosePeriodIsOverEndsNoWait(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.NotErrorIs(t, err, distlock.ErrCompleted)
 		c.done.Wait()
-	})
-}
-
-// TestACallerBehindAPatientOneGetsItsOwnAttempts has a long outage that ends soon after the call.
-func TestACallerBehindAPatientOneGetsItsOwnAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		store.setVerdict("acquire", distlock.Unanswered)
-		store.setDelay("acquire", time.Millisecond)
-		patient := make(chan error, 1)
-		go func() {
-			h, err := l.WaitForLock(background, "k", time.Hour)
-			if err == nil {
-				err = h.Release(background)
-			}
-			patient <- err
-		}()
-		time.Sleep(20 * time.Second)
-		time.AfterFunc(150*time.Millisecond, func() { store.setVerdict("acquire", distlock.Agreed) })
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		require.NoError(t, h.Release(background))
-		require.NoError(t, <-patient)
-	})
-}
-
-func TestACallerBehindOthersAllowsForTheTimeOfHandOvers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Millisecond})
-		store.setDelay("acquire", 100*time.Millisecond)
-		store.setDelay("handover", 100*time.Millisecond)
-		c := newWaiters(t, l)
-		for i := range 3 {
-			c.join(background, i, 0)
-		}
-		c.done.Wait()
-		require.Equal(t, []int{0, 1, 2}, c.served)
-	})
-}
-
-// TestQuickHandOversDoNotShortenTheWaitInAnOutage has callers that get the lock one after the other. When it is the turn
-// of the last one, an outage begins.
-func TestQuickHandOversDoNotShortenTheWaitInAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		outage := func(verdict distlock.Verdict, delay time.Duration) {
-			for _, op := range []string{"acquire", "handover", "release"} {
-				store.setVerdict(op, verdict)
-				store.setDelay(op, delay)
-			}
-		}
-		var callers sync.WaitGroup
-		for i := range 12 {
-			callers.Go(func() {
-				h, err := l.Acquire(background, "k")
-				if !assert.NoError(t, err, "caller %d", i) {
-					return
-				}
-				time.Sleep(time.Millisecond)
-				if i == 6 {
-					outage(distlock.Unanswered, 200*time.Millisecond)
-					time.AfterFunc(time.Second, func() {
-						outage(distlock.Agreed, 0)
-						store.deleteKey("k")
-					})
-				}
-				_ = h.Release(background) // unanswered in the outage
-			})
-			synctest.Wait()
-		}
-		callers.Wait()
-	})
-}
-
-// TestAFailedHandOverAfterLostRacesIsRetried has a caller that has used up its retries early.
-func TestAFailedHandOverAfterLostRacesIsRetried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := failsHandOver{newFakeStore()}
-		l, err := distlock.New(store, distlock.Config{})
-		require.NoError(t, err)
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		c.join(background, 0, 0)
-		for range 5 {
-			time.Sleep(5 * time.Millisecond)
-			store.notifyRelease()
-			synctest.Wait()
-		}
-		time.Sleep(400 * time.Millisecond)
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Equal(t, []int{0}, c.served)
 	})
 }
 
@@ -682,4 +251,95 @@ func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
 		require.LessOrEqual(t, len(store.requests("acquire")), 50*10, "to wake all would take 1,275")
 		require.Empty(t, store.requests("handover"))
 	})
+}
+
+func TestALongerTimeoutBecomesTheHeadWithoutChangingTheOrderOfTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, longBackoff)
+		store.setVerdict("acquire", distlock.Unanswered)
+		var mu sync.Mutex
+		var served []int
+		var all sync.WaitGroup
+		for i := range 5 {
+			ttl := 100 * time.Millisecond
+			if i == 4 {
+				ttl = time.Minute
+			}
+			all.Go(func() {
+				h, err := l.Acquire(background, "k", distlock.WithTTL(ttl))
+				require.NoError(t, err)
+				mu.Lock()
+				served = append(served, i)
+				mu.Unlock()
+				require.NoError(t, h.Release(background))
+			})
+			synctest.Wait()
+		}
+		time.Sleep(60 * time.Millisecond) // the first attempt has failed, and the last caller is the head
+		require.Len(t, store.requests("acquire"), 2)
+		store.setVerdict("acquire", distlock.Agreed)
+		all.Wait()
+		require.Equal(t, []int{4, 0, 1, 2, 3}, served)
+	})
+}
+
+func TestACallerBehindAShortTTLInBackoffTriesAtOnce(t *testing.T) {
+	for name, retries := range map[string]int{"counted": 3, "uncounted": distlock.RetryForever} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				inLongBackoff := make(chan struct{})
+				signal := sync.OnceFunc(func() { close(inLongBackoff) })
+				trace := &distlock.Trace{Waiting: func(e distlock.Event) {
+					if e.Delay > time.Minute {
+						signal()
+					}
+				}}
+				l, store := newLocker(t, distlock.Config{MaxRetries: retries, MaxRetryDelay: time.Hour, Trace: trace})
+				store.setDelay("acquire", 110*time.Millisecond)
+				store.setDelay("handover", 110*time.Millisecond)
+				ctx, cancel := context.WithCancel(background)
+				var shortTTL sync.WaitGroup
+				shortTTL.Go(func() {
+					_, err := l.WaitForLock(ctx, "k", time.Hour, distlock.WithTTL(100*time.Millisecond))
+					require.ErrorIs(t, err, context.Canceled)
+				})
+				<-inLongBackoff
+				synctest.Wait()
+				called := time.Now()
+				h, err := l.Acquire(background, "k")
+				require.NoError(t, err)
+				require.Equal(t, 110*time.Millisecond, time.Since(called))
+				cancel()
+				shortTTL.Wait()
+				require.NoError(t, h.Release(background))
+			})
+		})
+	}
+}
+
+// The nodes take 110 ms to answer. That is too long for a lease of 100 ms, but not for the other waiters.
+func TestAShortTTLDoesNotBlockTheWaitersBehind(t *testing.T) {
+	for name, retries := range map[string]int{"counted": 3, "uncounted": distlock.RetryForever} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, store := newLocker(t, distlock.Config{MaxRetries: retries})
+				store.setDelay("acquire", 110*time.Millisecond)
+				store.setDelay("handover", 110*time.Millisecond)
+				var shortTTL sync.WaitGroup
+				shortTTL.Go(func() {
+					_, err := l.WaitForLock(background, "k", 10*time.Second, distlock.WithTTL(100*time.Millisecond))
+					require.ErrorIs(t, err, distlock.ErrUnavailable)
+				})
+				time.Sleep(time.Millisecond)
+				for range 5 {
+					called := time.Now()
+					h, err := l.Acquire(background, "k")
+					require.NoError(t, err)
+					require.Less(t, time.Since(called), time.Second)
+					require.NoError(t, h.Release(background))
+				}
+				shortTTL.Wait()
+			})
+		})
+	}
 }

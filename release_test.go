@@ -148,3 +148,50 @@ func TestCompletingALostLeaseIsAnErrorOfComplete(t *testing.T) {
 		require.NoError(t, h.Release(background))
 	})
 }
+
+func TestASlowReleaseIgnoresTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{})
+		h := acquire(t, l)
+		store.setDelay("release", 50*time.Millisecond)
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		require.NoError(t, h.Release(ctx))
+		require.Empty(t, store.owner("k"))
+	})
+}
+
+// extendIgnoresContext is a Store whose Extend ignores the end of its context.
+type extendIgnoresContext struct{ *fakeStore }
+
+func (u extendIgnoresContext) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+	return u.fakeStore.Extend(context.WithoutCancel(ctx), req)
+}
+
+func TestReleaseWaitsForAnExtensionInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		l, err := distlock.New(extendIgnoresContext{store}, distlock.Config{})
+		require.NoError(t, err)
+		h := acquire(t, l)
+		store.setDelay("extend", 150*time.Millisecond)
+		extended := make(chan error)
+		start := time.Now()
+		go func() { extended <- h.Extend(context.Background(), 0) }()
+		synctest.Wait()
+		require.NoError(t, h.Release(context.Background()))
+		require.ErrorIs(t, <-extended, distlock.ErrReleased)
+		require.Equal(t, start.Add(150*time.Millisecond), store.requests("release")[0].at)
+	})
+}
+
+func TestAReleaseNamesTheLongestTTLSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
+		h := acquire(t, l)
+		store.setVerdict("extend", distlock.Unanswered) // it may still arrive
+		require.ErrorIs(t, h.Extend(context.Background(), 10*time.Minute), distlock.ErrUnavailable)
+		require.NoError(t, h.Release(context.Background()))
+		require.GreaterOrEqual(t, store.requests("release")[0].req.TTL, 10*time.Minute)
+	})
+}

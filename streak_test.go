@@ -59,23 +59,6 @@ func TestManyCallersDoNotShortenThePause(t *testing.T) {
 	})
 }
 
-func TestACallerDoesNotGiveUpDuringAHandOverThatIsTheFirstAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{RetryDelay: time.Millisecond, MaxRetries: 1})
-		store.woken = true
-		holdRepeatedly(t, l, 16, 0)
-		c := newWaiters(t, l)
-		c.join(background, 0, 0) // pauses
-		c.join(background, 1, 0)
-		h, err := l.TryAcquire(background, "k")
-		require.NoError(t, err)
-		store.setDelay("handover", 100*time.Millisecond)
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Equal(t, []int{0, 1}, c.served, "%v", c.errs)
-	})
-}
-
 func TestAProcessDoesNotPauseIfNoOtherWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLocker(t, forever)
@@ -118,5 +101,38 @@ func TestTheNumberOfStreaksIsBounded(t *testing.T) {
 			require.NoError(t, h.Release(background))
 		}
 		require.LessOrEqual(t, distlock.Streaks(l), 1024)
+	})
+}
+
+func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
+		require.NoError(t, acquire(t, l).Release(background)) // begins a streak, so the next release may pause
+		late := acquire(t, l)
+		time.Sleep(1100 * time.Millisecond)
+		require.ErrorIs(t, late.Release(background), distlock.ErrLost)
+		released := time.Now()
+		require.NoError(t, acquire(t, l).Release(background))
+		require.Zero(t, time.Since(released))
+	})
+}
+
+func TestAPauseForOtherProcessesIsShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		store.woken = true
+		l, err := distlock.New(store, longBackoff)
+		require.NoError(t, err)
+		h := acquire(t, l)
+		c := newWaiters(t, l)
+		const callers, hold = 20, 10 * time.Millisecond // the second release without a hand-over pauses
+		for i := range callers {
+			c.join(background, i, hold)
+		}
+		began := time.Now()
+		require.NoError(t, h.Release(background))
+		c.done.Wait()
+		require.Greater(t, time.Since(began), callers*hold, "the process did not pause")
+		require.Less(t, time.Since(began), soon)
 	})
 }

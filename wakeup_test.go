@@ -2,6 +2,8 @@ package distlock_test
 
 import (
 	"context"
+	"runtime"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,12 +12,6 @@ import (
 
 	"github.com/lilith/distlock"
 )
-
-// longBackoff has a long backoff, so a waiter that gets the lock soon was woken.
-var longBackoff = distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 10 * time.Second, MaxRetryDelay: 10 * time.Second}
-
-// soon is the longest wait after a wake-up.
-const soon = time.Second
 
 // hookedStore is a fakeStore that calls during at the end of each Acquire.
 type hookedStore struct {
@@ -31,7 +27,7 @@ func (s *hookedStore) Acquire(ctx context.Context, req distlock.Request) distloc
 	return res
 }
 
-func TestALeaderThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
+func TestAHeadThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := distlock.New(store, longBackoff)
@@ -94,53 +90,7 @@ func TestAReleaseDuringAnAttemptIsNotMissed(t *testing.T) {
 	})
 }
 
-// failsHandOver is a fakeStore whose HandOver releases the lock and does not acquire it.
-type failsHandOver struct{ *fakeStore }
-
-func (s failsHandOver) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
-	res := s.Release(ctx, req)
-	granted(failed(*req.Successor, distlock.Unanswered, nil))
-	return res
-}
-
-func TestAFailedHandOverIsRetriedAtOnceAndDoesNotCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cfg := distlock.Config{MaxRetries: 1, TTL: 24 * time.Hour, RetryDelay: 10 * time.Hour, MaxRetryDelay: 10 * time.Hour}
-		l, err := distlock.New(failsHandOver{newFakeStore()}, cfg)
-		require.NoError(t, err)
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		c.join(background, 1, 0)
-		time.Sleep(cfg.RetryDelay/2 + time.Millisecond) // the shortest wait is over, and the next attempt is not due
-		freed := time.Now()
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Equal(t, []int{1}, c.served)
-		require.Less(t, time.Since(freed), soon)
-	})
-}
-
-func TestAPauseForOtherProcessesIsShort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		store.woken = true
-		l, err := distlock.New(store, longBackoff)
-		require.NoError(t, err)
-		h := acquire(t, l)
-		c := newWaiters(t, l)
-		const callers, hold = 20, 10 * time.Millisecond // the second release without a hand-over pauses
-		for i := range callers {
-			c.join(background, i, hold)
-		}
-		began := time.Now()
-		require.NoError(t, h.Release(background))
-		c.done.Wait()
-		require.Greater(t, time.Since(began), callers*hold, "the process did not pause")
-		require.Less(t, time.Since(began), soon)
-	})
-}
-
-func TestATryThatReleasesItsGrantWakesTheLeader(t *testing.T) {
+func TestATryThatReleasesItsGrantWakesTheHead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := distlock.New(store, longBackoff)
@@ -162,8 +112,8 @@ func TestATryThatReleasesItsGrantWakesTheLeader(t *testing.T) {
 	})
 }
 
-// The next leader must subscribe again, because the nodes notify each subscription once.
-func TestTheNextLeaderSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
+// The next head must subscribe again, because the nodes notify each subscription once.
+func TestTheNextHeadSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := longBackoff
 		cfg.MaxRetries = 1
@@ -183,7 +133,7 @@ func TestTheNextLeaderSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
 	})
 }
 
-func TestTheNextLeaderTakesOverTheSubscription(t *testing.T) {
+func TestTheNextHeadTakesOverTheSubscription(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := distlock.New(store, longBackoff)
@@ -289,7 +239,7 @@ func TestANodeThatReportsAFreeLockEndsTheBackoff(t *testing.T) {
 	})
 }
 
-func TestANewCallerEndsTheLongBackoffOfTheLeader(t *testing.T) {
+func TestANewCallerEndsTheLongBackoffOfTheHead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, MaxRetryDelay: time.Hour, NoWakeups: true})
 		store.lockAsOther("k", 24*time.Hour)
@@ -302,5 +252,63 @@ func TestANewCallerEndsTheLongBackoffOfTheLeader(t *testing.T) {
 		c.done.Wait()
 		require.Equal(t, []int{1, 2}, c.served)
 		require.Less(t, time.Since(joined), soon)
+	})
+}
+
+// TestAWaiterThatJoinsDuringAReleaseGetsTheLock makes many releases and failed first attempts
+// at the same time. Virtual time advances only if all callers sleep, so any wait is a missed release.
+func TestAWaiterThatJoinsDuringAReleaseGetsTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
+		var all sync.WaitGroup
+		for range 8 {
+			all.Go(func() {
+				for range 2000 {
+					h, err := l.Acquire(background, "k")
+					if err == nil {
+						runtime.Gosched() // lets others join, also on one processor
+						err = h.Release(background)
+					}
+					if err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+		}
+		all.Wait()
+		require.Zero(t, time.Since(began), "a waiter slept while the lock was free")
+		require.Zero(t, distlock.Waiting(l))
+	})
+}
+
+func TestANotificationEndsTheBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour})
+		store.lockAsOther("k", 24*time.Hour)
+		c := newWaiters(t, l)
+		c.join(background, 0, 0)
+		c.join(background, 1, 0)
+		store.deleteKey("k")
+		start := time.Now()
+		time.Sleep(time.Minute)
+		require.True(t, store.notifyRelease())
+		c.done.Wait()
+		require.Equal(t, []int{0, 1}, c.served)
+		require.Equal(t, time.Minute, time.Since(start))
+		require.False(t, store.notifyRelease(), "the subscription has ended")
+	})
+}
+
+func TestNoWakeupsDisablesNotifications(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{MaxRetries: 2, NoWakeups: true})
+		h := acquire(t, l)
+		_, err := l.Acquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.NoError(t, h.Release(background))
+		require.Empty(t, store.requests("await"))
+		require.False(t, store.requests("release")[0].req.Wake)
 	})
 }

@@ -111,7 +111,7 @@ var inLocker = []Mutant{
 	{
 		Name: "subscription-outlives-the-queue", Breaks: "I11",
 		File: "queue.go", Old: "\t\tunsubscribe = q.unsubscribe\n", New: "",
-		Test: ". TestTheNextLeaderTakesOverTheSubscription",
+		Test: ". TestTheNextHeadTakesOverTheSubscription",
 	},
 	{
 		Name: "release-wakes-no-caller", Breaks: "I9",

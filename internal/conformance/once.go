@@ -1,4 +1,4 @@
-package distlock_test
+package conformance
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func waitingCallersReturnAfterASuccess(t *testing.T, f fixture) {
 			})
 		}
 		require.Eventually(t, func() bool {
-			return distlock.Waiting(runner)+distlock.Waiting(same)+distlock.Waiting(other) == 4
+			return f.waiting(runner)+f.waiting(same)+f.waiting(other) == 4
 		}, 10*time.Second, time.Millisecond)
 		if !cfg.NoWakeups {
 			for _, c := range f.clients {
@@ -184,7 +184,7 @@ func aRunLongerThanItsPeriod(t *testing.T, f fixture) {
 			require.False(t, ran)
 		})
 	}
-	require.Eventually(t, func() bool { return distlock.Waiting(a) == 1 && distlock.Waiting(b) == 2 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return f.waiting(a) == 1 && f.waiting(b) == 2 }, 10*time.Second, time.Millisecond)
 	time.Sleep(10 * time.Millisecond) // a success within a millisecond of the call may be taken for an earlier one
 	close(finish)
 	calls.Wait()

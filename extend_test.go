@@ -2,6 +2,7 @@ package distlock_test
 
 import (
 	"context"
+	"errors"
 	"math"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,106 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
 )
+
+// suspendsInExtend is a Store that is suspended during Extend.
+type suspendsInExtend struct {
+	*fakeStore
+	suspend time.Duration
+}
+
+func (d suspendsInExtend) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+	res := d.fakeStore.Extend(ctx, req)
+	clock.SimulateSuspend(d.suspend)
+	return res
+}
+
+func TestAnExtensionAnsweredAfterTheOldEndIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := distlock.New(suspendsInExtend{newFakeStore(), time.Minute}, distlock.Config{TTL: 30 * time.Second})
+		require.NoError(t, err)
+		h := acquire(t, l)
+		require.ErrorIs(t, h.Extend(context.Background(), time.Hour), distlock.ErrLost)
+		requireOver(t, h, distlock.ErrLost)
+	})
+}
+
+func TestExtendNeverShortensTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
+		h := acquire(t, l)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, h.Extend(context.Background(), 0))
+		require.WithinDuration(t, time.Now().Add(9898*time.Millisecond), h.ValidUntil(), time.Millisecond)
+		until := h.ValidUntil()
+		require.NoError(t, h.Extend(context.Background(), time.Second))
+		require.WithinDuration(t, until, h.ValidUntil(), time.Microsecond)
+		require.NoError(t, h.Extend(context.Background(), time.Minute))
+		require.Greater(t, time.Until(h.ValidUntil()), 59*time.Second)
+		require.Equal(t, 3, h.Info().Extensions)
+		require.Equal(t, 10*time.Second, h.Info().TTL)
+		require.NoError(t, h.Release(context.Background()))
+		require.Empty(t, store.owner("k"))
+	})
+}
+
+func TestAnExtensionCountsFromItsSending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
+		h := acquire(t, l)
+		store.setDelay("extend", 150*time.Millisecond)
+		sent := time.Now()
+		require.NoError(t, h.Extend(context.Background(), 20*time.Second))
+		require.WithinDuration(t, sent.Add(19798*time.Millisecond), h.ValidUntil(), time.Millisecond)
+		time.Sleep(time.Until(sent.Add(19799 * time.Millisecond)))
+		require.False(t, h.IsHeld())
+	})
+}
+
+func TestAnExtensionRefusedByAMajorityIsALoss(t *testing.T) {
+	for _, taken := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l, store := newLocker(t, distlock.Config{})
+			h := acquire(t, l)
+			if taken {
+				store.lockAsOther("k", time.Hour)
+			} else {
+				store.deleteKey("k")
+			}
+			err := h.Extend(context.Background(), 0)
+			require.ErrorIs(t, err, distlock.ErrLost)
+			var invalid *distlock.InvalidLockError
+			require.ErrorAs(t, err, &invalid)
+			require.Equal(t, "extend", invalid.Op)
+			requireOver(t, h, distlock.ErrLost)
+			require.ErrorIs(t, h.Release(context.Background()), distlock.ErrLost)
+		})
+	}
+}
+
+func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
+		h := acquire(t, l)
+		until := h.ValidUntil()
+		store.setVerdict("extend", distlock.Unanswered)
+		err := h.Extend(context.Background(), time.Minute)
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.ErrorContains(t, err, "memory: unreachable")
+		var invalid *distlock.InvalidLockError
+		require.False(t, errors.As(err, &invalid))
+		require.True(t, h.IsHeld())
+		require.WithinDuration(t, until, h.ValidUntil(), time.Microsecond)
+
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
+		defer cancel()
+		err = h.Extend(ctx, 0)
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.ErrorIs(t, err, context.DeadlineExceeded, "of the caller")
+		store.setVerdict("extend", distlock.Agreed)
+		require.NoError(t, h.Extend(context.Background(), 0))
+		require.NoError(t, h.Release(context.Background()))
+	})
+}
 
 func TestARenewedLeaseIsHeldUntilItsRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

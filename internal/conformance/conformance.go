@@ -1,0 +1,74 @@
+// Package conformance is the table of what every Locker does, whatever its Store: memory, single,
+// and redlock on three and five nodes, each on miniredis and on real servers. TestConformance in the
+// root package runs it.
+package conformance
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+)
+
+// cases is the table. Each case begins with empty nodes.
+var cases = []struct {
+	name string
+	run  func(t *testing.T, f fixture)
+}{
+	{"acquire, hold, release", acquireHoldRelease},
+	{"a second owner is refused, and the first keeps the lock", secondOwner},
+	{"extend lengthens on every node", extendLengthens},
+	{"an expired lease is lost, and another owner gets the lock", expiredLease},
+	{"a lease whose keys are deleted is lost", deletedKeys},
+	{"a waiter gets the lock when it is released", waiterGetsIt},
+	{"waiters of a process get the lock in FIFO order", fifoInAProcess},
+	{"a release notifies another process", notifiesAnotherProcess},
+	{"every process is served", everyProcessIsServed},
+	{"a cancelled waiter leaves the queue", cancelledWaiter},
+	{"a waiter cancelled during a release keeps no key", cancelledDuringRelease},
+	{"attempts are counted, and concurrent callers wait as long", attemptsAreCounted},
+	{"a key of another type is rejected at once", wrongType},
+	{"Inspect returns the owner", inspectOwner},
+	{"a key with an empty value is held", emptyValue},
+	{"keys with braces and special bytes", specialKeys},
+	{"no key is left without an expiry", everyKeyExpires},
+	{"tokens rise and holders never overlap", tokensRise},
+	{"Do renews beyond the TTL", doRenews},
+	{"a plain SET NX excludes and is excluded", plainSetNX},
+	{"Once runs a job once in a period", onceRunsOnce},
+	{"Once runs it again after the period", onceAgainAfterThePeriod},
+	{"waiting callers of Once return after a success", waitingCallersReturnAfterASuccess},
+	{"a failed run of Once is replaced", aFailedRunIsReplaced},
+	{"a run of Once that lost its lease is replaced", aRunThatLostItsLeaseIsReplaced},
+	{"a run of Once longer than its period counts for waiting callers", aRunLongerThanItsPeriod},
+	{"Complete keeps the key for the period", completeKeepsTheKey},
+	{"a success outlives the nodes that recorded it", aSuccessOutlivesItsNodes},
+	{"Lead has one leader at a time", oneLeaderAtATime},
+}
+
+// Run runs all cases on all kinds of Locker. waiting returns how many callers wait in a Locker and
+// have no request in flight, which only tests of the root package can see.
+func Run(t *testing.T, waiting func(*distlock.Locker) int) {
+	for name, open := range fixtures() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := open(t)
+			for _, c := range cases {
+				t.Run(c.name, func(t *testing.T) {
+					for _, client := range f.clients {
+						require.NoError(t, client.FlushAll(background).Err())
+					}
+					if f.server != nil {
+						f = inMemory()
+					}
+					f.waiting = waiting
+					c.run(t, f)
+				})
+			}
+		})
+	}
+}
+
+var background = context.Background()
