@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 	"github.com/lilith/distlock/internal/redistest"
 )
 
@@ -48,6 +49,6 @@ func TestAnInterruptBeforeTheFirstLockIsAnError(t *testing.T) {
 	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", t.TempDir(), binary, "chaos", "--seed", "1", "--duration", "10m")
 	require.Contains(t, s.line(), "starting")
 	s.signal(syscall.SIGINT)
-	_, stderr := s.endsWith(exitNoRun)
+	_, stderr := s.endsWith(chaoscmd.ExitNoRun)
 	require.Contains(t, stderr, "nothing was checked")
 }

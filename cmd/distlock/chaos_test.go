@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 	"github.com/lilith/distlock/internal/redistest"
 )
 
@@ -25,8 +26,8 @@ func chaosProcess(t *testing.T, args ...string) (code int, stdout, stderr, dir s
 	var out, err strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &err
 	if runErr := cmd.Run(); runErr != nil {
-		var exit *exec.ExitError
-		require.ErrorAs(t, runErr, &exit)
+		var exited *exec.ExitError
+		require.ErrorAs(t, runErr, &exited)
 	}
 	return cmd.ProcessState.ExitCode(), out.String(), err.String(), dir
 }
@@ -72,7 +73,7 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, _, stderr := inProcess(args("chaos", "--report", "", c.args)...)
-			require.Equal(t, exitNoRun, code, stderr)
+			require.Equal(t, chaoscmd.ExitNoRun, code, stderr)
 			require.Contains(t, stderr, c.want)
 			require.Contains(t, stderr, "distlock: ")
 		})
@@ -185,7 +186,7 @@ func TestChaosChecksTheReportFileBeforeTheRun(t *testing.T) {
 	for _, name := range []string{t.TempDir(), filepath.Join(t.TempDir(), "missing", "r.html")} {
 		began := time.Now()
 		code, stdout, stderr := inProcess("chaos", "--report", name, "--duration", "1h")
-		require.Equal(t, exitNoRun, code)
+		require.Equal(t, chaoscmd.ExitNoRun, code)
 		require.Contains(t, stderr, "--report")
 		require.Empty(t, stdout, "the run has not started")
 		require.Less(t, time.Since(began), testTimeout)

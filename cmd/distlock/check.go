@@ -10,6 +10,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
 func newCheck() *cli.Command {
@@ -33,33 +36,29 @@ Exit codes:
    64   usage: a flag is missing or wrong
    69   unavailable: no server answered`,
 		Flags: append(
-			lockFlags(),
+			connect.Flags(),
 			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "length of the longest lease"},
 			&cli.DurationFlag{Name: "restart-guard", HideDefault: true, Usage: "as for run (default: off)"},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,
-
-		DisableSliceFlagSeparator: true, // as in run
-		OnUsageError:              onUsageError,
-		HideHelpCommand:           true,
 	}
 }
 
 func check(ctx context.Context, cmd *cli.Command) error {
-	t, err := targetOf(cmd)
+	t, err := connect.Parse(cmd)
 	if err != nil {
 		return err
 	}
-	t.cfg.KeyPrefix, t.cfg.TTL, t.cfg.RestartGuard = t.key, cmd.Duration("ttl"), cmd.Duration("restart-guard")
-	conn, err := t.connect()
+	t.Config.KeyPrefix, t.Config.TTL, t.Config.RestartGuard = t.Key, cmd.Duration("ttl"), cmd.Duration("restart-guard")
+	conn, err := t.Open()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	findings, err := conn.Check(ctx)
 	if err != nil {
-		return lockError(err)
+		return exit.FromLock(err)
 	}
 	write := writeFindings
 	if cmd.Bool("json") {
@@ -69,7 +68,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	if len(findings) > 0 && findings[0].Severity == distlock.Unsafe { // the worst one is the first
-		return &exitError{code: exitFalse}
+		return &exit.Error{Code: exit.False}
 	}
 	return nil
 }
@@ -84,7 +83,7 @@ func writeFindings(w io.Writer, findings []distlock.Finding) error {
 		if f.Node != "" {
 			where = f.Node + ": "
 		}
-		if _, err := fmt.Fprintf(w, "%-8s%s%s\n        %s\n", f.Severity, where, flagNames.Replace(f.Problem), flagNames.Replace(f.Remedy)); err != nil {
+		if _, err := fmt.Fprintf(w, "%-8s%s%s\n        %s\n", f.Severity, where, output.FlagNames.Replace(f.Problem), output.FlagNames.Replace(f.Remedy)); err != nil {
 			return err
 		}
 	}
@@ -101,7 +100,7 @@ func writeFindingsJSON(w io.Writer, findings []distlock.Finding) error {
 	}
 	list := make([]finding, 0, len(findings))
 	for _, f := range findings {
-		list = append(list, finding{f.Severity, f.Node, flagNames.Replace(f.Problem), flagNames.Replace(f.Remedy)})
+		list = append(list, finding{f.Severity, f.Node, output.FlagNames.Replace(f.Problem), output.FlagNames.Replace(f.Remedy)})
 	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/internal/redistest"
 )
 
@@ -28,14 +29,14 @@ func TestCheckExitsWith1ForAnUnsafeServer(t *testing.T) {
 	server := redistest.Start(t, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
 	flags := []string{"check", "--node-timeout", "5s", "--node", "redis://" + server.Addr()}
 	code, stdout, stderr := inProcess(flags...)
-	require.Equal(t, exitFalse, code, stderr)
+	require.Equal(t, exit.False, code, stderr)
 	require.Empty(t, stderr)
 	require.Contains(t, stdout, "unsafe  "+server.Addr()+": maxmemory-policy is allkeys-lru")
 	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction\n")
 	require.Contains(t, stdout, "\n        set --restart-guard to", "a remedy names the flag")
 
 	code, stdout, _ = inProcess(append(flags, "--json", "--restart-guard", "30s")...)
-	require.Equal(t, exitFalse, code)
+	require.Equal(t, exit.False, code)
 	var findings []map[string]string
 	require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stdout)
 	require.Len(t, findings, 1)
@@ -52,7 +53,7 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Contains(t, stdout, "risky   "+server.Addr()+": appendonly is no")
 	server.Kill()
 	code, stdout, stderr := inProcess(flags...)
-	require.Equal(t, exitUnavailable, code)
+	require.Equal(t, exit.Unavailable, code)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, server.Addr())
 	require.Contains(t, stderr, "start it")

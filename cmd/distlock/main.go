@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -28,11 +29,14 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 )
 
 func main() {
-	runWatchdog()  // in the watchdog process it does not return
-	chaos.Worker() // in a client process of a chaos run it does not return
+	supervise.RunWatchdog() // in the watchdog process it does not return
+	chaos.Worker()          // in a client process of a chaos run it does not return
 	os.Exit(execute(os.Args, os.Stdout, os.Stderr))
 }
 
@@ -53,8 +57,8 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return 0
 	}
-	printMessage(stderr, err.Error())
-	return codeOf(err)
+	output.Message(stderr, err.Error())
+	return exit.Code(err)
 }
 
 // splitCommand splits args at the first "--". The flag parser must not see the arguments of the
@@ -68,6 +72,14 @@ func splitCommand(args []string) (own, command []string) {
 }
 
 func newRoot(command []string) *cli.Command {
+	subcommands := []*cli.Command{newRun(command), newStatus(), newCheck(), newRelease(), newDemo(), newChaos()}
+	for _, sub := range subcommands {
+		sub.HideHelpCommand = true
+		sub.DisableSliceFlagSeparator = true // the parser would split a password with a comma in it
+		if sub.OnUsageError == nil {
+			sub.OnUsageError = onUsageError
+		}
+	}
 	return &cli.Command{
 		Name:  "distlock",
 		Usage: "run a command on one machine at a time, by a lock on Redis",
@@ -78,7 +90,7 @@ func newRoot(command []string) *cli.Command {
 			"distlock demo\n" +
 			"distlock chaos [options]",
 		Version:         version(),
-		Commands:        []*cli.Command{newRun(command), newStatus(), newCheck(), newRelease(), newDemo(), newChaos()},
+		Commands:        subcommands,
 		Action:          noCommand,
 		OnUsageError:    onUsageError,
 		ExitErrHandler:  func(context.Context, *cli.Command, error) {}, // execute exits
@@ -96,19 +108,19 @@ func unknownCommand(root *cli.Command, args []string) error {
 	if similar := cli.SuggestCommand(root.Commands, args[1]); root.Command(similar) != nil {
 		text += fmt.Sprintf("; did you mean %q?", similar)
 	}
-	return usageError("%s; see distlock --help", text)
+	return exit.Usagef("%s; see distlock --help", text)
 }
 
 // noCommand runs if the arguments name no command of distlock.
 func noCommand(_ context.Context, cmd *cli.Command) error {
 	if cmd.Args().Present() { // not repeated: it may be a URL with a password
-		return usageError("the first argument must name a command of distlock, such as run; see distlock --help")
+		return exit.Usagef("the first argument must name a command of distlock, such as run; see distlock --help")
 	}
 	cmd.Writer = cmd.ErrWriter
 	if err := cli.ShowRootCommandHelp(cmd); err != nil {
 		return err
 	}
-	return usageError("the command is missing: name a command of distlock, such as run")
+	return exit.Usagef("the command is missing: name a command of distlock, such as run")
 }
 
 // version returns the version of the module, or the revision if the build has no version.
@@ -126,4 +138,23 @@ func version() string {
 		}
 	}
 	return "(devel)"
+}
+
+// invalidValue matches the flag parser's error for an invalid value. The value may be a URL with a
+// password, so it is not repeated.
+var invalidValue = regexp.MustCompile(`(?s)^invalid value .* for flag -([\w-]+): .*$`)
+
+// onUsageError converts an error of the flag parser.
+func onUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error {
+	replacement := "the value of --$1 cannot be read"
+	switch text := err.Error(); {
+	case strings.HasSuffix(text, "can't duplicate this flag"):
+		replacement = "--$1 is given twice: it takes one value"
+	case strings.Contains(text, "duration"):
+		replacement += " (a duration is written as 30s or 500ms)"
+	}
+	text := invalidValue.ReplaceAllString(err.Error(), replacement)
+	// The parser writes "-ttl" instead of "--ttl".
+	text = strings.Replace(text, "not defined: -", "not defined: --", 1)
+	return exit.Usagef("%s; see %s --help", text, cmd.FullName())
 }

@@ -9,7 +9,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +16,9 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 // testTimeout bounds each wait. It is long, because only a failing test reaches it.
@@ -41,7 +43,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "building distlock:", err)
 		os.Exit(1)
 	}
-	_ = os.Unsetenv(nodesEnv)
+	_ = os.Unsetenv(connect.NodesEnv)
 	if signal.Ignored(syscall.SIGHUP) { // as under nohup; the programs under test must not inherit that
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
@@ -130,10 +132,10 @@ func TestHelpAndVersion(t *testing.T) {
 func TestHelpOfRunListsEveryExitCode(t *testing.T) {
 	code, stdout, stderr := inProcess("run", "--help")
 	require.Zero(t, code, stderr)
-	for _, code := range []int{exitUsage, exitUnavailable, exitInternal, exitHeld, exitLost, exitCannotRun, exitNotFound} {
+	for _, code := range []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost, exit.CannotRun, exit.NotFound} {
 		require.Regexp(t, fmt.Sprintf(`(?m)^ +%d  `, code), stdout)
 	}
-	for _, flag := range []string{"--node", "--key", "--ttl", "--wait", "--grace", nodesEnv, "DISTLOCK_FENCING_TOKEN"} {
+	for _, flag := range []string{"--node", "--key", "--ttl", "--wait", "--grace", connect.NodesEnv, "DISTLOCK_FENCING_TOKEN"} {
 		require.Contains(t, stdout, flag)
 	}
 }
@@ -145,11 +147,4 @@ func TestArgumentsAfterTheSeparatorAreNotParsed(t *testing.T) {
 	own, command = splitCommand([]string{"distlock", "--help"})
 	require.Equal(t, []string{"distlock", "--help"}, own)
 	require.Nil(t, command)
-}
-
-func TestEachLineOfAMessageHasAPrefix(t *testing.T) {
-	var out strings.Builder
-	printMessage(&out, "distlock: one\n\ttwo")
-	printMessage(&out, "")
-	require.Equal(t, "distlock: one\ndistlock:   two\n", out.String())
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -29,12 +31,8 @@ Exit codes:
    64   usage: a flag is missing or wrong
    69   unavailable: too few servers answered, or they rejected the request
    75   held: another token holds the lock; nothing was released`,
-		Flags:  append(lockFlags(), &cli.StringFlag{Name: "token", Usage: "the `TOKEN` of the lease to end"}),
+		Flags:  append(connect.Flags(), &cli.StringFlag{Name: "token", Usage: "the `TOKEN` of the lease to end"}),
 		Action: release,
-
-		DisableSliceFlagSeparator: true, // as in run
-		OnUsageError:              onUsageError,
-		HideHelpCommand:           true,
 	}
 }
 
@@ -42,26 +40,26 @@ Exit codes:
 const tombstoneTime = time.Minute
 
 func release(ctx context.Context, cmd *cli.Command) error {
-	t, err := targetOf(cmd)
+	t, err := connect.ParseWithKey(cmd)
 	if err != nil {
 		return err
 	}
 	token := cmd.String("token")
 	if token == "" {
-		return usageError("--token is missing: see the token in distlock status")
+		return exit.Usagef("--token is missing: see the token in distlock status")
 	}
-	conn, err := t.connect()
+	conn, err := t.Open()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	replies, votes := make([]node.Reply, len(conn.clients)), make([]distlock.Vote, len(conn.clients))
+	replies, votes := make([]node.Reply, len(conn.Clients)), make([]distlock.Vote, len(conn.Clients))
 	call := node.Release(&distlock.Request{
-		Key: t.key, Token: token, TTL: tombstoneTime, NodeTimeout: cmp.Or(t.cfg.NodeTimeout, 2*time.Second),
+		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: cmp.Or(t.Config.NodeTimeout, 2*time.Second),
 		Abandon: true, Wake: true,
 	})
 	var requests sync.WaitGroup
-	for i, client := range conn.clients {
+	for i, client := range conn.Clients {
 		requests.Go(func() {
 			n := node.New(client, i, distlock.Config{})
 			defer n.Close()
@@ -70,7 +68,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		})
 	}
 	requests.Wait()
-	text, err := released(t.key, replies, votes)
+	text, err := released(t.Key, replies, votes)
 	if err != nil {
 		return err
 	}
@@ -102,8 +100,8 @@ func released(key string, replies []node.Reply, votes []distlock.Vote) (text str
 	case deleted+free >= majority:
 		return fmt.Sprintf("released %q on %d of %d servers", key, deleted, len(replies)), nil
 	case deleted+free+others >= majority:
-		return "", &exitError{exitHeld, fmt.Sprintf("release %q: another token holds it%s", key, lines.String())}
+		return "", exit.Errorf(exit.Held, "release %q: another token holds it%s", key, lines.String())
 	default:
-		return "", &exitError{exitUnavailable, fmt.Sprintf("release %q: too few servers answered%s", key, lines.String())}
+		return "", exit.Errorf(exit.Unavailable, "release %q: too few servers answered%s", key, lines.String())
 	}
 }

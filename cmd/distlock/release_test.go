@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 func TestReleaseFreesTheLockOfADeadOwner(t *testing.T) {
@@ -22,7 +24,7 @@ func TestReleaseLeavesTheLockOfAnotherToken(t *testing.T) {
 	nodes := startNodes(t, 3)
 	lockAsOther(t, nodes...)
 	code, stdout, stderr := inProcess(args("release", flags(nodes), "--token", "dead")...)
-	require.Equal(t, exitHeld, code)
+	require.Equal(t, exit.Held, code)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "another token holds it")
 	for _, n := range nodes {
@@ -35,12 +37,12 @@ func TestReleaseLeavesTheLockOfAnotherToken(t *testing.T) {
 func TestReleaseNeedsAMajorityAndAToken(t *testing.T) {
 	nodes := startNodes(t, 3)
 	code, _, stderr := inProcess(args("release", flags(nodes))...)
-	require.Equal(t, exitUsage, code)
+	require.Equal(t, exit.Usage, code)
 	require.Contains(t, stderr, "--token is missing")
 	stopped, command := nodes[0].Addr(), args("release", flags(nodes), "--token", "dead")
 	nodes[0].Close()
 	nodes[1].Close()
 	code, _, stderr = inProcess(command...)
-	require.Equal(t, exitUnavailable, code)
+	require.Equal(t, exit.Unavailable, code)
 	require.Contains(t, stderr, stopped+": ")
 }

@@ -5,17 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
-	"sync"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 const runDescription = `The lease is extended while the command runs. When the command ends, the lock is
@@ -40,8 +42,23 @@ they get SIGTERM, and SIGKILL after the grace period. A Ctrl-C typed in the comm
 terminal counts as a second one within 5 seconds, and SIGHUP never. Processes that a command
 leaves behind when it ends by itself do not hold the lock. SIGUSR1 and SIGUSR2 go to the
 command alone. Ctrl-Z is ignored. A command that is stopped for a whole TTL is ended.
-` + treeLimits + `
+` + supervise.Limits + `
 `
+
+// exitCodes is the part of the help that lists them.
+const exitCodes = `Exit codes:
+   the command's own, or 128+N if signal N ended it
+   64   usage: a flag is missing or wrong
+   69   unavailable: too few servers answered, or they rejected the request
+   70   internal error
+   75   held: another owner has the key; --held-code changes it
+   79   lost: the lease was lost while the command ran; replaces the command's own code
+   126  the command cannot be run, or needs a terminal that another job has
+   127  the command was not found
+   128+N  signal N arrived before the command was started`
+
+// distlockCodes are the codes below exit.CannotRun that distlock run chooses itself.
+var distlockCodes = []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost}
 
 func newRun(command []string) *cli.Command {
 	return &cli.Command{
@@ -50,15 +67,15 @@ func newRun(command []string) *cli.Command {
 		UsageText:   "distlock run --node URL [--node URL ...] --key KEY [options] -- COMMAND [ARG ...]",
 		Description: runDescription + exitCodes,
 		Flags: append(
-			lockFlags(),
-			ownerFlag(),
+			connect.Flags(),
+			&cli.StringFlag{Name: "owner", HideDefault: true, Usage: "the `NAME` that others see while this machine holds the lock (default: the host's name)"},
 			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "length of the lease; it is extended after each third"},
 			&cli.DurationFlag{Name: "once", HideDefault: true, Usage: "run the command only if it has not succeeded within the last `PERIOD`, here or on another machine"},
 			&cli.DurationFlag{Name: "wait", HideDefault: true, Usage: "how long to wait for a lock that is held (default: no wait; with --keep half a second; with --once without limit)"},
 			&cli.DurationFlag{Name: "restart-guard", HideDefault: true, Usage: "ignore the votes of servers that restarted less than `TIME` ago, because they may have lost a lock; use at least the longest TTL of the key (default: off)"},
 			&cli.BoolFlag{Name: "keep", Usage: "if the command succeeds, keep the lock for one more TTL, so that no other machine runs the command again before that"},
 			&cli.DurationFlag{Name: "grace", Value: 10 * time.Second, Usage: "time between SIGTERM and SIGKILL, after a second signal or the loss of the lease"},
-			&cli.IntFlag{Name: "held-code", Value: exitHeld, Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1"},
+			&cli.IntFlag{Name: "held-code", Value: exit.Held, Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1"},
 			&cli.BoolFlag{Name: "quiet", Usage: "write nothing if another owner has the key, so that cron sends no mail"},
 		),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
@@ -68,22 +85,19 @@ func newRun(command []string) *cli.Command {
 			}
 			return j.run(ctx)
 		},
-		// The flag parser would split a password with a comma in it.
-		DisableSliceFlagSeparator: true,
 		OnUsageError: func(ctx context.Context, cmd *cli.Command, err error, isSubcommand bool) error {
 			err = onUsageError(ctx, cmd, err, isSubcommand)
 			if command == nil { // its flags may have been parsed as those of run
-				err = usageError("%v; the command goes after --, as in -- ./report --full", err)
+				err = exit.Usagef("%v; the command goes after --, as in -- ./report --full", err)
 			}
 			return err
 		},
-		HideHelpCommand: true,
 	}
 }
 
 // A job is a command to run under a lock.
 type job struct {
-	*target
+	*connect.Target
 	wait, grace  time.Duration
 	waitSet      bool          // --wait was given
 	once         time.Duration // the period; 0 without --once
@@ -99,61 +113,47 @@ type job struct {
 // jobOf reads the flags of run. It returns an error before acquiring the lock if the command does
 // not exist.
 func jobOf(cmd *cli.Command, command []string) (*job, error) {
-	t, err := targetOf(cmd)
+	t, err := connect.ParseWithKey(cmd)
 	if err != nil {
 		return nil, err
 	}
-	j := &job{target: t, wait: cmd.Duration("wait"), grace: cmd.Duration("grace"), keep: cmd.Bool("keep"), stderr: cmd.Root().ErrWriter}
-	t.cfg.Owner = ownerOf(cmd)
+	j := &job{Target: t, wait: cmd.Duration("wait"), grace: cmd.Duration("grace"), keep: cmd.Bool("keep"), stderr: cmd.Root().ErrWriter}
+	t.Config.Owner = ownerOf(cmd)
 	j.once, j.waitSet = cmd.Duration("once"), cmd.IsSet("wait")
 	j.heldCode, j.heldCodeSet, j.quiet = cmd.Int("held-code"), cmd.IsSet("held-code"), cmd.Bool("quiet")
-	t.cfg.TTL, t.cfg.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
+	t.Config.TTL, t.Config.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
 	switch {
-	case t.cfg.TTL <= 0:
-		return nil, usageError("--ttl is %v: it must be at least 10ms; leave it out for the default", t.cfg.TTL)
+	case t.Config.TTL <= 0:
+		return nil, exit.Usagef("--ttl is %v: it must be at least 10ms; leave it out for the default", t.Config.TTL)
 	case j.wait < 0:
-		return nil, usageError("--wait is %v: it must not be negative; leave it out for one attempt", j.wait)
+		return nil, exit.Usagef("--wait is %v: it must not be negative; leave it out for one attempt", j.wait)
 	case j.grace < 0:
-		return nil, usageError("--grace is %v: it must not be negative; 0 kills at once", j.grace)
+		return nil, exit.Usagef("--grace is %v: it must not be negative; 0 kills at once", j.grace)
 	case cmd.IsSet("once") && j.once <= 0:
-		return nil, usageError("--once is %v: it must be positive; give half of the time between two runs", j.once)
+		return nil, exit.Usagef("--once is %v: it must be positive; give half of the time between two runs", j.once)
 	case j.keep && j.once > 0:
-		return nil, usageError("--once and --keep do not go together: --once is enough")
-	case j.keep && j.wait >= t.cfg.TTL:
-		return nil, usageError("--wait is %v, but --keep holds the lock for only %v: the command would run again; use a longer --ttl or a shorter --wait", j.wait, t.cfg.TTL)
-	case j.heldCode < 0 || j.heldCode >= exitCannotRun || j.heldCode != exitHeld && slices.Contains(distlockCodes, j.heldCode):
-		return nil, usageError("--held-code is %d: it must be from 0 to 125, and none of distlock's other exit codes", j.heldCode)
+		return nil, exit.Usagef("--once and --keep do not go together: --once is enough")
+	case j.keep && j.wait >= t.Config.TTL:
+		return nil, exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the command would run again; use a longer --ttl or a shorter --wait", j.wait, t.Config.TTL)
+	case j.heldCode < 0 || j.heldCode >= exit.CannotRun || j.heldCode != exit.Held && slices.Contains(distlockCodes, j.heldCode):
+		return nil, exit.Usagef("--held-code is %d: it must be from 0 to 125, and none of distlock's other exit codes", j.heldCode)
 	case len(command) == 0:
-		return nil, usageError("the command is missing: give it after --, as in -- ./report --full")
+		return nil, exit.Usagef("the command is missing: give it after --, as in -- ./report --full")
 	}
-	if _, err := t.cfg.Validate(); err != nil {
-		return nil, lockError(err)
+	if _, err := t.Config.Validate(); err != nil {
+		return nil, exit.FromLock(err)
 	}
-	j.command = exec.Command(command[0], command[1:]...)
-	j.command.Stdin, j.command.Stdout, j.command.Stderr = os.Stdin, os.Stdout, os.Stderr
-	if err := j.command.Err; err != nil {
-		return nil, startError(err)
-	}
-	return j, nil
-}
-
-// startError explains why the command could not be started.
-func startError(err error) error {
-	code := exitCannotRun
-	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		code = exitNotFound
-	}
-	return &exitError{code, fmt.Sprintf("cannot run the command: %v", err)}
+	j.command, err = supervise.Command(command)
+	return j, err
 }
 
 // run acquires the lock, runs the command, and releases the lock. Its error has the exit code of
 // distlock.
 func (j *job) run(ctx context.Context) error {
-	signals, stop := catchSignals()
+	signals, stop := supervise.CatchSignals()
 	defer stop() // runs last, so that no signal ends distlock before the release
-	o := outage{say: func(text string) { printMessage(j.stderr, text) }}
-	j.cfg.Trace = o.hooks()
-	conn, err := j.connect()
+	j.Config.Trace = output.ReportOutage(j.say)
+	conn, err := j.Open()
 	if err != nil {
 		return err
 	}
@@ -165,11 +165,11 @@ func (j *job) run(ctx context.Context) error {
 	if err != nil {
 		return j.refused(err)
 	}
-	ended := j.replaceHeldCode(j.hold(handle, signals))
+	ended := j.hold(handle, signals)
 	if j.keep && succeeded(ended) {
 		err := handle.Extend(ctx, 0)
 		if err != nil && !errors.Is(err, distlock.ErrLost) {
-			printMessage(j.stderr, fmt.Sprintf("%v\nthe lock may be free before its TTL is over", err))
+			j.say(fmt.Sprintf("%v\nthe lock may be free before its TTL is over", err))
 		}
 		if !errors.Is(err, distlock.ErrLost) {
 			return ended
@@ -180,33 +180,33 @@ func (j *job) run(ctx context.Context) error {
 
 // refused sets the exit code --held-code if another owner holds the key.
 func (j *job) refused(err error) error {
-	var e *exitError
-	if !errors.As(err, &e) || e.code != exitHeld {
+	var e *exit.Error
+	if !errors.As(err, &e) || e.Code != exit.Held {
 		return err
 	}
-	held := &exitError{j.heldCode, e.text}
+	held := &exit.Error{Code: j.heldCode, Text: e.Text}
 	switch {
 	case j.quiet:
-		held.text = ""
+		held.Text = ""
 	case j.wait == 0 && !j.keep && j.once == 0:
-		held.text += "\nto wait for the lock, use --wait TIME"
+		held.Text += "\nto wait for the lock, use --wait TIME"
 	}
 	return held
 }
 
 // replaceHeldCode changes the command's exit code if it equals --held-code.
 func (j *job) replaceHeldCode(ended error) error {
-	var e *exitError
-	if !j.heldCodeSet || j.heldCode == 0 || !errors.As(ended, &e) || e.code != j.heldCode {
+	var e *exit.Error
+	if !j.heldCodeSet || j.heldCode == 0 || !errors.As(ended, &e) || e.Code != j.heldCode {
 		return ended
 	}
-	return &exitError{exitFalse, fmt.Sprintf("the command ended with code %d, which is that of --held-code; the exit code is 1 instead", e.code)}
+	return exit.Errorf(exit.False, "the command ended with code %d, which is that of --held-code; the exit code is 1 instead", e.Code)
 }
 
 // succeeded reports whether the command returned 0.
 func succeeded(ended error) bool {
-	var e *exitError
-	return errors.As(ended, &e) && e.code == 0
+	var e *exit.Error
+	return errors.As(ended, &e) && e.Code == 0
 }
 
 // acquire makes one attempt, or waits for --wait. A signal ends it, even if the lock is granted at
@@ -214,21 +214,21 @@ func succeeded(ended error) bool {
 func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-chan os.Signal) (*distlock.Handle, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stopSignals := untilSignal(signals, cancel)
+	stopSignals := supervise.UntilSignal(signals, cancel)
 	var handle *distlock.Handle
 	var err error
 	switch {
 	case j.wait > 0:
-		handle, err = locker.WaitForLock(ctx, j.key, j.wait, distlock.WithAutoExtend())
+		handle, err = locker.WaitForLock(ctx, j.Key, j.wait, distlock.WithAutoExtend())
 	case j.keep: // retry, because simultaneous requests can split the votes of a quorum
-		handle, err = locker.Acquire(ctx, j.key, distlock.WithAutoExtend())
+		handle, err = locker.Acquire(ctx, j.Key, distlock.WithAutoExtend())
 	default:
-		handle, err = locker.TryAcquire(ctx, j.key, distlock.WithAutoExtend())
+		handle, err = locker.TryAcquire(ctx, j.Key, distlock.WithAutoExtend())
 	}
 	signaled := stopSignals()
 	switch {
 	case signaled == nil:
-		return handle, lockError(err)
+		return handle, exit.FromLock(err)
 	case handle != nil:
 		return nil, j.release(ctx, handle, signaled)
 	default:
@@ -236,46 +236,14 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	}
 }
 
-// untilSignal calls cancel at the first signal. stop stops waiting for one, and returns an error if
-// a signal has arrived.
-func untilSignal(signals <-chan os.Signal, cancel func()) (stop func() error) {
-	var signaled error
-	stopped, done := make(chan struct{}), make(chan struct{})
-	go func() { // stop waits for it
-		defer close(done)
-		select {
-		case caught := <-signals:
-			signaled = &exitError{exitSignal + signalNumber(caught), fmt.Sprintf("%v before the command was started", caught)}
-			cancel()
-		case <-stopped:
-		}
-	}()
-	return sync.OnceValue(func() error {
-		close(stopped)
-		<-done
-		return signaled
-	})
+// hold runs the command until it ends or the lease is lost.
+func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended error) {
+	s := supervise.Supervisor{Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Say: j.say}
+	j.lossReported, ended = s.Run(j.command, handle)
+	return j.replaceHeldCode(ended)
 }
 
-// hold runs the command until it ends or the lease is lost.
-func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) error {
-	j.command.Env = append(
-		os.Environ(),
-		"DISTLOCK_KEY="+handle.Key(),
-		"DISTLOCK_TOKEN="+handle.Token(),
-		"DISTLOCK_FENCING_TOKEN="+strconv.FormatInt(handle.FencingToken(), 10),
-	)
-	p, err := start(j.command, j.grace)
-	if err != nil {
-		return startError(err)
-	}
-	w := watch{process: p, signals: signals, grace: j.grace, ttl: j.cfg.TTL, say: func(text string) { printMessage(j.stderr, text) }}
-	j.lossReported = w.untilEnd(handle)
-	if w.refused {
-		return &exitError{code: exitCannotRun}
-	}
-	return &exitError{code: p.code}
-}
+func (j *job) say(text string) { output.Message(j.stderr, text) }
 
 // release releases the lock and returns the result of distlock.
 func (j *job) release(ctx context.Context, handle *distlock.Handle, ended error) error {
@@ -289,11 +257,22 @@ func (j *job) released(err, ended error) error {
 	var failed *distlock.OperationError
 	switch {
 	case errors.As(err, &lost) && j.lossReported:
-		return &exitError{code: exitLost}
+		return &exit.Error{Code: exit.Lost}
 	case errors.As(err, &lost):
-		return &exitError{exitLost, fmt.Sprintf("the lease was lost before the command ended: %v", lost)}
+		return exit.Errorf(exit.Lost, "the lease was lost before the command ended: %v", lost)
 	case errors.As(err, &failed):
-		printMessage(j.stderr, fmt.Sprintf("%v\nthe lock is free when its lease expires, within %v", failed, j.cfg.TTL))
+		j.say(fmt.Sprintf("%v\nthe lock is free when its lease expires, within %v", failed, j.Config.TTL))
 	}
 	return ended
+}
+
+// ownerOf returns --owner, or else the host's name if that is a valid owner.
+func ownerOf(cmd *cli.Command) string {
+	if cmd.IsSet("owner") {
+		return cmd.String("owner")
+	}
+	if name, err := os.Hostname(); err == nil && len(name) <= owner.MaxLength && owner.IsPlain(name) {
+		return name
+	}
+	return ""
 }

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 func TestTheEnvironmentDescribesTheLock(t *testing.T) {
@@ -56,7 +59,7 @@ func must(s string, err error) string {
 
 func TestNodesFromTheEnvironment(t *testing.T) {
 	nodes := startNodes(t, 3)
-	t.Setenv(nodesEnv, "redis://"+nodes[0].Addr()+", redis://"+nodes[1].Addr()+" redis://"+nodes[2].Addr())
+	t.Setenv(connect.NodesEnv, "redis://"+nodes[0].Addr()+", redis://"+nodes[1].Addr()+" redis://"+nodes[2].Addr())
 	s := runUnderLock(t, flags(nil), `echo held; read wait`)
 	require.Equal(t, "held", s.line())
 	require.Eventually(t, func() bool {
@@ -93,7 +96,7 @@ func TestAHeldLockIsReported(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	lockAsOther(t, nodes...)
-	stdout, stderr := runUnderLock(t, flags(nodes), "echo ran").endsWith(exitHeld)
+	stdout, stderr := runUnderLock(t, flags(nodes), "echo ran").endsWith(exit.Held)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "distlock: ")
 	require.Contains(t, stderr, "held by another owner")
@@ -123,7 +126,7 @@ func TestKeepPreventsASecondRun(t *testing.T) {
 	stdout, _ := runUnderLock(t, keep, "echo ran").endsWith(0)
 	require.Equal(t, []string{"ran"}, stdout)
 	require.Greater(t, nodes[0].TTL("job"), 59*time.Minute)
-	stdout, _ = runUnderLock(t, keep, "echo ran").endsWith(exitHeld)
+	stdout, _ = runUnderLock(t, keep, "echo ran").endsWith(exit.Held)
 	require.Empty(t, stdout)
 }
 
@@ -132,7 +135,7 @@ func TestTheWaitTimesOut(t *testing.T) {
 	nodes := startNodes(t, 3)
 	lockAsOther(t, nodes...)
 	// Long enough for one attempt on a busy machine.
-	stdout, stderr := runUnderLock(t, args(flags(nodes), "--wait", "3s"), "echo ran").endsWith(exitHeld)
+	stdout, stderr := runUnderLock(t, args(flags(nodes), "--wait", "3s"), "echo ran").endsWith(exit.Held)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "deadline exceeded")
 }
@@ -143,7 +146,7 @@ func TestRunWithoutAMajority(t *testing.T) {
 	options := flags(nodes)
 	nodes[0].Close()
 	nodes[2].Close()
-	stdout, stderr := runUnderLock(t, options, "echo ran").endsWith(exitUnavailable)
+	stdout, stderr := runUnderLock(t, options, "echo ran").endsWith(exit.Unavailable)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "too few nodes answered")
 	require.Eventually(t, func() bool { return isFree(nodes[1:2]) }, testTimeout, time.Millisecond)
@@ -153,7 +156,7 @@ func TestRunRejectedByTheServer(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	nodes[0].RequireAuth("secret")
-	_, stderr := runUnderLock(t, flags(nodes), "echo ran").endsWith(exitUnavailable)
+	_, stderr := runUnderLock(t, flags(nodes), "echo ran").endsWith(exit.Unavailable)
 	require.Contains(t, stderr, "NOAUTH")
 }
 
@@ -166,11 +169,11 @@ func TestTheLockIsReleasedIfTheCommandCannotStart(t *testing.T) {
 		return path
 	}
 	for path, code := range map[string]int{
-		write("no-program", "\x7fELF, not", 0o700):                           exitCannotRun,
-		write("no-permission", "#!/bin/sh\n", 0o600):                         exitCannotRun,
-		write("no-interpreter", "#!"+filepath.Join(dir, "none")+"\n", 0o700): exitNotFound,
-		filepath.Join(dir, "no-file"):                                        exitNotFound,
-		dir:                                                                  exitCannotRun,
+		write("no-program", "\x7fELF, not", 0o700):                           exit.CannotRun,
+		write("no-permission", "#!/bin/sh\n", 0o600):                         exit.CannotRun,
+		write("no-interpreter", "#!"+filepath.Join(dir, "none")+"\n", 0o700): exit.NotFound,
+		filepath.Join(dir, "no-file"):                                        exit.NotFound,
+		dir:                                                                  exit.CannotRun,
 	} {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			nodes := startNodes(t, 3)
@@ -195,4 +198,23 @@ func TestAFailedReleaseIsReported(t *testing.T) {
 	require.Contains(t, stderr, "too few nodes answered")
 	require.Contains(t, stderr, "within 1h0m0s")
 	require.Equal(t, strings.Count(stderr, "\n"), strings.Count(stderr, "distlock: "), "each line has a prefix: %s", stderr)
+}
+
+func TestTheOwnerIsTheHostNameByDefault(t *testing.T) {
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	nodes := startNodes(t, 1)
+	for name, more := range map[string][]string{host: nil, "web-7": {"--owner", "web-7"}} {
+		s := runUnderLock(t, args(flags(nodes), more), `echo "$DISTLOCK_TOKEN"; read wait`)
+		token := s.line()
+		require.True(t, strings.HasPrefix(token, name+"/"), token)
+		code, _, stderr := inProcess(args("run", flags(nodes), "--", "true")...)
+		require.Equal(t, exit.Held, code)
+		require.Contains(t, stderr, "held by "+name+", lease ends in ")
+		require.NoError(t, s.stdin.Close())
+		s.endsWith(1)
+	}
+	code, _, stderr := inProcess(args("run", flags(nodes), "--owner", "web 7", "--", "true")...)
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, stderr, "--owner")
 }

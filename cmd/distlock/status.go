@@ -16,6 +16,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
 func newStatus() *cli.Command {
@@ -34,27 +37,23 @@ Exit codes:
    0    the state is known
    64   usage: a flag is missing or wrong
    69   unavailable: too few servers answered, or they rejected the request`,
-		Flags:  append(lockFlags(), &cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}),
+		Flags:  append(connect.Flags(), &cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}),
 		Action: status,
-
-		DisableSliceFlagSeparator: true, // as in run
-		OnUsageError:              onUsageError,
-		HideHelpCommand:           true,
 	}
 }
 
 func status(ctx context.Context, cmd *cli.Command) error {
-	t, err := targetOf(cmd)
+	t, err := connect.ParseWithKey(cmd)
 	if err != nil {
 		return err
 	}
-	conn, err := t.connect()
+	conn, err := t.Open()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	st, inspectErr := conn.Inspect(ctx, t.key)
-	r := newReport(t.key, st, inspectErr)
+	st, inspectErr := conn.Inspect(ctx, t.Key)
+	r := newReport(t.Key, st, inspectErr)
 	write := r.writeText
 	if cmd.Bool("json") {
 		write = r.writeJSON
@@ -64,7 +63,7 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	}
 	if inspectErr != nil {
 		// The report has the votes, so the error does not repeat them.
-		return &exitError{codeOf(lockError(inspectErr)), r.Error}
+		return &exit.Error{Code: exit.Code(exit.FromLock(inspectErr)), Text: r.Error}
 	}
 	return nil
 }
@@ -115,7 +114,7 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 			}
 		}
 		if v.Err != nil {
-			n.Error = flagNames.Replace(v.Err.Error())
+			n.Error = output.FlagNames.Replace(v.Err.Error())
 		}
 		r.Nodes = append(r.Nodes, n)
 	}
@@ -133,29 +132,29 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 
 func (r *report) writeJSON(w io.Writer) error {
 	valid := *r
-	valid.Key, valid.Owner, valid.Token, valid.Error = inJSON(r.Key), inJSON(r.Owner), inJSON(r.Token), printable(r.Error)
+	valid.Key, valid.Owner, valid.Token, valid.Error = output.JSONString(r.Key), output.JSONString(r.Owner), output.JSONString(r.Token), output.Printable(r.Error)
 	valid.Nodes = slices.Clone(r.Nodes)
 	for i := range valid.Nodes {
 		n := &valid.Nodes[i]
-		n.Node, n.Error = inJSON(n.Node), printable(n.Error)
+		n.Node, n.Error = output.JSONString(n.Node), output.Printable(n.Error)
 	}
-	e := json.NewEncoder(jsonWriter{w})
+	e := json.NewEncoder(output.JSONWriter{Writer: w})
 	e.SetIndent("", "  ")
 	return e.Encode(valid)
 }
 
 func (r *report) writeText(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(tw, "key\t%s\n", shown(r.Key))
+	fmt.Fprintf(tw, "key\t%s\n", output.Quote(r.Key))
 	fmt.Fprintf(tw, "state\t%s\n", r.State)
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job runs again after the remaining time")
 	}
 	if r.Locked {
 		if r.Owner != "" {
-			fmt.Fprintf(tw, "owner\t%s\n", shown(r.Owner))
+			fmt.Fprintf(tw, "owner\t%s\n", output.Quote(r.Owner))
 		}
-		fmt.Fprintf(tw, "token\t%s\n", shown(r.Token))
+		fmt.Fprintf(tw, "token\t%s\n", output.Quote(r.Token))
 		fmt.Fprintf(tw, "fencing token\t%d\n", r.FencingToken)
 		fmt.Fprintf(tw, "remaining\t%s\n", lasting(r.RemainingMS))
 	}
@@ -169,9 +168,9 @@ func (r *report) writeText(w io.Writer) error {
 		if n.State == "held" {
 			remaining = lasting(n.RemainingMS)
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%.1fms", shown(n.Node), n.State, remaining, n.LatencyMS)
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%.1fms", output.Quote(n.Node), n.State, remaining, n.LatencyMS)
 		if n.Error != "" {
-			fmt.Fprintf(tw, "\t%s", printable(strings.ReplaceAll(n.Error, "\n", " ")))
+			fmt.Fprintf(tw, "\t%s", output.Printable(strings.ReplaceAll(n.Error, "\n", " ")))
 		}
 		fmt.Fprintln(tw)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 // statusOf returns the output of status, as JSON and as text.
@@ -97,7 +98,7 @@ func TestStatusWithoutAMajorityHasTheVotes(t *testing.T) {
 	nodes[0].Close()
 	nodes[2].Close()
 	code, stdout, stderr := inProcess(args("status", spec, "--json")...)
-	require.Equal(t, exitUnavailable, code)
+	require.Equal(t, exit.Unavailable, code)
 	require.Contains(t, stderr, "too few nodes answered")
 	var report map[string]any
 	require.NoError(t, json.Unmarshal([]byte(stdout), &report), stdout)
@@ -107,7 +108,7 @@ func TestStatusWithoutAMajorityHasTheVotes(t *testing.T) {
 	require.NotEmpty(t, report["nodes"].([]any)[0].(map[string]any)["error"])
 
 	code, text, stderr := inProcess(args("status", spec)...)
-	require.Equal(t, exitUnavailable, code, stderr)
+	require.Equal(t, exit.Unavailable, code, stderr)
 	require.Regexp(t, `(?m)^state +unknown$`, text)
 	require.Regexp(t, `(?m)^127\.0\.0\.1:\d+ +unreachable .*refused`, text)
 }
@@ -118,7 +119,7 @@ func TestStatusDistinguishesErrorsFromUnreachableNodes(t *testing.T) {
 	nodes[0].HSet("job", "f", "v")
 	nodes[2].Close()
 	code, stdout, stderr := inProcess(args("status", spec, "--json")...)
-	require.Equal(t, exitUnavailable, code, stderr)
+	require.Equal(t, exit.Unavailable, code, stderr)
 	var report map[string]any
 	require.NoError(t, json.Unmarshal([]byte(stdout), &report), stdout)
 	require.Equal(t, []string{"error", "free", "unreachable"}, nodeStates(report))

@@ -1,11 +1,13 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 func TestUsageErrorsNameTheFlag(t *testing.T) {
@@ -62,7 +64,7 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, stdout, stderr := inProcess(c.args...)
-			require.Equal(t, exitUsage, code, stderr)
+			require.Equal(t, exit.Usage, code, stderr)
 			require.Empty(t, stdout)
 			require.Contains(t, stderr, c.want)
 			require.Contains(t, stderr, "distlock: ")
@@ -71,15 +73,15 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 }
 
 func TestErrorsNameTheEnvironmentVariable(t *testing.T) {
-	t.Setenv(nodesEnv, "redis://127.0.0.1:1, ftp://127.0.0.1:2")
+	t.Setenv(connect.NodesEnv, "redis://127.0.0.1:1, ftp://127.0.0.1:2")
 	code, _, stderr := inProcess("status", "--key", "k")
-	require.Equal(t, exitUsage, code)
+	require.Equal(t, exit.Usage, code)
 	require.Contains(t, stderr, "DISTLOCK_NODES, number 2 of 2")
 }
 
 func TestAMissingCommandIsReportedBeforeLocking(t *testing.T) {
 	code, _, stderr := inProcess("run", "--node", "redis://127.0.0.1:1", "--key", "k", "--", "no-such-command-anywhere")
-	require.Equal(t, exitNotFound, code)
+	require.Equal(t, exit.NotFound, code)
 	require.Contains(t, stderr, "no-such-command-anywhere")
 }
 
@@ -114,18 +116,12 @@ func TestPasswordsAreNeverPrinted(t *testing.T) {
 				{"status", "--node", url, "--key", "k", "--json"},
 			} {
 				code, stdout, stderr := inProcess(a...)
-				require.Contains(t, []int{exitUsage, exitUnavailable}, code, "%q", a)
+				require.Contains(t, []int{exit.Usage, exit.Unavailable}, code, "%q", a)
 				require.NotContains(t, stdout+stderr, "hunter2", "%q", a)
 				require.NotEmpty(t, stderr)
 			}
 		})
 	}
-}
-
-func TestCredentialsAreRemovedFromMessages(t *testing.T) {
-	var out strings.Builder
-	printMessage(&out, `parse "redis://user:hun@ter2@h:6379": oh`)
-	require.Equal(t, "distlock: parse \"redis://***@h:6379\": oh\n", out.String())
 }
 
 func TestAPasswordMayContainAComma(t *testing.T) {

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/redistest"
+)
+
+func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
+	server := miniredis.RunT(t)
+	server.RequireAuth("s3cret")
+	t.Setenv(connect.NodesEnv, "redis://"+server.Addr())
+	t.Setenv(connect.PasswordEnv, "s3cret")
+	brief := []string{"--ttl", "200ms", "--restart-guard", "0", "--duration", "1ms", "--clients", "1"}
+
+	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain")...)
+	require.Zero(t, code, "%s%s", stdout, stderr)
+	require.Zero(t, server.TotalConnectionCount())
+	require.Contains(t, stdout, "Faults were injected for less than two TTLs")
+
+	code, stdout, stderr, _ = chaosProcess(t, append(brief, "--nodes-from-env")...)
+	require.Zero(t, code, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "servers: 1 node ("+server.Addr()+")")
+	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --node-timeout 100ms --restart-guard 0s\n")
+
+	t.Setenv(connect.NodesEnv, " ")
+	code, _, stderr, _ = chaosProcess(t, "--nodes-from-env")
+	require.Equal(t, chaoscmd.ExitNoRun, code)
+	require.Contains(t, stderr, "is empty")
+}
+
+func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	const password = "s3cret/@ #%"
+	s := redistest.Start(t, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
+	s.Do("acl", "setuser", "app", "on", ">"+password, "~it's:*", "~{it's:*", "&*", "+@all")
+	file := filepath.Join(t.TempDir(), "password")
+	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+password+"\r\n"), 0o600))
+
+	code, stdout, stderr, dir := chaosProcess(t, "--node", "redis://app@"+s.Addr(), "--password-file", file, "--seed", "3",
+		"--prefix", "it's:", "--ttl", "500ms", "--node-timeout", "150ms", "--restart-guard", "500ms", "--duration", "1s")
+	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
+	require.Regexp(t, `(?s)unsafe: .*\nstarting.*Inconclusive: A setting of the servers is unsafe.*noeviction`, stdout)
+	require.Contains(t, stdout, "TTL 500ms, NodeTimeout 150ms, RestartGuard 500ms")
+	report := readReport(t, dir)
+	require.Equal(t, "distlock chaos --seed 3 --duration 1s --clients 6 --node redis://app@"+s.Addr()+
+		` --ttl 500ms --node-timeout 150ms --restart-guard 500ms --prefix 'it'\''s:' --password-file `+file, report.Command)
+	require.Positive(t, report.Counts["acquired"])
+	var json strings.Builder
+	require.NoError(t, report.WriteJSON(&json))
+	require.NotContains(t, stdout+stderr+json.String(), "s3cret")
+}
+
+func TestChaosSuggestsNoFlagThatItLacks(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	replica := redistest.Start(t)
+	replica.Follow(redistest.Start(t))
+	for want, addr := range map[string]string{
+		"does not support a Cluster":    redistest.StartCluster(t, 1, 0).Nodes[0].Addr(),
+		"use the address of its master": replica.Addr(),
+	} {
+		code, stdout, stderr, _ := chaosProcess(t, "--node", "redis://"+addr)
+		require.Equal(t, chaoscmd.ExitNoRun, code)
+		require.Contains(t, stdout, want)
+		require.NotRegexp(t, "--cluster|--sentinel|redis.New", stdout+stderr)
+	}
+}

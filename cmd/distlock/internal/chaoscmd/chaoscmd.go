@@ -1,0 +1,101 @@
+// Package chaoscmd implements distlock chaos. It turns flags into a run of package chaos or of its
+// simulation, displays the progress and writes the report.
+package chaoscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+)
+
+// Exit codes of distlock chaos, as in its help.
+const (
+	ExitViolation = 1
+	ExitNoRun     = 2
+)
+
+// NoRun adds the exit code for a run that could not be started.
+func NoRun(err error) error {
+	return exit.Errorf(ExitNoRun, "%v", err)
+}
+
+// Run runs distlock chaos. Its error has an exit code.
+func Run(ctx context.Context, cmd *cli.Command) error {
+	if cmd.Args().Present() {
+		return NoRun(exit.Usagef("chaos takes no arguments, only options; see distlock chaos --help"))
+	}
+	// Ctrl-C ends the run early; the report is still written.
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := checkConflicts(cmd); err != nil {
+		return NoRun(err)
+	}
+	if os.Getenv(simulateEnv) == "" { // otherwise another process writes the report
+		if err := checkReport(cmd.String("report")); err != nil {
+			return NoRun(err)
+		}
+	}
+	if cmd.Bool("simulate") {
+		return simulate(ctx, cmd)
+	}
+	// A later signal ends the process, in case a server hangs. One that follows at once does not:
+	// timeout(1) signals both the process and its group.
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })()
+	return runReal(ctx, cmd)
+}
+
+// runReal runs clients and faults in real time.
+func runReal(ctx context.Context, cmd *cli.Command) error {
+	o, err := parseOptions(cmd)
+	if err != nil {
+		return NoRun(err)
+	}
+	out := cmd.Root().Writer
+	if len(o.URLs) > 0 {
+		warn(out, &o)
+	}
+	display := newProgressDisplay(out, time.Now)
+	o.Observe = display.show
+	report, err := chaos.Run(ctx, o)
+	display.end()
+	if err != nil {
+		err = NoRun(errors.New(strings.ReplaceAll(chaosFlagNames(err.Error()), "distlock: ", "")))
+	}
+	if report == nil {
+		return err
+	}
+	report.Command, report.Stopped = withSecretFlags(cmd, report.Command), chaosFlagNames(report.Stopped)
+	for i, f := range report.Findings {
+		report.Findings[i].Problem, report.Findings[i].Remedy = chaosFlagNames(f.Problem), chaosFlagNames(f.Remedy)
+	}
+	finished := finish(cmd, report)
+	if err == nil || finished == nil {
+		return cmp.Or(err, finished)
+	}
+	return &exit.Error{Code: exit.Code(finished), Text: strings.TrimSpace(err.Error() + "\n" + finished.Error())}
+}
+
+// warn describes what the run changes on existing servers.
+func warn(out io.Writer, o *chaos.Options) {
+	_, _ = fmt.Fprintf(out, "The servers are checked, then used through proxies; keys named %s are created and deleted on them.\n",
+		output.Quote(o.KeyPrefix+chaos.ServerPrefix+"*"))
+	if o.AllowDestructive {
+		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, "+
+			"and clock faults change the expiry of all keys.")
+	} else {
+		_, _ = fmt.Fprintln(out, "No other key and no setting is touched; the script cache is flushed.")
+	}
+}

@@ -1,0 +1,180 @@
+package chaoscmd
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/shell"
+)
+
+// Bounds of --ttl of distlock chaos.
+const minTTL, maxTTL = 100 * time.Millisecond, 24 * time.Hour
+
+// The default duration with --ttl. Faults come in phases of about two TTLs, and there are nine kinds
+// of phases.
+const defaultTTLs, minDuration = 20, 25 * time.Second
+
+// Flags returns the flags that [Run] reads.
+func Flags() []cli.Flag {
+	return []cli.Flag{
+		&cli.Uint64Flag{Name: "seed", Usage: "plan the run from seed `N`; 0 chooses one and prints it"},
+		&cli.DurationFlag{Name: "duration", Usage: "inject faults for `TIME`; also ends a simulation", DefaultText: "25s, or 20 TTLs"},
+		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
+		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
+		&cli.StringFlag{Name: "faults", Usage: "inject only `NAMES`, separated by commas"},
+		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "200ms, at most TTL/2"},
+		&cli.DurationFlag{
+			Name: "restart-guard", DefaultText: "5/4 of the TTL",
+			Usage: "your Config.RestartGuard, a `TIME`; 0 turns it off, which is the library's default",
+		},
+		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix: all keys begin with `PREFIX`"},
+		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
+		&cli.BoolFlag{Name: "plain", Usage: "start the servers without TLS"},
+		&cli.StringSliceFlag{Name: "node", Usage: "use the server at `URL` (redis://, rediss://); repeat it for more servers"},
+		&cli.BoolFlag{Name: "nodes-from-env", Usage: "like --node, with the URLs in $" + connect.NodesEnv + ", which is ignored otherwise"},
+		&cli.StringFlag{Name: "password-file", Usage: "`FILE` with the password for URLs without one; or set $" + connect.PasswordEnv},
+		&cli.IntFlag{Name: "min-replicas", Usage: "with --node: your Config.MinReplicas, `N`"},
+		&cli.BoolFlag{Name: "allow-destructive", Usage: "with --node: allow faults that destroy other data on those servers"},
+		&cli.BoolFlag{Name: "simulate", Usage: "run on virtual time"},
+		&cli.IntFlag{Name: "seeds", Usage: "with --simulate: run `N` seeds, beginning with --seed", DefaultText: "2000"},
+		&cli.IntFlag{Name: "jobs", Usage: "with --simulate: use `N` processes", DefaultText: "one for each processor"},
+		&cli.BoolFlag{Name: "miniredis", Usage: "with --simulate: use miniredis for the nodes, which is slower"},
+		&cli.BoolFlag{Name: "months", Usage: "with --simulate: each seed is a month of jobs that lock about once an hour"},
+		&cli.StringFlag{Name: "report", Value: "distlock-chaos.html", Usage: "write the report to `FILE`, and as JSON to a file next to it; \"\" writes none"},
+	}
+}
+
+// checkConflicts returns an error for options that cannot be combined.
+func checkConflicts(cmd *cli.Command) error {
+	modes := 0
+	for _, chosen := range []bool{cmd.IsSet("processes"), cmd.IsSet("node"), cmd.Bool("nodes-from-env"), cmd.IsSet("simulate")} {
+		if chosen {
+			modes++
+		}
+	}
+	switch {
+	case modes > 1:
+		return exit.Usagef("--processes, --node, --nodes-from-env and --simulate exclude one another: choose one")
+	case usesServers(cmd) && cmd.IsSet("nodes"):
+		return exit.Usagef("--nodes cannot be combined with --node: the number of URLs is the number of servers")
+	case cmd.Bool("plain") && (usesServers(cmd) || cmd.IsSet("simulate")):
+		return exit.Usagef("--plain is for servers that the run starts: leave it out with --node and with --simulate")
+	case cmd.Bool("allow-destructive") && !usesServers(cmd):
+		return exit.Usagef("--allow-destructive is for servers given by --node: leave it out")
+	}
+	for _, name := range []string{"password-file", "min-replicas"} {
+		if cmd.IsSet(name) && !usesServers(cmd) {
+			return exit.Usagef("--%s is for servers given by --node: leave it out", name)
+		}
+	}
+	for _, name := range []string{"seeds", "jobs", "miniredis", "months"} {
+		if cmd.IsSet(name) && !cmd.Bool("simulate") {
+			return exit.Usagef("--%s needs --simulate", name)
+		}
+	}
+	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "prefix"} {
+		if cmd.IsSet(name) && cmd.Bool("simulate") {
+			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
+		}
+	}
+	for _, name := range []string{"nodes", "clients", "seeds", "jobs"} {
+		if cmd.IsSet(name) && cmd.Int(name) < 1 {
+			return exit.Usagef("--%s is %d: it must be at least 1", name, cmd.Int(name))
+		}
+	}
+	for _, name := range []string{"duration", "node-timeout"} {
+		if cmd.IsSet(name) && cmd.Duration(name) <= 0 {
+			return exit.Usagef("--%s is %v: it must be above 0", name, cmd.Duration(name))
+		}
+	}
+	return nil
+}
+
+// parseOptions reads the flags of a run in real time.
+func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
+	o = chaos.Options{
+		Seed:             cmd.Uint64("seed"),
+		Duration:         cmd.Duration("duration"),
+		Nodes:            cmd.Int("nodes"),
+		Clients:          cmd.Int("clients"),
+		Processes:        cmd.Bool("processes"),
+		Plain:            cmd.Bool("plain"),
+		AllowDestructive: cmd.Bool("allow-destructive"),
+		TTL:              cmd.Duration("ttl"),
+		Guard:            cmd.Duration("restart-guard"),
+		KeyPrefix:        cmd.String("prefix"),
+		Config:           distlock.Config{NodeTimeout: cmd.Duration("node-timeout"), MinReplicas: cmd.Int("min-replicas")},
+	}
+	switch {
+	case cmd.IsSet("ttl") && (o.TTL < minTTL || o.TTL > maxTTL):
+		return o, exit.Usagef("--ttl is %v: it must be from %v to %v", o.TTL, minTTL, maxTTL)
+	case o.Guard < 0:
+		return o, exit.Usagef("--restart-guard is %v: it must not be negative; 0 turns it off", o.Guard)
+	case o.Guard == 0 && cmd.IsSet("restart-guard"):
+		o.Guard = -1
+	}
+	if cmd.IsSet("ttl") && o.Config.NodeTimeout == 0 {
+		defaults, _ := distlock.Config{TTL: o.TTL}.Validate() // the TTL is within bounds
+		o.Config.NodeTimeout = defaults.NodeTimeout
+	}
+	if o.Duration == 0 {
+		o.Duration = max(defaultTTLs*o.TTL, minDuration)
+	}
+	if names := cmd.String("faults"); names != "" {
+		if o.Kinds, err = chaos.KindsOf(strings.Split(names, ",")...); err != nil {
+			return o, exit.Usagef("--faults: %s", strings.TrimPrefix(err.Error(), "chaos: "))
+		}
+	}
+	o.URLs, err = serverURLs(cmd)
+	return o, err
+}
+
+// usesServers reports whether a flag asks for existing servers. The environment alone never does: it
+// may name the servers of production.
+func usesServers(cmd *cli.Command) bool { return cmd.IsSet("node") || cmd.Bool("nodes-from-env") }
+
+// serverURLs returns the URLs of the existing servers, with their passwords.
+func serverURLs(cmd *cli.Command) ([]string, error) {
+	if !usesServers(cmd) {
+		return nil, nil
+	}
+	urls := connect.NodesFromFlags(cmd)
+	if cmd.Bool("nodes-from-env") {
+		if urls = connect.NodesFromEnv(); len(urls) == 0 {
+			return nil, exit.Usagef("--nodes-from-env: %s is empty: set it to the URLs of the servers", connect.NodesEnv)
+		}
+	}
+	return connect.WithPasswords(urls, cmd.String("password-file"))
+}
+
+var nodeArguments = regexp.MustCompile(`( --node \S+)+`)
+
+// withSecretFlags adds the flags that provide passwords to the command line that repeats a run.
+func withSecretFlags(cmd *cli.Command, line string) string {
+	if cmd.Bool("nodes-from-env") {
+		line = strings.Replace(line, nodeArguments.FindString(line), " --nodes-from-env", 1)
+	}
+	if file := cmd.String("password-file"); file != "" {
+		line += " --password-file " + shell.Quote(file)
+	}
+	return line
+}
+
+// chaosFlagNames replaces the fields of Options and Config in a message by the flags that set them.
+func chaosFlagNames(text string) string {
+	own := strings.NewReplacer("Options.Guard", "--restart-guard", "Options.KeyPrefix", "--prefix", "Config.KeyPrefix", "--prefix",
+		"Options.Nodes", "--nodes", "Options.Clients", "--clients",
+		"use redis.NewClusterClient", "give independent masters: distlock chaos does not support a Cluster",
+		", or redis.NewFailoverClient", "", "for a Sentinel, use redis.NewFailoverClient", "distlock chaos does not support Sentinels",
+		"check Username and Password of the client", "check the user, and the password in the URL, --password-file or "+connect.PasswordEnv)
+	return output.FlagNames.Replace(own.Replace(text))
+}

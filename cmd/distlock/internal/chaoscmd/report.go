@@ -1,0 +1,80 @@
+package chaoscmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+)
+
+// finish prints and writes the report, and returns an error with its exit code.
+func finish(cmd *cli.Command, report *chaos.Report) error {
+	out := cmd.Root().Writer
+	if err := report.WriteText(out); err != nil {
+		return NoRun(err)
+	}
+	if err := writeReport(out, cmd.String("report"), report); err != nil {
+		return NoRun(err)
+	}
+	if !report.OK() {
+		return &exit.Error{Code: ExitViolation} // the report has described it
+	}
+	if report.Counts["acquired"] == 0 {
+		return NoRun(errors.New("the run ended before a lock was acquired: nothing was checked under faults"))
+	}
+	if slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe) {
+		return NoRun(errors.New("a setting of the servers is unsafe: correct it, and repeat the run"))
+	}
+	return nil
+}
+
+// jsonName returns the name of the JSON file next to a report.
+func jsonName(name string) string { return strings.TrimSuffix(name, ".html") + ".json" }
+
+// checkReport checks before the run that the report can be written.
+func checkReport(name string) error {
+	if name == "" {
+		return nil
+	}
+	for _, name := range []string{name, jsonName(name)} {
+		_, missing := os.Stat(name)
+		file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o666)
+		if err != nil {
+			return fmt.Errorf("the report cannot be written: %w; choose another file with --report, or --report \"\" for none", err)
+		}
+		_ = file.Close()
+		if missing != nil {
+			_ = os.Remove(name)
+		}
+	}
+	return nil
+}
+
+// writeReport writes the report as HTML, and as JSON next to it.
+func writeReport(out io.Writer, name string, report *chaos.Report) error {
+	if name == "" {
+		return nil
+	}
+	jsonFile := jsonName(name)
+	for _, f := range []struct {
+		name  string
+		write func(io.Writer) error
+	}{{name, report.WriteHTML}, {jsonFile, report.WriteJSON}} {
+		file, err := os.Create(f.name)
+		if err != nil {
+			return fmt.Errorf("the report: %w", err)
+		}
+		if err := errors.Join(f.write(file), file.Close()); err != nil {
+			return fmt.Errorf("the report %s: %w", f.name, err)
+		}
+	}
+	_, err := fmt.Fprintf(out, "report: %s, %s\n", name, jsonFile)
+	return err
+}

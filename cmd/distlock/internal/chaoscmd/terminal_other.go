@@ -1,0 +1,8 @@
+//go:build !unix
+
+package chaoscmd
+
+import "os"
+
+// terminalWidth returns the minimum number of columns of a terminal.
+func terminalWidth(*os.File) int { return defaultWidth }

@@ -1,0 +1,26 @@
+package output_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestEachLineOfAMessageHasAPrefix(t *testing.T) {
+	var out strings.Builder
+	output.Message(&out, "distlock: one\n\ttwo")
+	output.Message(&out, "")
+	require.Equal(t, "distlock: one\ndistlock:   two\n", out.String())
+}
+
+func TestCredentialsAreRemovedFromMessages(t *testing.T) {
+	var out strings.Builder
+	output.Message(&out, `parse "redis://user:hun@ter2@h:6379": oh`)
+	require.Equal(t, "distlock: parse \"redis://***@h:6379\": oh\n", out.String())
+}

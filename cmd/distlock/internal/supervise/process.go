@@ -1,0 +1,41 @@
+package supervise
+
+import (
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// A process is the running command. Its methods differ between systems; those that signal it are
+// in signal_unix.go and signal_other.go.
+type process struct {
+	cmd       *exec.Cmd
+	exited    chan struct{} // closed when the command has ended, after code and endSignal are set
+	code      int           // the command's exit code, or 128+N after signal N
+	endSignal os.Signal     // the signal that ended the command, or nil
+
+	changed chan struct{}  // receives after a process that the command started has ended
+	stopped chan os.Signal // the signals that stopped the command
+	direct  chan os.Signal // signals that a terminal sent to the command's process group
+
+	system
+}
+
+// endOfReports marks the end of the signals in process.direct: as the answer to askForReports, and when the watchdog
+// ends. Sending it to a process does nothing.
+const endOfReports = syscall.Signal(0)
+
+// start starts cmd, whose standard streams are files. If distlock is killed, the command
+// has the grace period to end.
+func start(cmd *exec.Cmd, grace time.Duration) (*process, error) {
+	p := &process{
+		cmd: cmd, exited: make(chan struct{}), changed: make(chan struct{}, 1),
+		stopped: make(chan os.Signal, 16), direct: make(chan os.Signal, 16),
+	}
+	if err := p.launch(grace); err != nil {
+		return nil, err
+	}
+	go p.wait() // ends with the last child process
+	return p, nil
+}

@@ -1,0 +1,123 @@
+//go:build unix
+
+package supervise
+
+import (
+	"errors"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+)
+
+// system has the fields of a process on Unix.
+type system struct {
+	group        int           // the command's process group
+	watchdog     *watchdog     // leads the group, or nil
+	watchdogDone chan struct{} // closed when the watchdog has ended
+	terminal     *tty
+	halted       atomic.Bool // the command itself is stopped
+}
+
+// launch starts the process in a group of its own, so that distlock can signal all of it.
+func (p *process) launch(grace time.Duration) error {
+	adoptOrphans()
+	// Ctrl-Z would stop the command, but not distlock, which would keep the lock. The command
+	// inherits this.
+	signal.Ignore(syscall.SIGTSTP)
+	p.watchdog = startWatchdog(p.cmd.Env, grace, p.direct)
+	p.terminal = openTerminal()
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: p.watchdog.pid()}
+	if p.terminal.free() && p.terminal.is(os.Stdin) && p.terminal.is(os.Stdout) {
+		p.terminal.lent = true
+		p.cmd.SysProcAttr.Foreground, p.cmd.SysProcAttr.Ctty = true, int(p.terminal.file.Fd())
+	}
+	err := p.cmd.Start()
+	// After the start, so that the command does not inherit it: distlock may write to the terminal
+	// and take it back from the background, and sees a Ctrl-Z that stopped its pipeline.
+	signal.Ignore(syscall.SIGTTOU)
+	signal.Notify(p.stopped, syscall.SIGTSTP)
+	p.watchdogDone = make(chan struct{})
+	if err != nil || p.watchdog == nil {
+		close(p.watchdogDone)
+	}
+	if err != nil {
+		p.cleanUp()
+		p.watchdog.reap()
+		return err
+	}
+	if p.group = p.watchdog.pid(); p.group == 0 {
+		p.group = p.cmd.Process.Pid
+	}
+	return nil
+}
+
+// wait waits for all child processes. These are the command, the watchdog, and orphans that
+// distlock adopted or gets as the first process of a container.
+func (p *process) wait() {
+	for {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED|syscall.WCONTINUED, nil)
+		switch {
+		case errors.Is(err, syscall.EINTR):
+		case err != nil: // no child is left
+			return
+		case status.Stopped(), status.Continued():
+			if pid != p.cmd.Process.Pid {
+				break
+			}
+			p.halted.Store(status.Stopped())
+			if status.Stopped() {
+				p.stopped <- status.StopSignal()
+			}
+		case pid == p.cmd.Process.Pid:
+			p.code = status.ExitStatus()
+			if status.Signaled() {
+				p.code, p.endSignal = exit.Signal+int(status.Signal()), status.Signal()
+			}
+			close(p.exited)
+		case pid == p.watchdog.pid():
+			close(p.watchdogDone)
+		default:
+			select {
+			case p.changed <- struct{}{}:
+			default: // one is enough
+			}
+		}
+	}
+}
+
+// resume continues a command that was stopped by Ctrl-Z or because it used the terminal from
+// the background. It returns false if the terminal belongs to another job.
+func (p *process) resume(stopped os.Signal) bool {
+	switch stopped {
+	case syscall.SIGTSTP:
+		_ = syscall.Kill(0, syscall.SIGCONT) // the other programs of distlock's pipeline
+	case syscall.SIGTTIN, syscall.SIGTTOU:
+		if !p.terminal.lend(p.group) {
+			return false
+		}
+	default: // SIGSTOP was sent on purpose
+		return true
+	}
+	p.continueAll()
+	return true
+}
+
+// askForReports requests the signals that the terminal has sent to the command so far. They come from direct, followed by
+// endOfReports. It returns false if there are none to wait for.
+func (p *process) askForReports() bool {
+	return p.terminal != nil && p.terminal.lent && p.watchdog.order(orderReports)
+}
+
+// cleanUp is called once, after the watch has ended.
+func (p *process) cleanUp() {
+	p.terminal.takeBack()
+	p.watchdog.stop()
+	<-p.watchdogDone // otherwise it may stay a zombie in a container
+	signal.Stop(p.stopped)
+	signal.Reset(syscall.SIGTSTP, syscall.SIGTTOU)
+}

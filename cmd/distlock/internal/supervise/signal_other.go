@@ -1,0 +1,34 @@
+//go:build !unix
+
+package supervise
+
+import (
+	"os"
+	"os/signal"
+)
+
+// CatchSignals returns os.Interrupt, the only signal on all systems, until stop is called.
+func CatchSignals() (signals <-chan os.Signal, stop func()) {
+	caught := make(chan os.Signal, 16)
+	signal.Notify(caught, os.Interrupt)
+	return caught, func() { signal.Stop(caught) }
+}
+
+// signalNumber returns the number of SIGINT in a shell.
+func signalNumber(os.Signal) int { return 2 }
+
+func isTermination(os.Signal) bool { return true }
+
+// mayReload reports whether some programs reload at the signal instead of ending.
+func mayReload(os.Signal) bool { return false }
+
+// fromTerminal reports whether a terminal sends the signal.
+func fromTerminal(os.Signal) bool { return true }
+
+// forward does nothing, because the console sends an interrupt to both processes.
+func (p *process) forward(os.Signal, bool) {}
+
+// terminate kills the command, because there is no signal that requests an end.
+func (p *process) terminate() { p.kill() }
+
+func (p *process) kill() { _ = p.cmd.Process.Kill() }

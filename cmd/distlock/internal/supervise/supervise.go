@@ -1,0 +1,88 @@
+// Package supervise runs a command for as long as a lease is held. It forwards signals to the
+// command, lends it the terminal, and ends all of its processes if the lease is lost.
+//
+// A watch decides what to do about each event. A process does it by the means of the system.
+package supervise
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+)
+
+// A Supervisor runs a command under a lease.
+type Supervisor struct {
+	Signals <-chan os.Signal  // from [CatchSignals]
+	Grace   time.Duration     // between SIGTERM and SIGKILL
+	TTL     time.Duration     // a command that is stopped for this long is ended
+	Say     func(text string) // writes a message for the operator
+}
+
+// Command returns a command with the standard streams of distlock, or an error with an exit code if
+// the program is not found.
+func Command(args []string) (*exec.Cmd, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	if cmd.Err != nil {
+		return nil, startError(cmd.Err)
+	}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	return cmd, nil
+}
+
+// Run runs cmd, with the lease in its environment, until it has ended. If the lease is lost
+// meanwhile, Run says so, ends the command and sets lost. ended is an [exit.Error], also for code 0.
+func (s Supervisor) Run(cmd *exec.Cmd, lease *distlock.Handle) (lost bool, ended error) {
+	cmd.Env = append(
+		os.Environ(),
+		"DISTLOCK_KEY="+lease.Key(),
+		"DISTLOCK_TOKEN="+lease.Token(),
+		"DISTLOCK_FENCING_TOKEN="+strconv.FormatInt(lease.FencingToken(), 10),
+	)
+	p, err := start(cmd, s.Grace)
+	if err != nil {
+		return false, startError(err)
+	}
+	w := watch{Supervisor: s, process: p}
+	lost = w.untilEnd(lease)
+	if w.refused {
+		return lost, &exit.Error{Code: exit.CannotRun}
+	}
+	return lost, &exit.Error{Code: p.code}
+}
+
+// startError explains why the command could not be started.
+func startError(err error) error {
+	code := exit.CannotRun
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		code = exit.NotFound
+	}
+	return exit.Errorf(code, "cannot run the command: %v", err)
+}
+
+// UntilSignal calls cancel at the first signal. stop stops waiting for one, and returns an error if
+// a signal has arrived.
+func UntilSignal(signals <-chan os.Signal, cancel func()) (stop func() error) {
+	var signaled error
+	stopped, done := make(chan struct{}), make(chan struct{})
+	go func() { // stop waits for it
+		defer close(done)
+		select {
+		case caught := <-signals:
+			signaled = exit.Errorf(exit.Signal+signalNumber(caught), "%v before the command was started", caught)
+			cancel()
+		case <-stopped:
+		}
+	}()
+	return sync.OnceValue(func() error {
+		close(stopped)
+		<-done
+		return signaled
+	})
+}

@@ -1,0 +1,196 @@
+package supervise
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// checkInterval is how often distlock looks for remaining processes of the command. It also does so
+// whenever a process has ended.
+const checkInterval = time.Second
+
+// Limits is the part of the help that says what this system cannot do.
+const Limits = ""
+
+// adoptOrphans makes distlock the parent of orphaned descendants, so that it finds all processes
+// that the command started.
+func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
+
+// A task is a process of this machine.
+type task struct {
+	pid, parent, group int
+	ended              bool // a zombie
+	stopped            bool
+	foreground         bool // its group has the terminal
+}
+
+// tasks returns all processes that /proc shows, or none if it is missing or shows another
+// PID namespace.
+func tasks() []task {
+	if self, err := os.Readlink("/proc/self"); err != nil || self != strconv.Itoa(os.Getpid()) {
+		return nil
+	}
+	dir, err := os.Open("/proc")
+	if err != nil {
+		return nil
+	}
+	defer dir.Close()
+	names, _ := dir.Readdirnames(-1)
+	var all []task
+	for _, name := range names {
+		if name[0] < '0' || name[0] > '9' {
+			continue // no process
+		}
+		stat, err := os.ReadFile("/proc/" + name + "/stat")
+		if err != nil {
+			continue // it has ended
+		}
+		if t, ok := parseStat(string(stat)); ok {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// parseStat reads a line of proc_pid_stat(5). A process whose first thread has ended is a
+// zombie too, but still runs if it has other threads.
+func parseStat(stat string) (t task, ok bool) {
+	end := strings.LastIndexByte(stat, ')') // the name before it may contain anything
+	fields := strings.Fields(stat[end+1:])
+	if end < 0 || len(fields) < 18 {
+		return t, false
+	}
+	pid, _, _ := strings.Cut(stat, " ")
+	numbers := make([]int, 0, 5)
+	for _, f := range []string{pid, fields[1], fields[2], fields[5], fields[17]} {
+		n, err := strconv.Atoi(f)
+		if err != nil {
+			return t, false
+		}
+		numbers = append(numbers, n)
+	}
+	state, threads := fields[0], numbers[4]
+	return task{
+		pid: numbers[0], parent: numbers[1], group: numbers[2], foreground: numbers[2] == numbers[3],
+		ended: state == "Z" && threads <= 1, stopped: state == "T",
+	}, true
+}
+
+// descendants returns the tasks for which root is true, and their descendants. It leaves out the
+// descendants of a task for which skip is true.
+func descendants(all []task, root, skip func(task) bool) []task {
+	children := make(map[int][]task)
+	var found []task
+	seen := make(map[int]bool)
+	for _, t := range all {
+		children[t.parent] = append(children[t.parent], t)
+		if root(t) {
+			found = append(found, t)
+			seen[t.pid] = true
+		}
+	}
+	for i := 0; i < len(found); i++ { // found grows
+		if skip(found[i]) {
+			continue
+		}
+		for _, c := range children[found[i].pid] {
+			if !seen[c.pid] {
+				found = append(found, c)
+				seen[c.pid] = true
+			}
+		}
+	}
+	return found
+}
+
+// tree returns the processes that the command started, without the watchdog.
+func (p *process) tree(skip func(task) bool) []task {
+	own, watchdog := os.Getpid(), p.watchdog.pid()
+	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+}
+
+// none is a predicate that is never true.
+func none(task) bool { return false }
+
+// isDistlock reports whether a task is another "distlock run". It forwards signals itself, so its
+// command would get them twice.
+func isDistlock(t task) bool {
+	own, err := os.Stat("/proc/self/exe")
+	if err != nil {
+		return false
+	}
+	other, err := os.Stat("/proc/" + strconv.Itoa(t.pid) + "/exe")
+	return err == nil && os.SameFile(own, other)
+}
+
+// find returns the processes of the command that are to get the signal: the members of its group, and the others.
+// It looks twice, because one look can miss a process whose parent ends meanwhile.
+func (p *process) find(sig syscall.Signal) (members, others []int) {
+	skip := isDistlock
+	if sig == syscall.SIGKILL {
+		skip = none
+	}
+	for range 2 {
+		for _, t := range p.tree(skip) {
+			switch {
+			case slices.Contains(others, t.pid) || slices.Contains(members, t.pid):
+			case t.group == p.group:
+				members = append(members, t.pid)
+			default:
+				others = append(others, t.pid)
+			}
+		}
+	}
+	return members, others
+}
+
+// forbidden returns the ID of a process of the command that distlock may not signal, or 0.
+func (p *process) forbidden() int {
+	for _, t := range p.tree(none) {
+		if errors.Is(syscall.Kill(t.pid, 0), syscall.EPERM) {
+			return t.pid
+		}
+	}
+	return 0
+}
+
+// hasProcesses reports whether a process that the command started remains. A zombie counts until
+// distlock has waited for it, because the first process of a container may not do so. It looks twice before it
+// says no, as find does.
+func (p *process) hasProcesses() bool {
+	if p.watchdog == nil { // and no /proc
+		return syscall.Kill(-p.group, 0) == nil
+	}
+	for range 2 {
+		if len(p.tree(none)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// idle reports whether each process of the command is stopped, or waits for one that is. A process
+// that has the terminal is not idle, for instance an interactive shell with a stopped job.
+func (p *process) idle() bool {
+	if p.watchdog == nil {
+		return p.halted.Load()
+	}
+	tree := slices.DeleteFunc(p.tree(none), func(t task) bool { return t.ended })
+	waits := make(map[int]bool)
+	for _, t := range tree {
+		waits[t.parent] = true
+	}
+	for _, t := range tree {
+		if !t.stopped && (t.foreground || !waits[t.pid]) {
+			return false
+		}
+	}
+	return len(tree) > 0
+}

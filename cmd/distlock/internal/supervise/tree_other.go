@@ -1,0 +1,54 @@
+//go:build unix && !linux
+
+package supervise
+
+import (
+	"errors"
+	"os"
+	"syscall"
+	"time"
+)
+
+// checkInterval is how often distlock looks for remaining processes of the command.
+const checkInterval = 20 * time.Millisecond
+
+// Limits is the part of the help that says what this system cannot do.
+const Limits = `
+On this system, distlock knows the command's processes by their process group: it does
+not signal or wait for those that leave it, as under timeout or setsid. If distlock itself
+is killed by SIGKILL, the command keeps running.`
+
+// adoptOrphans does nothing, because the system cannot do it.
+func adoptOrphans() {}
+
+func (p *process) find(syscall.Signal) (members, others []int) { return nil, nil }
+
+// forbidden returns the ID of the command if distlock may not signal it, or 0.
+func (p *process) forbidden() int {
+	if errors.Is(syscall.Kill(p.cmd.Process.Pid, 0), syscall.EPERM) {
+		return p.cmd.Process.Pid
+	}
+	return 0
+}
+
+// hasProcesses reports whether a process of the command's group remains.
+func (p *process) hasProcesses() bool { return syscall.Kill(-p.group, 0) == nil }
+
+// idle reports whether the command itself is stopped.
+func (p *process) idle() bool { return p.halted.Load() }
+
+const orderReports = 0
+
+// A watchdog exists on Linux only.
+type watchdog struct{}
+
+func startWatchdog([]string, time.Duration, chan<- os.Signal) *watchdog { return nil }
+
+func (w *watchdog) pid() int              { return 0 }
+func (w *watchdog) expect(syscall.Signal) {}
+func (w *watchdog) order(byte) bool       { return false }
+func (w *watchdog) stop()                 {}
+func (w *watchdog) reap()                 {}
+
+// RunWatchdog does nothing, because this system has no watchdog.
+func RunWatchdog() {}

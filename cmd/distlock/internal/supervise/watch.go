@@ -1,0 +1,203 @@
+package supervise
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/lilith/distlock"
+)
+
+// A phase is a state of the command. Its phases follow each other in this order:
+//
+//	running ─→ exiting ─→ ending ─→ forced ─→ killed
+//
+// Any of them can be skipped. In all but the first, distlock waits until every process that the
+// command started has ended, and renews the lease meanwhile.
+type phase int
+
+const (
+	running phase = iota
+	exiting       // a signal ended the command, or it ended soon after one
+	ending        // the processes got a signal to end
+	forced        // they got a second one, and are killed after the grace period
+	killed
+)
+
+// recently is how long ago an ambiguous signal may have been to count as a request to end. Some
+// interactive programs do not end at Ctrl-C, and some services reload at SIGHUP.
+const recently = 5 * time.Second
+
+// A watch supervises a running command.
+type watch struct {
+	Supervisor
+	process *process
+
+	phase            phase
+	lastSignal       time.Time        // time of the last signal
+	lastFromTerminal time.Time        // time of the last signal from the terminal
+	stoppedSince     time.Time        // zero if the command is not stopped
+	deadline         <-chan time.Time // the end of the grace period
+	refused          bool             // the command needed the terminal of another job
+	forbidden        bool             // reportForbidden has written its message
+}
+
+// untilEnd waits until the command has ended. If a signal ended it, untilEnd also waits for the
+// processes that it started. If the lease is lost, it ends the command and returns true.
+func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
+	defer w.process.cleanUp()
+	done, exited := handle.Done(), w.process.exited
+	ticker := time.NewTicker(max(w.TTL/4, checkInterval))
+	defer ticker.Stop()
+	onLost := func() {
+		done, lost = nil, true
+		w.Say(handle.Err().Error())
+		w.terminate("ending the command")
+	}
+	for {
+		select {
+		case sig := <-w.Signals:
+			w.forward(sig, false)
+		case sig := <-w.process.direct:
+			w.forward(sig, true)
+		case sig := <-w.process.stopped:
+			if !w.process.resume(sig) {
+				w.refused = true
+				w.terminate("ending the command: it uses the terminal, which belongs to another job; " +
+					"run distlock in the foreground, or redirect the command's input and output")
+			}
+		case <-done:
+			onLost()
+		case <-w.deadline:
+			w.deadline, w.phase = nil, killed
+			w.Say("killing the command: it has not ended within " + w.Grace.String())
+		case <-exited:
+			exited = nil
+			ticker.Reset(checkInterval)
+			select {
+			case <-done: // both channels were ready
+				onLost()
+			default:
+				w.onExit()
+			}
+		case <-w.process.changed:
+		case <-ticker.C:
+			w.checkStopped()
+		}
+		if w.phase == killed {
+			w.process.kill() // again, as a process may have started another one
+		}
+		if exited == nil && (w.phase == running || !w.process.hasProcesses()) {
+			return lost
+		}
+	}
+}
+
+// forward sends the command a signal. After a second request to end, SIGKILL follows.
+func (w *watch) forward(sig os.Signal, direct bool) {
+	w.process.forward(sig, direct)
+	if !isTermination(sig) {
+		return
+	}
+	w.reportForbidden()
+	again := w.phase == ending || !w.lastFromTerminal.IsZero() && (w.phase == exiting || time.Since(w.lastFromTerminal) < recently)
+	w.lastSignal = time.Now()
+	switch {
+	case mayReload(sig):
+	case again:
+		w.terminate("ending the command after a second signal")
+	case direct:
+		w.lastFromTerminal = w.lastSignal
+	default:
+		w.phase = max(w.phase, ending)
+	}
+}
+
+// onExit is called when the command itself has ended.
+func (w *watch) onExit() {
+	if w.process.hasProcesses() {
+		w.awaitSignals()
+	}
+	endSignal := w.process.endSignal
+	if w.phase != running || endSignal == nil && time.Since(w.lastSignal) > recently {
+		return
+	}
+	w.phase = exiting
+	// A terminal sends its signals to the whole group, so only others must be forwarded.
+	if endSignal != nil && !fromTerminal(endSignal) {
+		w.process.terminate()
+	}
+}
+
+const (
+	// signalDelay is how long a signal may take to arrive here, if the command got it too and ended at once.
+	signalDelay = 50 * time.Millisecond
+
+	// reportTimeout bounds the wait for a watchdog that gets no processor time.
+	reportTimeout = 5 * time.Second
+)
+
+// awaitSignals handles the signals that may be why the command ended. Its other processes are to get them, too.
+func (w *watch) awaitSignals() {
+	if w.process.askForReports() {
+		w.awaitReports()
+	} else {
+		time.Sleep(signalDelay)
+	}
+	for len(w.Signals) > 0 {
+		w.forward(<-w.Signals, false)
+	}
+}
+
+// awaitReports handles the signals from the terminal up to endOfReports.
+func (w *watch) awaitReports() {
+	timeout := time.After(reportTimeout)
+	for {
+		select {
+		case sig := <-w.process.direct:
+			if sig == endOfReports {
+				return
+			}
+			w.forward(sig, true)
+		case <-timeout:
+			return
+		}
+	}
+}
+
+// terminate sends SIGTERM to all processes. After the grace period they are killed.
+func (w *watch) terminate(why string) {
+	if w.phase >= forced {
+		return
+	}
+	w.phase = forced
+	w.Say(why)
+	w.process.terminate()
+	w.reportForbidden()
+	w.deadline = time.After(w.Grace)
+}
+
+// reportForbidden reports once that a process ignores distlock, because it runs as another user.
+func (w *watch) reportForbidden() {
+	if w.forbidden {
+		return
+	}
+	if pid := w.process.forbidden(); pid != 0 {
+		w.forbidden = true
+		w.Say(fmt.Sprintf("process %d runs as another user, so distlock cannot end it: run distlock itself as that user, "+
+			"for instance with sudo", pid))
+	}
+}
+
+// checkStopped ends a command that has been stopped for a whole TTL, because it would keep the lock
+// for ever.
+func (w *watch) checkStopped() {
+	switch {
+	case w.phase >= forced || !w.process.idle():
+		w.stoppedSince = time.Time{}
+	case w.stoppedSince.IsZero():
+		w.stoppedSince = time.Now()
+	case time.Since(w.stoppedSince) >= w.TTL:
+		w.terminate(fmt.Sprintf("ending the command: it has been stopped for %v and would keep the lock", w.TTL))
+	}
+}

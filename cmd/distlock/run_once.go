@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
+)
+
+// runOnce runs the command, unless it has succeeded within the period, here or on another machine. While
+// another machine runs it, runOnce waits for the result. Its error has the code that distlock ends with.
+func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-chan os.Signal) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stopSignals := supervise.UntilSignal(signals, func() { cancel(nil) })
+	stopWait := func() bool { return true }
+	if j.waitSet {
+		// An attempt may take as long as the slowest server.
+		stopWait = time.AfterFunc(max(j.wait, j.Config.NodeTimeout), func() { cancel(waitTimeout(j.wait)) }).Stop
+	}
+	defer stopWait()
+	var ended error
+	ran, err := locker.Once(ctx, j.Key, j.once, func(held context.Context) error {
+		stopWait()
+		if err := stopSignals(); err != nil {
+			return err
+		}
+		ended = j.hold(distlock.FromContext(held), signals)
+		if succeeded(ended) {
+			return nil
+		}
+		return ended
+	})
+	if signaled := stopSignals(); signaled != nil {
+		return signaled
+	}
+	if !ran {
+		return j.refused(exit.FromLock(err))
+	}
+	var failed *distlock.OperationError
+	if errors.As(err, &failed) && succeeded(ended) {
+		j.say(fmt.Sprintf("%v\nthe command succeeded, but it may run again within the period", failed))
+		return ended
+	}
+	return j.released(err, ended)
+}
+
+// waitTimeout is the error of a wait that --wait has ended.
+type waitTimeout time.Duration
+
+func (w waitTimeout) Error() string { return fmt.Sprintf("--wait %v is over", time.Duration(w)) }
+
+// Is makes the error replace the one of the context that it ends.
+func (waitTimeout) Is(err error) bool { return err == context.Canceled }
