@@ -1,0 +1,81 @@
+package docs_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/memory"
+)
+
+// averageWait returns how long Acquire waits for a held lock on average, in virtual time.
+func averageWait(t *testing.T, cfg distlock.Config) (average time.Duration) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		owner, err := server.Locker(distlock.Config{TTL: 24 * time.Hour})
+		require.NoError(t, err)
+		_, err = owner.Acquire(t.Context(), "job")
+		require.NoError(t, err)
+		waiter, err := server.Locker(cfg)
+		require.NoError(t, err)
+
+		const calls = 100 // enough to average out the jitter
+		start := time.Now()
+		for range calls {
+			_, err := waiter.Acquire(t.Context(), "job")
+			require.ErrorIs(t, err, distlock.ErrHeld)
+		}
+		average = time.Since(start) / calls
+	})
+	return average
+}
+
+func TestAConstantDelayWaitsAsLongAsRedsync(t *testing.T) {
+	const redsync = 31 * 150 * time.Millisecond // 32 tries, 50 to 250 ms apart
+	cfg := distlock.Config{MaxRetries: 31, RetryDelay: 200 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond}
+	require.InEpsilon(t, redsync, averageWait(t, cfg), 0.05)
+}
+
+func TestRedsyncsRetryCountAloneWaitsFortySeconds(t *testing.T) {
+	require.InEpsilon(t, 40*time.Second, averageWait(t, distlock.Config{MaxRetries: 31}), 0.1)
+}
+
+func TestMaxRetryDelayCapsRetryDelay(t *testing.T) {
+	cfg := distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Second}
+	require.LessOrEqual(t, averageWait(t, cfg), 2*time.Second)
+	cfg.MaxRetryDelay = cfg.RetryDelay
+	require.GreaterOrEqual(t, averageWait(t, cfg), 5*time.Second)
+}
+
+func TestTheMinimumTTLIsTenMilliseconds(t *testing.T) {
+	_, err := distlock.Config{TTL: 10 * time.Millisecond}.Validate()
+	require.NoError(t, err)
+	_, err = distlock.Config{TTL: 9 * time.Millisecond}.Validate()
+	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
+}
+
+func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		locker, err := server.Locker(distlock.Config{Owner: "web-7"})
+		require.NoError(t, err)
+		handle, err := locker.Acquire(t.Context(), "job")
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		status, err := locker.Inspect(t.Context(), "job")
+		require.NoError(t, err)
+		require.Equal(t, 20*time.Second, status.Remaining)
+		require.Equal(t, "web-7", status.Owner)
+		require.Equal(t, handle.Token(), status.Token)
+
+		server.Delete("job")
+		status, err = locker.Inspect(t.Context(), "job")
+		require.NoError(t, err)
+		require.Zero(t, status.Remaining)
+		require.Positive(t, time.Until(handle.ValidUntil()), "the handle does not notice the deletion")
+	})
+}
