@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os/signal"
 	"syscall"
@@ -21,7 +22,23 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	log.Print(locker.Lead(ctx, "scheduler", schedule))
+	log.Print(campaign(ctx, locker, schedule))
+}
+
+// campaign runs work whenever this process is the leader, until ctx ends or Lead cannot succeed.
+func campaign(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	for {
+		err := locker.Lead(ctx, "scheduler", work)
+		if ctx.Err() != nil || errors.Is(err, distlock.ErrRejected) || errors.Is(err, distlock.ErrClosed) {
+			return err
+		}
+		log.Printf("stepped down: %v", err)
+		select {
+		case <-time.After(5 * time.Second): // longer than MaxRetryDelay, so another candidate wins
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // schedule is the work of the leader. Its context ends when another process may lead.
