@@ -1,8 +1,8 @@
 // Package docs_test runs the code and the commands of README.md and of the pages in docs/.
 //
-//   - A Go block is copied verbatim from a test file of this directory, which runs it.
-//     A program of recipes.md is a file in recipes/, and runs in programs_test.go. A program of the
-//     tutorial is the file main.go or main_test.go of the commands after it.
+//   - A Go block is copied verbatim from the test file of its page, or from a program in recipes/,
+//     which programs_test.go runs. The tutorial's program and its unit test are saved as main.go and
+//     main_test.go for the commands that follow them.
 //   - A shell block, marked sh, runs unchanged: see commands_test.go.
 //   - The SQL blocks run on SQLite: see fencing_test.go.
 //   - Links are followed: see pages_test.go.

@@ -16,20 +16,20 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// TestTheUserOfRedisHasTheRightsItNeeds gives a user the rights of operating.md. The user then waits for a lock
+// TestTheACLRuleIsSufficient gives a user the permissions of operating.md. The user then waits for a lock
 // without polling, so it needs a notification.
-func TestTheUserOfRedisHasTheRightsItNeeds(t *testing.T) {
+func TestTheACLRuleIsSufficient(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
 		t.Parallel()
 		server := redistest.Start(t)
-		testRights(t, []*redistest.Server{server}, func() redis.UniversalClient {
+		testPermissions(t, []*redistest.Server{server}, func() redis.UniversalClient {
 			return redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "app", Password: "secret"})
 		})
 	})
 	t.Run("Cluster", func(t *testing.T) {
 		t.Parallel()
 		servers := redistest.StartCluster(t, 1, 1).Nodes
-		testRights(t, servers, func() redis.UniversalClient {
+		testPermissions(t, servers, func() redis.UniversalClient {
 			return redis.NewClusterClient(&redis.ClusterOptions{
 				Addrs: []string{servers[0].Addr(), servers[1].Addr()}, Username: "app", Password: "secret",
 			})
@@ -37,7 +37,7 @@ func TestTheUserOfRedisHasTheRightsItNeeds(t *testing.T) {
 	})
 }
 
-func testRights(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
+func testPermissions(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
 	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, "operating.md"))
 	require.NotEmpty(t, line)
 	words := strings.Fields(strings.NewReplacer("```", "", "'", "", "\\\n", "").Replace(line)) // as a shell does

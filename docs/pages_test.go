@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +19,10 @@ func pages(t *testing.T) []string {
 	require.NotEmpty(t, found)
 	return append(found, "../README.md")
 }
+
+// usesTutorialModule reports whether the reader saves the programs of the page in the module that the
+// tutorial creates.
+func usesTutorialModule(page string) bool { return page == "tutorial.md" || page == "unit-tests.md" }
 
 func read(t *testing.T, file string) string {
 	t.Helper()
@@ -44,15 +49,15 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 	tests, err := filepath.Glob("*_test.go")
 	require.NoError(t, err)
 	var source strings.Builder
-	for _, file := range append(tests, "faults/export_test.go") {
+	recipes, err := filepath.Glob("recipes/*/*.go")
+	require.NoError(t, err)
+	for _, file := range slices.Concat(tests, recipes, []string{"faults/export_test.go"}) {
 		source.WriteString(read(t, file))
 	}
 	indent := regexp.MustCompile(`(?m)^\t+`)
 	compiled := indent.ReplaceAllString(source.String(), "")
-	files, err := filepath.Glob("recipes/*/*.go")
-	require.NoError(t, err)
 	var programs []string
-	for _, file := range files {
+	for _, file := range recipes {
 		programs = append(programs, read(t, file))
 	}
 	for _, page := range pages(t) {
@@ -60,13 +65,22 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 			require.Contains(t, []string{"", "go", "sh", "sql", "crontab", "ini", "dockerfile"}, b.language,
 				"%s has a block that no test runs", page)
 			switch {
-			case b.language != "go" || page == "tutorial.md" && strings.HasPrefix(b.text, "package main"):
+			case b.language != "go" || usesTutorialModule(page) && strings.HasPrefix(b.text, "package main"):
 			case strings.HasPrefix(b.text, "package main"):
 				require.Contains(t, programs, b.text, "%s has a program that is no file in recipes/", page)
 			default:
 				require.True(t, strings.Contains(compiled, indent.ReplaceAllString(b.text, "")),
 					"%s has a Go block that no test of docs/ runs: copy it into one verbatim:\n%s", page, b.text)
 			}
+		}
+	}
+}
+
+func TestTheReadmeListsEveryPage(t *testing.T) {
+	_, index, _ := strings.Cut(read(t, "../README.md"), "\n## Documentation\n")
+	for _, page := range pages(t) {
+		if page != "../README.md" {
+			require.Contains(t, index, "](docs/"+page+")")
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/redistest"
 )
 
-// TestTheRecipesRun runs the programs of recipes.md as processes.
+// TestTheRecipesRun runs the programs in recipes/ as processes.
 func TestTheRecipesRun(t *testing.T) {
 	server := redistest.Start(t)
 	client := redistest.NewClient(t, server.Addr())

@@ -1,6 +1,6 @@
-// Package gocronlock runs the jobs of gocron on one of several instances. It locks with distlock.
+// Package gocronlock runs the jobs of gocron on one of several instances. It uses distlock for locking.
 //
-// With [New], each run of a job may take place on another instance:
+// With [New], each run of a job may take place on a different instance:
 //
 //	locker, err := single.New(client, distlock.Config{})
 //	// …
@@ -9,14 +9,14 @@
 //	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), gocron.NewTask(report), gocron.WithName("report"))
 //
 // Give each job a name, because it is the key of the lock. gocron's default is the name of the function, like
-// "main.main.func1", which can be that of another job after the next change of the program.
+// "main.main.func1", which may refer to a different job after the program changes.
 //
-// With [NewElector], one instance runs all jobs until it ends.
+// With [NewElector], one instance runs all jobs until that instance stops.
 //
 // # The period
 //
-// A run counts for the period, from the moment at which gocron asks for the lock: until then, no instance runs the job
-// again. The right period depends on the schedules of the instances:
+// After a run, no instance runs the job again until the period ends. The period starts when gocron
+// asks for the lock. The right length depends on the schedules of the instances:
 //
 //   - With gocron.CronJob, or with the same gocron.WithStartDateTime on all instances, the
 //     schedules are the same. Choose half of the interval.
@@ -33,7 +33,7 @@
 //
 // # Runs that fail or are skipped
 //
-// gocron does not tell a locker how a run ended. So a job counts as done on all instances also if
+// gocron does not tell a locker how a run ended. So a job counts as done on all instances even if
 // it returned an error, panicked, or was skipped by gocron.BeforeJobRunsSkipIfBeforeFuncErrors. To
 // let another instance run the job in these cases, disable the locker for the job, and call
 // [distlock.Locker.Once] in its task:
@@ -46,18 +46,18 @@
 //		gocron.WithDisabledDistributedJobLocker(true))
 //
 // This needs a scheduler without an elector. The context that Once gives to report ends when the
-// lease is lost, and has the fencing token; gocron's own context does neither.
+// lease is lost, and carries the fencing token; gocron's own context does neither.
 //
 // # Limits of the elector
 //
 // gocron does not tell an elector which job is due, so a new leader cannot know which jobs the
-// previous one has run. Use [New] for jobs that cannot accept the consequences:
+// previous one has run. Use [New] for jobs that cannot tolerate the following:
 //
 //   - Jobs that are due between two leaders are skipped. The gap is a few round trips after
 //     [Elector.Close], and up to Config.TTL after a crash, even if the instance restarts at once.
 //     During an outage of Redis, the leader runs jobs until its lease ends, which takes at least
 //     about two thirds of Config.TTL.
 //   - A job can run twice if the leader runs it and stops while the same run is still pending on
-//     the next leader: because its clock is behind, or the job waits for its turn or for that
-//     instance's first election.
+//     the next leader. A run can be pending because that instance's clock is behind, or because the
+//     job waits for its turn or for the instance's first election.
 package gocronlock

@@ -1,4 +1,4 @@
-// Package otellock records spans and metrics of distlock with OpenTelemetry:
+// Package otellock records OpenTelemetry spans and metrics for distlock:
 //
 //	hooks, err := otellock.New()
 //	// …
@@ -19,7 +19,7 @@
 //
 //	distlock.lock.wait_time   histogram, s             duration of the calls that acquire a lock, failed or not
 //	distlock.lock.hold_time   histogram, s             duration of the leases
-//	distlock.lock.count       up-down counter, {lock}  locks held at present
+//	distlock.lock.count       up-down counter, {lock}  locks currently held
 //	distlock.lock.losses      counter, {loss}          leases that ended without a release
 //
 // Metrics have no attribute for the key, because there may be any number of keys. [WithKeyName] adds it.
@@ -33,13 +33,13 @@
 //	completed   the key is kept by a run that succeeded, see Handle.Complete
 //	error
 //
-// A refusal is an answer, and only the caller knows whether it is an error. So only the outcome "error" sets the status
-// of the span to Error; error.type is then unavailable, rejected, closed, timeout or canceled. For a lease that was
-// lost, the status of "hold lock" is Error, and error.type is lost.
+// A held lock is a normal result, and only the caller knows whether it is a failure. So only the outcome "error" sets the
+// span's status to Error; error.type is then unavailable, rejected, closed, timeout or canceled. For a lost
+// lease, the status of "hold lock" is Error, and error.type is lost.
 //
 // # Long and binary strings
 //
 // OTLP accepts only valid UTF-8, so other bytes in keys, in the names from [WithKeyName] and in
-// error texts are escaped, like \xff. Before that, keys and names are cut to 512 bytes and error
+// error texts are escaped, like \xff. Before that, keys and names are truncated to 512 bytes and error
 // texts to 4096, and "…" replaces the middle.
 package otellock

@@ -2,8 +2,6 @@ package docs_test
 
 import (
 	"context"
-	"expvar"
-	"log"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,43 +12,33 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
+	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/memory"
 )
 
-func newLocker(t *testing.T, cfg distlock.Config) *distlock.Locker {
-	t.Helper()
-	locker, err := memory.New(cfg)
+func reportOnce(ctx context.Context, locker *distlock.Locker, report func(context.Context, int64) error) (bool, error) {
+	ran, err := locker.Once(ctx, "report", 30*time.Minute, func(ctx context.Context) error {
+		token := distlock.FromContext(ctx).FencingToken()
+		return report(ctx, token)
+	})
+	return ran, err
+}
+
+func TestTheReportIsWrittenOnce(t *testing.T) {
+	servers, _ := redistest.Minis(t, 1)
+	locker, client, err := newSingle(servers[0].Addr())
 	require.NoError(t, err)
-	return locker
-}
-
-func countLocks(m *expvar.Map) *distlock.Trace {
-	return &distlock.Trace{
-		Acquired: func(e distlock.Event) {
-			m.Add("held", 1)
-			m.AddFloat("seconds waited", e.Elapsed.Seconds())
-		},
-		GaveUp: func(distlock.Event) { m.Add("not acquired", 1) },
-		Ended: func(e distlock.Event) {
-			m.Add("held", -1)
-			if e.Err != nil {
-				log.Printf("lost the lock on %s: %v", e.Key, e.Err)
-			}
-		},
+	defer client.Close()
+	defer locker.Close()
+	for _, want := range []bool{true, false} {
+		ran, err := reportOnce(t.Context(), locker, func(_ context.Context, token int64) error {
+			require.Positive(t, token)
+			require.True(t, servers[0].Exists("myapp:report"))
+			return nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, want, ran)
 	}
-}
-
-func TestMetricsCountLocks(t *testing.T) {
-	m := new(expvar.Map)
-	locker := newLocker(t, distlock.Config{Trace: countLocks(m)})
-	require.NoError(t, locker.Do(t.Context(), "job", func(ctx context.Context) error {
-		_, err := locker.TryAcquire(ctx, "job")
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		require.Equal(t, "1", m.Get("held").String())
-		return nil
-	}))
-	require.Equal(t, "0", m.Get("held").String())
-	require.Equal(t, "1", m.Get("not acquired").String())
 }
 
 func schedulerOf(locker *distlock.Locker, report func()) (gocron.Scheduler, error) {

@@ -1,0 +1,79 @@
+package docs_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/redlock"
+)
+
+func workIfFree(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	handle, err := locker.TryAcquire(ctx, "job")
+	if errors.Is(err, distlock.ErrHeld) {
+		return nil // another process is doing the job
+	}
+	if err != nil {
+		return err
+	}
+	defer handle.Release(ctx)
+	return work(ctx)
+}
+
+func extendAfterEachBatch(ctx context.Context, locker *distlock.Locker, batches []int, write func(int) error) error {
+	handle, err := locker.Acquire(ctx, "export", distlock.WithTTL(time.Minute))
+	if err != nil {
+		return err
+	}
+	defer handle.Release(ctx)
+	for _, batch := range batches {
+		if err := write(batch); err != nil {
+			return err
+		}
+		if err := handle.Extend(ctx, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func workUntilLost(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	handle, err := locker.Acquire(ctx, "import", distlock.WithAutoExtend())
+	if err != nil {
+		return err
+	}
+	held, cancel := handle.Context(ctx) // ends with ctx and with the lease
+	defer cancel()
+	return errors.Join(work(held), handle.Release(ctx))
+}
+
+func TestTheExamplesWithHandles(t *testing.T) {
+	ctx := t.Context()
+	servers, _ := redistest.Minis(t, 3)
+	locker, clients, err := newQuorum([]string{servers[0].Addr(), servers[1].Addr(), servers[2].Addr()})
+	require.NoError(t, err)
+	for _, c := range clients {
+		defer c.Close()
+	}
+	defer locker.Close()
+	_, err = locker.WaitForLock(ctx, "quorum", time.Minute)
+	require.NoError(t, err)
+	locker, err = redlock.New(clients, distlock.Config{NodeTimeout: 10 * time.Second}) // the machine may be slow
+	require.NoError(t, err)
+	defer locker.Close()
+
+	ran := 0
+	work := func(ctx context.Context) error { ran++; return ctx.Err() }
+	require.NoError(t, workIfFree(ctx, locker, func(ctx context.Context) error {
+		return workIfFree(ctx, locker, work) // another process, meanwhile
+	}))
+	require.Zero(t, ran)
+	require.NoError(t, extendAfterEachBatch(ctx, locker, []int{1, 2}, func(int) error { ran++; return nil }))
+	require.NoError(t, workUntilLost(ctx, locker, work))
+	require.Equal(t, 3, ran)
+}
