@@ -169,13 +169,27 @@ func (sh *shell) startServers(t *testing.T) bool {
 	}
 	sh.ports = strings.NewReplacer(ports...)
 	sh.env = append(sh.env, "PORT="+ports[1], "DISTLOCK_NODES=redis://127.0.0.1:"+ports[1])
+	dir, err := filepath.EvalSymlinks(t.TempDir()) // as the servers report it
+	require.NoError(t, err)
 	for _, b := range blocks(t, "tutorial.md") {
 		if strings.Contains(b.text, "redis-server --port") {
-			sh.run(t, "tutorial.md", t.TempDir(), b.text)
+			sh.run(t, "tutorial.md", dir, b.text)
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); !sh.empty(t); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); !sh.serversRunIn(t, dir); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
+			return false
+		}
+	}
+	return true
+}
+
+// serversRunIn reports whether all servers answer and have dir as their working directory. A server
+// with another directory belongs to a process that took the port first, and must not be flushed.
+func (sh *shell) serversRunIn(t *testing.T, dir string) bool {
+	t.Helper()
+	for _, server := range sh.servers {
+		if server.ConfigGet(t.Context(), "dir").Val()["dir"] != dir {
 			return false
 		}
 	}
