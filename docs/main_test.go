@@ -18,5 +18,5 @@ import (
 
 func TestMain(m *testing.M) {
 	// Some examples do not close their Locker, whose goroutines then end when they have been idle for a while.
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/lilith/distlock/internal/node.(*queue).work"))
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/lilith/distlock/internal/transport.(*queue).work"))
 }
