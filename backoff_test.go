@@ -239,6 +239,9 @@ func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.split = true
+		// Each pause is a random part of the time that is left. If attempts took no time, the last
+		// millisecond would hold any number of them.
+		store.setDelay("acquire", time.Millisecond)
 		start := time.Now()
 		_, err := l.TryAcquire(t.Context(), "k")
 		require.ErrorIs(t, err, distlock.ErrHeld)

@@ -53,9 +53,9 @@ func TestAfterAFailedHandOverTheNextAttemptIsImmediate(t *testing.T) {
 		c.join(background, 1, 0)
 		delays = nil // of the attempt that the owner refused
 		store.setVerdict("handover", distlock.Denied)
+		store.deleteKey("k")
 		released := time.Now()
 		_ = h.Release(background) // the node says that the lease was lost
-		store.deleteKey("k")
 		c.done.Wait()
 		require.Equal(t, []time.Duration{0}, delays)
 		require.Zero(t, time.Since(released))
