@@ -11,7 +11,8 @@ import (
 //
 // The context of fn is cancelled when leadership is lost. Lead waits until fn has returned, and
 // then for the lock again. If fn returns without a loss, Lead releases the lock and returns the
-// error of fn, nil included.
+// error of fn, nil included. A caller that calls Lead again at once often wins the lock again, so
+// pause after a failure to let another process lead.
 //
 // When ctx ends, Lead returns the error of fn, or that of ctx if fn returned nil or was not
 // running. While too few nodes answer, it retries with backoff, whatever Config.MaxRetries is.

@@ -123,7 +123,8 @@ func TestTheDesignNamesEachFile(t *testing.T) {
 var link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 
 func TestLinksHaveTargets(t *testing.T) {
-	for _, page := range append(pages(t), "../DESIGN.md", "../CHANGELOG.md") {
+	others := []string{"../DESIGN.md", "../CHANGELOG.md", "../.github/CONTRIBUTING.md", "../.github/SECURITY.md"}
+	for _, page := range append(pages(t), others...) {
 		text := fenced.ReplaceAllString(read(t, page), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "://") {
