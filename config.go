@@ -1,11 +1,11 @@
 package distlock
 
 import (
-	"fmt"
 	"math"
 	"time"
 
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // Special values of [Config].MaxRetries.
@@ -124,30 +124,36 @@ func (c Config) Validate() (Config, error) {
 	case !(c.DriftFactor > 0 && c.DriftFactor < 1): // also NaN
 		return c, invalid("Config.DriftFactor is %v: it must be above 0 and below 1; leave it 0 for 0.01", c.DriftFactor)
 	case c.RestartGuard < 0:
-		return c, invalid("Config.RestartGuard is %v: it must not be negative; leave it 0 to disable the guard", c.RestartGuard)
+		return c, invalid("%s is %v: it must not be negative; leave it 0 to disable the guard",
+			wording.RestartGuard, c.RestartGuard)
 	case c.MinReplicas < 0:
-		return c, invalid("Config.MinReplicas is %d: it must not be negative; leave it 0 to wait for none", c.MinReplicas)
+		return c, invalid("%s is %d: it must not be negative; leave it 0 to wait for none",
+			wording.MinReplicas, c.MinReplicas)
 	case c.MaxRetries < RetryForever:
 		return c, invalid("Config.MaxRetries is %d: it must be at least 0, or NoRetries, or RetryForever", c.MaxRetries)
 	case len(c.Owner) > owner.MaxLength:
-		return c, invalid("Config.Owner has %d bytes: it may have at most %d; shorten it", len(c.Owner), owner.MaxLength)
+		return c, invalid("%s has %d bytes: it may have at most %d; shorten it",
+			wording.Owner, len(c.Owner), owner.MaxLength)
 	case !owner.IsPlain(c.Owner):
-		return c, invalid("Config.Owner is %q: it must be printable text in UTF-8 without spaces; replace the other characters, for example by -", c.Owner)
+		return c, invalid("%s is %q: it must be printable text in UTF-8 without spaces; replace the other characters, for example by -",
+			wording.Owner, c.Owner)
 	case c.RetryDelay < 0:
 		return c, invalid("Config.RetryDelay is %v: it must not be negative; leave it 0 for 100ms", c.RetryDelay)
 	case c.MaxRetryDelay < 0:
 		return c, invalid("Config.MaxRetryDelay is %v: it must not be negative; leave it 0 for 2s", c.MaxRetryDelay)
 	}
 	c.MaxRetryDelay = min(c.MaxRetryDelay, maxTTL)
-	if err := c.checkTTL("Config.TTL", c.TTL); err != nil {
+	if err := c.checkTTL(wording.TTL, c.TTL); err != nil {
 		return c, err
 	}
 	c.TTL = wholeMillis(c.TTL)
 	switch {
 	case c.NodeTimeout < 0:
-		return c, invalid("Config.NodeTimeout is %v: it must not be negative; leave it 0 for 200ms", c.NodeTimeout)
+		return c, invalid("%s is %v: it must not be negative; leave it 0 for 200ms",
+			wording.NodeTimeout, c.NodeTimeout)
 	case c.NodeTimeout >= c.TTL:
-		return c, invalid("Config.NodeTimeout is %v: it must be below the TTL, %v; shorten it or lengthen Config.TTL", c.NodeTimeout, c.TTL)
+		return c, invalid("%s is %v: it must be below the TTL, %v; shorten it or lengthen %s",
+			wording.NodeTimeout, c.NodeTimeout, c.TTL, wording.TTL)
 	}
 	if c.NodeTimeout == 0 {
 		c.NodeTimeout = min(200*time.Millisecond, c.TTL/2)
@@ -174,7 +180,7 @@ func setDefault(d *time.Duration, value time.Duration) {
 }
 
 // checkTTL returns an error that names field if ttl is out of bounds.
-func (c *Config) checkTTL(field string, ttl time.Duration) error {
+func (c *Config) checkTTL(field wording.Term, ttl time.Duration) error {
 	switch {
 	case ttl > 0 && ttl < time.Microsecond:
 		return invalid("%s is %v: a lease lasts at least %v; a plain number is in nanoseconds: write %d * time.Second instead",
@@ -184,8 +190,8 @@ func (c *Config) checkTTL(field string, ttl time.Duration) error {
 	case ttl > maxTTL:
 		return invalid("%s is %v: a lease lasts at most %v; shorten it", field, ttl, maxTTL)
 	case c.RestartGuard > 0 && ttl > c.RestartGuard:
-		return invalid("%s is %v, longer than Config.RestartGuard, %v: a restarted node would vote while a lease that it lost still runs; shorten the TTL or lengthen Config.RestartGuard",
-			field, ttl, c.RestartGuard)
+		return invalid("%s is %v, longer than %s, %v: a restarted node would vote while a lease that it lost still runs; shorten the TTL or lengthen %s",
+			field, ttl, wording.RestartGuard, c.RestartGuard, wording.RestartGuard)
 	case c.validity(ttl) <= 0:
 		return invalid("%s is %v: the drift allowance, %v of it plus %v, leaves nothing of it; lengthen it or lower Config.DriftFactor",
 			field, ttl, c.DriftFactor, driftMargin)
@@ -209,6 +215,8 @@ func wholeMillis(d time.Duration) time.Duration {
 	return (d + time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
+// invalid returns an [ErrInvalidArgument]. A setting for which the command has a flag must be an
+// argument of the type wording.Term, so that the command can name the flag.
 func invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrInvalidArgument, fmt.Sprintf(format, args...))
+	return wording.Errorf(ErrInvalidArgument, format, args...)
 }

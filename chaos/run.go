@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // Run starts nodes and clients, injects faults while the clients compete for locks, heals all
@@ -99,7 +100,7 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	}
 	shared := &sharedState{
 		recorder: NewRecorder(), label: strconv.FormatInt(runs.Add(1), 10), keys: o.keys(0),
-		config: workloadConfig{Seed: o.Seed, Config: lockerConfig, Margin: margin},
+		config: workloadConfig{Seed: o.Seed, Config: lockerConfig, Margin: margin, lastError: new(atomic.Pointer[error])},
 	}
 	r := &run{
 		o: o, began: time.Now(), shared: shared,
@@ -122,7 +123,8 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 		return err.Error(), err
 	}
 	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == usualSlack {
-		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s", r.archive.limits.LiveWithin, r.lastError())
+		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s",
+			r.archive.limits.LiveWithin, r.lastError(wording.FromContext(ctx)))
 		return err.Error(), err
 	}
 	r.gaps.leases = r.acquired()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // Options configures [Run]. The zero value is a run of half a minute on five embedded nodes.
@@ -91,7 +92,8 @@ func (o *Options) setDefaults() error {
 		o.Nodes = len(o.URLs)
 	}
 	if len(o.KeyPrefix) > maxKeyPrefix {
-		return fmt.Errorf("chaos: Options.KeyPrefix has %d bytes: it may have at most %d", len(o.KeyPrefix), maxKeyPrefix)
+		return wording.Errorf(nil, "chaos: %s has %d bytes: it may have at most %d",
+			wording.ChaosKeyPrefix, len(o.KeyPrefix), maxKeyPrefix)
 	}
 	o.id = rand.Uint32()
 	setDefault(&o.Seed, randomSeed())
@@ -103,9 +105,9 @@ func (o *Options) setDefaults() error {
 	setDefault(&o.Command, "distlock chaos")
 	setDefault(&o.epoch, max(epochLength, 2*graceTTLs*o.TTL))
 	setDefault(&o.leaks, leakTimeout)
-	for what, n := range map[string]int{"Nodes": o.Nodes, "Clients": o.Clients, "Keys": o.Keys} {
+	for what, n := range map[wording.Term]int{wording.ChaosNodes: o.Nodes, wording.ChaosClients: o.Clients, "Options.Keys": o.Keys} {
 		if n < 1 || n > 64 {
-			return fmt.Errorf("chaos: Options.%s is %d: it must be from 1 to 64", what, n)
+			return wording.Errorf(nil, "chaos: %s is %d: it must be from 1 to 64", what, n)
 		}
 	}
 	if o.TTL < 100*time.Millisecond || o.Duration < 0 {
@@ -115,7 +117,7 @@ func (o *Options) setDefaults() error {
 	case o.Guard == 0:
 		o.Guard = maxTTL(o.TTL, 0)
 	case o.Guard > 0 && o.Guard < o.TTL:
-		return fmt.Errorf("chaos: Options.Guard is %v: it must be at least the TTL, %v", o.Guard, o.TTL)
+		return wording.Errorf(nil, "chaos: %s is %v: it must be at least the TTL, %v", wording.ChaosGuard, o.Guard, o.TTL)
 	}
 	if o.locker == nil {
 		o.locker = newLibraryLocker

@@ -14,7 +14,10 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/diagnose"
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // A serverCheck is what a run learns about existing servers before its faults.
@@ -23,8 +26,8 @@ type serverCheck struct {
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 }
 
-// checkServers runs Locker.Check on the existing servers, without proxies. It returns an error if a
-// run on them is pointless or impossible.
+// checkServers makes the checks of Locker.Check on the existing servers, without proxies. It returns
+// an error if a run on them is pointless or impossible.
 func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg distlock.Config) (c serverCheck, err error) {
 	clients := make([]redis.UniversalClient, len(logins))
 	for i, login := range logins {
@@ -35,15 +38,21 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	}
 	anyRun := cfg
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
-	if c.findings, err = findingsOf(ctx, clients, anyRun); err != nil {
+	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
+	examined, err := diagnose.ExamineClients(ctx, clients, anyRun)
+	if err != nil {
 		return serverCheck{}, err
 	}
-	if err := tryLock(ctx, clients, cfg); err != nil {
-		return c, fmt.Errorf("%w: %w%s", errNoLock, err, o.loginHints(logins, err))
+	for _, f := range examined.Findings {
+		c.findings = append(c.findings, Finding{f.Severity.String(), f.Node, f.Problem, f.Remedy})
 	}
-	// Check has also extended and released a lock, on each server.
-	if i := slices.IndexFunc(c.findings, func(f Finding) bool { return f.Unsafe() && hasACLRule(f.Remedy) }); i >= 0 {
-		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", c.findings[i].Node, c.findings[i].Remedy)
+	if err := tryLock(ctx, clients, cfg); err != nil {
+		words := wording.FromContext(ctx)
+		return c, fmt.Errorf("%w: %w%s", errNoLock, remedy.Reword(err, words), o.loginHints(logins, err, words))
+	}
+	// The check has also extended and released a lock, on each server.
+	if f := examined.Forbidden; f != nil {
+		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", f.Node, f.Remedy)
 	}
 	for i, client := range clients {
 		info, err := probeServer(ctx, client)
@@ -57,16 +66,21 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	return c, nil
 }
 
-// hasACLRule reports whether the text of an error or a remedy has an ACL rule.
-func hasACLRule(text string) bool { return strings.Contains(text, "ACL SETUSER") }
-
 // loginHints returns lines that supplement the remedy in err, which is meant for locks alone.
-func (o *Options) loginHints(logins []*redis.Options, err error) (hints string) {
-	if hasACLRule(err.Error()) {
+func (o *Options) loginHints(logins []*redis.Options, err error, words wording.Glossary) (hints string) {
+	lacksPermission, lacksKeys := false, false
+	if failure, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
+		for _, v := range failure.Votes {
+			if r, _ := remedy.Split(v.Err); r.Grant != nil {
+				lacksPermission, lacksKeys = true, lacksKeys || r.Grant.Keys
+			}
+		}
+	}
+	if lacksPermission {
 		hints = "\nthe run also needs +scan"
 	}
-	if o.KeyPrefix == "" && strings.Contains(err.Error(), "~"+ServerPrefix) {
-		hints += "\nif the user may touch only the keys of one program, give their prefix as Options.KeyPrefix"
+	if lacksKeys && o.KeyPrefix == "" {
+		hints += words.Sprintf("\nif the user may touch only the keys of one program, give their prefix as %s", wording.ChaosKeyPrefix)
 	}
 	if slices.ContainsFunc(logins, lacksPassword) {
 		hints += "\na URL has a user but no password; a password follows a colon, as in redis://:password@host"
@@ -87,20 +101,6 @@ func stopReason(findings []Finding, err error) string {
 		err = errNoLock
 	}
 	return strings.TrimPrefix(err.Error(), "chaos: ")
-}
-
-func findingsOf(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) ([]Finding, error) {
-	locker, err := newLibraryLocker(clients, cfg)
-	if err != nil {
-		return nil, err
-	}
-	defer locker.Close()
-	found, err := locker.Check(ctx)
-	var findings []Finding
-	for _, f := range found {
-		findings = append(findings, Finding{f.Severity.String(), f.Node, f.Problem, f.Remedy})
-	}
-	return findings, err
 }
 
 // probeTimeout bounds each step of checkServers after Locker.Check.
@@ -216,11 +216,9 @@ func (r *run) onServers(ctx context.Context, timeout time.Duration, f func(conte
 }
 
 // lastError returns the error of the last operation that the nodes made fail.
-func (r *run) lastError() string {
-	for _, o := range slices.Backward(r.shared.recorder.History().Ops) {
-		if o.Err != "" && o.Outcome != Ended {
-			return r.world.withServerNames(o.Err)
-		}
+func (r *run) lastError(words wording.Glossary) string {
+	if err := r.shared.config.lastError.Load(); err != nil {
+		return r.world.withServerNames(remedy.Reword(*err, words).Error())
 	}
 	return "no attempt has ended"
 }

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -17,6 +18,9 @@ type workloadConfig struct {
 	Keys    []string        // without the prefix; the run may replace them
 	Config  distlock.Config `json:"-"` // without hooks; sent to a process as lockerSettings
 	Margin  time.Duration   // how much longer than its bound an operation may take on a busy machine
+
+	// lastError gets the error of each operation that the nodes made fail. It is nil in a client process.
+	lastError *atomic.Pointer[error]
 }
 
 // lockerSettings are the fields of a distlock.Config that can be sent to another process: all but

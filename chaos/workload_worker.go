@@ -199,6 +199,9 @@ func (wl *workload) end(o Op, err error) {
 	}
 	if err != nil {
 		o.Err = err.Error()
+		if o.Outcome != Ended && wl.lastError != nil {
+			wl.lastError.Store(&err)
+		}
 	}
 	wl.env.end(o)
 }

@@ -79,7 +79,8 @@ func (s *store) Polls() bool {
 
 // Check implements [distlock.Checker].
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	return diagnose.Examine(ctx, s.nodes, cfg)
+	report, err := diagnose.Examine(ctx, s.nodes, cfg)
+	return report.Findings, err
 }
 
 // Close implements [distlock.Store].

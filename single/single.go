@@ -141,7 +141,8 @@ func (s *store) Polls() bool { return !s.node.CanNotify() }
 
 // Check implements [distlock.Checker].
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	return diagnose.Examine(ctx, []*node.Node{s.node}, cfg)
+	report, err := diagnose.Examine(ctx, []*node.Node{s.node}, cfg)
+	return report.Findings, err
 }
 
 // Close implements [distlock.Store].

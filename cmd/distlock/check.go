@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 func newCheck() *cli.Command {
@@ -56,7 +57,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	defer conn.Close()
-	findings, err := conn.Check(ctx)
+	findings, err := conn.Check(wording.NewContext(ctx, output.Glossary()))
 	if err != nil {
 		return exit.FromLock(err)
 	}
@@ -83,7 +84,7 @@ func writeFindings(w io.Writer, findings []distlock.Finding) error {
 		if f.Node != "" {
 			where = f.Node + ": "
 		}
-		if _, err := fmt.Fprintf(w, "%-8s%s%s\n        %s\n", f.Severity, where, output.FlagNames.Replace(f.Problem), output.FlagNames.Replace(f.Remedy)); err != nil {
+		if _, err := fmt.Fprintf(w, "%-8s%s%s\n        %s\n", f.Severity, where, f.Problem, f.Remedy); err != nil {
 			return err
 		}
 	}
@@ -100,7 +101,7 @@ func writeFindingsJSON(w io.Writer, findings []distlock.Finding) error {
 	}
 	list := make([]finding, 0, len(findings))
 	for _, f := range findings {
-		list = append(list, finding{f.Severity, f.Node, output.FlagNames.Replace(f.Problem), output.FlagNames.Replace(f.Remedy)})
+		list = append(list, finding{f.Severity, f.Node, f.Problem, f.Remedy})
 	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -91,7 +92,7 @@ func released(key string, replies []node.Reply, votes []distlock.Vote) (text str
 		case r.Outcome == distlock.Refused:
 			others++
 		}
-		lines.WriteString("\n\t" + votes[i].String())
+		lines.WriteString("\n\t" + output.Vote(votes[i]))
 	}
 	majority := len(replies)/2 + 1
 	switch {

@@ -169,7 +169,7 @@ func (j *job) run(ctx context.Context) error {
 	if j.keep && succeeded(ended) {
 		err := handle.Extend(ctx, 0)
 		if err != nil && !errors.Is(err, distlock.ErrLost) {
-			j.say(fmt.Sprintf("%v\nthe lock may be free before its TTL is over", err))
+			j.say(output.Error(err) + "\nthe lock may be free before its TTL is over")
 		}
 		if !errors.Is(err, distlock.ErrLost) {
 			return ended
@@ -259,9 +259,9 @@ func (j *job) released(err, ended error) error {
 	case errors.As(err, &lost) && j.lossReported:
 		return &exit.Error{Code: exit.Lost}
 	case errors.As(err, &lost):
-		return exit.Errorf(exit.Lost, "the lease was lost before the command ended: %v", lost)
+		return exit.Errorf(exit.Lost, "the lease was lost before the command ended: %s", output.Error(lost))
 	case errors.As(err, &failed):
-		j.say(fmt.Sprintf("%v\nthe lock is free when its lease expires, within %v", failed, j.Config.TTL))
+		j.say(fmt.Sprintf("%s\nthe lock is free when its lease expires, within %v", output.Error(failed), j.Config.TTL))
 	}
 	return ended
 }

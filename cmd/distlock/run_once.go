@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 )
 
@@ -44,7 +45,7 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	}
 	var failed *distlock.OperationError
 	if errors.As(err, &failed) && succeeded(ended) {
-		j.say(fmt.Sprintf("%v\nthe command succeeded, but it may run again within the period", failed))
+		j.say(output.Error(failed) + "\nthe command succeeded, but it may run again within the period")
 		return ended
 	}
 	return j.released(err, ended)

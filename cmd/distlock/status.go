@@ -114,7 +114,7 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 			}
 		}
 		if v.Err != nil {
-			n.Error = output.FlagNames.Replace(v.Err.Error())
+			n.Error = output.Error(v.Err)
 		}
 		r.Nodes = append(r.Nodes, n)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/alicebob/miniredis/v2"
@@ -130,4 +131,38 @@ func TestAPasswordMayContainAComma(t *testing.T) {
 	code, stdout, stderr := inProcess("status", "--node", "redis://:a,b@"+node.Addr(), "--key", "k")
 	require.Zero(t, code, stderr)
 	require.Contains(t, stdout, "free")
+}
+
+func TestMessagesQuoteTheUsersTextAsItIs(t *testing.T) {
+	const text = "Config.TTL redis.NewClient MOVED "
+	nodes := startNodes(t, 1)
+	require.NoError(t, nodes[0].Set(text, "no lock"))
+	run := []string{"run", "--node", "redis://" + nodes[0].Addr(), "--node-timeout", "10s", "--key", text}
+	code, _, stderr := inProcess(args(run, "--", "go")...)
+	require.Equal(t, exit.Held, code, stderr)
+	require.Contains(t, stderr, `acquire "`+text+`"`)
+	require.Contains(t, stderr, "use another --key")
+	_, _, stderr = inProcess(args(run, "--owner", text, "--", "go")...)
+	require.Contains(t, stderr, `distlock: --owner is "`+text+`"`)
+}
+
+func TestAdviceIsGivenOnceAndInTermsOfTheCommand(t *testing.T) {
+	for answer, advice := range map[string]string{
+		"MOVED 1 127.0.0.1:1": "--cluster",
+		"READONLY replica":    "--sentinel",
+		"NOAUTH required":     "before the host",
+	} {
+		nodes := startNodes(t, 1)
+		nodes[0].SetError(answer)
+		for _, subcommand := range [][]string{
+			args("run", flags(nodes), "--", "go"),
+			args("status", flags(nodes)),
+			args("release", flags(nodes), "--token", "dead"),
+			args("check", flags(nodes)),
+		} {
+			_, stdout, stderr := inProcess(subcommand...)
+			require.Equal(t, 1, strings.Count(stdout+stderr, advice), "%s: %s%s", subcommand[0], stdout, stderr)
+			require.NotRegexp(t, `Config\.|redis\.New|Username`, stdout+stderr)
+		}
+	}
 }

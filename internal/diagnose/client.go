@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 const useKnownClient = "give the go-redis client itself, or a struct that embeds it"
@@ -24,9 +25,10 @@ func (e *examination) checkClient() {
 	case e.client.UsesSentinels():
 		e.checkSentinelTimeouts()
 	case slices.ContainsFunc(e.probes, (*probe).lacksReadTimeout):
-		e.report(distlock.Advice, "the client has no ReadTimeout: it never gives up a dead connection, "+
-			"for example after its host name has moved",
-			"set the client's ReadTimeout to a few seconds, if its connections support deadlines")
+		e.report(distlock.Advice,
+			e.words.Sprintf("the client has no %s: it never gives up a dead connection, "+
+				"for example after its host name has moved", wording.ReadTimeout),
+			e.words.Sprintf("set the client's %s to a few seconds, if its connections support deadlines", wording.ReadTimeout))
 	}
 }
 
@@ -50,8 +52,9 @@ func (e *examination) checkSentinelTimeouts() {
 	if read > 0 && read <= max(maxReadTimeout, e.cfg.NodeTimeout) && (dial <= 0 || dial > readsPerDial*read) {
 		return
 	}
-	e.report(distlock.Risky, fmt.Sprintf("the client's ReadTimeout is %s and its DialTimeout %s: one Sentinel that "+
-		"hangs can stop locks for a long time", formatTimeout(read), formatTimeout(dial)), remedy.SentinelSettings)
+	problem := e.words.Sprintf("the client's %s is %s and its %s %s: one Sentinel that hangs can stop locks for a long time",
+		wording.ReadTimeout, formatTimeout(read), wording.DialTimeout, formatTimeout(dial))
+	e.report(distlock.Risky, problem, remedy.SentinelSettings.In(e.words))
 }
 
 func formatTimeout(d time.Duration) string {

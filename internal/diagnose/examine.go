@@ -3,6 +3,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 const (
@@ -31,6 +35,7 @@ type examination struct {
 	node     *node.Node
 	client   *topology.Client
 	cfg      distlock.Config
+	words    wording.Glossary
 	timeout  time.Duration
 	inQuorum bool
 
@@ -38,15 +43,24 @@ type examination struct {
 	findings []distlock.Finding // about the node as a whole
 }
 
+// A Report is the result of [Examine].
+type Report struct {
+	Findings  []distlock.Finding // the worst first
+	Forbidden *distlock.Finding  // the first one about a permission that locks need, or nil
+}
+
 // Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails
-// if no server answers.
-func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]distlock.Finding, error) {
+// if no server answers. Its texts are in the words of the [wording.Glossary] of ctx.
+func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
 	timeout := min(max(cfg.NodeTimeout, minTimeout), maxTimeout)
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
-		all[i] = &examination{node: n, client: n.Client(), cfg: cfg, timeout: timeout, inQuorum: len(nodes) > 1}
+		all[i] = &examination{
+			node: n, client: n.Client(), cfg: cfg, words: wording.FromContext(ctx),
+			timeout: timeout, inQuorum: len(nodes) > 1,
+		}
 	}
 	inParallel(all, func(e *examination) {
 		e.findServers(limited)
@@ -57,21 +71,34 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) ([]di
 
 	noteMissingMajority(all)
 
-	var findings []distlock.Finding
+	var r Report
 	var answered []*probe
 	for _, e := range all {
-		findings = append(findings, e.findings...)
+		r.Findings = append(r.Findings, e.findings...)
 		for _, p := range e.probes {
-			findings = append(findings, p.findings...)
+			r.Findings = append(r.Findings, p.findings...)
+			r.Forbidden = cmp.Or(r.Forbidden, p.forbidden)
 			if p.answered {
 				answered = append(answered, p)
 			}
 		}
 	}
 	if len(answered) == 0 {
-		return nil, errors.Join(unavailable(findings), context.Cause(ctx))
+		return Report{}, errors.Join(unavailable(r.Findings), context.Cause(ctx))
 	}
-	return append(findings, checkQuorum(limited, len(nodes), answered)...), nil
+	r.Findings = append(r.Findings, checkQuorum(limited, len(nodes), answered)...)
+	slices.SortStableFunc(r.Findings, func(a, b distlock.Finding) int { return cmp.Compare(a.Severity, b.Severity) })
+	return r, nil
+}
+
+// ExamineClients is [Examine] for a caller that has no Locker. cfg must have its defaults.
+func ExamineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (Report, error) {
+	nodes := make([]*node.Node, len(clients))
+	for i, client := range clients {
+		nodes[i] = node.New(client, i, cfg)
+	}
+	defer inParallel(nodes, func(n *node.Node) { _ = n.Close() })
+	return Examine(ctx, nodes, cfg)
 }
 
 // mergeRepeated merges a finding about the node into that of a lock that failed with the same error.

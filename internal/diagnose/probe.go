@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // A probe is the check of one server.
@@ -29,6 +30,8 @@ type probe struct {
 	settings settings
 	wakeups  wakeups
 	findings []distlock.Finding
+
+	forbidden *distlock.Finding // a copy of the finding about a permission that locks need, or nil
 }
 
 func (p *probe) run(ctx context.Context) {
@@ -98,6 +101,9 @@ func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
 	}
 	p.failure = problem
 	p.report(severity, problem, advice)
+	if severity == distlock.Unsafe && remedy.IsPermissionError(reply.Err) {
+		p.forbidden = new(p.findings[len(p.findings)-1])
+	}
 }
 
 func (p *probe) rewordFailure(problem string) {
@@ -123,7 +129,7 @@ func (e *examination) explain(ctx context.Context, err error) (problem, advice s
 	case errors.Is(bare, context.Cause(ctx)):
 		advice = "the server hangs or is slow: check it, and give the check ten seconds"
 	default:
-		advice, _ = remedy.Split(remedy.Explain(bare, e.client, e.cfg.KeyPrefix))
+		advice = remedy.For(bare, e.client, e.cfg.KeyPrefix).In(e.words)
 	}
 	return bare.Error(), cmp.Or(advice, "look at the server's log")
 }
@@ -137,8 +143,8 @@ func (e *examination) newGrant(ctx context.Context, err error) remedy.Grant {
 func (e *examination) grantRemedy(g remedy.Grant) string {
 	advice := g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
 	if g.Keys && e.cfg.KeyPrefix == "" { // the line grants all keys
-		return "if the user is restricted to a prefix, give it as Config.KeyPrefix and check again; " +
-			"otherwise, " + advice
+		return e.words.Sprintf("if the user is restricted to a prefix, give it as %s and check again; otherwise, %s",
+			wording.KeyPrefix, advice)
 	}
 	return advice
 }

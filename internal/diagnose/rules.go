@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 const (
@@ -78,7 +79,7 @@ func (s *settings) checkHidden() *distlock.Finding {
 		{"maxmemory", "its memory is not full", true},
 		{"maxmemory_policy", "maxmemory-policy is noeviction", true},
 		{"aof_enabled", "it keeps its data in a restart", s.needsPersistence()},
-		{"connected_slaves", "Config.MinReplicas is the number of its replicas", true},
+		{"connected_slaves", s.words.Sprintf("%s is the number of its replicas", wording.MinReplicas), true},
 		{"run_id", "no other node is the same server", s.inQuorum},
 		{"redis_version", "it is Redis 5 or later", true},
 	} {
@@ -99,7 +100,7 @@ func (s *settings) checkHidden() *distlock.Finding {
 func (s *settings) checkRole() *distlock.Finding {
 	if role := s.info["role"]; role != "" && role != "master" {
 		return finding(distlock.Unsafe, "its role is "+role+": it loses locks, or refuses them",
-			"use the address of its master, or redis.NewFailoverClient")
+			s.words.Sprintf("use the address of its master%s", wording.OrSentinel))
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (s *settings) checkCluster() *distlock.Finding {
 	mayRedirect := s.client.Kind == topology.Cluster || s.client.Kind == topology.Unknown
 	if !mayRedirect && s.info["cluster_enabled"] == "1" {
 		return finding(distlock.Unsafe, "it belongs to a Cluster and refuses the keys of other nodes",
-			"use redis.NewClusterClient")
+			s.words.Sprintf("%s", wording.UseCluster))
 	}
 	return nil
 }
@@ -143,8 +144,8 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	if s.client.UsesSentinels() {
 		advice += ", also on the replicas: behind Sentinel, a restart guard does not replace persistence"
 	} else if !s.client.IsSharded() {
-		advice = fmt.Sprintf("set Config.RestartGuard to the longest TTL that any process uses, at least %v; or %s",
-			s.cfg.TTL, advice)
+		advice = s.words.Sprintf("set %s to the longest TTL that any process uses, at least %v; or %s",
+			wording.RestartGuard, s.cfg.TTL, advice)
 	}
 	const byHand = "make sure that it is always: otherwise a restart may forget locks that are held"
 	switch {
@@ -167,8 +168,8 @@ func (s *settings) lacksReplicas() bool {
 
 func (s *settings) checkReplicas() *distlock.Finding {
 	connected, wanted := int(s.number("connected_slaves")), s.cfg.MinReplicas
-	state := fmt.Sprintf("its number of replicas is %d, and Config.MinReplicas is %d: ", connected, wanted)
-	advice := fmt.Sprintf("set Config.MinReplicas to %d", connected)
+	state := s.words.Sprintf("its number of replicas is %d, and %s is %d: ", connected, wording.MinReplicas, wanted)
+	advice := s.words.Sprintf("set %s to %d", wording.MinReplicas, connected)
 	switch {
 	case s.client.Kind == topology.Unknown: // it is refused with MinReplicas
 		advice = useKnownClient + "; then " + advice
@@ -214,7 +215,7 @@ func (s *settings) checkRoundTrip() *distlock.Finding {
 	}
 	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower
 	return finding(distlock.Risky,
-		fmt.Sprintf("a round trip takes %v, and Config.NodeTimeout is %v: a slow moment counts as a failure",
-			s.roundTrip.Round(10*time.Microsecond), s.cfg.NodeTimeout),
-		fmt.Sprintf("raise Config.NodeTimeout to %v or more", advised))
+		s.words.Sprintf("a round trip takes %v, and %s is %v: a slow moment counts as a failure",
+			s.roundTrip.Round(10*time.Microsecond), wording.NodeTimeout, s.cfg.NodeTimeout),
+		s.words.Sprintf("raise %s to %v or more", wording.NodeTimeout, advised))
 }

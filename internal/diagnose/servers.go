@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 const (
@@ -109,7 +110,7 @@ func (e *examination) spread(ctx context.Context, servers []string, serverOf fun
 	slices.SortFunc(e.probes, func(a, b *probe) int { return cmp.Compare(a.name, b.name) })
 	if len(servers) > 0 {
 		e.report(distlock.Advice, "no key was found that belongs to "+strings.Join(servers, ", "),
-			"check these servers with a Config.KeyPrefix whose keys they get")
+			e.words.Sprintf("check these servers with a %s whose keys they get", wording.KeyPrefix))
 	}
 }
 

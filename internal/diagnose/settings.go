@@ -11,11 +11,13 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // settings are the facts about one Redis process that matter for locks, and how the Locker uses it.
 type settings struct {
 	cfg      distlock.Config
+	words    wording.Glossary
 	client   *topology.Client
 	inQuorum bool
 
@@ -32,7 +34,7 @@ type settings struct {
 
 // readSettings asks the server for its settings, until it leaves a request unanswered.
 func (p *probe) readSettings(ctx context.Context) settings {
-	s := settings{cfg: p.cfg, client: p.client, inQuorum: p.inQuorum}
+	s := settings{cfg: p.cfg, words: p.words, client: p.client, inQuorum: p.inQuorum}
 	info := redis.NewStringCmd(ctx, "info")
 	if p.server == nil {
 		s.infoErr = errors.New("the client has no route to this server")

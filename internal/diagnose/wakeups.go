@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // wakeups has the errors of the steps that the notification of a waiter takes.
@@ -97,5 +98,5 @@ func (p *probe) reportWakeups(ctx context.Context) {
 	}
 	_, bare := remedy.Split(err)
 	p.report(distlock.Advice, "waiters poll instead of being notified: "+bare.Error(),
-		"set Config.NoWakeups; or "+advice)
+		p.words.Sprintf("%s; or %s", wording.AcceptPolling, advice))
 }

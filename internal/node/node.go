@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // A Node is one Redis node, or what serves as one for any given key: a Cluster, a Ring, a
@@ -76,8 +77,8 @@ func Validate(client redis.UniversalClient, what string, cfg distlock.Config) er
 		return fmt.Errorf("%w: %s is a %T: it moves keys to another database on its own, so two processes could hold "+
 			"one lock; give a client of each database to redlock.New", invalid, what, c.Inner)
 	case c.IsSharded() && cfg.RestartGuard > 0:
-		return fmt.Errorf("%w: Config.RestartGuard is %v, but %s is a %T: the guard watches one server process; "+
-			"leave it 0, or give plain clients", invalid, cfg.RestartGuard, what, c.Inner)
+		return wording.Errorf(invalid, "%s is %v, but %s is a %T: the guard watches one server process; "+
+			"leave it 0, or give plain clients", wording.RestartGuard, cfg.RestartGuard, what, c.Inner)
 	case c.Kind == topology.Unknown && cfg.MinReplicas > 0:
 		return fmt.Errorf("%w: Config.MinReplicas is %d, but %s is a %T: WAIT might go to another server than the "+
 			"lock; give a go-redis client, or a struct that embeds one", invalid, cfg.MinReplicas, what, client)

@@ -12,60 +12,75 @@ import (
 
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // ErrNeverExpires comes with a refusal by a key that has no TTL.
 var ErrNeverExpires error = &explained{
 	errors.New("the key never expires, so another program has set it"),
-	"use another key or Config.KeyPrefix, or delete it if that program does not need it",
+	say("%s, or delete it if that program does not need it", wording.UseAnotherKey),
+}
+
+// A Remedy says what to do about an error. The zero Remedy says nothing.
+type Remedy struct {
+	wording.Message
+	Grant *Grant // not nil if the error is a missing permission
+}
+
+func say(format string, args ...any) Remedy {
+	return Remedy{Message: wording.Messagef(format, args...)}
 }
 
 // explained is an error with what to do about it.
 type explained struct {
 	error
-	remedy string
+	remedy Remedy
 }
 
-func (e *explained) Error() string { return fmt.Sprintf("%v (%s)", e.error, e.remedy) }
+func (e *explained) Error() string { return withRemedy(e.error, e.remedy, nil) }
 func (e *explained) Unwrap() error { return e.error }
+
+func withRemedy(err error, r Remedy, g wording.Glossary) string {
+	return fmt.Sprintf("%v (%s)", err, r.In(g))
+}
 
 // Explain adds to an error what to do about it. key is the lock's.
 func Explain(err error, c *topology.Client, key string) error {
-	if remedy := remedyFor(err, c, key); remedy != "" {
+	if remedy := For(err, c, key); !remedy.IsZero() {
 		return &explained{err, remedy}
 	}
 	return err
 }
 
 // Split returns the remedy that an error has, if any, and the error without it.
-func Split(err error) (remedy string, bare error) {
-	var known *explained
-	if errors.As(err, &known) {
+func Split(err error) (remedy Remedy, bare error) {
+	if known, ok := errors.AsType[*explained](err); ok {
 		return known.remedy, known.error
 	}
-	return "", err
+	return Remedy{}, err
 }
 
-// remedyFor returns what to do about an error, or "" if the error itself says so or there is
+// For returns what to do about an error. It says nothing if the error itself says so, or there is
 // nothing to do.
-func remedyFor(err error, c *topology.Client, key string) string {
+func For(err error, c *topology.Client, key string) Remedy {
 	text := err.Error()
 	switch {
 	case IsUnknownMaster(err):
-		return "the Sentinels know no such master: compare the client's MasterName with SENTINEL MASTERS"
+		return say("the Sentinels know no such master: compare the client's %s with SENTINEL MASTERS", wording.MasterName)
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
-		return "check that the Sentinels run, and the client's SentinelAddrs, MasterName, SentinelUsername, " +
-			"SentinelPassword and ReadTimeout; their user needs +sentinel and +subscribe"
+		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
 	case IsUnconfirmed(err):
-		return "wait if a failover is under way; otherwise repair the replicas (see INFO replication), or " +
-			"lower Config.MinReplicas and accept that a failover may lose locks; if they are slow or far away, " +
-			"raise Config.NodeTimeout and the client's ReadTimeout, half of which caps WAIT"
+		return say("wait if a failover is under way; otherwise repair the replicas (see INFO replication), or "+
+			"lower %s and accept that a failover may lose locks; if they are slow or far away, "+
+			"raise %s and the client's %s, half of which caps WAIT",
+			wording.MinReplicas, wording.NodeTimeout, wording.ReadTimeout)
 	case !transport.IsAnswer(err):
 		return connectionRemedy(text, c)
 	case IsPermissionError(err):
 		noWait, cancel := context.WithCancel(context.Background())
 		cancel()
-		return NewGrant(noWait, c, err).Remedy(key, programPart(key))
+		grant := NewGrant(noWait, c, err)
+		return Remedy{wording.Messagef("%s", grant.Remedy(key, programPart(key))), &grant}
 	}
 	return answerRemedy(text, c)
 }
@@ -86,40 +101,40 @@ var (
 	waitCommand = regexp.MustCompile(`\bwait\b`)
 )
 
-func connectionRemedy(text string, c *topology.Client) string {
+func connectionRemedy(text string, c *topology.Client) Remedy {
 	advice := find(connectionRemedies, text)
 	if c.UsesSentinels() && timedOut.MatchString(text) {
-		advice = "check the master and each Sentinel; to get past a Sentinel that hangs, " + SentinelSettings +
-			"; if these are set, or the servers are far away, retry or raise Config.NodeTimeout"
+		advice = say("check the master and each Sentinel; to get past a Sentinel that hangs, %s; "+
+			"if these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
 	}
 	client, plain := c.Inner.(*redis.Client)
 	if plain && client.Options().TLSConfig != nil && strings.Contains(text, noConnection) {
-		return "if the server does not use TLS on this port, leave out TLSConfig; otherwise " + advice
+		return say("if the server does not use TLS on this port, %s; otherwise %s", wording.OmitTLS, advice.Message)
 	}
 	return advice
 }
 
-func answerRemedy(text string, c *topology.Client) string {
+func answerRemedy(text string, c *topology.Client) Remedy {
 	for _, code := range Codes(text) {
 		if c.Kind == topology.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
-			return "the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters"
+			return say("the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters")
 		}
-		if remedy := codeRemedies[code]; remedy != "" {
+		if remedy := codeRemedies[code]; !remedy.IsZero() {
 			return remedy
 		}
 	}
-	if remedy := find(answerRemedies, text); remedy != "" {
+	if remedy := find(answerRemedies, text); !remedy.IsZero() {
 		return remedy
 	}
 	command, _, _ := strings.Cut(strings.ToLower(text), ",") // the command's arguments follow the comma
 	switch {
 	case !strings.Contains(command, "command") && !strings.Contains(command, "support"):
 	case strings.Contains(command, "eval"):
-		return "the server runs no scripts: enable EVAL and EVALSHA; for a Sentinel, use redis.NewFailoverClient"
+		return say("the server runs no scripts: enable EVAL and EVALSHA; %s", wording.UseSentinel)
 	case waitCommand.MatchString(command):
-		return "Config.MinReplicas needs the command WAIT: enable it, or leave Config.MinReplicas 0"
+		return say("%[1]s needs the command WAIT: enable it, or leave %[1]s 0", wording.MinReplicas)
 	}
-	return ""
+	return Remedy{}
 }
 
 // Codes returns what may be codes in the text of an error of Redis. Redis 6 and older put the error

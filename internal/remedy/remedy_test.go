@@ -42,7 +42,7 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{topology.Unknown, answer("NOPERM User app has no permissions to run the 'wait' command"), "SETUSER app +"},
 	} {
 		advice, _ := remedy.Split(remedy.Explain(c.err, &topology.Client{Kind: c.kind}, "job"))
-		require.Contains(t, advice, c.want, c.err)
+		require.Contains(t, advice.String(), c.want, c.err)
 	}
 }
 

@@ -4,91 +4,99 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/wording"
 )
 
-// A remedy is what to do about errors that contain a text. The texts are those of Redis 5 to 8,
+// A rule has the remedy for errors that contain a text. The texts are those of Redis 5 to 8,
 // Valkey, go-redis and Go.
-type remedy struct{ part, remedy string }
+type rule struct {
+	part   string
+	remedy Remedy
+}
 
-func find(remedies []remedy, text string) string {
-	for _, r := range remedies {
+func find(rules []rule, text string) Remedy {
+	for _, r := range rules {
 		if strings.Contains(text, r.part) {
 			return r.remedy
 		}
 	}
-	return ""
+	return Remedy{}
 }
 
 // codeRemedies has the remedies by the code of Redis's error.
-var codeRemedies = map[string]string{
-	"WRONGPASS": "check Username and Password of the client, and ACL LIST on the server",
-	"NOAUTH":    "the server needs a password: set Username and Password of the client",
-	"DENIED": "set a password on the server and in the client, or have it listen on a private " +
-		"address with protected-mode no",
-	"MOVED": "the server belongs to a Cluster: use redis.NewClusterClient",
-	"READONLY": "the server is a replica: wait if a failover is under way; otherwise use the " +
-		"address of its master, or redis.NewFailoverClient",
-	"MASTERDOWN":  "the server is a replica without its master: use the master's address, or redis.NewFailoverClient",
-	"LOADING":     "the server reads its data after a start: wait",
-	"OOM":         "the server's memory is full: raise maxmemory, or delete data",
-	"MISCONF":     "the server cannot write to its disk: free space, and look at its log",
-	"NOREPLICAS":  "too few replicas are connected: repair them, or lower min-replicas-to-write",
-	"CLUSTERDOWN": "masters of the Cluster are missing: look at CLUSTER NODES",
-	"BUSY":        "another program's script blocks the server: wait, or use SCRIPT KILL",
+var codeRemedies = map[string]Remedy{
+	"WRONGPASS": say("%s, and ACL LIST on the server", wording.CheckLogin),
+	"NOAUTH":    say("the server needs a password: %s", wording.SetLogin),
+	"DENIED": say("set a password on the server and in the client, or have it listen on a private " +
+		"address with protected-mode no"),
+	"MOVED": say("the server belongs to a Cluster: %s", wording.UseCluster),
+	"READONLY": say("the server is a replica: wait if a failover is under way; otherwise use the "+
+		"address of its master%s", wording.OrSentinel),
+	"MASTERDOWN":  say("the server is a replica without its master: use the master's address%s", wording.OrSentinel),
+	"LOADING":     say("the server reads its data after a start: wait"),
+	"OOM":         say("the server's memory is full: raise maxmemory, or delete data"),
+	"MISCONF":     say("the server cannot write to its disk: free space, and look at its log"),
+	"NOREPLICAS":  say("too few replicas are connected: repair them, or lower min-replicas-to-write"),
+	"CLUSTERDOWN": say("masters of the Cluster are missing: look at CLUSTER NODES"),
+	"BUSY":        say("another program's script blocks the server: wait, or use SCRIPT KILL"),
 }
 
-var answerRemedies = []remedy{
+var answerRemedies = []rule{
 	{"cluster is down", codeRemedies["CLUSTERDOWN"]},
 	{"WAIT cannot be used with", codeRemedies["READONLY"]},
-	{"cluster support disabled", "the server belongs to no Cluster: use redis.NewClient"},
-	{"invalid password", "check the Password of the client"},
-	{"without any password configured", "the server has no password: leave out the client's"},
-	{"max number of clients", "close connections that are not used, or raise maxclients on the server"},
-	{"DB index is out of range", "use a lower DB, or raise databases on the server"},
-	{"SELECT is not allowed", "a Cluster has only the DB 0: leave DB out, and use redis.NewClusterClient"},
-	{"scripts are disabled", "the server runs no scripts: enable Lua"},
+	{"cluster support disabled", say("the server belongs to no Cluster: %s", wording.UseNode)},
+	{"invalid password", say("%s", wording.CheckPassword)},
+	{"without any password configured", say("the server has no password: %s", wording.OmitPassword)},
+	{"max number of clients", say("close connections that are not used, or raise maxclients on the server")},
+	{"DB index is out of range", say("use a lower DB, or raise databases on the server")},
+	{"SELECT is not allowed", say("a Cluster has only the DB 0: leave DB out, and %s", wording.UseCluster)},
+	{"scripts are disabled", say("the server runs no scripts: enable Lua")},
 	{
 		"not supported for scripts",
-		"Config.RestartGuard needs INFO in scripts, which this service refuses: leave the guard out",
+		say("%s needs INFO in scripts, which this service refuses: leave the guard out", wording.RestartGuard),
 	},
-	{"is no lock: it has another type", "use another key or Config.KeyPrefix, or delete it"},
-	{"reserves this name", "use another key or Config.KeyPrefix, or delete it if no program needs it"},
+	{"is no lock: it has another type", say("%s, or delete it", wording.UseAnotherKey)},
+	{"reserves this name", say("%s, or delete it if no program needs it", wording.UseAnotherKey)},
 }
 
 // SentinelSettings lets a client replace a Sentinel that hangs within seconds.
-const SentinelSettings = "set the client's ReadTimeout to 1s and its DialTimeout to 5s"
+var SentinelSettings = wording.Messagef("set the client's %s to 1s and its %s to 5s", wording.ReadTimeout, wording.DialTimeout)
 
 const (
 	noSentinel   = "all sentinels specified in configuration are unreachable"
 	noConnection = "no connection within"
-	closed       = "the server closed the connection: if it uses TLS, set TLSConfig, or use rediss:// " +
-		"instead of redis://; otherwise see its log, and its maxclients"
 )
 
-var connectionRemedies = []remedy{
+var closed = say("the server closed the connection: if it uses TLS, %s; otherwise see its log, and its maxclients",
+	wording.EnableTLS)
+
+var connectionRemedies = []rule{
 	{
 		"first record does not look like a TLS handshake",
-		"the server does not use TLS on this port: leave out TLSConfig, or use redis:// instead of rediss://",
+		say("the server does not use TLS on this port: %s", wording.DisableTLS),
 	},
-	{"certificate", "check RootCAs and ServerName of the client's TLSConfig"},
-	{"connection refused", "no server listens there: start it, and check the address"},
-	{"no such host", "check the host name in the client's address"},
-	{"no such file or directory", "no server listens there: start it, and check the path of its socket"},
-	{"permission denied", "this user may not use the server's socket: see unixsocketperm"},
+	{"certificate", say("%s", wording.CheckCertificate)},
+	{"connection refused", say("no server listens there: start it, and check the address")},
+	{"no such host", say("check the host name in the client's address")},
+	{"no such file or directory", say("no server listens there: start it, and check the path of its socket")},
+	{"permission denied", say("this user may not use the server's socket: see unixsocketperm")},
 	{
 		"connection pool",
-		"the program uses all connections of the client, or the server hangs: if it answers, raise " +
-			"PoolSize and MaxActiveConns",
+		say("the program uses all connections of the client, or the server hangs: if it answers, raise %s", wording.PoolLimits),
 	},
-	{"ring shards are down", "no server listens at the addresses of the Ring: start them"},
-	{"a hook renames keys", "restart that shard; with Config.KeyPrefix instead of the hook, the others keep working"},
-	{"which has this key, is down", "restart that shard: its keys cannot be locked elsewhere"},
+	{"ring shards are down", say("no server listens at the addresses of the Ring: start them")},
+	{"a hook renames keys", say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)},
+	{"which has this key, is down", say("restart that shard: its keys cannot be locked elsewhere")},
 	{
 		noConnection,
-		"check the address, the firewall and that the server runs; if it is far away, raise Config.NodeTimeout",
+		say("check the address, the firewall and that the server runs; if it is far away, raise %s", wording.NodeTimeout),
 	},
-	{"no answer within", "the server hangs, is busy or is far away: check it, or raise Config.NodeTimeout"},
-	{"i/o timeout", "the server hangs or is far away: check it, or raise the client's ReadTimeout and DialTimeout"},
+	{"no answer within", say("the server hangs, is busy or is far away: check it, or raise %s", wording.NodeTimeout)},
+	{
+		"i/o timeout",
+		say("the server hangs or is far away: check it, or raise the client's %s and %s", wording.ReadTimeout, wording.DialTimeout),
+	},
 	{redis.ErrClusterTopologyUnhealthy.Error(), codeRemedies["CLUSTERDOWN"]},
 	{"EOF", closed},
 	{"connection reset by peer", closed},

@@ -5,7 +5,6 @@ package chaoscmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -19,6 +18,8 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // Exit codes of distlock chaos, as in its help.
@@ -69,18 +70,16 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	}
 	display := newProgressDisplay(out, time.Now)
 	o.Observe = display.show
-	report, err := chaos.Run(ctx, o)
+	words := glossary()
+	report, err := chaos.Run(wording.NewContext(ctx, words), o)
 	display.end()
 	if err != nil {
-		err = NoRun(errors.New(strings.ReplaceAll(chaosFlagNames(err.Error()), "distlock: ", "")))
+		err = NoRun(remedy.Reword(err, words))
 	}
 	if report == nil {
 		return err
 	}
-	report.Command, report.Stopped = withSecretFlags(cmd, report.Command), chaosFlagNames(report.Stopped)
-	for i, f := range report.Findings {
-		report.Findings[i].Problem, report.Findings[i].Remedy = chaosFlagNames(f.Problem), chaosFlagNames(f.Remedy)
-	}
+	report.Command = withSecretFlags(cmd, report.Command)
 	finished := finish(cmd, report)
 	if err == nil || finished == nil {
 		return cmp.Or(err, finished)

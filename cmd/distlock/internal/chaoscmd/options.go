@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/shell"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // Bounds of --ttl of distlock chaos.
@@ -169,12 +170,17 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 	return line
 }
 
-// chaosFlagNames replaces the fields of Options and Config in a message by the flags that set them.
-func chaosFlagNames(text string) string {
-	own := strings.NewReplacer("Options.Guard", "--restart-guard", "Options.KeyPrefix", "--prefix", "Config.KeyPrefix", "--prefix",
-		"Options.Nodes", "--nodes", "Options.Clients", "--clients",
-		"use redis.NewClusterClient", "give independent masters: distlock chaos does not support a Cluster",
-		", or redis.NewFailoverClient", "", "for a Sentinel, use redis.NewFailoverClient", "distlock chaos does not support Sentinels",
-		"check Username and Password of the client", "check the user, and the password in the URL, --password-file or "+connect.PasswordEnv)
-	return output.FlagNames.Replace(own.Replace(text))
+// glossary returns the operator's words for distlock chaos, whose flags for servers and keys differ
+// from those of the other subcommands.
+func glossary() wording.Glossary {
+	const sources = "the URL, --password-file or " + connect.PasswordEnv
+	g := output.Glossary()
+	g[wording.KeyPrefix] = "--prefix"
+	g[wording.UseAnotherKey] = "use another --prefix"
+	g[wording.UseCluster] = "give independent masters: distlock chaos does not support a Cluster"
+	g[wording.UseSentinel] = "distlock chaos does not support Sentinels"
+	g[wording.OrSentinel] = ""
+	g[wording.CheckLogin] = "check the user, and the password in " + sources
+	g[wording.SetLogin] = "give it in " + sources
+	return g
 }

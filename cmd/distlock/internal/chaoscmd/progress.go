@@ -49,7 +49,7 @@ func (b *progressDisplay) show(p chaos.Progress) {
 	b.warned.Do(func() { // at once, because a run may be long
 		for _, f := range p.Findings {
 			if f.Unsafe() {
-				_, _ = fmt.Fprintf(b.out, "unsafe: %s\n", output.Printable(cmp.Or(f.Node, "all")+": "+chaosFlagNames(f.Problem)))
+				_, _ = fmt.Fprintf(b.out, "unsafe: %s\n", output.Printable(cmp.Or(f.Node, "all")+": "+f.Problem))
 			}
 		}
 	})

@@ -43,24 +43,21 @@ func Usagef(format string, args ...any) error {
 	return Errorf(Usage, format, args...)
 }
 
-// FromLock adds the exit code to an error of the library. It returns nil for nil.
+// FromLock returns an error of the library with its exit code, in the operator's words. It returns
+// nil for nil.
 func FromLock(err error) error {
 	code := Unavailable // also if the wait ended before a request was sent
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, distlock.ErrInvalidArgument):
-		return Usagef("%s", output.FlagNames.Replace(err.Error()))
+		code = Usage
 	case errors.Is(err, distlock.ErrLost):
 		code = Lost
 	case errors.Is(err, distlock.ErrHeld):
 		code = Held
 	}
-	text := output.FlagNames.Replace(err.Error())
-	if code != Held {
-		text += output.Advice(text)
-	}
-	return &Error{code, text}
+	return &Error{code, output.Error(err)}
 }
 
 // Code returns the exit code for the result of a subcommand.

@@ -51,10 +51,9 @@ func (o *outage) onAttempt(e distlock.Event) {
 		text := "still waiting, because too few servers can grant the lock"
 		for _, name := range slices.Sorted(maps.Keys(o.votes)) {
 			if v := o.votes[name]; v.Outcome != distlock.Granted {
-				text += "\n\t" + v.String()
+				text += "\n\t" + Vote(v)
 			}
 		}
-		text = FlagNames.Replace(text)
-		o.say(text + Advice(text))
+		o.say(text)
 	}
 }

@@ -11,15 +11,18 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
 )
 
 func TestAWaitReportsAnOutageOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said []string
 		hooks := output.ReportOutage(func(text string) { said = append(said, text) })
+		hangs := remedy.Explain(errors.New("no answer within 2s"), &topology.Client{}, "job")
 		attempts := func(ctx context.Context, err error, d time.Duration) {
 			for range int(d / time.Second) {
-				hooks.Vote(distlock.Event{Op: "acquire", Vote: distlock.Vote{Node: "b", Err: errors.New("READONLY x")}})
+				hooks.Vote(distlock.Event{Op: "acquire", Vote: distlock.Vote{Node: "b", Err: hangs}})
 				hooks.Vote(distlock.Event{Op: "acquire", Vote: distlock.Vote{Node: "a", Outcome: distlock.Granted}})
 				hooks.Attempt(distlock.Event{Context: ctx, Err: err})
 				time.Sleep(time.Second)
@@ -34,8 +37,8 @@ func TestAWaitReportsAnOutageOnce(t *testing.T) {
 		require.Empty(t, said)
 		attempts(t.Context(), distlock.ErrUnavailable, time.Hour)
 		require.Equal(t, []string{
-			"still waiting, because too few servers can grant the lock\n\tb: READONLY x\n" +
-				"the server is a replica: name the master by --node, or find it by --sentinel",
+			"still waiting, because too few servers can grant the lock\n\tb: no answer within 2s " +
+				"(the server hangs, is busy or is far away: check it, or raise --node-timeout)",
 		}, said)
 	})
 }

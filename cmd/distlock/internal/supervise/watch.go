@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
 // A phase is a state of the command. Its phases follow each other in this order:
@@ -51,7 +52,7 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 	defer ticker.Stop()
 	onLost := func() {
 		done, lost = nil, true
-		w.Say(handle.Err().Error())
+		w.Say(output.Error(handle.Err()))
 		w.terminate("ending the command")
 	}
 	for {

@@ -1,0 +1,58 @@
+package output
+
+import (
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/wording"
+)
+
+// Glossary returns the operator's words for the library's terms: flags and parameters of URLs
+// instead of fields and constructors. The caller may change it.
+func Glossary() wording.Glossary {
+	return wording.Glossary{
+		wording.KeyPrefix:    "--key",
+		wording.MinReplicas:  "--min-replicas",
+		wording.NodeTimeout:  "--node-timeout",
+		wording.Owner:        "--owner",
+		wording.RestartGuard: "--restart-guard",
+		wording.TTL:          "--ttl",
+
+		wording.ChaosClients:   "--clients",
+		wording.ChaosGuard:     "--restart-guard",
+		wording.ChaosKeyPrefix: "--prefix",
+		wording.ChaosNodes:     "--nodes",
+
+		wording.DialTimeout:     "dial_timeout",
+		wording.MasterName:      "master_name",
+		wording.PoolLimits:      "pool_size and max_active_conns",
+		wording.ReadTimeout:     "read_timeout",
+		wording.SentinelOptions: "the URL's addresses (a Sentinel usually has port 26379), master_name, user, password and read_timeout",
+
+		wording.AcceptPolling: "accept polling",
+		wording.UseAnotherKey: "use another --key",
+
+		wording.UseCluster:  "use --cluster instead of --node",
+		wording.UseNode:     "use --node instead of --cluster",
+		wording.UseSentinel: "for a Sentinel, use --sentinel",
+		wording.OrSentinel:  ", or --sentinel",
+
+		wording.CheckLogin:    "check the user and the password in its URL",
+		wording.CheckPassword: "check the password in its URL",
+		wording.OmitPassword:  "leave it out of the URL",
+		wording.SetLogin:      "write it into the URL, before the host, or for --sentinel as password=...",
+
+		wording.CheckCertificate: "the URL must have a host name of the certificate, and this machine must trust its authority",
+		wording.EnableTLS:        "use rediss:// instead of redis://",
+		wording.DisableTLS:       "use redis:// instead of rediss://",
+		wording.OmitTLS:          "use redis:// instead of rediss://",
+	}
+}
+
+// Error returns the text of an error of the library for the operator.
+func Error(err error) string { return remedy.Reword(err, Glossary()).Error() }
+
+// Vote returns the answer of a server for the operator, on one line.
+func Vote(v distlock.Vote) string {
+	v.Err = remedy.Reword(v.Err, Glossary())
+	return v.String()
+}

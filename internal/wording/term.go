@@ -1,0 +1,52 @@
+package wording
+
+// A Term is a part of a message that depends on the reader. Its value has the words for Go programs.
+type Term string
+
+// The fields of distlock.Config.
+const (
+	KeyPrefix    Term = "Config.KeyPrefix"
+	MinReplicas  Term = "Config.MinReplicas"
+	NodeTimeout  Term = "Config.NodeTimeout"
+	Owner        Term = "Config.Owner"
+	RestartGuard Term = "Config.RestartGuard"
+	TTL          Term = "Config.TTL"
+)
+
+// The fields of chaos.Options.
+const (
+	ChaosClients   Term = "Options.Clients"
+	ChaosGuard     Term = "Options.Guard"
+	ChaosKeyPrefix Term = "Options.KeyPrefix"
+	ChaosNodes     Term = "Options.Nodes"
+)
+
+// The options of go-redis.
+const (
+	DialTimeout     Term = "DialTimeout"
+	MasterName      Term = "MasterName"
+	PoolLimits      Term = "PoolSize and MaxActiveConns"
+	ReadTimeout     Term = "ReadTimeout"
+	SentinelOptions Term = "the client's SentinelAddrs, MasterName, SentinelUsername, SentinelPassword and ReadTimeout"
+)
+
+// Advice that differs by more than a name.
+const (
+	AcceptPolling Term = "set Config.NoWakeups"
+	UseAnotherKey Term = "use another key or Config.KeyPrefix"
+
+	UseCluster  Term = "use redis.NewClusterClient"
+	UseNode     Term = "use redis.NewClient"
+	UseSentinel Term = "for a Sentinel, use redis.NewFailoverClient"
+	OrSentinel  Term = ", or redis.NewFailoverClient" // follows the advice to use the master's address
+
+	CheckLogin    Term = "check Username and Password of the client"
+	CheckPassword Term = "check the Password of the client"
+	OmitPassword  Term = "leave out the client's"
+	SetLogin      Term = "set Username and Password of the client"
+
+	CheckCertificate Term = "check RootCAs and ServerName of the client's TLSConfig"
+	EnableTLS        Term = "set TLSConfig, or use rediss:// instead of redis://"
+	DisableTLS       Term = "leave out TLSConfig, or use redis:// instead of rediss://"
+	OmitTLS          Term = "leave out TLSConfig"
+)
