@@ -64,7 +64,7 @@ func (l *Locker) Check(ctx context.Context) ([]Finding, error) {
 	}
 	checker, ok := l.store.(Checker)
 	if !ok {
-		return nil, fmt.Errorf("distlock: check: %w: the Store is no Checker", errors.ErrUnsupported)
+		return nil, fmt.Errorf("distlock: check: %w: the Store does not implement Checker", errors.ErrUnsupported)
 	}
 	findings, err := checker.Check(ctx, l.cfg)
 	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Severity, b.Severity) })

@@ -122,7 +122,7 @@ type LoseReplies struct {
 func (LoseReplies) Row() Row { return ReplyLost }
 
 func (f LoseReplies) String() string {
-	return fmt.Sprintf("%d replies lost on node %d", f.Count, f.Node)
+	return fmt.Sprintf("%s lost on node %d", replyCount(f.Count), f.Node)
 }
 
 // Target implements [Fault].
@@ -136,6 +136,13 @@ func (f LoseReplies) Inject(ctx context.Context, w World) (func(context.Context)
 	return trouble(ctx, w, f.Node, Trouble{LoseReplies: f.Count})
 }
 
+func replyCount(n int) string {
+	if n == 1 {
+		return "1 reply"
+	}
+	return fmt.Sprintf("%d replies", n)
+}
+
 // CutReplies resets connections in the middle of a node's replies.
 type CutReplies struct {
 	Node  int
@@ -146,7 +153,7 @@ type CutReplies struct {
 func (CutReplies) Row() Row { return ResetMidReply }
 
 func (f CutReplies) String() string {
-	return fmt.Sprintf("%d replies cut short on node %d", f.Count, f.Node)
+	return fmt.Sprintf("%s cut short on node %d", replyCount(f.Count), f.Node)
 }
 
 // Target implements [Fault].

@@ -140,6 +140,7 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 	requireSameResult(t, func(jobs string) any {
 		code, stdout, stderr, dir := chaosProcess(t, "--simulate", "--seed", "1", "--seeds", "12", "--jobs", jobs)
 		require.Zero(t, code, "%s%s", stdout, stderr)
+		require.Regexp(t, `, in (1 process|3 processes)\n`, stdout)
 		require.Contains(t, stdout, "12 of 12 seeds")
 		require.Contains(t, stdout, "No violation found")
 		require.Contains(t, stdout, "distlock chaos --simulate --seed 1 --seeds 12")

@@ -28,7 +28,7 @@ func newCheck() *cli.Command {
    advice  locks work; look at it when there is time
 
 It locks a key of its own for a moment, whose name begins with --key. Give the prefix
-of your locks if the user has rights to some keys only, and the --ttl and
+of your locks if the user has permissions for some keys only, and the --ttl and
 --restart-guard that your locks use.
 
 Exit codes:

@@ -85,7 +85,7 @@ func TestTheFirstProcessOfAContainer(t *testing.T) {
 	t.Parallel()
 	namespace := []string{"unshare", "--pid", "--fork", "--mount-proc", "--kill-child"}
 	if out, err := exec.Command(namespace[0], append(namespace[1:], "true")...).CombinedOutput(); err != nil {
-		t.Skipf("needs the right to make a PID namespace: %v: %s", err, out)
+		t.Skipf("needs the permission to make a PID namespace: %v: %s", err, out)
 	}
 	server := redistest.Start(t)
 	distlock := buildCommand(t)

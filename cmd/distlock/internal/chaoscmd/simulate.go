@@ -96,7 +96,7 @@ func simulateShare(ctx context.Context, h sim.Hunt, out io.Writer) error {
 // simulateAll divides the seeds among processes.
 func simulateAll(ctx context.Context, cmd *cli.Command, h sim.Hunt, jobs int) error {
 	out, interrupted := cmd.Root().Writer, ctx
-	_, _ = fmt.Fprintf(out, "%d seeds from %d on, in %d processes\n", h.Runs, h.From, jobs)
+	_, _ = fmt.Fprintf(out, "%d seeds from %d on, in %s\n", h.Runs, h.From, output.Count(jobs, "process", "processes"))
 	display := newProgressDisplay(out, time.Now)
 	began := time.Now()
 	shares := make(chan indexedShare)
@@ -235,7 +235,7 @@ func runReduced(t *testing.T, out io.Writer, h sim.Hunt) (*chaos.Report, error) 
 	if r, err = sim.Shrink(t, r, maxShrinks); err != nil {
 		return nil, err
 	}
-	_, _ = fmt.Fprintf(out, "reduced from %d faults to %d:\n", faults, len(r.Config.Plan))
+	_, _ = fmt.Fprintf(out, "reduced from %s to %d:\n", output.Count(faults, "fault", "faults"), len(r.Config.Plan))
 	for _, p := range r.Config.Plan {
 		_, _ = fmt.Fprintf(out, "  %v\n", p)
 	}

@@ -82,3 +82,11 @@ func Printable(message string) string {
 	}
 	return b.String()
 }
+
+// Count returns n with the singular or the plural of a noun.
+func Count(n int, singular, plural string) string {
+	if n == 1 {
+		return "1 " + singular
+	}
+	return strconv.Itoa(n) + " " + plural
+}
