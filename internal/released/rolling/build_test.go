@@ -36,11 +36,11 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-const root = "../.."
+const root = "../../.."
 
 // buildWorkers builds the worker of each version, once for all tests.
 var buildWorkers = sync.OnceValue(func() error {
-	err := run(root, "go", "build", "-o", workerPath(current), "./internal/rolling/worker")
+	err := run(root, "go", "build", "-o", workerPath(current), "./internal/released/rolling/worker")
 	for _, commit := range released {
 		err = errors.Join(err, buildReleased(commit))
 	}
