@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/certs"
 )
 
 // ClusterOptions configures a cluster. The zero value is ready to use.
@@ -40,8 +41,8 @@ type ClusterOptions struct {
 // [Connect]. The proxies listen on free ports of 127.0.0.1. All methods are safe for concurrent use.
 type Cluster struct {
 	nodes   []*node
-	trusted *server.Authority // nil: no TLS
-	login   []*redis.Options  // credentials of the clients; nil: none
+	trusted *certs.Authority // nil: no TLS
+	login   []*redis.Options // credentials of the clients; nil: none
 	prefix  string
 	cleanup func() error
 
@@ -99,7 +100,7 @@ func (c *Cluster) clientTLS() *tls.Config {
 	if c.trusted == nil {
 		return nil
 	}
-	return c.trusted.Trust()
+	return server.Trust(c.trusted.Pool())
 }
 
 // CA returns the certificate in PEM format that clients in other processes must trust. It is nil

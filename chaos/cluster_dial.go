@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -28,9 +27,9 @@ func dialURLs(urls []string, ca []byte) ([]redis.UniversalClient, error) {
 			return nil, fmt.Errorf("node %d: %w", i, err)
 		}
 		if o.TLSConfig != nil && roots != nil {
-			o.TLSConfig = &tls.Config{
-				RootCAs: roots, ServerName: o.TLSConfig.ServerName, MinVersion: tls.VersionTLS12, CurvePreferences: server.Curves,
-			}
+			name := o.TLSConfig.ServerName
+			o.TLSConfig = server.Trust(roots)
+			o.TLSConfig.ServerName = name
 		}
 		clients[i] = redis.NewClient(o)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/certs"
 )
 
 // A node is a server with its proxy.
@@ -33,7 +34,7 @@ type node struct {
 var _ Node = (*node)(nil)
 
 // newNode starts s behind a new proxy. If name is "", the node has the address of the proxy.
-func newNode(ctx context.Context, name string, s server.Server, trusted *server.Authority) (*node, error) {
+func newNode(ctx context.Context, name string, s server.Server, trusted *certs.Authority) (*node, error) {
 	n := &node{s: s, dead: true}
 	var err error
 	if trusted != nil {

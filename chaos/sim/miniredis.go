@@ -3,11 +3,7 @@ package sim
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
@@ -15,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/resp"
 )
 
 // A miniServer is a node on miniredis. It executes commands on the goroutine of
@@ -50,7 +47,7 @@ func newMini(now time.Duration) (redisServer, error) {
 func (s *miniServer) do(now time.Duration, args []any) (any, error) {
 	s.mini.SetTime(time.Unix(0, int64(now)))
 	if text := s.refusal(args); text != "" {
-		return nil, refusal(text)
+		return nil, resp.Error(text)
 	}
 	words := make([]string, len(args))
 	for i, arg := range args {
@@ -59,16 +56,8 @@ func (s *miniServer) do(now time.Duration, args []any) (any, error) {
 	s.reply.Reset()
 	s.mini.Server().Dispatch(s.peer, words)
 	s.peer.Flush()
-	return decode(bufio.NewReader(&s.reply))
+	return decode(s.reply.Bytes())
 }
-
-// A refusal is an error reply.
-type refusal string
-
-func (r refusal) Error() string { return string(r) }
-
-// RedisError implements redis.Error.
-func (refusal) RedisError() {}
 
 // refusal returns the error for the current condition, or "". It applies to all scripts; a real
 // server runs them up to the first write.
@@ -158,42 +147,17 @@ func (s *miniServer) close() {
 	s.mini.Close()
 }
 
-// decode reads one RESP2 reply and returns it as go-redis does.
-func decode(r *bufio.Reader) (any, error) {
-	line, err := r.ReadString('\n')
-	if err != nil {
-		return nil, err
+// decode returns a reply as go-redis does.
+func decode(reply []byte) (any, error) {
+	value, length := resp.Parse(reply)
+	if length <= 0 {
+		return nil, fmt.Errorf("invalid reply %q", reply)
 	}
-	kind, text := line[0], strings.TrimRight(line[1:], "\r\n")
-	if kind == '+' {
-		return text, nil
-	}
-	if kind == '-' {
-		return nil, refusal(text)
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	switch {
-	case err != nil:
-		return nil, err
-	case kind == ':':
-		return n, nil
-	case n < 0:
+	switch value := value.(type) {
+	case nil:
 		return nil, redis.Nil
-	case kind == '$':
-		bulk := make([]byte, n+2)
-		_, err := io.ReadFull(r, bulk)
-		return string(bulk[:n]), err
+	case resp.Error:
+		return nil, value
 	}
-	list := make([]any, n)
-	for i := range list {
-		list[i], err = decode(r)
-		switch no := refusal(""); {
-		case err == nil, errors.Is(err, redis.Nil):
-		case errors.As(err, &no):
-			list[i] = err // from one half of a hand-over
-		default:
-			return nil, err
-		}
-	}
-	return list, nil
+	return value, nil
 }

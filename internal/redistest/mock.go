@@ -2,14 +2,16 @@ package redistest
 
 import (
 	"bufio"
-	"bytes"
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/tcp"
 )
 
 // An Answer returns the reply to a request, in the Redis protocol. The first word of a
@@ -23,9 +25,9 @@ type Answer func(request []string, forward func(request []string) string) string
 func NewMock(tb testing.TB, answer func(request []string) string) (addr string) {
 	tb.Helper()
 	return listen(tb, func(client net.Conn) {
-		for requests := bufio.NewReader(client); ; {
-			request, err := readRequest(requests)
-			if err != nil {
+		for requests := resp.NewScanner(client); ; {
+			request := nextRequest(requests)
+			if request == nil {
 				return
 			}
 			if _, err := io.WriteString(client, answer(request)); err != nil {
@@ -46,28 +48,21 @@ func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 			return
 		}
 		defer server.Close()
-		replies := bufio.NewReader(server)
+		replies := resp.NewScanner(server)
 		forward := func(request []string) string {
-			if _, err := io.WriteString(server, Array(request...)); err != nil {
+			if _, err := io.WriteString(server, Array(request...)); err != nil || !replies.Scan() {
 				return ""
 			}
-			var reply bytes.Buffer
-			if err := copyReply(&reply, replies); err != nil {
-				return ""
-			}
-			return reply.String()
+			return replies.Text()
 		}
-		for requests := bufio.NewReader(client); ; {
-			request, err := readRequest(requests)
-			if err != nil {
+		for requests := resp.NewScanner(client); ; {
+			request := nextRequest(requests)
+			if request == nil {
 				return
 			}
 			if strings.HasSuffix(request[0], "subscribe") {
 				_, _ = io.WriteString(server, Array(request...))
-				var both sync.WaitGroup
-				both.Go(func() { copyAll(server, requests, client) })
-				both.Go(func() { copyAll(client, replies, server) })
-				both.Wait()
+				tcp.Join(client, server, func() { copyValues(server, requests) }, func() { copyValues(client, replies) })
 				return
 			}
 			if _, err := io.WriteString(client, answer(request, forward)); err != nil {
@@ -77,10 +72,22 @@ func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 	})
 }
 
-// copyAll copies until either side ends, and then closes both.
-func copyAll(to net.Conn, from io.Reader, source net.Conn) {
-	_, _ = io.Copy(to, from)
-	_, _ = to.Close(), source.Close()
+// copyValues copies until either side ends.
+func copyValues(to io.Writer, from *bufio.Scanner) {
+	for from.Scan() {
+		if _, err := to.Write(from.Bytes()); err != nil {
+			return
+		}
+	}
+}
+
+// listen starts a server that calls serve for each connection. It ends with the test.
+func listen(tb testing.TB, serve func(net.Conn)) (addr string) {
+	tb.Helper()
+	l, err := tcp.Listen(serve)
+	require.NoError(tb, err)
+	tb.Cleanup(l.Close)
+	return l.Addr()
 }
 
 // Array returns an array of strings in the Redis protocol.
@@ -98,66 +105,15 @@ func IsScript(request []string) bool {
 	return strings.HasPrefix(request[0], "eval") || request[0] == "fcall"
 }
 
-// readRequest reads an array of strings.
-func readRequest(r *bufio.Reader) ([]string, error) {
-	count, err := readLength(r, '*')
-	if err != nil {
-		return nil, err
-	}
-	words := make([]string, count)
-	for i := range words {
-		size, err := readLength(r, '$')
-		if err != nil {
-			return nil, err
-		}
-		word := make([]byte, size+len("\r\n"))
-		if _, err := io.ReadFull(r, word); err != nil {
-			return nil, err
-		}
-		words[i] = string(word[:size])
-	}
-	if count == 0 {
-		return nil, io.ErrUnexpectedEOF
-	}
-	words[0] = strings.ToLower(words[0])
-	return words, nil
-}
-
-func readLength(r *bufio.Reader, kind byte) (int, error) {
-	line, err := r.ReadString('\n')
-	if err != nil {
-		return 0, err
-	}
-	if line[0] != kind {
-		return 0, fmt.Errorf("%q is no request", line)
-	}
-	return strconv.Atoi(strings.TrimSpace(line[1:]))
-}
-
-// copyReply copies one reply of any type of RESP2 and RESP3.
-func copyReply(to *bytes.Buffer, from *bufio.Reader) error {
-	line, err := from.ReadString('\n')
-	if err != nil {
-		return err
-	}
-	to.WriteString(line)
-	size, _ := strconv.Atoi(strings.TrimSpace(line[1:]))
-	switch line[0] {
-	case '$', '=', '!':
-		if size >= 0 {
-			_, err = io.CopyN(to, from, int64(size+len("\r\n")))
-		}
-		return err
-	case '%':
-		size *= 2
-	case '*', '~', '>':
-	default:
+// nextRequest reads a request and puts its command in lower case. It returns nil at the end.
+func nextRequest(requests *bufio.Scanner) []string {
+	if !requests.Scan() {
 		return nil
 	}
-	for range size {
-		if err := copyReply(to, from); err != nil {
-			return err
-		}
+	request, _ := resp.ParseRequest(requests.Bytes())
+	if len(request) == 0 {
+		return nil
 	}
-	return nil
+	request[0] = strings.ToLower(request[0])
+	return request
 }

@@ -1,26 +1,34 @@
 package redistest
 
 import (
+	"crypto/tls"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/tcp"
 )
 
-// A Proxy stands before a server and passes bytes, unless told otherwise. Faults
-// apply to the bytes that arrive while they are on.
+// A Proxy stands before a server and passes bytes, unless told otherwise. Faults apply to the bytes
+// that arrive while they are on, and a connection goes on after Heal. The proxy of a chaos.Cluster
+// differs: its faults apply to whole commands, and a connection stays silent after a loss.
 type Proxy struct {
-	tb     testing.TB
-	target string
-	l      net.Listener
+	tb      testing.TB
+	target  string
+	addr    string
+	latency time.Duration // one way
+	tls     *tls.Config   // nil: clients connect without TLS
 
 	mu    sync.Mutex
 	fault fault
-	conns map[net.Conn]struct{}
-	done  sync.WaitGroup
+	conns map[net.Conn]bool // those to clients and to the server; true after DropOpen
 }
 
 type fault struct {
@@ -34,17 +42,38 @@ type fault struct {
 // NewProxy starts a proxy before target, "host:port". It ends with the test.
 func NewProxy(tb testing.TB, target string) *Proxy {
 	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	return startProxy(&Proxy{tb: tb, target: target})
+}
+
+// NewLink is NewProxy for a network path with a round-trip time. Like a real path it carries several
+// requests at a time, and a new connection costs a round trip of its own.
+func NewLink(tb testing.TB, target string, roundTrip time.Duration) *Proxy {
+	tb.Helper()
+	return startProxy(&Proxy{tb: tb, target: target, latency: roundTrip / 2})
+}
+
+// NewTLS is NewProxy for clients that speak TLS. It returns the address of the proxy and the settings
+// of a client that trusts it.
+func NewTLS(tb testing.TB, target string) (addr string, client *tls.Config) {
+	tb.Helper()
+	authority, err := certs.NewAuthority("distlock test")
 	require.NoError(tb, err)
-	p := &Proxy{tb: tb, target: target, l: l, conns: make(map[net.Conn]struct{})}
-	p.done.Add(1)
-	go p.serve() // Close waits
-	tb.Cleanup(p.close)
+	certificate, err := authority.Issue()
+	require.NoError(tb, err)
+	server := &tls.Config{Certificates: []tls.Certificate{*certificate}, MinVersion: tls.VersionTLS12}
+	p := startProxy(&Proxy{tb: tb, target: target, tls: server})
+	return p.addr, &tls.Config{RootCAs: authority.Pool(), MinVersion: tls.VersionTLS12}
+}
+
+func startProxy(p *Proxy) *Proxy {
+	p.conns = make(map[net.Conn]bool)
+	p.addr = listen(p.tb, p.serve)
+	p.tb.Cleanup(p.Reset) // also ends writes to a frozen server
 	return p
 }
 
 // Addr returns host:port.
-func (p *Proxy) Addr() string { return p.l.Addr().String() }
+func (p *Proxy) Addr() string { return p.addr }
 
 // Client returns a client in go-redis's default settings, closed with the test.
 func (p *Proxy) Client() *redis.Client { return NewClient(p.tb, p.Addr()) }
@@ -73,97 +102,81 @@ func (p *Proxy) CutNextReply() { p.set(fault{cutReplies: true}) }
 // DropNextReply resets the connection instead of passing the next reply.
 func (p *Proxy) DropNextReply() { p.set(fault{dropReply: true}) }
 
+// DropOpen loses all further traffic of the connections that are open now, without closing them, as
+// a load balancer does that forgets idle connections. New connections work.
+func (p *Proxy) DropOpen() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for conn := range p.conns {
+		p.conns[conn] = true
+	}
+}
+
 // Reset resets every connection.
 func (p *Proxy) Reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for c := range p.conns {
-		reset(c)
+	tcp.Reset(slices.Collect(maps.Keys(p.conns))...)
+}
+
+func (p *Proxy) serve(client net.Conn) {
+	// The handshake of TCP takes a round trip before the first byte leaves the client.
+	established := time.Now().Add(2 * p.latency)
+	server, err := net.Dial("tcp", p.target)
+	if err != nil {
+		tcp.Reset(client)
+		return
 	}
-}
-
-func (p *Proxy) close() {
-	_ = p.l.Close()
-	p.Reset()
-	p.done.Wait()
-}
-
-func (p *Proxy) serve() {
-	defer p.done.Done()
-	for {
-		client, err := p.l.Accept()
-		if err != nil {
-			return
-		}
-		server, err := net.Dial("tcp", p.target)
-		if err != nil {
-			reset(client)
-			continue
-		}
-		p.mu.Lock()
-		p.conns[client], p.conns[server] = struct{}{}, struct{}{}
-		p.mu.Unlock()
-		p.done.Add(2)
-		go p.pump(server, client, false)
-		go p.pump(client, server, true)
+	if p.tls != nil {
+		client = tls.Server(client, p.tls)
 	}
-}
-
-// pump copies from one side to the other until either ends.
-func (p *Proxy) pump(to, from net.Conn, replies bool) {
-	defer p.done.Done()
-	defer func() {
-		p.mu.Lock()
-		delete(p.conns, from)
-		p.mu.Unlock()
-		_ = from.Close()
-		_ = to.Close()
-	}()
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
-		}
-		pass, last := p.apply(n, replies)
-		if pass > 0 {
-			if _, err := to.Write(buf[:pass]); err != nil {
-				return
-			}
-		}
-		if last {
-			reset(to)
-			return
-		}
-	}
-}
-
-// apply tells how many of n bytes pass, after what delay it takes here, and
-// whether the connection ends then.
-func (p *Proxy) apply(n int, replies bool) (pass int, last bool) {
 	p.mu.Lock()
-	f := p.fault
+	p.conns[client], p.conns[server] = false, false
+	p.mu.Unlock()
+	tcp.Join(client, server,
+		func() { p.carry(server, client, false, established) },
+		func() { p.carry(client, server, true, time.Time{}) })
+	p.mu.Lock()
+	delete(p.conns, client)
+	delete(p.conns, server)
+	p.mu.Unlock()
+}
+
+// carry copies from one side to the other until either ends. No data leaves before notBefore.
+func (p *Proxy) carry(to, from net.Conn, replies bool, notBefore time.Time) {
+	if p.latency == 0 {
+		tcp.Copy(from, func(data []byte) error { return p.write(to, data, replies) })
+		return
+	}
+	tcp.CopyQueued(from, func(data []byte) func() {
+		due := time.Now().Add(max(0, time.Until(notBefore)) + p.latency)
+		return func() {
+			time.Sleep(time.Until(due))
+			_ = p.write(to, data, replies) // the other direction notices a closed connection
+		}
+	})
+}
+
+// write writes what the current fault lets pass.
+func (p *Proxy) write(to net.Conn, data []byte, replies bool) error {
+	p.mu.Lock()
+	f, dropped := p.fault, p.conns[to]
 	if replies && (f.cutReplies || f.dropReply) {
 		p.fault = fault{}
 	}
 	p.mu.Unlock()
 	switch {
-	case f.holdAll, replies && f.holdReplies:
-		return 0, false
+	case dropped, f.holdAll, replies && f.holdReplies:
+		return nil
 	case replies && f.cutReplies:
-		return 1, true
+		_, _ = to.Write(data[:1])
+		fallthrough
 	case replies && f.dropReply:
-		return 0, true
-	case replies && f.delay > 0:
+		tcp.Reset(to)
+		return net.ErrClosed
+	case replies:
 		time.Sleep(f.delay)
 	}
-	return n, false
-}
-
-// reset ends a connection with RST rather than FIN.
-func reset(c net.Conn) {
-	if tcp, ok := c.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0)
-	}
-	_ = c.Close()
+	_, err := to.Write(data)
+	return err
 }

@@ -83,7 +83,7 @@ func lockerWithFullPools(t *testing.T, d *deployment, o clientOptions) (*distloc
 
 func TestEachKindOfClientOutlivesDeadConnectionsInBothPools(t *testing.T) {
 	onKinds(t, commonKinds, func(t *testing.T, d *deployment) {
-		var links []*redistest.Link
+		var links []*redistest.Proxy
 		l, h := lockerWithFullPools(t, d, clientOptions{Dialer: d.via(func(master string) string {
 			links = append(links, redistest.NewLink(t, master, 0))
 			return links[len(links)-1].Addr()

@@ -39,7 +39,7 @@ func TestCallsOutliveDeadIdleConnections(t *testing.T) {
 			for name, call := range calls {
 				t.Run(fmt.Sprintf("%s, %d nodes, %d connections", name, n, idle), func(t *testing.T) {
 					t.Parallel()
-					var links []*redistest.Link
+					var links []*redistest.Proxy
 					var clients []redis.UniversalClient
 					for _, s := range servers {
 						link := redistest.NewLink(t, s.Addr(), 0)

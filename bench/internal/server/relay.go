@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"io"
 	"net"
 	"net/rpc"
@@ -10,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lilith/distlock/internal/tcp"
 )
 
 // relayVariable is the environment variable with the server's address that marks a relay process.
@@ -33,16 +34,15 @@ func Relay() {
 
 // serveRelay serves calls on standard input until it is closed.
 func serveRelay(target string) error {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	r := &relay{target: target}
+	l, err := tcp.Listen(r.serve) // until the process exits
 	if err != nil {
 		return err
 	}
-	r := &relay{target: target, l: l}
 	s := rpc.NewServer()
-	if err := s.RegisterName("Relay", &remote{r}); err != nil {
+	if err := s.RegisterName("Relay", &remote{r, l.Addr()}); err != nil {
 		return err
 	}
-	go r.accept() // runs until the process exits
 	s.ServeConn(stdio{os.Stdin, os.Stdout})
 	return nil
 }
@@ -53,11 +53,14 @@ type stdio struct {
 }
 
 // A remote has the methods that a [Proxy] calls by net/rpc.
-type remote struct{ r *relay }
+type remote struct {
+	r    *relay
+	addr string
+}
 
 // Addr returns the address as host:port.
 func (m *remote) Addr(_ struct{}, addr *string) error {
-	*addr = m.r.l.Addr().String()
+	*addr = m.addr
 	return nil
 }
 
@@ -81,7 +84,6 @@ func (m *remote) Delays(_ struct{}, delays *[]time.Duration) error {
 // order: a late reply delays those behind it, but not those on other connections.
 type relay struct {
 	target string
-	l      net.Listener
 
 	mu      sync.Mutex
 	network Network
@@ -91,101 +93,38 @@ type relay struct {
 // maxDelays bounds the number of recorded durations. Later ones are not recorded.
 const maxDelays = 1 << 18
 
-func (r *relay) accept() {
-	for {
-		client, err := r.l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err != nil {
-			time.Sleep(time.Millisecond) // for instance out of file descriptors
-			continue
-		}
-		server, err := net.Dial("tcp", r.target)
-		if err != nil {
-			_ = client.Close()
-			continue
-		}
-		r.serve(client, server)
-	}
-}
-
-// A reply is data from the server.
-type reply struct {
-	data      []byte
-	requested time.Time // arrival of the request
-	due       time.Time // when to forward the reply
-}
-
 // serve forwards one connection until either side closes it.
-func (r *relay) serve(client, server net.Conn) {
-	closeBoth := func() {
-		_ = client.Close()
-		_ = server.Close()
+func (r *relay) serve(client net.Conn) {
+	server, err := net.Dial("tcp", r.target)
+	if err != nil {
+		return
 	}
-	replies := make(chan reply, 1024)
 	began := time.Now()
-	var requested atomic.Int64 // arrival of the request without a reply, since began
-	go func() {
-		defer closeBoth()
-		forwardRequests(server, client, func() { requested.CompareAndSwap(0, int64(time.Since(began))) })
-	}()
-	go func() {
-		defer close(replies)
-		r.readReplies(server, replies, func() time.Time {
-			if since := requested.Swap(0); since != 0 {
-				return began.Add(time.Duration(since))
-			}
-			return time.Now() // the rest of a reply, or data without a request
-		})
-	}()
-	go func() {
-		defer closeBoth()
-		r.forwardReplies(client, replies)
-	}()
-}
-
-// forwardRequests forwards requests without delay. It calls onData for each one.
-func forwardRequests(to, from net.Conn, onData func()) {
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
+	var unanswered atomic.Int64 // arrival of the request without a reply, since began
+	forwardRequest := func(data []byte) error {
+		unanswered.CompareAndSwap(0, int64(time.Since(began)))
+		_, err := server.Write(data)
+		return err
+	}
+	queueReply := func(data []byte) (deliver func()) {
+		requested := time.Now() // for the rest of a reply, or data without a request
+		if since := unanswered.Swap(0); since != 0 {
+			requested = began.Add(time.Duration(since))
 		}
-		onData()
-		if _, err := to.Write(buf[:n]); err != nil {
-			return
+		due := requested.Add(r.draw())
+		return func() {
+			sleepUntil(due)
+			r.record(time.Since(requested))
+			_, _ = client.Write(data) // the other direction notices a closed connection
 		}
 	}
+	tcp.Join(client, server, func() { tcp.Copy(client, forwardRequest) }, func() { tcp.CopyQueued(server, queueReply) })
 }
 
-func (r *relay) readReplies(server net.Conn, replies chan<- reply, requested func() time.Time) {
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := server.Read(buf)
-		if err != nil {
-			return
-		}
-		r.mu.Lock()
-		delay := r.network.draw()
-		r.mu.Unlock()
-		arrival := requested()
-		replies <- reply{data: append([]byte(nil), buf[:n]...), requested: arrival, due: arrival.Add(delay)}
-	}
-}
-
-func (r *relay) forwardReplies(client net.Conn, replies <-chan reply) {
-	broken := false
-	for a := range replies { // until readReplies has ended, which would block otherwise
-		if broken {
-			continue
-		}
-		sleepUntil(a.due)
-		r.record(time.Since(a.requested))
-		_, err := client.Write(a.data)
-		broken = err != nil
-	}
+func (r *relay) draw() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.network.draw()
 }
 
 func (r *relay) record(d time.Duration) {

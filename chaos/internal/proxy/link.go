@@ -3,6 +3,9 @@ package proxy
 import (
 	"net"
 	"sync"
+
+	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/tcp"
 )
 
 // A link is the connection of one client through a proxy.
@@ -53,10 +56,11 @@ func (l *link) attach(client, server net.Conn) bool {
 func (l *link) end(reset bool) {
 	l.once.Do(func() {
 		close(l.ended)
-		if tcp, ok := l.raw.(*net.TCPConn); ok && reset {
-			_ = tcp.SetLinger(0)
+		if reset {
+			tcp.Reset(l.raw)
+		} else {
+			_ = l.raw.Close()
 		}
-		_ = l.raw.Close()
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.server != nil {
@@ -111,7 +115,7 @@ func (l *link) clientEnded() {
 // connection has ended.
 func (l *link) requests(b []byte) []byte {
 	for len(b) > 0 {
-		n := requestLen(b)
+		words, n := resp.ParseRequest(b)
 		if n < 0 {
 			l.stopMatching()
 		}
@@ -123,7 +127,7 @@ func (l *link) requests(b []byte) []byte {
 		if n == 0 {
 			break
 		}
-		if !l.request(b[:n]) {
+		if !l.request(commandName(words), b[:n]) {
 			return nil
 		}
 		b = b[n:]
@@ -137,8 +141,8 @@ func (l *link) stopMatching() {
 	l.oneWay, l.awaited = true, nil
 }
 
-func (l *link) request(b []byte) bool {
-	if !l.expectReply(command(b)) {
+func (l *link) request(name string, b []byte) bool {
+	if !l.expectReply(name) {
 		return true
 	}
 	_, err := l.server.Write(b)

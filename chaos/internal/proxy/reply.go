@@ -1,6 +1,10 @@
 package proxy
 
-import "time"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/resp"
+)
 
 // A chunk is data to be sent to the client.
 type chunk struct {
@@ -50,7 +54,7 @@ func (l *link) collectReplies() {
 
 func (l *link) replies(b []byte) []byte {
 	for len(b) > 0 {
-		n := frameLen(b)
+		_, n := resp.Parse(b)
 		if n < 0 {
 			l.stopMatching()
 			n = len(b)

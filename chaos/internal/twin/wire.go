@@ -1,12 +1,12 @@
 package twin
 
 import (
-	"bytes"
 	"net"
 	"os"
-	"strconv"
 	"sync"
 	"time"
+
+	"github.com/lilith/distlock/internal/resp"
 )
 
 // A Wire is the connection of a subscription without a socket: a net.Conn to which go-redis writes
@@ -130,31 +130,12 @@ func (w *Wire) Write(p []byte) (int, error) {
 
 // takeCommand removes a whole command from outgoing and returns it, or nil if there is none.
 func (w *Wire) takeCommand() []string {
-	rest := w.outgoing
-	count, ok := takeLength(&rest, '*')
-	if !ok {
+	words, length := resp.ParseRequest(w.outgoing)
+	if length <= 0 {
 		return nil
 	}
-	words := make([]string, count)
-	for i := range words {
-		size, ok := takeLength(&rest, '$')
-		if !ok || len(rest) < size+2 {
-			return nil
-		}
-		words[i], rest = string(rest[:size]), rest[size+2:]
-	}
-	w.outgoing = rest
+	w.outgoing = w.outgoing[length:]
 	return words
-}
-
-func takeLength(rest *[]byte, kind byte) (int, bool) {
-	line, after, whole := bytes.Cut(*rest, []byte("\r\n"))
-	if !whole || len(line) == 0 || line[0] != kind {
-		return 0, false
-	}
-	n, err := strconv.Atoi(string(line[1:]))
-	*rest = after
-	return n, err == nil
 }
 
 // Close implements net.Conn.
