@@ -12,11 +12,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/child"
+	"github.com/lilith/distlock/internal/child"
 )
 
 // A processClient is a client that runs in a process of its own. It implements [Client]: SIGSTOP
-// pauses it and SIGKILL kills it. The other end of its pipes is in process_child.go.
+// pauses it and SIGKILL kills it. The other end of its pipes is in client_child.go.
 type processClient struct {
 	shared *sharedState
 	index  int
@@ -56,6 +56,7 @@ func (c *processClient) start() error {
 	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), workerVariable+"=1")
 	cmd.Stderr = os.Stderr
+	child.Detach(cmd)
 	if p.in, err = cmd.StdinPipe(); err != nil {
 		return err
 	}
@@ -172,6 +173,9 @@ func (p *processInstance) kill() error {
 
 // pause pauses or resumes the process.
 func (p *processInstance) pause(on bool) error {
+	if !child.CanSuspend {
+		return ErrUnsupported
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	signal := p.child.Resume

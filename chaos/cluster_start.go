@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/redisserver"
 )
 
 // StartEmbedded starts n miniredis servers in this process. Close the cluster after use.
@@ -35,7 +36,7 @@ func Embedded(tb testing.TB, n int) *Cluster {
 // kill. The proxy simulates loading, since no server can be kept in that state. A clock jump
 // changes keys, but not TIME or the uptime in INFO.
 func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
-	program, err := exec.LookPath("redis-server")
+	program, err := exec.LookPath(redisserver.Program)
 	if err != nil {
 		return nil, fmt.Errorf("chaos: redis-server is not installed (apt-get install redis-server): %w", err)
 	}
@@ -59,12 +60,7 @@ func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
 // test fails instead.
 func Processes(tb testing.TB, n int) *Cluster {
 	tb.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		if os.Getenv("DISTLOCK_REDIS") == "require" {
-			tb.Fatal("redis-server is not installed, and DISTLOCK_REDIS=require")
-		}
-		tb.Skip("needs real Redis servers: install redis-server (apt-get install redis-server), then go test ./...")
-	}
+	redisserver.Require(tb)
 	return forTest(tb, n, StartProcesses)
 }
 

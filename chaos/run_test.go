@@ -3,7 +3,6 @@ package chaos_test
 import (
 	"context"
 	"errors"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -119,9 +118,7 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 func TestARunWithProcessesFindsNoViolations(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		chaos.Processes(t, 1) // skips or fails the test, depending on the environment
-	}
+	redistest.Require(t)
 	report, err := chaos.Run(t.Context(), chaos.Options{
 		Seed: 4, Duration: 5 * time.Second, Nodes: 3, Clients: 3, Processes: true,
 	})

@@ -3,17 +3,15 @@ package redistest
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
-)
 
-// slots is the number of slots of a Redis Cluster.
-const slots = 16384
+	"github.com/lilith/distlock/internal/redisserver"
+)
 
 // A Cluster is a Redis Cluster of redis-server processes.
 type Cluster struct {
@@ -25,25 +23,12 @@ type Cluster struct {
 func StartCluster(tb testing.TB, masters, spares int, args ...string) *Cluster {
 	tb.Helper()
 	c := &Cluster{Nodes: StartN(tb, masters+spares, append([]string{"--cluster-enabled", "yes"}, args...)...)}
-	addSlots := []any{"CLUSTER", "ADDSLOTS"} // ADDSLOTSRANGE needs Redis 7
-	for slot := range slots - masters + 1 {
-		addSlots = append(addSlots, slot)
-	}
-	c.Nodes[0].Do(addSlots...)
-	for i, n := range c.Nodes[1:] {
-		if i+1 < masters {
-			n.Do("CLUSTER", "ADDSLOTS", slots-masters+1+i)
-		}
-		_, port, _ := net.SplitHostPort(n.Addr())
-		c.Nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", port)
-	}
+	var processes []*redisserver.Server
 	for _, n := range c.Nodes {
-		n.Await(func() bool {
-			info := n.clusterInfo()
-			return strings.Contains(info, "cluster_state:ok") &&
-				strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", len(c.Nodes)))
-		})
+		processes = append(processes, n.process)
 	}
+	owner := func(slot int) int { return max(0, slot-(redisserver.Slots-masters)) }
+	require.NoError(tb, redisserver.FormCluster(context.Background(), processes, owner))
 	return c
 }
 
@@ -122,9 +107,8 @@ func (m *SlotMove) Keys() []string {
 
 // MoveKeys moves keys of the slot. A key that does not exist is left out.
 func (m *SlotMove) MoveKeys(keys ...string) {
-	_, port, _ := net.SplitHostPort(m.Target.Addr())
 	for _, key := range keys {
-		m.Source.Do("MIGRATE", "127.0.0.1", port, key, 0, 5000)
+		m.Source.Do("MIGRATE", "127.0.0.1", m.Target.process.Port(), key, 0, 5000)
 	}
 }
 

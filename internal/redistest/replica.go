@@ -3,12 +3,12 @@ package redistest
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
 )
 
 // Reports tells whether a section of the server's INFO contains text.
@@ -19,16 +19,13 @@ func (s *Server) Reports(section, text string) bool {
 // Follow makes the server a replica of master and waits until it confirms writes.
 func (s *Server) Follow(master *Server) {
 	master.Do("CONFIG", "SET", "repl-diskless-sync-delay", 0)
-	s.Do("REPLICAOF", "127.0.0.1", master.port)
+	s.Do("REPLICAOF", "127.0.0.1", master.process.Port())
 	master.AwaitReplica()
 }
 
 // RestartAsReplica starts a killed server again, as a replica of master from its first moment.
 func (s *Server) RestartAsReplica(master *Server) {
-	args := s.args
-	s.args = slices.Concat(args, []string{"--replicaof", "127.0.0.1", strconv.Itoa(master.port)})
-	s.Restart()
-	s.args = args
+	require.NoError(s.tb, s.process.Restart("--replicaof", "127.0.0.1", strconv.Itoa(master.process.Port())))
 	s.Follow(master)
 }
 

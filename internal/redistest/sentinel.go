@@ -22,7 +22,7 @@ func StartSentinels(tb testing.TB, n int, master *Server, downAfter time.Duratio
 	tb.Helper()
 	config := fmt.Appendf(nil, "sentinel monitor %[1]s 127.0.0.1 %[2]d %[3]d\n"+
 		"sentinel down-after-milliseconds %[1]s %[4]d\nsentinel failover-timeout %[1]s 2000\n",
-		MasterName, master.port, n/2+1, downAfter.Milliseconds())
+		MasterName, master.process.Port(), n/2+1, downAfter.Milliseconds())
 	sentinels := make(Sentinels, n)
 	for i := range sentinels {
 		file := filepath.Join(tb.TempDir(), "sentinel.conf")

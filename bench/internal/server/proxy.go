@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"github.com/lilith/distlock/internal/child"
 )
 
 // A Proxy simulates a Network in front of a server. It runs in a process of its own, so that a
@@ -34,7 +36,7 @@ func NewProxy(target string, network Network) (*Proxy, error) {
 	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), relayVariable+"="+target)
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = serverAttr()
+	child.Detach(cmd) // it ends with this process, which closes its standard input
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

@@ -2,26 +2,19 @@
 package servertest
 
 import (
-	"os"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/bench/internal/server"
+	"github.com/lilith/distlock/internal/redisserver"
 )
 
 // Require skips the test if redis-server is not installed. With DISTLOCK_REDIS=require in the
 // environment the test fails instead.
 func Require(tb testing.TB) {
 	tb.Helper()
-	if _, err := exec.LookPath("redis-server"); err == nil {
-		return
-	}
-	if os.Getenv("DISTLOCK_REDIS") == "require" {
-		tb.Fatal("redis-server is not installed, and DISTLOCK_REDIS=require")
-	}
-	tb.Skip("needs real Redis servers: install redis-server (apt-get install redis-server), then go test ./...")
+	redisserver.Require(tb)
 }
 
 // Start starts n servers, and closes them when the test ends.

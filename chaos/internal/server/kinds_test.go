@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -25,9 +25,7 @@ func TestAllKindsOnEmbeddedNodes(t *testing.T) {
 
 func TestAllKindsOnProcesses(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		chaos.Processes(t, 1) // skips or fails the test
-	}
+	redistest.Require(t)
 	c, err := chaos.StartProcesses(3, chaos.ClusterOptions{TLS: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })

@@ -14,10 +14,12 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/chaos/internal/child"
+	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/redisserver"
 )
 
-// A Process is a redis-server process that can be killed, stopped and restarted.
+// A Process is a redis-server process that can be killed, stopped and restarted. Unlike a
+// redisserver.Server it listens on a Unix socket only, so that clients cannot bypass its proxy.
 type Process struct {
 	program, dir, socket string
 
@@ -88,6 +90,7 @@ func (p *Process) Start(ctx context.Context) error {
 	defer log.Close()
 	cmd := exec.Command(p.program, p.args()...)
 	cmd.Stdout, cmd.Stderr = log, log
+	child.Detach(cmd)
 	r, err := child.Start(cmd, func() { _ = cmd.Wait() }) // an error is expected: the process is usually killed
 	if err != nil {
 		return err
@@ -98,29 +101,16 @@ func (p *Process) Start(ctx context.Context) error {
 	p.mu.Lock()
 	p.run, p.client = r, client
 	p.mu.Unlock()
-	if err := p.awaitReady(ctx, r, client); err != nil {
+	ready := func() bool {
+		_, err := os.Stat(p.socket)
+		return err == nil && client.Ping(ctx).Err() == nil
+	}
+	if err := redisserver.AwaitReady(ctx, r, ready); err != nil {
 		output, _ := os.ReadFile(p.log())
 		output = output[max(0, len(output)-1000):]
 		return errors.Join(fmt.Errorf("%w: %s", err, bytes.TrimSpace(output)), p.Crash(ctx))
 	}
 	return nil
-}
-
-func (p *Process) awaitReady(ctx context.Context, r *child.Process, client *redis.Client) error {
-	for {
-		if _, err := os.Stat(p.socket); err == nil {
-			if err := client.Ping(ctx).Err(); err == nil {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-r.Done():
-			return errors.New("redis-server exited during its start")
-		case <-time.After(2 * time.Millisecond):
-		}
-	}
 }
 
 // Crash kills the process, waits for its end, and removes its socket.
@@ -147,6 +137,9 @@ func (p *Process) HasExited() bool {
 
 // Freeze stops the process, or continues it.
 func (p *Process) Freeze(on bool) error {
+	if !child.CanSuspend {
+		return ErrUnsupported
+	}
 	r, _ := p.current()
 	if on {
 		return r.Suspend()

@@ -4,16 +4,17 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/chaos/internal/child"
+	"github.com/lilith/distlock/internal/redisserver"
 )
 
-// ErrUnsupported is returned for what a kind of server cannot do.
-var ErrUnsupported = child.ErrUnsupported
+// ErrUnsupported is chaos.ErrUnsupported. It is returned for what a kind of server cannot do.
+var ErrUnsupported = errors.New("chaos: fault not supported")
 
 // A Server is a Redis server. Calls must not overlap, except for Dial and Admin.
 type Server interface {
@@ -38,7 +39,7 @@ type Server interface {
 }
 
 // StartTimeout is how long a server may take to start.
-const StartTimeout = 30 * time.Second
+const StartTimeout = redisserver.StartTimeout
 
 // adminOptions completes the options of a server's admin client. It sends each command once, and
 // waits for the reply until the context's deadline.

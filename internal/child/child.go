@@ -18,7 +18,7 @@ type Process struct {
 // Start starts cmd and then calls serve on another goroutine. serve must call cmd.Wait; if it
 // reads the output of the process, it does so first.
 func Start(cmd *exec.Cmd, serve func()) (*Process, error) {
-	cmd.SysProcAttr = attributes()
+	endWithParent(cmd)
 	p := &Process{done: make(chan struct{})}
 	started := make(chan error, 1)
 	go func() { // ends with the process
@@ -35,6 +35,9 @@ func Start(cmd *exec.Cmd, serve func()) (*Process, error) {
 	}()
 	return p, <-started
 }
+
+// Pid returns the ID of the process.
+func (p *Process) Pid() int { return p.process.Pid }
 
 // Done returns a channel that is closed when the process has ended and serve has returned.
 func (p *Process) Done() <-chan struct{} { return p.done }
@@ -58,6 +61,3 @@ func (p *Process) Kill() error {
 	}
 	return err
 }
-
-// ErrUnsupported is chaos.ErrUnsupported: not every system can suspend a process.
-var ErrUnsupported = errors.New("chaos: fault not supported")

@@ -1,0 +1,159 @@
+// Package redisserver runs redis-server processes for tests, chaos runs and benchmarks.
+package redisserver
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/lilith/distlock/internal/child"
+)
+
+// StartTimeout is how long a server may take to start.
+const StartTimeout = 30 * time.Second
+
+var errExited = errors.New("redis-server exited during its start")
+
+// Options configures a server. Unless Args say otherwise, it stores nothing on disk.
+type Options struct {
+	Dir      string   // working directory
+	Config   string   // path of a configuration file, or ""
+	Args     []string // override the file and the defaults
+	Detached bool     // see child.Detach
+}
+
+// A Server is a redis-server process on a reserved port of 127.0.0.1.
+type Server struct {
+	options Options
+	port    *Port
+	process atomic.Pointer[child.Process] // the latest one
+}
+
+// Start starts a server and waits until it answers.
+func Start(o Options) (*Server, error) {
+	for attempt := 1; ; attempt++ {
+		port, err := ReservePort()
+		if err != nil {
+			return nil, err
+		}
+		s := &Server{options: o, port: port}
+		if err = s.launch(nil); err == nil {
+			return s, nil
+		}
+		port.Release()
+		if !errors.Is(err, errExited) || attempt == 20 { // another program may have taken the port
+			return nil, err
+		}
+	}
+}
+
+// Restart starts a killed server again on its port. The args are added for this start only.
+func (s *Server) Restart(args ...string) error {
+	for attempt := 1; ; attempt++ {
+		if err := s.launch(args); !errors.Is(err, errExited) || attempt == 100 {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond) // the port may still be in use
+	}
+}
+
+// launch starts the process and waits until it answers.
+func (s *Server) launch(extra []string) error {
+	args := slices.Concat([]string{
+		"--port", strconv.Itoa(s.Port()), "--bind", "127.0.0.1", "--dir", s.options.Dir,
+		"--save", "", "--appendonly", "no", "--loglevel", "warning", "--daemonize", "no",
+	}, s.options.Args, extra)
+	if s.options.Config != "" {
+		args = slices.Insert(args, 0, s.options.Config)
+	}
+	cmd := exec.Command(Program, args...)
+	if s.options.Detached {
+		child.Detach(cmd)
+	}
+	process, err := child.Start(cmd, func() { _ = cmd.Wait() }) // the process is usually killed
+	if err != nil {
+		return err
+	}
+	s.process.Store(process)
+	if err = s.AwaitAnswer(); err != nil {
+		s.Kill()
+	}
+	return err
+}
+
+// AwaitAnswer waits until the server answers, even if only to refuse.
+func (s *Server) AwaitAnswer() error {
+	ctx, cancel := context.WithTimeout(context.Background(), StartTimeout)
+	defer cancel()
+	process := s.process.Load()
+	if err := AwaitReady(ctx, process, func() bool { return s.answers(process.Pid()) }); err != nil {
+		return fmt.Errorf("no answer from %s: %w", s.Addr(), err)
+	}
+	return nil
+}
+
+// AwaitReady polls until a redis-server process is ready. It fails if the process or ctx ends first.
+func AwaitReady(ctx context.Context, process *child.Process, ready func() bool) error {
+	for !ready() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-process.Done():
+			return errExited
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// answers reports whether the process speaks Redis on the port. If another server has taken the port
+// first, its INFO names another process.
+func (s *Server) answers(pid int) bool {
+	conn, err := net.DialTimeout("tcp", s.Addr(), time.Second)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(time.Second))
+	if _, err := conn.Write([]byte("INFO server\r\n")); err != nil {
+		return false
+	}
+	for lines := bufio.NewScanner(conn); lines.Scan(); {
+		if id, is := strings.CutPrefix(lines.Text(), "process_id:"); is {
+			return id == strconv.Itoa(pid)
+		}
+		if strings.HasPrefix(lines.Text(), "-") {
+			return true
+		}
+	}
+	return false
+}
+
+// Addr returns host:port.
+func (s *Server) Addr() string { return s.port.Addr() }
+
+// Port returns the port of Addr.
+func (s *Server) Port() int { return s.port.Number }
+
+// Suspend stops the process. The kernel still accepts connections, but nothing replies.
+func (s *Server) Suspend() error { return s.process.Load().Suspend() }
+
+// Resume continues the process after Suspend.
+func (s *Server) Resume() error { return s.process.Load().Resume() }
+
+// Kill kills the process, unless it has ended, and waits for its end. The port stays reserved.
+func (s *Server) Kill() { _ = s.process.Load().Kill() }
+
+// Close kills the process and releases its port.
+func (s *Server) Close() {
+	s.Kill()
+	s.port.Release()
+}
