@@ -272,7 +272,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"Options.Clients is -1":               {Clients: -1},
 		"Options.Guard is 500ms":              {Guard: 500 * time.Millisecond},
 		"leases must last 100ms":              {TTL: time.Millisecond},
-		"exclude each other":                  {Processes: true, URLs: []string{"redis://127.0.0.1"}},
+		"exclude each other":                  {Processes: true, URLs: []string{"redis://" + redistest.ClosedAddr(t)}},
 		"not that of a Redis server":          {URLs: []string{"http://127.0.0.1"}},
 		distlock.ErrInvalidArgument.Error():   {Config: distlock.Config{NodeTimeout: -1}},
 		"Config.DriftFactor is 2: it must be": {Config: distlock.Config{DriftFactor: 2}},

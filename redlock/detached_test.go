@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -41,7 +42,7 @@ func newFakeClient(t *testing.T, s fakeServer) redis.UniversalClient { return cl
 // clientWithHook returns a client whose commands are all answered by a hook.
 func clientWithHook(t *testing.T, h redis.Hook) redis.UniversalClient {
 	c := redis.NewClient(&redis.Options{
-		Addr: "127.0.0.1:1", MaxRetries: -1, ContextTimeoutEnabled: true,
+		Addr: redistest.ClosedAddr(t), MaxRetries: -1, ContextTimeoutEnabled: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	})
 	c.AddHook(h)

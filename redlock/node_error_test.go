@@ -28,7 +28,7 @@ func TestS27ErrorsOfNodesAreNamedAndAreNotOwners(t *testing.T) {
 		verdict error
 	}{
 		"READONLY": {
-			corrupt: func(s *redistest.Server) { s.Do("replicaof", "127.0.0.1", "1") },
+			corrupt: (*redistest.Server).Demote,
 			text:    "READONLY", verdict: distlock.ErrUnavailable,
 		},
 		"OOM": {
@@ -142,11 +142,8 @@ func TestAnUnansweredExtensionOrReleaseNamesEachNode(t *testing.T) {
 }
 
 func TestNewRejectsInvalidQuorums(t *testing.T) {
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"})
-	defer client.Close()
-	other := redis.NewClient(&redis.Options{Addr: "127.0.0.1:2"})
-	defer other.Close()
-	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": "127.0.0.1:3"}})
+	client, other := redistest.NewClient(t, redistest.ClosedAddr(t)), redistest.NewClient(t, redistest.ClosedAddr(t))
+	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": redistest.ClosedAddr(t)}})
 	defer ring.Close()
 	guarded := distlock.Config{TTL: time.Second, RestartGuard: time.Second}
 	for name, c := range map[string]struct {

@@ -17,8 +17,8 @@ import (
 
 func TestCheckRejectsUnsupportedClients(t *testing.T) {
 	t.Parallel()
-	plain := closing(t, redis.NewClient(&redis.Options{}))
-	cluster := closing(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{"127.0.0.1:1"}}))
+	plain := redistest.NewClient(t, redistest.ClosedAddr(t))
+	cluster := closing(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{redistest.ClosedAddr(t)}}))
 	guarded := distlock.Config{RestartGuard: time.Minute}
 	for _, client := range []redis.UniversalClient{plain, cluster, newRing(t)} {
 		require.NoError(t, node.Validate(client, "client", distlock.Config{}))
@@ -42,7 +42,8 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 
 func TestANodeIsNamedByItsAddress(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "127.0.0.1:1", newNode(t, closing(t, redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}))).Name())
+	addr := redistest.ClosedAddr(t)
+	require.Equal(t, addr, newNode(t, redistest.NewClient(t, addr)).Name())
 	require.Equal(t, "node 3", node.New(newRing(t), 2, distlock.Config{}).Vote(node.Reply{}).Node)
 }
 

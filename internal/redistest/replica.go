@@ -23,6 +23,12 @@ func (s *Server) Follow(master *Server) {
 	master.AwaitReplica()
 }
 
+// Demote makes the server a replica of a master that is down. It keeps its data and refuses writes.
+func (s *Server) Demote() {
+	host, port, _ := strings.Cut(ClosedAddr(s.tb), ":")
+	s.Do("REPLICAOF", host, port)
+}
+
 // RestartAsReplica starts a killed server again, as a replica of master from its first moment.
 func (s *Server) RestartAsReplica(master *Server) {
 	require.NoError(s.tb, s.process.Restart("--replicaof", "127.0.0.1", strconv.Itoa(master.process.Port())))

@@ -74,6 +74,15 @@ func StartSentinel(tb testing.TB, config string) *Server {
 	return start(tb, config, []string{"--sentinel"})
 }
 
+// ClosedAddr returns host:port of a port that the test has reserved, and on which nothing listens.
+func ClosedAddr(tb testing.TB) string {
+	tb.Helper()
+	port, err := redisserver.ReservePort()
+	require.NoError(tb, err)
+	tb.Cleanup(port.Release)
+	return port.Addr()
+}
+
 // Addr returns host:port.
 func (s *Server) Addr() string { return s.process.Addr() }
 

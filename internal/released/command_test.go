@@ -135,7 +135,7 @@ func TestChaosAcceptsReleasedFlags(t *testing.T) {
 		{"--faults", "slow,frozen"},
 		{"--processes"},
 		{"--plain"},
-		{"--node", "redis://127.0.0.1:1"},
+		{"--node", "redis://" + redistest.ClosedAddr(t)},
 		{"--allow-destructive"},
 		{"--simulate"},
 		{"--seeds", "1"},

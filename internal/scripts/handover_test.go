@@ -213,9 +213,10 @@ func TestALeaseCanEndOnAFullNode(t *testing.T) {
 }
 
 func TestAReplicaRefusesToWrite(t *testing.T) {
-	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
+	replica := redistest.Start(t)
+	r := &runner{T: t, server: server{client: replica.Client()}}
 	r.do(set(lock, own, long)...)
-	r.do("REPLICAOF", "127.0.0.1", "1")
+	replica.Demote()
 	for _, c := range []call{handOver(own, successor, 0, 0), releaseAndNotify(own, caller), enqueue(0)} {
 		r.expect(failed("READONLY"), c)
 	}

@@ -167,17 +167,17 @@ func connectionSetups(t *testing.T) map[string]wrongSetup {
 	secure, trusting := redistest.NewTLS(t, server.Addr())
 	frozen := redistest.Start(t)
 	frozen.Freeze()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	closed := redistest.ClosedAddr(t)
+	socketDir, err := os.MkdirTemp("", "distlock-") //nolint:usetesting // t.TempDir is too long for a socket
 	require.NoError(t, err)
-	closed := listener.Addr().String()
-	require.NoError(t, listener.Close())
+	t.Cleanup(func() { _ = os.Remove(socketDir) })
 	short := distlock.Config{NodeTimeout: 300 * time.Millisecond}
 	return map[string]wrongSetup{
 		"TLS on a plain port":  {cause: "no connection", remedy: "leave out TLSConfig", options: redis.Options{Addr: server.Addr(), TLSConfig: trusting}, cfg: short},
 		"no TLS on a TLS port": {remedy: "set TLSConfig", options: redis.Options{Addr: secure}},
 		"an unknown authority": {cause: "certificate", remedy: "RootCAs", options: redis.Options{Addr: secure, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}}},
 		"no server":            {cause: "connection refused", remedy: "start it", options: redis.Options{Addr: closed}},
-		"no socket":            {cause: "no such file", remedy: "path of its socket", options: redis.Options{Network: "unix", Addr: filepath.Join(os.TempDir(), "no-such-socket")}},
+		"no socket":            {cause: "no such file", remedy: "path of its socket", options: redis.Options{Network: "unix", Addr: filepath.Join(socketDir, "none")}},
 		"a server that hangs":  {cause: "within 300ms", remedy: "raise Config.NodeTimeout", options: redis.Options{Addr: frozen.Addr()}, cfg: short},
 	}
 }
@@ -222,7 +222,7 @@ func TestARingNamesTheShardThatIsDown(t *testing.T) {
 
 // Such clients are refused before anything is sent.
 func TestUnsupportedClientsAreRejected(t *testing.T) {
-	client := redistest.NewClient(t, "127.0.0.1:1")
+	client := redistest.NewClient(t, redistest.ClosedAddr(t))
 	for name, c := range map[string]struct {
 		clients []redis.UniversalClient
 		texts   []string

@@ -6,6 +6,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/topology"
 )
 
@@ -19,9 +20,7 @@ type (
 )
 
 func TestTheClientInsideAWrapperIsFound(t *testing.T) {
-	client, other := redis.NewClient(&redis.Options{}), redis.NewClient(&redis.Options{})
-	defer client.Close()
-	defer other.Close()
+	client, other := redistest.NewClient(t, redistest.ClosedAddr(t)), redistest.NewClient(t, redistest.ClosedAddr(t))
 	auto, err := client.AutoPipeline()
 	require.NoError(t, err)
 	for _, wrapper := range []redis.UniversalClient{

@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
@@ -35,8 +36,7 @@ type server struct {
 // withServer runs test on virtual time.
 func withServer(t *testing.T, test func(*testing.T, *server)) {
 	s := new(server)
-	client := redis.NewClient(&redis.Options{Addr: "never dialled"})
-	defer client.Close()
+	client := redistest.NewClient(t, redistest.ClosedAddr(t))
 	client.AddHook(s)
 	synctest.Test(t, func(t *testing.T) {
 		s.Sender = transport.New(topology.Of(client), transport.Options{})

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 func TestHealEndsAllFaults(t *testing.T) {
@@ -199,8 +200,9 @@ func TestStartErrors(t *testing.T) {
 	_, err = chaos.Connect([]string{"http://:secret@localhost"}, chaos.ClusterOptions{})
 	require.ErrorContains(t, err, "URL 1")
 	require.NotContains(t, err.Error(), "secret")
-	_, err = chaos.Connect([]string{chaos.Embedded(t, 1).URLs()[0], "redis://127.0.0.1:1"}, chaos.ClusterOptions{})
-	require.ErrorContains(t, err, "127.0.0.1:1:")
+	closed := redistest.ClosedAddr(t)
+	_, err = chaos.Connect([]string{chaos.Embedded(t, 1).URLs()[0], "redis://" + closed}, chaos.ClusterOptions{})
+	require.ErrorContains(t, err, closed+":")
 	program := filepath.Join(t.TempDir(), "redis-server")
 	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\necho cannot start\n"), 0o700))
 	t.Setenv("PATH", filepath.Dir(program))

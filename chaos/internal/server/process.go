@@ -22,6 +22,7 @@ import (
 // redisserver.Server it listens on a Unix socket only, so that clients cannot bypass its proxy.
 type Process struct {
 	program, dir, socket string
+	absentMaster         *redisserver.Port // of the server while it is ReadOnly; nil until then
 
 	mu     sync.Mutex // guards the following fields; held briefly
 	client *redis.Client
@@ -159,4 +160,9 @@ func (p *Process) SetClock() {}
 func (p *Process) Permits([]any) error { return nil }
 
 // Close implements [Server].
-func (p *Process) Close(ctx context.Context) error { return p.Crash(ctx) }
+func (p *Process) Close(ctx context.Context) error {
+	if p.absentMaster != nil {
+		defer p.absentMaster.Release()
+	}
+	return p.Crash(ctx)
+}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/redisserver"
 )
 
 // healthySettings undo all conditions that Refuse sets.
@@ -23,8 +25,14 @@ func (p *Process) Refuse(ctx context.Context, c Refusal) (func(string) string, e
 	client := p.Admin()
 	settings := healthySettings
 	switch c {
-	case ReadOnly: // of a master that does not exist
-		settings = append(settings[:len(settings)-1:len(settings)-1], []any{"REPLICAOF", "127.0.0.1", "1"})
+	case ReadOnly:
+		if p.absentMaster == nil {
+			var err error
+			if p.absentMaster, err = redisserver.ReservePort(); err != nil {
+				return nil, err
+			}
+		}
+		settings = append(settings[:len(settings)-1:len(settings)-1], []any{"REPLICAOF", "127.0.0.1", p.absentMaster.Number})
 	case OOM:
 		settings = append(settings[:len(settings):len(settings)], []any{"CONFIG", "SET", "maxmemory", "1"})
 	case Misconf: // enable snapshots, and let one fail

@@ -101,7 +101,7 @@ func TestFailuresAreThoseOfRedis(t *testing.T) {
 		apply   func(server *redistest.Server)
 	}{
 		{"out of memory", twin.OutOfMemory, func(s *redistest.Server) { s.Do("config", "set", "maxmemory", 1) }},
-		{"read only", twin.ReadOnly, func(s *redistest.Server) { s.Do("replicaof", "127.0.0.1", "1") }},
+		{"read only", twin.ReadOnly, (*redistest.Server).Demote},
 		{"misconfigured", twin.Misconfigured, breakSnapshots},
 		{"unauthenticated", twin.Unauthenticated, func(s *redistest.Server) { s.Do("config", "set", "requirepass", "secret") }},
 		{"no permission", twin.NoPermission, func(s *redistest.Server) { s.Do("acl", "setuser", "default", "-eval", "-evalsha") }},
