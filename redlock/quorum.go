@@ -1,11 +1,14 @@
 package redlock
 
-import "github.com/lilith/distlock"
+import (
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+)
 
 // This file turns votes into a verdict. It sends no requests and reads no clock.
 
-// quorum returns the size of the smallest majority of n nodes. Any two majorities share a node.
-func quorum(n int) int { return n/2 + 1 }
+// quorum returns the size of the smallest majority of n nodes.
+func quorum(n int) int { return majority.Of(n) }
 
 // A ballot is the answer of one node, as far as the verdict depends on it.
 type ballot uint8

@@ -1,19 +1,20 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -54,55 +55,43 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	defer conn.Close()
-	replies, votes := make([]node.Reply, len(conn.Clients)), make([]distlock.Vote, len(conn.Clients))
-	call := node.Release(&distlock.Request{
-		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: cmp.Or(t.Config.NodeTimeout, 2*time.Second),
-		Abandon: true, Wake: true,
+	votes, deleted := releaseOnAll(ctx, conn.Clients, &distlock.Request{
+		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: t.Config.NodeTimeout, Abandon: true, Wake: true,
 	})
-	var requests sync.WaitGroup
-	for i, client := range conn.Clients {
-		requests.Go(func() {
-			n := node.New(client, i, distlock.Config{})
-			defer n.Close()
-			replies[i] = n.Do(ctx, call)
-			votes[i] = n.Vote(replies[i])
-		})
+	switch verdict := majority.Verdict(votes); {
+	case verdict == distlock.Denied:
+		return exit.Errorf(exit.Held, "release %q: another token holds it%s", t.Key, output.FailedVotes(votes))
+	case verdict != distlock.Agreed:
+		return exit.Errorf(exit.Unavailable, "release %q: too few servers answered%s", t.Key, output.FailedVotes(votes))
+	case deleted == 0:
+		_, err = fmt.Fprintf(cmd.Root().Writer, "%q was not locked\n", t.Key)
+	default:
+		_, err = fmt.Fprintf(cmd.Root().Writer, "released %q on %d of %d servers\n", t.Key, deleted, len(votes))
 	}
-	requests.Wait()
-	text, err := released(t.Key, replies, votes)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(cmd.Root().Writer, text)
 	return err
 }
 
-// released returns what the servers' answers mean together.
-func released(key string, replies []node.Reply, votes []distlock.Vote) (text string, err error) {
-	deleted, free, others := 0, 0, 0
-	var lines strings.Builder
-	for i, r := range replies {
-		switch {
-		case r.Outcome == distlock.Granted:
-			deleted++
-			continue
-		case r.Absent:
-			free++
-			continue
-		case r.Outcome == distlock.Refused:
-			others++
-		}
-		lines.WriteString("\n\t" + output.Vote(votes[i]))
+// releaseOnAll sends the release to all servers and waits for them. A vote is Granted if the key is
+// free afterwards; deleted counts the servers that had it.
+func releaseOnAll(ctx context.Context, clients []redis.UniversalClient, req *distlock.Request) (votes []distlock.Vote, deleted int) {
+	votes = make([]distlock.Vote, len(clients))
+	call := node.Release(req)
+	var count atomic.Int64
+	var requests sync.WaitGroup
+	for i, client := range clients {
+		requests.Go(func() {
+			n := node.New(client, i, distlock.Config{})
+			defer n.Close()
+			reply := n.Do(ctx, call)
+			switch {
+			case reply.Outcome == distlock.Granted:
+				count.Add(1)
+			case reply.Absent:
+				reply.Outcome = distlock.Granted
+			}
+			votes[i] = n.Vote(reply)
+		})
 	}
-	majority := len(replies)/2 + 1
-	switch {
-	case deleted+free >= majority && deleted == 0:
-		return fmt.Sprintf("%q was not locked", key), nil
-	case deleted+free >= majority:
-		return fmt.Sprintf("released %q on %d of %d servers", key, deleted, len(replies)), nil
-	case deleted+free+others >= majority:
-		return "", exit.Errorf(exit.Held, "release %q: another token holds it%s", key, lines.String())
-	default:
-		return "", exit.Errorf(exit.Unavailable, "release %q: too few servers answered%s", key, lines.String())
-	}
+	requests.Wait()
+	return votes, int(count.Load())
 }

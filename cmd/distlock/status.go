@@ -19,6 +19,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 func newStatus() *cli.Command {
@@ -95,7 +96,6 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 		Key: key, State: "split", Locked: st.Locked, Completed: st.Completed, Owner: st.Owner, Token: st.Token,
 		FencingToken: st.FencingToken, RemainingMS: st.Remaining.Milliseconds(),
 	}
-	free := 0
 	for _, v := range st.Votes {
 		n := nodeReport{
 			Node: v.Node, State: "unreachable", RemainingMS: v.Remaining.Milliseconds(),
@@ -104,7 +104,6 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 		switch v.Outcome {
 		case distlock.Granted:
 			n.State = "free"
-			free++
 		case distlock.Refused:
 			n.State = "held"
 		default:
@@ -124,7 +123,7 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 		r.Error, _, _ = strings.Cut(inspectErr.Error(), "\n")
 	case st.Locked:
 		r.State = "held"
-	case free > len(st.Votes)/2:
+	case majority.Verdict(st.Votes) == distlock.Agreed:
 		r.State = "free"
 	}
 	return r

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -23,7 +24,7 @@ func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlo
 	if n%2 == 0 {
 		findings = append(findings, distlock.Finding{
 			Severity: distlock.Advice,
-			Problem:  fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-n/2-1, n-1),
+			Problem:  fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-majority.Of(n), n-1),
 			Remedy:   fmt.Sprintf("use %d or %d nodes", n-1, n+1),
 		})
 	}
@@ -38,7 +39,7 @@ func noteMissingMajority(nodes []*examination) {
 			locked++
 		}
 	}
-	if len(nodes) == 1 || locked > len(nodes)/2 {
+	if len(nodes) == 1 || locked >= majority.Of(len(nodes)) {
 		return
 	}
 	note := fmt.Sprintf("; %d of %d nodes could lock, so no lock can be acquired", locked, len(nodes))

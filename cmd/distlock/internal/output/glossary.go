@@ -51,8 +51,13 @@ func Glossary() wording.Glossary {
 // Error returns the text of an error of the library for the operator.
 func Error(err error) string { return remedy.Reword(err, Glossary()).Error() }
 
-// Vote returns the answer of a server for the operator, on one line.
-func Vote(v distlock.Vote) string {
-	v.Err = remedy.Reword(v.Err, Glossary())
-	return v.String()
+// FailedVotes returns a line for each server that has not granted a request, to follow a message.
+func FailedVotes(votes []distlock.Vote) (lines string) {
+	for _, v := range votes {
+		if v.Outcome != distlock.Granted {
+			v.Err = remedy.Reword(v.Err, Glossary())
+			lines += "\n\t" + v.String()
+		}
+	}
+	return lines
 }

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -48,12 +49,7 @@ func (o *outage) onAttempt(e distlock.Event) {
 		o.since = time.Now()
 	case !o.said && time.Since(o.since) >= outageAfter && e.Context.Err() == nil:
 		o.said = true
-		text := "still waiting, because too few servers can grant the lock"
-		for _, name := range slices.Sorted(maps.Keys(o.votes)) {
-			if v := o.votes[name]; v.Outcome != distlock.Granted {
-				text += "\n\t" + Vote(v)
-			}
-		}
-		o.say(text)
+		votes := slices.SortedFunc(maps.Values(o.votes), func(a, b distlock.Vote) int { return cmp.Compare(a.Node, b.Node) })
+		o.say("still waiting, because too few servers can grant the lock" + FailedVotes(votes))
 	}
 }

@@ -1,0 +1,32 @@
+package majority_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestAVerdictNeedsMoreThanHalfOfTheVotes(t *testing.T) {
+	outcomes := map[rune]distlock.Outcome{
+		'g': distlock.Granted, 'r': distlock.Refused, 'a': distlock.Abstained, 'u': distlock.Unreachable,
+	}
+	for want, cases := range map[distlock.Verdict][]string{
+		distlock.Agreed:     {"g", "gg", "ggr", "ggu", "gggr"},
+		distlock.Denied:     {"r", "gr", "gru", "rru", "ggrr", "ggru"},
+		distlock.Unanswered: {"u", "gu", "gau", "ruu", "gguu"},
+	} {
+		for _, letters := range cases {
+			var votes []distlock.Vote
+			for _, letter := range letters {
+				votes = append(votes, distlock.Vote{Outcome: outcomes[letter]})
+			}
+			require.Equal(t, want, majority.Verdict(votes), letters)
+		}
+	}
+}
