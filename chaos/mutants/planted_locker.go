@@ -73,7 +73,7 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "renewal-gives-up", Breaks: "renewal",
-		File: "extend.go", Old: "{ // unknown", New: "{ return // unknown",
+		File: "extend.go", Old: "{ // unknown", New: "{ h.renewAt = never; return // unknown",
 		Test: ". TestARetriedRenewalKeepsTheLease",
 	},
 	{
