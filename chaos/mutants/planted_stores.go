@@ -4,7 +4,7 @@ package main
 var inStores = []Mutant{
 	{
 		Name: "half-of-the-nodes-is-a-majority", Breaks: "I1, one owner",
-		File: "redlock/quorum.go", Old: "return n/2 + 1", New: "return (n + 1) / 2",
+		File: "internal/majority/majority.go", Old: "return n/2 + 1", New: "return (n + 1) / 2",
 		Test: "./redlock TestAQuorumIsTheSmallestMajority",
 	},
 	{
