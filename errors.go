@@ -15,7 +15,7 @@ var (
 	ErrHeld            = errors.New("distlock: held by another owner")
 	ErrCompleted       = errors.New("distlock: a run has succeeded, and its period is not over") // also ErrHeld
 	ErrUnavailable     = errors.New("distlock: too few nodes answered")
-	ErrRejected        = errors.New("distlock: a majority of nodes rejected the request for good")
+	ErrRejected        = errors.New("distlock: a majority of nodes rejected the request permanently")
 	ErrLost            = errors.New("distlock: lease lost")
 	ErrReleased        = errors.New("distlock: lease released")
 	ErrInvalidArgument = errors.New("distlock: invalid argument")

@@ -59,7 +59,7 @@ func TestS27ErrorsOfNodesAreNamedAndAreNotOwners(t *testing.T) {
 			corrupt: func(s *redistest.Server) {
 				s.Do("acl", "setuser", "weak", "on", ">pw", "~*", "+@all", "-set")
 			},
-			options: redis.Options{Username: "weak", Password: "pw"}, text: "grant the rights", verdict: distlock.ErrRejected,
+			options: redis.Options{Username: "weak", Password: "pw"}, text: "grant the permissions", verdict: distlock.ErrRejected,
 		},
 		"WRONGTYPE": {
 			corrupt: func(s *redistest.Server) { s.Do("hset", "k", "f", "v") },

@@ -114,20 +114,20 @@ func TestErrorsContainARemedy(t *testing.T) {
 func TestARealServerRejectsAUserWithoutRights(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	for rights, text := range map[string]string{
+	for permissions, text := range map[string]string{
 		"~* +@all -@scripting": "NOPERM",
 		"~other:* +@all":       "", // the words differ from version to version
 		"~* +@all -get":        "",
 		"~* +@all -set":        "",
 	} {
 		args := []any{"ACL", "SETUSER", "worker", "reset", "on", ">secret"}
-		for right := range strings.FieldsSeq(rights) {
-			args = append(args, right)
+		for permission := range strings.FieldsSeq(permissions) {
+			args = append(args, permission)
 		}
 		server.Do(args...)
 		client := closing(t, redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "worker", Password: "secret"}))
 		r := newNode(t, client).Do(background, node.Acquire(request("mine")))
-		require.True(t, r.Rejected, "%s: %v", rights, r.Err)
+		require.True(t, r.Rejected, "%s: %v", permissions, r.Err)
 		require.ErrorContains(t, r.Err, text)
 	}
 }

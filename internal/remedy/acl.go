@@ -78,7 +78,7 @@ func (g Grant) Remedy(key string, common int) string {
 	for _, command := range g.commands {
 		words = append(words, "+"+command)
 	}
-	text := "grant the rights: ACL SETUSER"
+	text := "grant the permissions: ACL SETUSER"
 	if g.Channels {
 		text = "leaving out patterns that the user's ~* or &* covers, " + text
 	}

@@ -145,8 +145,8 @@ var notifyScenarios = []scenario{
 func TestReleaseNeedsNoRightsToTheQueue(t *testing.T) {
 	redisServer := redistest.Start(t)
 	for _, c := range []struct {
-		rights []any
-		want   int
+		permissions []any
+		want        int
 	}{
 		{[]any{"-publish"}, 1},
 		{[]any{"resetchannels"}, 1},
@@ -155,8 +155,8 @@ func TestReleaseNeedsNoRightsToTheQueue(t *testing.T) {
 		{[]any{"-zrange"}, 1},
 		{[]any{"-@pubsub", "-@sortedset", "resetchannels"}, 1},
 	} {
-		t.Run(c.rights[0].(string), func(t *testing.T) {
-			redisServer.Do(append([]any{"ACL", "SETUSER", "limited", "reset", "on", ">pw", "~*", "&*", "+@all"}, c.rights...)...)
+		t.Run(c.permissions[0].(string), func(t *testing.T) {
+			redisServer.Do(append([]any{"ACL", "SETUSER", "limited", "reset", "on", ">pw", "~*", "&*", "+@all"}, c.permissions...)...)
 			r := &runner{T: t, server: server{client: redisServer.Client()}}
 			r.do("FLUSHALL")
 			for _, c := range append(queued(short, first, onCluster), set(lock, own, long)) {

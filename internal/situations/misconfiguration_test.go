@@ -66,14 +66,14 @@ func mergeSetups(parts ...map[string]wrongSetup) map[string]wrongSetup {
 
 func rightsSetups(t *testing.T) map[string]wrongSetup {
 	server := redistest.Start(t)
-	for user, rights := range map[string][]any{
+	for user, permissions := range map[string][]any{
 		"no-command": {"~*", "&*", "+@all", "-get"},
 		"no-scripts": {"~*", "&*", "+@all", "-@scripting"},
 		"own-prefix": {"~myapp:*", "&*", "+@all"},
 		"no-keys":    {"~other:*", "&*", "+@all"},
 		"no-info":    {"~*", "&*", "+@all", "-info"},
 	} {
-		server.Do(append([]any{"ACL", "SETUSER", user, "on", ">secret"}, rights...)...)
+		server.Do(append([]any{"ACL", "SETUSER", user, "on", ">secret"}, permissions...)...)
 	}
 	as := func(user string) redis.Options {
 		return redis.Options{Addr: server.Addr(), Username: user, Password: "secret"}
