@@ -5,7 +5,6 @@ package docs_test
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -144,28 +143,19 @@ func newShell(t *testing.T) *shell {
 		require.NoError(t, err)
 		sh.env = append(sh.env, variable+"="+path)
 	}
-	for range 10 { // another process may take a free port first
-		if sh.startServers(t) {
-			return sh
-		}
-	}
-	t.Fatal("the servers of the tutorial do not start")
-	return nil
+	sh.startServers(t)
+	return sh
 }
 
-// startServers runs the tutorial's block that starts three servers, on free ports.
-func (sh *shell) startServers(t *testing.T) bool {
+// startServers runs the tutorial's block that starts three servers, on reserved ports.
+func (sh *shell) startServers(t *testing.T) {
 	t.Helper()
 	var ports []string
-	sh.servers = nil
 	for i := range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		port := fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+		addr := redistest.ClosedAddr(t)
+		_, port, _ := strings.Cut(addr, ":")
 		ports = append(ports, fmt.Sprint(7001+i), port)
-		sh.servers = append(sh.servers, redistest.NewClient(t, "127.0.0.1:"+port))
-		require.NoError(t, l.Close())
+		sh.servers = append(sh.servers, redistest.NewClient(t, addr))
 	}
 	sh.ports = strings.NewReplacer(ports...)
 	sh.env = append(sh.env, "PORT="+ports[1], "DISTLOCK_NODES=redis://127.0.0.1:"+ports[1])
@@ -176,12 +166,8 @@ func (sh *shell) startServers(t *testing.T) bool {
 			sh.run(t, "tutorial.md", dir, b.text)
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); !sh.serversRunIn(t, dir); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			return false
-		}
-	}
-	return true
+	require.Eventually(t, func() bool { return sh.serversRunIn(t, dir) }, time.Minute, 10*time.Millisecond,
+		"the servers of the tutorial do not start")
 }
 
 // serversRunIn reports whether all servers answer and have dir as their working directory. A server

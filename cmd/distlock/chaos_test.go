@@ -44,6 +44,7 @@ func readReport(t *testing.T, dir string) *chaos.Report {
 }
 
 func TestChaosUsageErrorsNameTheOption(t *testing.T) {
+	addr := redistest.ClosedAddr(t)
 	for name, c := range map[string]struct {
 		args []string
 		want string
@@ -51,7 +52,7 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"an argument":              {[]string{"now"}, "no arguments"},
 		"an unknown option":        {[]string{"--harder"}, "--harder"},
 		"two modes":                {[]string{"--processes", "--simulate"}, "exclude one another"},
-		"servers and their number": {[]string{"--node", "redis://127.0.0.1:1", "--nodes", "3"}, "--nodes"},
+		"servers and their number": {[]string{"--node", "redis://" + addr, "--nodes", "3"}, "--nodes"},
 		"destructive, own nodes":   {[]string{"--allow-destructive"}, "--node"},
 		"seeds in real time":       {[]string{"--seeds", "3"}, "--simulate"},
 		"months in real time":      {[]string{"--months"}, "--simulate"},
@@ -68,8 +69,8 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"a huge prefix":            {[]string{"--prefix", strings.Repeat("p", 1025)}, "--prefix has 1025 bytes"},
 		"settings in simulation":   {[]string{"--simulate", "--ttl", "1s"}, "--ttl cannot"},
 		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},
-		"an invalid URL":           {[]string{"--node", "127.0.0.1:6379"}, "URL 1"},
-		"an unreachable server":    {[]string{"--node", "redis://127.0.0.1:1"}, "127.0.0.1:1"},
+		"an invalid URL":           {[]string{"--node", addr}, "URL 1"},
+		"an unreachable server":    {[]string{"--node", "redis://" + addr}, addr},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, _, stderr := inProcess(args("chaos", "--report", "", c.args)...)

@@ -98,7 +98,8 @@ func TestOnceUsageErrors(t *testing.T) {
 		"--once tomorrow":    "the value of --once cannot be read",
 		"--once 1h --wait x": "the value of --wait cannot be read",
 	} {
-		code, _, stderr := inProcess(args("run", "--node", "redis://127.0.0.1:1", "--key", "job", strings.Fields(options), "--", "true")...)
+		node := "redis://" + redistest.ClosedAddr(t)
+		code, _, stderr := inProcess(args("run", "--node", node, "--key", "job", strings.Fields(options), "--", "true")...)
 		require.Equal(t, exit.Usage, code, options)
 		require.Contains(t, stderr, text)
 	}

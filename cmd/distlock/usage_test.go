@@ -9,10 +9,12 @@ import (
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 func TestUsageErrorsNameTheFlag(t *testing.T) {
-	const node = "redis://127.0.0.1:1"
+	addr := redistest.ClosedAddr(t)
+	node := "redis://" + addr
 	good := []string{"run", "--node", node, "--key", "k"}
 	for name, c := range map[string]struct {
 		args []string
@@ -41,15 +43,15 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 		"a negative grace":             {args(good, "--grace", "-1s", "--", "true"), "--grace"},
 		"a node timeout of 0":          {args(good, "--node-timeout", "0s", "--", "true"), "--node-timeout"},
 		"a node timeout above the TTL": {args(good, "--node-timeout", "31s", "--", "true"), "--node-timeout"},
-		"an invalid URL":               {[]string{"run", "--node", "127.0.0.1:6379", "--key", "k", "--", "true"}, "--node"},
-		"an unknown scheme":            {[]string{"run", "--node", "http://h", "--key", "k", "--", "true"}, "--node"},
-		"an invalid database":          {[]string{"run", "--node", "redis://h/x", "--key", "k", "--", "true"}, "--node"},
+		"an invalid URL":               {[]string{"run", "--node", addr, "--key", "k", "--", "true"}, "--node"},
+		"an unknown scheme":            {[]string{"run", "--node", "http://" + addr, "--key", "k", "--", "true"}, "--node"},
+		"an invalid database":          {[]string{"run", "--node", node + "/x", "--key", "k", "--", "true"}, "--node"},
 		"a node named twice":           {args(good, "--node", node+"/2", "--", "true"), "--node"},
-		"a port that is too large":     {[]string{"status", "--node", "redis://h:99999", "--key", "k"}, "from 1 to 65535"},
+		"a port that is too large":     {[]string{"status", "--node", "redis://127.0.0.1:99999", "--key", "k"}, "from 1 to 65535"},
 		"two keys":                     {args(good, "--key", "l", "--", "true"), "--key is given twice"},
 		"an invalid held code":         {args(good, "--held-code", "abc", "--", "true"), "the value of --held-code cannot be read;"},
 		"an argument after --help":     {[]string{"run", "--help", "extra"}, "extra"},
-		"two nodes in one URL":         {[]string{"status", "--node", "redis://a:1,b:2", "--key", "k"}, "repeat --node"},
+		"two nodes in one URL":         {[]string{"status", "--node", node + "," + addr, "--key", "k"}, "repeat --node"},
 		"two URLs of one node":         {[]string{"status", "--node", node + "," + node, "--key", "k"}, "same server"},
 		"a node and a Cluster":         {args(good, "--cluster", node, "--", "true"), "exclude one another"},
 		"a Cluster on a socket":        {[]string{"status", "--cluster", "unix:///x", "--key", "k"}, "--cluster: the scheme"},
@@ -74,14 +76,15 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 }
 
 func TestErrorsNameTheEnvironmentVariable(t *testing.T) {
-	t.Setenv(connect.NodesEnv, "redis://127.0.0.1:1, ftp://127.0.0.1:2")
+	t.Setenv(connect.NodesEnv, "redis://"+redistest.ClosedAddr(t)+", ftp://"+redistest.ClosedAddr(t))
 	code, _, stderr := inProcess("status", "--key", "k")
 	require.Equal(t, exit.Usage, code)
 	require.Contains(t, stderr, "DISTLOCK_NODES, number 2 of 2")
 }
 
 func TestAMissingCommandIsReportedBeforeLocking(t *testing.T) {
-	code, _, stderr := inProcess("run", "--node", "redis://127.0.0.1:1", "--key", "k", "--", "no-such-command-anywhere")
+	node := "redis://" + redistest.ClosedAddr(t)
+	code, _, stderr := inProcess("run", "--node", node, "--key", "k", "--", "no-such-command-anywhere")
 	require.Equal(t, exit.NotFound, code)
 	require.Contains(t, stderr, "no-such-command-anywhere")
 }
@@ -89,27 +92,29 @@ func TestAMissingCommandIsReportedBeforeLocking(t *testing.T) {
 func TestPasswordsAreNeverPrinted(t *testing.T) {
 	locked := miniredis.RunT(t)
 	locked.RequireAuth("correct-horse")
+	addr, other := redistest.ClosedAddr(t), "redis://"+redistest.ClosedAddr(t)
+	_, digits, _ := strings.Cut(addr, ":") // a URL parser takes them for the port
 	for name, url := range map[string]string{
 		"wrong":                         "redis://:hunter2@" + locked.Addr(),
 		"wrong, with a user":            "redis://battery:hunter2@" + locked.Addr(),
-		"of an unreachable node":        "redis://:hunter2@127.0.0.1:1",
-		"with a slash":                  "redis://:hunter2/hunter2@h:6379",
-		"with a slash, after digits":    "redis://:12/hunter2@h:6379",
-		"with a number sign":            "redis://:12#hunter2@h:6379",
-		"with a question mark":          "redis://:12?hunter2@h:6379",
-		"with a question mark, a value": "redis://:12?pool_size=hunter2@h:6379",
-		"with a percent sign":           "redis://:hunter2%zz@h:6379",
-		"with a space":                  "redis://:hunter2 hunter2@h:6379",
-		"with a control character":      "redis://:hunter2\x01@h:6379",
-		"of an unknown scheme":          "http://:hunter2@h:6379",
-		"without a scheme":              "user:hunter2@h:6379",
-		"with an invalid database":      "redis://:hunter2@h:6379/x",
-		"with an unknown option":        "redis://:hunter2@h:6379?x=1",
+		"of an unreachable node":        "redis://:hunter2@" + addr,
+		"with a slash":                  "redis://:hunter2/hunter2@" + addr,
+		"with a slash, after digits":    "redis://:" + digits + "/hunter2@" + addr,
+		"with a number sign":            "redis://:" + digits + "#hunter2@" + addr,
+		"with a question mark":          "redis://:" + digits + "?hunter2@" + addr,
+		"with a question mark, a value": "redis://:" + digits + "?pool_size=hunter2@" + addr,
+		"with a percent sign":           "redis://:hunter2%zz@" + addr,
+		"with a space":                  "redis://:hunter2 hunter2@" + addr,
+		"with a control character":      "redis://:hunter2\x01@" + addr,
+		"of an unknown scheme":          "http://:hunter2@" + addr,
+		"without a scheme":              "user:hunter2@" + addr,
+		"with an invalid database":      "redis://:hunter2@" + addr + "/x",
+		"with an unknown option":        "redis://:hunter2@" + addr + "?x=1",
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, a := range [][]string{
 				{"run", "--node", url, "--key", "k", "--", "go"},
-				{"run", "--node", "redis://127.0.0.1:1", "--node", url, "--key", "k", "--", "go"},
+				{"run", "--node", other, "--node", url, "--key", "k", "--", "go"},
 				{"run", "--key", "k", "--ttl", url, "--", "go"}, // in the wrong place
 				{"run", "--key", "k", "--nodes", url, "--", "go"},
 				{"run", "--key", "k", "--nodes=" + url, "--", "go"},
@@ -148,9 +153,9 @@ func TestMessagesQuoteTheUsersTextAsItIs(t *testing.T) {
 
 func TestAdviceIsGivenOnceAndInTermsOfTheCommand(t *testing.T) {
 	for answer, advice := range map[string]string{
-		"MOVED 1 127.0.0.1:1": "--cluster",
-		"READONLY replica":    "--sentinel",
-		"NOAUTH required":     "before the host",
+		"MOVED 1 " + redistest.ClosedAddr(t): "--cluster",
+		"READONLY replica":                   "--sentinel",
+		"NOAUTH required":                    "before the host",
 	} {
 		nodes := startNodes(t, 1)
 		nodes[0].SetError(answer)

@@ -69,7 +69,7 @@ func TestCronReportsFailuresAndNothingElse(t *testing.T) {
 		{run + "111 --key job -- sh -c 'exit 111' || [ $? -eq 111 ]", "--held-code", 1},
 		{run + "75 --key job -- distlock run --key held -- true || [ $? -eq 75 ]", "held by another owner", 1},
 		{run + "0 --key job -- no-such-command", "no-such-command", 127},
-		{"DISTLOCK_NODES=redis://127.0.0.1:1 " + run + "0 --key job -- true", "refused", 69},
+		{"DISTLOCK_NODES=redis://" + redistest.ClosedAddr(t) + " " + run + "0 --key job -- true", "refused", 69},
 	} {
 		mail, code := cron(t, distlock, node, c.line)
 		require.Equal(t, c.code, code, "%s: %s", c.line, mail)
