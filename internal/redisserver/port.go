@@ -31,12 +31,25 @@ func (p *Port) reserve() (err error) {
 	if p.reservation, err = net.ListenPacket("udp", p.Addr()); err != nil {
 		return err
 	}
-	probe, err := net.Listen("tcp", p.Addr()) // other programs do not know about reservations
-	if err != nil {
+	if err = p.probe(); err != nil {
 		p.Release()
+	}
+	return err
+}
+
+// probe returns an error if the TCP port is in use: other programs do not know about reservations.
+func (p *Port) probe() error {
+	listener, err := net.Listen("tcp", p.Addr())
+	if err != nil {
 		return err
 	}
-	return probe.Close()
+	_ = listener.Close()
+	// A child process that was forked meanwhile has a copy of the listener until its exec.
+	if conn, err := net.Dial("tcp", p.Addr()); err == nil {
+		_ = conn.Close()
+		return fmt.Errorf("%s still accepts connections", p.Addr())
+	}
+	return nil
 }
 
 // Addr returns host:port.
