@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/lilith/distlock/internal/tcp"
 )
 
 // Faults are the network faults of a proxy. chaos.Trouble, which converts to it, describes them.
@@ -22,10 +24,9 @@ type Faults struct {
 type Proxy struct {
 	dial   func(ctx context.Context) (net.Conn, error)
 	tls    *tls.Config // nil: no TLS
-	l      net.Listener
+	l      *tcp.Listener
 	ctx    context.Context
 	cancel context.CancelFunc
-	done   sync.WaitGroup // accept and all links
 
 	mu         sync.Mutex
 	trouble    Faults
@@ -39,65 +40,49 @@ type Proxy struct {
 // New returns a proxy that listens on a free port of 127.0.0.1. It refuses connections until
 // SetDown(false).
 func New(dial func(ctx context.Context) (net.Conn, error), config *tls.Config) (*Proxy, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Proxy{
-		dial: dial, tls: config, l: l, ctx: ctx, cancel: cancel, down: true,
+		dial: dial, tls: config, ctx: ctx, cancel: cancel, down: true,
 		changed: make(chan struct{}), links: make(map[*link]struct{}),
 	}
-	p.done.Go(p.accept)
+	var err error
+	if p.l, err = tcp.Listen(p.serve); err != nil {
+		cancel()
+		return nil, err
+	}
 	return p, nil
 }
 
 // Addr returns the address as host:port.
-func (p *Proxy) Addr() string { return p.l.Addr().String() }
+func (p *Proxy) Addr() string { return p.l.Addr() }
 
 // Close ends all connections and waits for their goroutines.
 func (p *Proxy) Close() {
 	p.cancel()
-	_ = p.l.Close()
 	p.SetDown(true)
-	p.done.Wait()
+	p.l.Close()
 }
 
-func (p *Proxy) accept() {
-	for {
-		raw, err := p.l.Accept()
-		if err != nil {
-			if p.ctx.Err() != nil {
-				return
-			}
-			select { // for instance out of file descriptors
-			case <-time.After(5 * time.Millisecond):
-			case <-p.ctx.Done():
-				return
-			}
-			continue
-		}
-		l := newLink(p, raw)
-		p.mu.Lock()
-		if p.down || p.trouble.Refuse {
-			p.mu.Unlock()
-			l.end(true)
-			continue
-		}
-		p.links[l] = struct{}{}
-		p.mu.Unlock()
-		p.done.Go(func() { p.serve(l) })
+// admit registers l, unless the proxy refuses connections.
+func (p *Proxy) admit(l *link) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.down || p.trouble.Refuse {
+		return false
 	}
+	p.links[l] = struct{}{}
+	return true
 }
 
-func (p *Proxy) serve(l *link) {
+func (p *Proxy) serve(raw net.Conn) {
+	l := newLink(p, raw)
 	defer func() {
 		l.end(true)
 		p.mu.Lock()
 		delete(p.links, l)
 		p.mu.Unlock()
 	}()
-	if !p.waitUnstalled(l.ended) {
+	if !p.admit(l) || !p.waitUnstalled(l.ended) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, 10*time.Second)
