@@ -67,6 +67,8 @@ func For(err error, c *topology.Client, key string) Remedy {
 	switch {
 	case IsUnknownMaster(err):
 		return say("the Sentinels know no such master: compare the client's %s with SENTINEL MASTERS", wording.MasterName)
+	case notASentinel.MatchString(text):
+		return say("an address leads to a Redis server, not to a Sentinel: name a Sentinel, which usually has port 26379")
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
 	case IsUnconfirmed(err):
@@ -97,8 +99,9 @@ func IsUnconfirmed(err error) bool {
 }
 
 var (
-	timedOut    = regexp.MustCompile(`no (connection|answer) within|i/o timeout|deadline exceeded`)
-	waitCommand = regexp.MustCompile(`\bwait\b`)
+	timedOut     = regexp.MustCompile(`no (connection|answer) within|i/o timeout|deadline exceeded`)
+	notASentinel = regexp.MustCompile("(?i)unknown command ['`]sentinel['`]")
+	waitCommand  = regexp.MustCompile(`\bwait\b`)
 )
 
 func connectionRemedy(text string, c *topology.Client) Remedy {
@@ -118,6 +121,9 @@ func answerRemedy(text string, c *topology.Client) Remedy {
 	for _, code := range Codes(text) {
 		if c.Kind == topology.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
 			return say("the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters")
+		}
+		if c.Kind == topology.Plain && (code == "CLUSTERDOWN" || code == "CROSSSLOT") {
+			return say("%s; if it still fails, look at CLUSTER NODES", codeRemedies["MOVED"].Message)
 		}
 		if remedy := codeRemedies[code]; !remedy.IsZero() {
 			return remedy

@@ -30,6 +30,11 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		want string
 	}{
 		{topology.Plain, answer("MOVED 1 a:1"), "NewClusterClient"},
+		{topology.Plain, answer("CLUSTERDOWN Hash slot not served"), "NewClusterClient"},
+		{topology.Plain, answer("CROSSSLOT Keys in request don't hash to the same slot"), "NewClusterClient"},
+		{topology.Cluster, answer("CLUSTERDOWN Hash slot not served"), "masters of the Cluster are missing"},
+		{topology.Sentinel, errors.New("all sentinels specified in configuration are unreachable: " +
+			"ERR unknown command 'sentinel', with args beginning with: "), "not to a Sentinel"},
 		{topology.Cluster, answer("MOVED 1 a:1"), "CLUSTER NODES"},
 		{topology.Cluster, answer("ERR Script attempted to write while the cluster is down"), "CLUSTER NODES"},
 		{topology.Plain, &transport.ReplicasError{}, "MinReplicas"},

@@ -28,6 +28,8 @@ func (e *reworded) Unwrap() error { return e.original }
 // textOf lets a copy of err with reworded votes format itself.
 func textOf(err error, g wording.Glossary) string {
 	switch e := err.(type) { //nolint:errorlint // errors.As would drop the text that a wrapper adds
+	case *explained:
+		return withRemedy(e.error, e.remedy, g)
 	case *wording.Error:
 		return e.Message.In(g)
 	case *distlock.AcquisitionError:
@@ -42,9 +44,6 @@ func textOf(err error, g wording.Glossary) string {
 		c := *e
 		c.Votes = rewordVotes(e.Votes, g)
 		return c.Error()
-	}
-	if remedy, bare := Split(err); !remedy.IsZero() {
-		return withRemedy(bare, remedy, g)
 	}
 	return err.Error()
 }
