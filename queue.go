@@ -11,8 +11,8 @@ import (
 )
 
 // queues holds, for each key, the callers in this process that want the lock. This file keeps
-// their order. waiter.go moves one caller through its states, budget.go decides when it gives up,
-// and wakeup.go and handover.go end its backoff early.
+// their order. waiter.go moves one caller through its states, retry_budget.go decides when it gives
+// up, and wakeup.go and handover.go end its backoff early.
 type queues struct {
 	mu      sync.Mutex // guards everything here, and the waiter part of each acquisition
 	byKey   map[string]*queue

@@ -8,7 +8,8 @@ import "github.com/lilith/distlock"
 func Of(n int) int { return n/2 + 1 }
 
 // Verdict returns what the votes of all nodes say about a key: Agreed if a majority has granted,
-// Denied if a majority has granted or refused, and otherwise Unanswered.
+// Denied if a majority has granted or refused, and otherwise Unanswered. It is for the command,
+// which waits for all nodes. Package redlock decides before all have answered.
 func Verdict(votes []distlock.Vote) distlock.Verdict {
 	granted, refused := 0, 0
 	for _, v := range votes {

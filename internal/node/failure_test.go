@@ -111,7 +111,7 @@ func TestErrorsContainARemedy(t *testing.T) {
 	}
 }
 
-func TestARealServerRejectsAUserWithoutRights(t *testing.T) {
+func TestARealServerRejectsAUserWithoutPermissions(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	for permissions, text := range map[string]string{

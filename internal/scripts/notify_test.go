@@ -142,7 +142,7 @@ var notifyScenarios = []scenario{
 	},
 }
 
-func TestReleaseNeedsNoRightsToTheQueue(t *testing.T) {
+func TestReleaseNeedsNoPermissionsToTheQueue(t *testing.T) {
 	redisServer := redistest.Start(t)
 	for _, c := range []struct {
 		permissions []any

@@ -29,7 +29,7 @@ type wrongSetup struct {
 func TestEveryErrorNamesTheNodeTheCauseAndTheRemedy(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	for name, c := range mergeSetups(rightsSetups(t), keySetups(t), stateSetups(t), connectionSetups(t)) {
+	for name, c := range mergeSetups(permissionSetups(t), keySetups(t), stateSetups(t), connectionSetups(t)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			client := redis.NewClient(&c.options)
@@ -64,7 +64,7 @@ func mergeSetups(parts ...map[string]wrongSetup) map[string]wrongSetup {
 	return all
 }
 
-func rightsSetups(t *testing.T) map[string]wrongSetup {
+func permissionSetups(t *testing.T) map[string]wrongSetup {
 	server := redistest.Start(t)
 	for user, permissions := range map[string][]any{
 		"no-command": {"~*", "&*", "+@all", "-get"},

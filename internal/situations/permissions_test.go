@@ -32,7 +32,7 @@ func runPrintedACLLine(t *testing.T, server *redistest.Server, text string) {
 }
 
 // An administrator pastes the line from the error. Then locks work, and waiters are notified.
-func TestTheRightsInAnErrorAreSufficient(t *testing.T) {
+func TestThePermissionsInAnErrorAreSufficient(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	for i, key := range []string{
@@ -73,7 +73,7 @@ func (u streamedUser) Subscribe(auth.CredentialsListener) (auth.Credentials, aut
 	return auth.NewBasicCredentials(string(u), "secret"), func() error { return nil }, nil
 }
 
-func TestTheRightsCoverTheLoginOfEachClient(t *testing.T) {
+func TestThePermissionsCoverTheLoginOfEachClient(t *testing.T) {
 	t.Parallel()
 	server, master := redistest.Start(t), redistest.StartCluster(t, 1, 0).Nodes[0]
 	plain := func(o redis.Options) redis.UniversalClient {

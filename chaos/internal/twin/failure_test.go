@@ -116,7 +116,7 @@ func TestFailuresAreThoseOfRedis(t *testing.T) {
 				p.step(s)
 			}
 			c.apply(server)
-			// Rights are checked when a connection is made. go-redis repeats what a replica refuses.
+			// Permissions are checked when a connection is made. go-redis repeats what a replica refuses.
 			p.client = redis.NewClient(&redis.Options{Addr: server.Addr(), MaxRetries: -1})
 			defer p.client.Close()
 			p.twin.Fail(c.failure)
