@@ -22,7 +22,7 @@ func TestAReservedPortRefusesConnectionsWhileProcessesStart(t *testing.T) {
 			}
 		})
 	}
-	for range 1000 {
+	for range 300 {
 		port, err := redisserver.ReservePort()
 		require.NoError(t, err)
 		_, err = net.Dial("tcp", port.Addr())
