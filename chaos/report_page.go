@@ -103,7 +103,7 @@ var invariantMeanings = map[string]string{
 	"I2":  "fencing tokens are unique and increase",
 	"I3":  "a resource that checks fencing tokens accepts no stale write",
 	"I4":  "no key outlives its lease",
-	"I5":  "a release never changes another owner's lock",
+	"I5":  "the release of a lost lease returns an error, and never changes another owner's lock",
 	"I6":  "an extension never creates, shortens or revives a lease",
 	"I7":  "a lease ends before its keys expire",
 	"I8":  "every operation ends within its bound",

@@ -29,7 +29,8 @@ func main() {
 func campaign(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 	for {
 		err := locker.Lead(ctx, "scheduler", work)
-		if ctx.Err() != nil || errors.Is(err, distlock.ErrRejected) || errors.Is(err, distlock.ErrClosed) {
+		if ctx.Err() != nil || errors.Is(err, distlock.ErrRejected) || errors.Is(err, distlock.ErrClosed) ||
+			errors.Is(err, distlock.ErrInvalidArgument) {
 			return err
 		}
 		log.Printf("stepped down: %v", err)
