@@ -119,6 +119,7 @@ func TestAnInvalidCallSendsNoRequest(t *testing.T) {
 			"empty key, inspect": noKeyInspect,
 			"empty key, Do":      l.Do(ctx, "", func(context.Context) error { return errors.New("ran") }),
 			"nil function":       l.Do(ctx, "k", nil),
+			"nil function, Lead": l.Lead(ctx, "k", nil),
 			"nil option":         acquire("k", nil),
 			"nil context":        noContext,
 			"nil context, wait":  noContextWait,

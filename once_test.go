@@ -2,6 +2,7 @@ package distlock_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -199,4 +200,13 @@ func TestOnceFindsASuccessIfTheLockIsHeldAgain(t *testing.T) {
 		}
 		all.Wait()
 	})
+}
+
+func TestOnceNeedsAStoreThatRecordsSuccesses(t *testing.T) {
+	l, err := distlock.New(struct{ distlock.Store }{newFakeStore()}, distlock.Config{})
+	require.NoError(t, err)
+	ran, err := l.Once(background, "k", time.Hour, succeed)
+	require.ErrorIs(t, err, errors.ErrUnsupported)
+	require.ErrorContains(t, err, "does not implement Completer")
+	require.False(t, ran)
 }

@@ -35,6 +35,8 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{topology.Cluster, answer("CLUSTERDOWN Hash slot not served"), "masters of the Cluster are missing"},
 		{topology.Sentinel, errors.New("all sentinels specified in configuration are unreachable: " +
 			"ERR unknown command 'sentinel', with args beginning with: "), "not to a Sentinel"},
+		{topology.Sentinel, errors.New("all sentinels specified in configuration are unreachable: redis: nil"), "no such master"},
+		{topology.Sentinel, errors.New("all sentinels specified in configuration are unreachable: EOF"), "the Sentinels run"},
 		{topology.Cluster, answer("MOVED 1 a:1"), "CLUSTER NODES"},
 		{topology.Cluster, answer("ERR Script attempted to write while the cluster is down"), "CLUSTER NODES"},
 		{topology.Plain, &transport.ReplicasError{}, "MinReplicas"},

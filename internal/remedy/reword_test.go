@@ -1,6 +1,7 @@
 package remedy_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/memory"
 )
 
 func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
@@ -26,4 +28,37 @@ func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 	require.Equal(t, before, err.Error())
 	require.Same(t, err, remedy.Reword(err, nil))
 	require.NoError(t, remedy.Reword(nil, g))
+}
+
+func TestRewordKnowsEachKindOfError(t *testing.T) {
+	g := wording.Glossary{wording.TTL: "--ttl", wording.UseCluster: "use --cluster"}
+	moved := remedy.Explain(answer("MOVED 1 a:1"), &topology.Client{Kind: topology.Plain}, "k")
+	store := failingStore{new(memory.Server).Store(), distlock.Vote{Node: "b", Err: moved}}
+	l, err := distlock.New(store, distlock.Config{})
+	require.NoError(t, err)
+	h, err := l.Acquire(t.Context(), "k")
+	require.NoError(t, err)
+
+	_, unavailable := l.Inspect(t.Context(), "k")
+	require.ErrorContains(t, remedy.Reword(unavailable, g), "use --cluster")
+	lost := h.Release(t.Context())
+	require.ErrorIs(t, lost, distlock.ErrLost)
+	require.ErrorContains(t, remedy.Reword(lost, g), "use --cluster")
+	_, invalid := distlock.Config{TTL: time.Millisecond}.Validate()
+	require.Regexp(t, `^--ttl is 1ms`, remedy.Reword(invalid, g))
+	require.EqualError(t, remedy.Reword(answer("ERR Config.TTL"), g), "ERR Config.TTL")
+}
+
+// A failingStore fails inspections and releases with one vote.
+type failingStore struct {
+	distlock.Store
+	vote distlock.Vote
+}
+
+func (s failingStore) Inspect(context.Context, distlock.Request) distlock.Result {
+	return distlock.Result{Verdict: distlock.Unanswered, Votes: []distlock.Vote{s.vote}}
+}
+
+func (s failingStore) Release(context.Context, distlock.Request) distlock.Result {
+	return distlock.Result{Verdict: distlock.Denied, Votes: []distlock.Vote{s.vote}}
 }
