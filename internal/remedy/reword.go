@@ -1,6 +1,7 @@
 package remedy
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -28,8 +29,6 @@ func (e *reworded) Unwrap() error { return e.original }
 // textOf lets a copy of err with reworded votes format itself.
 func textOf(err error, g wording.Glossary) string {
 	switch e := err.(type) { //nolint:errorlint // errors.As would drop the text that a wrapper adds
-	case *explained:
-		return withRemedy(e.error, e.remedy, g)
 	case *wording.Error:
 		return e.Message.In(g)
 	case *distlock.AcquisitionError:
@@ -44,6 +43,10 @@ func textOf(err error, g wording.Glossary) string {
 		c := *e
 		c.Votes = rewordVotes(e.Votes, g)
 		return c.Error()
+	}
+	// A wrapper may only mark the error, as that of a refused login does. One with text keeps it.
+	if e, ok := errors.AsType[*explained](err); ok && e.Error() == err.Error() {
+		return withRemedy(e.error, e.remedy, g)
 	}
 	return err.Error()
 }

@@ -2,6 +2,7 @@ package remedy_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -47,6 +48,8 @@ func TestRewordKnowsEachKindOfError(t *testing.T) {
 	_, invalid := distlock.Config{TTL: time.Millisecond}.Validate()
 	require.Regexp(t, `^--ttl is 1ms`, remedy.Reword(invalid, g))
 	require.EqualError(t, remedy.Reword(answer("ERR Config.TTL"), g), "ERR Config.TTL")
+	require.ErrorContains(t, remedy.Reword(fmt.Errorf("%w", moved), g), "use --cluster")
+	require.ErrorContains(t, remedy.Reword(fmt.Errorf("at b: %w", moved), g), "at b: MOVED")
 }
 
 // A failingStore fails inspections and releases with one vote.
