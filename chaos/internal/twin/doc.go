@@ -31,5 +31,6 @@
 //   - Lua's tonumber accepts what C's strtod does. The Lua of miniredis does not read "1e3", numbers
 //     of 2^63 or more, "inf", "nan" and hexadecimal fractions.
 //   - A script sent by EVAL is cached even if it failed.
+//   - A round score is printed as 900000000. miniredis prints 9e+8.
 //   - INFO has a server section with run_id and uptime_in_seconds.
 package twin

@@ -61,8 +61,11 @@ var (
 		Commands: []string{"eval", "evalsha"},
 	}
 	NoKeyPermission = &Failure{
-		Text:     "NOPERM this user has no permissions to access one of the keys used as arguments",
-		Commands: []string{"eval", "evalsha", "get", "set", "del", "exists", "pttl", "pexpire", "hset", "type", "zadd", "zrange", "zrem"},
+		Text: "NOPERM this user has no permissions to access one of the keys used as arguments",
+		Commands: []string{
+			"eval", "evalsha", "get", "set", "del", "exists", "pttl", "pexpire", "hset", "type",
+			"zadd", "zrange", "zrem", "zremrangebyscore", "zscore",
+		},
 	}
 	ReadOnly      = &Failure{Text: "READONLY You can't write against a read only replica.", Stops: Writes}
 	Misconfigured = &Failure{

@@ -112,7 +112,7 @@ func (g *generator) next() step {
 	lock := pick(g, locks...)
 	token := pick(g, tokens...)
 	lockAndFence := []any{lock, scripts.FenceKey(lock), scripts.SuccessKey(lock)}
-	switch g.below(24) {
+	switch g.below(30) {
 	case 0, 1, 2, 3, 4:
 		return g.acquire(lock, token)
 	case 5:
@@ -133,9 +133,28 @@ func (g *generator) next() step {
 		return g.complete(lock, token)
 	case 18:
 		return step{wait: time.Duration(pick(g, 100, 200, 300, 1000, 10_000)) * time.Second}
+	case 19, 20, 21, 22, 23, 24:
+		return g.scored(token)
 	default:
 		return g.plain(lock, token)
 	}
+}
+
+// scored returns a command with scores, sent by a script: a client of RESP3 would receive scores in
+// another form. No script of the library writes its key, so no score depends on the clock.
+func (g *generator) scored(token string) step {
+	score := pick(g, "0", "-3", "41", "1790000000123", "1790000000123456")
+	words := pick(g,
+		[]any{"ZADD", score, token}, []any{"ZADD", score, token}, []any{"ZADD", score, token},
+		[]any{"ZSCORE", token}, []any{"ZREM", token}, []any{"GET"}, []any{"PEXPIRE", 150_000},
+		[]any{"ZREMRANGEBYSCORE", pick(g, "-inf", "-inf", "0", "little"), score},
+		[]any{"ZRANGE", pick(g, 0, -1, -2), -1, "WITHSCORES"},
+		[]any{"SET", token, "NX"},
+	)
+	const source = `local reply = redis.pcall(ARGV[1], KEYS[1], unpack(ARGV, 2))
+		if type(reply) == 'table' and reply.err then return string.match(reply.err, '%u+') end
+		return reply`
+	return plain(append([]any{"EVAL", source, 1, "scored"}, words...)...)
 }
 
 func (g *generator) acquire(lock, token string) step {
