@@ -16,7 +16,6 @@ type acquisition struct {
 	key      string
 	redisKey string // key with Config.KeyPrefix
 	called   clock.Instant
-	retries  int // after the first attempt
 
 	current    attempt
 	attempts   int
@@ -28,7 +27,7 @@ type acquisition struct {
 }
 
 // acquire is the common part of all such calls.
-func (l *Locker) acquire(ctx context.Context, key string, retries int, opts []Option) (*Handle, error) {
+func (l *Locker) acquire(ctx context.Context, key string, o acquireOptions) (*Handle, error) {
 	called := clock.Now()
 	if err := l.check(ctx, key); err != nil {
 		if errors.Is(err, ErrClosed) {
@@ -36,37 +35,32 @@ func (l *Locker) acquire(ctx context.Context, key string, retries int, opts []Op
 		}
 		return nil, err
 	}
-	options, err := l.cfg.acquireOptions(opts)
-	if err != nil {
-		return nil, err
+	a := &acquisition{acquireOptions: o, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key, called: called}
+	h, err := a.run()
+	if err != nil && (!a.once || !errors.Is(err, ErrCompleted)) {
+		l.traceGaveUp(ctx, key, a.ttl, called, err)
 	}
-	a := &acquisition{
-		acquireOptions: options, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key,
-		called: called, retries: retries,
-	}
-	var h *Handle
+	return h, err
+}
+
+// run gets the lock or gives up.
+func (a *acquisition) run() (*Handle, error) {
 	switch {
-	case ctx.Err() != nil:
-	case retries == 0:
-		h = a.try()
-	default:
-		h = a.wait()
+	case a.ctx.Err() != nil, a.waitsForItself():
+		return a.outcome(nil)
+	case a.retries == 0:
+		return a.outcome(a.try())
+	case a.waitUntil != 0:
+		return a.waitWithLimit()
 	}
-	if h == nil {
-		err := a.failure()
-		if !a.once || !errors.Is(err, ErrCompleted) {
-			l.traceGaveUp(ctx, key, a.ttl, called, err)
-		}
-		return nil, err
-	}
-	return h, nil
+	return a.outcome(a.wait())
 }
 
 // try makes one attempt without joining the queue, and further ones only while the vote is
 // split.
 func (a *acquisition) try() *Handle {
 	for {
-		if h := a.attempt(); h != nil || a.isOver() || a.failures > a.retries {
+		if h := a.attempt(); h != nil || a.isOver() || a.failures > 0 {
 			return h
 		}
 		a.sleep(a.retryDelay())
@@ -83,8 +77,11 @@ func (a *acquisition) isSettled(res *Result) bool {
 	return res.Verdict == Rejected && a.rejections.areFinal() || a.once && res.isCompleted()
 }
 
-// failure returns the error of a call that did not get the lock.
-func (a *acquisition) failure() error {
+// outcome returns h, or if h is nil the error of a call that did not get the lock.
+func (a *acquisition) outcome(h *Handle) (*Handle, error) {
+	if h != nil {
+		return h, nil
+	}
 	err := &AcquisitionError{Key: a.key, Attempts: a.attempts, Elapsed: clock.Since(a.called), context: contextErrors(a.ctx)}
 	if a.l.isClosed() {
 		err.context = append(err.context, ErrClosed)
@@ -92,6 +89,7 @@ func (a *acquisition) failure() error {
 	if a.last != nil {
 		err.verdict, err.detail, err.Votes = a.last.Verdict.err(), a.last.detail, a.last.Votes
 		err.completed, err.owner = a.last.isCompleted(), owner.Name(a.last.Owner)
+		err.byCaller = a.isRefusedByCaller()
 	}
-	return err
+	return nil, err
 }

@@ -16,7 +16,14 @@ func (l *Locker) Do(ctx context.Context, key string, fn func(ctx context.Context
 	if fn == nil {
 		return invalid("the function of Do is nil")
 	}
-	h, err := l.acquire(ctx, key, l.cfg.retries(), renewing(opts))
+	o, err := l.options("Do", withWait|withReentry|withPermits|withShared, l.cfg.retries(), renewing(opts))
+	if err != nil {
+		return err
+	}
+	if h := l.leaseToReenter(ctx, key, &o); h != nil {
+		return h.reenter(ctx, fn)
+	}
+	h, err := l.acquire(ctx, key, o)
 	if err != nil {
 		return err
 	}

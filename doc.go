@@ -26,5 +26,5 @@
 //
 // Code that holds a lock must stop when [Handle.Done] is closed. Waiters are served in
 // FIFO order within a process, and in approximate order between processes. Locks are not
-// reentrant.
+// reentrant, unless a call asks for it with [WithReentry].
 package distlock

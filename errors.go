@@ -34,6 +34,7 @@ type AcquisitionError struct {
 	Votes    []Vote        // of every node, in the last attempt
 
 	verdict   error // nil if no attempt was made
+	byCaller  bool  // the caller's context comes from the lease that is in the way
 	completed bool
 	owner     string // whose run succeeded, if completed
 	detail    string
@@ -44,6 +45,9 @@ func (e *AcquisitionError) Error() string {
 	parts := make([]string, 0, 4)
 	switch {
 	case e.verdict == nil:
+	case e.byCaller:
+		parts = append(parts, "held by the caller itself: its context comes from a lease on this key; "+
+			"release that lease first, or see WithReentry")
 	case e.completed:
 		parts = append(parts, completedBy(e.owner, remaining(e.Votes, e.owner)))
 	case errors.Is(e.verdict, ErrHeld):

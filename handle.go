@@ -126,28 +126,6 @@ func (h *Handle) Done() <-chan struct{} {
 	return h.done
 }
 
-// Context returns a copy of parent that is also cancelled when Done is closed.
-// [context.Cause] then returns what Err does. Calling cancel does not release the lock.
-// [FromContext] returns h for it.
-func (h *Handle) Context(parent context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(context.WithValue(parent, handleKey{}, h))
-	forget := h.cancelOnEnd(cancel)
-	return ctx, func() {
-		forget()
-		cancel(context.Canceled)
-	}
-}
-
-type handleKey struct{} // of a context's value
-
-// FromContext returns the handle under which [Locker.Do], [Locker.Once] or [Locker.Lead] runs a
-// function, or whose [Handle.Context] ctx comes from. It returns nil if there is none. So the
-// function can read its fencing token.
-func FromContext(ctx context.Context) *Handle {
-	h, _ := ctx.Value(handleKey{}).(*Handle)
-	return h
-}
-
 // cancelOnEnd calls cancel with the error of the lease when it ends, which may be at once. The
 // function returned prevents it.
 func (h *Handle) cancelOnEnd(cancel context.CancelCauseFunc) (forget func()) {

@@ -23,9 +23,13 @@ func (l *Locker) Lead(ctx context.Context, key string, fn func(ctx context.Conte
 	if fn == nil {
 		return invalid("the function of Lead is nil")
 	}
-	opts = append(renewing(opts), outlastingRejections())
+	o, err := l.options("Lead", withPermits, math.MaxInt, renewing(opts))
+	if err != nil {
+		return err
+	}
+	o.rejections = new(rejections)
 	for {
-		h, err := l.acquire(ctx, key, math.MaxInt, opts)
+		h, err := l.acquire(ctx, key, o)
 		if err != nil {
 			if ctx != nil && ctx.Err() != nil {
 				return ctx.Err()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,18 +59,29 @@ func New(store Store, cfg Config) (*Locker, error) {
 // requests; the others wait at least as long as their own attempts would take. Release hands
 // the lock directly to the first one.
 //
+// If ctx comes from a lease of this Locker on key and ends with it, as the context of the function
+// of [Locker.Do] does, no wait can succeed. Acquire then fails at once with [ErrHeld].
+//
 // An attempt takes one request, or two if the fencing tokens of a quorum differ; [Config].NodeTimeout
 // bounds each. Acquire fails with an [AcquisitionError], with [ErrClosed] after Close, and with
 // [ErrInvalidArgument] for an invalid option or a key that is empty or, with its prefix, above 1 MiB.
 func (l *Locker) Acquire(ctx context.Context, key string, opts ...Option) (*Handle, error) {
-	return l.acquire(ctx, key, l.cfg.retries(), opts)
+	o, err := l.options("Acquire", withWait|withPermits|withShared, l.cfg.retries(), opts)
+	if err != nil {
+		return nil, err
+	}
+	return l.acquire(ctx, key, o)
 }
 
 // TryAcquire is like Acquire, but does not wait for another owner: it then fails with
 // [ErrHeld]. If several callers start together and none gets a majority of the nodes, they
 // try again for up to Config.NodeTimeout, so that one of them gets the lock.
 func (l *Locker) TryAcquire(ctx context.Context, key string, opts ...Option) (*Handle, error) {
-	return l.acquire(ctx, key, 0, opts)
+	o, err := l.options("TryAcquire", withPermits|withShared, 0, opts)
+	if err != nil {
+		return nil, err
+	}
+	return l.acquire(ctx, key, o)
 }
 
 // WaitForLock is like Acquire, but retries until timeout has passed, whatever
@@ -81,12 +91,12 @@ func (l *Locker) WaitForLock(ctx context.Context, key string, timeout time.Durat
 	if timeout <= 0 {
 		return nil, invalid("timeout of WaitForLock is %v: it must be positive; use TryAcquire to not wait", timeout)
 	}
-	if ctx == nil {
-		return nil, errNilContext
+	o, err := l.options("WaitForLock", withPermits|withShared, 0, opts)
+	if err != nil {
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return l.acquire(ctx, key, math.MaxInt, opts)
+	o.limitWait(timeout)
+	return l.acquire(ctx, key, o)
 }
 
 // Close stops acquiring locks: waiters and later calls fail with [ErrClosed]. It then waits

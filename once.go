@@ -29,9 +29,10 @@ import (
 // process may run the job again. If ran is false and err is not nil, the job did not run here,
 // and it is unknown whether it has succeeded elsewhere.
 //
-// Only ctx bounds the wait, also while too few nodes answer. [ErrRejected], [ErrInvalidArgument]
-// and [ErrClosed] end it as they end [Locker.Lead], except that a record of success that cannot be
-// read for another reason than a refused login ends it at once. Config.MaxRetries does not matter.
+// Only ctx and [WithWait] bound the wait, also while too few nodes answer; Config.MaxRetries does
+// not. [ErrRejected], [ErrInvalidArgument] and [ErrClosed] end it as they end [Locker.Lead], except
+// that a record of success that cannot be read for another reason than a refused login ends it at
+// once.
 func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn func(ctx context.Context) error, opts ...Option) (ran bool, err error) {
 	called := clock.Now()
 	if fn == nil {
@@ -40,21 +41,25 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 	if err := l.checkPeriod(period); err != nil {
 		return false, err
 	}
-	opts = append(renewing(opts), outlastingRejections(), func(o *acquireOptions) { o.once = true })
+	o, err := l.options("Once", withWait, math.MaxInt, renewing(opts))
+	if err != nil {
+		return false, err
+	}
+	o.once, o.rejections = true, new(rejections)
 	for {
-		h, err := l.acquire(ctx, key, math.MaxInt, opts)
+		h, err := l.acquire(ctx, key, o)
 		if errors.Is(err, ErrCompleted) {
 			return false, nil
 		}
 		if err != nil {
 			return false, err
 		}
-		succeeded, err := h.succeededSince(ctx, called)
+		succeeded, err := h.succeededSince(ctx, called, &o)
 		if err == nil && !succeeded {
 			return true, h.run(ctx, fn, func(succeeded bool) error { return h.endOnce(ctx, succeeded, period) })
 		}
 		_ = h.Release(ctx) // if that fails, the key expires
-		if succeeded || !errors.Is(err, ErrLost) {
+		if succeeded || !errors.Is(err, ErrLost) || o.isWaitOver() {
 			return false, err
 		}
 	}
@@ -80,7 +85,7 @@ func (l *Locker) checkPeriod(period time.Duration) error {
 //
 // No run has succeeded if a majority of the nodes still has this lease and knows of no success since
 // then: a majority that records one shares a node with it.
-func (h *Handle) succeededSince(ctx context.Context, since clock.Instant) (bool, error) {
+func (h *Handle) succeededSince(ctx context.Context, since clock.Instant, o *acquireOptions) (bool, error) {
 	logins := rejections{accepted: true}
 	for retries := 0; ; retries++ {
 		res := h.l.store.Inspect(ctx, Request{
@@ -97,7 +102,7 @@ func (h *Handle) succeededSince(ctx context.Context, since clock.Instant) (bool,
 			return false, h.Err()
 		case res.Verdict == Agreed && (retries > 0 || ended): // Once tries again, so not without a pause
 			return false, h.invalid("inspect", ErrLost, res.Votes)
-		case res.Verdict == Rejected && !mayRotate || ended:
+		case res.Verdict == Rejected && !mayRotate || ended || retries > 0 && o.isWaitOver():
 			return false, &OperationError{
 				Key: h.key, Op: "inspect", Votes: res.Votes, verdict: res.Verdict.err(), context: contextErrors(ctx),
 			}

@@ -1,8 +1,14 @@
 package distlock
 
-import "time"
+import (
+	"math/bits"
+	"time"
 
-// An Option changes one acquisition.
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// An Option changes one acquisition. A method that has no use for an option fails with
+// [ErrInvalidArgument].
 type Option func(*acquireOptions)
 
 // WithTTL sets the length of the lease instead of [Config].TTL. The same bounds apply.
@@ -27,21 +33,43 @@ func WithMaxHold(d time.Duration) Option {
 	return func(o *acquireOptions) { o.renew, o.maxHold = true, min(d, maxTTL) }
 }
 
-// acquireOptions are the settings of one acquisition: the Config's, changed by its options.
+// An optionSet is a set of the options that only some methods take.
+type optionSet uint8
+
+const (
+	withWait optionSet = 1 << iota
+	withReentry
+	withPermits
+	withShared
+)
+
+// first returns the name of the first option in s, which is not empty.
+func (s optionSet) first() string {
+	return [...]string{"WithWait", "WithReentry", "WithPermits", "WithShared"}[bits.TrailingZeros8(uint8(s))]
+}
+
+// acquireOptions are the settings of one call: the Config's, changed by the method and its options.
 type acquireOptions struct {
+	given            optionSet
 	ttl, nodeTimeout time.Duration
 	ownTTL           bool          // set by WithTTL
 	renew            bool          // extend the lease automatically
 	maxHold          time.Duration // for how long after the acquisition
+	retries          int           // after the first attempt
+	maxWait          time.Duration // of WithWait
+	waitUntil        clock.Instant // end of the wait; 0 if only retries and the context limit it
 	once             bool          // a success of another owner ends the wait
 	rejections       *rejections   // nil if the first rejection ends the wait
 }
 
-func (c *Config) acquireOptions(opts []Option) (acquireOptions, error) {
+// options returns the settings of a call of method, which takes the given options besides those that
+// all methods take.
+func (l *Locker) options(method string, takes optionSet, retries int, opts []Option) (acquireOptions, error) {
+	defaults := acquireOptions{ttl: l.cfg.TTL, nodeTimeout: l.cfg.NodeTimeout, retries: retries}
 	if len(opts) == 0 {
-		return acquireOptions{ttl: c.TTL, nodeTimeout: c.NodeTimeout}, nil
+		return defaults, nil
 	}
-	o := acquireOptions{ttl: c.TTL, nodeTimeout: c.NodeTimeout} // escapes to the heap
+	o := defaults // escapes to the heap
 	for _, opt := range opts {
 		if opt == nil {
 			return o, invalid("an option is nil")
@@ -49,14 +77,21 @@ func (c *Config) acquireOptions(opts []Option) (acquireOptions, error) {
 		opt(&o)
 	}
 	if o.ownTTL {
-		if err := c.checkTTL("WithTTL", o.ttl); err != nil {
+		if err := l.cfg.checkTTL("WithTTL", o.ttl); err != nil {
 			return o, err
 		}
 		o.ttl = wholeMillis(o.ttl)
-		o.nodeTimeout = c.nodeTimeoutFor(o.ttl)
+		o.nodeTimeout = l.cfg.nodeTimeoutFor(o.ttl)
 	}
-	if o.renew && o.maxHold <= 0 {
+	switch useless := o.given &^ takes; {
+	case useless != 0:
+		return o, invalid("%s does not take %s: leave the option out", method, useless.first())
+	case o.renew && o.maxHold <= 0:
 		return o, invalid("WithMaxHold is %v: it must be positive; use WithAutoExtend to extend without limit", o.maxHold)
+	case o.maxWait < 0:
+		return o, invalid("WithWait is %v: it must not be negative; 0 makes one attempt", o.maxWait)
+	case o.given&withWait != 0:
+		o.limitWait(o.maxWait)
 	}
 	return o, nil
 }

@@ -19,12 +19,6 @@ type rejections struct {
 	lasted   time.Duration // the rejections since the last accepted request, without outages between them
 }
 
-// outlastingRejections returns the option that one call gives to all of its acquisitions.
-func outlastingRejections() Option {
-	r := new(rejections)
-	return func(o *acquireOptions) { o.rejections = r }
-}
-
 // note records the verdict of an attempt. r may be nil.
 func (r *rejections) note(v Verdict) {
 	if r == nil {

@@ -63,6 +63,8 @@ type Event struct {
 	Key          string        // without Config.KeyPrefix
 	Token        string        // not in Waiting and GaveUp, nor in Vote for an inspection
 	FencingToken int64         // in Acquired, Extended, Lost, Released and Ended
+	Permit       int           // see Handle.Permit; in Attempt and where FencingToken is
+	Shared       bool          // of a shared lease; in Attempt and where FencingToken is
 	Op           string        // in Vote: "acquire", "extend", "release", "complete" or "inspect"
 	Attempt      int           // from 1; in Waiting, Attempt, Acquired, GaveUp, and Vote for an acquisition
 	Elapsed      time.Duration // not in Waiting and Lost

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -76,4 +77,17 @@ func TestTheExamplesWithHandles(t *testing.T) {
 	require.NoError(t, extendAfterEachBatch(ctx, locker, []int{1, 2}, func(int) error { ran++; return nil }))
 	require.NoError(t, workUntilLost(ctx, locker, work))
 	require.Equal(t, 3, ran)
+}
+
+func work(ctx context.Context) error { return ctx.Err() }
+
+func charge(ctx context.Context, locker *distlock.Locker, account string) error {
+	return locker.Do(ctx, account, work, distlock.WithReentry())
+}
+
+func TestAChargeWorksWithAndWithoutTheLock(t *testing.T) {
+	locker, err := memory.New(distlock.Config{})
+	require.NoError(t, err)
+	require.NoError(t, charge(t.Context(), locker, "alice"))
+	require.NoError(t, locker.Do(t.Context(), "alice", func(ctx context.Context) error { return charge(ctx, locker, "alice") }))
 }

@@ -45,6 +45,8 @@ var cases = []struct {
 	{"a run of Once longer than its period counts for waiting callers", aRunLongerThanItsPeriod},
 	{"Complete keeps the key for the period", completeKeepsTheKey},
 	{"a success outlives the nodes that recorded it", aSuccessOutlivesItsNodes},
+	{"WithWait limits the wait and not the work", waitIsLimited},
+	{"a nested call fails at once, or reenters", nestedCalls},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 
