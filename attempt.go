@@ -88,7 +88,7 @@ func (a *acquisition) finish(res Result) *Handle {
 		return nil
 	}
 	a.l.noteFencingToken(res.FencingToken)
-	return a.newHandle(res.FencingToken, until, now)
+	return a.start(a.newHandle(res.FencingToken, until, now))
 }
 
 func (a *acquisition) countFailure(res Result) {
@@ -145,11 +145,18 @@ func (a *acquisition) newHandle(fencingToken int64, until, now clock.Instant) *H
 		renewedAt:  a.current.start,
 	}
 	h.changed.L = &h.mu
+	return h
+}
+
+// start reports the new lease h, starts its renewal, and returns h.
+func (a *acquisition) start(h *Handle) *Handle {
 	if a.l.trace.Acquired != nil { // before any other event of the lease
-		a.l.trace.Acquired(Event{
-			Context: a.ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Attempt: a.attempts,
-			Elapsed: now.Sub(a.called), TTL: h.ttl, ValidUntil: h.validUntil,
-		})
+		e := h.event(a.ctx, nil)
+		e.Attempt, e.Elapsed = a.attempts, h.granted.Sub(a.called)
+		if h.resumed {
+			e.Op = "resume"
+		}
+		a.l.trace.Acquired(e)
 	}
 	if a.renew || a.l.trace.Lost != nil || a.l.trace.Ended != nil {
 		h.mu.Lock()

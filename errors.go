@@ -82,7 +82,7 @@ func (e *AcquisitionError) Unwrap() []error {
 type InvalidLockError struct {
 	Key   string // without Config.KeyPrefix
 	Token string
-	Op    string // "extend", "release" or "complete"; "hold" if the lease expired by the local clock
+	Op    string // "extend", "release", "complete", "detach" or "resume"; "hold" if the lease expired by the local clock
 	Votes []Vote // of the request that found the loss, or of a failed extension before the lease expired
 
 	verdict error
@@ -108,7 +108,7 @@ func (e *InvalidLockError) Unwrap() error { return e.verdict }
 // [ErrRejected], and to the context's error and cause if the context ended the request.
 type OperationError struct {
 	Key   string // without Config.KeyPrefix
-	Op    string // "extend", "release", "complete" or "inspect"
+	Op    string // "extend", "release", "complete", "resume" or "inspect"
 	Votes []Vote // of every node
 
 	verdict error

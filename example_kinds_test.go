@@ -43,3 +43,25 @@ func ExampleWithReentry() {
 	// charged
 	// <nil>
 }
+
+// A request takes the lock, and a worker in another process releases it.
+func ExampleLocker_Resume() {
+	var server memory.Server // stands for the Redis
+	web, _ := server.Locker(distlock.Config{})
+	worker, _ := server.Locker(distlock.Config{})
+	ctx := context.Background()
+
+	handle, _ := web.Acquire(ctx, "video:7", distlock.WithTTL(10*time.Minute))
+	info, _ := handle.Detach() // send it to one worker, for example as JSON
+
+	resumed, err := worker.Resume(ctx, info, distlock.WithAutoExtend())
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println("same lease:", resumed.FencingToken() == handle.FencingToken())
+	fmt.Println(resumed.Release(ctx))
+	// Output:
+	// same lease: true
+	// <nil>
+}

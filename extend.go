@@ -51,6 +51,9 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration, automatic bool) 
 		Held:         h.isStillHeld,
 		OnVote:       h.l.onVote(ctx, h.key, h.token, "extend", 0),
 	}
+	if h.resumed { // a repair would write a wrong token to the counter
+		req.FencingToken = 0
+	}
 	if automatic {
 		req.OnLate = func(res Result) {
 			go func() { // hooks may block
@@ -70,10 +73,9 @@ func (h *Handle) applyExtension(
 	validity := h.l.cfg.validity(ttl)
 	err := h.endExtend(ctx, res, start.Add(validity), startWall.Add(validity))
 	if h.l.trace.Extended != nil {
-		h.l.trace.Extended(Event{
-			Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Elapsed: clock.Since(start),
-			TTL: ttl, ValidUntil: h.ValidUntil(), Err: err,
-		})
+		e := h.event(ctx, err)
+		e.Elapsed, e.TTL = clock.Since(start), ttl
+		h.l.trace.Extended(e)
 	}
 	return err
 }

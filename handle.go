@@ -21,6 +21,7 @@ type Handle struct {
 	granted    clock.Instant   // when the nodes had granted it
 	ctx        context.Context // of the acquisition, which may have ended
 	handOvers  int             // consecutive ones that led to this lease
+	resumed    bool            // Resume made it, so no node has confirmed fencing
 
 	// mu guards the fields below. It is not held during a request or a hook.
 	mu              sync.Mutex
@@ -52,7 +53,7 @@ const (
 	releaseLost // done, but the lease had ended before
 )
 
-// Info describes a lease.
+// Info describes a lease. It can be encoded as JSON for [Locker.Resume] if Key is valid UTF-8.
 type Info struct {
 	Key, Token   string // Key is without Config.KeyPrefix
 	FencingToken int64
@@ -71,7 +72,7 @@ func (h *Handle) Token() string { return h.token }
 // FencingToken returns a number that is larger than that of every earlier lease on the key.
 // Pass it to the resource that the lock protects. The resource must reject a request whose
 // token is smaller than one that it has seen. The token is below 2^53, and 0 only with
-// Config.NoFencing.
+// Config.NoFencing, or if [Locker.Resume] was given none.
 func (h *Handle) FencingToken() int64 { return h.fencing }
 
 // ValidUntil returns when the lease ends unless it is extended. That is earlier than the key

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // An Option changes one acquisition. A method that has no use for an option fails with
@@ -77,11 +78,9 @@ func (l *Locker) options(method string, takes optionSet, retries int, opts []Opt
 		opt(&o)
 	}
 	if o.ownTTL {
-		if err := l.cfg.checkTTL("WithTTL", o.ttl); err != nil {
+		if err := o.setTTL(&l.cfg, "WithTTL", o.ttl); err != nil {
 			return o, err
 		}
-		o.ttl = wholeMillis(o.ttl)
-		o.nodeTimeout = l.cfg.nodeTimeoutFor(o.ttl)
 	}
 	switch useless := o.given &^ takes; {
 	case useless != 0:
@@ -94,6 +93,16 @@ func (l *Locker) options(method string, takes optionSet, retries int, opts []Opt
 		o.limitWait(o.maxWait)
 	}
 	return o, nil
+}
+
+// setTTL sets the length of the lease, which errors call what.
+func (o *acquireOptions) setTTL(c *Config, what wording.Term, ttl time.Duration) error {
+	if err := c.checkTTL(what, ttl); err != nil {
+		return err
+	}
+	o.ttl = wholeMillis(ttl)
+	o.nodeTimeout = c.nodeTimeoutFor(o.ttl)
+	return nil
 }
 
 // nodeTimeoutFor returns the node timeout for a lease of length ttl. A node that takes half

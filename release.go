@@ -44,7 +44,7 @@ func (h *Handle) finish(ctx context.Context, period time.Duration) error {
 		h.period = period
 		h.endLocked(ErrReleased)
 		h.mu.Unlock()
-		h.traceEnded(ctx, nil) // before another lease of the key can begin; it may call Release
+		h.traceEnded(ctx, "", nil) // before another lease of the key can begin; it may call Release
 		h.mu.Lock()
 	}
 	for h.release == releasing {
@@ -85,10 +85,9 @@ func (h *Handle) finish(ctx context.Context, period time.Duration) error {
 		if sent.Before(until) {
 			until = sent
 		}
-		h.l.trace.Released(Event{
-			Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Elapsed: time.Since(sent), TTL: h.ttl,
-			ValidUntil: until, Err: err,
-		})
+		e := h.event(ctx, err)
+		e.Elapsed, e.ValidUntil = time.Since(sent), until
+		h.l.trace.Released(e)
 	}
 	return err
 }

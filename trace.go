@@ -29,7 +29,8 @@ type Trace struct {
 	// called after the operation has returned.
 	Vote func(Event)
 
-	// Acquired is called when a lock was acquired. Event.Elapsed includes the wait.
+	// Acquired is called when a lock was acquired. Event.Elapsed includes the wait. After
+	// Locker.Resume, Event.Op is "resume".
 	Acquired func(Event)
 
 	// GaveUp is called once for each call that fails to get a lock, but not for invalid
@@ -49,7 +50,8 @@ type Trace struct {
 
 	// Ended is called once for each lease, when it ends: released, lost or left to expire.
 	// Event.Elapsed is the time for which it was held, and Event.Err is nil after a release.
-	// With Acquired it counts the locks that are held.
+	// After Handle.Detach it is nil too, and Event.Op is "detach". With Acquired it counts the locks
+	// that are held.
 	Ended func(Event)
 }
 
@@ -65,7 +67,7 @@ type Event struct {
 	FencingToken int64         // in Acquired, Extended, Lost, Released and Ended
 	Permit       int           // see Handle.Permit; in Attempt and where FencingToken is
 	Shared       bool          // of a shared lease; in Attempt and where FencingToken is
-	Op           string        // in Vote: "acquire", "extend", "release", "complete" or "inspect"
+	Op           string        // in Vote: "acquire", "extend", "release", "complete" or "inspect"; see also Acquired and Ended
 	Attempt      int           // from 1; in Waiting, Attempt, Acquired, GaveUp, and Vote for an acquisition
 	Elapsed      time.Duration // not in Waiting and Lost
 	Delay        time.Duration // in Waiting: until the next attempt, unless a wake-up comes first
@@ -102,22 +104,26 @@ func (l *Locker) traceGaveUp(ctx context.Context, key string, ttl time.Duration,
 // background returns the context of events that no call causes.
 func (h *Handle) background() context.Context { return context.WithoutCancel(h.ctx) }
 
+// event returns an Event with the fields that all events of a lease have.
+func (h *Handle) event(ctx context.Context, err error) Event {
+	return Event{
+		Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, TTL: h.ttl, ValidUntil: h.ValidUntil(), Err: err,
+	}
+}
+
 // traceLost calls the hooks for a lease that has ended without a release.
 func (h *Handle) traceLost(ctx context.Context) {
 	if hook := h.l.trace.Lost; hook != nil {
-		hook(Event{
-			Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, TTL: h.ttl, ValidUntil: h.ValidUntil(), Err: h.Err(),
-		})
+		hook(h.event(ctx, h.Err()))
 	}
-	h.traceEnded(ctx, h.Err())
+	h.traceEnded(ctx, "", h.Err())
 }
 
 // traceEnded calls the Ended hook. err is nil after a release.
-func (h *Handle) traceEnded(ctx context.Context, err error) {
+func (h *Handle) traceEnded(ctx context.Context, op string, err error) {
 	if hook := h.l.trace.Ended; hook != nil {
-		hook(Event{
-			Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Elapsed: clock.Since(h.granted), TTL: h.ttl,
-			ValidUntil: h.ValidUntil(), Err: err,
-		})
+		e := h.event(ctx, err)
+		e.Op, e.Elapsed = op, clock.Since(h.granted)
+		hook(e)
 	}
 }

@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"testing"
 	"time"
@@ -90,4 +91,35 @@ func TestAChargeWorksWithAndWithoutTheLock(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, charge(t.Context(), locker, "alice"))
 	require.NoError(t, locker.Do(t.Context(), "alice", func(ctx context.Context) error { return charge(ctx, locker, "alice") }))
+}
+
+func detach(handle *distlock.Handle) ([]byte, error) {
+	info, err := handle.Detach()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(info)
+}
+
+func resume(ctx context.Context, locker *distlock.Locker, message []byte) error {
+	var info distlock.Info
+	if err := json.Unmarshal(message, &info); err != nil {
+		return err
+	}
+	handle, err := locker.Resume(ctx, info, distlock.WithAutoExtend())
+	if err != nil {
+		return err
+	}
+	return errors.Join(work(ctx), handle.Release(ctx))
+}
+
+func TestALeaseMovesInAMessage(t *testing.T) {
+	locker, err := memory.New(distlock.Config{})
+	require.NoError(t, err)
+	handle, err := locker.Acquire(t.Context(), "video:7")
+	require.NoError(t, err)
+	message, err := detach(handle)
+	require.NoError(t, err)
+	require.NoError(t, resume(t.Context(), locker, message))
+	require.ErrorIs(t, resume(t.Context(), locker, message), distlock.ErrLost)
 }

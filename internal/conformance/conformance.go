@@ -47,6 +47,9 @@ var cases = []struct {
 	{"a success outlives the nodes that recorded it", aSuccessOutlivesItsNodes},
 	{"WithWait limits the wait and not the work", waitIsLimited},
 	{"a nested call fails at once, or reenters", nestedCalls},
+	{"a detached lease is resumed by another process", leaseMoves},
+	{"a lock of SET NX is resumed, and an ended one is not", foreignLeaseIsResumed},
+	{"a wrong fencing token in Resume spoils no counter", wrongFencingToken},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 

@@ -43,6 +43,9 @@ func IsCompleted(value string) bool {
 	return ok && len(id) == idLength && uuid.Validate(id) == nil
 }
 
+// IsLease reports whether value, of a key, can be the token of one owner.
+func IsLease(value string) bool { return !IsCompleted(value) }
+
 // Name returns the name in the value of a key, or "" if it has none. The key may be another
 // program's.
 func Name(value string) string {

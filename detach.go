@@ -1,0 +1,118 @@
+package distlock
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// Detach ends the handle as Release does, but leaves the key, so that another process can continue the
+// lease with [Locker.Resume]. Nothing extends the lease until then. Detach sends no request, and a later
+// Release returns nil and sends none.
+//
+// It fails with [ErrLost] or [ErrReleased] if the lease has ended.
+func (h *Handle) Detach() (Info, error) {
+	_ = h.Err() // ends the lease if its time is over
+	h.mu.Lock()
+	if err := h.err; err != nil {
+		h.mu.Unlock()
+		return Info{}, h.endedError("detach", err, nil)
+	}
+	h.endLocked(ErrReleased)
+	h.release = releaseDone
+	h.mu.Unlock()
+
+	h.traceEnded(h.background(), "detach", nil)
+	h.l.queues.wake(h.redisKey) // a waiter that expects a hand-over needs a notification instead
+	return h.Info(), nil
+}
+
+// Resume extends the lease that info describes and returns a handle for it.
+//
+// The token is the ownership: two processes that resume the same token both hold the lease, and a
+// release by either ends it for both. Make sure that only one gets the Info.
+//
+// Key and Token are enough, also for a lock of another library that uses SET NX. The handle reports
+// info.FencingToken without checking it. The TTL is that of [WithTTL], or else info.TTL, or else
+// Config.TTL. [WithMaxHold] and the period of [Handle.Complete] count from this call.
+//
+// Resume takes one request. It never revives a lease: if the key has expired or has another owner, it
+// fails with [ErrLost]. If too few nodes answered, it fails with [ErrUnavailable]; try again.
+func (l *Locker) Resume(ctx context.Context, info Info, opts ...Option) (*Handle, error) {
+	o, err := l.resumeOptions(info, opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.check(ctx, info.Key); err != nil {
+		return nil, err
+	}
+	a := &acquisition{
+		acquireOptions: o, l: l, ctx: ctx, key: info.Key, redisKey: l.cfg.KeyPrefix + info.Key,
+		called: clock.Now(), attempts: 1,
+	}
+	h, err := a.resume(info)
+	if err != nil {
+		l.traceGaveUp(ctx, info.Key, o.ttl, a.called, err)
+		return nil, err
+	}
+	return a.start(h), nil
+}
+
+func (l *Locker) resumeOptions(info Info, opts []Option) (acquireOptions, error) {
+	o, err := l.options("Resume", 0, 0, opts)
+	switch {
+	case err != nil:
+		return o, err
+	case info.Token == "":
+		return o, invalid("Info.Token is empty: give the Info that Detach returned")
+	case len(info.Token) > maxKeySize:
+		return o, invalid("Info.Token has %d bytes: it may have at most %d", len(info.Token), maxKeySize)
+	case info.FencingToken < 0:
+		return o, invalid("Info.FencingToken is %d: it must not be negative; leave it 0 if it is unknown", info.FencingToken)
+	case o.ownTTL || info.TTL == 0:
+		return o, nil
+	}
+	return o, o.setTTL(&l.cfg, "Info.TTL", info.TTL)
+}
+
+// resume makes the extension, and returns a handle that has not started.
+func (a *acquisition) resume(info Info) (*Handle, error) {
+	lost := &InvalidLockError{Key: a.key, Token: info.Token, Op: "resume", verdict: ErrLost}
+	if !owner.IsLease(info.Token) {
+		return nil, lost
+	}
+	req := Request{
+		Key: a.redisKey, Token: info.Token, TTL: a.ttl, NodeTimeout: a.nodeTimeout, RestartGuard: a.l.cfg.RestartGuard,
+		Held:   func() bool { return false }, // the next extension repairs
+		OnVote: a.l.onVote(a.ctx, a.key, info.Token, "extend", 0),
+	}
+	a.current.request = req
+	a.current.start, a.current.startWall = clock.Read()
+	var res Result
+	if a.ctx.Err() == nil {
+		res = a.l.store.Extend(a.ctx, req)
+	}
+	now, until := clock.Now(), a.current.start.Add(a.l.cfg.validity(a.ttl))
+	switch {
+	case res.Verdict == Denied:
+		if slices.ContainsFunc(res.Votes, func(v Vote) bool { return v.Outcome != Refused }) {
+			a.abandon() // the caller gets no handle with which to release a minority
+		}
+		lost.Votes = res.Votes
+		return nil, lost
+	case res.Verdict != Agreed || !now.Before(until):
+		return nil, &OperationError{
+			Key: a.key, Op: "resume", Votes: res.Votes, verdict: cmp.Or(res.Verdict.err(), ErrUnavailable),
+			context: contextErrors(a.ctx),
+		}
+	}
+	h := a.newHandle(info.FencingToken, until, now)
+	h.resumed, h.extensions = true, info.Extensions+1
+	if !info.AcquiredAt.IsZero() {
+		h.acquiredAt = info.AcquiredAt
+	}
+	return h, nil
+}
