@@ -39,7 +39,7 @@ type Limits struct {
 	Unfenced bool // Config.NoFencing: fencing tokens are not checked
 }
 
-// Check checks a history against the invariants I1 to I14 of docs/testing.md. It does not change its
+// Check checks a history against the invariants I1 to I15 of docs/testing.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End
@@ -62,15 +62,21 @@ type Limits struct {
 //	I12  outcomes and errors are correct
 //	I13  keys expire, and tokens are exact
 //	I14  a job succeeds once a period
+//	I15  a permit has one holder, and no reader overlaps a writer
+//
+// Each permit is a lock of its own for I1 to I3. Permit 0 is the key itself, which readers share. All
+// handles with one token, as after Locker.Resume, count as one lease; I5 to I7 are not checked for it.
 //
 // An invariant is checked only as far as the history has the records for it. Those of [Recorder.Trace]
-// serve I1, I2, I5 to I7, I10 and I12; [Run] records more. Check does not look at sections: use [Verify].
+// serve I1, I2, I5 to I7, I10, I12 and I15; [Run] records more. Check does not look at sections:
+// use [Verify].
 func Check(h *History, l Limits) Verdict {
 	return newChecker(h, l).check()
 }
 
 func (c *checker) check() Verdict {
 	c.checkOverlaps()
+	c.checkPermits()
 	c.checkTokens()
 	c.checkStale()
 	c.checkOrders()
@@ -93,6 +99,7 @@ type checker struct {
 	l       Limits
 	longest time.Duration // the longest TTL
 	keys    []*keyHistory // sorted by name
+	locks   []*lockHistory
 	leases  map[string]*lease
 	found   Verdict
 
@@ -100,14 +107,6 @@ type checker struct {
 	clocks  *faultIndex // injections that change a node's clock
 	pauses  clientFaults
 	crashes clientFaults
-}
-
-// A keyHistory has the operations on one key.
-type keyHistory struct {
-	key      string
-	acquires []*Op    // with any outcome, in the order of the records
-	leases   []*lease // sorted by the time of the grant
-	fenced   []*Op    // opens and writes, in the order of the records
 }
 
 func newChecker(h *History, l Limits) *checker {
@@ -128,50 +127,8 @@ func newChecker(h *History, l Limits) *checker {
 		return in.Breaks != "" && !noticed
 	})
 	c.clocks = indexFaults(h, func(in *Injection) bool { return movesClock(in.Row) })
-	c.sortOps()
+	c.indexOps()
 	return c
-}
-
-// sortOps assigns each operation to its key and its lease.
-func (c *checker) sortOps() {
-	byKey := make(map[string]*keyHistory)
-	for i := range c.h.Ops {
-		o := &c.h.Ops[i]
-		k := byKey[o.Key]
-		if k == nil {
-			k = &keyHistory{key: o.Key}
-			byKey[o.Key] = k
-			c.keys = append(c.keys, k)
-		}
-		switch o.Kind {
-		case OpOnce: // it requests the lock, and also succeeds if the job is done
-			k.acquires = append(k.acquires, o)
-		case OpAcquire:
-			k.acquires = append(k.acquires, o)
-			if o.Outcome == Done && c.leases[o.Token] == nil {
-				c.leases[o.Token] = &lease{acquire: o, called: c.called(o), endedAt: forever}
-				k.leases = append(k.leases, c.leases[o.Token])
-			}
-		case OpOpen, OpWrite:
-			k.fenced = append(k.fenced, o)
-		case OpExtend, OpRenew, OpRelease, OpSignal, OpAdd, OpRun:
-		}
-	}
-	for i := range c.h.Ops {
-		if l := c.leases[c.h.Ops[i].Token]; l != nil {
-			l.add(&c.h.Ops[i])
-		}
-	}
-	slices.SortFunc(c.keys, func(a, b *keyHistory) int { return cmp.Compare(a.key, b.key) })
-	for _, k := range c.keys {
-		slices.SortStableFunc(k.leases, func(a, b *lease) int { return cmp.Compare(a.acquire.End, b.acquire.End) })
-		for _, l := range k.leases {
-			l.sort()
-			if c.crashes.during(l.acquire.Client, l.acquire.Start, forever) {
-				l.endAtKill()
-			}
-		}
-	}
 }
 
 // clientFaults has the faults of one row for each client. Those under "" act on all clients.
@@ -231,7 +188,7 @@ func (c *checker) conclude() Verdict {
 		last[x.Invariant] = x.At
 		return seen[x.Invariant] > maxViolations
 	})
-	for i := 1; i <= 14; i++ {
+	for i := 1; i <= 15; i++ {
 		name := fmt.Sprintf("I%d", i)
 		if more := seen[name] - maxViolations; more > 0 {
 			v.Violations = append(v.Violations, Violation{

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A lease is one successful acquisition with the operations on it.
+// A lease is one successful acquisition with the operations on it. The token is the ownership, so
+// all handles that resume it belong to the same lease, and a resumption counts as an extension.
 type lease struct {
 	acquire    *Op
 	called     time.Duration   // earliest start of the successful attempt
@@ -16,6 +17,8 @@ type lease struct {
 	untils     []time.Duration // latest end of the lease after each of extensions
 	successful []*Op           // successful extensions, sorted by End
 	releases   []*Op           // sorted by Start
+	handleEnds []*Op           // detachments and signals
+	resumed    int             // number of handles beside that of acquire
 	endedAt    time.Duration   // when the holder released it or learned that it is lost
 	lastOpEnd  time.Duration   // end of the last operation on it
 	killedInOp bool            // its holder was killed during an operation, which was recorded
@@ -35,6 +38,11 @@ func (l *lease) add(o *Op) {
 	l.lastOpEnd = max(l.lastOpEnd, o.End)
 	l.killedInOp = l.killedInOp || o.Outcome == Unknown
 	switch o.Kind {
+	case OpAcquire:
+		if o.Resumed && o.Outcome == Done && o != l.acquire {
+			l.resumed++
+			l.extensions, l.successful = append(l.extensions, o), append(l.successful, o)
+		}
 	case OpExtend, OpRenew:
 		l.extensions = append(l.extensions, o)
 		if o.Outcome == Done {
@@ -42,35 +50,44 @@ func (l *lease) add(o *Op) {
 		}
 	case OpRelease:
 		l.releases = append(l.releases, o)
-	case OpAcquire, OpOpen, OpWrite, OpAdd, OpSignal, OpOnce, OpRun:
+	case OpDetach, OpSignal:
+		l.handleEnds = append(l.handleEnds, o)
+	case OpOpen, OpWrite, OpAdd, OpOnce, OpRun:
 	}
-	if endsLease(o) {
-		end := o.End
-		if o.Kind == OpRelease {
-			end = o.Start
+}
+
+// findEnd returns when a holder released the lease, or when the last of its handles was detached or
+// known to be lost. It returns forever if neither is recorded.
+func (l *lease) findEnd() time.Duration {
+	end := forever
+	if len(l.releases) > 0 {
+		end = l.releases[0].Start
+	}
+	if len(l.handleEnds) > l.resumed {
+		end = min(end, l.handleEnds[l.resumed].End)
+	}
+	for _, o := range l.extensions {
+		if o.Outcome == Lost && l.resumed == 0 { // of several handles, only one may have expired
+			end = min(end, o.End)
 		}
-		l.endedAt = min(l.endedAt, end)
 	}
+	return end
 }
 
-// endsLease reports whether the holder released the lease or learned that it is lost.
-func endsLease(o *Op) bool {
-	switch o.Kind {
-	case OpRelease, OpSignal:
-		return true
-	case OpExtend, OpRenew:
-		return o.Outcome == Lost
-	default:
-		return false
-	}
+// detached reports whether the last of the lease's handles has left the key to another process.
+func (l *lease) detached() bool {
+	return len(l.handleEnds) > l.resumed && l.handleEnds[l.resumed].Kind == OpDetach
 }
 
-// sort sorts the operations. Call it once all are added.
-func (l *lease) sort() {
+// finish sorts the operations and computes the ends. Call it once all are added.
+func (l *lease) finish() {
+	byEnd := func(a, b *Op) int { return cmp.Compare(a.End, b.End) }
 	byStart := func(a, b *Op) int { return cmp.Compare(a.Start, b.Start) }
 	slices.SortStableFunc(l.extensions, byStart)
 	slices.SortStableFunc(l.releases, byStart)
-	slices.SortStableFunc(l.successful, func(a, b *Op) int { return cmp.Compare(a.End, b.End) })
+	slices.SortStableFunc(l.successful, byEnd)
+	slices.SortStableFunc(l.handleEnds, byEnd)
+	l.endedAt = l.findEnd()
 	until := l.acquire.Until
 	l.untils = make([]time.Duration, len(l.extensions))
 	for i, o := range l.extensions {

@@ -24,8 +24,8 @@ func (c *checker) checkSightings() {
 			if n, err := strconv.ParseInt(s.Value, 10, 64); err == nil && n >= maxToken {
 				c.violated("I13", s.Key, s.At, nil, "%s on %s is %d, beyond 2^53", s.Key, s.Node, n)
 			}
-		case strings.Contains(s.Key, ":dead:"), strings.HasSuffix(s.Key, ":queue"), s.Value == "":
-			// A tombstone, a queue of waiters, or another program's key.
+		case isCompanion(s.Key), s.Value == "":
+			// A tombstone, a set of waiters, or another program's key.
 		case strings.HasSuffix(s.Key, ":success"), owner.IsCompleted(s.Value):
 			// A success. The key stays until its period ends.
 		default:
@@ -142,7 +142,7 @@ func (c *checker) clockMoved(node string, from, to time.Duration) bool {
 }
 
 // acquiresOf returns the acquisitions of a key. nodeKey is its name on the node, with the prefix.
-// If no key matches, it returns all acquisitions.
+// For the key of a permit, or if no key matches, it returns all acquisitions.
 func (c *checker) acquiresOf(nodeKey string) []*Op {
 	best := -1
 	for i, k := range c.keys {
@@ -150,7 +150,7 @@ func (c *checker) acquiresOf(nodeKey string) []*Op {
 			best = i
 		}
 	}
-	if best >= 0 {
+	if best >= 0 && !strings.Contains(nodeKey, ":distlock:permit:") {
 		return c.keys[best].acquires
 	}
 	var all []*Op

@@ -11,7 +11,8 @@ import (
 func (c *checker) checkLeases() {
 	for _, k := range c.keys {
 		for _, l := range k.leases {
-			if l.acquire.Until != 0 {
+			// The records do not say to which handle of a resumed lease an operation belongs.
+			if l.acquire.Until != 0 && !l.acquire.Resumed && l.resumed == 0 {
 				c.checkGrant(l)
 				c.checkExtensions(l)
 				c.checkReleases(l)

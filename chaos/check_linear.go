@@ -65,12 +65,12 @@ func (s fenceState) step(o *Op) (bool, fenceState) {
 	return true, s
 }
 
-// checkOrders checks that the history of each key is linearizable.
+// checkOrders checks that the history of each permit of each key is linearizable.
 func (c *checker) checkOrders() {
 	if c.l.Unfenced {
 		return
 	}
-	for _, k := range c.keys {
+	for _, k := range c.locks {
 		if len(k.fenced) == 0 {
 			continue
 		}

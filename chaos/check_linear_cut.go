@@ -20,7 +20,7 @@ type interval struct {
 const never = int64(1) << 62
 
 // intervals returns the operations of a key that matter for the order, sorted by return.
-func (c *checker) intervals(k *keyHistory) []interval {
+func (c *checker) intervals(k *lockHistory) []interval {
 	type moment struct {
 		at  time.Duration
 		ret bool
@@ -36,7 +36,7 @@ func (c *checker) intervals(k *keyHistory) []interval {
 			moments = append(moments, moment{o.End, true, x})
 		}
 	}
-	for _, l := range k.leases {
+	for _, l := range k.fencing {
 		add(l.acquire, l.called)
 	}
 	for _, o := range k.fenced {

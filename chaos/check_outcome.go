@@ -45,6 +45,10 @@ func (c *checker) expected(o *Op) bool {
 // errorText returns the text of err without the package's name, as it appears in wrapping errors.
 func errorText(err error) string { return strings.TrimPrefix(err.Error(), "distlock: ") }
 
+// turnKept is how long nodes keep the turn of a waiting reader or writer that has gone. A waiter's entry
+// lives for two seconds, and the reservation for readers that a writer's release makes of it for one.
+const turnKept = 3 * time.Second
+
 // checkRefusals checks I12: a client gets ErrHeld only if another client may hold the key. It
 // checks acquisitions of one attempt only, because keys of an earlier attempt may be in the way,
 // and only if no fault could have left or kept keys.
@@ -52,10 +56,15 @@ func (c *checker) checkRefusals() {
 	if c.h.Partial {
 		return
 	}
-	far := 2 * c.longest
 	leavingKeys := indexFaults(c.h, func(in *Injection) bool { return !leavesNoKeys(in.Row) })
 	for _, k := range c.keys {
-		presence := presences(k, c.leases, far)
+		far := 2 * c.longest
+		writers := slices.DeleteFunc(slices.Clone(k.acquires), func(o *Op) bool { return o.Shared })
+		if len(writers) < len(k.acquires) {
+			far += turnKept
+		}
+		// By Op.Shared of the refused caller: only writers keep a reader out.
+		obstacles := map[bool]*presence{false: presences(k.acquires, c.leases, far), true: presences(writers, c.leases, far)}
 		for _, o := range k.acquires {
 			if o.Outcome != Held || o.Attempts != 1 {
 				continue
@@ -63,7 +72,7 @@ func (c *checker) checkRefusals() {
 			if leavingKeys.During(o.Start-far, o.End) != nil || c.clocks.During(-forever, o.End) != nil {
 				continue
 			}
-			if !presence.blocks(o) {
+			if !obstacles[o.Shared].blocks(o) {
 				c.violated("I12", k.key, o.End, []*Op{o}, "%s got ErrHeld at %v for %s, but no other client can hold it: %s",
 					actorName(o), formatTime(o.End), k.key, o.Err)
 			}
@@ -90,8 +99,8 @@ type presence struct {
 	firstOp []*Op           // the operation of first
 }
 
-func presences(k *keyHistory, leases map[string]*lease, far time.Duration) *presence {
-	p := &presence{ops: slices.Clone(k.acquires)}
+func presences(acquires []*Op, leases map[string]*lease, far time.Duration) *presence {
+	p := &presence{ops: slices.Clone(acquires)}
 	slices.SortStableFunc(p.ops, func(a, b *Op) int { return cmp.Compare(a.Start, b.Start) })
 	var first, next time.Duration = -1, -1
 	var firstOp *Op

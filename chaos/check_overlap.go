@@ -2,14 +2,16 @@ package chaos
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
 // maxOpen bounds the number of open windows that a new one is compared with. Those that end last
-// are kept. A lock that works at all never has that many.
+// are kept. Only readers have that many if the lock works at all, and one of them is enough to show
+// the overlap with a writer.
 const maxOpen = 64
 
-// checkOverlaps checks I1: leases of one key do not overlap.
+// checkOverlaps checks I1 and I15: leases of one key and permit do not overlap, unless both are shared.
 //
 // Windows can only be recorded too short. A grant is recorded after it was given, a release before
 // it is requested, and a new end after it is confirmed. So no slack is allowed. If the client was
@@ -25,7 +27,7 @@ const maxOpen = 64
 // votes. Lasting faults, such as a fast clock, count for their whole duration. Either lease may be
 // A, because the reply to the first one may have arrived after the reply to the second.
 func (c *checker) checkOverlaps() {
-	for _, k := range c.keys {
+	for _, k := range c.locks {
 		var all []window
 		for _, l := range k.leases {
 			all = append(all, l.windows()...)
@@ -35,7 +37,7 @@ func (c *checker) checkOverlaps() {
 		for _, w := range all {
 			open = slices.DeleteFunc(open, func(o window) bool { return o.to <= w.from })
 			for _, o := range open {
-				if o.l != w.l {
+				if o.l != w.l && o.l.excludes(w.l) {
 					c.overlap(o, w)
 				}
 			}
@@ -57,10 +59,10 @@ func (c *checker) checkOverlaps() {
 func (c *checker) overlap(first, second window) {
 	a, b := first.l, second.l
 	to := min(first.to, second.to)
-	text := "%s held %s from %v to %v (token %s), and %s from %v to %v (token %s), both for %v"
+	text := "%s held %s from %v to %v (%s), and %s from %v to %v (%s), both for %v"
 	args := []any{
-		actorName(a.acquire), a.acquire.Key, formatTime(first.from), formatTime(first.to), a.acquire.Token,
-		actorName(b.acquire), formatTime(second.from), formatTime(second.to), b.acquire.Token, formatTime(to - second.from),
+		actorName(a.acquire), a.acquire.Key, formatTime(first.from), formatTime(first.to), a.describe(),
+		actorName(b.acquire), formatTime(second.from), formatTime(second.to), b.describe(), formatTime(to - second.from),
 	}
 	if in := c.excuse(a, b); in != nil {
 		c.found.Overlaps++
@@ -68,7 +70,46 @@ func (c *checker) overlap(first, second window) {
 			append(args, in.Fault, a.acquire.Fencing, b.acquire.Fencing)...)
 		return
 	}
-	c.violated("I1", a.acquire.Key, second.from, []*Op{a.acquire, b.acquire}, text, args...)
+	c.violated(exclusionInvariant(a, b), a.acquire.Key, second.from, []*Op{a.acquire, b.acquire}, text, args...)
+}
+
+// excludes reports whether two leases of a key must not be held at once.
+func (l *lease) excludes(other *lease) bool {
+	a, b := l.acquire, other.acquire
+	return a.Permit == b.Permit && (!a.Shared || !b.Shared)
+}
+
+// exclusionInvariant returns the invariant that an overlap of the leases violates.
+func exclusionInvariant(a, b *lease) string {
+	if a.acquire.Permit > 0 || a.acquire.Shared || b.acquire.Shared {
+		return "I15"
+	}
+	return "I1"
+}
+
+// describe returns the token of the lease, and its kind unless it is a plain one.
+func (l *lease) describe() string {
+	switch o := l.acquire; {
+	case o.Shared:
+		return "shared, token " + o.Token
+	case o.Permit > 0:
+		return fmt.Sprintf("permit %d, token %s", o.Permit, o.Token)
+	default:
+		return "token " + o.Token
+	}
+}
+
+// checkPermits checks the rest of I15: a caller gets one of the permits that it asked for. So there
+// are no more holders than the largest number of permits.
+func (c *checker) checkPermits() {
+	for _, k := range c.keys {
+		for _, l := range k.leases {
+			if o := l.acquire; o.Permit < 0 || o.Permits > 0 && o.Permit >= o.Permits {
+				c.violated("I15", o.Key, o.End, []*Op{o}, "%s asked for one of %d permits of %s, and got permit %d",
+					actorName(o), o.Permits, o.Key, o.Permit)
+			}
+		}
+	}
 }
 
 // excuse returns a fault that may be the reason why both leases were held at once, or nil: see

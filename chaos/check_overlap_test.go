@@ -1,6 +1,7 @@
 package chaos_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -119,4 +120,80 @@ func TestKilledHolderMayHaveReleasedItsLease(t *testing.T) {
 func withClient(in chaos.Injection, client string) chaos.Injection {
 	in.Client = client
 	return in
+}
+
+func permit(n int, o chaos.Op) chaos.Op {
+	o.Permit = n
+	return o
+}
+
+func shared(o chaos.Op) chaos.Op {
+	o.Shared, o.Fencing = true, 0
+	return o
+}
+
+func resumed(o chaos.Op) chaos.Op {
+	o.Resumed = true
+	return o
+}
+
+func TestEachPermitIsALockOfItsOwn(t *testing.T) {
+	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
+	write := func(token string, at time.Duration, fencing int64) chaos.Op {
+		return with(op(chaos.OpWrite, "c", token, at, chaos.Done), func(o *chaos.Op) { o.Fencing = fencing })
+	}
+	run(t, limits, []testCase{
+		{"different permits", "", historyOf(permit(1, a), permit(2, b))},
+		{"beside the key itself", "", historyOf(a, permit(1, b))},
+		{"the same permit", "I15", historyOf(permit(1, a), permit(1, b))},
+		{"the same permit after lost keys", "", historyOf(
+			permit(1, a), permit(1, b), faultOf(chaos.KeysLost, chaos.KeptMemory, 20*ms, 20*ms),
+		)},
+		{"the last permit", "", historyOf(with(permit(1, a), func(o *chaos.Op) { o.Permits = 2 }))},
+		{"one permit too many", "I15", historyOf(with(permit(2, a), func(o *chaos.Op) { o.Permits = 2 }))},
+		{"equal fencing tokens of two permits", "", historyOf(a, permit(1, acquired("c2", "b", 200*ms, 1)))},
+		{"equal fencing tokens of one permit", "I2", historyOf(permit(1, a), permit(1, acquired("c2", "b", 200*ms, 1)))},
+		{"an older token at another permit's resource", "", historyOf(a, permit(1, b), permit(1, write("b", 60*ms, 2)), write("a", 70*ms, 1))},
+	})
+}
+
+func TestReadersOverlapOnlyEachOther(t *testing.T) {
+	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
+	refused := func(at time.Duration) chaos.Op {
+		return with(op(chaos.OpAcquire, "c2", "", at, chaos.Held), func(o *chaos.Op) { o.Attempts, o.Shared = 1, true })
+	}
+	crowd := historyOf(acquired("c1", "a", 90*ms, 1))
+	for i := range 200 {
+		crowd.Ops = append(crowd.Ops, shared(acquired("c2", strconv.Itoa(i), 50*ms, 0)))
+	}
+	require.Equal(t, []string{"I15"}, violatedInvariants(chaos.Check(crowd, limits)))
+	run(t, limits, []testCase{
+		{"two readers", "", historyOf(shared(a), shared(b))},
+		{"a writer during a reader", "I15", historyOf(shared(a), b)},
+		{"a reader during a writer", "I15", historyOf(a, shared(b))},
+		{"a writer after a reader", "", historyOf(shared(a), released(40*ms), b)},
+		{"a reader with a fencing token", "I2", historyOf(with(a, func(o *chaos.Op) { o.Shared = true }))},
+		{"a reader refused for a reader", "I12", historyOf(shared(a), refused(50*ms))},
+		{"a reader refused soon after a writer", "", historyOf(a, refused(2*time.Second))},
+		{"a reader refused long after a writer", "I12", historyOf(a, refused(4*time.Second))},
+	})
+}
+
+func TestHandlesWithOneTokenAreOneLease(t *testing.T) {
+	a, again := acquired("c1", "a", 10*ms, 1), resumed(acquired("c2", "a", 50*ms, 1))
+	detached := op(chaos.OpDetach, "c1", "a", 20*ms, chaos.Done)
+	expired := with(op(chaos.OpSignal, "c1", "a", 104*ms, chaos.Lost), func(o *chaos.Op) { o.Until = a.Until })
+	other := acquired("c3", "b", 120*ms, 2)
+	run(t, limits, []testCase{
+		{"resumed after a detachment", "", historyOf(a, detached, again)},
+		{"resumed without a detachment", "", historyOf(a, again)},
+		{"resumed twice, without an acquisition or a fencing token", "", historyOf(
+			resumed(acquired("c1", "a", 10*ms, 0)), resumed(acquired("c2", "a", 50*ms, 0)),
+		)},
+		{"detached, and released by an unknown process", "", historyOf(a, detached, acquired("c3", "b", 30*ms, 2))},
+		{"another token during the resumed handle", "I1", historyOf(a, detached, again, other)},
+		{"another token after the first handle has expired", "I1", historyOf(a, again, expired, other)},
+		{"another token after one holder's release", "", historyOf(a, again, released(60*ms), other)},
+		{"resumed during another token", "I1", historyOf(acquired("c3", "b", 10*ms, 2), again)},
+	})
 }

@@ -10,7 +10,7 @@ import (
 // calls and returns, and works for histories of any length. checkOrders checks the rest. It also
 // counts the writes that the resource refused.
 func (c *checker) checkStale() {
-	for _, k := range c.keys {
+	for _, k := range c.locks {
 		called := slices.Clone(k.fenced)
 		slices.SortStableFunc(called, func(a, b *Op) int { return cmp.Compare(a.Start, b.Start) })
 		ended := slices.DeleteFunc(slices.Clone(k.fenced), func(o *Op) bool { return o.Outcome != Done })
@@ -95,7 +95,7 @@ func (c *checker) checkErasures() {
 			continue
 		}
 		a, b := c.leases[lost.Token], c.leases[by.Token]
-		if a != nil && b != nil && a != b {
+		if a != nil && b != nil && a != b && a.excludes(b) {
 			c.erased(lost, by, a, b)
 		}
 	}
@@ -114,5 +114,5 @@ func (c *checker) erased(lost, by *Op, a, b *lease) {
 		c.demonstrated(in.Breaks, by.End, text+"; %s had broken an assumption", append(args, in.Fault)...)
 		return
 	}
-	c.violated("I1", lost.Key, by.End, []*Op{lost, by}, text+"; both held the lock", args...)
+	c.violated(exclusionInvariant(a, b), lost.Key, by.End, []*Op{lost, by}, text+"; both held the lock", args...)
 }

@@ -9,13 +9,13 @@ import (
 // exactly.
 const maxToken = 1 << 53
 
-// checkTokens checks I2 and I13. Owner tokens are unique. The fencing tokens of one key are unique,
-// and each is larger than those of all leases that were granted before its acquisition began. No
-// fault excuses a violation.
+// checkTokens checks I2 and I13. Owner tokens are unique. The fencing tokens of one permit are
+// unique, and each is larger than those of all leases that were granted before its acquisition began.
+// A shared lease has none, and a resumed one gets no new tokens. No fault excuses a violation.
 func (c *checker) checkTokens() {
 	for i := range c.h.Ops {
 		o := &c.h.Ops[i]
-		if o.Kind != OpAcquire || o.Outcome != Done {
+		if o.Kind != OpAcquire || o.Outcome != Done || o.Resumed {
 			continue
 		}
 		if first := c.leases[o.Token].acquire; first != o {
@@ -26,7 +26,9 @@ func (c *checker) checkTokens() {
 			c.violated("I2", o.Key, o.End, []*Op{o}, "%s acquired without a token", actorName(o))
 		}
 		switch {
-		case c.l.Unfenced:
+		case o.Shared && o.Fencing != 0:
+			c.violated("I2", o.Key, o.End, []*Op{o}, "%s acquired a shared lease with fencing token %d", actorName(o), o.Fencing)
+		case c.l.Unfenced, o.Shared:
 		case o.Fencing <= 0:
 			c.violated("I2", o.Key, o.End, []*Op{o}, "%s acquired with fencing token %d", actorName(o), o.Fencing)
 		case o.Fencing >= maxToken:
@@ -36,22 +38,22 @@ func (c *checker) checkTokens() {
 	if c.l.Unfenced {
 		return
 	}
-	for _, k := range c.keys {
+	for _, k := range c.locks {
 		c.checkRise(k)
 	}
 }
 
-// checkRise compares each lease of a key with the largest token that was granted before its
+// checkRise compares each lease of a permit with the largest token that was granted before its
 // acquisition began.
-func (c *checker) checkRise(k *keyHistory) {
-	byCall := slices.Clone(k.leases)
+func (c *checker) checkRise(k *lockHistory) {
+	byCall := slices.Clone(k.fencing)
 	slices.SortStableFunc(byCall, func(a, b *lease) int { return cmp.Compare(a.called, b.called) })
 	byToken := make(map[int64]*Op, len(byCall))
 	var largest *Op
 	next := 0
 	for _, l := range byCall {
-		for ; next < len(k.leases) && k.leases[next].acquire.End < l.called; next++ {
-			if o := k.leases[next].acquire; largest == nil || o.Fencing > largest.Fencing {
+		for ; next < len(k.fencing) && k.fencing[next].acquire.End < l.called; next++ {
+			if o := k.fencing[next].acquire; largest == nil || o.Fencing > largest.Fencing {
 				largest = o
 			}
 		}

@@ -138,10 +138,14 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 		}
 	}
 	heal := func(ctx context.Context) error {
-		_, err := n.Do(ctx, "get", key) // unlike TYPE, every user of locks may run it
-		if err != nil && strings.Contains(err.Error(), "WRONGTYPE") {
-			_, err = n.Do(ctx, "del", key)
+		// The hash may be gone. Then a lock is a string, or a sorted set of readers, and must stay.
+		// Unlike TYPE, every user of locks may run these commands.
+		for _, read := range [][]any{{"get", key}, {"zrange", key, 0, 0}} {
+			if _, err := n.Do(ctx, read...); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
+				return err
+			}
 		}
+		_, err := n.Do(ctx, "del", key)
 		return err
 	}
 	// This fails if a client has acquired the lock meanwhile, so the lock is not overwritten.

@@ -80,9 +80,11 @@ func (k *nodeKeys) add(name, prefix string, counters []string) []string {
 	return counters
 }
 
-// isCompanion reports whether a key is the fencing counter, a tombstone or the queue of a lock.
+// isCompanion reports whether a key is the fencing counter, a tombstone or a set of waiters of a lock.
 func isCompanion(name string) bool {
-	return strings.HasSuffix(name, ":fence") || strings.Contains(name, ":dead:") || strings.HasSuffix(name, ":queue")
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
+	return strings.Contains(name, ":dead:") ||
+		slices.ContainsFunc([]string{":fence", ":queue", ":distlock:readers", ":distlock:writers"}, hasSuffix)
 }
 
 var errNoKey = errors.New("chaos: the node has no suitable key")

@@ -17,6 +17,7 @@ const (
 	OpExtend  OpKind = "extend"  // an explicit extension
 	OpRenew   OpKind = "renew"   // an automatic extension
 	OpRelease OpKind = "release"
+	OpDetach  OpKind = "detach" // Handle.Detach: the handle ends, and its key stays
 	OpSignal  OpKind = "signal" // the lease's Done was closed, at End
 	OpOpen    OpKind = "open"   // opens and reads the fenced resource
 	OpWrite   OpKind = "write"  // writes to the fenced resource
@@ -79,6 +80,15 @@ type Op struct {
 	Attempts int           `json:"attempts,omitempty"` // acquire
 	Value    int64         `json:"value,omitempty"`    // open: the value read; write, add: the value written
 	Period   time.Duration `json:"period,omitempty"`   // once, and the run that belongs to it
+
+	// Permit is Handle.Permit, in an acquisition and in the operations on the permit's resource.
+	// Permits is the argument of WithPermits in an acquisition, or 0 if there was none or it is not
+	// known.
+	Permit  int `json:"permit,omitempty"`
+	Permits int `json:"permits,omitempty"`
+
+	Shared  bool `json:"shared,omitempty"`  // acquire: with WithShared
+	Resumed bool `json:"resumed,omitempty"` // acquire: by Locker.Resume, so Token is not new
 
 	// Bound is the maximum duration of the operation; 0 means none. It is not checked if the client
 	// was paused meanwhile.

@@ -2,9 +2,9 @@ package chaos
 
 // Counts returns the number of events of each kind, under the names of the report: "ops",
 // "acquired", "refused" and the other outcomes of acquisitions; "extended", "renewed", "released",
-// "signals"; "lost" (leases); "opens", "writes", "stale opens refused", "stale writes refused",
-// "adds", "lost updates"; "faults", "faults failed" (could not be injected), and "fault " with the
-// name of each row. It omits zeros.
+// "detached", "signals"; "lost" (leases); "opens", "writes", "stale opens refused", "stale writes
+// refused", "adds", "lost updates"; "faults", "faults failed" (could not be injected), and "fault "
+// with the name of each row. It omits zeros.
 func Counts(h *History) map[string]int {
 	counts := make(map[string]int)
 	lost := make(map[string]bool)
@@ -38,6 +38,7 @@ func Counts(h *History) map[string]int {
 var countNames = map[OpKind]string{
 	OpAcquire: "acquired", OpExtend: "extended", OpRenew: "renewed", OpRelease: "released",
 	OpSignal: "signals", OpOpen: "opens", OpWrite: "writes", OpAdd: "adds", OpOnce: "jobs done", OpRun: "runs",
+	OpDetach: "detached",
 }
 
 // count returns the name under which the operation is counted, or "".

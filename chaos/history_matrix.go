@@ -158,7 +158,7 @@ func (o *Op) meets(in *Injection, row *[numColumns]int) {
 		row[RenewalColumn]++
 	case OpOpen, OpWrite:
 		row[FenceColumn]++
-	case OpAdd, OpSignal, OpOnce, OpRun:
+	case OpAdd, OpDetach, OpSignal, OpOnce, OpRun:
 	}
 }
 

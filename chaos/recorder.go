@@ -14,12 +14,12 @@ type Recorder struct {
 
 	mu           sync.Mutex
 	h            History
-	releasing    map[string]Op    // releases that have not returned, by token
-	sections     []section        // in the order of their starts
-	openSections map[string][]int // ascending indexes into sections, by key
-	firstTTL     time.Duration    // of the first lease; 0 before it
-	granted      chan struct{}    // closed at the next lease; nil if nobody waits for one
-	seed         uint64           // of StartNemesis; 0 without it
+	releasing    map[string]Op // releases that have not returned, by token
+	sections     []section     // in the order of their starts
+	openSections int
+	firstTTL     time.Duration // of the first lease; 0 before it
+	granted      chan struct{} // closed at the next lease; nil if nobody waits for one
+	seed         uint64        // of StartNemesis; 0 without it
 }
 
 // NewRecorder returns a Recorder for a history that starts now.
@@ -31,7 +31,7 @@ func NewRecorder() *Recorder {
 // NewRecorderAt returns a Recorder that uses the caller's clock. now returns the time since the
 // start of the history.
 func NewRecorderAt(now func() time.Duration) *Recorder {
-	return &Recorder{now: now, releasing: make(map[string]Op), openSections: make(map[string][]int)}
+	return &Recorder{now: now, releasing: make(map[string]Op)}
 }
 
 // Now returns the time since the start of the history.

@@ -11,8 +11,9 @@ import (
 //
 //	locker, err := redlock.New(cluster.Dial(), distlock.Config{Trace: recorder.Trace("worker-1")})
 //
-// They record leases, extensions, releases and losses, and each failed attempt as an acquisition.
-// They do not see the work that a lock protects: record that with [Recorder.Section].
+// They record leases, extensions, releases, detachments and losses. A failed attempt and a resumed
+// lease are recorded as acquisitions. The hooks do not see the work that a lock protects: record that
+// with [Recorder.Section].
 //
 // Keys are recorded without Config.KeyPrefix, so all Lockers of one Recorder must have the same prefix
 // and the same nodes.
@@ -32,15 +33,23 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 		Lost:     record(OpSignal),
 		Released: record(OpRelease),
 		Ended: func(e distlock.Event) {
-			if e.Err != nil {
-				return
-			}
-			// A release begins. The next holder may be recorded before it returns.
 			e.Elapsed = 0
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.releasing[e.Token] = r.opOf(client, OpRelease, e)
+			switch {
+			case e.Op == "detach":
+				record(OpDetach)(e)
+			case e.Err == nil:
+				r.beginRelease(client, e)
+			}
 		},
+	}
+}
+
+// beginRelease records the start of a release. The next holder may be recorded before it returns.
+func (r *Recorder) beginRelease(client string, e distlock.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, begun := r.releasing[e.Token]; !begun { // by another handle of a resumed lease
+		r.releasing[e.Token] = r.opOf(client, OpRelease, e)
 	}
 }
 
@@ -50,6 +59,7 @@ func (r *Recorder) opOf(client string, kind OpKind, e distlock.Event) Op {
 	o := Op{
 		Client: client, Kind: kind, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL,
 		Start: max(now-e.Elapsed, 0), End: now, Outcome: OutcomeOf(e.Err), Attempts: e.Attempt,
+		Permit: e.Permit, Shared: e.Shared, Resumed: e.Op == "resume",
 	}
 	if !e.ValidUntil.IsZero() {
 		o.Until = now + time.Until(e.ValidUntil)

@@ -113,6 +113,7 @@ var invariantMeanings = map[string]string{
 	"I12": "outcomes and errors are correct",
 	"I13": "all keys expire, and tokens are exact",
 	"I14": "a job succeeds at most once a period, and is skipped only if it has succeeded",
+	"I15": "no two holders of a permit, and no reader beside a writer",
 }
 
 // newPage returns the data for the template, without the parts that WriteHTML adds.

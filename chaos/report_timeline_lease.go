@@ -1,7 +1,9 @@
 package chaos
 
 import (
+	"fmt"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -14,6 +16,7 @@ const (
 	leaseLost      // an extension returned ErrLost
 	leaseSignalled // Done was closed
 	leaseHeld      // still held at the end of the history
+	leaseDetached  // the holder called Detach
 )
 
 // A drawnLease is the interval in which a client considered itself the holder of a key. It ends at
@@ -28,7 +31,7 @@ type drawnLease struct {
 	op          int // index of the acquisition in History.Ops
 }
 
-// A leaseID identifies a lease.
+// A leaseID identifies the handles that one client has for a lease.
 type leaseID struct {
 	key, token, client string
 	fencing            int64
@@ -36,28 +39,49 @@ type leaseID struct {
 
 func leaseIDOf(o *Op) leaseID {
 	if o.Token != "" {
-		return leaseID{key: o.Key, token: o.Token}
+		return leaseID{key: o.Key, token: o.Token, client: o.Client}
 	}
 	return leaseID{key: o.Key, client: o.Client, fencing: o.Fencing}
 }
 
+// laneOf returns the lane of the lease that an acquisition got. Readers and further permits have lanes
+// of their own, because they overlap other leases of the key.
+func laneOf(o *Op) string {
+	switch {
+	case o.Shared:
+		return o.Key + " (shared)"
+	case o.Permit > 0:
+		return fmt.Sprintf("%s (permit %d)", o.Key, o.Permit)
+	default:
+		return o.Key
+	}
+}
+
 // leasesOf returns the leases of h in the order of their acquisitions. It is for display only;
-// package check has exact rules.
+// Check has exact rules.
 func leasesOf(h *History) []drawnLease {
 	var all []drawnLease
-	byID := make(map[leaseID]int)
+	byID := make(map[leaseID][]int) // several, if a client resumed a lease that it had before
 	for i := range h.Ops {
 		o := &h.Ops[i]
 		if o.Kind == OpAcquire && o.Outcome == Done {
-			byID[leaseIDOf(o)] = len(all)
+			byID[leaseIDOf(o)] = append(byID[leaseIDOf(o)], len(all))
 			all = append(all, drawnLease{
-				key: o.Key, client: o.Client, from: o.End, until: o.Until, fencing: o.Fencing, how: leaseExpired, op: i,
+				key: laneOf(o), client: o.Client, from: o.End, until: o.Until, fencing: o.Fencing, how: leaseExpired, op: i,
 			})
 		}
 	}
+	find := func(op int) (int, bool) { // the last handle recorded before the operation, or the first
+		handles := byID[leaseIDOf(&h.Ops[op])]
+		if len(handles) == 0 {
+			return 0, false
+		}
+		before := sort.Search(len(handles), func(i int) bool { return all[handles[i]].op > op })
+		return handles[max(before-1, 0)], true
+	}
 	for i := range h.Ops { // extensions first: operations are recorded in the order of their ends
 		o := &h.Ops[i]
-		l, ok := byID[leaseIDOf(o)]
+		l, ok := find(i)
 		if ok && (o.Kind == OpExtend || o.Kind == OpRenew) && o.Outcome == Done {
 			all[l].until = max(all[l].until, o.Until)
 			all[l].extended++
@@ -67,7 +91,7 @@ func leasesOf(h *History) []drawnLease {
 		all[i].to = max(all[i].from, all[i].until)
 	}
 	for i := range h.Ops {
-		if l, ok := byID[leaseIDOf(&h.Ops[i])]; ok {
+		if l, ok := find(i); ok {
 			all[l].endAt(&h.Ops[i])
 		}
 	}
@@ -84,6 +108,8 @@ func (l *drawnLease) endAt(o *Op) {
 	switch {
 	case o.Kind == OpRelease && o.Start <= l.to:
 		l.to, l.how = o.Start, leaseReleased
+	case o.Kind == OpDetach && o.End <= l.to:
+		l.to, l.how = o.End, leaseDetached
 	case o.Kind == OpSignal && o.End < l.to:
 		l.to, l.how = o.End, leaseSignalled
 	case (o.Kind == OpExtend || o.Kind == OpRenew) && o.Outcome == Lost && o.End < l.to:
@@ -104,6 +130,10 @@ func lanesOf(r *Report) lanes {
 		clients.add(h.Ops[i].Client)
 		keys.add(h.Ops[i].Key)
 		weight[h.Ops[i].Key]++
+		if lane := laneOf(&h.Ops[i]); lane != h.Ops[i].Key {
+			keys.add(lane)
+			weight[lane]++
+		}
 	}
 	for i := range h.Injections {
 		in := &h.Injections[i]

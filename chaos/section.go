@@ -1,7 +1,8 @@
 package chaos
 
 import (
-	"slices"
+	"math"
+	"sync"
 	"time"
 )
 
@@ -10,9 +11,11 @@ type section struct {
 	client, key string
 	start, end  time.Duration // end is forever while the section is open
 
-	// within is the index of the oldest section of the key that was open when this one began, or -1.
-	// The order of the calls decides, because a virtual or coarse clock may not move between them.
-	within int
+	// next is the index of the first section that began after this one had ended. The order of the
+	// calls decides about overlaps, because a virtual or coarse clock may not move between them.
+	next int
+
+	leases []*lease // those that it may have run under; set by Verify
 }
 
 // Section records that client works on what key protects, until end is called. [Verify] fails if two
@@ -22,31 +25,29 @@ type section struct {
 //
 // Use the client name of [Recorder.Trace] and the key of the lock, without Config.KeyPrefix, so that
 // Verify can relate the section to its lease. Further calls of end do nothing.
+//
+// With permits or shared leases, sections may overlap if each can be given a lease of its own, and
+// these leases admit each other: no two have the same permit, and none is shared if one has permit 0,
+// which is the plain lock. A section can be given any lease that its client had acquired and not
+// released when the section began, unless the lease had ended more than a second before. If several
+// goroutines have one client name, Verify assumes the assignment that excuses them.
 func (r *Recorder) Section(client, key string) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	index, within := len(r.sections), -1
-	if open := r.openSections[key]; len(open) > 0 {
-		within = open[0]
-	}
-	r.sections = append(r.sections, section{client: client, key: key, start: r.now(), end: forever, within: within})
-	r.openSections[key] = append(r.openSections[key], index)
-	return func() {
+	index := len(r.sections)
+	r.sections = append(r.sections, section{client: client, key: key, start: r.now(), end: forever, next: math.MaxInt})
+	r.openSections++
+	return sync.OnceFunc(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if i, open := slices.BinarySearch(r.openSections[key], index); open {
-			r.sections[index].end = r.now()
-			r.openSections[key] = slices.Delete(r.openSections[key], i, i+1)
-		}
-		if len(r.openSections[key]) == 0 {
-			delete(r.openSections, key)
-		}
-	}
+		r.sections[index].end, r.sections[index].next = r.now(), len(r.sections)
+		r.openSections--
+	})
 }
 
 // inSection reports whether any section is open.
 func (r *Recorder) inSection() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.openSections) > 0
+	return r.openSections > 0
 }

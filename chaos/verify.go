@@ -12,7 +12,8 @@ import (
 
 // Verify fails the test if
 //
-//   - two sections of a key overlap, for whatever reason: see [Recorder.Section]
+//   - two sections of a key overlap, for whatever reason, unless they have different permits or shared
+//     leases: see [Recorder.Section]
 //   - a section goes on for more than a second after its lease, or runs although its client's attempt
 //     to acquire the key has failed
 //   - [Check] finds a violation, with a Slack of one second
@@ -28,8 +29,9 @@ import (
 func Verify(t testing.TB, r *Recorder) {
 	t.Helper()
 	v := newVerifier(r)
-	failures := slices.Concat(v.overlappingSections(), v.unprotectedSections(), v.violations(), v.missingLeases(),
-		v.missingSections())
+	overlaps := v.findOverlaps()
+	failures := slices.Concat(describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps), v.violations(),
+		v.missingLeases(), v.missingSections())
 	if len(failures) > 0 {
 		t.Errorf("%s", v.message(failures))
 		return
@@ -39,7 +41,8 @@ func Verify(t testing.TB, r *Recorder) {
 
 // VerifyReleased fails the test if Release or Complete was not called for a lease, so that its key
 // was left on the nodes until it expired. Some nodes may have the key even after a loss. A release that
-// failed counts as a release. Call it when the program has stopped.
+// failed counts as a release, and so does Detach, unless a recorded client resumed the lease.
+// Call it when the program has stopped.
 func VerifyReleased(t testing.TB, r *Recorder) {
 	t.Helper()
 	v := newVerifier(r)
@@ -64,12 +67,18 @@ type verifier struct {
 	firstTTL time.Duration
 	attempts map[clientKey][]*Op // acquisitions with any outcome, sorted by End
 	grants   map[clientKey][]*Op // the successful ones
+
+	// lasting has, for each of grants, the lease that ends last of those granted so far. A client may
+	// hold several permits or shared leases at once.
+	lasting map[clientKey][]*lease
 }
 
 type clientKey struct{ client, key string }
 
 func newVerifier(r *Recorder) *verifier {
-	v := &verifier{attempts: make(map[clientKey][]*Op), grants: make(map[clientKey][]*Op)}
+	v := &verifier{
+		attempts: make(map[clientKey][]*Op), grants: make(map[clientKey][]*Op), lasting: make(map[clientKey][]*lease),
+	}
 	r.mu.Lock()
 	h := r.historyLocked()
 	v.sections, v.seed, v.firstTTL = slices.Clone(r.sections), r.seed, r.firstTTL
@@ -86,32 +95,39 @@ func newVerifier(r *Recorder) *verifier {
 		v.attempts[id] = append(v.attempts[id], o)
 		if o.Outcome == Done {
 			v.grants[id] = append(v.grants[id], o)
-			limits.Unfenced = limits.Unfenced || o.Fencing == 0 // Config.NoFencing
+			limits.Unfenced = limits.Unfenced || o.Fencing == 0 && o.raisesFencing() // Config.NoFencing
 		}
 	}
 	v.checker = newChecker(h, limits)
+	for id, grants := range v.grants {
+		var last *lease
+		for _, o := range grants {
+			if l := v.leases[o.Token]; last == nil || l.end() >= last.end() {
+				last = l
+			}
+			v.lasting[id] = append(v.lasting[id], last)
+		}
+	}
+	v.assignLeases()
 	return v
 }
 
-func (v *verifier) overlappingSections() []string {
-	overlapping := slices.DeleteFunc(slices.Clone(v.sections), func(s section) bool { return s.within < 0 })
-	return describeFirst(overlapping, func(second section) string {
-		first := v.sections[second.within]
-		return fmt.Sprintf("sections of %q overlap at %v:", first.key, roundTime(second.start)) +
-			v.describeSection(first) + v.describeSection(second) + v.describeFaults(v.lastConfirmed(first), second.start)
-	})
+func (v *verifier) describeOverlap(o overlap) string {
+	first, second := v.sections[o.first], v.sections[o.second]
+	return fmt.Sprintf("sections of %q overlap at %v:", first.key, roundTime(second.start)) +
+		v.describeSection(first) + v.describeSection(second) + v.describeFaults(v.lastConfirmed(first), second.start)
 }
 
 // unprotectedSections describes the sections that ran without their lock, although no other section
 // happened to overlap them.
-func (v *verifier) unprotectedSections() []string {
+func (v *verifier) unprotectedSections(overlaps []overlap) []string {
 	overlapped := make(map[int]bool)
-	for _, s := range v.sections {
-		overlapped[s.within] = true
+	for _, o := range overlaps {
+		overlapped[o.first], overlapped[o.second] = true, true
 	}
 	var found []section
 	for i, s := range v.sections {
-		if s.within < 0 && !overlapped[i] && v.isUnprotected(s) {
+		if !overlapped[i] && v.isUnprotected(s) {
 			found = append(found, s)
 		}
 	}
@@ -126,7 +142,7 @@ func (v *verifier) unprotectedSections() []string {
 // has not asked for its key, they prove nothing: the lock may have another name.
 func (v *verifier) isUnprotected(s section) bool {
 	l, end := v.lastLease(s, s.start), min(s.end, v.h.Elapsed)
-	if v.failedAttempt(s) != nil && (l == nil || len(l.releases) > 0 && l.releases[0].Start < s.start) {
+	if v.failedAttempt(s) != nil && len(s.leases) == 0 && (l == nil || l.releasedBefore(s.start)) {
 		return true
 	}
 	if grants := v.grants[clientKey{s.client, s.key}]; l == nil && len(grants) > 0 {
@@ -145,28 +161,28 @@ func (v *verifier) isUnprotected(s section) bool {
 // hasLeases reports whether the client of s ever acquired its key.
 func (v *verifier) hasLeases(s section) bool { return len(v.grants[clientKey{s.client, s.key}]) > 0 }
 
-// lastLease returns the last lease that the client of s had got on the key by the given time, or nil.
+// lastLease returns the lease that ends last of those that the client of s had got on the key by the
+// given time, or nil.
 func (v *verifier) lastLease(s section, by time.Duration) *lease {
-	if o := lastEnded(v.grants[clientKey{s.client, s.key}], by); o != nil {
-		return v.leases[o.Token]
+	id := clientKey{s.client, s.key}
+	if n := countEnded(v.grants[id], by); n > 0 {
+		return v.lasting[id][n-1]
 	}
 	return nil
 }
 
 // failedAttempt returns the last acquisition of the client of s before the section, if it failed.
 func (v *verifier) failedAttempt(s section) *Op {
-	if o := lastEnded(v.attempts[clientKey{s.client, s.key}], s.start); o != nil && o.Outcome != Done {
-		return o
+	attempts := v.attempts[clientKey{s.client, s.key}]
+	if n := countEnded(attempts, s.start); n > 0 && attempts[n-1].Outcome != Done {
+		return attempts[n-1]
 	}
 	return nil
 }
 
-// lastEnded returns the last of ops, which are sorted by End, that had ended by the given time.
-func lastEnded(ops []*Op, by time.Duration) *Op {
-	if n := sort.Search(len(ops), func(i int) bool { return ops[i].End > by }); n > 0 {
-		return ops[n-1]
-	}
-	return nil
+// countEnded returns how many of ops, which are sorted by End, had ended by the given time.
+func countEnded(ops []*Op, by time.Duration) int {
+	return sort.Search(len(ops), func(i int) bool { return ops[i].End > by })
 }
 
 func (v *verifier) violations() []string {
@@ -227,7 +243,7 @@ func (v *verifier) unreleased() []*lease {
 	var found []*lease
 	for _, k := range v.keys {
 		for _, l := range k.leases {
-			if len(l.releases) == 0 {
+			if len(l.releases) == 0 && !l.detached() {
 				found = append(found, l)
 			}
 		}

@@ -65,7 +65,7 @@ func (v *verifier) describeSection(s section) string {
 	l, failed := v.lastLease(s, s.start), v.failedAttempt(s)
 	switch {
 	case l != nil && l.end() >= min(s.end, v.h.Elapsed):
-		return text + ", under a lease"
+		return text + ", under " + describeLeases(s.leases)
 	case failed != nil && (l == nil || l.end() <= s.start):
 		return fmt.Sprintf("%s, although its attempt had failed at %v: %s",
 			text, roundTime(failed.End), truncate(printable(failed.Err), textWidth))
@@ -73,11 +73,30 @@ func (v *verifier) describeSection(s section) string {
 		return text + "; no lease is recorded for this client and key at the start"
 	case len(l.releases) > 0 && l.releases[0].Start <= l.end() && l.releases[0].Outcome != Lost:
 		return fmt.Sprintf("%s, but released its lease at %v", text, roundTime(l.end()))
+	case l.detached():
+		return fmt.Sprintf("%s, but detached its lease at %v", text, roundTime(l.end()))
 	case len(l.extensions) == 0:
 		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it", text, roundTime(l.end()))
 	default:
 		return fmt.Sprintf("%s, but lost its lease at %v: stop when the context ends", text, roundTime(l.end()))
 	}
+}
+
+// describeLeases names the kinds of the leases that a section may have run under.
+func describeLeases(leases []*lease) string {
+	var kinds []string
+	for _, l := range leases {
+		kind := "a lease"
+		if l.acquire.Shared {
+			kind = "a shared lease"
+		} else if l.acquire.Permit > 0 {
+			kind = fmt.Sprintf("permit %d", l.acquire.Permit)
+		}
+		if !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	return truncate(cmp.Or(strings.Join(kinds, " or "), "a lease"), textWidth/2)
 }
 
 // lastConfirmed returns the time from which on a fault may have cost a section its lock.

@@ -37,7 +37,7 @@
   const ctx = canvas.getContext('2d');
   const axisHeight = 24, marksHeight = 22, minSpan = 20;
   const font = '12px system-ui, -apple-system, "Segoe UI", Roboto, "Liberation Sans", sans-serif';
-  const leaseEnds = ['released', 'expired', 'lost: an extension failed', 'lost: Done was closed', 'still held at the end'];
+  const leaseEnds = ['released', 'expired', 'lost: an extension failed', 'lost: Done was closed', 'still held at the end', 'detached'];
 
   // ---- Items ---------------------------------------------------------------------
 
@@ -255,7 +255,7 @@
   function paintLease(it, x, y, w, h) {
     const v = it.v;
     fill(colourOf(v[1]), x, y, w, h);
-    if (w > 6 && v[4] !== 0) fill(v[4] === 1 || v[4] === 4 ? colours.soft : colours.bad, x + w - 3, y, 3, h); // not released
+    if (w > 6 && v[4] !== 0) fill(it.important ? colours.bad : colours.soft, x + w - 3, y, 3, h); // not released
     if (w < 30) return;
     const token = String(v[6] || '');
     write((data.clients[v[1]] || '') + optional(' #', token.length > 7 ? '…' + token.slice(-6) : token), colours.on, x, y, w, h);
