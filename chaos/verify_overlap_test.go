@@ -118,3 +118,61 @@ func TestVerifyFindsSectionsThatLeasesDoNotAdmit(t *testing.T) {
 		})
 	}
 }
+
+// move detaches the lease of h, and lets a client resume it a second later.
+func (s *stage) move(h *distlock.Handle, to string) *distlock.Handle {
+	info, err := h.Detach()
+	require.NoError(s.t, err)
+	time.Sleep(time.Second)
+	return s.resume(to, info)
+}
+
+func (s *stage) resume(client string, info distlock.Info) *distlock.Handle {
+	h, err := s.locker(client).Resume(s.t.Context(), info, distlock.WithAutoExtend())
+	require.NoError(s.t, err)
+	return h
+}
+
+func TestVerifyPassesLeasesThatMove(t *testing.T) {
+	for name, program := range map[string]func(s *stage) *distlock.Handle{
+		"to another client": func(s *stage) *distlock.Handle { return s.move(s.try("a"), "b") },
+		"there and back":    func(s *stage) *distlock.Handle { return s.move(s.move(s.try("b"), "a"), "b") },
+		"while the first handle expires": func(s *stage) *distlock.Handle {
+			return s.resume("b", s.try("b").Info())
+		},
+		"from a process without hooks to two clients": func(s *stage) *distlock.Handle {
+			l, err := s.server.Locker(distlock.Config{})
+			require.NoError(s.t, err)
+			h, err := l.Acquire(s.t.Context(), "k")
+			require.NoError(s.t, err)
+			info := distlock.Info{Key: "k", Token: h.Token()}
+			other, mine := s.resume("a", info), s.resume("b", info)
+			_, err = other.Detach()
+			require.NoError(s.t, err)
+			return mine
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onStage(t, func(t *testing.T, s *stage) {
+				h := program(s)
+				s.work("b", time.Minute)
+				require.NoError(t, h.Release(t.Context()))
+				_, err := s.locker("c").Resume(t.Context(), h.Info())
+				require.ErrorIs(t, err, distlock.ErrLost)
+				s.do("c", ms)
+				chaos.Verify(t, s.Recorder)
+				chaos.VerifyReleased(t, s.Recorder)
+			})
+		})
+	}
+}
+
+func TestADetachedLeaseNeedsNoReleaseAndProtectsNoWork(t *testing.T) {
+	onStage(t, func(t *testing.T, s *stage) {
+		_, err := s.try("a").Detach()
+		require.NoError(t, err)
+		s.work("a", 5*time.Second)
+		chaos.VerifyReleased(t, s.Recorder)
+		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "but detached its lease at 0s")
+	})
+}
