@@ -24,6 +24,7 @@ type acquisition struct {
 	last       *Result       // of the last attempt; nil before it
 
 	waiter
+	search
 }
 
 // acquire is the common part of all such calls.
@@ -36,6 +37,9 @@ func (l *Locker) acquire(ctx context.Context, key string, o acquireOptions) (*Ha
 		return nil, err
 	}
 	a := &acquisition{acquireOptions: o, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key, called: called}
+	if err := a.checkPermits(); err != nil {
+		return nil, err
+	}
 	h, err := a.run()
 	if err != nil && (!a.once || !errors.Is(err, ErrCompleted)) {
 		l.traceGaveUp(ctx, key, a.ttl, called, err)

@@ -14,6 +14,7 @@ import (
 // An attempt is one request to all nodes for the lock, with a token of its own.
 type attempt struct {
 	request   Request
+	permit    int
 	start     clock.Instant // before the first node is asked
 	startWall time.Time     // start, for display
 	jitter    uint64        // random bits of the token
@@ -23,13 +24,16 @@ type attempt struct {
 
 // attempt asks the nodes for the lock. It returns nil if they did not grant it in time.
 func (a *acquisition) attempt() *Handle {
-	a.begin(0)
+	a.attempts++
+	a.prepare(0, 0)
+	if a.permits > 1 {
+		return a.finish(a.findPermit())
+	}
 	return a.finish(a.l.store.Acquire(a.ctx, a.current.request))
 }
 
-// begin prepares the request of the next attempt.
-func (a *acquisition) begin(handOvers int) {
-	a.attempts++
+// prepare makes the next request, with a new token.
+func (a *acquisition) prepare(permit, handOvers int) {
 	token := uuid.New()
 	a.current = attempt{
 		request: Request{
@@ -42,9 +46,13 @@ func (a *acquisition) begin(handOvers int) {
 			Retried:      true,
 		},
 		jitter:    binary.BigEndian.Uint64(token[8:]) << 2, // its first two bits are fixed
+		permit:    permit,
 		handOvers: handOvers,
 	}
 	r := &a.current.request
+	if permit > 0 {
+		r.Key, r.PermitOf = a.l.store.(Semaphore).PermitKey(a.redisKey, permit), a.redisKey
+	}
 	ctx := a.ctx
 	if handOvers > 0 { // a call of Release sends it
 		ctx = context.WithoutCancel(ctx)
@@ -60,7 +68,8 @@ func (a *acquisition) begin(handOvers int) {
 
 // finish returns a handle if the nodes granted the lock in time, and nil otherwise. A grant
 // that comes too late is released.
-func (a *acquisition) finish(res Result) *Handle {
+func (a *acquisition) finish(res Result) (h *Handle) {
+	defer func() { a.passClaim(h) }()
 	now := clock.Now()
 	start := a.current.start
 	until := start.Add(a.l.cfg.validity(a.ttl))
@@ -80,7 +89,8 @@ func (a *acquisition) finish(res Result) *Handle {
 	}
 	if a.l.trace.Attempt != nil {
 		a.l.trace.Attempt(Event{
-			Context: a.ctx, Key: a.key, Token: a.current.request.Token, Attempt: a.attempts, Elapsed: now.Sub(start), TTL: a.ttl, Err: err,
+			Context: a.ctx, Key: a.key, Token: a.current.request.Token, Permit: a.current.permit, Shared: a.shared,
+			Attempt: a.attempts, Elapsed: now.Sub(start), TTL: a.ttl, Err: err,
 		})
 	}
 	if err != nil {
@@ -131,6 +141,9 @@ func (a *acquisition) newHandle(fencingToken int64, until, now clock.Instant) *H
 		l:          a.l,
 		key:        a.key,
 		redisKey:   a.redisKey,
+		leaseKey:   a.current.request.Key,
+		mode:       a.mode,
+		permit:     a.current.permit,
 		token:      a.current.request.Token,
 		fencing:    fencingToken,
 		ttl:        a.ttl,

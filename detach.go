@@ -3,6 +3,8 @@ package distlock
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -13,8 +15,12 @@ import (
 // lease with [Locker.Resume]. Nothing extends the lease until then. Detach sends no request, and a later
 // Release returns nil and sends none.
 //
-// It fails with [ErrLost] or [ErrReleased] if the lease has ended.
+// It fails with [ErrLost] or [ErrReleased] if the lease has ended. For a shared lease, and for one of
+// several permits, it fails with [errors.ErrUnsupported] and the lease goes on.
 func (h *Handle) Detach() (Info, error) {
+	if h.mode.admitsSeveral() {
+		return Info{}, fmt.Errorf("distlock: detach %q: %w: only a plain lock can move", shortKey(h.key), errors.ErrUnsupported)
+	}
 	_ = h.Err() // ends the lease if its time is over
 	h.mu.Lock()
 	if err := h.err; err != nil {

@@ -41,7 +41,7 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration, automatic bool) 
 	}
 	start, startWall := clock.Read()
 	req := Request{
-		Key:          h.redisKey,
+		Key:          h.leaseKey,
 		Token:        h.token,
 		TTL:          ttl,
 		NodeTimeout:  h.l.cfg.nodeTimeoutFor(max(ttl, h.ttl)),

@@ -14,6 +14,9 @@ type Handle struct {
 	l          *Locker
 	key        string
 	redisKey   string // key with Config.KeyPrefix
+	leaseKey   string // where the nodes store the lease: redisKey, or the key of its permit
+	mode       mode
+	permit     int
 	token      string
 	fencing    int64
 	ttl        time.Duration

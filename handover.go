@@ -15,17 +15,25 @@ func (c *Config) handsOver() bool { return c.MinReplicas == 0 && !c.NoPipelining
 // is released, so that other processes can get it.
 const maxHandOvers = 8
 
-// offer returns the caller that is to get the lock from a Release, or nil if none can
-// take it. handOvers is the number of consecutive hand-overs, including this one.
-func (qs *queues) offer(key string, handOvers int) *acquisition {
+// offer returns the caller that is to get the lock from the Release of h, or nil if none can take it.
+// If callers of several modes wait, the nodes decide among them.
+func (qs *queues) offer(h *Handle) *acquisition {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	q := qs.byKey[key]
+	q, handOvers := qs.byKey[h.redisKey], h.handOvers+1
 	if q == nil || q.head.state != waiting || q.head.ctx.Err() != nil || handOvers > maxHandOvers {
 		return nil
 	}
+	if q.sibling != nil || h.permit >= q.head.permits {
+		return nil
+	}
+	due := q.nextAttempt
 	q.beginAttempt(receiving, clock.Now())
-	q.head.begin(handOvers)
+	if q.head.admitsSeveral() {
+		q.nextAttempt = due // for the other permits
+	}
+	q.head.attempts++
+	q.head.prepare(h.permit, handOvers)
 	return q.head
 }
 

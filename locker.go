@@ -17,6 +17,7 @@ type Locker struct {
 	trace  Trace // cfg.Trace or empty
 	polls  bool  // waiters get no notifications
 	queues queues
+	claims claims
 	closed chan struct{}
 	once   sync.Once // closes closed
 

@@ -250,4 +250,15 @@ func (s *fakeStore) Inspect(ctx context.Context, req distlock.Request) distlock.
 	return s.store.Inspect(ctx, req)
 }
 
+func (s *fakeStore) PermitKey(key string, permit int) string {
+	return s.store.(distlock.Semaphore).PermitKey(key, permit)
+}
+
+func (s *fakeStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+	if res, ok := s.begin(ctx, "survey", req); !ok {
+		return res
+	}
+	return s.store.(distlock.Semaphore).FreePermits(ctx, req)
+}
+
 func (s *fakeStore) Close() error { return nil }

@@ -51,6 +51,7 @@ func (s optionSet) first() string {
 
 // acquireOptions are the settings of one call: the Config's, changed by the method and its options.
 type acquireOptions struct {
+	mode
 	given            optionSet
 	ttl, nodeTimeout time.Duration
 	ownTTL           bool          // set by WithTTL
@@ -66,7 +67,7 @@ type acquireOptions struct {
 // options returns the settings of a call of method, which takes the given options besides those that
 // all methods take.
 func (l *Locker) options(method string, takes optionSet, retries int, opts []Option) (acquireOptions, error) {
-	defaults := acquireOptions{ttl: l.cfg.TTL, nodeTimeout: l.cfg.NodeTimeout, retries: retries}
+	defaults := acquireOptions{mode: mode{permits: 1}, ttl: l.cfg.TTL, nodeTimeout: l.cfg.NodeTimeout, retries: retries}
 	if len(opts) == 0 {
 		return defaults, nil
 	}
@@ -87,6 +88,8 @@ func (l *Locker) options(method string, takes optionSet, retries int, opts []Opt
 		return o, invalid("%s does not take %s: leave the option out", method, useless.first())
 	case o.renew && o.maxHold <= 0:
 		return o, invalid("WithMaxHold is %v: it must be positive; use WithAutoExtend to extend without limit", o.maxHold)
+	case o.permits < 1 || o.permits > maxPermits:
+		return o, invalid("WithPermits is %d: it must be from 1 to %d", o.permits, maxPermits)
 	case o.maxWait < 0:
 		return o, invalid("WithWait is %v: it must not be negative; 0 makes one attempt", o.maxWait)
 	case o.given&withWait != 0:

@@ -24,10 +24,13 @@ type queue struct {
 	head      *acquisition
 	followers []*acquisition
 
-	// sibling is the next older queue of the same key. With Config.NoPipelining each caller has
-	// its own, because a hook of the client may turn one key into different ones for different
-	// callers.
+	// sibling is the next older queue of the same key. Each mode has its own. So has each caller with
+	// Config.NoPipelining, because a hook of the client may turn one key into different ones for
+	// different callers.
 	sibling *queue
+
+	// open means that the lock admits several holders and has refused none: see invite.go.
+	open bool
 
 	// nextAttempt is when the head tries again. During an attempt it is never, unless a wake-up
 	// or a new caller has set it.
@@ -47,9 +50,9 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	now := clock.Now()
 	start := qs.streaks.pauseEnd(a.redisKey, now)
 	a.signal = make(chan struct{}, 1)
-	q := qs.byKey[a.redisKey]
-	if q == nil || a.l.cfg.NoPipelining {
-		q = &queue{head: a, nextAttempt: start, sibling: q}
+	q := qs.find(a)
+	if q == nil {
+		q = &queue{head: a, nextAttempt: start, sibling: qs.byKey[a.redisKey], open: a.admitsSeveral() && start == now}
 		if qs.byKey == nil {
 			qs.byKey = make(map[string]*queue)
 		}
@@ -57,11 +60,24 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	} else {
 		start = max(start, now.Add(a.l.cfg.backoff(1)))
 		q.followers = append(q.followers, a)
+		q.admit(a)
 		q.attemptBy(start) // the head may be far into its backoff
 		q.preferLongerTimeout()
 	}
 	a.queue, a.budget = q, q.spent.newBudget(start)
 	return a.nextLocked(now)
+}
+
+// find returns the queue that a can join, or nil.
+func (qs *queues) find(a *acquisition) *queue {
+	if a.l.cfg.NoPipelining {
+		return nil
+	}
+	q := qs.byKey[a.redisKey]
+	for q != nil && q.head.mode != a.mode {
+		q = q.sibling
+	}
+	return q
 }
 
 // leave removes a from its queue. If a was the head, the next caller takes over, with the
@@ -82,8 +98,11 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 	case len(q.followers) == 0:
 		qs.remove(a.redisKey, q)
 		unsubscribe = q.unsubscribe
+		if unsubscribe != nil && !a.l.cfg.NoPipelining {
+			qs.wakeLocked(a.redisKey) // the subscription may have replaced that of another mode
+		}
 	default:
-		if acquired {
+		if acquired && a.state != invited {
 			q.waitBehind(a, now)
 		}
 		q.promoteNext()
@@ -111,12 +130,15 @@ func (qs *queues) endLastAttempt(a *acquisition, now clock.Instant) {
 // recordFailure applies the result of a failed attempt of the head a to all callers of its queue.
 func (qs *queues) recordFailure(a *acquisition, now clock.Instant) {
 	q := a.queue
-	q.last = a.last
+	q.last, q.open = a.last, false
 	if a.last.isHeld() {
 		qs.streaks.refuse(a.redisKey, a.current.start)
 	}
 	q.spent.end(now)
 	for _, f := range q.followers {
+		if f.state == invited {
+			continue // it gets a result of its own
+		}
 		f.rejections.note(a.last.Verdict)
 		if f.isSettled(a.last) {
 			f.state, f.last = done, a.last
@@ -142,6 +164,10 @@ func (q *queue) shareResult(a *acquisition) {
 // waitBehind tells the queue that its head, owner, has got the lock. The others try again after
 // a backoff, or when the lease ends if that is sooner.
 func (q *queue) waitBehind(owner *acquisition, now clock.Instant) {
+	if owner.admitsSeveral() {
+		q.inviteBehind(owner, now)
+		return
+	}
 	q.nextAttempt = now.Add(min(owner.l.cfg.backoff(1), owner.ttl+time.Millisecond))
 	if q.last == nil || !q.last.isHeld() || q.last.isCompleted() {
 		q.last = &Result{Verdict: Denied} // followers that give up learn that the lock is held
@@ -149,8 +175,8 @@ func (q *queue) waitBehind(owner *acquisition, now clock.Instant) {
 	q.spent.end(now)
 }
 
-// promoteNext makes the first follower that still waits the head. If all are about to leave, the
-// first of them is the head until it has.
+// promoteNext makes the first follower that still waits the head. If all are invited or about to
+// leave, the first of them is the head.
 func (q *queue) promoteNext() {
 	next := max(0, slices.IndexFunc(q.followers, func(f *acquisition) bool { return f.state == waiting }))
 	q.head = q.followers[next]

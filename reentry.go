@@ -3,6 +3,7 @@ package distlock
 import (
 	"context"
 	"errors"
+	"slices"
 )
 
 // WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
@@ -23,7 +24,9 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		return nil
 	}
 	for h := range l.ownLeases(ctx, key) {
-		return h
+		if h.permit < o.permits {
+			return h
+		}
 	}
 	return nil
 }
@@ -63,12 +66,13 @@ func (a *acquisition) isRefusedByCaller() bool {
 // isBlockedByOwnLeases reports whether the leases that the call's context comes from keep it from the
 // lock. With endingCtx, only those count that the context surely ends with.
 func (a *acquisition) isBlockedByOwnLeases(endingCtx bool) bool {
-	for _, endsCtx := range a.l.ownLeases(a.ctx, a.key) {
-		if endsCtx || !endingCtx {
-			return true
+	var permits []int
+	for h, endsCtx := range a.l.ownLeases(a.ctx, a.key) {
+		if (endsCtx || !endingCtx) && h.permit < a.permits && !slices.Contains(permits, h.permit) {
+			permits = append(permits, h.permit)
 		}
 	}
-	return false
+	return len(permits) == a.permits
 }
 
 // isOwnValue reports whether the key has value because of a lease that the call's context comes from.

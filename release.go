@@ -103,13 +103,16 @@ func (h *Handle) sendRelease(ctx context.Context, op string, lost, repeated bool
 		h.changed.Broadcast()
 	}()
 	req := Request{
-		Key:         h.redisKey,
+		Key:         h.leaseKey,
 		Token:       h.token,
 		TTL:         h.maxTTLSent, // the tombstone must outlast any request in flight
 		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
 		Repeated:    repeated,
 		Wake:        !h.l.cfg.NoWakeups,
 		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
+	}
+	if h.permit > 0 {
+		req.PermitOf = h.redisKey
 	}
 	if ctx.Done() != nil {
 		ctx = context.WithoutCancel(ctx)
@@ -137,7 +140,7 @@ func (h *Handle) askRelease(ctx context.Context, req Request, lost bool) Result 
 		return res
 	}
 	if !lost && !req.Repeated && h.l.cfg.handsOver() {
-		if next := h.l.queues.offer(h.redisKey, h.handOvers+1); next != nil {
+		if next := h.l.queues.offer(h); next != nil {
 			return h.handOver(ctx, req, next)
 		}
 	}

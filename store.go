@@ -87,6 +87,13 @@ type Request struct {
 	NodeTimeout  time.Duration
 	RestartGuard time.Duration // for Acquire and Extend: 0 for none
 
+	// PermitOf, for Acquire and Release, is the key of the semaphore if Key is that of one of its
+	// permits other than 0. The waiters of that key are notified.
+	PermitOf string
+
+	// Permits, for FreePermits, is how many there are.
+	Permits int
+
 	// FencingToken is 0 without fencing. For Acquire it is a lower bound of the new token,
 	// for Extend the token of the lease.
 	FencingToken int64
@@ -126,6 +133,11 @@ type Request struct {
 	// waiter first.
 	Waited time.Duration
 
+	// Recheck, for Await, means that the key does not show whether the caller can get the lock. Instead
+	// of when the key is free, wake is called if a notification may have been missed: when a node has had
+	// no subscription, or has dropped it after a notification.
+	Recheck bool
+
 	// OwnerOnly, for Inspect, means that the votes of the nodes do not matter beyond the
 	// verdict.
 	OwnerOnly bool
@@ -159,6 +171,8 @@ type Result struct {
 	Succeeded    time.Duration // of Inspect: time since the last Complete that a node knows of, rounded up; 0 if none does
 	Remaining    time.Duration // of Inspect: the rest of the owner's lease. Of a failed Acquire: the time until a majority can grant the lock. 0 if unknown
 	Split        bool          // of a failed Acquire: no owner holds a majority
+
+	Free []int // of FreePermits
 
 	detail string // of a failed Acquire: details of the verdict
 }

@@ -107,7 +107,8 @@ func (h *Handle) background() context.Context { return context.WithoutCancel(h.c
 // event returns an Event with the fields that all events of a lease have.
 func (h *Handle) event(ctx context.Context, err error) Event {
 	return Event{
-		Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, TTL: h.ttl, ValidUntil: h.ValidUntil(), Err: err,
+		Context: ctx, Key: h.key, Token: h.token, FencingToken: h.fencing, Permit: h.permit, Shared: h.mode.shared,
+		TTL: h.ttl, ValidUntil: h.ValidUntil(), Err: err,
 	}
 }
 

@@ -12,6 +12,7 @@ type waiter struct {
 	state     waiterState
 	signal    chan struct{} // capacity 1: the state or the time to sleep has changed
 	budget    budget
+	queued    bool   // it has had to wait behind another caller
 	delivered Result // of the hand-over, in the state received
 }
 
@@ -23,9 +24,11 @@ type waiter struct {
 //	attempting  → waiting      the attempt has failed
 //	receiving   → received     the nodes have answered
 //	received    → waiting      they did not grant the lock
+//	waiting     → invited      the lock admits several holders, and may have room for a follower
+//	invited     → waiting      its attempt has failed
 //
-// A caller leaves the queue from done, or from attempting or received: with the lock, or after its
-// last attempt.
+// A caller leaves the queue from done, from invited with the lock, or from attempting or received:
+// with the lock, or after its last attempt.
 type waiterState uint8
 
 const (
@@ -33,6 +36,7 @@ const (
 	attempting                    // its request is in flight
 	receiving                     // a Release is acquiring the lock for it
 	received                      // the nodes have answered
+	invited                       // it asks beside the head
 	done                          // it gives up
 )
 
@@ -50,6 +54,12 @@ func (a *acquisition) wait() (h *Handle) {
 			continue
 		case done:
 			return nil
+		case invited:
+			if h = a.attempt(); h != nil {
+				return h
+			}
+			queues.decline(a)
+			continue
 		case attempting:
 			h = a.attempt()
 		case received:

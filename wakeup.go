@@ -16,7 +16,7 @@ func (a *acquisition) subscribe() (unsubscribe func()) {
 	}
 	req := Request{
 		Context: a.ctx, Key: a.redisKey, NodeTimeout: a.nodeTimeout, Waited: clock.Since(a.called),
-		TTL: max(subscriptionTTL, 2*a.l.cfg.MaxRetryDelay),
+		TTL: max(subscriptionTTL, 2*a.l.cfg.MaxRetryDelay), Recheck: a.admitsSeveral(),
 	}
 	return a.l.store.Await(req, func(released bool) { a.l.queues.notified(a.redisKey, released) })
 }
@@ -51,6 +51,10 @@ func (qs *queues) released(key string, othersWait bool) {
 func (qs *queues) wake(key string) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
+	qs.wakeLocked(key)
+}
+
+func (qs *queues) wakeLocked(key string) {
 	for q := qs.oldest(key); q != nil; q = q.sibling {
 		q.attemptBy(clock.Now())
 	}

@@ -65,6 +65,15 @@ func (s *Server) keyLocked(name string) *key {
 	return k
 }
 
+// peekLocked is like keyLocked, but returns nil instead of adding a key.
+func (s *Server) peekLocked(name string) *key {
+	k := s.keys[name]
+	if k != nil {
+		k.expire(clock.Now())
+	}
+	return k
+}
+
 func (k *key) expire(now clock.Instant) {
 	if k.lease != nil && !now.Before(k.lease.until) {
 		k.lease = nil

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,8 +72,10 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 	var next *waiter
 	res := s.do(ctx, &req, func(k *key) distlock.Result {
 		if req.Wake && k.isHeldBy(req.Token) {
-			k.dequeue(s) // it knows, and leaves the lock to others
-			next = k.next()
+			if awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); awaited != nil {
+				awaited.dequeue(s) // it knows, and leaves the lock to others
+				next = awaited.next()
+			}
 		}
 		return k.release(&req)
 	})
@@ -127,9 +130,13 @@ func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func
 	w := &waiter{store: s, since: clock.Now().Add(-req.Waited), wake: wake}
 	free := false
 	s.server.update(req.Key, func(k *key) {
+		free = k.lease == nil
+		if req.Recheck {
+			free = !slices.ContainsFunc(k.waiters, func(w *waiter) bool { return w.store == s })
+		}
+		free = free && !s.server.down
 		k.dequeue(s)
 		k.enqueue(w)
-		free = k.lease == nil && !s.server.down
 	})
 	if free { // since the attempt that was refused
 		wake(false)

@@ -16,6 +16,9 @@ type wakeQuorum struct {
 	wake   func(released bool)
 	ask    func() // has each node say whether the lock is free
 
+	// recheck means that the nodes cannot say so. The waiter is woken instead.
+	recheck bool
+
 	mu       sync.Mutex
 	token    string // of the release notified last
 	notified int    // how many nodes have notified of it
@@ -66,7 +69,10 @@ func (w *wakeQuorum) onTimer() {
 	due := w.timer != nil && !w.stopped
 	w.timer, w.free = nil, 0
 	w.mu.Unlock()
-	if due {
+	switch {
+	case due && w.recheck:
+		w.wake(true)
+	case due:
 		w.ask()
 	}
 }
@@ -80,7 +86,7 @@ func (w *wakeQuorum) stop() {
 
 // Await implements [distlock.Store].
 func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func()) {
-	w := &wakeQuorum{quorum: quorum(len(s.nodes)), wake: wake}
+	w := &wakeQuorum{quorum: quorum(len(s.nodes)), wake: wake, recheck: req.Recheck}
 	subs := make([]*node.Subscription, len(s.nodes))
 	w.ask = func() {
 		for _, sub := range subs {

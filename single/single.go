@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // New returns a Locker over client: a plain client, a Sentinel failover client, a Cluster or a Ring,
@@ -111,6 +112,22 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 	if res.Verdict == distlock.Denied {
 		res.Verdict = distlock.Agreed // it answered: the lock is held
 		res.Held, res.Owner, res.FencingToken, res.Remaining = true, r.Owner, r.Counter, r.Remaining
+	}
+	return res
+}
+
+// PermitKey implements [distlock.Semaphore].
+func (s *store) PermitKey(key string, permit int) string { return scripts.PermitKey(key, permit) }
+
+// FreePermits implements [distlock.Semaphore].
+func (s *store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+	r := s.node.Do(ctx, node.Survey(&req))
+	res := s.result(&req, r)
+	res.Remaining = r.Remaining
+	for permit, p := range r.Permits {
+		if p.Free {
+			res.Free = append(res.Free, permit)
+		}
 	}
 	return res
 }

@@ -50,6 +50,10 @@ var cases = []struct {
 	{"a detached lease is resumed by another process", leaseMoves},
 	{"a lock of SET NX is resumed, and an ended one is not", foreignLeaseIsResumed},
 	{"a wrong fencing token in Resume spoils no counter", wrongFencingToken},
+	{"each permit is a lock of its own", permitsAreLocks},
+	{"callers that start together find all permits", everyFreePermitIsFound},
+	{"the release of a permit notifies another process", aPermitNotifiesAnotherProcess},
+	{"holders of a permit never overlap", permitsNeverOverlap},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 

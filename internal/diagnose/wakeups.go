@@ -52,7 +52,8 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 // tryQueue enters the queue of waiters and leaves it. The scripts of a lock ignore errors of ZREM.
 func (p *probe) tryQueue(ctx context.Context) error {
 	const entry = "p" + scripts.ChannelPrefix + "check"
-	if err := p.node.Do(ctx, node.Enqueue(p.key, entry, 0, time.Second, p.timeout)).Err; err != nil {
+	req := &distlock.Request{Key: p.key, TTL: time.Second, NodeTimeout: p.timeout}
+	if err := p.node.Do(ctx, node.Enqueue(req, entry, 0)).Err; err != nil {
 		return err
 	}
 	return p.eval(ctx, "return redis.call('ZREM', KEYS[1], '"+entry+"')", scripts.QueueKey(p.key))

@@ -14,10 +14,13 @@ type enqueue struct {
 }
 
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
-// the lock is free.
-func Enqueue(key, entry string, waited, kept, timeout time.Duration) *Call {
-	args := []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(kept)}
-	return &Call{op: &enqueue{key, args}, timeout: timeout}
+// the lock is free, or with req.Recheck if the process was not in the queue.
+func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
+	args := []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL)}
+	if req.Recheck {
+		args = append(args, flag(true))
+	}
+	return &Call{op: &enqueue{req.Key, args}, timeout: req.NodeTimeout}
 }
 
 // PassOn notifies the next process that waits for the lock, if it is free. token released it.

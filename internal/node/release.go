@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -10,6 +11,7 @@ import (
 type release struct {
 	base       scripts.Eval // without the arguments that depend on the node
 	key, token string
+	awaited    string // the key that waiters name: another one for a permit
 	ttl        time.Duration
 	abandons   bool // it leaves a tombstone in any case
 	notifies   bool // the process that has waited longest
@@ -24,12 +26,16 @@ func Release(req *distlock.Request) *Call {
 
 func newRelease(req *distlock.Request) *release {
 	keys := append(make([]string, 0, 3), req.Key, scripts.TombstoneKey(req.Key, req.Token))
+	awaited := cmp.Or(req.PermitOf, req.Key)
 	if req.Wake {
-		keys = append(keys, scripts.QueueKey(req.Key))
+		keys = append(keys, scripts.QueueKey(awaited))
+	}
+	if req.Wake && req.PermitOf != "" {
+		keys = append(keys, awaited)
 	}
 	return &release{
 		base: scripts.Release.Eval(keys, req.Token, millis(req.TTL)),
-		key:  req.Key, token: req.Token, ttl: req.TTL, abandons: req.Abandon, notifies: req.Wake,
+		key:  req.Key, awaited: awaited, token: req.Token, ttl: req.TTL, abandons: req.Abandon, notifies: req.Wake,
 	}
 }
 
@@ -68,7 +74,7 @@ func (l *release) finish(r *Request, reply Reply) Reply {
 	case reply.Outcome == distlock.Unreachable:
 		r.node.Abandon(r.ctx, l.key, l.token, l.ttl)
 	case reply.Latency > r.call.timeout:
-		r.node.subs.notify(l.key, l.token) // the script skips this process, whose caller may be gone
+		r.node.subs.notify(l.awaited, l.token) // the script skips this process, whose caller may be gone
 	}
 	return reply
 }

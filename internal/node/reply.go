@@ -38,6 +38,8 @@ type Reply struct {
 
 	storedKey string // of Enqueue: the key as the client's hooks left it
 
+	Permits []Permit // of Survey
+
 	// Released, of a HandOver, is the reply to its release. The rest is the reply to its acquisition.
 	Released *Reply
 }

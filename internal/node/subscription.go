@@ -133,7 +133,7 @@ func (sub *Subscription) Enqueue() {
 	if !useful {
 		return
 	}
-	call := Enqueue(sub.req.Key, s.entry, clock.Since(sub.since), sub.req.TTL, sub.req.NodeTimeout)
+	call := Enqueue(sub.req, s.entry, clock.Since(sub.since))
 	s.n.Start(sub.ctx, call, func(r Reply) {
 		if r.Outcome == distlock.Granted {
 			sub.notify("")

@@ -2,26 +2,31 @@
 --
 -- KEYS  1 lock   2 queue of waiting processes, by the time when they began to wait
 -- ARGV  1 entry of the process, see lib/queue.lua; '' to notify the next   2 what it has waited in µs
---       3 how long the queue is to be kept, in ms   4 token that was released, if known (may be
---       left out)
+--       3 how long the queue is to be kept, in ms   4 with an entry, '1' if the lock's key does
+--       not show whether the process can get it; without, the token that was released, if known
+--       (may be left out)
 --
--- Returns the PTTL of the lock: -2 if it is free. The queue only decides which process is notified,
--- not which one gets the lock. If foreign data has the queue's name, the process polls.
+-- Returns -2 if the process should try to get the lock: the key is free, or with ARGV[4] the entry
+-- was not in the queue and may have missed a notification. Otherwise it returns the PTTL of the lock,
+-- or -1. The queue only decides which process is notified, not which one gets the lock. If foreign
+-- data has the queue's name, the process polls.
 
 --#include lib/queue.lua
 
 local left = redis.call('PTTL', KEYS[1])
 if ARGV[1] == '' then
-  if left == -2 then
-    notify(KEYS[2], KEYS[1], ARGV[4] or '')
+  local token = ARGV[4] or ''
+  if left == -2 or string.sub(token, 1, #PERMIT) == PERMIT then
+    notify(KEYS[2], KEYS[1], token)
   end
   return left
 end
 
 local entries, err = readQueue(KEYS[2])
+local added = 0
 if entries then
   local time = redis.call('TIME')
-  redis.call('ZADD', KEYS[2], string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[2]), ARGV[1])
+  added = redis.call('ZADD', KEYS[2], string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[2]), ARGV[1])
   if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[3]) then
     local expiry = redis.pcall('PEXPIRE', KEYS[2], ARGV[3])
     if type(expiry) == 'table' then -- no permission: a new queue would stay for ever
@@ -29,5 +34,8 @@ if entries then
       return expiry
     end
   end
+end
+if ARGV[4] == '1' then
+  left = added == 1 and -2 or -1
 end
 return err or left

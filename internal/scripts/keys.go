@@ -21,6 +21,15 @@ func QueueKey(key string) string { return companion(key, ":queue") }
 // SuccessKey names the record of the last success of a run: {key}:success.
 func SuccessKey(key string) string { return companion(key, ":success") }
 
+// PermitKey names a permit of a semaphore: key itself for permit 0, and {key}:distlock:permit:N for the
+// others. Each is a lock with companions of its own.
+func PermitKey(key string, permit int) string {
+	if permit == 0 {
+		return key
+	}
+	return companion(key, ":distlock:permit:"+strconv.Itoa(permit))
+}
+
 // companion returns a name beside key that ends in suffix and falls into the same Cluster slot.
 func companion(key, suffix string) string {
 	if tag := HashTag(key); len(tag) < len(key) {

@@ -1,7 +1,8 @@
 -- release: delete the lock if this token owns it.
 --
--- KEYS  1 lock   2 tombstone of this token   3 queue of waiters (left out to notify none); 2 and 3
---       are left out while a Cluster moves the slot
+-- KEYS  1 lock   2 tombstone of this token   3 queue of waiters (left out to notify none)
+--       4 the key that they wait for, if the lock is one of its permits; 2 to 4 are left out while
+--       a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms  3 '1' to leave a tombstone in any case (may be left out)
 --       4 entry in the queue to remove without a notification (may be left out)
 --
@@ -21,7 +22,8 @@ if mine then
     return 1 -- the common case: no process waits
   end
   --#include lib/queue.lua
-  return notify(KEYS[3], KEYS[1], ARGV[1], ARGV[4]) and 2 or 1
+  local token = KEYS[4] and PERMIT .. ARGV[1] or ARGV[1]
+  return notify(KEYS[3], KEYS[4] or KEYS[1], token, ARGV[4]) and 2 or 1
 end
 
 --#include lib/holder.lua

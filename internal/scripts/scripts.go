@@ -46,6 +46,7 @@ var (
 	Confirm  = newScript("confirm")
 	Raise    = newScript("raise")
 	Success  = newScript("success")
+	Survey   = newScript("survey")
 )
 
 func newScript(name string) *Script {

@@ -6,6 +6,8 @@
 --   s  SPUBLISH, for processes of format 1 on a Cluster.
 -- These functions raise no error: a user without permissions for the queue can still release a lock.
 
+local PERMIT = 'permit:' -- precedes the token in a notification about a permit other than 0
+
 local function isEntry(member)
   local SUFFIX_LENGTH = 42 -- of ':wake:' and a UUID, which follow the lock's name in format 1
   return string.find(member, '^[pc]distlock:wake:')

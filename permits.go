@@ -1,0 +1,188 @@
+package distlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+)
+
+// WithPermits admits up to n holders of the key at a time, 1 to 1,024: a semaphore. It is for Acquire,
+// TryAcquire, WaitForLock, Do and Lead. TryAcquire finds a free permit if there is one.
+//
+// Each permit is an ordinary lock with fencing tokens of its own, so a resource compares the tokens of
+// each [Handle.Permit] separately. Permit 0 is the key itself: WithPermits(1) is a plain lock, and
+// callers that disagree about n admit the largest n at most. Inspect and List see only permit 0.
+//
+// The search for a free permit names all of them, so n times the length of the key may be at most 8 MiB.
+func WithPermits(n int) Option {
+	return func(o *acquireOptions) { o.given, o.permits = o.given|withPermits, n }
+}
+
+// Permit returns which permit of [WithPermits] the lease has, from 0 to n-1. No two holders have the
+// same one. It is 0 for other leases.
+func (h *Handle) Permit() int { return h.permit }
+
+// A Semaphore is a [Store] that has permits, for [WithPermits]. It treats each permit as an ordinary
+// lock with another Request.Key.
+type Semaphore interface {
+	// PermitKey returns the key of a permit of key. That of permit 0 is key.
+	PermitKey(key string, permit int) string
+
+	// FreePermits reads the first req.Permits permits of req.Key and changes nothing. The verdict is
+	// Agreed, with Result.Free, if some are free on a majority of the nodes. Otherwise the result is
+	// like that of a failed Acquire, for the permit that will be free first.
+	FreePermits(ctx context.Context, req Request) Result
+}
+
+const (
+	maxPermits        = 1024
+	maxPermitKeysSize = 8 << 20 // in bytes, of all permits together
+)
+
+// checkPermits returns the error of a call with permits that cannot begin.
+func (a *acquisition) checkPermits() error {
+	if a.permits == 1 {
+		return nil
+	}
+	if _, ok := a.l.store.(Semaphore); !ok {
+		return fmt.Errorf("distlock: WithPermits: %w: the Store does not implement Semaphore", errors.ErrUnsupported)
+	}
+	if limit := maxPermitKeysSize / a.permits; len(a.redisKey) > limit {
+		return invalid("the key %q has %d bytes with Config.KeyPrefix: with %d permits it may have at most %d; use a hash of it",
+			shortKey(a.key), len(a.redisKey), a.permits, limit)
+	}
+	return nil
+}
+
+// A search is the part of an acquisition that looks for a permit.
+type search struct {
+	candidates []int // permits that were free a moment ago, and that this call has not tried
+	claimed    bool  // the permit of the current attempt counts in Locker.claims
+}
+
+// findPermit is one attempt of a call with permits. It guesses a permit, and then asks which are free
+// and tries those, until it has one or has tried them all. A caller that its queue has invited tries
+// only one.
+func (a *acquisition) findPermit() Result {
+	res := Result{Verdict: Denied}
+	tried := make(map[int]bool)
+	if a.state != invited {
+		a.candidates = nil
+	}
+	// Each round tries one more permit before it reads them all again, so that permits which look
+	// free and are refused do not cost n reads of n keys.
+	for round := 1; ; round++ {
+		for range round {
+			permit, ok := a.claimPermit(round == 1)
+			if !ok {
+				break
+			}
+			tried[permit] = true
+			a.prepare(permit, 0)
+			if res = a.l.store.Acquire(a.ctx, a.current.request); res.Verdict != Denied {
+				return res
+			}
+			a.unclaimPermit()
+		}
+		if a.state == invited {
+			return res
+		}
+		if res = a.readFreePermits(); res.Verdict != Agreed {
+			return res
+		}
+		if a.candidates = slices.DeleteFunc(res.Free, func(p int) bool { return tried[p] }); len(a.candidates) == 0 {
+			return Result{Verdict: Denied, Split: true, Votes: res.Votes} // they have just become free: try again soon
+		}
+	}
+}
+
+// readFreePermits returns the free permits in random order, so that processes try different ones.
+func (a *acquisition) readFreePermits() Result {
+	res := a.l.store.(Semaphore).FreePermits(a.ctx, Request{
+		Key: a.redisKey, Permits: a.permits, NodeTimeout: a.nodeTimeout, OnVote: a.l.onVote(a.ctx, a.key, "", "inspect", 0),
+	})
+	rand.New(rand.NewPCG(a.current.jitter, 0)).Shuffle(len(res.Free), func(i, j int) {
+		res.Free[i], res.Free[j] = res.Free[j], res.Free[i]
+	})
+	if res.Verdict == Denied {
+		res.detail = fmt.Sprintf("none of %d permits is free", a.permits)
+	}
+	return res
+}
+
+// claimPermit chooses the next permit to try: a candidate, or a guess for a caller that knows of no
+// refusal. It prefers one that no other caller of this Locker has or tries.
+func (a *acquisition) claimPermit(mayGuess bool) (permit int, ok bool) {
+	c := &a.l.claims
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	users := c.byKey[a.redisKey]
+	switch {
+	case len(a.candidates) > 0:
+		i := max(0, slices.IndexFunc(a.candidates, func(p int) bool { return users[p] == 0 }))
+		permit = a.candidates[i]
+		a.candidates = slices.Delete(a.candidates, i, i+1)
+	case mayGuess && a.last == nil && !a.queued:
+		for users[permit] > 0 {
+			permit++
+		}
+		if permit >= a.permits {
+			return 0, false
+		}
+	default:
+		return 0, false
+	}
+	c.addLocked(a.redisKey, permit, 1)
+	a.claimed = true
+	return permit, true
+}
+
+func (a *acquisition) unclaimPermit() {
+	if a.claimed {
+		a.claimed = false
+		a.l.claims.add(a.redisKey, a.current.permit, -1)
+	}
+}
+
+// passClaim ends the claim of an attempt. If the attempt has won the lease h, that has the claim until
+// it ends.
+func (a *acquisition) passClaim(h *Handle) {
+	if h != nil && a.permits > 1 {
+		h.l.claims.add(h.redisKey, h.permit, 1)
+		h.cancelOnEnd(func(error) { h.l.claims.add(h.redisKey, h.permit, -1) })
+	}
+	a.unclaimPermit()
+}
+
+// claims counts the callers of one Locker that have or try each permit. It only spares requests: the
+// nodes decide who gets a permit.
+type claims struct {
+	mu    sync.Mutex // may be locked while that of a Handle is held
+	byKey map[string]map[int]int
+}
+
+func (c *claims) add(key string, permit, n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.addLocked(key, permit, n)
+}
+
+func (c *claims) addLocked(key string, permit, n int) {
+	if c.byKey == nil {
+		c.byKey = make(map[string]map[int]int)
+	}
+	users := c.byKey[key]
+	if users == nil {
+		users = make(map[int]int)
+		c.byKey[key] = users
+	}
+	if users[permit] += n; users[permit] == 0 {
+		delete(users, permit)
+	}
+	if len(users) == 0 {
+		delete(c.byKey, key)
+	}
+}
