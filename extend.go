@@ -160,7 +160,10 @@ func (h *Handle) endedError(op string, err error, votes []Vote) error {
 // renew makes an automatic extension and schedules the next one. They are due every third of
 // the TTL, so that two can fail before the lease ends.
 func (h *Handle) renew(start clock.Instant) {
-	if !start.Before(h.renewUntil) {
+	h.mu.Lock()
+	over := !start.Before(h.renewUntil)
+	h.mu.Unlock()
+	if over {
 		return
 	}
 	if h.extend(h.background(), h.ttl, true) == nil { // it belongs to the lease, not to a call

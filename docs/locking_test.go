@@ -123,3 +123,18 @@ func TestALeaseMovesInAMessage(t *testing.T) {
 	require.NoError(t, resume(t.Context(), locker, message))
 	require.ErrorIs(t, resume(t.Context(), locker, message), distlock.ErrLost)
 }
+
+func transfer(ctx context.Context, locker *distlock.Locker, from, to string, move func(context.Context, int64, int64) error) error {
+	return locker.DoAll(ctx, []string{from, to}, func(ctx context.Context, g *distlock.Group) error {
+		return move(ctx, g.Handle(from).FencingToken(), g.Handle(to).FencingToken())
+	}, distlock.WithWait(10*time.Second))
+}
+
+func TestATransferHoldsBothAccounts(t *testing.T) {
+	locker, err := memory.New(distlock.Config{})
+	require.NoError(t, err)
+	require.NoError(t, transfer(t.Context(), locker, "bob", "alice", func(ctx context.Context, from, to int64) error {
+		require.Positive(t, min(from, to))
+		return errors.Join(charge(ctx, locker, "alice"), charge(ctx, locker, "bob"))
+	}))
+}

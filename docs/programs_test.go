@@ -41,9 +41,9 @@ func TestTheRecipesRun(t *testing.T) {
 		second := next(t, output, "leading with fencing token ", first.process)
 		require.Greater(t, second.text, first.text) // tokens have the same number of digits
 	})
-	run := func(t *testing.T, dir, name string, args ...string) string {
+	run := func(t *testing.T, dir, name string) string {
 		t.Helper()
-		cmd := exec.Command(filepath.Join(bin, name), args...)
+		cmd := exec.Command(filepath.Join(bin, name))
 		cmd.Dir = dir
 		output, err := cmd.CombinedOutput()
 		require.NoError(t, err, string(output))
@@ -56,9 +56,6 @@ func TestTheRecipesRun(t *testing.T) {
 	})
 	t.Run("metrics are exported", func(t *testing.T) {
 		require.Contains(t, run(t, t.TempDir(), "metrics"), "distlock.lock.hold_time")
-	})
-	t.Run("keys are sorted", func(t *testing.T) {
-		require.Equal(t, "locked: [alice bob]\n", run(t, t.TempDir(), "keys", "bob", "alice", "bob"))
 	})
 }
 

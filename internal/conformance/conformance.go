@@ -54,6 +54,9 @@ var cases = []struct {
 	{"callers that start together find all permits", everyFreePermitIsFound},
 	{"the release of a permit notifies another process", aPermitNotifiesAnotherProcess},
 	{"holders of a permit never overlap", permitsNeverOverlap},
+	{"AcquireAll gets all keys or none", allKeysOrNone},
+	{"AcquireAll acquires a key again that was deleted during its wait", aKeyDeletedDuringTheWait},
+	{"callers with overlapping keys in opposite orders finish", oppositeOrdersFinish},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 
