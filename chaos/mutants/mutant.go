@@ -20,6 +20,7 @@ type Mutant struct {
 // Tests that find many mutants.
 const (
 	simulation  = "./chaos/sim TestSimulatedSeeds"
+	sharing     = "./chaos/sim TestSimulatedPermitsAndReaders/twin"
 	scriptTable = "./internal/scripts TestScripts/redis"
 )
 

@@ -8,6 +8,11 @@ var inLocker = []Mutant{
 		Test: ". TestALateGrantIsReleased",
 	},
 	{
+		Name: "permit-beyond-the-last", Breaks: "I15",
+		File: "permits.go", Old: "Permits: a.permits,", New: "Permits: a.permits + 1,",
+		Test: sharing,
+	},
+	{
 		Name: "validity-without-drift", Breaks: "I7",
 		File: "config.go", Old: "float64(ttl)*c.DriftFactor", New: "0",
 		Test: simulation,

@@ -17,6 +17,11 @@ type Config struct {
 	Workers []int // number of workers of each client, which share its Locker
 	Keys    int
 
+	// Permits, if not 0, is the number of permits that most callers and all leaders ask for. Readers
+	// makes most acquisitions shared. See DrawSharing.
+	Permits int
+	Readers bool
+
 	// Period is how long a success of the job counts. If it is not 0, clients run a job with
 	// Locker.Once and elect a leader with Locker.Lead.
 	Period time.Duration
@@ -158,7 +163,7 @@ func evenMillis(d time.Duration) time.Duration { return d.Truncate(2 * time.Mill
 
 // Command returns the command line that repeats the run.
 func (c *Config) Command() string {
-	return Hunt{From: c.Seed, Runs: 1, Miniredis: c.Miniredis, Months: c.Month}.Command()
+	return Hunt{From: c.Seed, Runs: 1, Miniredis: c.Miniredis, Months: c.Month, Sharing: c.sharing()}.Command()
 }
 
 // maxClients returns the number of clients in the run, including those that replace a killed one.

@@ -15,6 +15,7 @@
 //	client.go        a client: its Locker, its pauses and end, and what it records
 //	worker.go        the work of a client's goroutines
 //	jobs.go          the work with Locker.Once and Locker.Lead
+//	sharing.go       runs with permits and readers
 //	run.go           one run, from its seed to its verdict
 //	hunt.go          a search through many seeds, and the reduction of a failing run
 //	bubble.go        virtual time outside a test

@@ -15,6 +15,7 @@ type Hunt struct {
 	Runs      int
 	Miniredis bool
 	Months    bool // use DrawMonth instead of Draw
+	Sharing   bool // use DrawSharing instead of Draw, unless Months is set
 
 	// Go, if not nil, is called after each run with the totals so far. The hunt ends if it returns
 	// false.
@@ -27,9 +28,11 @@ type Totals struct {
 	Faults      int            `json:"faults"`
 	Ops         int            `json:"ops"`
 	Acquired    int            `json:"acquired"`
-	HandOvers   int            `json:"handOvers"` // once for each node
-	Told        int            `json:"told"`      // notifications of other processes, once for each node
-	Virtual     time.Duration  `json:"virtual"`   // total virtual time
+	Shared      int            `json:"shared,omitempty"`  // of Acquired
+	Permits     int            `json:"permits,omitempty"` // of Acquired: permits above 0
+	HandOvers   int            `json:"handOvers"`         // once for each node
+	Told        int            `json:"told"`              // notifications of other processes, once for each node
+	Virtual     time.Duration  `json:"virtual"`           // total virtual time
 	Overlaps    int            `json:"overlaps"`
 	StaleWrites int            `json:"staleWrites"`
 	LostUpdates int            `json:"lostUpdates"`
@@ -56,6 +59,10 @@ func (t *Totals) Add(r *Result) {
 	for i := range r.History.Ops {
 		if o := &r.History.Ops[i]; o.Kind == chaos.OpAcquire && o.Outcome == chaos.Done {
 			t.Acquired++
+			if o.Shared {
+				t.Shared++
+			}
+			t.Permits += min(o.Permit, 1)
 		}
 	}
 	t.Overlaps += r.Verdict.Overlaps
@@ -70,6 +77,8 @@ func (t *Totals) Merge(other *Totals) {
 	t.Faults += other.Faults
 	t.Ops += other.Ops
 	t.Acquired += other.Acquired
+	t.Shared += other.Shared
+	t.Permits += other.Permits
 	t.HandOvers += other.HandOvers
 	t.Told += other.Told
 	t.Virtual += other.Virtual
@@ -90,11 +99,22 @@ func (h Hunt) Draw(seed uint64) Config {
 	if h.Months {
 		return DrawMonth(seed)
 	}
+	if h.Sharing {
+		return DrawSharing(seed, h.Miniredis)
+	}
 	return Draw(seed, h.Miniredis)
 }
 
-// Command returns the command line that repeats the hunt.
+// Command returns the command line that repeats the hunt. With Sharing it is a test of this package,
+// which runs in the library's repository.
 func (h Hunt) Command() string {
+	if h.Sharing && !h.Months {
+		server := "twin"
+		if h.Miniredis {
+			server = "miniredis"
+		}
+		return fmt.Sprintf("DISTLOCK_SEED=%d DISTLOCK_SEEDS=%d go test ./chaos/sim -run PermitsAndReaders/%s", h.From, h.Runs, server)
+	}
 	command := fmt.Sprintf("distlock chaos --simulate --seed %d --seeds %d", h.From, h.Runs)
 	if h.Miniredis {
 		command += " --miniredis"

@@ -18,11 +18,12 @@ import (
 	"github.com/lilith/distlock/internal/redistest"
 )
 
-// number returns the value of an environment variable, or usual if it is not set. To simulate more
+// seedCount returns the value of DISTLOCK_SEEDS, or usual if it is not set. To simulate more
 // seeds:
 //
 //	DISTLOCK_SEEDS=100000 DISTLOCK_SEED=7 go test ./chaos/sim -run TestSimulatedSeeds
-func number(t *testing.T, name string, usual int) int {
+func seedCount(t *testing.T, usual int) int {
+	const name = "DISTLOCK_SEEDS"
 	text := os.Getenv(name)
 	if text == "" {
 		return usual
@@ -58,7 +59,7 @@ func hunt(t *testing.T, h sim.Hunt) sim.Totals {
 
 // TestSimulatedSeeds runs further seeds, if it must, until each fault has met each kind of operation.
 func TestSimulatedSeeds(t *testing.T) {
-	from, seeds := redistest.Seed(t), number(t, "DISTLOCK_SEEDS", usualSeeds)
+	from, seeds := redistest.Seed(t), seedCount(t, usualSeeds)
 	if seeds == 1 || raceEnabled { // to repeat one seed, or to look for data races
 		hunt(t, sim.Hunt{From: from, Runs: seeds})
 		return
@@ -85,7 +86,20 @@ func unreached(totals *sim.Totals) (cells []string) {
 
 func TestSimulatedSeedsOnMiniredis(t *testing.T) {
 	hunt(t, sim.Hunt{
-		From: redistest.Seed(t), Runs: max(number(t, "DISTLOCK_SEEDS", usualSeeds)/20, 1), Miniredis: true,
+		From: redistest.Seed(t), Runs: max(seedCount(t, usualSeeds)/20, 1), Miniredis: true,
+	})
+}
+
+func TestSimulatedPermitsAndReaders(t *testing.T) {
+	t.Run("twin", func(t *testing.T) {
+		totals := hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: seedCount(t, usualSeeds/2), Sharing: true})
+		t.Logf("%d leases were shared, and %d had a permit above 0", totals.Shared, totals.Permits)
+		if totals.Runs >= 20 {
+			require.Positive(t, totals.Permits)
+		}
+	})
+	t.Run("miniredis", func(t *testing.T) {
+		hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: seedCount(t, 2), Sharing: true, Miniredis: true})
 	})
 }
 

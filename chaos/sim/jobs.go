@@ -49,13 +49,17 @@ func (w *worker) once(wait time.Duration) {
 func (w *worker) lead(term time.Duration) {
 	ctx, cancel := context.WithTimeout(w.ctx, term)
 	defer cancel()
+	var opts []distlock.Option
+	if n := w.run.config.Permits; n > 0 {
+		opts = append(opts, distlock.WithPermits(n))
+	}
 	_ = w.locker.Lead(ctx, leaderKey, func(ctx context.Context) error {
 		return w.runJob(ctx, 0, func(h *distlock.Handle) {
 			for ctx.Err() == nil && !w.run.stopped() {
 				w.useResources(h, between(w.rand, 0, 2*h.Info().TTL))
 			}
 		})
-	})
+	}, opts...)
 }
 
 var errJob = errors.New("the job failed")
@@ -84,7 +88,8 @@ func (c *client) recordLease(e distlock.Event) {
 	validity := e.TTL - time.Duration(float64(e.TTL)*driftFactor) - 2*time.Millisecond
 	c.record(chaos.Op{
 		Kind: chaos.OpAcquire, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL, Attempts: e.Attempt,
-		Start: now - e.Elapsed, Until: c.until(e.Token, e.ValidUntil, e.ValidUntil.Add(-validity)),
+		Permit: e.Permit,
+		Start:  now - e.Elapsed, Until: c.until(e.Token, e.ValidUntil, e.ValidUntil.Add(-validity)),
 	}, nil, 0)
 }
 

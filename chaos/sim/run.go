@@ -241,6 +241,9 @@ func (r *run) finish() *chaos.History {
 	r.recorder.Amend(func(h *chaos.History) {
 		h.Settled = r.net.now()
 		h.Erased = r.ledger.Erased()
+		for i := range h.Erased {
+			h.Erased[i].Key, _, _ = strings.Cut(h.Erased[i].Key, permitMark)
+		}
 		for _, d := range r.nodes {
 			h.Sightings = append(h.Sightings, d.sightings()...)
 		}

@@ -72,7 +72,7 @@ func (w *worker) criticalSection() {
 			return
 		}
 	}
-	h := w.acquire(fmt.Sprintf("key-%d", w.rand.IntN(w.run.config.Keys)+1))
+	h, shared := w.acquire(fmt.Sprintf("key-%d", w.rand.IntN(w.run.config.Keys)+1))
 	if h == nil {
 		return
 	}
@@ -83,14 +83,18 @@ func (w *worker) criticalSection() {
 	if w.rand.IntN(4) == 0 {
 		hold = between(w.rand, 0, 2*h.Info().TTL)
 	}
-	w.useResources(h, hold)
+	if shared {
+		w.hold(h, hold)
+	} else {
+		w.useResources(h, hold)
+	}
 	if w.isDead() {
 		return
 	}
 	w.release(h)
 }
 
-func (w *worker) acquire(key string) *distlock.Handle {
+func (w *worker) acquire(key string) (h *distlock.Handle, shared bool) {
 	lib := &w.run.config.Library
 	ttl := lib.TTL
 	var opts []distlock.Option
@@ -107,27 +111,27 @@ func (w *worker) acquire(key string) *distlock.Handle {
 	}
 	defer cancel()
 	o := chaos.Op{Kind: chaos.OpAcquire, Key: key, Start: w.run.net.now(), TTL: ttl}
+	opts = append(opts, w.drawSharing(&o)...)
 	pauses := w.paused()
-	var h *distlock.Handle
 	var err error
 	switch w.rand.IntN(3) {
 	case 0:
-		o.Bound = w.callBound()
+		o.Bound = w.attemptBound(o.Permits)
 		h, err = w.locker.TryAcquire(ctx, key, opts...)
 	case 1:
 		h, err = w.locker.Acquire(ctx, key, opts...)
 	default:
 		timeout := between(w.rand, 0, 3*ttl) + 1
-		o.Bound = timeout + w.callBound()
+		o.Bound = timeout + w.attemptBound(o.Permits) + w.leaveBound()
 		h, err = w.locker.WaitForLock(ctx, key, timeout, opts...)
 	}
 	o.Attempts = w.attempts(h, err)
 	if h != nil {
-		o.Token, o.Fencing = h.Token(), h.FencingToken()
+		o.Token, o.Fencing, o.Permit = h.Token(), h.FencingToken(), h.Permit()
 		o.Until = w.until(h.Token(), h.ValidUntil(), h.Info().AcquiredAt)
 	}
 	w.record(o, err, pauses)
-	return h
+	return h, o.Shared
 }
 
 // useResources works under the lock. It uses the fenced and the unfenced resource.
@@ -136,24 +140,20 @@ func (w *worker) useResources(h *distlock.Handle, hold time.Duration) {
 		return
 	}
 	key, token, fencing := h.Key(), h.Token(), h.FencingToken()
-	reg := &w.run.register
+	reg, resource := &w.run.register, resourceOf(h)
 	fenced := !w.run.config.Library.NoFencing
 	opened := false
 	if fenced {
-		o := chaos.Op{Kind: chaos.OpOpen, Key: key, Token: token, Fencing: fencing, Start: w.run.net.now()}
+		o := chaos.Op{Kind: chaos.OpOpen, Key: key, Permit: h.Permit(), Token: token, Fencing: fencing, Start: w.run.net.now()}
 		w.delayRequest(h)
-		o.Value, opened = reg.Open(key, token, fencing)
+		o.Value, opened = reg.Open(resource, token, fencing)
 		if !opened {
 			o.Outcome = chaos.Stale
 		}
 		w.record(o, nil, 0)
 	}
-	read := w.run.ledger.Read(key)
-	w.sleep(hold / 2)
-	if w.rand.IntN(3) == 0 && !w.isDead() {
-		w.extend(h)
-	}
-	w.sleep(hold / 2)
+	read := w.run.ledger.Read(resource)
+	w.hold(h, hold)
 	if w.isDead() {
 		return
 	}
@@ -163,17 +163,26 @@ func (w *worker) useResources(h *distlock.Handle, hold time.Duration) {
 	if opened {
 		o := chaos.Op{
 			Kind: chaos.OpWrite, Key: key, Token: token, Fencing: fencing, Start: w.run.net.now(),
-			Value: w.run.nextValue(),
+			Permit: h.Permit(), Value: w.run.nextValue(),
 		}
 		w.delayRequest(h)
-		if !reg.Write(key, token, fencing, o.Value) {
+		if !reg.Write(resource, token, fencing, o.Value) {
 			o.Outcome = chaos.Stale
 		}
 		w.record(o, nil, 0)
 	}
 	o := chaos.Op{Kind: chaos.OpAdd, Key: key, Token: token, Start: w.run.net.now(), Value: w.run.nextValue()}
-	w.run.ledger.Put(key, append(read, o.Value))
+	w.run.ledger.Put(resource, append(read, o.Value))
 	w.record(o, nil, 0)
+}
+
+// hold keeps the lease for d, and may extend it halfway.
+func (w *worker) hold(h *distlock.Handle, d time.Duration) {
+	w.sleep(d / 2)
+	if w.rand.IntN(3) == 0 && !w.isDead() {
+		w.extend(h)
+	}
+	w.sleep(d / 2)
 }
 
 // delayRequest waits while a request travels to the resource: briefly, or sometimes as long as a
