@@ -103,8 +103,12 @@ func (q *queue) fly(commands []command, asPipeline bool) (sent bool) {
 // prepare makes the go-redis command. Its arguments are its own, because hooks may change them.
 func (c *command) prepare(ctx context.Context, f *flight) {
 	r := c.request
-	c.Cmd = redis.NewCmd(ctx, r.Command(c.withSource)...)
-	c.SetFirstKeyPos(scripts.FirstKey)
+	if r.Direct != nil {
+		c.Cmd = r.Direct.newCmd(ctx)
+	} else {
+		c.Cmd = redis.NewCmd(ctx, r.Command(c.withSource)...)
+		c.SetFirstKeyPos(scripts.FirstKey)
+	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,6 +120,9 @@ func (q *queue) exec(ctx context.Context, commands []command, asPipeline bool) {
 	client := q.sender.client
 	lackedShards := client.LacksShards()
 	switch {
+	case q.direct:
+		q.execDirect(ctx, commands, asPipeline)
+		return
 	case q.replicas.Count > 0:
 		q.execAndWait(ctx, commands)
 	case asPipeline:

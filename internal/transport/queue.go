@@ -198,7 +198,7 @@ func (q *queue) drain(batch []*Request) []*Request {
 // first requests to a Cluster come before its masters are known, and masters and shards change.
 func (q *queue) reroute(batch []*Request) []*Request {
 	client := q.sender.client
-	if !client.IsSharded() || len(batch) == 0 {
+	if !client.IsSharded() || q.direct || len(batch) == 0 {
 		return batch
 	}
 	client.LoadSlots(detach(batch[0].Context), batch[0].Key())
@@ -208,7 +208,7 @@ func (q *queue) reroute(batch []*Request) []*Request {
 		case err != nil:
 			r.finish(Result{Err: err})
 		case server != q.server:
-			q.sender.queueOf(route{server, q.replicas}).add(r)
+			q.sender.queueOf(route{server: server, replicas: q.replicas}).add(r)
 		default:
 			own = append(own, r)
 		}

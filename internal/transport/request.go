@@ -20,6 +20,7 @@ type Request struct {
 	Context  context.Context // only its values count, which are for the client's hooks
 	Timeout  time.Duration   // the node timeout: see deadline
 	Replicas Replicas        // zero to wait for none
+	Direct   *Direct         // if not nil, it is sent in place of the script
 	Receiver Receiver
 
 	mu        sync.Mutex // may be locked while that of a queue is held

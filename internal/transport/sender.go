@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/lilith/distlock/internal/topology"
 )
@@ -23,6 +24,7 @@ type Sender struct {
 	alone     bool          // its one server gets all requests of the Locker
 	epoch     time.Time     // the origin of instants
 	closed    chan struct{} // ends idle workers
+	masters   singleflight.Group
 
 	mu     sync.Mutex
 	queues map[route]*queue
@@ -32,6 +34,7 @@ type Sender struct {
 type route struct {
 	server   *redis.Client // nil if it is not known
 	replicas Replicas
+	direct   bool // see Direct
 }
 
 // An instant is a time since the Sender's epoch.
@@ -62,8 +65,13 @@ func (s *Sender) now() instant { return time.Since(s.epoch) }
 
 // Send queues r and returns at once.
 func (s *Sender) Send(r *Request) {
-	server, _ := s.client.ServerOf(r.Key()) // the worker checks it again
-	q := s.queueOf(route{server, r.Replicas})
+	to := route{replicas: r.Replicas, direct: r.Direct != nil}
+	if to.direct {
+		to.server = r.Direct.Server
+	} else {
+		to.server, _ = s.client.ServerOf(r.Key()) // the worker checks it again
+	}
+	q := s.queueOf(to)
 	r.since = s.now()
 	q.add(r)
 }
