@@ -103,31 +103,38 @@ func (e *InvalidLockError) Error() string {
 // Unwrap returns [ErrLost] or [ErrReleased].
 func (e *InvalidLockError) Unwrap() error { return e.verdict }
 
-// An OperationError reports that the outcome of an extension, a release or an inspection
+// An OperationError reports that the outcome of an extension, a release, an inspection or a listing
 // is unknown, because too few nodes gave a usable answer. It unwraps to [ErrUnavailable] or
 // [ErrRejected], and to the context's error and cause if the context ended the request.
 type OperationError struct {
-	Key   string // without Config.KeyPrefix
-	Op    string // "extend", "release", "complete", "resume" or "inspect"
+	Key   string // without Config.KeyPrefix; for "list", the prefix
+	Op    string // "extend", "release", "complete", "resume", "inspect" or "list"
 	Votes []Vote // of every node
 
-	verdict error
-	context []error
+	verdict   error
+	context   []error
+	inspected string // of a listing: the key whose inspection failed, and that Votes are about
 }
 
 func (e *OperationError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "distlock: %s %q: %s", e.Op, shortKey(e.Key), withoutPackage(e.verdict))
+	if e.inspected != "" {
+		fmt.Fprintf(&b, "; it is unknown whether %q is held", shortKey(e.inspected))
+	}
+	isInspection := e.Op == "inspect" || e.inspected != ""
 	for _, err := range e.context {
 		b.WriteString("; " + withoutPackage(err))
 	}
 	for _, v := range e.Votes {
 		outcome := v.Outcome.String()
 		switch {
-		case e.Op == "inspect" && v.Outcome == Granted:
+		case isInspection && v.Outcome == Granted:
 			outcome = "free"
-		case e.Op == "inspect" && v.Outcome == Refused:
+		case isInspection && v.Outcome == Refused:
 			outcome = "held"
+		case e.Op == "list" && v.Outcome == Granted:
+			outcome = "searched"
 		}
 		b.WriteString("\n\t" + v.format(outcome))
 	}

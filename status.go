@@ -37,12 +37,13 @@ func (l *Locker) inspect(ctx context.Context, key string, ownerOnly bool) (Statu
 	if err := l.check(ctx, key); err != nil {
 		return Status{}, err
 	}
-	res := l.store.Inspect(ctx, Request{
-		Key:         l.cfg.KeyPrefix + key,
-		NodeTimeout: l.cfg.NodeTimeout,
-		OwnerOnly:   ownerOnly,
-		OnVote:      l.onVote(ctx, key, "", "inspect", 0),
-	})
+	return l.status(ctx, key, Request{OwnerOnly: ownerOnly, OnVote: l.onVote(ctx, key, "", "inspect", 0)})
+}
+
+// status asks the nodes who holds key. It adds the key and the timeout to req.
+func (l *Locker) status(ctx context.Context, key string, req Request) (Status, error) {
+	req.Key, req.NodeTimeout = l.cfg.KeyPrefix+key, l.cfg.NodeTimeout
+	res := l.store.Inspect(ctx, req)
 	status := Status{
 		Locked:       res.Held,
 		Completed:    owner.IsCompleted(res.Owner),

@@ -85,6 +85,9 @@ func testPermissions(t *testing.T, servers []*redistest.Server, newClient func()
 	ran, err := one.Once(t.Context(), "report", time.Hour, func(context.Context) error { return nil })
 	require.NoError(t, err)
 	require.True(t, ran)
+	entries, err := one.List(t.Context(), "")
+	require.NoError(t, err)
+	require.Len(t, entries, 1)
 	for _, server := range servers {
 		for _, entry := range server.Do("ACL", "LOG").([]any) {
 			denied := fmt.Sprint(entry.(map[any]any)["object"])

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Call is one operation with its arguments. It may be asked of several nodes.
 type Call struct {
 	op      operation
 	timeout time.Duration
-	sets    *acquire // the lock that it may set, or nil
+	sets    *acquire          // the lock that it may set, or nil
+	direct  *transport.Direct // what is sent in place of a script, or nil
 
 	// Wanted, if not nil, reports whether to send another copy of a request that got no answer. It
 	// must return false once the lock may have been released.

@@ -36,7 +36,7 @@ type Reply struct {
 	Latency   time.Duration
 	Err       error
 
-	storedKey string // of Enqueue: the key as the client's hooks left it
+	storedKey string // of Enqueue and recognize: the key as the client's hooks left it
 
 	Permits []Permit // of Survey
 

@@ -34,6 +34,7 @@ type Request struct {
 func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Request {
 	r := &Request{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
 	r.prepare(&r.first, c.op.eval(n), r)
+	r.first.Direct = c.direct
 	r.current.Store(&r.first)
 	n.sender.Send(&r.first)
 	return r

@@ -46,6 +46,12 @@ func IsCompleted(value string) bool {
 // IsLease reports whether value, of a key, can be the token of one owner.
 func IsLease(value string) bool { return !IsCompleted(value) }
 
+// IsValue reports whether value is a token, or one that Completed returned.
+func IsValue(value string) bool {
+	token := strings.TrimSuffix(value, completed)
+	return len(token) == idLength && uuid.Validate(token) == nil || Name(value) != ""
+}
+
 // Name returns the name in the value of a key, or "" if it has none. The key may be another
 // program's.
 func Name(value string) string {

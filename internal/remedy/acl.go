@@ -57,7 +57,7 @@ func NewGrant(ctx context.Context, c *topology.Client, err error) Grant {
 		g.Channels = true
 	case deniedKey.MatchString(text):
 		g.Keys = true
-	case denied == "wait" || deniedInScript.MatchString(text): // Redis has admitted the script's keys
+	case denied == "wait" || denied == "scan" || deniedInScript.MatchString(text): // Redis has admitted the script's keys
 	default:
 		isRedis6 := strings.Contains(text, "or its subcommand") // its users have all channels by default
 		g.Keys, g.Channels = true, !isRedis6
@@ -91,7 +91,7 @@ func (g Grant) Remedy(key string, common int) string {
 // commandsOf returns the commands that locks, the client's login and its routing need.
 func commandsOf(c *topology.Client) []string {
 	commands := strings.Fields("evalsha eval get set del exists pttl pexpire time info " +
-		"zadd zrem zrange ping publish subscribe wait")
+		"zadd zrem zrange ping publish subscribe wait scan strlen")
 	add := func(needed bool, more ...string) {
 		if needed {
 			commands = append(commands, more...)

@@ -30,6 +30,7 @@ var everyCall = map[string]call{
 	"confirm":                    confirm(lock, own, week),
 	"confirm a success":          confirm(success, own, 0),
 	"inspect":                    inspect,
+	"recognize":                  recognize,
 	"raise":                      raise(-50, short),
 	"record a success":           recordSuccess(own),
 	"read a success":             recordSuccess(),

@@ -35,18 +35,19 @@ var files embed.FS
 
 // The scripts. The head of each file lists its keys, arguments and answers.
 var (
-	Acquire  = newScript("acquire")
-	Accept   = newScript("accept")
-	Extend   = newScript("extend")
-	Release  = newScript("release")
-	Complete = newScript("complete")
-	HandOver = newScript("handover")
-	Enqueue  = newScript("enqueue")
-	Inspect  = newScript("inspect")
-	Confirm  = newScript("confirm")
-	Raise    = newScript("raise")
-	Success  = newScript("success")
-	Survey   = newScript("survey")
+	Acquire   = newScript("acquire")
+	Accept    = newScript("accept")
+	Extend    = newScript("extend")
+	Release   = newScript("release")
+	Complete  = newScript("complete")
+	HandOver  = newScript("handover")
+	Enqueue   = newScript("enqueue")
+	Inspect   = newScript("inspect")
+	Confirm   = newScript("confirm")
+	Raise     = newScript("raise")
+	Success   = newScript("success")
+	Survey    = newScript("survey")
+	Recognize = newScript("recognize")
 )
 
 func newScript(name string) *Script {

@@ -1,0 +1,33 @@
+package docs_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+)
+
+func printOrders(ctx context.Context, locker *distlock.Locker, w io.Writer) error {
+	entries, err := locker.List(ctx, "order:")
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		fmt.Fprintf(w, "%q is held by %s for %v\n", e.Key, e.Owner, e.Remaining)
+	}
+	return nil
+}
+
+func TestTheHeldOrdersArePrinted(t *testing.T) {
+	locker := newLocker(t, distlock.Config{Owner: "web-7"})
+	var out strings.Builder
+	require.NoError(t, locker.Do(t.Context(), "order:42", func(ctx context.Context) error {
+		return printOrders(ctx, locker, &out)
+	}))
+	require.Contains(t, out.String(), `"order:42" is held by web-7 for `)
+}

@@ -1,0 +1,194 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+const (
+	scanCount = "1000" // keys that one SCAN visits, in about a millisecond
+
+	// recognizeBatch is how many keys a scan asks about at once. They fill one pipeline, so a
+	// renewal that is queued behind them leaves with the next.
+	recognizeBatch = 128
+)
+
+// Scan returns the keys that begin with req.Key and have the form of a lock, from all masters of the
+// node. A key may come more than once. The reply is Granted if the keys are complete; otherwise there
+// are none.
+func (n *Node) Scan(ctx context.Context, req *distlock.Request) ([]string, Reply) {
+	began := time.Now()
+	s := scan{node: n, prefix: req.Key, timeout: req.NodeTimeout}
+	reply := s.run(ctx)
+	reply.Latency = time.Since(began)
+	if reply.Outcome != distlock.Granted {
+		return nil, reply
+	}
+	return s.found, reply
+}
+
+// A scan is one call of Scan. Its steps return a reply that is Granted if they succeed.
+type scan struct {
+	node    *Node
+	prefix  string
+	timeout time.Duration
+
+	stored string   // prefix, as the client's hooks rename it
+	found  []string // as the Locker names them
+}
+
+func (s *scan) run(ctx context.Context) Reply {
+	n := s.node
+	if n.client.Kind == topology.Unknown {
+		return rejection(fmt.Errorf("a %T may spread keys over servers that SCAN would miss "+
+			"(give a go-redis client, or a struct that embeds one)", n.client.Outer))
+	}
+	// Hooks rename the keys of scripts, so a script shows what to scan for.
+	probe := n.Do(ctx, &Call{op: recognize{s.prefix}, timeout: s.timeout})
+	if probe.Outcome != distlock.Granted {
+		return probe
+	}
+	if s.stored = probe.storedKey; !strings.HasSuffix(s.stored, s.prefix) {
+		return rejection(errors.New("a hook of the client renames keys other than by a prefix, so SCAN cannot find them"))
+	}
+	masters, err := n.sender.Masters(ctx, s.timeout)
+	if err != nil {
+		return n.failed(err, s.prefix)
+	}
+	for _, master := range masters {
+		if reply := s.scanMaster(ctx, master); reply.Outcome != distlock.Granted {
+			return reply
+		}
+	}
+	return Reply{Outcome: distlock.Granted}
+}
+
+func rejection(err error) Reply { return Reply{Rejected: true, Err: err} }
+
+func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
+	wanted, plain := scripts.Pattern(s.stored), scripts.Pattern(s.prefix)
+	for cursor, pattern := "0", wanted; ; {
+		p := new(page)
+		reply := s.node.Do(ctx, &Call{op: p, timeout: s.timeout, direct: &transport.Direct{
+			Server: master, Key: s.prefix, Words: []any{"scan", cursor, "match", pattern, "count", scanCount},
+		}})
+		switch {
+		case reply.Outcome != distlock.Granted:
+			if s.node.client.IsSharded() {
+				reply.Err = serverError(master, reply.Err)
+			}
+			return reply
+		case p.pattern != wanted && pattern != plain:
+			pattern = plain // the hook adds its prefix to patterns, too
+			continue
+		case p.pattern != wanted:
+			return rejection(errors.New("a hook of the client changes the pattern of SCAN, but not as it renames keys"))
+		}
+		for batch := range slices.Chunk(s.ownNames(p.keys), recognizeBatch) {
+			if reply := s.keepLocks(ctx, batch); reply.Outcome != distlock.Granted {
+				return reply
+			}
+		}
+		if cursor = p.next; cursor == "0" {
+			return reply
+		}
+	}
+}
+
+func serverError(master *redis.Client, err error) error {
+	return fmt.Errorf("SCAN on %s: %w", master.Options().Addr, err)
+}
+
+// ownNames returns the stored keys that have the prefix, as the Locker names them.
+func (s *scan) ownNames(stored []string) (keys []string) {
+	for _, key := range stored {
+		if strings.HasPrefix(key, s.stored) {
+			keys = append(keys, key[len(s.stored)-len(s.prefix):])
+		}
+	}
+	return keys
+}
+
+// keepLocks adds the keys that have the form of a lock to s.found. Each key has a script of its own,
+// because the keys are in different slots, also behind the proxy of a hosted service.
+func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
+	replies, requests := make([]Reply, len(keys)), make([]*Request, len(keys))
+	done := make(chan struct{})
+	var answers atomic.Int64
+	for i, key := range keys {
+		requests[i] = s.node.Start(ctx, &Call{op: recognize{key}, timeout: s.timeout}, func(r Reply) {
+			replies[i] = r
+			if answers.Add(1) == int64(len(keys)) {
+				close(done)
+			}
+		})
+	}
+	if err := Wait(ctx, done, requests...); err != nil {
+		if reply, isMissing := giveUp(requests, err); isMissing {
+			return reply
+		}
+		<-done
+	}
+	for i, reply := range replies {
+		if reply.Outcome != distlock.Granted {
+			return reply
+		}
+		if reply.Held {
+			s.found = append(s.found, keys[i])
+		}
+	}
+	return Reply{Outcome: distlock.Granted}
+}
+
+// giveUp gives up the requests that have no answer, and returns the reply of one if there is any.
+func giveUp(requests []*Request, reason error) (reply Reply, isMissing bool) {
+	for _, r := range requests {
+		if !r.answered.Load() {
+			reply, isMissing = r.GiveUp(reason), true
+		}
+	}
+	return reply, isMissing
+}
+
+// A page is one SCAN, which is a [transport.Direct] and no script. Its fields may be read after a
+// reply that is Granted.
+type page struct {
+	keys    []string
+	next    string // cursor
+	pattern string // as the client's hooks left it
+}
+
+func (*page) eval(*Node) scripts.Eval { return scripts.Eval{} }
+
+func (p *page) parse(_ *Node, answer any) Reply {
+	fields, _ := answer.([]any)
+	next, hasNext := at[string](fields, 0)
+	keys, isValid := at[[]any](fields, 1)
+	p.next, p.keys = next, make([]string, len(keys))
+	for i := 0; i < len(keys) && isValid; i++ {
+		p.keys[i], isValid = keys[i].(string)
+	}
+	if !hasNext || !isValid {
+		return Reply{Err: fmt.Errorf("unexpected answer of SCAN: %v", answer)}
+	}
+	return Reply{Outcome: distlock.Granted}
+}
+
+func (p *page) finish(r *Request, reply Reply) Reply {
+	if reply.Outcome == distlock.Granted {
+		p.pattern = r.storedKey(0) // the pattern is where a script has its first key
+	}
+	return reply
+}

@@ -1,0 +1,41 @@
+-- recognize: tell whether a key has the form of a lock, without returning its value.
+--
+-- KEYS  1 any key
+-- ARGV  none that is read
+--
+-- Returns {1 or 0, the key's name as it has reached the server}. A lock expires, and is a string
+-- with a token or a sorted set of readers. A large string is not read.
+
+local MAX_VALUE_LENGTH = 302 -- an owner of 255 bytes, '/', a UUID and '/completed'
+local UUID = '%x%x%x%x%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%x%x%x%x%x%x%x%x$'
+
+-- read returns the answer of a command, or nil if the key has another type.
+local function read(...)
+  local answer = redis.pcall(...)
+  if type(answer) ~= 'table' or not answer.err then
+    return answer
+  end
+  if not string.find(answer.err, 'WRONGTYPE', 1, true) then
+    return redis.call(...) -- fails the script with the server's own error
+  end
+  return nil
+end
+
+local function isLock(key)
+  if redis.call('PTTL', key) < 0 then
+    return false
+  end
+  local length = redis.pcall('STRLEN', key) -- only saves work, so the permission is optional
+  if type(length) == 'number' and length > MAX_VALUE_LENGTH then
+    return false
+  end
+  local value = read('GET', key)
+  if value then
+    local token = string.gsub(value, '/completed$', '')
+    return string.find(token, '^' .. UUID) or string.find(token, '^[^ ]+/' .. UUID)
+  end
+  local members = read('ZRANGE', key, '0', '0')
+  return members and members[1] and string.find(members[1], '^distlock:')
+end
+
+return {isLock(KEYS[1]) and 1 or 0, KEYS[1]}

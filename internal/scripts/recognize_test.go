@@ -1,0 +1,49 @@
+package scripts_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+var recognize = call{script: scripts.Recognize, keys: []string{lock}}
+
+func recognizeScenarios() (all []scenario) {
+	add := func(name string, isLock int, stays content, given ...command) {
+		all = append(all, scenario{
+			name: "recognize: " + name, given: given, call: recognize,
+			want: outcome{reply: []any{isLock, lock}, lock: stays},
+		})
+	}
+	addText := func(name string, isLock int, value string) {
+		add(name, isLock, text(value, short), set(lock, value, short))
+	}
+	addSet := func(name string, isLock int, member string) {
+		add(name, isLock, content{members{member}, short, "zset"},
+			command{"ZADD", lock, 1, member}, command{"PEXPIRE", lock, short.Milliseconds()})
+	}
+	addText("a UUID is a lock", 1, other)
+	addText("an owner and a UUID are a lock", 1, own)
+	addText("the longest value is a lock", 1, owner.Completed(strings.Repeat("n", owner.MaxLength)+"/"+other))
+	addText("a longer value is no lock", 0, strings.Repeat("n", 1000)+"/"+other)
+	addText("text is no lock", 0, "order-"+other)
+	addSet("readers are a lock", 1, "distlock:"+other)
+	addSet("a queue is no lock", 0, first)
+	add("a missing key is no lock", 0, content{})
+	add("a token without an expiry is no lock", 0, text(other, noExpiry), command{"SET", lock, other})
+	add("a list is no lock", 0, list(long), setList(lock, long)...)
+	return all
+}
+
+func TestRecognizeDoesNotReadALargeValue(t *testing.T) {
+	s := redistest.Start(t)
+	s.Do(set(lock, strings.Repeat("x", 1<<20), long)...)
+	r := &runner{T: t, server: server{client: s.Client()}}
+	r.expect([]any{0, lock}, recognize)
+	require.NotContains(t, s.Do("INFO", "commandstats"), "cmdstat_get:")
+}

@@ -1,0 +1,24 @@
+package memory
+
+import (
+	"context"
+	"strings"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// List implements [distlock.Lister]. It returns all keys that are in use: the Locker finds out which
+// of them are held.
+func (s *store) List(ctx context.Context, req distlock.Request) (keys []string, res distlock.Result) {
+	res = s.do(ctx, &req, func(*key) distlock.Result {
+		now := clock.Now()
+		for name, k := range s.server.keys {
+			if strings.HasPrefix(name, req.Key) && !k.isUnused(now) {
+				keys = append(keys, name)
+			}
+		}
+		return agreed()
+	})
+	return keys, res
+}
