@@ -1,6 +1,7 @@
 package distlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -37,7 +38,7 @@ func (l *Locker) acquire(ctx context.Context, key string, o acquireOptions) (*Ha
 		return nil, err
 	}
 	a := &acquisition{acquireOptions: o, l: l, ctx: ctx, key: key, redisKey: l.cfg.KeyPrefix + key, called: called}
-	if err := a.checkPermits(); err != nil {
+	if err := cmp.Or(a.checkPermits(), a.checkShared()); err != nil {
 		return nil, err
 	}
 	h, err := a.run()
@@ -49,6 +50,7 @@ func (l *Locker) acquire(ctx context.Context, key string, o acquireOptions) (*Ha
 
 // run gets the lock or gives up.
 func (a *acquisition) run() (*Handle, error) {
+	a.overtakes = a.shared && a.isNestedReader()
 	switch {
 	case a.ctx.Err() != nil, a.waitsForItself():
 		return a.outcome(nil)
@@ -67,7 +69,7 @@ func (a *acquisition) try() *Handle {
 		if h := a.attempt(); h != nil || a.isOver() || a.failures > 0 {
 			return h
 		}
-		a.sleep(a.retryDelay())
+		a.sleep(a.retryDelay(maxTTL))
 	}
 }
 
@@ -91,7 +93,7 @@ func (a *acquisition) outcome(h *Handle) (*Handle, error) {
 		err.context = append(err.context, ErrClosed)
 	}
 	if a.last != nil {
-		err.verdict, err.detail, err.Votes = a.last.Verdict.err(), a.last.detail, a.last.Votes
+		err.verdict, err.detail, err.Votes = a.last.Verdict.err(), cmp.Or(a.last.detail, sharedDetail(a.last)), a.last.Votes
 		err.completed, err.owner = a.last.isCompleted(), owner.Name(a.last.Owner)
 		err.byCaller = a.isRefusedByCaller()
 	}

@@ -53,14 +53,17 @@ func (a *acquisition) prepare(permit, handOvers int) {
 	if permit > 0 {
 		r.Key, r.PermitOf = a.l.store.(Semaphore).PermitKey(a.redisKey, permit), a.redisKey
 	}
+	if !a.l.cfg.NoFencing {
+		r.FencingToken = a.l.fencingHint()
+	}
+	if a.shared {
+		a.prepareShared(r)
+	}
 	ctx := a.ctx
 	if handOvers > 0 { // a call of Release sends it
 		ctx = context.WithoutCancel(ctx)
 	}
 	r.OnVote = a.l.onVote(ctx, a.key, r.Token, "acquire", a.attempts)
-	if !a.l.cfg.NoFencing {
-		r.FencingToken = a.l.fencingHint()
-	}
 	// The lease counts from before the first request. So the key outlives it on every node,
 	// however long the answers take.
 	a.current.start, a.current.startWall = clock.Read()

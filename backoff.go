@@ -19,10 +19,10 @@ func (c *Config) backoff(failures int) time.Duration {
 	return delay
 }
 
-// retryDelay returns how long to wait after a failed attempt, and calls the Waiting hook. After a
-// failed hand-over the delay is 0, because the lock was released.
-func (a *acquisition) retryDelay() time.Duration {
-	delay := a.backoff()
+// retryDelay returns how long to wait after a failed attempt, at most limit, and calls the Waiting
+// hook. After a failed hand-over the delay is 0, because the lock was released.
+func (a *acquisition) retryDelay(limit time.Duration) time.Duration {
+	delay := min(a.backoff(), limit)
 	if a.current.handOvers > 0 {
 		delay = 0
 	}

@@ -47,6 +47,7 @@ func (h *Handle) extend(ctx context.Context, ttl time.Duration, automatic bool) 
 		NodeTimeout:  h.l.cfg.nodeTimeoutFor(max(ttl, h.ttl)),
 		RestartGuard: h.l.cfg.RestartGuard,
 		FencingToken: h.fencing,
+		Shared:       h.mode.shared,
 		RepairTTL:    repairTTL,
 		Held:         h.isStillHeld,
 		OnVote:       h.l.onVote(ctx, h.key, h.token, "extend", 0),

@@ -75,7 +75,7 @@ func (h *Handle) Token() string { return h.token }
 // FencingToken returns a number that is larger than that of every earlier lease on the key.
 // Pass it to the resource that the lock protects. The resource must reject a request whose
 // token is smaller than one that it has seen. The token is below 2^53, and 0 only with
-// Config.NoFencing, or if [Locker.Resume] was given none.
+// Config.NoFencing, for a shared lease, or if [Locker.Resume] was given none.
 func (h *Handle) FencingToken() int64 { return h.fencing }
 
 // ValidUntil returns when the lease ends unless it is extended. That is earlier than the key

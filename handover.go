@@ -24,7 +24,7 @@ func (qs *queues) offer(h *Handle) *acquisition {
 	if q == nil || q.head.state != waiting || q.head.ctx.Err() != nil || handOvers > maxHandOvers {
 		return nil
 	}
-	if q.sibling != nil || h.permit >= q.head.permits {
+	if q.sibling != nil || q.head.shared || h.permit >= q.head.permits {
 		return nil
 	}
 	due := q.nextAttempt

@@ -17,7 +17,7 @@ func (m mode) admitsSeveral() bool { return m.permits > 1 || m.shared }
 
 // admit lets a, which has just joined q as a follower, ask at once if nothing was refused so far.
 func (q *queue) admit(a *acquisition) {
-	if q.open {
+	if q.open || a.overtakes {
 		a.state = invited
 	} else {
 		a.queued = true
@@ -31,21 +31,30 @@ func (q *queue) inviteBehind(head *acquisition, now clock.Instant) {
 		return // a hand-over says nothing about the other permits
 	}
 	q.nextAttempt = now
+	if head.shared {
+		q.open, q.last = true, nil
+	}
 	spare := head.candidates
 	for _, f := range q.followers {
-		if len(spare) == 0 {
-			break
+		switch {
+		case f.state != waiting:
+			continue
+		case head.shared:
+			f.overtakes = !head.overtakes || f.overtakes // it has waited for the same turn
+		case len(spare) > 0:
+			f.candidates, spare = spare[:1:1], spare[1:]
+		default:
+			return
 		}
-		if f.state == waiting {
-			f.state, f.candidates, spare = invited, spare[:1:1], spare[1:]
-			f.wake()
-		}
+		f.state = invited
+		f.wake()
 	}
 }
 
 // decline returns a to its place after the attempt to which it was invited has failed.
 func (qs *queues) decline(a *acquisition) {
+	nested := a.shared && a.isNestedReader()
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	a.state, a.queued = waiting, true
+	a.state, a.queued, a.overtakes = waiting, true, nested
 }

@@ -146,5 +146,5 @@ func (l *Locker) inspectEntry(ctx context.Context, e *Entry) (err error) {
 
 // isOwnLock reports whether the key is held, and has the form of this library's locks.
 func (s *Status) isOwnLock() bool {
-	return s.Locked && s.Remaining > 0 && owner.IsValue(s.Token)
+	return s.Locked && s.Remaining > 0 && (s.Readers > 0 || owner.IsValue(s.Token))
 }

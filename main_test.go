@@ -261,4 +261,10 @@ func (s *fakeStore) FreePermits(ctx context.Context, req distlock.Request) distl
 	return s.store.(distlock.Semaphore).FreePermits(ctx, req)
 }
 
+func (s *fakeStore) Announce(ctx context.Context, req distlock.Request) {
+	if _, ok := s.begin(ctx, "announce", req); ok {
+		s.store.(distlock.Sharer).Announce(ctx, req)
+	}
+}
+
 func (s *fakeStore) Close() error { return nil }

@@ -90,6 +90,8 @@ func (l *Locker) options(method string, takes optionSet, retries int, opts []Opt
 		return o, invalid("WithMaxHold is %v: it must be positive; use WithAutoExtend to extend without limit", o.maxHold)
 	case o.permits < 1 || o.permits > maxPermits:
 		return o, invalid("WithPermits is %d: it must be from 1 to %d", o.permits, maxPermits)
+	case o.shared && o.given&withPermits != 0:
+		return o, invalid("WithShared and WithPermits do not go together: readers have no limit, and permits no writer")
 	case o.maxWait < 0:
 		return o, invalid("WithWait is %v: it must not be negative; 0 makes one attempt", o.maxWait)
 	case o.given&withWait != 0:

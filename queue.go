@@ -39,6 +39,10 @@ type queue struct {
 	spent       attemptCounter // by all heads so far
 	last        *Result        // of the last failed attempt
 	unsubscribe func()         // ends the notifications; nil if there are none
+
+	// announced is the token under which the nodes know of this wait, or "": see Sharer. It belongs to
+	// the head while that is not waiting.
+	announced string
 }
 
 const never clock.Instant = math.MaxInt64 / 2
@@ -48,7 +52,7 @@ func (qs *queues) join(a *acquisition) (waiterState, time.Duration) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	now := clock.Now()
-	start := qs.streaks.pauseEnd(a.redisKey, now)
+	start := qs.pauseEnd(a, now)
 	a.signal = make(chan struct{}, 1)
 	q := qs.find(a)
 	if q == nil {
@@ -85,11 +89,15 @@ func (qs *queues) find(a *acquisition) *queue {
 func (qs *queues) leave(a *acquisition, acquired bool) {
 	qs.mu.Lock()
 	q, now := a.queue, clock.Now()
-	if acquired {
-		qs.streaks.acquire(a.redisKey, a.current.start)
-	} else {
+	if !acquired {
 		qs.endLastAttempt(a, now)
 		q.shareResult(a)
+	} else if !a.shared {
+		qs.streaks.acquire(a.redisKey, a.current.start)
+	}
+	var announced string
+	if q.head == a && (acquired || len(q.followers) == 0) {
+		announced, q.announced = q.announced, ""
 	}
 	var unsubscribe func()
 	switch {
@@ -110,6 +118,12 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 	qs.mu.Unlock()
 	if unsubscribe != nil { // the store may call notified with a lock of its own held
 		unsubscribe()
+	}
+	if announced != "" {
+		a.withdraw(announced)
+		if !acquired {
+			qs.wake(a.redisKey) // the wait may have been in the way of another mode
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/lilith/distlock/internal/owner"
 )
 
 // WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
@@ -24,7 +26,7 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		return nil
 	}
 	for h := range l.ownLeases(ctx, key) {
-		if h.permit < o.permits {
+		if h.permit < o.permits && (o.shared || !h.mode.shared) {
 			return h
 		}
 	}
@@ -68,6 +70,9 @@ func (a *acquisition) isRefusedByCaller() bool {
 func (a *acquisition) isBlockedByOwnLeases(endingCtx bool) bool {
 	var permits []int
 	for h, endsCtx := range a.l.ownLeases(a.ctx, a.key) {
+		if a.shared && h.mode.shared {
+			continue
+		}
 		if (endsCtx || !endingCtx) && h.permit < a.permits && !slices.Contains(permits, h.permit) {
 			permits = append(permits, h.permit)
 		}
@@ -78,7 +83,17 @@ func (a *acquisition) isBlockedByOwnLeases(endingCtx bool) bool {
 // isOwnValue reports whether the key has value because of a lease that the call's context comes from.
 func (a *acquisition) isOwnValue(value string) bool {
 	for h := range a.l.ownLeases(a.ctx, a.key) {
-		if h.token == value {
+		if owner.OfValue(h.token) == value {
+			return true
+		}
+	}
+	return false
+}
+
+// isNestedReader reports whether the call's context comes from a shared lease on its key.
+func (a *acquisition) isNestedReader() bool {
+	for h := range a.l.ownLeases(a.ctx, a.key) {
+		if h.mode.shared {
 			return true
 		}
 	}

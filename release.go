@@ -3,6 +3,7 @@ package distlock
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -26,10 +27,14 @@ func (h *Handle) Release(ctx context.Context) error { return h.finish(ctx, 0) }
 //
 // If too few nodes answered, Complete returns [ErrUnavailable], and calling it or Release again
 // repeats it. After a success, both return nil and keep the key. If the lease was lost, Complete fails
-// with [ErrLost], and after Release with [ErrReleased].
+// with [ErrLost], and after Release with [ErrReleased]. A shared lease cannot be completed: that is
+// [errors.ErrUnsupported], and the lease goes on.
 func (h *Handle) Complete(ctx context.Context, period time.Duration) error {
 	if err := h.l.checkPeriod(period); err != nil {
 		return err
+	}
+	if h.mode.shared {
+		return fmt.Errorf("distlock: complete %q: %w: the lease is shared", shortKey(h.key), errors.ErrUnsupported)
 	}
 	return h.finish(ctx, period)
 }
@@ -107,6 +112,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, lost, repeated bool
 		Token:       h.token,
 		TTL:         h.maxTTLSent, // the tombstone must outlast any request in flight
 		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
+		Shared:      h.mode.shared,
 		Repeated:    repeated,
 		Wake:        !h.l.cfg.NoWakeups,
 		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
@@ -138,6 +144,10 @@ func (h *Handle) askRelease(ctx context.Context, req Request, lost bool) Result 
 		res := h.l.store.(Completer).Complete(ctx, req)
 		h.l.queues.released(h.redisKey, false)
 		return res
+	}
+	if h.mode.shared {
+		defer h.l.queues.wake(h.redisKey)
+		return h.l.store.Release(ctx, req)
 	}
 	if !lost && !req.Repeated && h.l.cfg.handsOver() {
 		if next := h.l.queues.offer(h); next != nil {

@@ -9,7 +9,8 @@ import (
 
 // A Status is the state of a key on the nodes.
 type Status struct {
-	Locked       bool          // one owner holds the key, on a quorum on a majority of nodes
+	Locked       bool          // one owner holds the key, or readers do; on a quorum on a majority of nodes
+	Readers      int           // how many shared leases hold the key; Token and Owner are "" then
 	Completed    bool          // the key is held because a run succeeded, see Locker.Once
 	Token        string        // value of the key; "" if no owner has a majority
 	Owner        string        // Config.Owner of the owner; "" if it has none
@@ -46,12 +47,16 @@ func (l *Locker) status(ctx context.Context, key string, req Request) (Status, e
 	res := l.store.Inspect(ctx, req)
 	status := Status{
 		Locked:       res.Held,
+		Readers:      res.Readers,
 		Completed:    owner.IsCompleted(res.Owner),
 		Token:        res.Owner,
 		Owner:        owner.Name(res.Owner),
 		FencingToken: res.FencingToken,
 		Remaining:    res.Remaining,
 		Votes:        res.Votes,
+	}
+	if res.Owner == owner.Readers {
+		status.Token = ""
 	}
 	if res.Verdict == Agreed {
 		return status, nil

@@ -94,6 +94,16 @@ type Request struct {
 	// Permits, for FreePermits, is how many there are.
 	Permits int
 
+	// Shared, for Acquire, Extend, Release and Announce, means that the lease is that of a reader.
+	Shared bool
+
+	// Waiter, for Announce, is the token of a wait. For a shared Acquire, it is that of the caller's wait,
+	// which may have a reservation, or "".
+	Waiter string
+
+	// Overtake, for a shared Acquire, means that waiting writers do not keep the reader out.
+	Overtake bool
+
 	// FencingToken is 0 without fencing. For Acquire it is a lower bound of the new token,
 	// for Extend the token of the lease.
 	FencingToken int64
@@ -172,7 +182,9 @@ type Result struct {
 	Remaining    time.Duration // of Inspect: the rest of the owner's lease. Of a failed Acquire: the time until a majority can grant the lock. 0 if unknown
 	Split        bool          // of a failed Acquire: no owner holds a majority
 
-	Free []int // of FreePermits
+	Free    []int // of FreePermits
+	Shared  bool  // of a failed Acquire: readers have the lock on a node, or a reservation
+	Readers int   // of Inspect, unless it is for the owner only: how many hold the lock
 
 	detail string // of a failed Acquire: details of the verdict
 }

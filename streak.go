@@ -75,3 +75,12 @@ func (ss streaks) pauseEnd(key string, now clock.Instant) clock.Instant {
 	}
 	return now
 }
+
+// pauseEnd returns from when a may ask for its lock. Readers do not pause: they keep no other process
+// out that waits.
+func (qs *queues) pauseEnd(a *acquisition, now clock.Instant) clock.Instant {
+	if a.shared {
+		return now
+	}
+	return qs.streaks.pauseEnd(a.redisKey, now)
+}

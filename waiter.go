@@ -12,6 +12,7 @@ type waiter struct {
 	state     waiterState
 	signal    chan struct{} // capacity 1: the state or the time to sleep has changed
 	budget    budget
+	overtakes bool   // it is a reader that waiting writers do not keep out
 	queued    bool   // it has had to wait behind another caller
 	delivered Result // of the hand-over, in the state received
 }
@@ -68,7 +69,7 @@ func (a *acquisition) wait() (h *Handle) {
 		if h != nil || a.isOver() || a.current.counts && a.failures > a.retries && queues.mayGiveUp(a) {
 			return h
 		}
-		queues.retry(a, a.retryDelay())
+		queues.retry(a, a.retryDelay(a.announce()))
 	}
 }
 

@@ -16,7 +16,7 @@ func (a *acquisition) subscribe() (unsubscribe func()) {
 	}
 	req := Request{
 		Context: a.ctx, Key: a.redisKey, NodeTimeout: a.nodeTimeout, Waited: clock.Since(a.called),
-		TTL: max(subscriptionTTL, 2*a.l.cfg.MaxRetryDelay), Recheck: a.admitsSeveral(),
+		TTL: max(subscriptionTTL, 2*a.l.cfg.MaxRetryDelay), Recheck: a.admitsSeveral() || a.last.Shared,
 	}
 	return a.l.store.Await(req, func(released bool) { a.l.queues.notified(a.redisKey, released) })
 }
@@ -42,7 +42,7 @@ func (qs *queues) released(key string, othersWait bool) {
 	now := clock.Now()
 	qs.streaks.release(key, othersWait, now)
 	for q := qs.oldest(key); q != nil; q = q.sibling {
-		q.nextAttempt = qs.streaks.pauseEnd(key, now)
+		q.nextAttempt = qs.pauseEnd(q.head, now)
 		q.head.wake()
 	}
 }

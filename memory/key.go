@@ -15,13 +15,16 @@ type key struct {
 	lease     *lease     // nil if the key does not exist
 	completed completion // the last one; its zero value is none
 	waiters   []*waiter  // the one that has waited longest comes first
+
+	waitingReaders, waitingWriters leases // see Announce
 }
 
 // A lease is the value of a key and its expiry.
 type lease struct {
 	value   string // see package owner
 	until   clock.Instant
-	fencing int64 // 0 without fencing
+	fencing int64  // 0 without fencing
+	readers leases // nil unless value is owner.Readers; until is the end of the last one
 }
 
 // A completion is the end of a lease by Complete.
@@ -83,11 +86,14 @@ func (k *key) expire(now clock.Instant) {
 func (k *key) isUnused(now clock.Instant) bool {
 	k.expire(now)
 	forgotten := k.completed.token == "" || now.Sub(k.completed.at) > completionKept
-	return k.lease == nil && len(k.waiters) == 0 && forgotten
+	return k.lease == nil && len(k.waiters) == 0 && forgotten && k.waitingReaders.last() == 0 && k.waitingWriters.last() == 0
 }
 
 // acquire carries out a request of Acquire. s.mu is locked.
 func (s *Server) acquire(k *key, req *distlock.Request) distlock.Result {
+	if req.Shared {
+		return k.share(req)
+	}
 	if k.lease != nil {
 		return k.denied()
 	}
@@ -101,15 +107,18 @@ func (s *Server) acquire(k *key, req *distlock.Request) distlock.Result {
 	return res
 }
 
-// release carries out a request of Release.
-func (k *key) release(req *distlock.Request) distlock.Result {
+// release carries out a request of Release. forAll means that it may end the wait of any waiter.
+func (k *key) release(req *distlock.Request) (res distlock.Result, forAll bool) {
 	switch {
+	case k.readers().has(req.Token):
+		forAll = k.dropReader(req.Token)
 	case k.isHeldBy(req.Token):
 		k.lease = nil
+		forAll = !req.Abandon && k.reserve()
 	case !req.Repeated:
-		return k.denied()
+		return k.denied(), false
 	}
-	return agreed()
+	return agreed(), forAll
 }
 
 // isHeldBy reports whether token has the lease.
@@ -133,6 +142,7 @@ func (k *key) denied() distlock.Result {
 	vote := distlock.Vote{Node: node, Outcome: distlock.Refused}
 	if k.lease != nil {
 		res.Owner, res.Remaining = k.lease.value, k.remaining()
+		res.Shared = k.readers() != nil
 		vote.Owner, vote.Remaining = owner.Name(res.Owner), res.Remaining
 	}
 	res.Votes = []distlock.Vote{vote}
@@ -161,4 +171,17 @@ func (k *key) next() *waiter {
 	w := k.waiters[0]
 	k.waiters = slices.Delete(k.waiters, 0, 1)
 	return w
+}
+
+// dequeueAll removes and returns all waiters.
+func (k *key) dequeueAll() (all []*waiter) {
+	all, k.waiters = k.waiters, nil
+	return all
+}
+
+// wake tells waiters of a release. The Server must not be locked.
+func wake(waiters []*waiter) {
+	for _, w := range waiters {
+		w.wake(true)
+	}
 }

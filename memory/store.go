@@ -59,41 +59,53 @@ func (s *store) Acquire(ctx context.Context, req distlock.Request) distlock.Resu
 // Extend implements [distlock.Store].
 func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
 	return s.do(ctx, &req, func(k *key) distlock.Result {
-		if !k.isHeldBy(req.Token) {
+		switch {
+		case req.Shared && k.readers().has(req.Token):
+			k.addReader(req.Token, req.TTL)
+		case k.isHeldBy(req.Token):
+			k.lease.until = max(k.lease.until, clock.Now().Add(req.TTL))
+		default:
 			return k.denied()
 		}
-		k.lease.until = max(k.lease.until, clock.Now().Add(req.TTL))
 		return agreed()
 	})
 }
 
 // Release implements [distlock.Store].
 func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Result {
-	var next *waiter
+	var woken []*waiter
 	res := s.do(ctx, &req, func(k *key) distlock.Result {
-		if req.Wake && k.isHeldBy(req.Token) {
-			if awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); awaited != nil {
-				awaited.dequeue(s) // it knows, and leaves the lock to others
-				next = awaited.next()
+		held := k.isHeldBy(req.Token)
+		res, forAll := k.release(&req)
+		switch awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); {
+		case !req.Wake:
+		case forAll:
+			woken = k.dequeueAll()
+		case held && awaited != nil:
+			awaited.dequeue(s) // it knows, and leaves the lock to others
+			if next := awaited.next(); next != nil {
+				woken, res.Woken = []*waiter{next}, true
 			}
 		}
-		return k.release(&req)
+		return res
 	})
-	if next != nil {
-		res.Woken = true
-		next.wake(true)
-	}
+	wake(woken)
 	return res
 }
 
 // HandOver implements [distlock.Store].
 func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
 	var acquired distlock.Result
+	var woken []*waiter
 	released := s.do(ctx, &req, func(k *key) distlock.Result {
-		res := k.release(&req)
+		res, forAll := k.release(&req)
+		if forAll {
+			woken = k.dequeueAll()
+		}
 		acquired = s.server.acquire(k, req.Successor)
 		return res
 	})
+	wake(woken)
 	if released.Verdict == distlock.Unanswered {
 		acquired = released
 	}
@@ -116,12 +128,10 @@ func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 		}
 		k.lease.value, k.lease.until = req.Completed, clock.Now().Add(req.Keep) // if Keep is 0, it has expired
 		k.completed = completion{req.Token, clock.Now()}
-		woken, k.waiters = k.waiters, nil
+		woken = k.dequeueAll()
 		return agreed()
 	})
-	for _, w := range woken {
-		w.wake(true)
-	}
+	wake(woken)
 	return res
 }
 
@@ -157,6 +167,7 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 		if k.lease != nil {
 			res = k.denied()
 			res.Verdict, res.Held, res.FencingToken = distlock.Agreed, true, k.lease.fencing
+			res.Readers = k.countReaders()
 		}
 		if k.completed.token != "" {
 			res.Succeeded = max(clock.Since(k.completed.at), 1) // 0 means none

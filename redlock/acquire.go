@@ -37,6 +37,7 @@ func (s *store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	res.Remaining = freeIn(grant.replies)
 	value, held := majorityOwner(grant.replies)
 	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held
+	res.Shared = anyReaders(grant.replies)
 	s.rollback(ctx, req, grant, value)
 	return res
 }
@@ -97,7 +98,8 @@ func (s *store) rollback(ctx context.Context, req *distlock.Request, grant *quor
 	again.OnVote = nil
 	release := node.Release(&again)
 	call, left := release, shortest(grant.replies, value)
-	copies := owner.IsCompleted(value) && left > req.NodeTimeout // each copy expires a little later, so this ends
+	// Each copy expires a little later, so this ends.
+	copies := owner.IsCompleted(value) && left > req.NodeTimeout && !req.Shared
 	if copies {
 		call = node.CopySuccess(&again, value, left)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 // Inspect implements [distlock.Store]. While the lock changes hands, the answers come from different
@@ -26,6 +27,9 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 			with, held := holder(q.replies)
 			res.Verdict = distlock.Agreed // the nodes agree, be it held or free
 			res.Held, res.Owner, res.FencingToken, res.Remaining = held, with.Owner, with.Counter, with.Remaining
+			if with.Owner == owner.Readers {
+				res.Readers = countReaders(q.replies)
+			}
 			return res
 		}
 		if res.Verdict != distlock.Rejected {

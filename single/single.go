@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -54,6 +55,7 @@ func (s *store) finishAcquire(ctx context.Context, req *distlock.Request, r node
 		return res
 	}
 	res.Remaining, res.Owner = max(r.Remaining, r.VotesIn), r.Owner
+	res.Shared = r.Owner == owner.Readers
 	if r.MaySet {
 		s.node.Abandon(ctx, req.Key, req.Token, req.TTL)
 	}
@@ -112,6 +114,7 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 	if res.Verdict == distlock.Denied {
 		res.Verdict = distlock.Agreed // it answered: the lock is held
 		res.Held, res.Owner, res.FencingToken, res.Remaining = true, r.Owner, r.Counter, r.Remaining
+		res.Readers = len(r.Readers)
 	}
 	return res
 }
@@ -130,6 +133,11 @@ func (s *store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		}
 	}
 	return res
+}
+
+// Announce implements [distlock.Sharer].
+func (s *store) Announce(ctx context.Context, req distlock.Request) {
+	s.node.Do(ctx, node.Announce(&req))
 }
 
 // result is the whole election of one node.

@@ -62,6 +62,12 @@ var cases = []struct {
 	{"AcquireAll gets all keys or none", allKeysOrNone},
 	{"AcquireAll acquires a key again that was deleted during its wait", aKeyDeletedDuringTheWait},
 	{"callers with overlapping keys in opposite orders finish", oppositeOrdersFinish},
+	{"readers admit each other and exclude writers", readersExcludeWriters},
+	{"each reader has a lease of its own", readersHaveOwnLeases},
+	{"a reader whose key is deleted is repaired or lost", readerWithDeletedKeys},
+	{"readers and writers take turns", readersAndWritersTakeTurns},
+	{"a writer that gives up lets readers in", aWriterGivesUp},
+	{"readers never overlap a writer", readersNeverOverlapAWriter},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 

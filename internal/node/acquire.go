@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -20,6 +21,9 @@ type acquire struct {
 // Acquire asks for the lock. A FencingToken of 0 is no fencing.
 func Acquire(req *distlock.Request) *Call {
 	a := newAcquire(req, req.TTL, req.FencingToken)
+	if req.Shared {
+		a.base = shareEval(req, req.TTL, req.Overtake)
+	}
 	return &Call{op: a, timeout: req.NodeTimeout, sets: a}
 }
 
@@ -31,6 +35,9 @@ func (n *Node) Repair(ctx context.Context, req *distlock.Request) {
 	n.resent.add(req.Token)
 	if req.Held() {
 		a := newAcquire(req, req.RepairTTL, -req.FencingToken)
+		if req.Shared {
+			a.base = shareEval(req, req.RepairTTL, true)
+		}
 		call := &Call{op: a, timeout: req.NodeTimeout, sets: a}
 		n.Start(ctx, call, func(Reply) {}) // if it fails, the next extension repeats it
 	}
@@ -67,6 +74,8 @@ func (a *acquire) parse(n *Node, answer any) Reply {
 		reply = Reply{Outcome: distlock.Abstained}
 	case tag == "released":
 		return Reply{Outcome: distlock.Refused, Absent: true}
+	case tag == "deferred" && hasCounter:
+		return refusal(owner.WaitingWriter, counter) // the second field is a PTTL
 	default:
 		return parseRefusal(answer)
 	}
@@ -79,7 +88,7 @@ func (a *acquire) parse(n *Node, answer any) Reply {
 // split sets the lock, and then raises its counter.
 func (a *acquire) split(r *Request, e scripts.Eval) (any, error) {
 	answer, err := r.run(e.OnFirstKey())
-	if fenced := len(e.Keys()) > 2; err != nil || !fenced || a.parse(r.node, answer).Outcome != distlock.Granted {
+	if fenced := len(e.Keys()) > 2 && !owner.IsShared(a.token); err != nil || !fenced || a.parse(r.node, answer).Outcome != distlock.Granted {
 		return answer, err
 	}
 	ttl, hint := e.Args()[1], e.Args()[2]
@@ -97,7 +106,7 @@ func (a *acquire) follow(r *Request, reply Reply) Reply {
 		if removed == maxLeftoversInARow || r.node.hasGivenUp(a.token) {
 			return Reply{Err: errors.New("the key is left over from an earlier attempt of this process")}
 		}
-		leftover := newRelease(&distlock.Request{Key: a.key, Token: reply.Owner, TTL: a.ttl, Abandon: true})
+		leftover := newRelease(&distlock.Request{Key: a.key, Token: reply.token, TTL: a.ttl, Abandon: true})
 		if released := r.do(leftover); released.Outcome == distlock.Unreachable {
 			return released
 		}

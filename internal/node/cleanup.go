@@ -55,7 +55,7 @@ func (n *Node) hasGivenUp(token string) bool { return n.disowned.has(token) || n
 // isOwnLeftover reports whether an acquisition was refused because of a token that this process has
 // given up.
 func (n *Node) isOwnLeftover(reply Reply) bool {
-	return reply.Outcome == distlock.Refused && n.hasGivenUp(reply.Owner)
+	return reply.Outcome == distlock.Refused && n.hasGivenUp(reply.token)
 }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.

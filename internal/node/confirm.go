@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -36,7 +37,11 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 		key = r.storedKey(w.key) // the client's hooks do not see this request
 	}
 	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait)}
-	switch res := r.step(scripts.Confirm.EvalOn(key, w.value, millis(w.ttl)), replicas); {
+	script := scripts.Confirm
+	if owner.IsShared(w.value) {
+		script = scripts.ExtendShare
+	}
+	switch res := r.step(script.EvalOn(key, w.value, millis(w.ttl)), replicas); {
 	case res.Err != nil:
 		reply = r.failed(res.Err)
 	case res.Value != int64(1):

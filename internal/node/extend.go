@@ -18,7 +18,11 @@ func Extend(req *distlock.Request) *Call {
 	if req.FencingToken > 0 {
 		keys = append(keys, scripts.FenceKey(req.Key))
 	}
-	e := &extend{scripts.Extend.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
+	script := scripts.Extend
+	if req.Shared {
+		script = scripts.ExtendShare
+	}
+	e := &extend{script.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
 	if req.OnLate != nil {
 		// Replicas may lag. Whole seconds let the renewals of different leases share a pipeline.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second).Truncate(time.Second)

@@ -4,27 +4,29 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
 type inspect struct {
 	key          string
 	needsSuccess bool
+	listsReaders bool
 }
 
 // Inspect looks at the lock.
 func Inspect(req *distlock.Request) *Call {
-	return &Call{op: &inspect{req.Key, req.NeedsSuccess}, timeout: req.NodeTimeout}
+	return &Call{op: &inspect{req.Key, req.NeedsSuccess, !req.OwnerOnly}, timeout: req.NodeTimeout}
 }
 
 func (i *inspect) eval(*Node) scripts.Eval {
 	keys := []string{i.key, scripts.FenceKey(i.key), scripts.SuccessKey(i.key)}
-	return scripts.Inspect.Eval(keys, flag(i.needsSuccess))
+	return scripts.Inspect.Eval(keys, flag(i.needsSuccess), flag(i.listsReaders))
 }
 
 func (*inspect) parse(_ *Node, answer any) Reply {
 	fields, _ := answer.([]any)
-	owner, isOwner := at[string](fields, 0)
+	token, isOwner := at[string](fields, 0)
 	left, isLeft := at[int64](fields, 1)
 	counter, isCounter := at[int64](fields, 2)
 	since, isSince := at[int64](fields, 3)
@@ -33,10 +35,17 @@ func (*inspect) parse(_ *Node, answer any) Reply {
 	}
 	reply := Reply{Outcome: distlock.Granted}
 	if left != noKey {
-		reply = refusal(owner, left)
+		reply = refusal(token, left)
 		reply.Held = true
 	}
-	reply.Counter = counter
+	if reply.Owner != owner.Readers { // the counter is that of an earlier writer
+		reply.Counter = counter
+	}
+	readers, _ := at[[]any](fields, 4)
+	for i := range readers {
+		token, _ := at[string](readers, i)
+		reply.Readers = append(reply.Readers, token)
+	}
 	if since >= 0 {
 		reply.Succeeded = time.Duration(since+1) * time.Millisecond // which Redis may have rounded off
 	}
@@ -46,8 +55,8 @@ func (*inspect) parse(_ *Node, answer any) Reply {
 // split leaves out the counter, which might be that of a later owner.
 func (i *inspect) split(r *Request, e scripts.Eval) (any, error) {
 	answer, err := r.run(e.OnFirstKey())
-	if fields, _ := answer.([]any); i.needsSuccess && err == nil && len(fields) > 0 {
-		fields[len(fields)-1], err = r.run(scripts.Success.EvalOn(scripts.SuccessKey(i.key), ""))
+	if fields, _ := answer.([]any); i.needsSuccess && err == nil && len(fields) > 3 {
+		fields[3], err = r.run(scripts.Success.EvalOn(scripts.SuccessKey(i.key), ""))
 	}
 	return answer, err
 }

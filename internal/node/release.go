@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -25,7 +26,10 @@ func Release(req *distlock.Request) *Call {
 }
 
 func newRelease(req *distlock.Request) *release {
-	keys := append(make([]string, 0, 3), req.Key, scripts.TombstoneKey(req.Key, req.Token))
+	script, keys := scripts.Unshare, append(make([]string, 0, 5), req.Key, scripts.TombstoneKey(req.Key, req.Token))
+	if !owner.IsShared(req.Token) { // the clean-up knows only the token
+		script, keys = scripts.Release, append(keys, scripts.ReadersKey(req.Key))
+	}
 	awaited := cmp.Or(req.PermitOf, req.Key)
 	if req.Wake {
 		keys = append(keys, scripts.QueueKey(awaited))
@@ -34,7 +38,7 @@ func newRelease(req *distlock.Request) *release {
 		keys = append(keys, awaited)
 	}
 	return &release{
-		base: scripts.Release.Eval(keys, req.Token, millis(req.TTL)),
+		base: script.Eval(keys, req.Token, millis(req.TTL)),
 		key:  req.Key, awaited: awaited, token: req.Token, ttl: req.TTL, abandons: req.Abandon, notifies: req.Wake,
 	}
 }

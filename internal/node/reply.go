@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/remedy"
 )
 
@@ -36,9 +37,11 @@ type Reply struct {
 	Latency   time.Duration
 	Err       error
 
+	token     string // behind Owner: the same, or that of one of the readers
 	storedKey string // of Enqueue and recognize: the key as the client's hooks left it
 
 	Permits []Permit // of Survey
+	Readers []string // of Inspect, unless it is for the owner only: their tokens
 
 	// Released, of a HandOver, is the reply to its release. The rest is the reply to its acquisition.
 	Released *Reply
@@ -67,15 +70,17 @@ func parseRefusal(answer any) Reply {
 	fields, _ := answer.([]any)
 	tag, _ := at[string](fields, 0)
 	pttl, hasPTTL := at[int64](fields, 1)
-	owner, _ := at[string](fields, 2)
+	token, _ := at[string](fields, 2)
 	if tag != "refused" || !hasPTTL {
 		return unexpected(answer)
 	}
-	return refusal(owner, pttl)
+	return refusal(token, pttl)
 }
 
-func refusal(owner string, pttl int64) Reply {
-	reply := Reply{Outcome: distlock.Refused, Owner: owner, Remaining: remaining(pttl), Absent: pttl == noKey}
+func refusal(token string, pttl int64) Reply {
+	reply := Reply{
+		Outcome: distlock.Refused, Owner: owner.OfValue(token), token: token, Remaining: remaining(pttl), Absent: pttl == noKey,
+	}
 	if pttl == noExpiry {
 		reply.Err = remedy.ErrNeverExpires
 	}

@@ -1,5 +1,6 @@
 // Package owner defines the values of a lock's key. While the lock is held, it is the owner's
 // token: a UUID, or Config.Owner + "/" + a UUID. After a run that succeeded, "/completed" follows.
+// The token of a reader ends in "/shared", and that of a wait for a turn in "/waiting".
 package owner
 
 import (
@@ -31,20 +32,50 @@ func Token(name string, id uuid.UUID) string {
 	return name + "/" + id.String()
 }
 
-const completed = "/completed"
+const (
+	completed = "/completed"
+	shared    = "/shared"
+	waiting   = "/waiting"
+)
+
+// What a Store reports as the owner of a key that no single token holds. A token has no spaces.
+const (
+	Readers       = "distlock readers" // or a reservation for them
+	WaitingWriter = "distlock waiting writer"
+)
+
+// Shared returns the token of a reader.
+func Shared(token string) string { return token + shared }
+
+// IsShared reports whether token is one that Shared returned.
+func IsShared(token string) bool { return isMarked(token, shared) }
+
+// Waiting returns the token of a wait.
+func Waiting(id uuid.UUID) string { return id.String() + waiting }
+
+// OfValue returns the owner that a Store reports for a token that it has found in a key.
+func OfValue(token string) string {
+	if IsShared(token) || isMarked(token, waiting) {
+		return Readers
+	}
+	return token
+}
 
 // Completed returns the value of the key after a run that succeeded under token.
 func Completed(token string) string { return token + completed }
 
 // IsCompleted reports whether value is one that Completed returned.
-func IsCompleted(value string) bool {
-	token, ok := strings.CutSuffix(value, completed)
+func IsCompleted(value string) bool { return isMarked(value, completed) }
+
+// isMarked reports whether value is a token followed by mark.
+func isMarked(value, mark string) bool {
+	token, ok := strings.CutSuffix(value, mark)
 	id := token[strings.LastIndexByte(token, '/')+1:]
 	return ok && len(id) == idLength && uuid.Validate(id) == nil
 }
 
-// IsLease reports whether value, of a key, can be the token of one owner.
-func IsLease(value string) bool { return !IsCompleted(value) }
+// IsLease reports whether value, of a key, can be the token of an exclusive lease.
+func IsLease(value string) bool { return !IsCompleted(value) && OfValue(value) != Readers }
 
 // IsValue reports whether value is a token, or one that Completed returned.
 func IsValue(value string) bool {

@@ -3,8 +3,7 @@
 -- KEYS  1 lock   2 tombstone of this token   3 fencing counter (left out without fencing)
 --       2 and 3 are left out while a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms   3 hint for the fencing counter, see lib/raise.lua; 0 without fencing
---       4 run_id that may vote, or ''   5 uptime in s from which another run_id may vote, or
---       '' if none may (4 and 5 are left out without a restart guard)
+--       4 and 5 see lib/guard.lua
 --
 -- Returns the counter (0 without fencing) if the lock is granted, otherwise an array:
 --   {'again', counter}                    this token owns the lock already
@@ -14,16 +13,7 @@
 -- With a restart guard, a grant is {'granted', counter, run_id, uptime in s}, and 'again' also has
 -- the last two. A second run with the same token changes nothing.
 
-local run, uptime
-if ARGV[4] then
-  local info = redis.call('INFO', 'server')
-  run = string.match(info, 'run_id:(%w+)')
-  uptime = tonumber(string.match(info, 'uptime_in_seconds:(%-?%d+)'))
-  local old = ARGV[5] ~= '' and uptime >= tonumber(ARGV[5])
-  if run ~= ARGV[4] and not old then
-    return {'abstained', run, uptime}
-  end
-end
+--#include lib/guard.lua
 
 -- In the common case, neither the lock nor a tombstone exists.
 local owner, err

@@ -16,7 +16,6 @@
 --#include lib/success.lua
 --#include lib/queue.lua
 
-local MAX_NOTIFIED = 1000 -- bounds the script's time; further waiters poll
 local token, ttl, completed, keep = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
 local owner = holder(KEYS[1])
@@ -45,9 +44,8 @@ if KEYS[3] then
   recordSuccess(KEYS[3], token)
 end
 -- The success ends the wait of all processes. If the key was deleted, only one can get the lock.
-for _ = 1, keep == '0' and 1 or MAX_NOTIFIED do
-  if not KEYS[4] or not notify(KEYS[4], KEYS[1], token, ARGV[6]) then
-    break
-  end
+if KEYS[4] then
+  local tell = keep == '0' and notify or notifyAll
+  tell(KEYS[4], KEYS[1], token, ARGV[6])
 end
 return 1

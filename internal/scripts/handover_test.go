@@ -14,14 +14,14 @@ import (
 func handOver(from, to string, flag int, hint any) call {
 	return call{
 		script: scripts.HandOver, token: from,
-		keys: []string{lock, scripts.TombstoneKey(lock, from), scripts.TombstoneKey(lock, to), fence},
+		keys: []string{lock, scripts.TombstoneKey(lock, from), scripts.TombstoneKey(lock, to), waitingReaders, queue, fence},
 		args: []any{from, long, flag, to, short, hint},
 	}
 }
 
 func handOverUnfenced(from, to string) call {
 	c := handOver(from, to, 0, 0)
-	c.keys = c.keys[:3]
+	c.keys = c.keys[:5]
 	return c
 }
 

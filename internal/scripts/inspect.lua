@@ -2,10 +2,12 @@
 --
 -- KEYS  1 lock   2 fencing counter   3 record of the last success; 2 and 3 are left out while a
 --       Cluster moves the slot
--- ARGV  1 '1' to fail if foreign data has the name of the record (may be left out)
+-- ARGV  1 '1' to fail if foreign data has the name of the record   2 '1' to list the readers (both
+--       may be left out)
 --
 -- Returns {owner's token or '', PTTL of the lock, fencing counter, ms since the last success or
--- -1}. A PTTL of -1 is a lock without an expiry, -2 is no lock.
+-- -1}. A PTTL of -1 is a lock without an expiry, -2 is no lock. If readers have the lock and are to be
+-- listed, an array of their tokens follows.
 
 --#include lib/holder.lua
 --#include lib/success.lua
@@ -23,4 +25,16 @@ if KEYS[3] then
   since = age
 end
 local counter = KEYS[2] and tonumber(redis.pcall('GET', KEYS[2])) or 0
-return {owner or '', redis.call('PTTL', KEYS[1]), counter, since}
+local state = {owner or '', redis.call('PTTL', KEYS[1]), counter, since}
+if ARGV[2] == '1' and isLease(owner) then
+  --#include lib/leases.lua
+  local now, readers = readLeases(KEYS[1]), {}
+  local leases = now and redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES') or {}
+  for i = 1, #leases, 2 do
+    if tonumber(leases[i + 1]) > now and string.find(leases[i], '/shared$') then
+      readers[#readers + 1] = leases[i]
+    end
+  end
+  state[5] = readers
+end
+return state

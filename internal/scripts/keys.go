@@ -21,6 +21,12 @@ func QueueKey(key string) string { return companion(key, ":queue") }
 // SuccessKey names the record of the last success of a run: {key}:success.
 func SuccessKey(key string) string { return companion(key, ":success") }
 
+// WritersKey names the writers that wait for readers: {key}:distlock:writers.
+func WritersKey(key string) string { return companion(key, ":distlock:writers") }
+
+// ReadersKey names the readers that wait for their turn: {key}:distlock:readers.
+func ReadersKey(key string) string { return companion(key, ":distlock:readers") }
+
 // PermitKey names a permit of a semaphore: key itself for permit 0, and {key}:distlock:permit:N for the
 // others. Each is a lock with companions of its own.
 func PermitKey(key string, permit int) string {

@@ -12,7 +12,7 @@ import (
 // releaseAndNotify is a release that notifies the next waiting process, except for the entry.
 func releaseAndNotify(token, except string) call {
 	c := release(token, 0)
-	c.keys = append(c.keys, queue)
+	c.keys = append(c.keys, waitingReaders, queue)
 	if except != "" {
 		c.args = append(c.args, 0, except)
 	}

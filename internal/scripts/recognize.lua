@@ -6,6 +6,8 @@
 -- Returns {1 or 0, the key's name as it has reached the server}. A lock expires, and is a string
 -- with a token or a sorted set of readers. A large string is not read.
 
+--#include lib/holder.lua
+
 local MAX_VALUE_LENGTH = 302 -- an owner of 255 bytes, '/', a UUID and '/completed'
 local UUID = '%x%x%x%x%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%x%x%x%x%x%x%x%x$'
 
@@ -34,8 +36,8 @@ local function isLock(key)
     local token = string.gsub(value, '/completed$', '')
     return string.find(token, '^' .. UUID) or string.find(token, '^[^ ]+/' .. UUID)
   end
-  local members = read('ZRANGE', key, '0', '0')
-  return members and members[1] and string.find(members[1], '^distlock:')
+  local members = read('ZRANGE', key, '-1', '-1')
+  return members and isLease(members[1])
 end
 
 return {isLock(KEYS[1]) and 1 or 0, KEYS[1]}

@@ -1,8 +1,8 @@
 -- release: delete the lock if this token owns it.
 --
--- KEYS  1 lock   2 tombstone of this token   3 queue of waiters (left out to notify none)
---       4 the key that they wait for, if the lock is one of its permits; 2 to 4 are left out while
---       a Cluster moves the slot
+-- KEYS  1 lock   2 tombstone of this token   3 waiting readers   4 queue of waiters (left out to notify
+--       none)   5 the key that they wait for, if the lock is one of its permits; 2 to 5 are left out
+--       while a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms  3 '1' to leave a tombstone in any case (may be left out)
 --       4 entry in the queue to remove without a notification (may be left out)
 --
@@ -18,12 +18,25 @@ end
 
 if mine then
   redis.call('DEL', KEYS[1])
-  if not KEYS[3] or redis.pcall('EXISTS', KEYS[3]) == 0 then
+  if not KEYS[3] or redis.pcall('EXISTS', KEYS[3], KEYS[4] or KEYS[3]) == 0 then
     return 1 -- the common case: no process waits
   end
   --#include lib/queue.lua
-  local token = KEYS[4] and PERMIT .. ARGV[1] or ARGV[1]
-  return notify(KEYS[3], KEYS[4] or KEYS[1], token, ARGV[4]) and 2 or 1
+  -- With a tombstone, the grant was never a lease, or a Cluster may be moving the slot.
+  if redis.pcall('EXISTS', KEYS[3]) == 1 and redis.pcall('EXISTS', KEYS[2]) == 0 then
+    --#include lib/holder.lua
+    --#include lib/leases.lua
+    --#include lib/reserve.lua
+    local ran, reserved = pcall(reserve, KEYS[1], KEYS[3])
+    if ran and reserved then
+      if KEYS[4] then
+        notifyAll(KEYS[4], KEYS[1], ARGV[1])
+      end
+      return 1
+    end
+  end
+  local token = KEYS[5] and PERMIT .. ARGV[1] or ARGV[1]
+  return KEYS[4] and notify(KEYS[4], KEYS[5] or KEYS[1], token, ARGV[4]) and 2 or 1
 end
 
 --#include lib/holder.lua

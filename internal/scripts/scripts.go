@@ -48,6 +48,12 @@ var (
 	Success   = newScript("success")
 	Survey    = newScript("survey")
 	Recognize = newScript("recognize")
+
+	Share       = newScript("share")
+	ExtendShare = newScript("extend_share")
+	Unshare     = newScript("unshare")
+	Announce    = newScript("announce")
+	Withdraw    = newScript("withdraw")
 )
 
 func newScript(name string) *Script {

@@ -100,6 +100,9 @@ var (
 	fence   = scripts.FenceKey(lock)
 	success = scripts.SuccessKey(lock)
 	queue   = scripts.QueueKey(lock)
+
+	waitingReaders = scripts.ReadersKey(lock)
+	waitingWriters = scripts.WritersKey(lock)
 )
 
 // TTLs differ by far more than slack, which is the time that a scenario may take.

@@ -73,7 +73,7 @@ func runAcquire(ctx context.Context, c commander, keys []string, args ...any) (b
 
 func runRelease(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error) {
 	v, err := releaseScript.Run(ctx, c,
-		[]string{key, scripts.TombstoneKey(key, token), scripts.QueueKey(key)},
+		[]string{key, scripts.TombstoneKey(key, token), scripts.ReadersKey(key), scripts.QueueKey(key)},
 		token, ttl.Milliseconds()).Result()
 	return v == int64(1), err
 }

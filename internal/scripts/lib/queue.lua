@@ -60,3 +60,13 @@ local function notify(key, lock, token, own)
   end
   return false
 end
+
+-- notifyAll notifies the processes in the queue, for a change that may end the wait of several.
+local function notifyAll(key, lock, token, own)
+  local MAX_NOTIFIED = 1000 -- bounds the script's time; further waiters poll
+  for _ = 1, MAX_NOTIFIED do
+    if not notify(key, lock, token, own) then
+      return
+    end
+  end
+end

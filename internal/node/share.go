@@ -1,0 +1,54 @@
+package node
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// A reader's lease has scripts of its own, with the answers of those for a writer. So acquire, extend
+// and release serve both, and choose the script by the token.
+
+// shareEval returns the script that adds a reader.
+func shareEval(req *distlock.Request, ttl time.Duration, overtakes bool) scripts.Eval {
+	keys := []string{req.Key, scripts.TombstoneKey(req.Key, req.Token), scripts.WritersKey(req.Key)}
+	pass := req.Waiter
+	if overtakes {
+		pass = flag(true)
+	}
+	return scripts.Share.Eval(keys, req.Token, millis(ttl), pass)
+}
+
+// Announce records for req.TTL that the reader or writer req.Waiter waits for the lock. If req.TTL is 0,
+// it removes the record.
+func Announce(req *distlock.Request) *Call {
+	waiting := scripts.WritersKey(req.Key)
+	if req.Shared {
+		waiting = scripts.ReadersKey(req.Key)
+	}
+	if req.TTL > 0 {
+		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, timeout: req.NodeTimeout}
+	}
+	keys := []string{waiting, req.Key}
+	if req.Wake {
+		keys = append(keys, scripts.QueueKey(req.Key))
+	}
+	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, flag(!req.Shared))}}, timeout: req.NodeTimeout}
+}
+
+type announce struct{ base scripts.Eval }
+
+func (a *announce) eval(*Node) scripts.Eval { return a.base }
+
+func (*announce) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+
+type withdraw struct{ announce }
+
+// split removes the record, and then the reservation.
+func (*withdraw) split(r *Request, e scripts.Eval) (any, error) {
+	_, first := r.run(e.OnFirstKey())
+	answer, second := r.run(scripts.Withdraw.EvalOn(e.Keys()[1], e.Args()...))
+	return answer, cmp.Or(first, second)
+}

@@ -1,0 +1,36 @@
+-- share: add a reader to the lock, unless a writer has it or waits for it.
+--
+-- KEYS  1 lock   2 tombstone of this token   3 waiting writers; 2 and 3 are left out while a Cluster
+--       moves the slot
+-- ARGV  1 token  2 TTL in ms   3 '1' to overtake waiting writers; or the token of the reader's wait,
+--       which does so if it has a reservation; or ''   4 and 5 see lib/guard.lua
+--
+-- Returns what acquire.lua does without fencing, or {'deferred', PTTL} if a writer waits. A second run
+-- with the same token changes nothing.
+
+--#include lib/guard.lua
+--#include lib/holder.lua
+--#include lib/leases.lua
+
+local now, last = readLeases(KEYS[1])
+if not now then
+  local owner, err = holder(KEYS[1])
+  return err or {'refused', redis.call('PTTL', KEYS[1]), owner or ''}
+end
+if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
+  return {'released'}
+end
+
+local again = endOf(KEYS[1], ARGV[1]) > now
+if not again and KEYS[3] and ARGV[3] ~= '1' then
+  local writersNow, writersLast = readLeases(KEYS[3])
+  if writersNow and writersLast > writersNow and endOf(KEYS[1], ARGV[3]) <= now then
+    return {'deferred', writersLast - writersNow}
+  end
+end
+
+addLease(KEYS[1], now, last, ARGV[1], ARGV[2])
+if run then
+  return {again and 'again' or 'granted', 0, run, uptime}
+end
+return again and {'again', 0} or 0
