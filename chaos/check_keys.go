@@ -47,7 +47,9 @@ func (c *checker) checkSightings() {
 // the deletion. Any other lock may remain for its TTL after the last request that set it. A fault
 // may have delayed that request. If a fault moved the node's clock, the expiry is not checked.
 func (c *checker) checkLock(s *Sighting, faults *faultIndex) {
-	l, acquires := c.leases[s.Value], c.acquiresOf(s.Key)
+	// A set of readers has one token a line, and expires with the last one's lease.
+	token := s.Value[strings.LastIndexByte(s.Value, '\n')+1:]
+	l, acquires := c.leases[token], c.acquiresOf(s.Key)
 	whose := "an acquisition that failed"
 	if l != nil {
 		whose, acquires = actorName(l.acquire), []*Op{l.acquire}
@@ -77,7 +79,7 @@ func (c *checker) checkLock(s *Sighting, faults *faultIndex) {
 		return
 	}
 	c.violated("I4", s.Key, s.At, acquires[:min(1, len(acquires))], "%s is still on %s at %v, expires in %v, and %s: it belongs to %s (token %s)",
-		s.Key, s.Node, formatTime(s.At), formatTime(s.TTL), text, whose, s.Value)
+		s.Key, s.Node, formatTime(s.At), formatTime(s.TTL), text, whose, token)
 }
 
 // sentSince returns the earliest time at which the request that set an existing key may have been

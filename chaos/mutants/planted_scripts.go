@@ -70,6 +70,11 @@ var inScripts = []Mutant{
 		Test: scriptTable,
 	},
 	{
+		Name: "last-reader-releases-the-others", Breaks: "I15",
+		File: "internal/scripts/lib/leases.lua", Old: "if rest <= 0 then", New: "if true then",
+		Test: sharing,
+	},
+	{
 		Name: "release-without-tombstone", Breaks: "I4",
 		File: "internal/scripts/release.lua", Old: "bury(KEYS[2], ARGV[2])", New: "",
 		Test: scriptTable,

@@ -18,7 +18,7 @@ type Config struct {
 	Keys    int
 
 	// Permits, if not 0, is the number of permits that most callers and all leaders ask for. Readers
-	// makes most acquisitions shared. See DrawSharing.
+	// makes most acquisitions shared. DrawSharing sets both.
 	Permits int
 	Readers bool
 

@@ -95,6 +95,7 @@ func TestSimulatedPermitsAndReaders(t *testing.T) {
 		totals := hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: seedCount(t, usualSeeds/2), Sharing: true})
 		t.Logf("%d leases were shared, and %d had a permit above 0", totals.Shared, totals.Permits)
 		if totals.Runs >= 20 {
+			require.Positive(t, totals.Shared)
 			require.Positive(t, totals.Permits)
 		}
 	})

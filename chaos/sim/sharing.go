@@ -9,12 +9,16 @@ import (
 	"github.com/lilith/distlock/chaos"
 )
 
-// DrawSharing returns the run of [Draw] with permits.
+// DrawSharing returns the run of [Draw] with permits, with readers, or with both on the same keys.
 // Some acquisitions remain plain ones.
 func DrawSharing(seed uint64, miniredis bool) Config {
 	c := Draw(seed, miniredis)
 	r := rand.New(rand.NewPCG(seed, 0x5a4e))
-	c.Permits = []int{2, 2, 3, 5}[r.IntN(4)]
+	kind := r.IntN(5)
+	if kind <= 2 {
+		c.Permits = []int{2, 2, 3, 5}[r.IntN(4)]
+	}
+	c.Readers = kind >= 2
 	for i := range c.Workers {
 		c.Workers[i] += r.IntN(2) // more callers than permits
 	}
@@ -27,6 +31,9 @@ func (c *Config) sharing() bool { return c.Permits > 0 || c.Readers }
 // options for that. It draws no number in a run that has neither.
 func (w *worker) drawSharing(o *chaos.Op) []distlock.Option {
 	switch c := &w.run.config; {
+	case c.Readers && w.rand.IntN(5) < 3:
+		o.Shared = true
+		return []distlock.Option{distlock.WithShared()}
 	case c.Permits > 0 && w.rand.IntN(8) > 0:
 		o.Permits = c.Permits
 		if w.rand.IntN(6) == 0 { // callers may disagree
