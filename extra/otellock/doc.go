@@ -10,10 +10,13 @@
 // is internal: the requests to Redis are recorded by the instrumentation of go-redis.
 //
 //	acquire lock   from the call until the lock is acquired or the call gives up
-//	hold lock      from then until the lease is released, lost or expired
+//	hold lock      from then until the lease is released, detached, lost or expired
 //
 // They have the attributes distlock.lock.key and, once the lock is acquired, distlock.lock.fencing_token. If
 // another span releases the lock, the span "hold lock" has a link to it.
+//
+// Both spans of a shared lease have distlock.lock.shared, and those of a permit have distlock.lock.permit,
+// except for permit 0, which is the plain lock. A detached lease counts as released, and a resumed one as acquired.
 //
 // # Metrics
 //

@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/lilith/distlock => ../..
 
 require (
-	github.com/lilith/distlock v0.0.0-20261225095052-8787aaacbd68
+	github.com/lilith/distlock v0.0.0-20261226010259-3cfd9e8ea800
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
@@ -23,5 +23,6 @@ require (
 	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
+	golang.org/x/sync v0.24.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 )

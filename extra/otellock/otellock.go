@@ -20,6 +20,8 @@ const (
 
 	keyAttribute     = attribute.Key("distlock.lock.key")
 	tokenAttribute   = attribute.Key("distlock.lock.fencing_token")
+	permitAttribute  = attribute.Key("distlock.lock.permit")
+	sharedAttribute  = attribute.Key("distlock.lock.shared")
 	outcomeAttribute = attribute.Key("distlock.lock.outcome")
 	errorAttribute   = attribute.Key("error.type")
 )
@@ -182,6 +184,12 @@ func spanAttributes(e distlock.Event) []attribute.KeyValue {
 	attributes := []attribute.KeyValue{keyAttribute.String(sanitize(e.Key, maxKeyBytes))}
 	if e.FencingToken > 0 {
 		attributes = append(attributes, tokenAttribute.Int64(e.FencingToken))
+	}
+	if e.Permit > 0 { // permit 0 is the plain lock
+		attributes = append(attributes, permitAttribute.Int(e.Permit))
+	}
+	if e.Shared {
+		attributes = append(attributes, sharedAttribute.Bool(true))
 	}
 	return attributes
 }

@@ -170,6 +170,7 @@ func TestMetricsHaveUnits(t *testing.T) {
 func TestTheCountOfHeldLocksReturnsToZero(t *testing.T) {
 	for name, end := range map[string]func(r *fixture, h *distlock.Handle){
 		"released":       func(_ *fixture, h *distlock.Handle) { _ = h.Release(background) },
+		"detached":       func(_ *fixture, h *distlock.Handle) { _, _ = h.Detach() },
 		"left to expire": func(*fixture, *distlock.Handle) { time.Sleep(time.Minute) },
 		"deleted":        func(r *fixture, h *distlock.Handle) { r.server.Delete("k"); _ = h.Extend(background, 0) },
 		"released late":  func(_ *fixture, h *distlock.Handle) { time.Sleep(time.Minute); _ = h.Release(background) },
@@ -184,7 +185,7 @@ func TestTheCountOfHeldLocksReturnsToZero(t *testing.T) {
 				end(r, h)
 				require.Equal(t, map[string]int64{"": 0}, r.sums("count"))
 				hold := r.span("hold lock")
-				if name == "released" {
+				if name == "released" || name == "detached" {
 					require.Empty(t, r.sums("losses"))
 					require.Equal(t, codes.Unset, hold.Status.Code)
 					return
@@ -195,6 +196,34 @@ func TestTheCountOfHeldLocksReturnsToZero(t *testing.T) {
 				require.Contains(t, attributes(hold), "error.type=lost")
 				require.Contains(t, r.seconds("hold_time"), "error.type=lost")
 			})
+		})
+	}
+}
+
+func TestSpansTellPermitsAndSharedLeases(t *testing.T) {
+	for name, c := range map[string]struct {
+		option distlock.Option
+		want   attribute.KeyValue
+	}{
+		"permit": {distlock.WithPermits(2), attribute.Int("distlock.lock.permit", 1)},
+		"shared": {distlock.WithShared(), attribute.Bool("distlock.lock.shared", true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFixture(t, distlock.Config{})
+			other, err := r.server.Locker(distlock.Config{})
+			require.NoError(t, err)
+			first, err := other.Acquire(background, "k", c.option)
+			require.NoError(t, err)
+			second, err := r.Acquire(background, "k", c.option)
+			require.NoError(t, err)
+			require.NoError(t, second.Release(background))
+			require.NoError(t, first.Release(background))
+			require.Contains(t, r.span("acquire lock").Attributes, c.want)
+			require.Contains(t, r.span("hold lock").Attributes, c.want)
+
+			r.spans.Reset()
+			require.NoError(t, r.Do(background, "k", func(context.Context) error { return nil }))
+			require.NotContains(t, attributes(r.span("hold lock")), string(c.want.Key))
 		})
 	}
 }
