@@ -12,11 +12,15 @@
 //		return export(ctx) // ctx is cancelled when the lease is lost
 //	})
 //
+// [WithPermits] makes a key a semaphore, and [WithShared] a read-write lock. [Locker.DoAll]
+// locks several keys. [Handle.Detach] and [Locker.Resume] move a lease to another process.
+//
 // # Guarantees
 //
 // At most one owner holds a key at a time, under two assumptions: clocks drift by less
 // than [Config].DriftFactor, and no node forgets a lease that still runs.
 // [Config].RestartGuard covers nodes that lose their data in a restart.
+// With permits, this holds for each permit. Shared leases overlap only each other.
 //
 // A lease cannot stop an owner that is paused until after the lease has ended and then
 // writes. A fencing token can: [Handle.FencingToken] is larger for each new owner, and the

@@ -65,3 +65,42 @@ func ExampleLocker_Resume() {
 	// same lease: true
 	// <nil>
 }
+
+// At most two exports run at a time.
+func ExampleWithPermits() {
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
+	ctx := context.Background()
+
+	for range 3 {
+		handle, err := locker.TryAcquire(ctx, "export", distlock.WithPermits(2))
+		if err != nil {
+			fmt.Println("busy:", errors.Is(err, distlock.ErrHeld))
+			return
+		}
+		defer handle.Release(ctx)
+		fmt.Println("permit", handle.Permit())
+	}
+	// Output:
+	// permit 0
+	// permit 1
+	// busy: true
+}
+
+// Readers admit each other, and keep a writer out.
+func ExampleWithShared() {
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
+	ctx := context.Background()
+
+	first, _ := locker.Acquire(ctx, "catalog", distlock.WithShared())
+	defer first.Release(ctx)
+	second, _ := locker.Acquire(ctx, "catalog", distlock.WithShared())
+	defer second.Release(ctx)
+
+	status, _ := locker.Inspect(ctx, "catalog")
+	fmt.Println("readers:", status.Readers)
+	_, err := locker.TryAcquire(ctx, "catalog")
+	fmt.Println("writer refused:", errors.Is(err, distlock.ErrHeld))
+	// Output:
+	// readers: 2
+	// writer refused: true
+}
