@@ -92,6 +92,7 @@ func (a *acquisition) resume(info Info) (*Handle, error) {
 	}
 	req := Request{
 		Key: a.redisKey, Token: info.Token, TTL: a.ttl, NodeTimeout: a.nodeTimeout, RestartGuard: a.l.cfg.RestartGuard,
+		Resume: true,
 		Held:   func() bool { return false }, // the next extension repairs
 		OnVote: a.l.onVote(a.ctx, a.key, info.Token, "extend", 0),
 	}
@@ -104,7 +105,9 @@ func (a *acquisition) resume(info Info) (*Handle, error) {
 	now, until := clock.Now(), a.current.start.Add(a.l.cfg.validity(a.ttl))
 	switch {
 	case res.Verdict == Denied:
-		if slices.ContainsFunc(res.Votes, func(v Vote) bool { return v.Outcome != Refused }) {
+		mayHave := slices.ContainsFunc(res.Votes, func(v Vote) bool { return v.Outcome != Refused })
+		neverExpires := slices.ContainsFunc(res.Votes, func(v Vote) bool { return v.Outcome == Refused && v.Err != nil })
+		if mayHave && !neverExpires {
 			a.abandon() // the caller gets no handle with which to release a minority
 		}
 		lost.Votes = res.Votes

@@ -157,6 +157,9 @@ func (qs *queues) recordFailure(a *acquisition, now clock.Instant) {
 		if f.isSettled(a.last) {
 			f.state, f.last = done, a.last
 			f.wake()
+		} else if f.state == waiting && f.overtakes && !a.overtakes { // a's turn may come only after f's lease
+			f.state = invited
+			f.wake()
 		}
 	}
 }

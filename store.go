@@ -111,6 +111,10 @@ type Request struct {
 	// RepairTTL, for Extend, is the TTL of the key on a minority node that has lost it.
 	RepairTTL time.Duration
 
+	// Resume, for Extend, means that the token comes from the caller. A key without an expiry is no lease
+	// then, whatever its value.
+	Resume bool
+
 	// Held, for Extend, reports whether the lease is still held. A lost key must not be set
 	// again once it returns false. It does not block.
 	Held func() bool

@@ -86,7 +86,7 @@ func (k *key) expire(now clock.Instant) {
 func (k *key) isUnused(now clock.Instant) bool {
 	k.expire(now)
 	forgotten := k.completed.token == "" || now.Sub(k.completed.at) > completionKept
-	return k.lease == nil && len(k.waiters) == 0 && forgotten && k.waitingReaders.last() == 0 && k.waitingWriters.last() == 0
+	return k.lease == nil && len(k.waiters) == 0 && forgotten && !k.waitingReaders.any() && !k.waitingWriters.any()
 }
 
 // acquire carries out a request of Acquire. s.mu is locked.

@@ -16,16 +16,25 @@ const reservationTTL = time.Second
 // leases has the end of the lease of each token. It may also have some that have ended.
 type leases map[string]clock.Instant
 
-func (ls leases) has(token string) bool { return clock.Now().Before(ls[token]) }
+func (ls leases) has(token string) bool {
+	until, ok := ls[token]
+	return ok && clock.Now().Before(until)
+}
 
-// last removes the leases that have ended, and returns the last end of the others, or 0.
-func (ls leases) last() (last clock.Instant) {
-	now := clock.Now()
-	maps.DeleteFunc(ls, func(_ string, until clock.Instant) bool { return !now.Before(until) })
+// last removes the leases that have ended, and returns the last end of the others, or the present.
+func (ls leases) last() clock.Instant {
+	last := clock.Now()
+	maps.DeleteFunc(ls, func(_ string, until clock.Instant) bool { return !last.Before(until) })
 	for _, until := range ls {
 		last = max(last, until)
 	}
 	return last
+}
+
+// any reports whether a lease still runs.
+func (ls leases) any() bool {
+	ls.last()
+	return len(ls) > 0
 }
 
 // with returns ls, which may be nil, with a lease of token that lasts for at least ttl.
@@ -33,7 +42,10 @@ func (ls leases) with(token string, ttl time.Duration) leases {
 	if ls == nil {
 		ls = make(leases)
 	}
-	ls[token] = max(ls[token], clock.Now().Add(ttl))
+	until := clock.Now().Add(ttl)
+	if old, ok := ls[token]; !ok || old.Before(until) {
+		ls[token] = until
+	}
 	return ls
 }
 
@@ -48,7 +60,7 @@ func (k *key) readers() leases {
 // addReader adds or extends a lease of a key that is free or has readers.
 func (k *key) addReader(token string, ttl time.Duration) {
 	if k.lease == nil {
-		k.lease = &lease{value: owner.Readers}
+		k.lease = &lease{value: owner.Readers, until: clock.Now()}
 	}
 	k.lease.readers = k.lease.readers.with(token, ttl)
 	k.lease.until = max(k.lease.until, k.lease.readers[token])
@@ -70,8 +82,8 @@ func (k *key) share(req *distlock.Request) distlock.Result {
 	if k.lease != nil && k.readers() == nil {
 		return k.denied()
 	}
-	if until := k.waitingWriters.last(); until != 0 && !req.Overtake && !k.readers().has(req.Waiter) {
-		waiting := key{lease: &lease{value: owner.WaitingWriter, until: until}}
+	if k.waitingWriters.any() && !req.Overtake && !k.readers().has(req.Waiter) {
+		waiting := key{lease: &lease{value: owner.WaitingWriter, until: k.waitingWriters.last()}}
 		return waiting.denied()
 	}
 	k.addReader(req.Token, req.TTL)
@@ -81,7 +93,7 @@ func (k *key) share(req *distlock.Request) distlock.Result {
 // reserve gives the readers that wait their turn, after a writer has released the lock. It reports
 // whether there are any.
 func (k *key) reserve() bool {
-	if k.waitingReaders.last() == 0 {
+	if !k.waitingReaders.any() {
 		return false
 	}
 	for token := range k.waitingReaders {
@@ -114,7 +126,7 @@ func (s *store) Announce(ctx context.Context, req distlock.Request) {
 			return agreed()
 		}
 		delete(*waiting, req.Waiter)
-		admitsReaders := !req.Shared && waiting.last() == 0 && (k.lease == nil || k.readers() != nil)
+		admitsReaders := !req.Shared && !waiting.any() && (k.lease == nil || k.readers() != nil)
 		if freed := k.dropReader(req.Waiter); req.Wake && (freed || admitsReaders) {
 			woken = k.dequeueAll()
 		}

@@ -96,6 +96,9 @@ func (s *store) rollback(ctx context.Context, req *distlock.Request, grant *quor
 	again := *req
 	again.Abandon = true
 	again.OnVote = nil
+	// Waiters with Recheck act on the notification of a single node. Behind a holder that lacks that
+	// node, they would wake each other with their rollbacks.
+	again.Wake = req.Wake && !req.Shared && !anyReaders(grant.replies)
 	release := node.Release(&again)
 	call, left := release, shortest(grant.replies, value)
 	// Each copy expires a little later, so this ends.

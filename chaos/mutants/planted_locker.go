@@ -121,8 +121,8 @@ var inLocker = []Mutant{
 	{
 		Name: "release-wakes-no-caller", Breaks: "I9",
 		File: "wakeup.go",
-		Old:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)\n\t\tq.head.wake()",
-		New:  "q.nextAttempt = qs.streaks.pauseEnd(key, now)",
+		Old:  "q.nextAttempt = qs.pauseEnd(q.head, now)\n\t\tq.head.wake()",
+		New:  "q.nextAttempt = qs.pauseEnd(q.head, now)",
 		Test: ". TestAWaiterThatJoinsDuringAReleaseGetsTheLock",
 	},
 	{

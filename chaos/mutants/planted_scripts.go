@@ -19,7 +19,7 @@ var inScripts = []Mutant{
 	},
 	{
 		Name: "restart-guard-ignored", Breaks: "I1, one owner",
-		File: "internal/scripts/acquire.lua", Old: "and not old", New: "and false",
+		File: "internal/scripts/lib/guard.lua", Old: "and not old", New: "and false",
 		Test: scriptTable,
 	},
 	{

@@ -111,7 +111,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "own-leftover-is-an-owner", Breaks: "I12",
-		File: "internal/node/cleanup.go", Old: "n.hasGivenUp(reply.Owner)", New: "false",
+		File: "internal/node/cleanup.go", Old: "n.hasGivenUp(reply.token)", New: "false",
 		Test: "./internal/node TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp",
 	},
 	{

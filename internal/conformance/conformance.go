@@ -55,6 +55,7 @@ var cases = []struct {
 	{"a detached lease is resumed by another process", leaseMoves},
 	{"a lock of SET NX is resumed, and an ended one is not", foreignLeaseIsResumed},
 	{"a wrong fencing token in Resume spoils no counter", wrongFencingToken},
+	{"a key without an expiry is not resumed", dataIsNotResumed},
 	{"each permit is a lock of its own", permitsAreLocks},
 	{"callers that start together find all permits", everyFreePermitIsFound},
 	{"the release of a permit notifies another process", aPermitNotifiesAnotherProcess},
@@ -67,6 +68,7 @@ var cases = []struct {
 	{"a reader whose key is deleted is repaired or lost", readerWithDeletedKeys},
 	{"readers and writers take turns", readersAndWritersTakeTurns},
 	{"a writer that gives up lets readers in", aWriterGivesUp},
+	{"waiters behind a reader do not wake each other", waitersDoNotWakeEachOther},
 	{"readers never overlap a writer", readersNeverOverlapAWriter},
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }

@@ -85,3 +85,16 @@ func wrongFencingToken(t *testing.T, f fixture) {
 	require.Greater(t, next.FencingToken(), h.FencingToken())
 	require.Less(t, next.FencingToken(), int64(wrong))
 }
+
+func dataIsNotResumed(t *testing.T, f fixture) {
+	for _, c := range f.clients {
+		require.NoError(t, c.Set(background, "k", "on", 0).Err())
+	}
+	l := f.locker(t, distlock.Config{})
+	_, err := l.Resume(background, distlock.Info{Key: "k", Token: "on"})
+	require.ErrorIs(t, err, distlock.ErrLost)
+	require.NoError(t, l.Close())
+	for _, c := range f.clients {
+		require.EqualValues(t, -1, c.PTTL(background, "k").Val())
+	}
+}

@@ -211,3 +211,27 @@ func readersNeverOverlapAWriter(t *testing.T, f fixture) {
 	}
 	workers.Wait()
 }
+
+// A waiter's attempt is granted by the nodes that lack the holder's key. Its rollback must not wake the
+// other waiters, whose rollbacks would do the same.
+func waitersDoNotWakeEachOther(t *testing.T, f fixture) {
+	f.read(t, f.locker(t, notifiedOnly))
+	for _, n := range f.nodes[f.majority():] {
+		n.delete(t, "k")
+	}
+	var attempts atomic.Int64
+	cfg := notifiedOnly
+	cfg.Trace = &distlock.Trace{Attempt: func(distlock.Event) { attempts.Add(1) }}
+	ctx, cancel := context.WithTimeout(background, 400*time.Millisecond)
+	defer cancel()
+	began := time.Now()
+	var waiters []<-chan *distlock.Handle
+	for range 3 {
+		waiters = append(waiters, startWaiting(ctx, t, f.locker(t, cfg)))
+	}
+	for _, got := range waiters {
+		require.Nil(t, <-got)
+	}
+	polls := int64(time.Since(began) / (500 * time.Millisecond))
+	require.LessOrEqual(t, attempts.Load(), 3*(6+polls))
+}

@@ -23,6 +23,9 @@ func Extend(req *distlock.Request) *Call {
 		script = scripts.ExtendShare
 	}
 	e := &extend{script.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
+	if req.Resume {
+		e.base = e.base.With(flag(true))
+	}
 	if req.OnLate != nil {
 		// Replicas may lag. Whole seconds let the renewals of different leases share a pipeline.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second).Truncate(time.Second)

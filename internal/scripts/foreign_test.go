@@ -33,6 +33,10 @@ var everyCall = map[string]call{
 	"recognize":                  recognize,
 	"raise":                      raise(-50, short),
 	"record a success":           recordSuccess(own),
+	"share":                      share(reader, short, ""),
+	"unshare":                    unshare(reader),
+	"announce":                   announce(waitingWriters, waitingWriter),
+	"withdraw":                   withdraw(waitingReaders, waitingReader),
 	"read a success":             recordSuccess(),
 }
 
@@ -45,6 +49,10 @@ func ownData(key string) command {
 		return command{"SET", key, other}
 	case queue:
 		return command{"ZADD", key, 1, first}
+	case waitingReaders:
+		return command{"ZADD", key, long.Milliseconds(), waitingReader}
+	case waitingWriters:
+		return command{"ZADD", key, long.Milliseconds(), waitingWriter}
 	}
 	return command{"SET", key, ""}
 }

@@ -158,7 +158,7 @@ var handOverScenarios = append([]scenario{
 		given: []command{set(lock, own, long)},
 		call: call{
 			script: scripts.HandOver, token: own,
-			keys: []string{lock, scripts.TombstoneKey(lock, own), scripts.TombstoneKey(lock, successor)},
+			keys: []string{lock, scripts.TombstoneKey(lock, own), scripts.TombstoneKey(lock, successor), waitingReaders, queue},
 			args: []any{own, long, 0, successor, 0},
 		},
 		want:      outcome{reply: []any{1, failed("ERR invalid expire time")}},

@@ -31,7 +31,7 @@ if ARGV[2] == '1' and isLease(owner) then
   local now, readers = readLeases(KEYS[1]), {}
   local leases = now and redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES') or {}
   for i = 1, #leases, 2 do
-    if tonumber(leases[i + 1]) > now and string.find(leases[i], '/shared$') then
+    if leases[i + 1] + 0 > now and string.find(leases[i], '/shared$') then
       readers[#readers + 1] = leases[i]
     end
   end

@@ -32,7 +32,7 @@ func recognizeScenarios() (all []scenario) {
 	addText("the longest value is a lock", 1, owner.Completed(strings.Repeat("n", owner.MaxLength)+"/"+other))
 	addText("a longer value is no lock", 0, strings.Repeat("n", 1000)+"/"+other)
 	addText("text is no lock", 0, "order-"+other)
-	addSet("readers are a lock", 1, "distlock:"+other)
+	addSet("readers are a lock", 1, otherReader)
 	addSet("a queue is no lock", 0, first)
 	add("a missing key is no lock", 0, content{})
 	add("a token without an expiry is no lock", 0, text(other, noExpiry), command{"SET", lock, other})

@@ -1,6 +1,7 @@
 -- A set of leases is a sorted set that expires with the last of them. Its members are tokens, see
 -- isLease in lib/holder.lua, and its scores are their ends in ms. The set has a clock of its own: the
 -- last end less the PTTL. So leases end as keys do, also after the key has moved to another server.
+-- Scores are converted by adding 0, because tonumber of miniredis does not read an exponent.
 
 local function format(number)
   return string.format('%.0f', number)
@@ -18,7 +19,7 @@ local function readLeases(key)
     redis.call('ZRANGE', key, '-1', '-1') -- fails the script with the server's own error
   end
   if left >= 0 and isLease(last[1]) then
-    return last[2] - left, tonumber(last[2])
+    return last[2] - left, last[2] + 0
   end
 end
 
@@ -26,7 +27,7 @@ end
 -- can be negative, after a server's clock was set back.
 local function endOf(key, token)
   local score = redis.call('ZSCORE', key, token)
-  return score and tonumber(score) or -math.huge
+  return score and score + 0 or -math.huge
 end
 
 -- addLease makes the lease of token, which is new or still runs, last for at least ttl ms. now and last
@@ -39,7 +40,7 @@ local function addLease(key, now, last, token, ttl)
   end
   local first = redis.call('ZRANGE', key, '0', '3', 'WITHSCORES')
   for i = 1, #first, 2 do
-    if tonumber(first[i + 1]) <= now and first[i] ~= token and isLease(first[i]) then
+    if first[i + 1] + 0 <= now and first[i] ~= token and isLease(first[i]) then
       redis.call('ZREM', key, first[i])
     end
   end

@@ -11,7 +11,7 @@ local function reserve(lock, waiting)
   local reserved = false
   local waiters = redis.call('ZRANGE', waiting, format(-MAX_RESERVED), '-1', 'WITHSCORES')
   for i = 1, #waiters, 2 do
-    if tonumber(waiters[i + 1]) > now and isLease(waiters[i]) then
+    if waiters[i + 1] + 0 > now and isLease(waiters[i]) then
       redis.call('ZADD', lock, format(RESERVATION_MS), waiters[i])
       reserved = true
     end
