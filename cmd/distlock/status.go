@@ -74,11 +74,12 @@ type report struct {
 	Key          string       `json:"key"`
 	State        string       `json:"state"` // held, free, split or unknown
 	Locked       bool         `json:"locked"`
-	Completed    bool         `json:"completed"`     // held because a job succeeded: see run --once
-	Owner        string       `json:"owner"`         // the name given by --owner or Config.Owner
-	Token        string       `json:"token"`         // "" unless held
-	FencingToken int64        `json:"fencing_token"` // 0 unless held
-	RemainingMS  int64        `json:"remaining_ms"`  // 0 unless held, or if the key never expires
+	Completed    bool         `json:"completed"`         // held because a job succeeded: see run --once
+	Readers      int          `json:"readers,omitempty"` // how many shared leases hold the key
+	Owner        string       `json:"owner"`             // the name given by --owner or Config.Owner
+	Token        string       `json:"token"`             // "" unless held
+	FencingToken int64        `json:"fencing_token"`     // 0 unless held
+	RemainingMS  int64        `json:"remaining_ms"`      // 0 unless held, or if the key never expires
 	Nodes        []nodeReport `json:"nodes"`
 	Error        string       `json:"error,omitempty"`
 }
@@ -93,7 +94,7 @@ type nodeReport struct {
 
 func newReport(key string, st distlock.Status, inspectErr error) *report {
 	r := &report{
-		Key: key, State: "split", Locked: st.Locked, Completed: st.Completed, Owner: st.Owner, Token: st.Token,
+		Key: key, State: "split", Locked: st.Locked, Completed: st.Completed, Readers: st.Readers, Owner: st.Owner, Token: st.Token,
 		FencingToken: st.FencingToken, RemainingMS: st.Remaining.Milliseconds(),
 	}
 	for _, v := range st.Votes {
@@ -149,7 +150,9 @@ func (r *report) writeText(w io.Writer) error {
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job runs again after the remaining time")
 	}
-	if r.Locked {
+	if r.Readers > 0 {
+		fmt.Fprintf(tw, "readers\t%d\nremaining\t%s\n", r.Readers, lasting(r.RemainingMS))
+	} else if r.Locked {
 		if r.Owner != "" {
 			fmt.Fprintf(tw, "owner\t%s\n", output.Quote(r.Owner))
 		}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/single"
 )
 
 // statusOf returns the output of status, as JSON and as text.
@@ -169,4 +171,20 @@ func TestStatusEscapesTokens(t *testing.T) {
 		require.Empty(t, reports[report["token"].(string)], "%q is another token in JSON", token)
 		texts[shown], reports[report["token"].(string)] = token, token
 	}
+}
+
+func TestStatusCountsReaders(t *testing.T) {
+	nodes := startNodes(t, 1)
+	l, err := single.New(redistest.NewClient(t, nodes[0].Addr()), distlock.Config{NodeTimeout: 10 * time.Second})
+	require.NoError(t, err)
+	defer redistest.Close(t, l)
+	for range 2 {
+		_, err := l.Acquire(t.Context(), "job", distlock.WithShared())
+		require.NoError(t, err)
+	}
+	report, text, _ := statusOf(t, nodes...)
+	require.Equal(t, "held", report["state"])
+	require.InDelta(t, 2, report["readers"], 0)
+	require.Regexp(t, `(?m)^readers +2$`, text)
+	require.NotContains(t, text, "token")
 }

@@ -58,6 +58,7 @@ func (p *probe) run(ctx context.Context) {
 	if reply.Err == nil {
 		p.locked = true
 		p.reportWakeups(ctx)
+		p.reportOptionalCommands(ctx)
 	} else if cause := p.settings.causeOf(reply.Err); cause != nil {
 		p.failure = cause.Problem
 	} else {
@@ -115,7 +116,7 @@ func (p *probe) rewordFailure(problem string) {
 // hasKeys reports whether the user may write the lock and all its companions.
 func (p *probe) hasKeys(ctx context.Context) bool {
 	return p.send(ctx, p.client.Outer, redis.NewCmd(ctx, "del", p.key, scripts.FenceKey(p.key),
-		scripts.SuccessKey(p.key), scripts.QueueKey(p.key), scripts.TombstoneKey(p.key, ""))) == nil
+		scripts.SuccessKey(p.key), scripts.QueueKey(p.key), scripts.ReadersKey(p.key), scripts.TombstoneKey(p.key, ""))) == nil
 }
 
 // explain returns the two texts of a finding about err.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/single"
 )
 
 // severalHolders are the options with which a key has more than one holder.
@@ -276,5 +278,23 @@ func TestANodeGrantsReadersAndPermitsAfterItsRestartGuard(t *testing.T) {
 	l := newLocker(t, distlock.Config{TTL: 3 * time.Second, RestartGuard: 3 * time.Second, NodeTimeout: 2 * time.Second}, redistest.Start(t).Client())
 	for name, option := range severalHolders {
 		mustLock(t, l, name, option)
+	}
+}
+
+func TestCheckAdvisesOfThePermissionsOfReadersAndList(t *testing.T) {
+	server := redistest.Start(t)
+	for command, problem := range map[string]string{"zscore": "shared leases fail", "scan": "locks cannot be listed"} {
+		server.Do("ACL", "SETUSER", command, "on", ">pw", "~*", "&*", "+@all", "-"+command)
+		client := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: command, Password: "pw"})
+		t.Cleanup(func() { _ = client.Close() })
+		l, err := single.New(client, distlock.Config{NodeTimeout: 5 * time.Second})
+		require.NoError(t, err)
+		t.Cleanup(func() { redistest.Close(t, l) })
+		findings, err := l.Check(t.Context())
+		require.NoError(t, err)
+		i := slices.IndexFunc(findings, func(f distlock.Finding) bool { return strings.HasPrefix(f.Problem, problem) })
+		require.GreaterOrEqual(t, i, 0, "%v", findings)
+		require.Equal(t, distlock.Advice, findings[i].Severity)
+		require.Contains(t, findings[i].Remedy, "+"+command)
 	}
 }
