@@ -176,9 +176,9 @@ func (g *generator) guard(args ...any) []any {
 }
 
 func (g *generator) release(lock, token string) step {
-	keys := []any{lock, scripts.TombstoneKey(lock, token), scripts.QueueKey(lock)}
+	keys := []any{lock, scripts.TombstoneKey(lock, token), scripts.ReadersKey(lock), scripts.QueueKey(lock)}
 	args := []any{token, g.ttl(), pick(g, "0", "1"), pick(g, entries...)}
-	return g.script(scripts.Release, keys[:1+g.below(3)], args[:2+g.below(3)]...)
+	return g.script(scripts.Release, keys[:pick(g, 1, 3, 4)], args[:2+g.below(3)]...)
 }
 
 // complete is mostly a success of the token, and sometimes a copy of another's.
@@ -190,9 +190,12 @@ func (g *generator) complete(lock, token string) step {
 
 func (g *generator) handOver(lock, token string) step {
 	successor := pick(g, tokens...)
-	keys := []any{lock, scripts.TombstoneKey(lock, token), scripts.TombstoneKey(lock, successor), scripts.FenceKey(lock)}
+	keys := []any{
+		lock, scripts.TombstoneKey(lock, token), scripts.TombstoneKey(lock, successor),
+		scripts.ReadersKey(lock), scripts.QueueKey(lock), scripts.FenceKey(lock),
+	}
 	args := g.guard(token, g.ttl(), pick(g, "0", "1"), successor, g.ttl(), g.hint())
-	return g.script(scripts.HandOver, keys[:3+min(1, g.below(4))], args...)
+	return g.script(scripts.HandOver, keys[:5+min(1, g.below(4))], args...)
 }
 
 // enqueue enters the queue or notifies the next process. The waits differ by more than a test
