@@ -47,7 +47,7 @@ func (e *AcquisitionError) Error() string {
 	case e.verdict == nil:
 	case e.byCaller:
 		parts = append(parts, "held by the caller itself: its context comes from a lease on this key; "+
-			"release that lease first, or see WithReentry")
+			"release that lease first; WithReentry admits a nested Do, but does not upgrade a shared lease")
 	case e.completed:
 		parts = append(parts, completedBy(e.owner, remaining(e.Votes, e.owner)))
 	case errors.Is(e.verdict, ErrHeld):
