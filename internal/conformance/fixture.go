@@ -3,9 +3,11 @@ package conformance
 import (
 	"cmp"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
@@ -20,6 +22,7 @@ import (
 type fixture struct {
 	nodes   []node
 	clients []redis.UniversalClient    // of the nodes; none for package memory
+	minis   []*miniredis.Miniredis     // behind the clients, if they are no real servers
 	server  *memory.Server             // nil for Redis
 	waiting func(*distlock.Locker) int // see Run
 }
@@ -81,6 +84,25 @@ func (f fixture) requireEverywhere(t *testing.T, key, value string) {
 	}, 10*time.Second, time.Millisecond, "a node does not have %q at %q", value, key)
 }
 
+// letKeysExpire makes time pass on miniredis until the test ends, as it does on a real server.
+func (f fixture) letKeysExpire(t *testing.T) {
+	const step = 20 * time.Millisecond
+	var clock sync.WaitGroup
+	t.Cleanup(clock.Wait)
+	clock.Go(func() {
+		for {
+			select {
+			case <-time.After(step):
+			case <-t.Context().Done():
+				return
+			}
+			for _, m := range f.minis {
+				m.FastForward(step)
+			}
+		}
+	})
+}
+
 func (f fixture) majority() int { return len(f.nodes)/2 + 1 }
 
 func fixtures() map[string]func(t *testing.T) fixture {
@@ -91,8 +113,10 @@ func fixtures() map[string]func(t *testing.T) fixture {
 			name = "single"
 		}
 		all[name+" on miniredis"] = func(t *testing.T) fixture {
-			_, clients := redistest.Minis(t, n)
-			return onRedis(clients)
+			minis, clients := redistest.Minis(t, n)
+			f := onRedis(clients)
+			f.minis = minis
+			return f
 		}
 		all[name+" on Redis"] = func(t *testing.T) fixture {
 			return onRedis(redistest.Clients(redistest.StartN(t, n)))

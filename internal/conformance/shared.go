@@ -126,6 +126,7 @@ func start(t *testing.T, l *distlock.Locker, opts ...distlock.Option) <-chan *di
 }
 
 func readersAndWritersTakeTurns(t *testing.T, f fixture) {
+	f.letKeysExpire(t) // the record of a wait may arrive after its removal
 	for _, polls := range []bool{false, true} {
 		cfg := distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: polls, RetryDelay: 10 * time.Millisecond}
 		readers, writers := f.locker(t, cfg), f.locker(t, cfg)
@@ -155,7 +156,7 @@ func readersAndWritersTakeTurns(t *testing.T, f fixture) {
 }
 
 // requireIdle waits until no Redis has the lock "k" or a record of its waiters. It deletes what a slow
-// minority has kept, because keys of miniredis do not expire.
+// minority has kept.
 func (f fixture) requireIdle(t *testing.T) {
 	t.Helper()
 	for _, c := range f.clients {
@@ -166,6 +167,7 @@ func (f fixture) requireIdle(t *testing.T) {
 }
 
 func aWriterGivesUp(t *testing.T, f fixture) {
+	f.letKeysExpire(t) // the record of a wait may arrive after its removal
 	readers, writers := f.locker(t, notifiedOnly), f.locker(t, notifiedOnly)
 	f.read(t, readers)
 	_, err := writers.TryAcquire(background, "k")
@@ -183,6 +185,7 @@ func aWriterGivesUp(t *testing.T, f fixture) {
 }
 
 func readersNeverOverlapAWriter(t *testing.T, f fixture) {
+	f.letKeysExpire(t)  // the record of a wait may arrive after its removal
 	const writer = 1000 // what a writer adds to inside; a reader adds 1
 	var inside atomic.Int32
 	work := func(weight int32) func(context.Context) error {
@@ -222,16 +225,20 @@ func waitersDoNotWakeEachOther(t *testing.T, f fixture) {
 	var attempts atomic.Int64
 	cfg := notifiedOnly
 	cfg.Trace = &distlock.Trace{Attempt: func(distlock.Event) { attempts.Add(1) }}
-	ctx, cancel := context.WithTimeout(background, 400*time.Millisecond)
+	ctx, cancel := context.WithCancel(background)
 	defer cancel()
 	began := time.Now()
 	var waiters []<-chan *distlock.Handle
-	for range 3 {
-		waiters = append(waiters, startWaiting(ctx, t, f.locker(t, cfg)))
+	for range 3 { // one after the other, so that they hardly split a vote
+		l := f.locker(t, cfg)
+		waiters = append(waiters, startWaiting(ctx, t, l))
+		require.Eventually(t, func() bool { return f.waiting(l) == 1 }, 10*time.Second, time.Millisecond)
 	}
+	time.AfterFunc(400*time.Millisecond, cancel)
 	for _, got := range waiters {
 		require.Nil(t, <-got)
 	}
-	polls := int64(time.Since(began) / (500 * time.Millisecond))
-	require.LessOrEqual(t, attempts.Load(), 3*(6+polls))
+	// A loop makes an attempt every few milliseconds. The bound leaves room for split votes after each poll.
+	polls := 1 + int64(time.Since(began)/(500*time.Millisecond))
+	require.LessOrEqual(t, attempts.Load(), 3*15*polls)
 }
