@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -116,19 +115,27 @@ func (l *Locker) candidates(keys []string) []Entry {
 
 // inspectAll fills in the Status of each entry. It stops at the first error.
 func (l *Locker) inspectAll(ctx context.Context, entries []Entry) error {
-	workers, ctx := errgroup.WithContext(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var workers sync.WaitGroup
+	var first atomic.Pointer[error]
 	var taken atomic.Int64
 	for range min(maxInspections, len(entries)) {
-		workers.Go(func() error {
+		workers.Go(func() {
 			for i := taken.Add(1) - 1; i < int64(len(entries)); i = taken.Add(1) - 1 {
 				if err := l.inspectEntry(ctx, &entries[i]); err != nil {
-					return err
+					first.CompareAndSwap(nil, &err) // before the others fail because of cancel
+					cancel()
+					return
 				}
 			}
-			return nil
 		})
 	}
-	return workers.Wait()
+	workers.Wait()
+	if err := first.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // inspectEntry fills in the Status of e. It asks once more if the nodes disagree: the lock may have
