@@ -120,7 +120,7 @@ func (qs *queues) leave(a *acquisition, acquired bool) {
 		unsubscribe()
 	}
 	if announced != "" {
-		a.withdraw(announced)
+		a.withdraw(announced, acquired)
 		if !acquired {
 			qs.wake(a.redisKey) // the wait may have been in the way of another mode
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -74,9 +75,14 @@ func (a *acquisition) announce() time.Duration {
 	return announcementRenewal
 }
 
-// withdraw removes the announcement of waiter. If the nodes do not answer soon, it expires.
-func (a *acquisition) withdraw(waiter string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), abandonTimeout)
+// withdraw removes the announcement of waiter. If the nodes do not answer soon, it expires. A caller
+// that has acquired the lock spends at most a quarter of the rest of its lease on that.
+func (a *acquisition) withdraw(waiter string, acquired bool) {
+	timeout := abandonTimeout
+	if acquired {
+		timeout = min(timeout, (a.l.cfg.validity(a.ttl)-clock.Since(a.current.start))/4)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), timeout)
 	defer cancel()
 	a.l.store.(Sharer).Announce(ctx, Request{
 		Key: a.redisKey, Waiter: waiter, Shared: a.shared, NodeTimeout: a.nodeTimeout, Wake: !a.l.cfg.NoWakeups,

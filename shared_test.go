@@ -123,3 +123,12 @@ func TestANestedReaderAsksAgainBehindAReaderThatIsKeptOut(t *testing.T) {
 		require.NoError(t, l.Do(held, "k", succeed, shared, distlock.WithWait(time.Minute)))
 	})
 }
+
+func TestASlowWithdrawalDoesNotUseUpTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, forever)
+		store.lockAsOther("k", time.Second)
+		store.setDelay("announce", 150*time.Millisecond)
+		require.True(t, acquire(t, l, shared, distlock.WithTTL(40*time.Millisecond)).IsHeld())
+	})
+}
