@@ -48,7 +48,9 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	server.RequireAuth("secret")
 
 	dir := t.TempDir() // the mounted secret and the programs of the image
-	for name, text := range map[string]string{"password": "secret\n", "ca.crt": string(authority.PEM()), "report": "echo the report\n"} {
+	for name, text := range map[string]string{
+		"password": "secret\n", "ca.crt": string(authority.PEM()), "report": "echo the report\n",
+	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
 	output, err := exec.Command("go", "-C", "..", "build", "-o", dir, "./cmd/distlock").CombinedOutput()

@@ -35,7 +35,9 @@ func nodesOf(t *testing.T, flags ...string) (addrs []string, stderr string) {
 
 func TestEveryFormOfAnAddressNamesTheSameServer(t *testing.T) {
 	addr := startNodes(t, 1)[0].Addr()
-	for _, clean := range []string{"redis://" + addr, "valkey://" + addr + "/0", "REDIS://" + addr, addr, addr + "/0?protocol=2"} {
+	for _, clean := range []string{
+		"redis://" + addr, "valkey://" + addr + "/0", "REDIS://" + addr, addr, addr + "/0?protocol=2",
+	} {
 		for _, address := range append(spoilt(clean), clean) {
 			t.Setenv(connect.NodesEnv, address)
 			for _, flags := range [][]string{nil, {"--node", address}, {"--node=" + address}} {
@@ -93,7 +95,8 @@ func TestALikelyMistakeWorksWithAWarning(t *testing.T) {
 func TestAnOddKeyIsLockedAsItIsWithAWarning(t *testing.T) {
 	node := startNodes(t, 1)[0]
 	run := func(key string) string {
-		code, _, stderr := asProcess(t, "run", "--node", node.Addr(), "--node-timeout", "10s", "--key="+key, "--", "go", "version")
+		code, _, stderr := asProcess(t, "run", "--node", node.Addr(), "--node-timeout", "10s",
+			"--key="+key, "--", "go", "version")
 		require.Zero(t, code, stderr)
 		require.True(t, node.Exists("{"+key+"}:fence"), "%q", key)
 		return stderr

@@ -49,7 +49,9 @@ func TestListShowsEachKindOfLock(t *testing.T) {
 	locks, lines := listOf(t, nodes, "app:")
 	require.Len(t, locks, 5)
 	require.Len(t, lines, 5)
-	for i, want := range []string{"a +held +web-7", "b +completed +web-7", "c +shared +2 readers", "d +held +web-7", "e +held +-"} {
+	for i, want := range []string{
+		"a +held +web-7", "b +completed +web-7", "c +shared +2 readers", "d +held +web-7", "e +held +-",
+	} {
 		require.Regexp(t, "^app:"+want+" +(1h|5[0-9]m)", lines[i])
 	}
 	require.Equal(t, true, locks[1]["completed"])

@@ -22,7 +22,6 @@ import (
 	"regexp"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -110,11 +109,15 @@ func newRoot(command []string) *cli.Command {
 // unknownCommand returns an error for a misspelt command. Otherwise the parser would complain about
 // its flags. An argument that may have a secret is left to noCommand.
 func unknownCommand(root *cli.Command, args []string) error {
-	if len(args) < 2 || args[1] == "" || strings.HasPrefix(args[1], "-") || strings.ContainsAny(args[1], ":@=") || root.Command(args[1]) != nil {
+	if len(args) < 2 {
 		return nil
 	}
-	text := fmt.Sprintf("there is no command %s", strconv.Quote(args[1]))
-	if similar := cli.SuggestCommand(root.Commands, args[1]); root.Command(similar) != nil {
+	name := args[1]
+	if name == "" || strings.HasPrefix(name, "-") || strings.ContainsAny(name, ":@=") || root.Command(name) != nil {
+		return nil
+	}
+	text := fmt.Sprintf("there is no command %q", name)
+	if similar := cli.SuggestCommand(root.Commands, name); root.Command(similar) != nil {
 		text += fmt.Sprintf("; did you mean %q?", similar)
 	}
 	return exit.Usagef("%s; see distlock --help", text)

@@ -146,7 +146,9 @@ func TestHelpAndVersion(t *testing.T) {
 func TestHelpOfRunListsEveryExitCode(t *testing.T) {
 	code, stdout, stderr := inProcess("run", "--help")
 	require.Zero(t, code, stderr)
-	for _, code := range []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost, exit.TimedOut, exit.CannotRun, exit.NotFound} {
+	for _, code := range []int{
+		exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost, exit.TimedOut, exit.CannotRun, exit.NotFound,
+	} {
 		require.Regexp(t, fmt.Sprintf(`(?m)^ +%d  `, code), stdout)
 	}
 	for _, flag := range []string{"--node", "--key", "--ttl", "--wait", "--grace", connect.NodesEnv, "DISTLOCK_FENCING_TOKEN"} {

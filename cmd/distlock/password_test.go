@@ -82,7 +82,8 @@ func newSecret(r *rand.Rand, digits string) (secret string, words []string) {
 			word = digits
 		}
 		for range r.IntN(3) {
-			secret += pick(r, strings.Split("/ ? # @ : , ; & = + % %2 %41 \" ' \\ [ ] $ - \n \r \x01 é :// ?db=", " ")...) + pick(r, "", "", "", " ")
+			secret += pick(r, strings.Split("/ ? # @ : , ; & = + % %2 %41 \" ' \\ [ ] $ - \n \r \x01 é :// ?db=", " ")...) +
+				pick(r, "", "", "", " ")
 		}
 		secret, words = secret+word, append(words, word)
 	}
@@ -114,10 +115,12 @@ func TestNoMessageHasAPartOfAPassword(t *testing.T) {
 	for range cases() {
 		secret, words := newSecret(r, digits)
 		url := strings.NewReplacer("SECRET", secret, "ADDR", pick(r, addrs...), "SOCKET", socket).Replace(pick(r,
-			"redis://:SECRET@ADDR", "redis://app:SECRET@ADDR/0", "rediss://:SECRET@ADDR/x", "redis://SECRET@ADDR", "app:SECRET@ADDR",
-			"http://:SECRET@ADDR", "redis:/:SECRET@ADDR", `"redis://:SECRET@ADDR`, "unix://:SECRET@SOCKET", "ADDR,password=SECRET",
-			"redis://:SECRET@ADDR?master_name=m", "redis://ADDR?master_name=m&password=SECRET", "ADDR?password=SECRET&master_name=m",
-			"redis://ADDR?master_name=m?password=SECRET", "redis://ADDR?master_name=m&addr=:SECRET@ADDR", "ADDR?master_name=m&pass=SECRET",
+			"redis://:SECRET@ADDR", "redis://app:SECRET@ADDR/0", "rediss://:SECRET@ADDR/x", "redis://SECRET@ADDR",
+			"app:SECRET@ADDR", "http://:SECRET@ADDR", "redis:/:SECRET@ADDR", `"redis://:SECRET@ADDR`,
+			"unix://:SECRET@SOCKET", "ADDR,password=SECRET", "redis://:SECRET@ADDR?master_name=m",
+			"redis://ADDR?master_name=m&password=SECRET", "ADDR?password=SECRET&master_name=m",
+			"redis://ADDR?master_name=m?password=SECRET", "redis://ADDR?master_name=m&addr=:SECRET@ADDR",
+			"ADDR?master_name=m&pass=SECRET",
 		))
 		flags := []string{pick(r, "--node", "--cluster", "--sentinel"), url}
 		switch r.IntN(10) {
@@ -126,7 +129,9 @@ func TestNoMessageHasAPartOfAPassword(t *testing.T) {
 		case 1:
 			flags = []string{"--node", "redis://" + pick(r, addrs...), "--password-file", fileWith(t, secret)}
 		}
-		own := [][]string{{"status", "--key", "k"}, {"status", "--key", "k", "--json"}, {"check"}, {"release", "--key", "k", "--token", "t"}}
+		own := [][]string{
+			{"status", "--key", "k"}, {"status", "--key", "k", "--json"}, {"check"}, {"release", "--key", "k", "--token", "t"},
+		}
 		a := args(own[r.IntN(len(own))], "--node-timeout", "20ms", flags)
 		code, stdout, stderr := inProcess(a...)
 		require.Contains(t, []int{exit.False, exit.Usage, exit.Unavailable}, code, "%q: %s", a, stderr)
@@ -174,7 +179,8 @@ func TestNoURLCausesAPanic(t *testing.T) {
 		pipeline_min_idle_conns pipeline_read_buffer_size pipeline_write_buffer_size conn_max_idle_time conn_max_lifetime
 		conn_max_lifetime_jitter conn_max_lifetime_reap_interval failing_timeout_seconds read_only route_by_latency route_randomly
 		route_by_latency_tolerance skip_verify addr`)
-	values := strings.Split("|0|1|3|-1|-2|true|1ns|-1s|2562047h|2147483648|-2147483649|9223372036854775807|-9223372036854775808|%|%00|[", "|")
+	values := strings.Split("|0|1|3|-1|-2|true|1ns|-1s|2562047h|"+
+		"2147483648|-2147483649|9223372036854775807|-9223372036854775808|%|%00|[", "|")
 	r := rand.New(rand.NewPCG(redistest.Seed(t), 0))
 	for range cases() {
 		flag := pick(r, "--node", "--cluster", "--sentinel")

@@ -56,7 +56,9 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	defer conn.Close()
-	req := distlock.Request{Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: t.Config.NodeTimeout, Abandon: true, Wake: true}
+	req := distlock.Request{
+		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: t.Config.NodeTimeout, Abandon: true, Wake: true,
+	}
 	votes, deleted := releaseOnAll(ctx, conn.Clients, req)
 	what := strconv.Quote(t.Key)
 	if owner.IsShared(token) {
@@ -64,7 +66,8 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	} else if deleted == 0 && majority.Verdict(votes) != distlock.Unanswered { // it may be the token of another permit
 		for _, p := range heldPermits(ctx, conn, t) {
 			if p.Token == token {
-				req.Key, req.PermitOf, what = scripts.PermitKey(t.Key, p.Permit), t.Key, fmt.Sprintf("permit %d of %q", p.Permit, t.Key)
+				req.Key, req.PermitOf = scripts.PermitKey(t.Key, p.Permit), t.Key
+				what = fmt.Sprintf("permit %d of %q", p.Permit, t.Key)
 				votes, deleted = releaseOnAll(ctx, conn.Clients, req)
 			}
 		}
@@ -86,7 +89,9 @@ func release(ctx context.Context, cmd *cli.Command) error {
 
 // releaseOnAll sends the release to all servers and waits for them. A vote is Granted if the token has
 // no lease afterwards and no other token is in its place; deleted counts the servers that had it.
-func releaseOnAll(ctx context.Context, clients []redis.UniversalClient, req distlock.Request) (votes []distlock.Vote, deleted int) {
+func releaseOnAll(
+	ctx context.Context, clients []redis.UniversalClient, req distlock.Request,
+) (votes []distlock.Vote, deleted int) {
 	for _, a := range askAll(ctx, clients, node.Release(&req)) {
 		switch {
 		case a.Outcome == distlock.Granted:

@@ -97,7 +97,8 @@ func (j *job) replaceHeldCode(ended error) error {
 	if !j.heldCodeSet || j.heldCode == 0 || !errors.As(ended, &e) || e.Code != j.heldCode {
 		return ended
 	}
-	return exit.Errorf(exit.False, "the command ended with code %d, which is that of --held-code; the exit code is 1 instead", e.Code)
+	return exit.Errorf(exit.False,
+		"the command ended with code %d, which is that of --held-code; the exit code is 1 instead", e.Code)
 }
 
 // succeeded reports whether the command returned 0.

@@ -74,21 +74,7 @@ func newRun(command []string) *cli.Command {
 		Usage:       "run a command while holding a lock",
 		UsageText:   "distlock run --node URL [--node URL ...] --key KEY [options] -- COMMAND [ARG ...]",
 		Description: runDescription + exitCodes,
-		Flags: append(
-			connect.Flags(),
-			&cli.StringFlag{Name: "owner", HideDefault: true, Usage: "the `NAME` that others see while this machine holds the lock (default: the host's name)"},
-			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "length of the lease; it is extended after each third"},
-			&cli.DurationFlag{Name: "once", HideDefault: true, Usage: "run the command only if it has not succeeded within the last `PERIOD`, here or on another machine"},
-			&cli.DurationFlag{Name: "timeout", HideDefault: true, Usage: "end the command once it has run for `TIME`, and exit with 124 (default: no limit)"},
-			&cli.DurationFlag{Name: "wait", HideDefault: true, Usage: "how long to wait for a lock that is held (default: no wait; with --keep half a second; with --once without limit)"},
-			&cli.IntFlag{Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10}, Usage: "admit up to `N` runs of the key at a time"},
-			&cli.BoolFlag{Name: "shared", Usage: "lock for reading: runs with --shared admit each other and exclude all others"},
-			&cli.DurationFlag{Name: "restart-guard", HideDefault: true, Usage: "ignore the votes of servers that restarted less than `TIME` ago, because they may have lost a lock; use at least the longest TTL of the key (default: off)"},
-			&cli.BoolFlag{Name: "keep", Usage: "if the command succeeds, keep the lock for one more TTL, so that no other machine runs the command again before that"},
-			&cli.DurationFlag{Name: "grace", Value: 10 * time.Second, Usage: "time between SIGTERM and SIGKILL, after a second signal, --timeout or the loss of the lease"},
-			&cli.IntFlag{Name: "held-code", Value: exit.Held, Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1"},
-			&cli.BoolFlag{Name: "quiet", Usage: "write nothing if another owner has the key, so that cron sends no mail"},
-		),
+		Flags:       append(connect.Flags(), runFlags()...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			j, err := jobOf(cmd, command)
 			if err != nil {
@@ -106,6 +92,43 @@ func newRun(command []string) *cli.Command {
 	}
 }
 
+func runFlags() []cli.Flag {
+	duration := func(name string, value time.Duration, usage string) cli.Flag {
+		return &cli.DurationFlag{Name: name, Value: value, HideDefault: value == 0, Usage: usage}
+	}
+	return []cli.Flag{
+		&cli.StringFlag{
+			Name: "owner", HideDefault: true,
+			Usage: "the `NAME` that others see while this machine holds the lock (default: the host's name)",
+		},
+		duration("ttl", 30*time.Second, "length of the lease; it is extended after each third"),
+		duration("once", 0, "run the command only if it has not succeeded within the last `PERIOD`, "+
+			"here or on another machine"),
+		duration("timeout", 0, "end the command once it has run for `TIME`, and exit with 124 (default: no limit)"),
+		duration("wait", 0, "how long to wait for a lock that is held "+
+			"(default: no wait; with --keep half a second; with --once without limit)"),
+		&cli.IntFlag{
+			Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
+			Usage: "admit up to `N` runs of the key at a time",
+		},
+		&cli.BoolFlag{Name: "shared", Usage: "lock for reading: runs with --shared admit each other and exclude all others"},
+		duration("restart-guard", 0, "ignore the votes of servers that restarted less than `TIME` ago, "+
+			"because they may have lost a lock; use at least the longest TTL of the key (default: off)"),
+		&cli.BoolFlag{
+			Name: "keep",
+			Usage: "if the command succeeds, keep the lock for one more TTL, " +
+				"so that no other machine runs the command again before that",
+		},
+		duration("grace", 10*time.Second, "time between SIGTERM and SIGKILL, "+
+			"after a second signal, --timeout or the loss of the lease"),
+		&cli.IntFlag{
+			Name: "held-code", Value: exit.Held,
+			Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1",
+		},
+		&cli.BoolFlag{Name: "quiet", Usage: "write nothing if another owner has the key, so that cron sends no mail"},
+	}
+}
+
 // jobOf reads the flags of run. It returns an error before acquiring the lock if the command does
 // not exist.
 func jobOf(cmd *cli.Command, command []string) (*job, error) {
@@ -113,12 +136,24 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Target: t, wait: cmd.Duration("wait"), grace: cmd.Duration("grace"), keep: cmd.Bool("keep"), stderr: cmd.Root().ErrWriter}
 	t.Config.Owner = ownerOf(cmd)
-	j.once, j.timeout, j.waitSet = cmd.Duration("once"), cmd.Duration("timeout"), cmd.IsSet("wait")
-	j.permits, j.shared = cmd.Int("permits"), cmd.Bool("shared")
-	j.heldCode, j.heldCodeSet, j.quiet = cmd.Int("held-code"), cmd.IsSet("held-code"), cmd.Bool("quiet")
-	t.Config.TTL, t.Config.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
+	t.Config.TTL = cmd.Duration("ttl")
+	t.Config.RestartGuard = cmd.Duration("restart-guard")
+	j := &job{
+		Target:      t,
+		wait:        cmd.Duration("wait"),
+		waitSet:     cmd.IsSet("wait"),
+		grace:       cmd.Duration("grace"),
+		timeout:     cmd.Duration("timeout"),
+		once:        cmd.Duration("once"),
+		keep:        cmd.Bool("keep"),
+		permits:     cmd.Int("permits"),
+		shared:      cmd.Bool("shared"),
+		heldCode:    cmd.Int("held-code"),
+		heldCodeSet: cmd.IsSet("held-code"),
+		quiet:       cmd.Bool("quiet"),
+		stderr:      cmd.Root().ErrWriter,
+	}
 	if err := j.checkFlags(cmd); err != nil {
 		return nil, err
 	}
@@ -160,7 +195,8 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 	case j.keep && (j.shared || cmd.IsSet("permits")):
 		return exit.Usagef("--keep and %s do not go together: the kept lock would not prevent another run", sharing)
 	case j.keep && j.wait >= j.Config.TTL:
-		return exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the command would run again; use a longer --ttl or a shorter --wait", j.wait, j.Config.TTL)
+		return exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the command would run again; "+
+			"use a longer --ttl or a shorter --wait", j.wait, j.Config.TTL)
 	case j.heldCode < 0 || j.heldCode >= exit.CannotRun || j.heldCode != exit.Held && slices.Contains(distlockCodes, j.heldCode):
 		return exit.Usagef("--held-code is %d: it must be from 0 to 125, and none of distlock's other exit codes", j.heldCode)
 	case j.heldCode == exit.TimedOut && j.timeout > 0:

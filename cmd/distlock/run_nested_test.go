@@ -78,7 +78,11 @@ func TestANestedRunIsRecognizedIfTheOuterRunHasHalfOfItsServers(t *testing.T) {
 func TestANestedRunThatNeedNotWaitDoesItsWork(t *testing.T) {
 	t.Parallel()
 	for _, levels := range [][]string{
-		{"", "--key other"}, {"--shared", "--shared"}, {"--permits 2", "--permits 2"}, {"", "--permits 2"}, {"--shared", "--permits 2"},
+		{"", "--key other"},
+		{"--shared", "--shared"},
+		{"--permits 2", "--permits 2"},
+		{"", "--permits 2"},
+		{"--shared", "--permits 2"},
 	} {
 		stdout, stderr := startSession(t, "env", nest(startNodes(t, 1), levels...)...).endsWith(0)
 		require.Equal(t, []string{"ran"}, stdout, levels)

@@ -71,7 +71,8 @@ func TestALeaseThatIsLostAfterTheTimeoutDecidesTheExitCode(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
-	s := runUnderLock(t, args(flags(nodes), "--timeout", "3s", "--grace", "10m"), "trap 'echo ending; read wait; exit 0' TERM; "+hang)
+	s := runUnderLock(t, args(flags(nodes), "--timeout", "3s", "--grace", "10m"),
+		"trap 'echo ending; read wait; exit 0' TERM; "+hang)
 	require.Equal(t, "ending", s.line())
 	takeOver(t, nodes)
 	require.NoError(t, s.stdin.Close())

@@ -100,8 +100,9 @@ type lockReport struct {
 
 func newLockReport(key string, st distlock.Status) lockReport {
 	r := lockReport{
-		Key: key, State: "split", Locked: st.Locked, Completed: st.Completed, Readers: st.Readers, Owner: st.Owner, Token: st.Token,
-		FencingToken: st.FencingToken, RemainingMS: millis(st.Remaining), SinceSuccessMS: millis(st.SinceSuccess),
+		Key: key, State: "split", Locked: st.Locked, Completed: st.Completed, Readers: st.Readers,
+		Owner: st.Owner, Token: st.Token, FencingToken: st.FencingToken,
+		RemainingMS: millis(st.Remaining), SinceSuccessMS: millis(st.SinceSuccess),
 	}
 	switch {
 	case st.Locked:
@@ -202,7 +203,8 @@ func (r *report) writeText(w io.Writer) error {
 		fmt.Fprintln(tw, "\nPERMIT\tOWNER\tTOKEN\tREMAINING")
 	}
 	for _, p := range r.Permits {
-		fmt.Fprintf(tw, "%d\t%s\t%s\t%s\n", p.Permit, cmp.Or(output.Quote(p.Owner), "-"), output.Quote(p.Token), lasting(p.RemainingMS))
+		name := cmp.Or(output.Quote(p.Owner), "-")
+		fmt.Fprintf(tw, "%d\t%s\t%s\t%s\n", p.Permit, name, output.Quote(p.Token), lasting(p.RemainingMS))
 	}
 	if err := tw.Flush(); err != nil {
 		return err

@@ -27,7 +27,8 @@ type permitReport struct {
 // servers do not know how many permits a key has, so it reads all that the key can have.
 func heldPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) (held []permitReport) {
 	count := min(maxPermits, maxPermitKeysSize/len(t.Key))
-	answers := askAll(ctx, conn.Clients, node.Survey(&distlock.Request{Key: t.Key, Permits: count, NodeTimeout: t.Config.NodeTimeout}))
+	survey := node.Survey(&distlock.Request{Key: t.Key, Permits: count, NodeTimeout: t.Config.NodeTimeout})
+	answers := askAll(ctx, conn.Clients, survey)
 	quorum := majority.Of(len(answers))
 	for permit := 1; permit < count; permit++ {
 		remaining := make(map[string][]time.Duration) // by token

@@ -32,7 +32,8 @@ func statusOf(t *testing.T, nodes ...*miniredis.Miniredis) (report map[string]an
 // newLocker returns a Locker of a Go program, whose leases outlast the test.
 func newLocker(t *testing.T, node *miniredis.Miniredis, owner string) *distlock.Locker {
 	t.Helper()
-	l, err := single.New(redistest.NewClient(t, node.Addr()), distlock.Config{Owner: owner, TTL: time.Hour, NodeTimeout: 10 * time.Second})
+	l, err := single.New(redistest.NewClient(t, node.Addr()),
+		distlock.Config{Owner: owner, TTL: time.Hour, NodeTimeout: 10 * time.Second})
 	require.NoError(t, err)
 	t.Cleanup(func() { redistest.Close(t, l) })
 	return l
@@ -225,6 +226,7 @@ func TestStatusShowsThePermitsThatAMajorityHas(t *testing.T) {
 	require.NoError(t, nodes[0].Set("{job}:distlock:permit:1", token))
 	report, text, _ := statusOf(t, nodes...)
 	require.Equal(t, "free", report["state"])
-	require.Equal(t, []any{map[string]any{"permit": 1023.0, "owner": "web-7", "token": token, "remaining_ms": 0.0}}, report["permits"])
+	require.Equal(t, []any{map[string]any{"permit": 1023.0, "owner": "web-7", "token": token, "remaining_ms": 0.0}},
+		report["permits"])
 	require.Regexp(t, `(?m)^1023 +web-7 +`+token, text)
 }

@@ -134,7 +134,10 @@ func TestAFailureOfTLSNamesItsRemedy(t *testing.T) {
 		{args(url, "--cert", fileWith(t, key)), exit.Usage, "--cert: the file has no certificate"},
 		{args(url, "--cert", fileWith(t, certificate)), exit.Usage, "no private key"},
 		{args(url, "--cert", fileWith(t, certificate+otherKey)), exit.Usage, "does not match"},
-		{args(url, "--cert", fileWith(t, certificate+strings.ReplaceAll(key, " PRIV", " ENCRYPTED PRIV"))), exit.Usage, "encrypted"},
+		{
+			args(url, "--cert", fileWith(t, certificate+strings.ReplaceAll(key, " PRIV", " ENCRYPTED PRIV"))),
+			exit.Usage, "encrypted",
+		},
 		{args(url, "--cert", fileWith(t, certificate), "--cert-key", key), exit.Usage, "--cert-key: cannot read the file"},
 		{args(url, "--cert-key", fileWith(t, key)), exit.Usage, "needs --cert"},
 	} {

@@ -109,7 +109,8 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		}
 		addPassword(s.kind, u, s.password)
 		if hasLoneUser(u) {
-			warn(cmd, "%s: the name before @ is ignored without a password; a password needs a colon: redis://:password@host", s.place(i))
+			warn(cmd, "%s: the name before @ is ignored without a password; "+
+				"a password needs a colon: redis://:password@host", s.place(i))
 			u.User = nil // it may be a password, and advice about permissions names the user
 		}
 	}

@@ -22,8 +22,8 @@ func ServerFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.StringSliceFlag{
 			Name: "node",
-			Usage: "`URL` of a Redis server: host:port, redis://[user:password@]host:port[/db], rediss://... for TLS, or unix://...; " +
-				"repeat it for a quorum of independent servers " +
+			Usage: "`URL` of a Redis server: host:port, redis://[user:password@]host:port[/db], " +
+				"rediss://... for TLS, or unix://...; repeat it for a quorum of independent servers " +
 				"[$" + NodesEnv + ", separated by commas or spaces]",
 		},
 		&cli.StringFlag{
@@ -46,7 +46,8 @@ func ServerFlags() []cli.Flag {
 // Flags returns [ServerFlags] and --key.
 func Flags() []cli.Flag {
 	return append(ServerFlags(), &cli.StringFlag{
-		Name: "key", OnlyOnce: true, Usage: "the `KEY` to lock, as it is in Redis: for a lock of a Go program, KeyPrefix and name",
+		Name: "key", OnlyOnce: true,
+		Usage: "the `KEY` to lock, as it is in Redis: for a lock of a Go program, KeyPrefix and name",
 	})
 }
 

@@ -65,7 +65,8 @@ func whyNoURL(k kind, raw string) error {
 	case strings.ContainsAny(server, ",;"):
 		return fmt.Errorf("an address names one server; %s", k.several)
 	case strings.ContainsFunc(server, func(r rune) bool { return input.IsBlank(r) || unicode.IsControl(r) }):
-		return errors.New("it has a space, a line end or an invisible character inside: remove it, and any comment after the address")
+		return errors.New("it has a space, a line end or an invisible character inside: " +
+			"remove it, and any comment after the address")
 	case strings.HasPrefix(raw, ":") && server == raw:
 		return errors.New("the host is missing: look for a variable that is not set")
 	case !hasScheme(raw):
@@ -127,7 +128,8 @@ const maxSize = 16 << 20
 
 var isSize = regexp.MustCompile(`_(size|conns|dials)$`).MatchString
 
-var invalidOption = regexp.MustCompile(`^redis: (invalid [a-zA-Z_]+ (?:number|duration|boolean)|invalid URL path|empty unix socket path)`)
+var invalidOption = regexp.MustCompile(
+	`^redis: (invalid [a-zA-Z_]+ (?:number|duration|boolean)|invalid URL path|empty unix socket path)`)
 
 // withoutValues rewords an error of go-redis about u, which quotes the part that it concerns.
 func withoutValues(u *url.URL, err error) error {
@@ -178,5 +180,6 @@ func addPassword(k kind, u *url.URL, password string) {
 // takes it for the password.
 func hasLoneUser(u *url.URL) bool {
 	_, written := u.User.Password()
-	return !written && u.User.Username() != "" && u.User.Username() != "default" && !strings.Contains(u.RawQuery, "auth_empty_password")
+	name := u.User.Username()
+	return !written && name != "" && name != "default" && !strings.Contains(u.RawQuery, "auth_empty_password")
 }

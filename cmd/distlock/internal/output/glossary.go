@@ -9,7 +9,8 @@ import (
 // Glossary returns the operator's words for the library's terms: flags and parameters of URLs
 // instead of fields and constructors. The caller may change it.
 func Glossary() wording.Glossary {
-	const password = "the password in the URL, --password-file or DISTLOCK_PASSWORD, where spaces, line ends and quotation marks count"
+	const password = "the password in the URL, --password-file or DISTLOCK_PASSWORD, " +
+		"where spaces, line ends and quotation marks count"
 	return wording.Glossary{
 		wording.KeyPrefix:    "--key",
 		wording.MinReplicas:  "--min-replicas",
@@ -23,11 +24,12 @@ func Glossary() wording.Glossary {
 		wording.ChaosKeyPrefix: "--prefix",
 		wording.ChaosNodes:     "--nodes",
 
-		wording.DialTimeout:     "dial_timeout",
-		wording.MasterName:      "master_name",
-		wording.PoolLimits:      "pool_size and max_active_conns",
-		wording.ReadTimeout:     "read_timeout",
-		wording.SentinelOptions: "the URL's addresses (a Sentinel usually has port 26379), master_name, user, password and read_timeout",
+		wording.DialTimeout: "dial_timeout",
+		wording.MasterName:  "master_name",
+		wording.PoolLimits:  "pool_size and max_active_conns",
+		wording.ReadTimeout: "read_timeout",
+		wording.SentinelOptions: "the URL's addresses (a Sentinel usually has port 26379), " +
+			"master_name, user, password and read_timeout",
 
 		wording.AcceptPolling: "accept polling",
 		wording.UseAnotherKey: "use another --key",
@@ -40,7 +42,8 @@ func Glossary() wording.Glossary {
 		wording.CheckLogin:    "check the user and " + password,
 		wording.CheckPassword: "check " + password,
 		wording.OmitPassword:  "leave it out of the URL, --password-file and DISTLOCK_PASSWORD",
-		wording.SetLogin:      "give it in --password-file or DISTLOCK_PASSWORD, or before the host, as in redis://:password@host",
+		wording.SetLogin: "give it in --password-file or DISTLOCK_PASSWORD, " +
+			"or before the host, as in redis://:password@host",
 
 		wording.CheckServerName:   "use one of its names in the URL",
 		wording.TrustAuthority:    "give the authority's certificate with --cacert",

@@ -16,7 +16,9 @@ const minLongWait = 10 * time.Second
 
 // ReportLongWait returns a hook for Trace.Attempt that says once who holds the key, when a run has
 // waited for longer than its period. Otherwise a job that hangs would stop all later runs in silence.
-func ReportLongWait(period time.Duration, inspect func(context.Context, string) (distlock.Status, error), say func(text string)) func(distlock.Event) {
+func ReportLongWait(
+	period time.Duration, inspect func(context.Context, string) (distlock.Status, error), say func(text string),
+) func(distlock.Event) {
 	began, said := time.Now(), false
 	return func(e distlock.Event) {
 		if said || !errors.Is(e.Err, distlock.ErrHeld) || time.Since(began) <= max(period, minLongWait) {
@@ -24,8 +26,8 @@ func ReportLongWait(period time.Duration, inspect func(context.Context, string) 
 		}
 		st, _ := inspect(e.Context, e.Key) // st has the votes even if too few servers answer
 		hasKey := func(v distlock.Vote) bool { return v.Outcome == distlock.Refused }
-		if st.Completed || !st.Locked && !slices.ContainsFunc(st.Votes, hasKey) { // the wait may be over; the next attempt tells
-			return
+		if st.Completed || !st.Locked && !slices.ContainsFunc(st.Votes, hasKey) {
+			return // the wait may be over; the next attempt tells
 		}
 		said = true
 		say(fmt.Sprintf("still waiting after %v, which is longer than the period: %s is held %s",
