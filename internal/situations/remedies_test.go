@@ -3,6 +3,7 @@ package situations_test
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"regexp"
 	"strings"
@@ -81,7 +82,7 @@ var printedRemedies = []struct {
 	{distlock.Unsafe, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
 
 	{distlock.Risky, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
-	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(&tls.Config{MinVersion: tls.VersionTLS12}))},
+	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
 	{distlock.Risky, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
 	{distlock.Risky, "connection refused", "start it", besideSoundNodes((*checkedSite).stopped)},
 	{distlock.Risky, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
@@ -236,6 +237,10 @@ func besideSoundNodes(fault siteFault) siteFault {
 		return func() { s.clients = s.clients[:1]; mend() }
 	}
 }
+
+// trustsNobody has an empty pool. Without one, the first handshake loads the authorities of the machine,
+// which can take longer than Check waits if the machine is busy.
+var trustsNobody = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
 
 // faultyTLS puts the server behind TLS, and gives the client the wrong settings.
 func faultyTLS(wrong *tls.Config) siteFault {
