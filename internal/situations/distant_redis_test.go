@@ -3,92 +3,74 @@ package situations_test
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/redistest"
 )
 
+// distantRoundTrip is half of the default NodeTimeout.
+const distantRoundTrip = 100 * time.Millisecond
+
 // A new process has to connect, to perform the TLS handshake and to send the source of the script. That takes
-// several round trips of 100 ms, more than the default NodeTimeout.
+// several round trips, and so more than one NodeTimeout.
 func TestNewProcessesGetALockOnADistantRedis(t *testing.T) {
 	t.Parallel()
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprintf("TLS %t", secure), func(t *testing.T) {
 			t.Parallel()
 			onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
-				newClients := distantClients(t, servers, secure)
 				t.Run("one call", func(t *testing.T) {
 					var err error
-					// Try several processes in sequence, because a loaded machine adds latency.
-					for start := time.Now(); time.Since(start) < testTimeout; {
-						if err = inNewProcess(t, newClients(t), func(l *distlock.Locker) error { return tryOnce(l, "job") }); err == nil {
+					// A loaded machine adds latency, which counts for less if all other times are longer.
+					for _, scale := range []time.Duration{1, 2, 4, 8, 8} {
+						cfg := distlock.Config{NodeTimeout: 2 * scale * distantRoundTrip}
+						l := newLocker(t, cfg, distantClients(t, servers, scale*distantRoundTrip, secure)...)
+						if err = tryOnce(l, uuid.NewString()); err == nil {
 							return
 						}
 					}
 					t.Errorf("no new process got a free lock: %v", err)
 				})
-				for _, s := range servers {
-					s.Do("SCRIPT", "FLUSH")
-				}
 				t.Run("ten calls at once", func(t *testing.T) {
-					err := inNewProcess(t, newClients(t), func(l *distlock.Locker) error {
-						errs := make(chan error)
-						for i := range 10 {
-							go func() {
-								_, err := l.WaitForLock(background, fmt.Sprint("job:", i), testTimeout)
-								errs <- err
-							}()
-						}
-						var all error
-						for range 10 {
-							all = errors.Join(all, <-errs)
-						}
-						return all
-					})
-					require.NoError(t, err)
+					l := newLocker(t, distlock.Config{}, distantClients(t, servers, distantRoundTrip, secure)...)
+					var calls errgroup.Group
+					for i := range 10 {
+						calls.Go(func() error {
+							_, err := l.WaitForLock(background, fmt.Sprint("job:", i), testTimeout)
+							return err
+						})
+					}
+					require.NoError(t, calls.Wait())
 				})
 			})
 		})
 	}
 }
 
-// distantClients returns a function that makes new clients, in default settings, of servers
-// that are 100 ms away.
-func distantClients(t *testing.T, servers []*redistest.Server, secure bool) func(*testing.T) []redis.UniversalClient {
-	var options []redis.Options
+// distantClients empties the servers' script caches and returns new clients, in default settings.
+func distantClients(t *testing.T, servers []*redistest.Server, roundTrip time.Duration, secure bool) []redis.UniversalClient {
+	var clients []redis.UniversalClient
 	for _, s := range servers {
+		s.Do("SCRIPT", "FLUSH")
 		addr := s.Addr()
 		var config *tls.Config
 		if secure {
 			addr, config = redistest.NewTLS(t, addr)
 		}
-		options = append(options, redis.Options{Addr: redistest.NewLink(t, addr, 100*time.Millisecond).Addr(), TLSConfig: config})
+		client := redis.NewClient(&redis.Options{Addr: redistest.NewLink(t, addr, roundTrip).Addr(), TLSConfig: config})
+		t.Cleanup(func() { _ = client.Close() })
+		clients = append(clients, client)
 	}
-	return func(t *testing.T) []redis.UniversalClient {
-		var clients []redis.UniversalClient
-		for _, o := range options {
-			client := redis.NewClient(&o)
-			t.Cleanup(func() { _ = client.Close() })
-			clients = append(clients, client)
-		}
-		return clients
-	}
-}
-
-// inNewProcess runs f with a Locker of its own in default settings.
-func inNewProcess(t *testing.T, clients []redis.UniversalClient, f func(*distlock.Locker) error) error {
-	l, err := lockerOn(distlock.Config{}, clients...)
-	require.NoError(t, err)
-	defer l.Close()
-	return f(l)
+	return clients
 }
 
 func tryOnce(l *distlock.Locker, key string) error {
