@@ -46,7 +46,7 @@ func schedulerOf(locker *distlock.Locker, report func()) (gocron.Scheduler, erro
 	if err != nil {
 		return nil, err
 	}
-	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), gocron.NewTask(report), gocron.WithName("report"))
+	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), gocron.NewTask(report), gocron.WithName("sales"))
 	return scheduler, err
 }
 

@@ -35,6 +35,6 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = locker.Do(ctx, "report", func(ctx context.Context) error { return ctx.Err() })
+	err = locker.Do(ctx, "export", func(ctx context.Context) error { return ctx.Err() })
 	return errors.Join(err, meters.Shutdown(ctx)) // Shutdown exports what was measured
 }
