@@ -148,6 +148,16 @@ func TestAFailureOfTLSNamesItsRemedy(t *testing.T) {
 	}
 }
 
+// Redis waits for the end of what it takes for a command, so the handshake ends with the dial's timeout.
+func TestTLSToAPlainPortNamesItsRemedy(t *testing.T) {
+	t.Parallel()
+	url := "rediss://" + redistest.Start(t).Addr() + "?dial_timeout=200ms"
+	for _, command := range []string{"status --key job", "list --prefix j", "check"} {
+		_, stdout, stderr := asProcess(t, args(strings.Fields(command), "--node", url, "--node-timeout", "10s")...)
+		require.Contains(t, stdout+stderr, "redis:// instead of rediss://", command)
+	}
+}
+
 // The Sentinels have certificates for a name, and announce the master by its address.
 func TestRunWorksThroughSentinelsWithTLS(t *testing.T) {
 	t.Parallel()

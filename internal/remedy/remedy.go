@@ -117,7 +117,7 @@ func connectionRemedy(text string, c *topology.Client) Remedy {
 	}
 	switch {
 	case !usesTLS(c):
-	case strings.Contains(text, noConnection):
+	case strings.Contains(text, noConnection), strings.Contains(text, noHandshake):
 		return say("if the server does not use TLS on this port, %s; otherwise %s", wording.OmitTLS, advice.Message)
 	case advice.String() == closed.String():
 		return closedWithTLS
