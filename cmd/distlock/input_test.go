@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/redistest"
 )
 
 // spoilt has the forms in which text comes from shells, editors and environment files.
@@ -85,6 +86,8 @@ func TestALikelyMistakeWorksWithAWarning(t *testing.T) {
 	for warning, flags := range map[string][]string{
 		"--node: the host is missing": {"--node", "redis://:" + port},
 		"a password needs a colon":    {"--node", "redis://app@" + addr},
+		"ignored without a password":  {"--node", "redis://app:@" + addr},
+		"--cluster is given 2 times":  {"--cluster", redistest.ClosedAddr(t), "--cluster", addr},
 		"--cluster is empty":          {"--node", addr, "--cluster", ""},
 	} {
 		_, stderr := nodesOf(t, flags...)

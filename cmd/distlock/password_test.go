@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -44,6 +45,20 @@ func TestAPasswordComesFromTheURLAFileOrTheEnvironment(t *testing.T) {
 	code, _, stderr := inProcess("run", "--node", url, "--node-timeout", "10s", "--key", "k", "--", "go")
 	require.Equal(t, exit.Unavailable, code)
 	require.Contains(t, stderr, "line ends")
+}
+
+func TestTheAdviceForAMasterBehindSentinelsNamesItsPlaceInTheURL(t *testing.T) {
+	t.Parallel()
+	master := redistest.Start(t)
+	sentinels := redistest.StartSentinels(t, 1, master, time.Hour)
+	master.Do("CONFIG", "SET", "requirepass", "Zx81")
+	status := []string{"status", "--key", "k", "--node-timeout", "10s", "--sentinel"}
+	url := sentinels[0].Addr() + "?master_name=" + redistest.MasterName
+	code, stdout, _ := asProcess(t, args(status, url)...)
+	require.Equal(t, exit.Unavailable, code)
+	require.Contains(t, stdout, "&password=...")
+	code, _, stderr := asProcess(t, args(status, url+"&password=Zx81")...)
+	require.Zero(t, code, stderr)
 }
 
 func TestAnUnusablePasswordFileIsRefused(t *testing.T) {

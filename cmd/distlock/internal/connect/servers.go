@@ -47,7 +47,11 @@ func findSource(cmd *cli.Command) (source, error) {
 		flags = append(flags, source{nodes, nodes.flag, cmd.StringSlice("node")})
 	}
 	for _, k := range []kind{cluster, sentinels} {
-		if name := strings.TrimPrefix(k.flag, "--"); cmd.String(name) != "" {
+		name := strings.TrimPrefix(k.flag, "--")
+		if n := cmd.Count(name); n > 1 {
+			warn(cmd, "%s is given %d times, and only the last one counts: %s", k.flag, n, k.several)
+		}
+		if cmd.String(name) != "" {
 			flags = append(flags, source{k, k.flag, []string{cmd.String(name)}})
 		} else if cmd.IsSet(name) {
 			warn(cmd, "%s %v", k.flag, input.ErrEmpty)
@@ -110,7 +114,7 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		addPassword(s.kind, u, s.password)
 		if hasLoneUser(u) {
 			warn(cmd, "%s: the name before @ is ignored without a password; "+
-				"a password needs a colon: redis://:password@host", s.place(i))
+				"look for a variable that is not set; a password needs a colon: redis://:password@host", s.place(i))
 			u.User = nil // it may be a password, and advice about permissions names the user
 		}
 	}

@@ -179,7 +179,7 @@ func addPassword(k kind, u *url.URL, password string) {
 // hasLoneUser reports whether the URL has a user without a password. go-redis ignores it, and redis-cli
 // takes it for the password.
 func hasLoneUser(u *url.URL) bool {
-	_, written := u.User.Password()
+	password, _ := u.User.Password()
 	name := u.User.Username()
-	return !written && name != "" && name != "default" && !strings.Contains(u.RawQuery, "auth_empty_password")
+	return password == "" && name != "" && name != "default" && !strings.Contains(u.RawQuery, "auth_empty_password")
 }
