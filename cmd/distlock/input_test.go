@@ -104,10 +104,12 @@ func TestAnOddKeyIsLockedAsItIsWithAWarning(t *testing.T) {
 		require.True(t, node.Exists("{"+key+"}:fence"), "%q", key)
 		return stderr
 	}
-	for _, key := range append(spoilt("report"), "app\r:report", "M\xe4rz") {
+	for _, key := range append(spoilt("report"),
+		"app\r:report", "M\xe4rz", `"report`, "report'", "re\u200bport", "app:$JOB", "report-$(date +%F)",
+	) {
 		require.Contains(t, run(key), "distlock: warning: --key has ", "%q", key)
 	}
-	for _, key := range []string{"März report", "it's", "--quiet"} {
+	for _, key := range []string{"März report", "it's", "--quiet", `user:"a"`, "Outer$Inner", "price:$5"} {
 		require.Empty(t, run(key))
 	}
 }

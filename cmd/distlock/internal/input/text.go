@@ -3,6 +3,7 @@
 package input
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -41,10 +42,25 @@ func Oddity(name string) string {
 		return "a space or an invisible character at its start or end"
 	case Bare(name) != name:
 		return "quotation marks around it"
+	case hasStrayQuotationMark(name):
+		return "a quotation mark without a partner"
+	case unexpanded.MatchString(name):
+		return "the name of a variable or a command instead of its value"
 	case strings.ContainsFunc(name, unicode.IsControl):
 		return "a control character"
+	case strings.ContainsAny(name, "\u200b\u2060\u00ad"): // other invisible ones belong to some scripts
+		return "an invisible character"
 	case !utf8.ValidString(name):
 		return "bytes that are not UTF-8"
 	}
 	return ""
+}
+
+// unexpanded matches ${name}, $(command) and $NAME, but not a name such as Outer$Inner.
+var unexpanded = regexp.MustCompile(`\$\{\w+\}|\$\(.+\)|(^|\W|_)\$[A-Z][A-Z\d_]*\b`)
+
+// hasStrayQuotationMark reports whether the only quotation mark of a name is at its start or end.
+func hasStrayQuotationMark(name string) bool {
+	inner := strings.Trim(name, QuotationMarks)
+	return inner != name && !strings.ContainsAny(inner, QuotationMarks)
 }
