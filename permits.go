@@ -51,7 +51,7 @@ func (a *acquisition) checkPermits() error {
 		return fmt.Errorf("distlock: WithPermits: %w: the Store does not implement Semaphore", errors.ErrUnsupported)
 	}
 	if limit := maxPermitKeysSize / a.permits; len(a.redisKey) > limit {
-		return invalid("the key %q has %d bytes with Config.KeyPrefix: with %d permits it may have at most %d; use a hash of it",
+		return invalid("the key %q has %d bytes in Redis: with %d permits it may have at most %d; use a hash of it",
 			shortKey(a.key), len(a.redisKey), a.permits, limit)
 	}
 	return nil

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -60,27 +59,29 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: t.Config.NodeTimeout, Abandon: true, Wake: true,
 	}
 	votes, deleted := releaseOnAll(ctx, conn.Clients, req)
-	what := strconv.Quote(t.Key)
+	key := output.QuoteAlways(t.Key)
+	what := key
 	if owner.IsShared(token) {
-		what = "one reader of " + what
+		what = "one reader of " + key
 	} else if deleted == 0 && majority.Verdict(votes) != distlock.Unanswered { // it may be the token of another permit
 		for _, p := range heldPermits(ctx, conn, t) {
 			if p.Token == token {
 				req.Key, req.PermitOf = scripts.PermitKey(t.Key, p.Permit), t.Key
-				what = fmt.Sprintf("permit %d of %q", p.Permit, t.Key)
+				what = fmt.Sprintf("permit %d of %s", p.Permit, key)
 				votes, deleted = releaseOnAll(ctx, conn.Clients, req)
 			}
 		}
 	}
 	switch verdict := majority.Verdict(votes); {
 	case verdict == distlock.Denied:
-		return exit.Errorf(exit.Held, "release %q: another token holds it%s", t.Key, output.FailedVotes(votes))
+		return exit.Errorf(exit.Held, "release %s: another token holds it%s", key, output.FailedVotes(votes))
 	case verdict != distlock.Agreed:
-		return exit.Errorf(exit.Unavailable, "release %q: too few servers answered%s", t.Key, output.FailedVotes(votes))
+		return exit.Errorf(exit.Unavailable, "release %s: too few servers answered, or they rejected the request%s",
+			key, output.FailedVotes(votes))
 	case deleted == 0 && owner.IsShared(token):
-		_, err = fmt.Fprintf(cmd.Root().Writer, "%q had no reader with that token\n", t.Key)
+		_, err = fmt.Fprintf(cmd.Root().Writer, "%s had no reader with that token\n", key)
 	case deleted == 0:
-		_, err = fmt.Fprintf(cmd.Root().Writer, "%q was not locked\n", t.Key)
+		_, err = fmt.Fprintf(cmd.Root().Writer, "%s was not locked\n", key)
 	default:
 		_, err = fmt.Fprintf(cmd.Root().Writer, "released %s on %d of %d servers\n", what, deleted, len(votes))
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,16 @@ func TestReleaseLeavesTheLockOfAnotherToken(t *testing.T) {
 		value, err := n.Get("job")
 		require.NoError(t, err)
 		require.Equal(t, "another", value)
+	}
+}
+
+func TestReleaseShortensALongKey(t *testing.T) {
+	node, key := startNodes(t, 1)[0], strings.Repeat("k", 100_000)
+	require.NoError(t, node.Set(key, "another"))
+	for _, token := range []string{"dead", "another", "another"} { // refused, released, not locked
+		_, stdout, stderr := inProcess("release", "--node", node.Addr(), "--node-timeout", "10s", "--key", key, "--token", token)
+		require.Contains(t, stdout+stderr, "(100000 bytes")
+		require.Less(t, len(stdout+stderr), 1000)
 	}
 }
 

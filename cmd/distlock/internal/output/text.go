@@ -13,16 +13,21 @@ import (
 // Quote returns text from a user or a server for output on a terminal. It quotes text with
 // characters that do not print, and text that looks quoted. Long text is truncated and has a hash,
 // so that different texts look different.
-func Quote(text string) string {
+func Quote(text string) string { return shorten(text, quoteIfNeeded) }
+
+// QuoteAlways is [Quote] for text inside a sentence, which needs the quotation marks in any case.
+func QuoteAlways(text string) string { return shorten(text, strconv.Quote) }
+
+func shorten(text string, quote func(string) string) string {
 	const most = 120
 	if len(text) <= most {
-		return quoteIfNeeded(text)
+		return quote(text)
 	}
 	cut := most - 40
 	for cut > most-44 && !utf8.RuneStart(text[cut]) {
 		cut--
 	}
-	return fmt.Sprintf("%s... (%d bytes, SHA-256 %x)", quoteIfNeeded(text[:cut]), len(text), sha256.Sum256([]byte(text)))
+	return fmt.Sprintf("%s... (%d bytes, SHA-256 %x)", quote(text[:cut]), len(text), sha256.Sum256([]byte(text)))
 }
 
 func quoteIfNeeded(text string) string {
