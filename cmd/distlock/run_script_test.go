@@ -49,6 +49,8 @@ func TestTheMessageSaysWhatIsWrongWithAProgram(t *testing.T) {
 		{"#!/bin/sh\r\necho ran\r\n", "CRLF", exit.NotFound},
 		{"#!/usr/bin/env sh\r\necho ran\r\n", "CRLF", exit.NotFound},
 		{"echo ran\r\n", "CRLF", exit.CannotRun},
+		{"#!/bin/sh\recho ran\r", "end in CR:", exit.NotFound},
+		{"# a comment\recho ran\r", "end in CR:", exit.CannotRun},
 		{"\ufeff#!/bin/sh\necho ran\n", "byte order mark", exit.CannotRun},
 		{"\ufeff# a comment\necho ran\n", "byte order mark", exit.CannotRun},
 		{"\xff\xfe#\x00!\x00", "byte order mark", exit.CannotRun},

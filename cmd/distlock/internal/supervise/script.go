@@ -47,6 +47,11 @@ func (l firstLine) isBinary() bool {
 
 func (l firstLine) hasCRLF() bool { return !l.isBinary() && strings.HasSuffix(string(l), "\r\n") }
 
+// hasOnlyCR reports whether lines end in a carriage return alone, which makes the whole file one line.
+func (l firstLine) hasOnlyCR() bool {
+	return !l.isBinary() && strings.Contains(string(l), "\r") && !strings.HasSuffix(string(l), "\n")
+}
+
 // interpreter returns the program that follows #!, or "".
 func (l firstLine) interpreter() string {
 	rest, ok := strings.CutPrefix(string(l), "#!")
@@ -57,10 +62,10 @@ func (l firstLine) interpreter() string {
 }
 
 // isShellScript reports whether /bin/sh should run a file whose format the system does not know.
-// With CRLF or a byte order mark, the shell would run other commands than those that an editor
-// shows, and might still exit with 0.
+// With other line ends or a byte order mark, the shell would run other commands than those that an
+// editor shows, and might still exit with 0.
 func (l firstLine) isShellScript() bool {
-	return l.interpreter() == "" && !l.isBinary() && !l.hasCRLF() && !l.hasByteOrderMark()
+	return l.interpreter() == "" && !l.isBinary() && !l.hasCRLF() && !l.hasOnlyCR() && !l.hasByteOrderMark()
 }
 
 const crlfAdvice = "its first line ends in CRLF: convert the Windows line ends to LF, as with dos2unix"
@@ -73,6 +78,8 @@ func (l firstLine) explain(err error) string {
 		return "its first line begins with a byte order mark, which hides a #!: save it as UTF-8 without one"
 	case l.hasCRLF():
 		return crlfAdvice
+	case l.hasOnlyCR():
+		return "its lines end in CR: convert the line ends to LF, as with mac2unix"
 	case l.interpreter() != "" && isMissing:
 		return fmt.Sprintf("the interpreter %q in its first line (#!) was not found", l.interpreter())
 	case l.interpreter() != "" && (isUnknownFormat || errors.Is(err, fs.ErrPermission) && !canRun(l.interpreter())):
