@@ -43,7 +43,7 @@ func Glossary() wording.Glossary {
 		wording.CheckPassword: "check " + password,
 		wording.OmitPassword:  "leave it out of the URL, --password-file and DISTLOCK_PASSWORD",
 		wording.SetLogin: "give it in --password-file or DISTLOCK_PASSWORD, " +
-			"or in the URL: redis://:password@host, and with --sentinel the master's as &password=...",
+			"or before the host, as in redis://:password@host; behind Sentinels, the master's goes in &password=...",
 
 		wording.CheckServerName:   "use one of its names in the URL",
 		wording.TrustAuthority:    "give the authority's certificate with --cacert",
