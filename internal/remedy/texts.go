@@ -67,7 +67,6 @@ var SentinelSettings = wording.Messagef("set the client's %s to 1s and its %s to
 const (
 	noSentinel   = "all sentinels specified in configuration are unreachable"
 	noConnection = "no connection within"
-	noHandshake  = "context deadline exceeded" // what crypto/tls returns at the client's DialTimeout
 )
 
 var closed = say("the server closed the connection: if it uses TLS, %s; otherwise see its log, and its maxclients",
@@ -117,11 +116,6 @@ var connectionRemedies = []rule{
 	{
 		noConnection,
 		say("check the address, the firewall and that the server runs; if it is far away, raise %s", wording.NodeTimeout),
-	},
-	{
-		noHandshake,
-		say("check the address, the firewall and that the server runs; if it is far away, raise the client's %s",
-			wording.DialTimeout),
 	},
 	{"no answer within", say("the server hangs, is busy or is far away: check it, or raise %s", wording.NodeTimeout)},
 	{
