@@ -35,6 +35,7 @@ func TestAScriptWithoutAnInterpreterIsRunByTheShell(t *testing.T) {
 		}
 	}
 	startSession(t, binary, args("run", flags(nodes), "--", writeProgram(t, ""))...).endsWith(0)
+	startSession(t, binary, args("run", flags(nodes), "--", writeProgram(t, ": 'a\rb'"))...).endsWith(0)
 }
 
 func TestTheMessageSaysWhatIsWrongWithAProgram(t *testing.T) {
@@ -50,6 +51,10 @@ func TestTheMessageSaysWhatIsWrongWithAProgram(t *testing.T) {
 		{"#!/usr/bin/env sh\r\necho ran\r\n", "CRLF", exit.NotFound},
 		{"echo ran\r\n", "CRLF", exit.CannotRun},
 		{"#!/bin/sh\recho ran\r", "end in CR:", exit.NotFound},
+		{"#!/bin/sh\recho ran\n", "end in CR:", exit.NotFound},
+		{"#!/usr/bin/env sh\recho ran\r", "end in CR:", exit.NotFound},
+		{"# a comment\recho ran\n", "end in CR:", exit.CannotRun},
+		{"true\recho ran\r", "end in CR:", exit.CannotRun},
 		{"# a comment\recho ran\r", "end in CR:", exit.CannotRun},
 		{"\ufeff#!/bin/sh\necho ran\n", "byte order mark", exit.CannotRun},
 		{"\ufeff# a comment\necho ran\n", "byte order mark", exit.CannotRun},

@@ -45,11 +45,17 @@ func (l firstLine) isBinary() bool {
 	})
 }
 
-func (l firstLine) hasCRLF() bool { return !l.isBinary() && strings.HasSuffix(string(l), "\r\n") }
-
-// hasOnlyCR reports whether lines end in a carriage return alone, which makes the whole file one line.
-func (l firstLine) hasOnlyCR() bool {
-	return !l.isBinary() && strings.Contains(string(l), "\r") && !strings.HasSuffix(string(l), "\n")
+// wrongLineEnd returns advice if the line does not end in LF alone, or "". A carriage return inside a
+// command may be meant; inside a comment or after #!, it hides the lines that follow.
+func (l firstLine) wrongLineEnd() string {
+	switch s := string(l); {
+	case l.isBinary():
+	case strings.HasSuffix(s, "\r\n"):
+		return "its first line ends in CRLF: convert the Windows line ends to LF, as with dos2unix"
+	case strings.HasSuffix(s, "\r"), strings.HasPrefix(s, "#") && strings.Contains(s, "\r"):
+		return "its lines end in CR: convert the line ends to LF, as with mac2unix"
+	}
+	return ""
 }
 
 // interpreter returns the program that follows #!, or "".
@@ -65,10 +71,8 @@ func (l firstLine) interpreter() string {
 // With other line ends or a byte order mark, the shell would run other commands than those that an
 // editor shows, and might still exit with 0.
 func (l firstLine) isShellScript() bool {
-	return l.interpreter() == "" && !l.isBinary() && !l.hasCRLF() && !l.hasOnlyCR() && !l.hasByteOrderMark()
+	return l.interpreter() == "" && !l.isBinary() && l.wrongLineEnd() == "" && !l.hasByteOrderMark()
 }
-
-const crlfAdvice = "its first line ends in CRLF: convert the Windows line ends to LF, as with dos2unix"
 
 // explain returns why the start of the file has failed with err, or "" if the line does not tell.
 func (l firstLine) explain(err error) string {
@@ -76,10 +80,8 @@ func (l firstLine) explain(err error) string {
 	switch {
 	case l.hasByteOrderMark():
 		return "its first line begins with a byte order mark, which hides a #!: save it as UTF-8 without one"
-	case l.hasCRLF():
-		return crlfAdvice
-	case l.hasOnlyCR():
-		return "its lines end in CR: convert the line ends to LF, as with mac2unix"
+	case l.wrongLineEnd() != "":
+		return l.wrongLineEnd()
 	case l.interpreter() != "" && isMissing:
 		return fmt.Sprintf("the interpreter %q in its first line (#!) was not found", l.interpreter())
 	case l.interpreter() != "" && (isUnknownFormat || errors.Is(err, fs.ErrPermission) && !canRun(l.interpreter())):
@@ -132,8 +134,8 @@ func startError(path string, err error) error {
 // "#!/usr/bin/env sh" or "#!/bin/sh -e", the carriage return reaches the interpreter as a part of its
 // argument. Some interpreters accept that, so it is no reason to refuse the script.
 func failureHint(path string) string {
-	if line, ok := readFirstLine(path); ok && line.interpreter() != "" && line.hasCRLF() {
-		return path + " has failed, perhaps because " + crlfAdvice
+	if line, ok := readFirstLine(path); ok && line.interpreter() != "" && line.wrongLineEnd() != "" {
+		return path + " has failed, perhaps because " + line.wrongLineEnd()
 	}
 	return ""
 }
