@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // spoilt has the forms in which text comes from shells, editors and environment files.
@@ -101,15 +102,16 @@ func TestAnOddKeyIsLockedAsItIsWithAWarning(t *testing.T) {
 		code, _, stderr := asProcess(t, "run", "--node", node.Addr(), "--node-timeout", "10s",
 			"--key="+key, "--", "go", "version")
 		require.Zero(t, code, stderr)
-		require.True(t, node.Exists("{"+key+"}:fence"), "%q", key)
+		require.True(t, node.Exists(scripts.FenceKey(key)), "%q", key)
 		return stderr
 	}
 	for _, key := range append(spoilt("report"),
-		"app\r:report", "M\xe4rz", `"report`, "report'", "re\u200bport", "app:$JOB", "report-$(date +%F)",
+		"app\r:report", "M\xe4rz", `"report`, `"report" # x`, "re\u200bport",
+		"app:$JOB", "${JOB:-x}", "report-$(date +%F)",
 	) {
 		require.Contains(t, run(key), "distlock: warning: --key has ", "%q", key)
 	}
-	for _, key := range []string{"März report", "it's", "--quiet", `user:"a"`, "Outer$Inner", "price:$5"} {
+	for _, key := range []string{"März report", "it's", "--quiet", `user:"`, "users'", "Outer$Inner", "price:$5"} {
 		require.Empty(t, run(key))
 	}
 }

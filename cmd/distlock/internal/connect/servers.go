@@ -114,7 +114,7 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		addPassword(s.kind, u, s.password)
 		if hasLoneUser(u) {
 			warn(cmd, "%s: the name before @ is ignored without a password; "+
-				"look for a variable that is not set; a password needs a colon: redis://:password@host", s.place(i))
+				"look for a variable that is not set, or write redis://:password@host: a password needs a colon", s.place(i))
 			u.User = nil // it may be a password, and advice about permissions names the user
 		}
 	}

@@ -42,8 +42,8 @@ func Oddity(name string) string {
 		return "a space or an invisible character at its start or end"
 	case Bare(name) != name:
 		return "quotation marks around it"
-	case hasStrayQuotationMark(name):
-		return "a quotation mark without a partner"
+	case strings.IndexAny(name, QuotationMarks) == 0:
+		return "a quotation mark at its start"
 	case unexpanded.MatchString(name):
 		return "the name of a variable or a command instead of its value"
 	case strings.ContainsFunc(name, unicode.IsControl):
@@ -57,10 +57,4 @@ func Oddity(name string) string {
 }
 
 // unexpanded matches ${name}, $(command) and $NAME, but not a name such as Outer$Inner.
-var unexpanded = regexp.MustCompile(`\$\{\w+\}|\$\(.+\)|(^|\W|_)\$[A-Z][A-Z\d_]*\b`)
-
-// hasStrayQuotationMark reports whether the only quotation mark of a name is at its start or end.
-func hasStrayQuotationMark(name string) bool {
-	inner := strings.Trim(name, QuotationMarks)
-	return inner != name && !strings.ContainsAny(inner, QuotationMarks)
-}
+var unexpanded = regexp.MustCompile(`\$\{.+\}|\$\(.+\)|(^|\W|_)\$[A-Z][A-Z\d_]*\b`)
