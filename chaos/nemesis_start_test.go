@@ -19,7 +19,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/internal/wait"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )

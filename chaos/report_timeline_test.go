@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // timelineData is the data for the page's script.

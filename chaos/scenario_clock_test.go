@@ -8,7 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // Scenarios with wrong clocks. A node ends a lease by its own clock. If two quorums have only one

@@ -13,7 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // Scenarios with nodes that have lost a lease and vote. The restart guard prevents their votes, as

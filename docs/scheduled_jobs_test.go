@@ -12,7 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestMain(m *testing.M) {

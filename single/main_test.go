@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestMain(m *testing.M) {

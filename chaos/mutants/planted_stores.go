@@ -80,7 +80,7 @@ var inStores = []Mutant{
 	{
 		Name: "moving-slot-hides-the-success", Breaks: "I14, one success",
 		File: "internal/node/inspect.go", Old: "i.needsSuccess && ", New: "!i.needsSuccess && ",
-		Test: "./internal/situations TestAJobRunsOnceWhileItsSlotMoves",
+		Test: "./internal/test/situations TestAJobRunsOnceWhileItsSlotMoves",
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
@@ -102,12 +102,12 @@ var inStores = []Mutant{
 	{
 		Name: "unconfirmed-write-counts", Breaks: "I1, one owner",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
-		Test: "./internal/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
+		Test: "./internal/test/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
 	},
 	{
 		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner",
 		File: "internal/transport/flight.go", Old: "if lacksShards &&", New: "if false &&",
-		Test: "./internal/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
+		Test: "./internal/test/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
 	},
 	{
 		Name: "own-leftover-is-an-owner", Breaks: "I12",
@@ -117,7 +117,7 @@ var inStores = []Mutant{
 	{
 		Name: "late-grant-stays", Breaks: "I4",
 		File: "internal/node/request.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
-		Test: "./internal/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
+		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
 	},
 	{
 		Name: "cleanup-tries-once", Breaks: "I4",

@@ -15,7 +15,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/sim"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // seedCount returns the value of DISTLOCK_SEEDS, or usual if it is not set. To simulate more

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/sim"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // To simulate more intervals:

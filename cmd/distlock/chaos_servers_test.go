@@ -11,7 +11,7 @@ import (
 
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // chaosProcess runs distlock chaos as a process, in a directory of its own.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // spoilt has the forms in which text comes from shells, editors and environment files.

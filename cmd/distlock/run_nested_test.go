@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // nest returns the command line of runs within each other, from the outside in, around "echo ran". Each

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // worker is a process that takes a second to shut down. It writes to the file $OUT.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // hang is a script that never ends by itself, and that handles its traps without delay.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // newMockNode returns a node whose server answers each script with the result of answer. It does not know

@@ -11,8 +11,8 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func guarded(token string, guard time.Duration) *distlock.Request {

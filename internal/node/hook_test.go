@@ -12,8 +12,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // A hook calls before for each command that a client gets, and after with its result. Either may be nil.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // newProxiedNode returns a server, a proxy before it, and the node behind the proxy. The node has a

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // subscribe subscribes to the release of a lock and waits until the server has the process in its queue.

@@ -9,8 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/redistest"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 var recognize = call{script: scripts.Recognize, keys: []string{lock}}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/redistest"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // randomFault calls a random method of a node. It ignores errors, because some calls are not possible in

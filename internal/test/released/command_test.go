@@ -1,0 +1,299 @@
+//go:build unix
+
+package released_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// build builds the command once for all tests.
+var build = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(buildDir, "distlock")
+	out, err := exec.Command("go", "build", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
+	if err != nil {
+		return "", errors.New(string(out))
+	}
+	return path, nil
+})
+
+var buildDir string
+
+func TestMain(m *testing.M) {
+	var err error
+	if buildDir, err = os.MkdirTemp("", "distlock-released"); err != nil {
+		panic(err)
+	}
+	code := m.Run()
+	_ = os.RemoveAll(buildDir)
+	os.Exit(code)
+}
+
+// A process is a running command.
+type process struct {
+	t              *testing.T
+	cmd            *exec.Cmd
+	stdin          io.WriteCloser
+	stdout, stderr bytes.Buffer
+}
+
+// start runs the command with args, in a directory of its own.
+func start(t *testing.T, env []string, args ...string) *process {
+	t.Helper()
+	redistest.Slow(t) // it builds the command
+	path, err := build()
+	require.NoError(t, err)
+	p := &process{t: t, cmd: exec.Command(path, args...)}
+	p.cmd.Dir = t.TempDir()
+	p.cmd.Env = append(os.Environ(), env...)
+	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
+	p.stdin, err = p.cmd.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, p.cmd.Start())
+	t.Cleanup(func() { _ = p.cmd.Process.Kill() })
+	return p
+}
+
+// endsWith closes the standard input and requires an exit code. It returns the output.
+func (p *process) endsWith(code int) string {
+	p.t.Helper()
+	require.NoError(p.t, p.stdin.Close())
+	err := p.cmd.Wait()
+	var exit *exec.ExitError
+	if err != nil && !errors.As(err, &exit) {
+		require.NoError(p.t, err)
+	}
+	require.Equal(p.t, code, p.cmd.ProcessState.ExitCode(), "%v\n%s", p.cmd.Args, p.stderr.String())
+	return p.stdout.String()
+}
+
+// startNodes starts embedded nodes and returns a --node flag for each.
+func startNodes(t *testing.T, n int) (nodes []*miniredis.Miniredis, flags []string) {
+	t.Helper()
+	for range n {
+		m := miniredis.RunT(t)
+		m.ClockTTL(true)
+		nodes = append(nodes, m)
+		flags = append(flags, "--node", "redis://"+m.Addr())
+	}
+	return nodes, flags
+}
+
+func join(parts ...[]string) []string {
+	var all []string
+	for _, p := range parts {
+		all = append(all, p...)
+	}
+	return all
+}
+
+func TestRunAcceptsReleasedFlagsAndEnvironment(t *testing.T) {
+	nodes, flags := startNodes(t, 3)
+	script := `echo "$DISTLOCK_KEY"; test -n "$DISTLOCK_TOKEN" && test "$DISTLOCK_FENCING_TOKEN" -gt 0`
+	command := []string{"--", "sh", "-c", script}
+	options := []string{
+		"run", "--key", "job", "--ttl", "1h", "--wait", "30s", "--grace", "1s", "--node-timeout", "10s",
+		"--restart-guard", "0s",
+	}
+	require.Equal(t, "job\n", start(t, nil, join(options, flags, command)...).endsWith(0))
+
+	var urls []string
+	for _, n := range nodes {
+		urls = append(urls, "redis://"+n.Addr())
+	}
+	env := []string{"DISTLOCK_NODES=" + strings.Join(urls, ",")}
+	require.Equal(t, "job\n", start(t, env, join(options, []string{"--keep"}, command)...).endsWith(0))
+	require.Greater(t, nodes[0].TTL("job"), 50*time.Minute, "--keep leaves the key")
+}
+
+func TestStatusAcceptsReleasedFlags(t *testing.T) {
+	_, flags := startNodes(t, 1)
+	start(t, nil, join([]string{"status", "--key", "job", "--node-timeout", "10s", "--json"}, flags)...).endsWith(0)
+}
+
+// With --help, chaos reads its flags and starts nothing.
+func TestChaosAcceptsReleasedFlags(t *testing.T) {
+	for _, flags := range [][]string{
+		{"--seed", "1"},
+		{"--duration", "1s"},
+		{"--nodes", "3"},
+		{"--clients", "2"},
+		{"--faults", "slow,frozen"},
+		{"--processes"},
+		{"--plain"},
+		{"--node", "redis://" + redistest.ClosedAddr(t)},
+		{"--allow-destructive"},
+		{"--simulate"},
+		{"--seeds", "1"},
+		{"--jobs", "1"},
+		{"--miniredis"},
+		{"--months"},
+		{"--report", ""},
+	} {
+		start(t, nil, join([]string{"chaos"}, flags, []string{"--help"})...).endsWith(0)
+	}
+}
+
+func TestExitCodesKeepTheirNumbers(t *testing.T) {
+	free, freeFlags := startNodes(t, 1)
+	held, heldFlags := startNodes(t, 1)
+	require.NoError(t, held[0].Set("job", "another owner"))
+	held[0].SetTTL("job", time.Hour)
+	down, downFlags := startNodes(t, 1)
+	down[0].Close()
+	file := filepath.Join(t.TempDir(), "not-executable")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+
+	run := []string{"run", "--key", "job", "--node-timeout", "10s"}
+	for name, c := range map[string]struct {
+		code int
+		args []string
+	}{
+		"the command's own":              {7, join(run, freeFlags, []string{"--", "sh", "-c", "exit 7"})},
+		"signal 9 ended the command":     {137, join(run, freeFlags, []string{"--", "sh", "-c", "kill -9 $$"})},
+		"usage: no node":                 {64, join(run, []string{"--", "true"})},
+		"unavailable: the node is down":  {69, join(run, downFlags, []string{"--", "true"})},
+		"held":                           {75, join(run, heldFlags, []string{"--", "true"})},
+		"the command cannot be run":      {126, join(run, freeFlags, []string{"--", file})},
+		"the command is not found":       {127, join(run, freeFlags, []string{"--", file + "-missing"})},
+		"status: usage":                  {64, []string{"status", "--key", "job"}},
+		"status: unavailable":            {69, join([]string{"status", "--key", "job"}, downFlags)},
+		"status: held is a result":       {0, join([]string{"status", "--key", "job"}, heldFlags)},
+		"chaos: the run is not possible": {2, []string{"chaos", "--nodes", "0"}},
+	} {
+		t.Run(name, func(t *testing.T) { start(t, nil, c.args...).endsWith(c.code) })
+	}
+	t.Run("lost", func(t *testing.T) {
+		p := start(t, nil, join(run, freeFlags, []string{"--ttl", "1h", "--", "sh", "-c", "read line; exit 0"})...)
+		require.Eventually(t, func() bool { return free[0].Exists("job") }, time.Minute, time.Millisecond)
+		require.NoError(t, free[0].Set("job", "another owner"))
+		p.endsWith(79)
+	})
+}
+
+// requireFields requires fields with values of the given types. A later version may add more.
+func requireFields(t *testing.T, object any, fields map[string]any) {
+	t.Helper()
+	require.IsType(t, map[string]any{}, object)
+	for name, value := range fields {
+		found, ok := object.(map[string]any)[name]
+		require.True(t, ok, name)
+		require.IsType(t, value, found, name)
+	}
+}
+
+func TestStatusWritesReleasedFields(t *testing.T) {
+	nodes, flags := startNodes(t, 3)
+	for _, n := range nodes {
+		require.NoError(t, n.Set("job", "token"))
+		n.SetTTL("job", time.Hour)
+		require.NoError(t, n.Set("{job}:fence", "42"))
+	}
+	status := func(code int) map[string]any {
+		var report map[string]any
+		out := start(t, nil, join([]string{"status", "--json", "--key", "job", "--node-timeout", "10s"}, flags)...).endsWith(code)
+		require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+		requireFields(t, report, map[string]any{
+			"key": "", "state": "", "locked": true, "token": "", "fencing_token": 0.0, "remaining_ms": 0.0, "nodes": []any{},
+		})
+		for _, node := range report["nodes"].([]any) {
+			requireFields(t, node, map[string]any{"node": "", "state": "", "remaining_ms": 0.0, "latency_ms": 0.0})
+		}
+		return report
+	}
+	report := status(0)
+	require.Equal(t, []any{"job", "held", true, "token", 42.0},
+		[]any{report["key"], report["state"], report["locked"], report["token"], report["fencing_token"]})
+
+	nodes[0].Close()
+	nodes[1].Close()
+	report = status(69)
+	require.Equal(t, "unknown", report["state"])
+	requireFields(t, report, map[string]any{"error": ""})
+	requireFields(t, report["nodes"].([]any)[0], map[string]any{"error": ""})
+}
+
+func TestChaosWritesReleasedFields(t *testing.T) {
+	p := start(t, nil, "chaos", "--simulate", "--seed", "3", "--seeds", "2", "--jobs", "1", "--report", "r.html")
+	p.endsWith(0)
+	text, err := os.ReadFile(filepath.Join(p.cmd.Dir, "r.json"))
+	require.NoError(t, err)
+	var report map[string]any
+	require.NoError(t, json.Unmarshal(text, &report))
+	for _, name := range []string{
+		"layer", "seed", "seeds", "command", "version", "began", "nodes", "clients", "ttl", "guard", "verdict", "matrix",
+		"unreached", "counts", "latency", "history",
+	} {
+		_, found := report[name]
+		require.True(t, found, name)
+	}
+	requireFields(t, report["verdict"], map[string]any{"overlaps": 0.0, "staleWrites": 0.0, "lostUpdates": 0.0})
+}
+
+// The tests from here on are for what 83829cb added.
+
+func TestOnceStatusAndReleaseKeepTheirFlagsAndFields(t *testing.T) {
+	_, flags := startNodes(t, 1)
+	lock := join(flags, []string{"--key", "job", "--node-timeout", "10s"})
+	once := join([]string{"run", "--once", "1h", "--owner", "web-7"}, lock, []string{"--", "echo", "ran"})
+	require.Equal(t, "ran\n", start(t, nil, once...).endsWith(0))
+	require.Empty(t, start(t, nil, once...).endsWith(0))
+
+	held := start(t, nil, join([]string{"run", "--quiet", "--held-code", "111"}, lock, []string{"--", "true"})...)
+	held.endsWith(111)
+	require.Empty(t, held.stderr.String())
+
+	var report map[string]any
+	require.NoError(t, json.Unmarshal([]byte(start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)), &report))
+	require.Equal(t, []any{true, "web-7"}, []any{report["completed"], report["owner"]})
+
+	start(t, nil, join([]string{"release", "--token", "another"}, lock)...).endsWith(75)
+	start(t, nil, join([]string{"release", "--token", report["token"].(string)}, lock)...).endsWith(0)
+	require.Equal(t, "ran\n", start(t, nil, once...).endsWith(0))
+}
+
+func TestCheckKeepsItsFlagsAndFields(t *testing.T) {
+	server := redistest.Start(t)
+	check := []string{"check", "--node", "redis://" + server.Addr(), "--key", "myapp:", "--ttl", "1m", "--node-timeout", "10s"}
+	start(t, nil, check...).endsWith(0)
+
+	server.Do("CONFIG", "SET", "maxmemory", "1gb")
+	server.Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	var findings []any
+	out := start(t, nil, join(check, []string{"--restart-guard", "1m", "--json"})...).endsWith(1)
+	require.NoError(t, json.Unmarshal([]byte(out), &findings))
+	require.NotEmpty(t, findings)
+	requireFields(t, findings[0], map[string]any{"severity": "", "node": "", "problem": "", "remedy": ""})
+
+	server.Kill()
+	start(t, nil, check...).endsWith(69)
+}
+
+func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
+	redistest.Slow(t)
+	config := filepath.Join(t.TempDir(), "sentinel.conf")
+	master := strings.Replace(redistest.Start(t).Addr(), ":", " ", 1)
+	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+master+" 1\n"), 0o600))
+	status := []string{"status", "--key", "job", "--node-timeout", "10s"}
+	for kind, url := range map[string]string{
+		"cluster":  "redis://" + redistest.StartCluster(t, 1, 0).Nodes[0].Addr(),
+		"sentinel": "redis://" + redistest.StartSentinel(t, config).Addr() + "?master_name=main",
+	} {
+		start(t, nil, join(status, []string{"--" + kind, url})...).endsWith(0)
+		start(t, []string{"DISTLOCK_" + strings.ToUpper(kind) + "=" + url}, status...).endsWith(0)
+	}
+}

@@ -1,0 +1,86 @@
+package rolling_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+// locker returns a Locker of the current version in this process.
+func (s *servers) locker(t *testing.T) (l *distlock.Locker) {
+	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: 10 * time.Second}
+	var err error
+	switch {
+	case s.cluster:
+		client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: s.addrs()})
+		t.Cleanup(func() { _ = client.Close() })
+		l, err = single.New(client, cfg)
+	case len(s.nodes) == 1:
+		l, err = single.New(redistest.NewClient(t, s.nodes[0].Addr()), cfg)
+	default:
+		var clients []redis.UniversalClient
+		for _, addr := range s.addrs() {
+			clients = append(clients, redistest.NewClient(t, addr))
+		}
+		l, err = redlock.New(clients, cfg)
+	}
+	require.NoError(t, err)
+	t.Cleanup(func() { redistest.Close(t, l) })
+	return l
+}
+
+func mustRead(t *testing.T, l *distlock.Locker, key string) *distlock.Handle {
+	t.Helper()
+	h, err := l.WaitForLock(t.Context(), key, testTimeout, distlock.WithShared())
+	require.NoError(t, err)
+	return h
+}
+
+func TestAReleasedVersionIsAWriterToReaders(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		if first != current {
+			return // readers exist only in the current version
+		}
+		ctx, key, l, writer := t.Context(), "read:"+second, s.locker(t), s.start(t, second, often)
+		refusal := "^held$"
+		if second == format1 { // it takes the set of readers for foreign data, and does not wait
+			refusal = "WRONGTYPE"
+		}
+		readers := []*distlock.Handle{mustRead(t, l, key), mustRead(t, l, key)}
+		s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", key) == int64(len(readers)) })
+		for _, reader := range readers {
+			require.Regexp(t, refusal, writer.ask("acquire", key, time.Minute, 0))
+			require.NoError(t, reader.Extend(ctx, 0), "the writer has left the reader's lease alone")
+			require.NoError(t, reader.Release(ctx))
+		}
+		s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(0) })
+		writer.acquire(key, time.Hour, testTimeout)
+		_, err := l.TryAcquire(ctx, key, distlock.WithShared())
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		writer.requireAnswer("ok", "release", key)
+		mustRead(t, l, key)
+	})
+}
+
+func TestFormat2WaitsForAReader(t *testing.T) {
+	t.Parallel()
+	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
+		if first != current {
+			return // readers exist only in the current version
+		}
+		reader, writer := mustRead(t, s.locker(t), "doc"), s.start(t, second, never)
+		s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", "doc") == int64(1) })
+		writer.send("acquire", "doc", time.Minute, testTimeout)
+		s.awaitWaiter("doc")
+		require.NoError(t, reader.Release(t.Context()))
+		writer.requireLease(writer.receive())
+	})
+}

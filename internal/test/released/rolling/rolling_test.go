@@ -1,0 +1,208 @@
+package rolling_test
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+const (
+	// testTimeout bounds each wait. Only a failing test reaches it.
+	testTimeout = time.Minute
+
+	// often and never are polling intervals. never is longer than any test, so a waiter gets the lock only
+	// if it is notified.
+	often = 100 * time.Millisecond
+	never = time.Hour
+)
+
+// servers are the Redis servers that the workers use.
+type servers struct {
+	nodes   []*redistest.Server
+	cluster bool
+}
+
+func (s *servers) addrs() []string {
+	var addrs []string
+	for _, n := range s.nodes {
+		addrs = append(addrs, n.Addr())
+	}
+	return addrs
+}
+
+// await waits until the condition holds on every node.
+func (s *servers) await(condition func(*redistest.Server) bool) {
+	for _, n := range s.nodes {
+		n.Await(func() bool { return condition(n) })
+	}
+}
+
+// awaitWaiter waits until a process is in the key's queue, a sorted set in all formats.
+func (s *servers) awaitWaiter(key string) {
+	s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", "{"+key+"}:queue") == int64(1) })
+}
+
+// onEach runs a test on one node, on a quorum and on a Cluster, with each of the old versions
+// before and after the current one.
+func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers, first, second string)) {
+	redistest.Slow(t)
+	require.NoError(t, buildWorkers())
+	for name, start := range map[string]func(*testing.T) *servers{
+		"one node":    func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 1)} },
+		"three nodes": func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 3)} },
+		"a Cluster": func(t *testing.T) *servers {
+			return &servers{nodes: redistest.StartCluster(t, 1, 0).Nodes, cluster: true}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := start(t)
+			for _, old := range versions {
+				for _, order := range [][2]string{{old, current}, {current, old}} {
+					t.Run(order[0]+", then "+order[1], func(t *testing.T) {
+						t.Parallel()
+						test(t, s, order[0], order[1])
+					})
+				}
+			}
+		})
+	}
+}
+
+func TestOneVersionRespectsTheOthersLock(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		holder, other := s.start(t, first, often), s.start(t, second, often)
+		key := "lock:" + first + second
+		held := holder.acquire(key, 3*time.Second, 0)
+		for end := time.Now().Add(4 * time.Second); time.Now().Before(end); { // longer than the TTL
+			other.requireAnswer("held", "acquire", key, time.Minute, 0)
+			time.Sleep(10 * time.Millisecond)
+		}
+		require.Equal(t, held, other.requireLease(other.ask("inspect", key)))
+		holder.requireAnswer("ok", "extend", key)
+		holder.requireAnswer("ok", "release", key)
+		other.requireAnswer("ok free", "inspect", key)
+
+		next := other.acquire(key, time.Minute, 0)
+		require.Greater(t, next.fence, held.fence)
+		holder.requireAnswer("held", "acquire", key, time.Minute, 0)
+		other.requireAnswer("ok", "release", key)
+		require.Greater(t, holder.acquire(key, time.Minute, 0).fence, next.fence)
+	})
+}
+
+func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		crashed, other := s.start(t, first, often), s.start(t, second, often)
+		key := "crashed:" + first + second
+		held := crashed.acquire(key, 2*time.Second, 0)
+		crashed.kill()
+		require.Greater(t, other.acquire(key, time.Minute, testTimeout).fence, held.fence)
+	})
+}
+
+func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		holder, waiter := s.start(t, first, often), s.start(t, second, never)
+		key := "waited:" + first + second
+		held := holder.acquire(key, 2*never, 0)
+		s.await(func(n *redistest.Server) bool { return n.Do("GET", key) == held.token })
+		waiter.send("acquire", key, time.Minute, testTimeout)
+		s.awaitWaiter(key)
+		holder.requireAnswer("ok", "release", key)
+		require.Greater(t, waiter.requireLease(waiter.receive()).fence, held.fence)
+	})
+}
+
+func TestBothVersionsTakeTurns(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		key := "turns:" + first + second
+		var (
+			mu   sync.Mutex
+			held bool
+			last int64
+			all  sync.WaitGroup
+		)
+		take := func(t *testing.T, w *worker) {
+			next := w.acquire(key, time.Minute, testTimeout)
+			mu.Lock()
+			require.False(t, held, "another process holds the lock")
+			require.Greater(t, next.fence, last)
+			held, last = true, next.fence
+			mu.Unlock()
+			time.Sleep(time.Millisecond) // the work
+			mu.Lock()
+			held = false
+			mu.Unlock()
+			w.requireAnswer("ok", "release", key)
+		}
+		for _, version := range []string{first, second, first, second} {
+			all.Go(func() {
+				t.Run(version, func(t *testing.T) {
+					w := s.start(t, version, 20*time.Millisecond)
+					for range 5 {
+						take(t, w)
+					}
+				})
+			})
+		}
+		all.Wait()
+	})
+}
+
+func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
+	t.Parallel()
+	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
+		runner, waiter := s.start(t, first, often), s.start(t, second, often)
+		begin := func(key string, period time.Duration) {
+			runner.requireAnswer("running", "once", key, period)
+			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			waiter.send("once", key, period)
+			s.awaitWaiter(key)
+			time.Sleep(5 * time.Millisecond) // the work
+		}
+		begin("within"+first, time.Hour)
+		runner.requireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.receive())
+		waiter.requireAnswer("ok skipped", "once", "within"+first, time.Hour)
+
+		begin("beyond"+first, time.Millisecond) // only the record tells of this success
+		runner.requireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.receive())
+
+		begin("failed"+first, time.Hour)
+		runner.requireAnswer("fail", "fail")
+		require.Equal(t, "running", waiter.receive())
+		waiter.requireAnswer("ok", "succeed")
+		runner.requireAnswer("ok skipped", "once", "failed"+first, time.Hour)
+	})
+}
+
+func TestASuccessHoldsTheLockForEveryVersion(t *testing.T) {
+	t.Parallel()
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+		holder, other := s.start(t, first, often), s.start(t, second, often)
+		key := "job:" + first + second
+		if first == format1 { // it has no Once, so its lock only delays the job
+			holder.acquire(key, time.Minute, 0)
+			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			other.send("once", key, time.Hour)
+			s.awaitWaiter(key)
+			holder.requireAnswer("ok", "release", key)
+			holder, other = other, holder
+		} else {
+			holder.send("once", key, time.Hour)
+		}
+		require.Equal(t, "running", holder.receive())
+		holder.requireAnswer("ok", "succeed")
+		other.requireAnswer("held", "acquire", key, time.Minute, 0)
+	})
+}

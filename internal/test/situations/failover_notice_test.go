@@ -1,0 +1,90 @@
+package situations_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// A server announces maintenance and then stops answering. On such a notice go-redis raises
+// its timeouts to ten seconds. Calls have to end by NodeTimeout all the same.
+func TestCallsEndInTimeAfterAMaintenanceNotice(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	const (
+		timeout = time.Second
+		bound   = 6 * time.Second // for a loaded machine; less than the ten seconds of go-redis
+	)
+	for _, notice := range []string{"MOVING", "MIGRATING", "FAILING_OVER"} {
+		for _, c := range []struct{ nodes, silent int }{{1, 1}, {3, 1}, {3, 3}} {
+			t.Run(fmt.Sprintf("%s from %d of %d", notice, c.silent, c.nodes), func(t *testing.T) {
+				t.Parallel()
+				var clients []redis.UniversalClient
+				servers := redistest.StartN(t, c.nodes)
+				require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second}, redistest.Clients(servers)...), "warm-up"))
+				for i, s := range servers {
+					addr := s.Addr()
+					if i < c.silent {
+						addr = announcingServer(t, addr, notice)
+					}
+					clients = append(clients, redistest.NewClient(t, addr))
+				}
+				l := newLocker(t, distlock.Config{NodeTimeout: timeout}, clients...)
+				h, err := l.TryAcquire(background, "held") // its reply comes with the notice
+				require.NoError(t, err)
+
+				check := func(err error) {
+					t.Helper()
+					switch {
+					case c.silent < c.nodes:
+						require.NoError(t, err)
+					case err != nil || notice != "MOVING": // which names another address of the server
+						require.ErrorIs(t, err, distlock.ErrUnavailable)
+					}
+				}
+				for _, call := range []struct {
+					name string
+					run  func() error
+				}{
+					{"acquire", func() error { _, err := l.TryAcquire(background, "new"); return err }},
+					{"extend", func() error { return h.Extend(background, time.Minute) }},
+					{"inspect", func() error { _, err := l.Inspect(background, "held"); return err }},
+					{"release", func() error { return h.Release(background) }},
+				} {
+					start := time.Now()
+					err := call.run()
+					require.Less(t, time.Since(start), bound, call.name)
+					check(err)
+				}
+			})
+		}
+	}
+}
+
+// announcingServer forwards to a server, adds a notice to the reply of the first script that
+// succeeds, and answers nothing after that.
+func announcingServer(t *testing.T, server, notice string) (addr string) {
+	var silent atomic.Bool
+	return redistest.NewFilter(t, server, func(request []string, forward func([]string) string) string {
+		switch {
+		case silent.Load():
+			return ""
+		case request[0] == "client" && len(request) > 1 && strings.EqualFold(request[1], "maint_notifications"):
+			return "+OK\r\n"
+		}
+		reply := forward(request)
+		if redistest.IsScript(request) && reply[0] != '-' {
+			silent.Store(true)
+			reply += fmt.Sprintf(">4\r\n$%d\r\n%s\r\n:1\r\n:15\r\n$%d\r\n%s\r\n", len(notice), notice, len(server), server)
+		}
+		return reply
+	})
+}

@@ -1,0 +1,80 @@
+package situations_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// A program counts the locks that it holds. A lease that is lost and then released, or whose release is repeated,
+// counts once.
+func TestTheCountOfHeldLocksReturnsToZero(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		var held atomic.Int64
+		l := newLocker(t, distlock.Config{NodeTimeout: time.Second, Trace: &distlock.Trace{
+			Acquired: func(distlock.Event) { held.Add(1) },
+			Ended:    func(distlock.Event) { held.Add(-1) },
+		}}, redistest.Clients(servers)...)
+		lost, err := l.WaitForLock(background, "lost", testTimeout, distlock.WithTTL(2*time.Second))
+		require.NoError(t, err)
+		require.EqualValues(t, 1, held.Load())
+		<-lost.Done()
+		require.Eventually(t, func() bool { return held.Load() == 0 }, testTimeout, time.Millisecond)
+		require.ErrorIs(t, lost.Release(background), distlock.ErrLost)
+		require.Zero(t, held.Load(), "after the release of a lost lease")
+
+		repeated, err := l.WaitForLock(background, "repeated", testTimeout)
+		require.NoError(t, err)
+		for _, s := range servers {
+			s.Freeze()
+		}
+		require.ErrorIs(t, repeated.Release(background), distlock.ErrUnavailable)
+		for _, s := range servers {
+			s.Thaw()
+		}
+		require.Eventually(t, func() bool { return repeated.Release(background) == nil }, testTimeout, 10*time.Millisecond)
+		require.Zero(t, held.Load(), "after a repeated release")
+	})
+}
+
+// Another library, such as Redisson, keeps its lock as a hash. It is held until it expires.
+func TestALockOfAnotherLibraryIsWaitedFor(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	server.Do("HSET", "job", "4f9ae2c1:1", 1)
+	server.Do("PEXPIRE", "job", 60000)
+	l := newLocker(t, distlock.Config{NodeTimeout: 5 * time.Second}, server.Client())
+	_, err := l.TryAcquire(background, "job")
+	require.ErrorIs(t, err, distlock.ErrHeld)
+	server.Do("PEXPIRE", "job", 500)
+	require.NoError(t, lockOnce(l, "job"))
+}
+
+func TestARefusedCallerLearnsTheOwner(t *testing.T) {
+	t.Parallel()
+	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		cfg := distlock.Config{Owner: "web-7", NodeTimeout: 5 * time.Second}
+		h, err := newLocker(t, cfg, redistest.Clients(servers)...).Acquire(background, "job")
+		require.NoError(t, err)
+		for _, s := range servers { // a majority has granted it, the rest will
+			s.Await(func() bool { return s.Do("GET", "job") == h.Token() })
+		}
+		other := newLocker(t, distlock.Config{NodeTimeout: 5 * time.Second}, redistest.Clients(servers)...)
+		_, err = other.TryAcquire(background, "job")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.Regexp(t, `held by web-7, lease ends in [0-9.]+s \(`, err.Error())
+		status, err := other.Inspect(background, "job")
+		require.NoError(t, err)
+		require.Equal(t, "web-7", status.Owner)
+		for _, v := range status.Votes {
+			require.Equal(t, "web-7", v.Owner)
+		}
+	})
+}

@@ -1,0 +1,252 @@
+package situations_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// A checkedSite is a deployment. It begins sound, with one server.
+type checkedSite struct {
+	t       *testing.T
+	server  *redistest.Server
+	clients []redis.UniversalClient
+	cfg     distlock.Config
+	remedy  string // as Check has printed it
+}
+
+// A siteFault spoils a deployment, and returns the function that applies the remedy.
+type siteFault func(*checkedSite) (mend func())
+
+var printedRemedies = []struct {
+	severity        distlock.Severity
+	problem, remedy string
+	spoil           siteFault
+}{
+	{distlock.Unsafe, "volatile-lru", "noeviction", faultySetting("maxmemory-policy", "volatile-lru", "noeviction")},
+	{distlock.Risky, "appendonly is no", "appendonly to yes", faultySetting("appendonly", "no", "yes")},
+	{distlock.Risky, "appendonly is no", "Config.RestartGuard", (*checkedSite).unguarded},
+	{distlock.Risky, "is everysec", "appendfsync to always", faultySetting("appendfsync", "everysec", "always")},
+	{distlock.Risky, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
+	{distlock.Risky, "NOREPLICAS", "lower min-replicas-to-write", faultySetting("min-replicas-to-write", "1", "0")},
+	{distlock.Risky, "MISCONF", "cannot write to its disk", (*checkedSite).failedSnapshot},
+	{distlock.Risky, "BUSY", "SCRIPT KILL", (*checkedSite).endlessScript},
+	{distlock.Risky, "LOADING", "wait", faultyAnswer("evalsha", "-LOADING the dataset\r\n")},
+	{distlock.Risky, "a round trip takes", "raise Config.NodeTimeout", (*checkedSite).distant},
+	{distlock.Risky, "behind this", "NTP", faultyAnswer("time", redistest.Array("1600000000", "0"))},
+	{distlock.Unsafe, "version is 4.", "upgrade to 5", faultyInfo("redis_version", "4.0.14")},
+	{distlock.Risky, "version is 7.0.4", "upgrade to 7.0.5", faultyInfo("redis_version", "7.0.4")},
+	{distlock.Unsafe, "never expires", "upgrade to 1.11.1", faultyInfo("dragonfly_version", "df-v1.11.0")},
+	{distlock.Risky, "LuaTransactionMode", "another server", faultyInfo("garnet_version", "1.0.84")},
+	{distlock.Unsafe, "unknown command", "enable EVAL", faultyCommand("evalsha")},
+
+	{distlock.Advice, "hides maxmemory", "not full", faultyInfo("maxmemory", "")},
+	{distlock.Advice, "hides maxmemory_policy", "noeviction", faultyInfo("maxmemory_policy", "")},
+	{distlock.Advice, "hides aof_enabled", "restart", faultyInfo("aof_enabled", "")},
+	{distlock.Advice, "hides role", "master", faultyInfo("role", "")},
+	{distlock.Advice, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
+	{distlock.Advice, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
+	{distlock.Advice, "CONFIG GET hides it", "always", faultyAnswer("config", redistest.Array())},
+	{distlock.Advice, "cannot be read: TIME", "+time", faultyCommand("time")},
+	{distlock.Advice, "waiters poll", "enable PUBLISH", faultyCommand("publish")},
+	{distlock.Advice, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},
+	{distlock.Unsafe, "allkeys-lru", "noeviction", faultyTogether(
+		faultyInfo("maxmemory", ""), faultySetting("maxmemory-policy", "allkeys-lru", "noeviction"))},
+
+	{distlock.Unsafe, "NOPERM", "ACL SETUSER app '~app:*' '~{app:*'", faultyUser("resetkeys ~app:*")},
+	{distlock.Unsafe, "NOPERM", "'&distlock:wake:*'", faultyUser("resetkeys resetchannels")},
+	{distlock.Unsafe, "NOPERM", "+evalsha", faultyUser("-@scripting")},
+	{distlock.Unsafe, "script", "+time", faultyUser("-time")},
+	{distlock.Unsafe, "script", "+del", faultyUser("-del")},
+	{distlock.Unsafe, "script", "+pexpire", faultyUser("-pexpire")},
+	{distlock.Advice, "waiters poll", "'&distlock:wake:*'", faultyUser("resetchannels")},
+	{distlock.Advice, "waiters poll", "+zrem", faultyUser("-zrem")},
+	{distlock.Advice, "waiters poll", "+subscribe", faultyUser("-subscribe")},
+	{distlock.Advice, "waiters poll", "+ping", faultyUser("-ping")},
+	{distlock.Advice, "settings cannot be read", "grant +info", faultyUser("-info")},
+	{distlock.Advice, "appendfsync cannot be read", "grant +config|get", faultyUser("-config")},
+	{distlock.Unsafe, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
+	{distlock.Unsafe, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
+	{distlock.Unsafe, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
+
+	{distlock.Risky, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
+	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
+	{distlock.Risky, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
+	{distlock.Risky, "connection refused", "start it", besideSoundNodes((*checkedSite).stopped)},
+	{distlock.Risky, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
+
+	{distlock.Risky, "a failover forgets", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
+	{distlock.Advice, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
+	{distlock.Unsafe, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
+	{distlock.Unsafe, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
+	{distlock.Risky, "a failover forgets", "; then", faultyTogether(
+		faultyReplicas(1, 0), (*checkedSite).hiddenClient)},
+	{distlock.Risky, "replicas confirmed", "repair the replicas", (*checkedSite).hungReplica},
+	{distlock.Unsafe, "NOPERM", "+wait", faultyTogether(faultyReplicas(1, 1), faultyUser("-wait"))},
+	{distlock.Unsafe, "'wait'", "WAIT: enable it", faultyTogether(faultyReplicas(1, 1), faultyCommand("wait"))},
+	{distlock.Unsafe, "its role is slave", "its master", (*checkedSite).onReplica},
+
+	{distlock.Unsafe, "belongs to a Cluster", "redis.NewClusterClient", (*checkedSite).onClusterNode},
+	{distlock.Unsafe, "masters cannot be listed", "redis.NewClient", (*checkedSite).noCluster},
+	{distlock.Unsafe, "1 of 16384 slots", "CLUSTER ADDSLOTS", (*checkedSite).uncoveredSlot},
+	{distlock.Risky, "shard b", "restart that shard", (*checkedSite).deadShard},
+	{distlock.Risky, "no go-redis client", "the go-redis client itself", (*checkedSite).hiddenClient},
+	{distlock.Advice, "no ReadTimeout", "ReadTimeout", (*checkedSite).noReadTimeout},
+
+	{distlock.Advice, "2 nodes survive", "use 1 or 3 nodes", (*checkedSite).even},
+	{distlock.Risky, "127.0.0.1:", "the server", (*checkedSite).hungNode},
+	{distlock.Unsafe, "server as 127.", "once", faultyTwin("localhost", 1)},
+	{distlock.Unsafe, "server as 127.", "once", faultyTogether(faultyCommand("info"), faultyTwin("127.0.0.1", 1))},
+	{distlock.Unsafe, "as another node", "once", faultyTogether(faultyCommand("info"), faultyTwin("localhost", 0))},
+}
+
+func TestEachRemedyOfCheckHelps(t *testing.T) {
+	t.Parallel()
+	for _, c := range printedRemedies {
+		t.Run(c.problem+", "+c.remedy, func(t *testing.T) {
+			t.Parallel()
+			s := &checkedSite{t: t, cfg: checkConfig}
+			s.server = redistest.Start(t, append(durable, "--maxmemory", "1gb", "--repl-diskless-sync-delay", "0")...)
+			s.cfg.KeyPrefix = "app:"
+			s.useServer()
+			mend := c.spoil(s)
+			s.remedy = requireFindingOf(t, check(t, s.cfg, s.clients...), c.severity, c.problem).Remedy
+			require.Contains(t, s.remedy, c.remedy)
+
+			mend()
+			findings := check(t, s.cfg, s.clients...)
+			for end := time.Now().Add(testTimeout); len(findings) > 0 && time.Now().Before(end); {
+				findings = check(t, s.cfg, s.clients...) // a server is on its way back
+			}
+			require.Empty(t, findings)
+			l := newLocker(t, s.cfg, s.clients...)
+			s.server.Await(func() bool {
+				return l.Do(background, "job", func(context.Context) error { return nil }) == nil
+			})
+		})
+	}
+}
+
+func (s *checkedSite) use(client redis.UniversalClient) {
+	s.clients = []redis.UniversalClient{closedAfterCheck(s.t, client)}
+}
+
+func (s *checkedSite) useServer() { s.use(s.server.Client()) }
+
+func faultyTogether(first, second siteFault) siteFault {
+	return func(s *checkedSite) func() {
+		mendFirst, mendSecond := first(s), second(s)
+		return func() { mendFirst(); mendSecond() }
+	}
+}
+
+func faultySetting(name, wrong, right string) siteFault {
+	return func(s *checkedSite) func() {
+		s.server.Do("CONFIG", "SET", name, wrong)
+		return func() { s.server.Do("CONFIG", "SET", name, right) }
+	}
+}
+
+// faultyService changes the answers to one command, until it is mended.
+func faultyService(command string, change func(reply string) string) siteFault {
+	return func(s *checkedSite) func() {
+		var mended atomic.Bool
+		addr := redistest.NewFilter(s.t, s.server.Addr(), func(args []string, forward func([]string) string) string {
+			if args[0] == command && !mended.Load() {
+				return change(forward(args))
+			}
+			return forward(args)
+		})
+		s.use(redistest.NewClient(s.t, addr))
+		return func() { mended.Store(true) }
+	}
+}
+
+func faultyAnswer(command, reply string) siteFault {
+	return faultyService(command, func(string) string { return reply })
+}
+
+func faultyCommand(command string) siteFault {
+	return faultyAnswer(command, "-ERR unknown command '"+command+"'\r\n")
+}
+
+// faultyInfo sets a field of INFO, or hides it if value is "".
+func faultyInfo(field, value string) siteFault {
+	return faultyService("info", func(reply string) string {
+		_, text, _ := strings.Cut(reply, "\n")
+		text = regexp.MustCompile(`(?m)^`+field+`:.*\n`).ReplaceAllString(text, "")
+		if value != "" {
+			text += field + ":" + value + "\r\n"
+		}
+		return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text)
+	})
+}
+
+// faultyUser applies ACL rules to a user who has all permissions.
+func faultyUser(rules string) siteFault {
+	return func(s *checkedSite) func() {
+		for rule := range strings.FieldsSeq("on >secret ~* &* +@all " + rules) {
+			s.server.Do("ACL", "SETUSER", "app", rule)
+		}
+		s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), Username: "app", Password: "secret"}))
+		return func() {
+			require.Empty(s.t, s.server.Do("KEYS", "*:fence"))
+			if m := regexp.MustCompile(`^grant (\+[^,]+)`).FindStringSubmatch(s.remedy); m != nil {
+				s.remedy = "ACL SETUSER app " + m[1]
+			}
+			runPrintedACLLine(s.t, s.server, s.remedy)
+		}
+	}
+}
+
+func faultyReplicas(connected, minReplicas int) siteFault {
+	return func(s *checkedSite) func() {
+		s.startReplicas(connected)
+		s.cfg.MinReplicas = minReplicas
+		return func() { s.cfg.MinReplicas = connected }
+	}
+}
+
+// faultyTwin adds a second client of the same server.
+func faultyTwin(host string, db int) siteFault {
+	return func(s *checkedSite) func() {
+		addr := strings.Replace(s.clients[0].(*redis.Client).Options().Addr, "127.0.0.1", host, 1)
+		s.clients = append(s.clients, closedAfterCheck(s.t, redis.NewClient(&redis.Options{Addr: addr, DB: db})))
+		return func() { s.clients = s.clients[:1] }
+	}
+}
+
+// besideSoundNodes makes the faulty node one of three. Check has findings only if a node answers.
+func besideSoundNodes(fault siteFault) siteFault {
+	return func(s *checkedSite) func() {
+		mend := fault(s)
+		s.addNode()
+		s.addNode()
+		return func() { s.clients = s.clients[:1]; mend() }
+	}
+}
+
+// trustsNobody has an empty pool. Without one, the first handshake loads the authorities of the machine,
+// which can take longer than Check waits if the machine is busy.
+var trustsNobody = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+
+// faultyTLS puts the server behind TLS, and gives the client the wrong settings.
+func faultyTLS(wrong *tls.Config) siteFault {
+	return func(s *checkedSite) func() {
+		addr, right := redistest.NewTLS(s.t, s.server.Addr())
+		s.use(redis.NewClient(&redis.Options{Addr: addr, TLSConfig: wrong}))
+		return func() { s.use(redis.NewClient(&redis.Options{Addr: addr, TLSConfig: right})) }
+	}
+}
