@@ -297,3 +297,60 @@ func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
 		start(t, []string{"DISTLOCK_" + strings.ToUpper(kind) + "=" + url}, status...).endsWith(0)
 	}
 }
+
+// The tests from here on are for what cb0c885 added.
+
+// With --help, a subcommand reads its flags and starts nothing.
+func TestTheFlagsForConnectionsAndSettingsStay(t *testing.T) {
+	credentials := []string{"--password-file", "f", "--cacert", "f", "--cert", "f", "--cert-key", "f"}
+	for _, name := range []string{"run", "status", "list", "release", "check", "chaos"} {
+		start(t, nil, join([]string{name, "--min-replicas", "1"}, credentials, []string{"--help"})...).endsWith(0)
+	}
+	settings := []string{"--ttl", "1s", "--node-timeout", "1s", "--restart-guard", "1s", "--nodes-from-env"}
+	for _, prefix := range []string{"--prefix", "--key-prefix"} {
+		start(t, nil, join([]string{"chaos", prefix, "myapp:"}, settings, []string{"--help"})...).endsWith(0)
+	}
+}
+
+func TestRunKeepsItsPasswordVariableAndTimeout(t *testing.T) {
+	nodes, flags := startNodes(t, 1)
+	nodes[0].RequireAuth("secret")
+	run := join([]string{"run", "--key", "job", "--node-timeout", "10s", "--timeout", "10ms"}, flags)
+	start(t, []string{"DISTLOCK_PASSWORD=secret"}, join(run, []string{"--", "sleep", "60"})...).endsWith(124)
+}
+
+func TestPermitsReadersAndListKeepTheirFlagsAndFields(t *testing.T) {
+	nodes, flags := startNodes(t, 1)
+	flags = append(flags, "--node-timeout", "10s")
+	hold := func(stored string, args ...string) *process {
+		script := []string{"--", "sh", "-c", `read line; test -n "$DISTLOCK_LEASES" && echo "$DISTLOCK_PERMIT"`}
+		p := start(t, nil, join([]string{"run", "--ttl", "1h"}, args, flags, script)...)
+		require.Eventually(t, func() bool { return nodes[0].Exists(stored) }, time.Minute, time.Millisecond)
+		return p
+	}
+	decode := func(into any, args ...string) {
+		out := start(t, nil, join(args, flags, []string{"--json"})...).endsWith(0)
+		require.NoError(t, json.Unmarshal([]byte(out), into), out)
+	}
+	reader := hold("my:doc", "--key", "my:doc", "--shared")
+	first := hold("pool", "--key", "pool", "--permits", "2")
+	second := hold("{pool}:distlock:permit:1", "--key", "pool", "--permits", "2")
+	start(t, nil, join([]string{"run", "--key", "job", "--once", "1h"}, flags, []string{"--", "true"})...).endsWith(0)
+
+	var locks []any
+	decode(&locks, "list", "--prefix", "my:")
+	require.Len(t, locks, 1)
+	requireFields(t, locks[0], map[string]any{
+		"key": "", "state": "", "locked": true, "completed": true, "readers": 0.0, "owner": "", "token": "",
+		"fencing_token": 0.0, "remaining_ms": 0.0,
+	})
+	var pool struct{ Permits []any }
+	decode(&pool, "status", "--key", "pool")
+	require.NotEmpty(t, pool.Permits)
+	requireFields(t, pool.Permits[0], map[string]any{"permit": 0.0, "owner": "", "token": "", "remaining_ms": 0.0})
+	var job any
+	decode(&job, "status", "--key", "job")
+	requireFields(t, job, map[string]any{"since_success_ms": 0.0})
+
+	require.Equal(t, []string{"0\n", "0\n", "1\n"}, []string{reader.endsWith(0), first.endsWith(0), second.endsWith(0)})
+}

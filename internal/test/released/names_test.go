@@ -1,7 +1,4 @@
 package released_test
 
-// These packages do not compile if a released name is missing.
-import (
-	_ "github.com/lilith/distlock/internal/test/released/83829cb"
-	_ "github.com/lilith/distlock/internal/test/released/ac75b9d"
-)
+// This package does not compile if a released name is missing.
+import _ "github.com/lilith/distlock/internal/test/released/cb0c885"

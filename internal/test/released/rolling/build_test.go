@@ -18,9 +18,10 @@ const (
 	current = "current"
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
+	format3 = "cb0c885" // adds permits, readers and leases that move
 )
 
-var released = []string{format1, format2}
+var released = []string{format1, format2, format3}
 
 var buildDir string
 
@@ -55,11 +56,15 @@ func buildReleased(commit string) error {
 	if err := run(root, "git", "archive", "--output", source+".tar", commit); err != nil {
 		return fmt.Errorf("the history lacks commit %s; in a shallow clone, run git fetch --unshallow: %w", commit, err)
 	}
+	tags := ""
+	if commit == format1 || commit == format2 {
+		tags = "before_format3"
+	}
 	return errors.Join(
 		os.CopyFS(filepath.Join(source, "worker"), os.DirFS("worker")),
 		run(source, "tar", "-xf", source+".tar"),
 		// With -trimpath, the build cache serves the next run, which has another directory.
-		run(source, "go", "build", "-trimpath", "-o", workerPath(commit), "./worker"),
+		run(source, "go", "build", "-trimpath", "-tags", tags, "-o", workerPath(commit), "./worker"),
 	)
 }
 

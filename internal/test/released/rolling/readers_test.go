@@ -1,6 +1,7 @@
 package rolling_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -47,7 +48,7 @@ func TestAReleasedVersionIsAWriterToReaders(t *testing.T) {
 	t.Parallel()
 	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
 		if first != current {
-			return // readers exist only in the current version
+			return // the readers are in this process
 		}
 		ctx, key, l, writer := t.Context(), "read:"+second, s.locker(t), s.start(t, second, often)
 		refusal := "^held$"
@@ -74,13 +75,53 @@ func TestFormat2WaitsForAReader(t *testing.T) {
 	t.Parallel()
 	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
 		if first != current {
-			return // readers exist only in the current version
+			return // format 2 has no readers
 		}
 		reader, writer := mustRead(t, s.locker(t), "doc"), s.start(t, second, never)
-		s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", "doc") == int64(1) })
+		s.awaitKey("doc")
 		writer.send("acquire", "doc", time.Minute, testTimeout)
 		s.awaitWaiter("doc")
 		require.NoError(t, reader.Release(t.Context()))
 		writer.requireLease(writer.receive())
+	})
+}
+
+func TestReadersOfBothVersionsShareALock(t *testing.T) {
+	t.Parallel()
+	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+		key := "shared:" + first
+		workers := []*worker{s.start(t, first, often), s.start(t, second, often)}
+		writer := s.start(t, second, often)
+		for _, reader := range workers {
+			reader.acquire(key, time.Minute, 0, "shared")
+		}
+		s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", key) == int64(len(workers)) })
+		for _, reader := range slices.Backward(workers) { // the reader of the other version stays longer
+			writer.requireAnswer("held", "acquire", key, time.Minute, 0)
+			reader.requireAnswer("ok", "extend", key)
+			reader.requireAnswer("ok", "release", key)
+		}
+		writer.acquire(key, time.Minute, testTimeout)
+		workers[0].requireAnswer("held", "acquire", key, time.Minute, 0, "shared")
+	})
+}
+
+func TestReadersAndWritersOfBothVersionsTakeTurns(t *testing.T) {
+	t.Parallel()
+	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+		key := "turns:" + first
+		reader, nextReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
+		reader.acquire(key, time.Minute, 0, "shared")
+		s.awaitKey(key)
+		writer.send("acquire", key, time.Minute, testTimeout)
+		s.awaitKey("{" + key + "}:distlock:writers")
+		nextReader.send("acquire", key, time.Minute, testTimeout, "shared")
+		s.awaitKey("{" + key + "}:distlock:readers") // the waiting writer has kept the new reader out
+
+		reader.requireAnswer("ok", "release", key)
+		writer.requireLease(writer.receive())
+		writer.requireAnswer("ok", "release", key)
+		nextReader.requireLease(nextReader.receive())
+		writer.requireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }

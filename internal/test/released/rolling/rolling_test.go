@@ -41,6 +41,12 @@ func (s *servers) await(condition func(*redistest.Server) bool) {
 	}
 }
 
+// awaitKey waits until key exists on every node. A call returns when a majority has answered, and
+// a slower node could otherwise grant the key to the next caller.
+func (s *servers) awaitKey(key string) {
+	s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+}
+
 // awaitWaiter waits until a process is in the key's queue, a sorted set in all formats.
 func (s *servers) awaitWaiter(key string) {
 	s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", "{"+key+"}:queue") == int64(1) })
@@ -160,29 +166,29 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 
 func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, []string{format2, format3}, func(t *testing.T, s *servers, first, second string) {
 		runner, waiter := s.start(t, first, often), s.start(t, second, often)
 		begin := func(key string, period time.Duration) {
 			runner.requireAnswer("running", "once", key, period)
-			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			s.awaitKey(key)
 			waiter.send("once", key, period)
 			s.awaitWaiter(key)
 			time.Sleep(5 * time.Millisecond) // the work
 		}
-		begin("within"+first, time.Hour)
+		begin("within"+first+second, time.Hour)
 		runner.requireAnswer("ok", "succeed")
 		require.Equal(t, "ok skipped", waiter.receive())
-		waiter.requireAnswer("ok skipped", "once", "within"+first, time.Hour)
+		waiter.requireAnswer("ok skipped", "once", "within"+first+second, time.Hour)
 
-		begin("beyond"+first, time.Millisecond) // only the record tells of this success
+		begin("beyond"+first+second, time.Millisecond) // only the record tells of this success
 		runner.requireAnswer("ok", "succeed")
 		require.Equal(t, "ok skipped", waiter.receive())
 
-		begin("failed"+first, time.Hour)
+		begin("failed"+first+second, time.Hour)
 		runner.requireAnswer("fail", "fail")
 		require.Equal(t, "running", waiter.receive())
 		waiter.requireAnswer("ok", "succeed")
-		runner.requireAnswer("ok skipped", "once", "failed"+first, time.Hour)
+		runner.requireAnswer("ok skipped", "once", "failed"+first+second, time.Hour)
 	})
 }
 
@@ -193,7 +199,7 @@ func TestASuccessHoldsTheLockForEveryVersion(t *testing.T) {
 		key := "job:" + first + second
 		if first == format1 { // it has no Once, so its lock only delays the job
 			holder.acquire(key, time.Minute, 0)
-			s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(1) })
+			s.awaitKey(key)
 			other.send("once", key, time.Hour)
 			s.awaitWaiter(key)
 			holder.requireAnswer("ok", "release", key)

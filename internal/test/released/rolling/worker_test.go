@@ -87,7 +87,8 @@ func (w *worker) requireLease(answer string) lease {
 	return lease{fence, words[2]}
 }
 
-func (w *worker) acquire(key string, ttl, wait time.Duration) lease {
+// acquire requires a lease. kind is "shared" or "permits=N", and is left out for a plain lock.
+func (w *worker) acquire(key string, ttl, wait time.Duration, kind ...string) lease {
 	w.t.Helper()
-	return w.requireLease(w.ask("acquire", key, ttl, wait))
+	return w.requireLease(w.ask("acquire", key, ttl, wait, strings.Join(kind, " ")))
 }

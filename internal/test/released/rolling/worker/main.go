@@ -1,15 +1,20 @@
-// Command worker takes and releases locks as told on its standard input. The tests build it
-// from the tree and from each released commit, so it looks up later names at run time.
+// Command worker takes and releases locks as told on its standard input. The tests build it from
+// the tree and from each released commit. So it looks up the names of format 2 at run time, and
+// has those of format 3 in a file that the build tag before_format3 leaves out.
 //
 // Requests are lines, and so are answers:
 //
-//	acquire KEY TTL WAIT   ok FENCING-TOKEN TOKEN   one attempt if WAIT is 0s; the lease is renewed
-//	extend KEY             ok
-//	release KEY            ok
-//	inspect KEY            ok FENCING-TOKEN TOKEN, or ok free
-//	once KEY PERIOD        ok skipped, or running   the next line ends the run: "succeed", or an error
+//	acquire KEY TTL WAIT [KIND]   ok FENCING-TOKEN TOKEN   one attempt if WAIT is 0s
+//	extend KEY                    ok
+//	release KEY                   ok
+//	inspect KEY                   ok FENCING-TOKEN TOKEN, or ok free
+//	once KEY PERIOD               ok skipped, or running   the next line is "succeed" or an error
+//	permit KEY                    ok NUMBER
+//	detach KEY                    ok INFO                  INFO is JSON
+//	resume KEY INFO               ok FENCING-TOKEN TOKEN
 //
-// Any other answer is "held" or the text of another error.
+// KIND is "shared" or "permits=N". Leases are renewed. Any other answer is "held", "lost" or the
+// text of another error.
 package main
 
 import (
@@ -31,6 +36,12 @@ import (
 )
 
 var lines = bufio.NewScanner(os.Stdin)
+
+// These are nil before format 3.
+var (
+	kindOption    func(kind string) distlock.Option
+	answerFormat3 func(*distlock.Locker, map[string]*distlock.Handle, []string) (string, error)
+)
 
 func main() {
 	nodes := flag.String("nodes", "", "addresses, separated by commas: one server, or a quorum")
@@ -80,6 +91,9 @@ func answer(locker *distlock.Locker, held map[string]*distlock.Handle, request [
 		ttl, _ := time.ParseDuration(request[2])
 		wait, _ := time.ParseDuration(request[3])
 		options := []distlock.Option{distlock.WithTTL(ttl), distlock.WithAutoExtend()}
+		for _, kind := range request[4:] {
+			options = append(options, kindOption(kind))
+		}
 		var handle *distlock.Handle
 		if wait == 0 {
 			handle, err = locker.TryAcquire(ctx, key, options...)
@@ -110,12 +124,24 @@ func answer(locker *distlock.Locker, held map[string]*distlock.Handle, request [
 		if err == nil {
 			return "ok free"
 		}
+	default:
+		var text string
+		if text, err = answerFormat3(locker, held, request); err == nil {
+			return "ok " + text
+		}
 	}
+	return describe(err)
+}
+
+// describe returns the answer to a request that has ended with err.
+func describe(err error) string {
 	switch {
 	case err == nil:
 		return "ok"
 	case errors.Is(err, distlock.ErrHeld):
 		return "held"
+	case errors.Is(err, distlock.ErrLost):
+		return "lost"
 	}
 	return strings.ReplaceAll(err.Error(), "\n", " ")
 }

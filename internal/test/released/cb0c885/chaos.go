@@ -1,10 +1,11 @@
-// Code generated from the exported names of commit ac75b9d. DO NOT EDIT.
+// Code generated from the exported names of commit cb0c885. DO NOT EDIT.
 
 // Package released uses every exported name of an earlier version. It has to compile with every later one.
 package released
 
 import (
 	context "context"
+	tls "crypto/tls"
 	distlock "github.com/lilith/distlock"
 	chaos "github.com/lilith/distlock/chaos"
 	redis "github.com/redis/go-redis/v9"
@@ -47,11 +48,14 @@ func useChaos() {
 		is[string](&v.Dir)
 		is[bool](&v.AllowDestructive)
 		is[string](&v.Prefix)
+		is[*tls.Config](&v.TLSConfig)
 	}
 	_ = func(v *chaos.Column) {
 		var _ func() string = v.String
 	}
 	var _ func() []chaos.Column = chaos.Columns
+	_ = func(v *chaos.Conclusion) {
+	}
 	_ = func(v *chaos.Condition) {
 		var _ func() string = v.String
 	}
@@ -132,6 +136,13 @@ func useChaos() {
 	_ = func(v *chaos.Fault) {
 	}
 	var _ chaos.Column = chaos.FenceColumn
+	_ = func(v *chaos.Finding) {
+		is[string](&v.Severity)
+		is[string](&v.Node)
+		is[string](&v.Problem)
+		is[string](&v.Remedy)
+		var _ func() bool = v.Unsafe
+	}
 	_ = func(v *chaos.FlushAll) {
 		is[int](&v.Node)
 		var _ func() chaos.Assumption = v.Breaks
@@ -188,8 +199,10 @@ func useChaos() {
 		is[time.Duration](&v.Healed)
 		is[time.Duration](&v.Settled)
 		is[time.Duration](&v.Elapsed)
+		is[bool](&v.Partial)
 	}
 	var _ chaos.Row = chaos.HolderCrash
+	var _ chaos.Conclusion = chaos.Inconclusive
 	var _ func(ctx context.Context, f chaos.Fault, w chaos.World, r *chaos.Recorder) (heal func() error, err error) = chaos.Inject
 	_ = func(v *chaos.Injection) {
 		is[chaos.Row](&v.Row)
@@ -305,6 +318,11 @@ func useChaos() {
 		var _ func() int = v.Skipped
 		var _ func() map[chaos.Row]string = v.Unsupported
 	}
+	_ = func(v *chaos.NemesisOptions) {
+		is[uint64](&v.Seed)
+		is[time.Duration](&v.TTL)
+		is[[]chaos.Kind](&v.Kinds)
+	}
 	var _ func() *chaos.Recorder = chaos.NewRecorder
 	var _ func(now func() time.Duration) *chaos.Recorder = chaos.NewRecorderAt
 	var _ chaos.Row = chaos.NoScript
@@ -334,17 +352,25 @@ func useChaos() {
 		is[time.Duration](&v.TTL)
 		is[int](&v.Attempts)
 		is[int64](&v.Value)
+		is[time.Duration](&v.Period)
+		is[int](&v.Permit)
+		is[int](&v.Permits)
+		is[bool](&v.Shared)
+		is[bool](&v.Resumed)
 		is[time.Duration](&v.Bound)
 		is[string](&v.Err)
 	}
 	var _ chaos.OpKind = chaos.OpAcquire
 	var _ chaos.OpKind = chaos.OpAdd
+	var _ chaos.OpKind = chaos.OpDetach
 	var _ chaos.OpKind = chaos.OpExtend
 	_ = func(v *chaos.OpKind) {
 	}
+	var _ chaos.OpKind = chaos.OpOnce
 	var _ chaos.OpKind = chaos.OpOpen
 	var _ chaos.OpKind = chaos.OpRelease
 	var _ chaos.OpKind = chaos.OpRenew
+	var _ chaos.OpKind = chaos.OpRun
 	var _ chaos.OpKind = chaos.OpSignal
 	var _ chaos.OpKind = chaos.OpWrite
 	_ = func(v *chaos.Options) {
@@ -355,12 +381,14 @@ func useChaos() {
 		is[int](&v.Keys)
 		is[time.Duration](&v.TTL)
 		is[time.Duration](&v.Guard)
+		is[string](&v.KeyPrefix)
 		is[[]chaos.Kind](&v.Kinds)
 		is[distlock.Config](&v.Config)
 		is[bool](&v.Processes)
 		is[bool](&v.Plain)
 		is[[]string](&v.URLs)
 		is[bool](&v.AllowDestructive)
+		is[*tls.Config](&v.TLSConfig)
 		is[func(chaos.Progress)](&v.Observe)
 		is[string](&v.Command)
 	}
@@ -415,6 +443,7 @@ func useChaos() {
 		is[[]string](&v.Active)
 		is[int](&v.Acquired)
 		is[int](&v.Violations)
+		is[[]chaos.Finding](&v.Findings)
 	}
 	var _ func(h *chaos.History) *chaos.Matrix = chaos.Reached
 	var _ chaos.Row = chaos.ReadOnly
@@ -425,6 +454,7 @@ func useChaos() {
 		var _ func(in chaos.Injection) (healed func()) = v.Injection
 		var _ func() time.Duration = v.Now
 		var _ func(o chaos.Op) = v.Op
+		var _ func(client string, key string) (end func()) = v.Section
 		var _ func(client string) *distlock.Trace = v.Trace
 	}
 	_ = func(v *chaos.Register) {
@@ -461,6 +491,12 @@ func useChaos() {
 		is[map[string]int](&v.Counts)
 		is[[]chaos.Latency](&v.Latency)
 		is[*chaos.History](&v.History)
+		is[time.Duration](&v.NodeTimeout)
+		is[int](&v.MinReplicas)
+		is[string](&v.KeyPrefix)
+		is[[]chaos.Finding](&v.Findings)
+		is[[]string](&v.Doubts)
+		var _ func() chaos.Conclusion = v.Conclusion
 		var _ func() bool = v.OK
 		var _ func() string = v.Summary
 		var _ func(w io.Writer) error = v.WriteHTML
@@ -475,6 +511,7 @@ func useChaos() {
 	}
 	var _ func() []chaos.Row = chaos.Rows
 	var _ func(ctx context.Context, o chaos.Options) (*chaos.Report, error) = chaos.Run
+	var _ chaos.Conclusion = chaos.Safe
 	_ = chaos.ServerPrefix
 	var _ func(nodes ...int) chaos.NodeSet = chaos.SetOf
 	_ = func(v *chaos.Sighting) {
@@ -506,6 +543,7 @@ func useChaos() {
 	var _ chaos.Assumption = chaos.SoundClocks
 	var _ chaos.Outcome = chaos.Stale
 	var _ func(n int, o chaos.ClusterOptions) (*chaos.Cluster, error) = chaos.StartEmbedded
+	var _ func(t testing.TB, w chaos.World, r *chaos.Recorder, o chaos.NemesisOptions) (stop func()) = chaos.StartNemesis
 	var _ func(n int, o chaos.ClusterOptions) (*chaos.Cluster, error) = chaos.StartProcesses
 	_ = func(v *chaos.StayDown) {
 		is[int](&v.Node)
@@ -559,6 +597,9 @@ func useChaos() {
 		is[int](&v.LostUpdates)
 		is[int](&v.Undecided)
 	}
+	var _ func(t testing.TB, r *chaos.Recorder) = chaos.Verify
+	var _ func(t testing.TB, r *chaos.Recorder) = chaos.VerifyReleased
+	var _ chaos.Conclusion = chaos.Violated
 	_ = func(v *chaos.Violation) {
 		is[string](&v.Invariant)
 		is[string](&v.Text)

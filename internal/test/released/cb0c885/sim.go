@@ -1,4 +1,4 @@
-// Code generated from the exported names of commit ac75b9d. DO NOT EDIT.
+// Code generated from the exported names of commit cb0c885. DO NOT EDIT.
 
 // Package released uses every exported name of an earlier version. It has to compile with every later one.
 package released
@@ -19,6 +19,10 @@ func useSim() {
 		is[int](&v.Clients)
 		is[[]int](&v.Workers)
 		is[int](&v.Keys)
+		is[int](&v.Permits)
+		is[bool](&v.Readers)
+		is[time.Duration](&v.Period)
+		is[time.Duration](&v.Interval)
 		is[time.Duration](&v.Duration)
 		is[time.Duration](&v.Calm)
 		is[distlock.Config](&v.Library)
@@ -31,16 +35,27 @@ func useSim() {
 	}
 	var _ func(seed uint64, miniredis bool) sim.Config = sim.Draw
 	var _ func(seed uint64) sim.Config = sim.DrawMonth
+	var _ func(seed uint64, nodes int, intervals int) sim.Config = sim.DrawSchedule
+	var _ func(seed uint64, miniredis bool) sim.Config = sim.DrawSharing
 	_ = func(v *sim.Hunt) {
 		is[uint64](&v.From)
 		is[int](&v.Runs)
 		is[bool](&v.Miniredis)
 		is[bool](&v.Months)
+		is[bool](&v.Sharing)
 		is[func(*sim.Totals) bool](&v.Go)
 		var _ func() string = v.Command
 		var _ func(seed uint64) sim.Config = v.Draw
 		var _ func(t *sim.Totals) *chaos.Report = v.Report
 		var _ func(t *testing.T) (sim.Totals, *sim.Result, error) = v.Run
+	}
+	_ = func(v *sim.Isolate) {
+		is[int](&v.Client)
+		var _ func() chaos.Assumption = v.Breaks
+		var _ func(_ context.Context, w chaos.World) (func(context.Context) error, error) = v.Inject
+		var _ func() chaos.Row = v.Row
+		var _ func() string = v.String
+		var _ func(w chaos.World) (node string, client string) = v.Target
 	}
 	var _ func(f func(t *testing.T) (exit int)) = sim.Main
 	_ = func(v *sim.Result) {
@@ -68,6 +83,8 @@ func useSim() {
 		is[int](&v.Faults)
 		is[int](&v.Ops)
 		is[int](&v.Acquired)
+		is[int](&v.Shared)
+		is[int](&v.Permits)
 		is[int](&v.HandOvers)
 		is[int](&v.Told)
 		is[time.Duration](&v.Virtual)

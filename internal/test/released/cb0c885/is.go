@@ -1,4 +1,4 @@
-// Code generated from the exported names of commit ac75b9d. DO NOT EDIT.
+// Code generated from the exported names of commit cb0c885. DO NOT EDIT.
 
 package released
 
