@@ -140,7 +140,7 @@ func (c *groupAcquisition) acquireMissing(first, rest context.Context) *Acquisit
 			return a.failure()
 		}
 		c.releaseFrom(i)
-		a.ctx, a.failures = rest, 0 // the attempt of the batch does not shorten the wait
+		a.ctx, a.counter.Failures = rest, 0 // the attempt of the batch does not shorten the wait
 		if c.handles[i] = a.wait(); c.handles[i] == nil {
 			return a.failure()
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // Lead runs fn whenever this process holds key, and keeps trying to hold it until ctx ends. Use
@@ -27,7 +29,7 @@ func (l *Locker) Lead(ctx context.Context, key string, fn func(ctx context.Conte
 	if err != nil {
 		return err
 	}
-	o.rejections = new(rejections)
+	o.stop = retry.StopRule{Rejections: new(retry.Rejections)}
 	for {
 		h, err := l.acquire(ctx, key, o)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // Once runs fn if it has not succeeded within the current period, in this process or in
@@ -45,7 +46,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 	if err != nil {
 		return false, err
 	}
-	o.once, o.rejections = true, new(rejections)
+	o.stop = retry.StopRule{OnCompleted: true, Rejections: new(retry.Rejections)}
 	for {
 		h, err := l.acquire(ctx, key, o)
 		if errors.Is(err, ErrCompleted) {
@@ -86,14 +87,14 @@ func (l *Locker) checkPeriod(period time.Duration) error {
 // No run has succeeded if a majority of the nodes still has this lease and knows of no success since
 // then: a majority that records one shares a node with it.
 func (h *Handle) succeededSince(ctx context.Context, since clock.Instant, o *acquireOptions) (bool, error) {
-	logins := rejections{accepted: true}
+	logins := retry.Rejections{Accepted: true}
 	for retries := 0; ; retries++ {
 		res := h.l.store.Inspect(ctx, Request{
 			Key: h.redisKey, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), OwnerOnly: retries == 0, NeedsSuccess: true,
 			OnVote: h.l.onVote(ctx, h.key, h.token, "inspect", 0),
 		})
-		logins.note(res.Verdict)
-		mayRotate := slices.ContainsFunc(res.Votes, refusesLogin) && !logins.areFinal()
+		logins.Note(res.cause())
+		mayRotate := slices.ContainsFunc(res.Votes, refusesLogin) && !logins.AreFinal()
 		switch ended := ctx.Err() != nil; { // read once, so that the cases agree
 		// The answer may be late, so the time counts until now. A success just before the call may count, too.
 		case res.Succeeded > 0 && res.Succeeded < clock.Since(since):
@@ -108,12 +109,18 @@ func (h *Handle) succeededSince(ctx context.Context, since clock.Instant, o *acq
 			}
 		}
 		select {
-		case <-time.After(h.l.cfg.backoff(retries + 1)):
+		case <-time.After(h.l.cfg.backoff().Delay(retries + 1)):
 		case <-ctx.Done():
 		case <-h.Done():
 			return false, h.Err()
 		}
 	}
+}
+
+// refusesLogin reports whether the node has rejected the client's credentials, and not its request.
+func refusesLogin(v Vote) bool {
+	var login interface{ RefusedLogin() }
+	return errors.As(v.Err, &login)
 }
 
 // endOnce ends the lease of a run. It repeats the record of a success for as long as the nodes
@@ -124,7 +131,7 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 	}
 	for retries, began := 0, clock.Now(); ; retries++ {
 		err := h.Complete(ctx, period)
-		transient := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRejected) && clock.Since(began) < rejectionGrace
+		transient := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRejected) && clock.Since(began) < retry.RejectionLimit
 		switch isOver := !clock.Now().Before(h.leaseEnd()); {
 		case isOver && err == nil: // others may have run the job before the last node recorded the success
 			return &OperationError{Key: h.key, Op: "complete", verdict: fmt.Errorf("%w before the end of the lease", ErrUnavailable)}
@@ -132,7 +139,7 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 			return err
 		}
 		select {
-		case <-time.After(h.l.cfg.backoff(retries + 1)):
+		case <-time.After(h.l.cfg.backoff().Delay(retries + 1)):
 		case <-ctx.Done():
 			return err
 		}

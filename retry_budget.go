@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // A budget is a caller's Config.MaxRetries, turned into time. Callers in a queue share the attempts
@@ -52,7 +53,7 @@ func (a *acquisition) retryDeadline(now clock.Instant) clock.Instant {
 		busy += now.Sub(spent.busySince)
 	}
 	longest := 2 * a.nodeTimeout // of an attempt on nodes that answer
-	return a.budget.start.Add(a.l.cfg.retryBudget(a.retries) + min(busy, longest+times(a.retries, longest)))
+	return a.budget.start.Add(a.l.cfg.backoff().Total(a.retries) + min(busy, longest+retry.Times(a.retries, longest)))
 }
 
 // followerDeadline returns until when the follower a sleeps. If that is not after now, a gives up.
@@ -62,7 +63,7 @@ func (a *acquisition) followerDeadline(now clock.Instant) clock.Instant {
 	deadline := a.retryDeadline(now)
 	attemptInTime := a.queue.spent.busySince != 0 && now.Before(deadline)
 	if attemptInTime || a.sharedAttempts() == 0 {
-		return max(deadline, now.Add(a.l.cfg.backoff(1)))
+		return max(deadline, now.Add(a.l.cfg.backoff().Delay(1)))
 	}
 	return deadline
 }
@@ -76,7 +77,7 @@ func (qs *queues) mayGiveUp(a *acquisition) bool {
 	now := clock.Now()
 	deadline := a.retryDeadline(now)
 	if len(a.queue.followers) == 0 {
-		deadline = deadline.Add(-a.l.cfg.retryBudget(a.retries) / 2)
+		deadline = deadline.Add(-a.l.cfg.backoff().Total(a.retries) / 2)
 	}
 	return !now.Before(deadline)
 }
@@ -85,33 +86,15 @@ func (qs *queues) mayGiveUp(a *acquisition) bool {
 // the budget of a or of the newest caller calls for it.
 func (a *acquisition) retryTime(now clock.Instant, delay time.Duration) clock.Instant {
 	t := now.Add(delay)
-	if deadline := a.retryDeadline(now); a.failures > a.retries && now.Before(deadline) {
+	if deadline := a.retryDeadline(now); a.counter.Failures > a.retries && now.Before(deadline) {
 		t = min(t, deadline) // the last attempt: see mayGiveUp
 	}
 	if followers := a.queue.followers; len(followers) > 0 {
 		// The newest caller would try more often than a, which may have waited for long.
 		if newest := followers[len(followers)-1]; newest.state == waiting {
-			nominal := a.l.cfg.backoff(newest.sharedAttempts())
-			t = min(t, now.Add(max(a.jittered(nominal), minBackoff)))
+			nominal := a.l.cfg.backoff().Delay(newest.sharedAttempts())
+			t = min(t, now.Add(max(a.current.jitter.Shorten(nominal), retry.MinDelay)))
 		}
 	}
 	return t
-}
-
-// retryBudget returns the sum of the nominal backoffs before the given number of retries.
-func (c *Config) retryBudget(retries int) time.Duration {
-	total, delay := time.Duration(0), c.backoff(1)
-	for ; retries > 0 && delay < c.MaxRetryDelay; retries-- {
-		total += delay
-		delay = min(2*delay, c.MaxRetryDelay)
-	}
-	return min(total+times(retries, delay), maxTTL)
-}
-
-// times returns n times d, but at most maxTTL.
-func times(n int, d time.Duration) time.Duration {
-	if time.Duration(n) > maxTTL/d {
-		return maxTTL
-	}
-	return time.Duration(n) * d
 }

@@ -1,0 +1,89 @@
+package retry
+
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// A Cause says why an attempt has failed.
+type Cause uint8
+
+// The causes.
+const (
+	None       Cause = iota // the nodes agreed, or no attempt was made
+	Held                    // another owner has the lock
+	Completed               // the key is kept because a run of Once has succeeded
+	Split                   // the nodes refused, but no owner has a majority
+	Unanswered              // too few nodes answered in time
+	Rejected                // the nodes answered with a permanent error
+)
+
+// IsHeld reports whether the key belongs to another owner.
+func (c Cause) IsHeld() bool { return c == Held || c == Completed }
+
+// An Attempt describes a failed attempt.
+type Attempt struct {
+	Cause       Cause
+	Start       clock.Instant
+	NodeTimeout time.Duration
+	Remaining   time.Duration // until the nodes can grant the lock; 0 if unknown
+	Jitter      Jitter
+	HandOver    bool // the previous holder sent the request, with its release
+}
+
+// A Counter counts the failed attempts of one call. The zero value has counted none.
+//
+// Callers that start together can split the vote, which leaves the lock free. They retry after
+// short random pauses for a limited time, the split window, and these attempts are not counted.
+type Counter struct {
+	Failures int // attempts that count against Config.MaxRetries
+
+	splitSince clock.Instant // start of the first of consecutive split votes, or 0
+}
+
+// Record notes the failed attempt a, and reports whether it counts as a failure. A hand-over does
+// not count, because the call did not choose to make it.
+func (c *Counter) Record(a Attempt) (counts bool) {
+	if a.Cause != Split {
+		c.splitSince = 0
+	} else if c.splitSince == 0 {
+		c.splitSince = a.Start
+	}
+	if a.HandOver || c.splitWindow(a, clock.Now()) > 0 {
+		return false
+	}
+	c.Failures++
+	return true
+}
+
+// Delay returns how long to wait after a, which was recorded last. In the split window the delay is
+// short. Otherwise it is the backoff, but it ends when the lease of the present owner does.
+func (c *Counter) Delay(b Backoff, a Attempt) time.Duration {
+	now := clock.Now()
+	if left := c.splitWindow(a, now); left > 0 {
+		// The range grows with the time since the first split, so that one of the callers is soon
+		// alone for a round trip.
+		return a.Jitter.UpTo(min(max(4*now.Sub(c.splitSince), MinDelay), left))
+	}
+	delay := a.Jitter.Shorten(b.Delay(c.Failures))
+	if a.Remaining > 0 {
+		// Redis rounds the remaining time to 1 ms, so add that. Waiters in several processes see
+		// the same expiry, so spread them over another millisecond.
+		free := a.Remaining + time.Millisecond + a.Jitter.UpTo(time.Millisecond)
+		if free <= delay {
+			delay, c.splitSince = free, 0 // a split vote at the expiry gets a new window
+		}
+	}
+	return max(delay, MinDelay)
+}
+
+// splitWindow returns the rest of the split window, which is not positive outside it. The window
+// lasts for one node timeout. If that is very long, half a second or ten attempts are enough.
+func (c *Counter) splitWindow(a Attempt, now clock.Instant) time.Duration {
+	if c.splitSince == 0 {
+		return 0
+	}
+	enough := max(500*time.Millisecond, 10*now.Sub(a.Start))
+	return min(a.NodeTimeout, enough) - now.Sub(c.splitSince) - MinDelay
+}
