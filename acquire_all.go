@@ -201,7 +201,7 @@ func (c *groupAcquisition) mustQueue(redisKey string) bool {
 func (qs *queues) noteGrant(a *acquisition) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	qs.streaks.acquire(a.redisKey, a.current.start)
+	qs.streaks.acquire(a.redisKey, a.current.term.Start)
 }
 
 // refresh extends the leases that were held during a wait, which also finds deleted keys. It releases
@@ -234,9 +234,7 @@ func (c *groupAcquisition) release(selected func(i int) bool) {
 func (c *groupAcquisition) limitRenewal() {
 	until := clock.Now().Add(c.maxHold)
 	for _, h := range c.handles {
-		h.mu.Lock()
-		h.renewUntil = until
-		h.mu.Unlock()
+		h.lease.StopRenewalAt(until)
 	}
 }
 

@@ -132,7 +132,8 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 	for retries, began := 0, clock.Now(); ; retries++ {
 		err := h.Complete(ctx, period)
 		transient := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRejected) && clock.Since(began) < retry.RejectionLimit
-		switch isOver := !clock.Now().Before(h.leaseEnd()); {
+		term, _ := h.lease.Term()
+		switch isOver := term.IsOver(clock.Now()); {
 		case isOver && err == nil: // others may have run the job before the last node recorded the success
 			return &OperationError{Key: h.key, Op: "complete", verdict: fmt.Errorf("%w before the end of the lease", ErrUnavailable)}
 		case isOver || !transient:
@@ -144,11 +145,4 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 			return err
 		}
 	}
-}
-
-// leaseEnd returns when the lease would have ended without a release.
-func (h *Handle) leaseEnd() clock.Instant {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.until
 }

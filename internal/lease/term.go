@@ -1,0 +1,53 @@
+package lease
+
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// A Term is the time for which the holder may rely on one request: an acquisition or an extension.
+// It counts only if a majority of the nodes agrees to that request.
+type Term struct {
+	TTL        time.Duration // that the request sends
+	Start, End clock.Instant
+	StartWall  time.Time // Start, for display
+}
+
+// NewTerm returns the term of a request for ttl. Call it before the request is sent to any node.
+//
+// This is the only place where the end of a lease is computed. Each node starts the key's TTL later
+// than Start, when the request arrives. So the key outlives the term on every node that agrees,
+// however long the answers take.
+func NewTerm(ttl time.Duration, d Drift) Term {
+	start, wall := clock.Read()
+	return Term{TTL: ttl, Start: start, End: start.Add(d.Validity(ttl)), StartWall: wall}
+}
+
+// IsOver reports whether the term has ended at now.
+func (t Term) IsOver(now clock.Instant) bool { return !now.Before(t.End) }
+
+// EndWall returns End, for display. It is wrong after a suspend of the machine.
+func (t Term) EndWall() time.Time { return t.StartWall.Add(t.End.Sub(t.Start)) }
+
+// A Drift is how much faster than the holder's clock a node's may run, as a fraction below 1.
+type Drift float64
+
+// DriftMargin is added to the allowance for drift: 1 ms for the resolution of Redis's expiry, and
+// 1 ms for the drift of short leases.
+const DriftMargin = 2 * time.Millisecond
+
+// Validity returns the length of a term whose request sends ttl.
+func (d Drift) Validity(ttl time.Duration) time.Duration {
+	return ttl - time.Duration(float64(ttl)*float64(d)) - DriftMargin
+}
+
+// ttlFor is the inverse of Validity, in whole milliseconds.
+func (d Drift) ttlFor(validity time.Duration) time.Duration {
+	return WholeMillis(time.Duration(float64(validity+DriftMargin) / (1 - float64(d))))
+}
+
+// WholeMillis rounds a TTL to the unit of Redis. It rounds up, so that no key expires early.
+func WholeMillis(ttl time.Duration) time.Duration {
+	return (ttl + time.Millisecond - 1).Truncate(time.Millisecond)
+}
