@@ -170,7 +170,7 @@ func (c *groupAcquisition) tryBatch(ctx context.Context, size int) (int, *acquis
 	concurrently(asked, func(j int) {
 		if h := batch[j].try(); h != nil {
 			c.handles[indexes[j]] = h
-			c.l.queues.noteGrant(batch[j])
+			c.l.queues.Acquired(h.redisKey, batch[j].current.term.Start)
 		}
 	})
 	j := slices.IndexFunc(batch, (*acquisition).isRejected)
@@ -190,18 +190,7 @@ func (c *groupAcquisition) mustQueue(redisKey string) bool {
 	if c.retries == 0 || c.given&withWait != 0 && c.maxWait < c.nodeTimeout {
 		return false
 	}
-	qs := &c.l.queues
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	now := clock.Now()
-	return qs.byKey[redisKey] != nil || now.Before(qs.streaks.pauseEnd(redisKey, now))
-}
-
-// noteGrant adds a lease that a got outside the queue to the streak of its key.
-func (qs *queues) noteGrant(a *acquisition) {
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	qs.streaks.acquire(a.redisKey, a.current.term.Start)
+	return c.l.queues.HasWaiters(redisKey)
 }
 
 // refresh extends the leases that were held during a wait, which also finds deleted keys. It releases

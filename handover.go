@@ -3,65 +3,73 @@ package distlock
 import (
 	"context"
 	"sync"
-
-	"github.com/lilith/distlock/internal/clock"
 )
 
-// handsOver reports whether one request may release a lock and acquire it for the next caller. A
-// release must not wait for replicas, and a request has the context of only one caller.
-func (c *Config) handsOver() bool { return c.MinReplicas == 0 && !c.NoPipelining }
-
-// maxHandOvers is how many times in a row a lock is handed over within this process. Then it
-// is released, so that other processes can get it.
-const maxHandOvers = 8
-
-// offer returns the caller that is to get the lock from the Release of h, or nil if none can take it.
-// If callers of several modes wait, the nodes decide among them.
-func (qs *queues) offer(h *Handle) *acquisition {
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	q, handOvers := qs.byKey[h.redisKey], h.handOvers+1
-	if q == nil || q.head.state != waiting || q.head.ctx.Err() != nil || handOvers > maxHandOvers {
-		return nil
-	}
-	if q.sibling != nil || q.head.shared || h.permit >= q.head.permits {
-		return nil
-	}
-	due := q.nextAttempt
-	q.beginAttempt(receiving, clock.Now())
-	if q.head.admitsSeveral() {
-		q.nextAttempt = due // for the other permits
-	}
-	q.head.attempts++
-	q.head.prepare(h.permit, handOvers)
-	return q.head
+// A handOver is an attempt that a holder makes for a waiting call, in one request with its own
+// release. The attempt and its result stay together, and do not pass through the queue. So the
+// waiter cannot pair a grant with the term of another request, whatever the queue does.
+type handOver struct {
+	attempt attempt
+	result  Result
 }
 
-// handOver releases the lock and acquires it for next, in one round trip.
+// maxHandOvers is how many times in a row a lock is handed over within this process. Then it is
+// released, so that other processes can get it.
+const maxHandOvers = 8
+
+// successor returns the waiting call to which h must hand its lock over, or nil if there is none.
+func (h *Handle) successor() *acquisition {
+	// With MinReplicas a grant waits for replicas, and a release must not. With NoPipelining each
+	// request needs the context of its own caller.
+	if h.l.cfg.MinReplicas > 0 || h.l.cfg.NoPipelining || h.handOvers >= maxHandOvers {
+		return nil
+	}
+	// The queue only proposes a call. That the call may own this very lock is checked here.
+	next, ok := h.l.queues.Head(h.redisKey)
+	if !ok || next.redisKey != h.redisKey || next.mode.Shared || h.permit >= next.mode.Permits {
+		return nil
+	}
+	if !next.waiter.BeginHandOver() {
+		return nil
+	}
+	return next
+}
+
+// handOver releases the lock and asks for it on behalf of next, in one round trip. It returns the
+// result of the release.
 func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition) Result {
-	successor := next.current.request // a copy: the store may keep it longer than next does
-	req.Successor = &successor
+	ho := &handOver{attempt: attempt{number: next.attempts + 1, permit: h.permit, handOvers: h.handOvers + 1}}
+	next.prepare(&ho.attempt)
+	req.Successor = &ho.attempt.request
 	var once sync.Once
 	returned := false
 	defer func() {
-		if !returned { // a hook panicked: next must not wait for ever
+		if !returned { // a hook has panicked, and next must not wait forever
 			once.Do(func() {
-				defer h.l.queues.deliver(next, Result{}) // also if the hook panics again
-				next.abandon()
+				defer next.deliver(ho, Result{}) // also if the hook panics again
+				next.abandon(&ho.attempt)
 			})
 		}
 	}()
-	res := h.l.store.HandOver(ctx, req, func(res Result) {
-		once.Do(func() { h.l.queues.deliver(next, res) })
+	res := h.l.store.HandOver(ctx, req, func(granted Result) {
+		once.Do(func() { next.deliver(ho, granted) })
 	})
 	returned = true
 	return res
 }
 
-// deliver gives a the result of its hand-over.
-func (qs *queues) deliver(a *acquisition, res Result) {
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	a.state, a.delivered = received, res
-	a.wake()
+// deliver gives the sleeping call a the hand-over ho with its result, and wakes the call.
+func (a *acquisition) deliver(ho *handOver, res Result) {
+	ho.result = res
+	a.handedOver = ho
+	a.waiter.FinishHandOver()
+}
+
+// receive judges the delivered hand-over as if the call had made that attempt itself.
+func (a *acquisition) receive() *Handle {
+	ho := a.handedOver
+	a.handedOver = nil
+	a.attempts++
+	a.current = ho.attempt
+	return a.finish(ho.result)
 }

@@ -26,7 +26,7 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		return nil
 	}
 	for h := range l.ownLeases(ctx, key) {
-		if h.permit < o.permits && (o.shared || !h.mode.shared) {
+		if h.permit < o.mode.Permits && (o.mode.Shared || !h.mode.Shared) {
 			return h
 		}
 	}
@@ -70,14 +70,14 @@ func (a *acquisition) isRefusedByCaller() bool {
 func (a *acquisition) isBlockedByOwnLeases(endingCtx bool) bool {
 	var permits []int
 	for h, endsCtx := range a.l.ownLeases(a.ctx, a.key) {
-		if a.shared && h.mode.shared {
+		if a.mode.Shared && h.mode.Shared {
 			continue
 		}
-		if (endsCtx || !endingCtx) && h.permit < a.permits && !slices.Contains(permits, h.permit) {
+		if (endsCtx || !endingCtx) && h.permit < a.mode.Permits && !slices.Contains(permits, h.permit) {
 			permits = append(permits, h.permit)
 		}
 	}
-	return len(permits) == a.permits
+	return len(permits) == a.mode.Permits
 }
 
 // isOwnValue reports whether the key has value because of a lease that the call's context comes from.
@@ -90,13 +90,17 @@ func (a *acquisition) isOwnValue(value string) bool {
 	return false
 }
 
-// isNestedReader reports whether the call's context comes from a shared lease on its key.
+// isNestedReader reports whether the call asks for a shared lease, and its context comes from one on
+// the same key.
 func (a *acquisition) isNestedReader() bool {
+	if !a.mode.Shared {
+		return false
+	}
 	if a.ctx.Value(owner.NestedReader{}) != nil {
 		return true
 	}
 	for h := range a.l.ownLeases(a.ctx, a.key) {
-		if h.mode.shared {
+		if h.mode.Shared {
 			return true
 		}
 	}

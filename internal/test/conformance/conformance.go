@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock"
 )
 
 // cases is the table. Each case begins with empty nodes.
@@ -73,9 +71,8 @@ var cases = []struct {
 	{"Lead has one leader at a time", oneLeaderAtATime},
 }
 
-// Run runs all cases on all kinds of Locker. waiting returns how many callers wait in a Locker and
-// have no request in flight, which only tests of the root package can see.
-func Run(t *testing.T, waiting func(*distlock.Locker) int) {
+// Run runs all cases on all kinds of Locker.
+func Run(t *testing.T) {
 	for name, open := range fixtures() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -88,7 +85,6 @@ func Run(t *testing.T, waiting func(*distlock.Locker) int) {
 					if f.server != nil {
 						f = inMemory()
 					}
-					f.waiting = waiting
 					c.run(t, f)
 				})
 			}

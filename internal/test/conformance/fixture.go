@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
@@ -21,10 +22,9 @@ import (
 // A fixture is a kind of Locker with its nodes.
 type fixture struct {
 	nodes   []node
-	clients []redis.UniversalClient    // of the nodes; none for package memory
-	minis   []*miniredis.Miniredis     // behind the clients, if they are no real servers
-	server  *memory.Server             // nil for Redis
-	waiting func(*distlock.Locker) int // see Run
+	clients []redis.UniversalClient // of the nodes; none for package memory
+	minis   []*miniredis.Miniredis  // behind the clients, if they are no real servers
+	server  *memory.Server          // nil for Redis
 }
 
 func onRedis(clients []redis.UniversalClient) fixture {
@@ -58,6 +58,9 @@ func (f fixture) locker(t *testing.T, cfg distlock.Config) *distlock.Locker {
 	t.Cleanup(func() { redistest.Close(t, l) })
 	return l
 }
+
+// waiters returns how many callers wait in l and have no request in flight.
+func waiters(l *distlock.Locker) int { return queue.Count(l).Waiting }
 
 // values returns the value of key on each node, or "".
 func (f fixture) values(t *testing.T, key string) []string {

@@ -100,7 +100,7 @@ func waiterGetsIt(t *testing.T, f fixture) {
 		}
 		got <- err
 	}()
-	require.Eventually(t, func() bool { return f.waiting(l) == 1 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
 	require.NoError(t, h.Release(background))
 	require.NoError(t, <-got)
 }

@@ -92,7 +92,7 @@ func waitingCallersReturnAfterASuccess(t *testing.T, f fixture) {
 			})
 		}
 		require.Eventually(t, func() bool {
-			return f.waiting(runner)+f.waiting(same)+f.waiting(other) == 4
+			return waiters(runner)+waiters(same)+waiters(other) == 4
 		}, 10*time.Second, time.Millisecond)
 		if !cfg.NoWakeups {
 			for _, c := range f.clients {
@@ -186,7 +186,7 @@ func aRunLongerThanItsPeriod(t *testing.T, f fixture) {
 			require.False(t, ran)
 		})
 	}
-	require.Eventually(t, func() bool { return f.waiting(a) == 1 && f.waiting(b) == 2 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return waiters(a) == 1 && waiters(b) == 2 }, 10*time.Second, time.Millisecond)
 	time.Sleep(10 * time.Millisecond) // a success within a millisecond of the call may be taken for an earlier one
 	close(finish)
 	calls.Wait()

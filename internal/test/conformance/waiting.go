@@ -47,7 +47,7 @@ func fifoInAProcess(t *testing.T, f fixture) {
 	for range 5 {
 		order = append(order, startWaiting(background, t, l))
 		waiting := len(order)
-		require.Eventually(t, func() bool { return f.waiting(l) == waiting }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return waiters(l) == waiting }, 10*time.Second, time.Millisecond)
 	}
 	for _, got := range order {
 		require.NoError(t, h.Release(background))
@@ -79,7 +79,7 @@ func notifiesAnotherProcess(t *testing.T, f fixture) {
 // requireSubscribed waits until l, the only waiter for "k", has subscribed at every node.
 func (f fixture) requireSubscribed(t *testing.T, l *distlock.Locker) {
 	t.Helper()
-	require.Eventually(t, func() bool { return f.waiting(l) == 1 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
 	for _, c := range f.clients { // in package memory it has subscribed by now
 		require.Eventually(t, func() bool {
 			return c.ZCard(background, "{k}:queue").Val() == 1
@@ -118,10 +118,10 @@ func cancelledWaiter(t *testing.T, f fixture) {
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancelCause(background)
 	got := startWaiting(ctx, t, l)
-	require.Eventually(t, func() bool { return f.waiting(l) == 1 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
 	cancel(errors.New("enough"))
 	require.Nil(t, <-got)
-	require.Zero(t, f.waiting(l))
+	require.Zero(t, waiters(l))
 	require.NoError(t, h.Release(background))
 	f.requireFree(t, "k")
 }
@@ -135,7 +135,7 @@ func cancelledDuringRelease(t *testing.T, f fixture) {
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(background)
 		got := startWaiting(ctx, t, l)
-		require.Eventually(t, func() bool { return f.waiting(l) == 1 }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
 		go cancel()
 		require.NoError(t, h.Release(background))
 		if next := <-got; next != nil {

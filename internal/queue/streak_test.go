@@ -1,0 +1,78 @@
+package queue_test
+
+import (
+	"context"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/queue"
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// holdFor waits for pause, holds the lock for d, and releases it while other processes wait.
+func (tb *table) holdFor(pause, d time.Duration) {
+	tb.t.Helper()
+	c := tb.join("")
+	c.gets(queue.Attempt, pause)
+	c.succeeds()
+	time.Sleep(d)
+	tb.Released("k", true)
+}
+
+func TestPausesDoubleUntilAnotherProcessHasTheLock(t *testing.T) {
+	withTable(t, func(_ *testing.T, tb *table) {
+		for _, pause := range []time.Duration{0, 0, 5, 10, 20, 40, 80, 100, 100} {
+			tb.holdFor(pause*ms, time.Second)
+		}
+		c := tb.join("")
+		c.gets(queue.Attempt, 100*ms)
+		c.fails(retry.Held, "")
+		cancelAll(c)
+		for _, pause := range []time.Duration{0, 0, 5} {
+			tb.holdFor(pause*ms, time.Second)
+		}
+	})
+}
+
+func TestReadersAndCallersWithANearDeadlineDoNotPause(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		tb.holdFor(0, time.Second)
+		tb.holdFor(0, time.Second)
+		require.True(t, tb.HasWaiters("k"), "other processes have their turn")
+		ctx, cancel := context.WithTimeout(t.Context(), 5*ms)
+		defer cancel()
+		for _, change := range []func(*queue.Caller){reader, func(c *queue.Caller) { c.Context = ctx }} {
+			c := tb.join("", change)
+			c.gets(queue.Attempt, 0)
+			c.succeeds()
+		}
+	})
+}
+
+func TestTimeInWhichTheLockWasFreePostponesThePause(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		tb.Released("k", true)
+		for range 100 {
+			time.Sleep(ms)
+			tb.Acquired("k", clock.Now())
+			time.Sleep(4 * ms)
+			tb.Released("k", true)
+			require.False(t, tb.HasWaiters("k"))
+		}
+	})
+}
+
+func TestOnlyKeysThatOthersWaitForHaveStreaksAndTheirNumberIsBounded(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		tb.Released("k", false)
+		require.Zero(t, queue.Count(&tb.Table).Streaks)
+		for i := range 5000 {
+			tb.Released(strconv.Itoa(i), true)
+			require.Equal(t, i%1024+1, queue.Count(&tb.Table).Streaks)
+		}
+	})
+}
