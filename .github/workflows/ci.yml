@@ -36,7 +36,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: CGO_ENABLED=0 go test -c -o conformance .
+      - run: CGO_ENABLED=0 go test -c -o conformance ./internal/test/conformance
       - run: |
           docker run --rm -v "$PWD:/work:ro" -w /work -e DISTLOCK_REDIS=require --entrypoint sh ${{ matrix.image }} -c '
             command -v redis-server || ln -s "$(command -v valkey-server)" /usr/local/bin/redis-server

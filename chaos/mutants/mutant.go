@@ -24,6 +24,9 @@ const (
 	scriptTable = "./internal/scripts TestScripts/redis"
 )
 
+// locker is the package with the tests of the public API, for Mutant.Test.
+const locker = "./internal/test/locker "
+
 func catalogue() []Mutant { return slices.Concat(inScripts, inLocker, inStores) }
 
 // plant returns the text of the mutant's file with the bug.

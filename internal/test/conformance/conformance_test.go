@@ -1,0 +1,100 @@
+package conformance_test
+
+import (
+	"context"
+	"flag"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// cases is the table. Each case begins with empty nodes.
+var cases = []struct {
+	name string
+	run  func(t *testing.T, f fixture)
+}{
+	{"acquire, hold, release", acquireHoldRelease},
+	{"a second owner is refused, and the first keeps the lock", secondOwner},
+	{"extend lengthens on every node", extendLengthens},
+	{"an expired lease is lost, and another owner gets the lock", expiredLease},
+	{"a lease whose keys are deleted is lost", deletedKeys},
+	{"a waiter gets the lock when it is released", waiterGetsIt},
+	{"waiters of a process get the lock in FIFO order", fifoInAProcess},
+	{"a release notifies another process", notifiesAnotherProcess},
+	{"every process is served", everyProcessIsServed},
+	{"a cancelled waiter leaves the queue", cancelledWaiter},
+	{"a waiter cancelled during a release keeps no key", cancelledDuringRelease},
+	{"attempts are counted, and concurrent callers wait as long", attemptsAreCounted},
+	{"a key of another type is rejected at once", wrongType},
+	{"Inspect returns the owner", inspectOwner},
+	{"List returns the held locks in order, as Inspect does", listsHeldLocks},
+	{"the prefix of List is text", listPrefixIsText},
+	{"List leaves out companion keys", listOmitsCompanions},
+	{"List leaves out foreign data", listOmitsForeignData},
+	{"List needs a lock on a majority", listNeedsAMajority},
+	{"a key with an empty value is held", emptyValue},
+	{"keys with braces and special bytes", specialKeys},
+	{"no key is left without an expiry", everyKeyExpires},
+	{"tokens rise and holders never overlap", tokensRise},
+	{"Do renews beyond the TTL", doRenews},
+	{"a plain SET NX excludes and is excluded", plainSetNX},
+	{"Once runs a job once in a period", onceRunsOnce},
+	{"Once runs it again after the period", onceAgainAfterThePeriod},
+	{"waiting callers of Once return after a success", waitingCallersReturnAfterASuccess},
+	{"a failed run of Once is replaced", aFailedRunIsReplaced},
+	{"a run of Once that lost its lease is replaced", aRunThatLostItsLeaseIsReplaced},
+	{"a run of Once longer than its period counts for waiting callers", aRunLongerThanItsPeriod},
+	{"Complete keeps the key for the period", completeKeepsTheKey},
+	{"a success outlives the nodes that recorded it", aSuccessOutlivesItsNodes},
+	{"WithWait limits the wait and not the work", waitIsLimited},
+	{"a nested call fails at once, or reenters", nestedCalls},
+	{"a detached lease is resumed by another process", leaseMoves},
+	{"a lock of SET NX is resumed, and an ended one is not", foreignLeaseIsResumed},
+	{"a wrong fencing token in Resume spoils no counter", wrongFencingToken},
+	{"a key without an expiry is not resumed", dataIsNotResumed},
+	{"each permit is a lock of its own", permitsAreLocks},
+	{"callers that start together find all permits", everyFreePermitIsFound},
+	{"the release of a permit notifies another process", aPermitNotifiesAnotherProcess},
+	{"holders of a permit never overlap", permitsNeverOverlap},
+	{"AcquireAll gets all keys or none", allKeysOrNone},
+	{"AcquireAll acquires a key again that was deleted during its wait", aKeyDeletedDuringTheWait},
+	{"callers with overlapping keys in opposite orders finish", oppositeOrdersFinish},
+	{"readers admit each other and exclude writers", readersExcludeWriters},
+	{"each reader has a lease of its own", readersHaveOwnLeases},
+	{"a reader whose key is deleted is repaired or lost", readerWithDeletedKeys},
+	{"readers and writers take turns", readersAndWritersTakeTurns},
+	{"a writer that gives up lets readers in", aWriterGivesUp},
+	{"waiters behind a reader do not wake each other", waitersDoNotWakeEachOther},
+	{"readers never overlap a writer", readersNeverOverlapAWriter},
+	{"Lead has one leader at a time", oneLeaderAtATime},
+}
+
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "8") // the tests mostly wait
+	redistest.VerifyNoLeaks(m)
+}
+
+// TestConformance runs all cases on all kinds of Locker.
+func TestConformance(t *testing.T) {
+	for name, open := range fixtures() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := open(t)
+			for _, c := range cases {
+				t.Run(c.name, func(t *testing.T) {
+					for _, client := range f.clients {
+						require.NoError(t, client.FlushAll(background).Err())
+					}
+					if f.server != nil {
+						f = inMemory()
+					}
+					c.run(t, f)
+				})
+			}
+		})
+	}
+}
+
+var background = context.Background()
