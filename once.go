@@ -31,9 +31,9 @@ import (
 // and it is unknown whether it has succeeded elsewhere.
 //
 // Only ctx and [WithWait] bound the wait, also while too few nodes answer; Config.MaxRetries does
-// not. [ErrRejected], [ErrInvalidArgument] and [ErrClosed] end it as they end [Locker.Lead], except
-// that a record of success that cannot be read for another reason than a refused login ends it at
-// once.
+// not. [ErrRejected], [ErrInvalidArgument] and [ErrClosed] end the wait as they end [Locker.Lead].
+// If the nodes reject the request for the record of a success, Once fails at once, unless they have
+// refused the client's login.
 func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn func(ctx context.Context) error, opts ...Option) (ran bool, err error) {
 	called := clock.Now()
 	if fn == nil {
@@ -59,7 +59,7 @@ func (l *Locker) Once(ctx context.Context, key string, period time.Duration, fn 
 		if err == nil && !succeeded {
 			return true, h.run(ctx, fn, func(succeeded bool) error { return h.endOnce(ctx, succeeded, period) })
 		}
-		_ = h.Release(ctx) // if that fails, the key expires
+		_ = h.Release(ctx) // if the release fails, the key expires
 		if succeeded || !errors.Is(err, ErrLost) || o.isWaitOver() {
 			return false, err
 		}
@@ -84,8 +84,8 @@ func (l *Locker) checkPeriod(period time.Duration) error {
 // longer than its period leaves the lock free, but callers that waited for it must not run the
 // job again. It fails with [ErrLost] if the lease was lost meanwhile.
 //
-// No run has succeeded if a majority of the nodes still has this lease and knows of no success since
-// then: a majority that records one shares a node with it.
+// The answer is no only if a majority of the nodes still has this lease and knows of no such success.
+// Any majority that has recorded a success shares a node with that majority.
 func (h *Handle) succeededSince(ctx context.Context, since clock.Instant, o *acquireOptions) (bool, error) {
 	logins := retry.Rejections{Accepted: true}
 	for retries := 0; ; retries++ {
@@ -96,12 +96,15 @@ func (h *Handle) succeededSince(ctx context.Context, since clock.Instant, o *acq
 		logins.Note(res.cause())
 		mayRotate := slices.ContainsFunc(res.Votes, refusesLogin) && !logins.AreFinal()
 		switch ended := ctx.Err() != nil; { // read once, so that the cases agree
-		// The answer may be late, so the time counts until now. A success just before the call may count, too.
 		case res.Succeeded > 0 && res.Succeeded < clock.Since(since):
+			// The node measured the age at an unknown moment before now. Comparing it with the time
+			// until now misses no success, but may count one from just before the call.
 			return true, nil
 		case res.Verdict == Agreed && res.Owner == h.token:
 			return false, h.Err()
-		case res.Verdict == Agreed && (retries > 0 || ended): // Once tries again, so not without a pause
+		case res.Verdict == Agreed && (retries > 0 || ended):
+			// The key is not ours any more. Report that only after one backoff, because Once then
+			// acquires again and would spin.
 			return false, h.invalid("inspect", ErrLost, res.Votes)
 		case res.Verdict == Rejected && !mayRotate || ended || retries > 0 && o.isWaitOver():
 			return false, &OperationError{
@@ -123,8 +126,8 @@ func refusesLogin(v Vote) bool {
 	return errors.As(v.Err, &login)
 }
 
-// endOnce ends the lease of a run. It repeats the record of a success for as long as the nodes
-// keep the lock, unless ctx has ended.
+// endOnce ends the lease of a run. After a success it retries Complete until a majority has the
+// record, the term of the lease is over, or ctx ends.
 func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Duration) error {
 	if !succeeded {
 		return h.Release(ctx)
@@ -134,8 +137,11 @@ func (h *Handle) endOnce(ctx context.Context, succeeded bool, period time.Durati
 		transient := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRejected) && clock.Since(began) < retry.RejectionLimit
 		term, _ := h.lease.Term()
 		switch isOver := term.IsOver(clock.Now()); {
-		case isOver && err == nil: // others may have run the job before the last node recorded the success
-			return &OperationError{Key: h.key, Op: "complete", verdict: fmt.Errorf("%w before the end of the lease", ErrUnavailable)}
+		case isOver && err == nil:
+			// The confirmation came after the term. Another owner may have got the lock and run the
+			// job before a majority had the record.
+			late := fmt.Errorf("%w before the end of the lease", ErrUnavailable)
+			return &OperationError{Key: h.key, Op: "complete", verdict: late}
 		case isOver || !transient:
 			return err
 		}

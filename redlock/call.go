@@ -11,8 +11,8 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// A quorumCall asks every node the same, in parallel. It is decided as soon as the answers make the
-// verdict certain. Its caller goes on then; answers that come later go to late.
+// A quorumCall sends one request to every node, in parallel. Its caller goes on as soon as the answers
+// make the verdict certain. Answers that come after that go to the functions late and onLate.
 type quorumCall struct {
 	nodes    []*node.Node
 	requests []*node.Request
@@ -23,7 +23,7 @@ type quorumCall struct {
 	count     func(node.Reply) ballot         // what an answer counts as
 	certain   func(replies []node.Reply) bool // decides instead of the tally, if not nil
 	late      func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
-	onLate    func(distlock.Result)           // gets the verdict that late answers make of Unanswered, if not nil
+	onLate    func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
 	allNodes  bool                            // wait for every node
 	graceTime time.Duration                   // how long the rest may take once a majority has answered; 0: see mayEndEarly
 
@@ -33,7 +33,7 @@ type quorumCall struct {
 	known    []bool // which nodes have answered
 	verdict  distlock.Verdict
 	closed   bool // decided, or given up
-	timedOut bool // onVote has had the nodes that did not answer
+	timedOut bool // onVote was already called for the nodes that did not answer
 	decided  chan struct{}
 	grace    *time.Timer // ends the wait for silent nodes
 }
@@ -120,9 +120,9 @@ func (q *quorumCall) close(verdict distlock.Verdict) {
 // silentGrace is the least time that silent nodes get to decide a split vote.
 const silentGrace = 2 * time.Millisecond
 
-// mayEndEarly reports whether a majority has answered without a verdict, and the wait for the other nodes is short:
-// they left their last request unanswered, or graceTime is set. To wait for these would leave the lock idle for a node timeout each time that two
-// callers split the votes.
+// mayEndEarly reports whether the call may wait only briefly for the remaining nodes. A majority must
+// have answered, and the others must be silent, unless graceTime is set. Waiting for a silent node
+// would leave the lock unused for a node timeout whenever two callers split the vote.
 func (q *quorumCall) mayEndEarly() bool {
 	if q.tally.got[yes]+q.tally.got[no] < quorum(q.tally.size) {
 		return false
@@ -145,8 +145,8 @@ func (q *quorumCall) endGrace() {
 
 var errNotAwaited = errors.New("not awaited: the other nodes decided")
 
-// wait returns the verdict. From then on the replies are fixed: one of a node that has not answered says
-// why.
+// wait returns the verdict. From then on the replies do not change. The reply of a node that has not
+// answered is an error with the reason.
 func (q *quorumCall) wait(ctx context.Context) distlock.Verdict {
 	reason := node.Wait(ctx, q.decided, q.requests...)
 	q.mu.Lock()
@@ -187,7 +187,7 @@ func (q *quorumCall) result() distlock.Result {
 	return res
 }
 
-// countReply is what most answers count as.
+// countReply returns the ballot for a reply. Only a release counts differently.
 func countReply(r node.Reply) ballot {
 	switch {
 	case r.Outcome == distlock.Granted:

@@ -16,9 +16,9 @@ func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Resul
 	}).result()
 }
 
-// confirm makes a call that only nodes with the token agree to. mend gets each reply, however late, but
-// only after a quorum has confirmed the token in this very call. No other owner can have a majority
-// then, so a minority that has lost the key may get it back.
+// confirm makes a call to which only nodes with the token agree. If a quorum agrees, confirm calls mend
+// with each reply, however late it comes. No other owner can have a majority then, so mend may set
+// the key again on a minority that has lost it.
 func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.Call,
 	mend func(*node.Node, node.Reply),
 ) *quorumCall {
@@ -46,15 +46,16 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 	return s.released(q, req.Token)
 }
 
-// Complete implements [distlock.Completer]. Nodes that lack the key get it, too, so that a minority may lose it
-// later. The next caller copies it to nodes that did not answer: see rollback.
+// Complete implements [distlock.Completer]. Nodes that lack the key get the success too, so that it
+// survives the later loss of a minority. The next caller copies it to nodes that did not answer: see
+// rollback.
 func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }
 	mend := func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &kept)
-		} else if r.Outcome == distlock.Unreachable { // it would refuse the next run for a TTL
+		} else if r.Outcome == distlock.Unreachable { // its old key would refuse the next run for a TTL
 			n.Abandon(ctx, req.Key, req.Token, req.TTL)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // A Reply is what one node said to one Call.
 type Reply struct {
 	Outcome  distlock.Outcome
-	Rejected bool // Unreachable, because of an error that retrying cannot mend
+	Rejected bool // Unreachable, because of a permanent error
 	Absent   bool // Refused, and no owner has the key
 	Held     bool // of Inspect: an owner has the key
 	Notified bool // of Release: a waiting process was notified
