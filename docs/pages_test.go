@@ -95,30 +95,6 @@ func TestPagesAreShort(t *testing.T) {
 	}
 }
 
-func TestTheDesignNamesEachFile(t *testing.T) {
-	_, table, found := strings.Cut(read(t, "../DESIGN.md"), "\n| to find | look in |\n")
-	require.True(t, found)
-	table, _, _ = strings.Cut(table, "\n\n")
-	var named []string
-	for _, m := range regexp.MustCompile("`([^`]+\\.[a-z]+|[^`]+/)`").FindAllStringSubmatch(table, -1) {
-		named = append(named, m[1])
-		_, err := os.Stat(filepath.Join("..", m[1]))
-		require.NoError(t, err)
-	}
-	files, err := filepath.Glob("../*.go")
-	require.NoError(t, err)
-	for _, file := range files {
-		if name := filepath.Base(file); !strings.HasSuffix(name, "_test.go") {
-			require.Contains(t, named, name, "the table of packages does not say what is in it")
-		}
-	}
-	packages, err := os.ReadDir("../chaos/internal")
-	require.NoError(t, err)
-	for _, p := range packages {
-		require.Contains(t, read(t, "../DESIGN.md"), "`"+p.Name()+"`", "DESIGN.md does not say what is in chaos/internal/")
-	}
-}
-
 // link matches a Markdown link or image, and its target.
 var link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 

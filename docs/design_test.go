@@ -1,0 +1,112 @@
+package docs_test
+
+import (
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// review returns the section of DESIGN.md with the reading path.
+func review(t *testing.T) string {
+	t.Helper()
+	_, section, found := strings.Cut(read(t, "../DESIGN.md"), "\n## A review of safety\n")
+	require.True(t, found)
+	section, _, _ = strings.Cut(section, "\n## ")
+	return section
+}
+
+// rootFiles returns the source files of the root package.
+func rootFiles(t *testing.T) []string {
+	t.Helper()
+	root, err := build.ImportDir("..", 0)
+	require.NoError(t, err)
+	return root.GoFiles
+}
+
+func TestTheReviewAccountsForEachFileOfTheRoot(t *testing.T) {
+	const name = "`([^`]+\\.[a-z]+|[^`]+/)`"
+	var named []string
+	for _, list := range regexp.MustCompile(name+"(, "+name+")*").FindAllString(review(t), -1) {
+		dir := "." // in a list, a bare name is in the folder of the file before it
+		for _, m := range regexp.MustCompile(name).FindAllStringSubmatch(list, -1) {
+			file := m[1]
+			if !strings.Contains(file, "/") {
+				file = path.Join(dir, file)
+			} else if !strings.HasSuffix(file, "/") {
+				dir = path.Dir(file)
+			}
+			_, err := os.Stat(filepath.Join("..", file))
+			require.NoError(t, err)
+			named = append(named, file)
+		}
+	}
+	require.Subset(t, named, rootFiles(t))
+}
+
+func TestTheFunctionsOfTheReviewAreInTheirFiles(t *testing.T) {
+	found := regexp.MustCompile("`(\\w+)` in `([^`]+\\.go)`").FindAllStringSubmatch(review(t), -1)
+	require.NotEmpty(t, found)
+	for _, m := range found {
+		require.Regexp(t, `(?m)^func (\(.*?\) )?`+m[1]+`\(`, read(t, "../"+m[2]), m[0])
+	}
+}
+
+func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
+	const internal = "github.com/lilith/distlock/internal/"
+	for name, allowed := range map[string][]string{
+		"clock": {},
+		"lease": {internal + "clock"},
+		"retry": {internal + "clock"},
+		"queue": {internal + "clock", internal + "retry"},
+	} {
+		p, err := build.ImportDir("../internal/"+name, 0)
+		require.NoError(t, err)
+		for _, imported := range p.Imports {
+			if isStandard := !strings.Contains(imported, "."); !isStandard {
+				require.Contains(t, allowed, imported, "package %s", name)
+			}
+		}
+	}
+}
+
+func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
+	callers := map[string][]string{"NewTerm": nil, "newHandle": nil, "Init": nil, "Apply": nil}
+	for _, name := range rootFiles(t) {
+		file, err := parser.ParseFile(token.NewFileSet(), "../"+name, nil, 0)
+		require.NoError(t, err)
+		function := ""
+		for node := range ast.Preorder(file) {
+			switch n := node.(type) {
+			case *ast.FuncDecl:
+				function = n.Name.Name
+			case *ast.SelectorExpr:
+				if list, watched := callers[n.Sel.Name]; watched {
+					callers[n.Sel.Name] = append(list, function)
+				}
+			}
+		}
+	}
+	require.Equal(t, map[string][]string{
+		"NewTerm":   {"prepare", "resume"},
+		"newHandle": {"finish", "resume"},
+		"Init":      {"newHandle"},
+		"Apply":     {"applyExtension"},
+	}, callers)
+}
+
+func TestTheDesignNamesEachPackageBelowChaos(t *testing.T) {
+	packages, err := os.ReadDir("../chaos/internal")
+	require.NoError(t, err)
+	for _, p := range packages {
+		require.Contains(t, read(t, "../DESIGN.md"), "`"+p.Name()+"`", "DESIGN.md does not say what is in chaos/internal/")
+	}
+}
