@@ -103,10 +103,10 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	}, callers)
 }
 
-func TestTheDesignNamesEachPackageBelowChaos(t *testing.T) {
+func TestTheManualNamesEachPackageBelowChaos(t *testing.T) {
 	packages, err := os.ReadDir("../chaos/internal")
 	require.NoError(t, err)
 	for _, p := range packages {
-		require.Contains(t, read(t, "../DESIGN.md"), "`"+p.Name()+"`", "DESIGN.md does not say what is in chaos/internal/")
+		require.Contains(t, read(t, "project-tests.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
 	}
 }
