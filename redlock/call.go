@@ -12,7 +12,7 @@ import (
 )
 
 // A quorumCall sends one request to every node, in parallel. Its caller goes on as soon as the answers
-// make the verdict certain. Answers that come after that go to the functions late and onLate.
+// make the verdict certain. Answers that come after that go to onLateReply and onLateVerdict.
 type quorumCall struct {
 	nodes    []*node.Node
 	requests []*node.Request
@@ -20,12 +20,12 @@ type quorumCall struct {
 	began    time.Time
 	onVote   func(distlock.Vote)
 
-	count     func(node.Reply) ballot         // what an answer counts as
-	certain   func(replies []node.Reply) bool // decides instead of the tally, if not nil
-	late      func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
-	onLate    func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
-	allNodes  bool                            // wait for every node
-	graceTime time.Duration                   // how long the rest may take once a majority has answered; 0: see mayEndEarly
+	count         func(node.Reply) ballot         // what an answer counts as
+	certain       func(replies []node.Reply) bool // decides instead of the tally, if not nil
+	onLateReply   func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
+	onLateVerdict func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
+	allNodes      bool                            // wait for every node
+	graceTime     time.Duration                   // how long the rest may take once a majority has answered; 0: see mayEndEarly
 
 	mu       sync.Mutex
 	tally    tally
@@ -69,10 +69,10 @@ func (q *quorumCall) isOpen() bool {
 	return !q.closed
 }
 
-// add counts the answer of node i.
+// add counts the answer of node i. Node.Start delivers exactly one answer, so no node counts twice.
 func (q *quorumCall) add(i int, r node.Reply) {
 	q.mu.Lock()
-	late, voted := q.closed, q.timedOut
+	late, reported := q.closed, q.timedOut
 	if !late {
 		q.replies[i], q.known[i] = r, true
 		q.allNodes = q.allNodes || owner.IsCompleted(r.Owner) // to copy the success to those that lack it
@@ -89,18 +89,18 @@ func (q *quorumCall) add(i int, r node.Reply) {
 		}
 	}
 	q.mu.Unlock()
-	if late && q.late != nil {
-		q.late(i, r)
+	if late && q.onLateReply != nil {
+		q.onLateReply(i, r)
 	}
-	if late && q.onLate != nil {
+	if late && q.onLateVerdict != nil {
 		q.countLate(i, r)
 	}
-	if q.onVote != nil && !voted {
+	if q.onVote != nil && !reported {
 		q.onVote(q.nodes[i].Vote(r))
 	}
 }
 
-// countLate counts an answer that came after the wait had ended, and calls onLate if it decides.
+// countLate counts an answer that came after the wait had ended, and calls onLateVerdict if it decides.
 func (q *quorumCall) countLate(i int, r node.Reply) {
 	q.mu.Lock()
 	before := q.tally.settled()
@@ -108,7 +108,7 @@ func (q *quorumCall) countLate(i int, r node.Reply) {
 	after := q.tally.settled()
 	q.mu.Unlock()
 	if after != before && (after == distlock.Agreed || after == distlock.Denied) {
-		q.onLate(distlock.Result{Verdict: after, Votes: []distlock.Vote{q.nodes[i].Vote(r)}})
+		q.onLateVerdict(distlock.Result{Verdict: after, Votes: []distlock.Vote{q.nodes[i].Vote(r)}})
 	}
 }
 

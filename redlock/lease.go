@@ -23,8 +23,8 @@ func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.C
 	mend func(*node.Node, node.Reply),
 ) *quorumCall {
 	q := s.newCall(req)
-	q.tally.lease, q.onLate = true, req.OnLate
-	q.late = func(i int, r node.Reply) {
+	q.tally.lease, q.onLateVerdict = true, req.OnLate
+	q.onLateReply = func(i int, r node.Reply) {
 		if q.verdict == distlock.Agreed {
 			mend(s.nodes[i], r)
 		}

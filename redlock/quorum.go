@@ -57,19 +57,19 @@ func (t *tally) pending() int {
 func (t *tally) verdict() (v distlock.Verdict, certain bool) {
 	q, left := quorum(t.size), t.pending()
 	gone := t.got[yes] + t.got[no] // for a release: nodes that do not have the key now
-	answered, enough := gone, q
+	denying, neededToDeny := gone, q
 	if t.lease {
-		answered, enough = t.got[no], t.size-q+1
+		denying, neededToDeny = t.got[no], t.size-q+1
 	}
-	lost := t.got[yes]+left < q
+	canWin := t.got[yes]+left >= q
 	switch {
 	case t.got[yes] >= q:
 		return distlock.Agreed, true
-	case t.release && gone >= q && t.got[no]+left < enough:
+	case t.release && gone >= q && t.got[no]+left < neededToDeny:
 		return distlock.Agreed, true
-	case !lost:
+	case canWin:
 		return distlock.Unanswered, false
-	case answered >= enough:
+	case denying >= neededToDeny:
 		return distlock.Denied, true
 	case t.got[rejecting] >= q:
 		return distlock.Rejected, true
@@ -77,7 +77,7 @@ func (t *tally) verdict() (v distlock.Verdict, certain bool) {
 		return distlock.Unanswered, false
 	default:
 		// Pending ballots can still turn this into Denied or Rejected if there are enough of them.
-		return distlock.Unanswered, answered+left < enough && t.got[rejecting]+left < q
+		return distlock.Unanswered, denying+left < neededToDeny && t.got[rejecting]+left < q
 	}
 }
 

@@ -70,7 +70,7 @@ func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 		return
 	}
 	if granted {
-		// Granted because of its uptime, while this process has seen another run_id since.
+		// The script has trusted the uptime, but this process has since seen a restart. Count an abstention.
 		r.Outcome, r.MaySet = distlock.Abstained, true
 	}
 	wait := length - time.Since(g.since)

@@ -11,7 +11,7 @@
 --   {'released'}                          this token was released before this request arrived
 --   {'abstained', run_id, uptime in s}    this node may have lost a lease in a restart
 -- With a restart guard, a grant is {'granted', counter, run_id, uptime in s}, and 'again' also has
--- the last two. A second run with the same token changes nothing.
+-- the last two. A second run with the same token keeps the counter, and may lengthen the expiry.
 
 --#include lib/guard.lua
 

@@ -6,9 +6,9 @@
 -- ARGV  1 to 3 those of release   4 and on those of acquire
 --
 -- Returns an array of the results of release and acquire. An acquisition that fails does not undo
--- the release: its error is the second result. A second run changes nothing, because the second
--- token owns the lock then. If readers wait, the release reserves the lock for them, and the
--- acquisition is refused.
+-- the release: its error is the second result. A second run keeps the owner and the counter, because
+-- the second token owns the lock then. If readers wait, the release reserves the lock for them, and
+-- the acquisition is refused.
 
 local function release(KEYS, ARGV)
   --#include release.lua
@@ -21,8 +21,8 @@ end
 local readersWait = redis.call('EXISTS', KEYS[4]) == 1
 local keys = readersWait and {KEYS[1], KEYS[2], KEYS[4], KEYS[5]} or {KEYS[1], KEYS[2]}
 local released = release(keys, {ARGV[1], ARGV[2], ARGV[3]})
--- While a Cluster moves the slot, acquire could not read the deleted lock. But then all keys existed,
--- also the tombstone for which acquire would refuse.
+-- While a Cluster moves the slot, acquire would fail on the lock that was just deleted. The script runs
+-- then only if all its keys exist, so the successor has a tombstone: refuse here, as acquire would.
 if released == 1 and redis.call('EXISTS', KEYS[3]) == 1 then
   return {released, {'released'}}
 end

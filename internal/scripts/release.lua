@@ -22,7 +22,8 @@ if mine then
     return 1 -- the common case: no process waits
   end
   --#include lib/queue.lua
-  -- With a tombstone, the grant was never a lease, or a Cluster may be moving the slot.
+  -- Reserve the lock for waiting readers, unless this token has a tombstone. Then the grant was never
+  -- a lease, or a Cluster may be moving the slot and would refuse to set the deleted key.
   if redis.pcall('EXISTS', KEYS[3]) == 1 and redis.pcall('EXISTS', KEYS[2]) == 0 then
     --#include lib/holder.lua
     --#include lib/leases.lua
