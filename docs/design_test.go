@@ -53,10 +53,13 @@ func TestTheReviewAccountsForEachFileOfTheRoot(t *testing.T) {
 }
 
 func TestTheFunctionsOfTheReviewAreInTheirFiles(t *testing.T) {
-	found := regexp.MustCompile("`(\\w+)` in `([^`]+\\.go)`").FindAllStringSubmatch(review(t), -1)
-	require.NotEmpty(t, found)
-	for _, m := range found {
-		require.Regexp(t, `(?m)^func (\(.*?\) )?`+m[1]+`\(`, read(t, "../"+m[2]), m[0])
+	lists := regexp.MustCompile("((?:`\\w+`(?:, | and | to )?)+) in `([^`]+\\.go)`").FindAllStringSubmatch(review(t), -1)
+	require.NotEmpty(t, lists)
+	for _, list := range lists {
+		source := read(t, "../"+list[2])
+		for _, m := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(list[1], -1) {
+			require.Regexp(t, `(?m)^func (\(.*?\) )?`+m[1]+`\(`, source, list[0])
+		}
 	}
 }
 
@@ -83,6 +86,7 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	for _, name := range rootFiles(t) {
 		file, err := parser.ParseFile(token.NewFileSet(), "../"+name, nil, 0)
 		require.NoError(t, err)
+		require.NotRegexp(t, `lease\.Term\{|\.End *[-+]?= `, read(t, "../"+name), "%s makes a term of its own", name)
 		function := ""
 		for node := range ast.Preorder(file) {
 			switch n := node.(type) {

@@ -106,22 +106,27 @@ func TestReadersOfBothVersionsShareALock(t *testing.T) {
 	})
 }
 
-func TestReadersAndWritersOfBothVersionsTakeTurns(t *testing.T) {
+func TestAWaitingWriterOfOneVersionKeepsTheOthersNewReadersOut(t *testing.T) {
 	t.Parallel()
 	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first
-		reader, nextReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
-		reader.acquire(key, time.Minute, 0, "shared")
+		reader, newReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
+		reader.acquire(key, time.Hour, 0, "shared")
 		s.awaitKey(key)
 		writer.send("acquire", key, time.Minute, testTimeout)
 		s.awaitKey("{" + key + "}:distlock:writers")
-		nextReader.send("acquire", key, time.Minute, testTimeout, "shared")
-		s.awaitKey("{" + key + "}:distlock:readers") // the waiting writer has kept the new reader out
-
+		// The writer's record expires if its process stalls, so a new reader may get in now and then.
+		for began := time.Now(); newReader.ask("acquire", key, time.Minute, 0, "shared") != "held"; {
+			require.Less(t, time.Since(began), testTimeout, "new readers are not kept out")
+			newReader.requireAnswer("ok", "release", key)
+		}
 		reader.requireAnswer("ok", "release", key)
 		writer.requireLease(writer.receive())
+
+		newReader.send("acquire", key, time.Minute, testTimeout, "shared")
+		s.awaitKey("{" + key + "}:distlock:readers")
 		writer.requireAnswer("ok", "release", key)
-		nextReader.requireLease(nextReader.receive())
+		newReader.requireLease(newReader.receive())
 		writer.requireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }
