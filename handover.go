@@ -24,13 +24,13 @@ func (h *Handle) successor() *acquisition {
 	if h.l.cfg.MinReplicas > 0 || h.l.cfg.NoPipelining || h.handOvers >= maxHandOvers {
 		return nil
 	}
-	// The queue only proposes a call. That the call may own this very lock is checked here.
+	// The queue only proposes a call. Check that the call wants this key and may hold this permit.
 	next, ok := h.l.queues.Head(h.redisKey)
 	if !ok || next.redisKey != h.redisKey || next.mode.Shared || h.permit >= next.mode.Permits {
 		return nil
 	}
 	if !next.waiter.BeginHandOver() {
-		return nil
+		return nil // next is busy or has left meanwhile; the plain release wakes the head
 	}
 	return next
 }
@@ -40,7 +40,7 @@ func (h *Handle) successor() *acquisition {
 func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition) Result {
 	ho := &handOver{attempt: attempt{number: next.attempts + 1, permit: h.permit, handOvers: h.handOvers + 1}}
 	next.prepare(&ho.attempt)
-	req.Successor = &ho.attempt.request
+	req.Successor = new(ho.attempt.request) // a copy, because the Handle is built from the original
 	var once sync.Once
 	returned := false
 	defer func() {

@@ -39,9 +39,9 @@ func TestAReleaseAfterTheTermFindsTheLeaseLost(t *testing.T) {
 
 func TestASecondReleaseWaitsForTheFirstAndRepeatsOnlyAFailedOne(t *testing.T) {
 	for outcome, want := range map[lease.ReleaseState]lease.Release{
-		lease.Failed:  {Needed: true, Repeated: true, MaxTTL: ttl},
-		lease.Done:    {},
-		lease.TooLate: {Lost: true},
+		lease.Failed:    {Needed: true, Repeated: true, MaxTTL: ttl},
+		lease.Succeeded: {},
+		lease.TooLate:   {Lost: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := hold()

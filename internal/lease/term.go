@@ -30,7 +30,7 @@ func (t Term) IsOver(now clock.Instant) bool { return !now.Before(t.End) }
 // EndWall returns End, for display. It is wrong after a suspend of the machine.
 func (t Term) EndWall() time.Time { return t.StartWall.Add(t.End.Sub(t.Start)) }
 
-// A Drift is how much faster than the holder's clock a node's may run, as a fraction below 1.
+// A Drift is the fraction by which a node's clock may run faster than the holder's. It is below 1.
 type Drift float64
 
 // DriftMargin is added to the allowance for drift: 1 ms for the resolution of Redis's expiry, and

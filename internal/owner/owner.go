@@ -57,6 +57,9 @@ type NestedReader struct{}
 // Waiting returns the token of a wait.
 func Waiting(id uuid.UUID) string { return id.String() + waiting }
 
+// IsWaiting reports whether token is one that Waiting returned.
+func IsWaiting(token string) bool { return isMarked(token, waiting) }
+
 // OfValue returns the owner that a Store reports for a token that it has found in a key.
 func OfValue(token string) string {
 	if IsShared(token) || isMarked(token, waiting) {

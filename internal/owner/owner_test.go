@@ -41,3 +41,10 @@ func TestAValueOfAnotherFormNamesNoOwner(t *testing.T) {
 		require.Empty(t, owner.Name(value), "%q", value)
 	}
 }
+
+func TestOnlyTheTokenOfAWaitIsWaiting(t *testing.T) {
+	require.True(t, owner.IsWaiting(owner.Waiting(uuid.MustParse(id))))
+	for _, token := range []string{"", id, owner.Shared(id), owner.Completed(id), "job/waiting"} {
+		require.False(t, owner.IsWaiting(token), "%q", token)
+	}
+}

@@ -17,7 +17,7 @@ func TestAFailureEndsTheWaitsOfTheFollowersThatItStops(t *testing.T) {
 		plain := tb.join("plain")
 		head.gets(queue.Attempt, 0)
 		head.fails(retry.Completed, "done by another owner")
-		stopped.gets(queue.Done, 0)
+		stopped.gets(queue.Over, 0)
 		plain.sleeps()
 
 		head.gets(queue.Attempt, 100*ms)
@@ -26,7 +26,7 @@ func TestAFailureEndsTheWaitsOfTheFollowersThatItStops(t *testing.T) {
 
 		head.gets(queue.Attempt, 200*ms)
 		head.fails(retry.Rejected, "no permission")
-		plain.gets(queue.Done, 0)
+		plain.gets(queue.Over, 0)
 		p := plain.givesUp()
 		require.Equal(t, "no permission", p.Last.Result)
 		require.Equal(t, 3, p.Attempts)
@@ -41,7 +41,7 @@ func TestASuccessFromBeforeACallerJoinedIsNotItsResult(t *testing.T) {
 		head.fails(retry.Completed, "done")
 		late := tb.join("late")
 		late.cancel()
-		late.gets(queue.Done, 0)
+		late.gets(queue.Over, 0)
 		require.Zero(t, late.givesUp())
 		cancelAll(head)
 	})
@@ -55,7 +55,7 @@ func TestAFollowerOfAHolderLearnsThatTheLockIsHeld(t *testing.T) {
 		head.gets(queue.Attempt, 100*ms)
 		head.succeeds()
 		follower.cancel()
-		follower.gets(queue.Done, 0)
+		follower.gets(queue.Over, 0)
 		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, follower.givesUp().Last)
 	})
 }
@@ -76,7 +76,7 @@ func TestTheNextHeadTriesAtOnceAndInheritsSubscriptionAndAnnouncement(t *testing
 		next.fails(retry.Held, "")
 		require.Equal(t, 1, tb.subscriptions)
 		next.cancel()
-		next.gets(queue.Done, 0)
+		next.gets(queue.Over, 0)
 		_, announcement = next.GiveUp(next.progress)
 		require.Equal(t, "token", announcement)
 	})
@@ -90,7 +90,7 @@ func TestAnAttemptThatTheContextCutShortIsNotShared(t *testing.T) {
 		head.failed(retry.Unanswered, "cancelled")
 		head.givesUp()
 		next.cancel()
-		next.gets(queue.Done, 0)
+		next.gets(queue.Over, 0)
 		require.Zero(t, next.givesUp())
 	})
 }
@@ -107,7 +107,7 @@ func TestAFollowerWaitsAsLongAsItsOwnRetriesWouldTake(t *testing.T) {
 		head.gets(queue.Attempt, 0)
 		time.Sleep(30 * ms) // the time of attempts is added
 		head.fails(retry.Held, "")
-		follower.gets(queue.Done, (100+100+200+400)*ms) // the first backoff stands for its first attempt
+		follower.gets(queue.Over, (100+100+200+400)*ms) // the first backoff stands for its first attempt
 		follower.givesUp()
 		cancelAll(head)
 	})
@@ -121,7 +121,7 @@ func TestAFollowerDoesNotGiveUpWithoutAResult(t *testing.T) {
 		time.Sleep(time.Minute + 50*ms)
 		follower.sleeps()
 		head.fails(retry.Unanswered, "timeout")
-		follower.gets(queue.Done, 50*ms)
+		follower.gets(queue.Over, 50*ms)
 		require.Equal(t, "timeout", follower.givesUp().Last.Result)
 		cancelAll(head)
 	})

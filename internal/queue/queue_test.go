@@ -83,13 +83,13 @@ func TestTheContextOrClosedEndsAWait(t *testing.T) {
 		head.gets(queue.Attempt, 0)
 		head.fails(retry.Held, "")
 		time.AfterFunc(10*ms, cancelled.cancel)
-		cancelled.gets(queue.Done, 10*ms)
+		cancelled.gets(queue.Over, 10*ms)
 		cancelled.givesUp()
 		head.sleeps()
 		last.sleeps()
 		tb.close()
 		for _, c := range []*caller{head, last} {
-			c.gets(queue.Done, 0)
+			c.gets(queue.Over, 0)
 			c.givesUp()
 		}
 	})

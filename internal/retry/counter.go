@@ -79,7 +79,8 @@ func (c *Counter) Delay(b Backoff, a Attempt) time.Duration {
 }
 
 // splitWindow returns the rest of the split window, which is not positive outside it. The window
-// lasts for one node timeout. If that is very long, half a second or ten attempts are enough.
+// lasts for one node timeout, but at most for 500 ms or ten times the duration of a, whichever is
+// longer.
 func (c *Counter) splitWindow(a Attempt, now clock.Instant) time.Duration {
 	if c.splitSince == 0 {
 		return 0
