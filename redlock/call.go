@@ -25,7 +25,7 @@ type quorumCall struct {
 	onLateReply   func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
 	onLateVerdict func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
 	allNodes      bool                            // wait for every node
-	graceTime     time.Duration                   // how long the rest may take once a majority has answered; 0: see mayEndEarly
+	graceTime     time.Duration                   // for the other nodes after a majority: see mayEndEarly
 
 	mu       sync.Mutex
 	tally    tally

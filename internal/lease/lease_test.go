@@ -14,10 +14,10 @@ import (
 func TestALeaseEndsWithItsTermWithoutATimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := hold()
-		time.Sleep(validity - 1)
+		time.Sleep(validity - time.Nanosecond)
 		require.NoError(t, h.Err())
 		require.True(t, h.IsHeld())
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		require.False(t, h.IsHeld())
 		require.Zero(t, h.losses.Load(), "IsHeld has called the hook")
 		for range 2 {

@@ -116,7 +116,7 @@ func (c *caller) fails(cause retry.Cause, result string) {
 	})
 }
 
-func (c *caller) succeeds(spare ...int) (announcement string) { return c.Succeed(clock.Now(), spare) }
+func (c *caller) succeeds(spare ...int) { c.Succeed(clock.Now(), spare) }
 
 func (c *caller) givesUp() queue.Progress[string] {
 	p, _ := c.GiveUp(c.progress)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -79,6 +80,17 @@ func TestTheNextHeadTriesAtOnceAndInheritsSubscriptionAndAnnouncement(t *testing
 		next.gets(queue.Over, 0)
 		_, announcement = next.GiveUp(next.progress)
 		require.Equal(t, "token", announcement)
+	})
+}
+
+func TestAHeadThatGetsTheLockMustWithdrawTheAnnouncement(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		head, next := tb.join("head"), tb.join("next")
+		head.gets(queue.Attempt, 0)
+		head.Announce("token")
+		require.Equal(t, "token", head.Succeed(clock.Now(), nil))
+		require.Empty(t, next.gets(queue.Attempt, 100*ms).Announcement)
+		next.succeeds()
 	})
 }
 

@@ -13,35 +13,35 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// holdFor waits for pause, holds the lock for d, and releases it while other processes wait.
-func (tb *table) holdFor(pause, d time.Duration) {
+// hold waits for pause, holds the lock for a second, and releases it while other processes wait.
+func (tb *table) hold(pause time.Duration) {
 	tb.t.Helper()
 	c := tb.join("")
 	c.gets(queue.Attempt, pause)
 	c.succeeds()
-	time.Sleep(d)
+	time.Sleep(time.Second)
 	tb.Released("k", true)
 }
 
 func TestPausesDoubleUntilAnotherProcessHasTheLock(t *testing.T) {
 	withTable(t, func(_ *testing.T, tb *table) {
 		for _, pause := range []time.Duration{0, 0, 5, 10, 20, 40, 80, 100, 100} {
-			tb.holdFor(pause*ms, time.Second)
+			tb.hold(pause * ms)
 		}
 		c := tb.join("")
 		c.gets(queue.Attempt, 100*ms)
 		c.fails(retry.Held, "")
 		cancelAll(c)
 		for _, pause := range []time.Duration{0, 0, 5} {
-			tb.holdFor(pause*ms, time.Second)
+			tb.hold(pause * ms)
 		}
 	})
 }
 
 func TestReadersAndCallersWithANearDeadlineDoNotPause(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
-		tb.holdFor(0, time.Second)
-		tb.holdFor(0, time.Second)
+		tb.hold(0)
+		tb.hold(0)
 		require.True(t, tb.HasWaiters("k"), "other processes have their turn")
 		ctx, cancel := context.WithTimeout(t.Context(), 5*ms)
 		defer cancel()
