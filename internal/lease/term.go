@@ -11,7 +11,7 @@ import (
 type Term struct {
 	TTL        time.Duration // that the request sends
 	Start, End clock.Instant
-	StartWall  time.Time // Start, for display
+	StartWall  time.Time // Start on the wall clock, which never decides when a lease ends
 }
 
 // NewTerm returns the term of a request for ttl. Call it before the request is sent to any node.
