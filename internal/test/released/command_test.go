@@ -313,9 +313,11 @@ func TestTheFlagsForConnectionsAndSettingsStay(t *testing.T) {
 }
 
 func TestRunKeepsItsPasswordVariableAndTimeout(t *testing.T) {
-	nodes, flags := startNodes(t, 1)
-	nodes[0].RequireAuth("secret")
-	run := join([]string{"run", "--key", "job", "--node-timeout", "10s", "--timeout", "10ms"}, flags)
+	node := miniredis.NewMiniRedis()
+	node.RequireAuth("secret") // before Start, because miniredis reads the password without its mutex
+	require.NoError(t, node.Start())
+	t.Cleanup(node.Close)
+	run := []string{"run", "--key", "job", "--node-timeout", "10s", "--timeout", "10ms", "--node", "redis://" + node.Addr()}
 	start(t, []string{"DISTLOCK_PASSWORD=secret"}, join(run, []string{"--", "sleep", "60"})...).endsWith(124)
 }
 
