@@ -49,13 +49,10 @@ package chaos
 
 // The first word of a file's name is its topic:
 //
-//	cluster, world       nodes, and what faults can do to them
-//	fault                the faults
-//	plan, nemesis        when faults occur
-//	recorder, section    recording
-//	history, resource    what is recorded
-//	check, verdict       the invariants of the library
-//	verify               the checks of a user's program
-//	run                  Run
-//	client, workload     the clients of Run, and the program that they execute
-//	report               the result of Run as text, HTML and JSON
+//	cluster, world   nodes, and what faults can do to them
+//	fault            the faults
+//	plan, nemesis    when faults occur
+//	recorder         recording
+//	check, verify    the verdicts on the library and on a user's program
+//	run              Run
+//	alias            the names of packages history and report

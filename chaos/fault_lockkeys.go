@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -63,7 +64,7 @@ func (k *nodeKeys) add(name, prefix string, counters []string) []string {
 		return counters
 	}
 	k.all = append(k.all, name)
-	if !isCompanion(name) {
+	if !check.IsCompanion(name) {
 		k.held = append(k.held, name)
 	}
 	tagged, isCounter := strings.CutSuffix(name, ":fence")
@@ -78,13 +79,6 @@ func (k *nodeKeys) add(name, prefix string, counters []string) []string {
 		}
 	}
 	return counters
-}
-
-// isCompanion reports whether a key is the fencing counter, a tombstone or a set of waiters of a lock.
-func isCompanion(name string) bool {
-	hasSuffix := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
-	return strings.Contains(name, ":dead:") ||
-		slices.ContainsFunc([]string{":fence", ":queue", ":distlock:readers", ":distlock:writers"}, hasSuffix)
 }
 
 var errNoKey = errors.New("chaos: the node has no suitable key")

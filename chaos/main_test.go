@@ -2,9 +2,12 @@ package chaos_test
 
 import (
 	"flag"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock/chaos"
@@ -15,4 +18,14 @@ func TestMain(m *testing.M) {
 	logging.Disable()                  // unreachable nodes are expected
 	_ = flag.Set("test.parallel", "4") // the tests wait more than they compute
 	goleak.VerifyTestMain(m)
+}
+
+const ms = time.Millisecond
+
+// pageOf returns the report as HTML.
+func pageOf(t *testing.T, r *chaos.Report) string {
+	t.Helper()
+	var page strings.Builder
+	require.NoError(t, r.WriteHTML(&page))
+	return page.String()
 }

@@ -184,7 +184,7 @@ func (p *planner) reserve(now, long time.Duration, f Fault, nodes NodeSet, names
 		return
 	}
 	whole := now + long
-	if restartsNode(f.Row()) {
+	if f.Row().Restarts() {
 		whole += p.lease * 8 / 5 // a restart guard may keep it from voting
 	}
 	for _, i := range nodes.List() {

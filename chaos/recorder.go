@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // A Recorder records what happens in a test: the operations of Lockers with [Recorder.Trace], the
@@ -14,8 +16,8 @@ type Recorder struct {
 
 	mu           sync.Mutex
 	h            History
-	releasing    map[string]Op // releases that have not returned, by token
-	sections     []section     // in the order of their starts
+	releasing    map[string]Op   // releases that have not returned, by token
+	sections     []check.Section // in the order of their starts
 	openSections int
 	firstTTL     time.Duration // of the first lease; 0 before it
 	granted      chan struct{} // closed at the next lease; nil if nobody waits for one

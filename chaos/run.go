@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -122,7 +123,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	if err := r.world.startAll(); err != nil {
 		return err.Error(), err
 	}
-	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == usualSlack {
+	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == check.UsualSlack {
 		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s",
 			r.archive.limits.LiveWithin, r.lastError(wording.FromContext(ctx)))
 		return err.Error(), err
@@ -198,7 +199,7 @@ const observeEvery = 200 * time.Millisecond
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.shared.recorder, &r.archive.limits
 	r.stalls.recent.Store(0) // the faults themselves keep a machine busy
-	longest := max(limits.LiveWithin+usualSlack, maxSettleTime)
+	longest := max(limits.LiveWithin+check.UsualSlack, maxSettleTime)
 	var healed time.Duration
 	recorder.Amend(func(h *History) { healed = h.Healed })
 	for ctx.Err() == nil {
@@ -213,10 +214,10 @@ func (r *run) awaitProgress(ctx context.Context) {
 		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), wantedLeases)):
 			return
 		case live:
-		case since > longest && r.stalls.slack() > usualSlack:
+		case since > longest && r.stalls.slack() > check.UsualSlack:
 			limits.LiveWithin = 0 // no verdict
 			return
-		case since > min(limits.LiveWithin+usualSlack, longest):
+		case since > min(limits.LiveWithin+check.UsualSlack, longest):
 			return
 		}
 		wait.For(ctx, observeEvery)
@@ -259,7 +260,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 	recorder := r.shared.recorder
 	// A clock at half its rate, or one that was set back, makes keys live this long.
-	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + usualSlack
+	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + check.UsualSlack
 	for {
 		now := recorder.Now()
 		found, err := r.world.Sightings(ctx, r.world.prefix, now)
@@ -268,7 +269,7 @@ func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 		}
 		locks := 0
 		for _, s := range found {
-			if !isCompanion(s.Key) {
+			if !check.IsCompanion(s.Key) {
 				locks++
 			}
 		}

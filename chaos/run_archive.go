@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // An archive holds the results of past epochs, so that a long run needs memory for one epoch only.
@@ -77,7 +79,7 @@ func (a *archive) add(h *History) Verdict {
 		if a.shown == nil {
 			a.shown = make(map[Assumption]int)
 		}
-		if a.shown[d.Assumption]++; a.shown[d.Assumption] <= maxDemonstrations {
+		if a.shown[d.Assumption]++; a.shown[d.Assumption] <= check.MaxDemonstrations {
 			a.verdict.Demonstrations = append(a.verdict.Demonstrations, d)
 		}
 	}

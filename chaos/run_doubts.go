@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
 // doubts returns Report.Doubts.
@@ -13,7 +15,7 @@ func (r *run) doubts() []string {
 	if r.o.Duration < 2*r.o.TTL {
 		all = append(all, "Faults were injected for less than two TTLs")
 	} else if r.nemesis.Injected() > 0 && r.gaps.tooLong(r.o.TTL) {
-		text := fmt.Sprintf("No lease was acquired for %v of the faults", roundDuration(r.gaps.longest))
+		text := fmt.Sprintf("No lease was acquired for %v of the faults", phrase.Duration(r.gaps.longest))
 		if r.o.Guard > 2*r.o.TTL {
 			text += "; restarted nodes abstain for the RestartGuard, so test with a TTL near it"
 		}
@@ -22,7 +24,7 @@ func (r *run) doubts() []string {
 	late := r.nemesis.late.Load()
 	overran := r.gaps.total > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs
 	if late > int64(r.nemesis.Injected())/2 || late > 0 && overran {
-		all = append(all, "The run skipped "+plural(int(late), "fault")+
+		all = append(all, "The run skipped "+phrase.Plural(int(late), "fault")+
 			" because earlier ones took too long, as on a busy machine or a database with many keys")
 	}
 	if r.archive.limits.LiveWithin == 0 {

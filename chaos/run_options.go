@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -211,7 +212,7 @@ func (o *Options) keys(epoch int) []string {
 // limits returns the limits that the run's history is checked against.
 func (o *Options) limits(c distlock.Config) Limits {
 	l := Limits{
-		Slack: usualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
+		Slack: check.UsualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
 		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing,
 	}
 	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set

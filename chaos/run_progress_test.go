@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
@@ -35,7 +37,7 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 				shared.config.Config.NodeTimeout = 50 * time.Millisecond
 				r := &run{
 					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, stalls: &stallMeter{},
-					archive: archive{limits: Limits{Slack: usualSlack, LiveWithin: within, Unfenced: true}},
+					archive: archive{limits: Limits{Slack: check.UsualSlack, LiveWithin: within, Unfenced: true}},
 				}
 				r.stalls.worst.Store(int64(tc.late))
 				time.Sleep(time.Second)

@@ -142,7 +142,6 @@ func (r *run) clientNames(h *History) []string {
 func (r *run) unreached(result *Report) map[string]string {
 	reasons := make(map[string]string)
 	unsupported := r.nemesis.Unsupported()
-	injected := faultCounts(result)
 	for _, in := range result.History.Injections {
 		if in.Err != "" && unsupported[in.Row] == "" {
 			unsupported[in.Row] = in.Err
@@ -150,13 +149,13 @@ func (r *run) unreached(result *Report) map[string]string {
 	}
 	kinds := r.o.kinds()
 	for _, row := range Rows() {
-		why := ""
+		why, injected := "", result.Counts["fault "+row.String()]
 		switch {
 		case !slices.ContainsFunc(kinds, func(k Kind) bool { return k.Row == row }):
 			why = "not among the faults to choose from"
-		case injected[row] == 0 && unsupported[row] != "":
+		case injected == 0 && unsupported[row] != "":
 			why = unsupported[row]
-		case injected[row] == 0:
+		case injected == 0:
 			why = "not in the plan of " + r.o.Duration.String() + ", or its node still had another fault"
 		}
 		if why != "" {

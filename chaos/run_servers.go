@@ -44,7 +44,7 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		return serverCheck{}, err
 	}
 	for _, f := range examined.Findings {
-		c.findings = append(c.findings, Finding{f.Severity.String(), f.Node, f.Problem, f.Remedy})
+		c.findings = append(c.findings, Finding{Severity: f.Severity.String(), Node: f.Node, Problem: f.Problem, Remedy: f.Remedy})
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		words := wording.FromContext(ctx)

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // A stallMeter measures how late goroutines run on this machine. The checks allow for that delay,
@@ -50,11 +52,11 @@ func (m *stallMeter) stop() {
 // slack returns the tolerance for late operations and signals. It allows for three of the longest
 // delays, because up to three goroutines run between a timer and the record.
 func (m *stallMeter) slack() time.Duration {
-	return max(usualSlack, 3*time.Duration(m.worst.Load()))
+	return max(check.UsualSlack, 3*time.Duration(m.worst.Load()))
 }
 
 // delayed reports whether healthy nodes may have missed the timeout recently. A request through a proxy and its
 // answer wake about six goroutines, and each may be late.
 func (m *stallMeter) delayed(timeout time.Duration) bool {
-	return 6*time.Duration(m.recent.Load()) > min(timeout, 2*usualSlack)
+	return 6*time.Duration(m.recent.Load()) > min(timeout, 2*check.UsualSlack)
 }

@@ -1,14 +1,47 @@
 package chaos
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
+	"math"
 	"slices"
-	"sort"
+	"sync"
 	"testing"
-	"time"
+
+	"github.com/lilith/distlock/chaos/internal/check"
 )
+
+// Section records that client works on what key protects, until end is called. [Verify] fails if two
+// sections of a key overlap, also those of one client. Put it around the work itself:
+//
+//	defer recorder.Section("worker-1", "export")()
+//
+// Use the client name of [Recorder.Trace] and the key of the lock, without Config.KeyPrefix, so that
+// Verify can relate the section to its lease. Further calls of end do nothing.
+//
+// With permits or shared leases, sections may overlap if each can be given a lease of its own, and
+// these leases admit each other: no two have the same permit, and none is shared if one has permit 0,
+// which is the plain lock. A section can be given any lease that its client had acquired and not
+// released when the section began, unless the lease had ended more than a second before. If several
+// goroutines have one client name, Verify assumes the assignment that excuses them.
+func (r *Recorder) Section(client, key string) (end func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	index := len(r.sections)
+	r.sections = append(r.sections, check.Section{Client: client, Key: key, Start: r.now(), End: check.Forever, Next: math.MaxInt})
+	r.openSections++
+	return sync.OnceFunc(func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.sections[index].End, r.sections[index].Next = r.now(), len(r.sections)
+		r.openSections--
+	})
+}
+
+// inSection reports whether any section is open.
+func (r *Recorder) inSection() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.openSections > 0
+}
 
 // Verify fails the test if
 //
@@ -28,15 +61,12 @@ import (
 // Letting a lease expire is no failure. [VerifyReleased] finds such leases.
 func Verify(t testing.TB, r *Recorder) {
 	t.Helper()
-	v := newVerifier(r)
-	overlaps := v.findOverlaps()
-	failures := slices.Concat(describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps), v.violations(),
-		v.missingLeases(), v.missingSections())
-	if len(failures) > 0 {
-		t.Errorf("%s", v.message(failures))
+	message, ok := r.program().Verify()
+	if !ok {
+		t.Errorf("%s", message)
 		return
 	}
-	t.Logf("chaos: verified %s", v.scope())
+	t.Logf("%s", message)
 }
 
 // VerifyReleased fails the test if Release or Complete was not called for a lease, so that its key
@@ -45,208 +75,18 @@ func Verify(t testing.TB, r *Recorder) {
 // Call it when the program has stopped.
 func VerifyReleased(t testing.TB, r *Recorder) {
 	t.Helper()
-	v := newVerifier(r)
-	failures := describeFirst(v.unreleased(), func(l *lease) string {
-		o := l.acquire
-		return fmt.Sprintf("%q acquired %q at %v and never released it: call Release, also after a loss",
-			o.Client, o.Key, roundTime(o.End))
-	})
-	if len(failures) > 0 {
-		t.Errorf("%s", v.message(failures))
+	if message, ok := r.program().VerifyReleased(); !ok {
+		t.Errorf("%s", message)
 	}
 }
 
-// verifySlack is how late the goroutines of a test may run.
-const verifySlack = time.Second
-
-// A verifier judges a copy of what a Recorder has.
-type verifier struct {
-	*checker
-	sections []section
-	seed     uint64
-	firstTTL time.Duration
-	attempts map[clientKey][]*Op // acquisitions with any outcome, sorted by End
-	grants   map[clientKey][]*Op // the successful ones
-
-	// lasting has, for each of grants, the lease that ends last of those granted so far. A client may
-	// hold several permits or shared leases at once.
-	lasting map[clientKey][]*lease
-}
-
-type clientKey struct{ client, key string }
-
-func newVerifier(r *Recorder) *verifier {
-	v := &verifier{
-		attempts: make(map[clientKey][]*Op), grants: make(map[clientKey][]*Op), lasting: make(map[clientKey][]*lease),
-	}
+// program returns a copy of what r has recorded.
+func (r *Recorder) program() check.Program {
 	r.mu.Lock()
-	h := r.historyLocked()
-	v.sections, v.seed, v.firstTTL = slices.Clone(r.sections), r.seed, r.firstTTL
-	r.mu.Unlock()
-
-	slices.SortStableFunc(h.Ops, func(a, b Op) int { return cmp.Compare(a.End, b.End) })
-	limits := Limits{Slack: verifySlack}
-	for i := range h.Ops {
-		o := &h.Ops[i]
-		if o.Kind != OpAcquire {
-			continue
-		}
-		id := clientKey{o.Client, o.Key}
-		v.attempts[id] = append(v.attempts[id], o)
-		if o.Outcome == Done {
-			v.grants[id] = append(v.grants[id], o)
-			limits.Unfenced = limits.Unfenced || o.Fencing == 0 && o.raisesFencing() // Config.NoFencing
-		}
+	defer r.mu.Unlock()
+	p := check.Program{History: r.historyLocked(), Sections: slices.Clone(r.sections), FirstTTL: r.firstTTL}
+	if r.seed != 0 {
+		p.Seed = describeSeed(r.seed)
 	}
-	v.checker = newChecker(h, limits)
-	for id, grants := range v.grants {
-		var last *lease
-		for _, o := range grants {
-			if l := v.leases[o.Token]; last == nil || l.end() >= last.end() {
-				last = l
-			}
-			v.lasting[id] = append(v.lasting[id], last)
-		}
-	}
-	v.assignLeases()
-	return v
-}
-
-func (v *verifier) describeOverlap(o overlap) string {
-	first, second := v.sections[o.first], v.sections[o.second]
-	return fmt.Sprintf("sections of %q overlap at %v:", first.key, roundTime(second.start)) +
-		v.describeSection(first) + v.describeSection(second) + v.describeFaults(v.lastConfirmed(first), second.start)
-}
-
-// unprotectedSections describes the sections that ran without their lock, although no other section
-// happened to overlap them.
-func (v *verifier) unprotectedSections(overlaps []overlap) []string {
-	overlapped := make(map[int]bool)
-	for _, o := range overlaps {
-		overlapped[o.first], overlapped[o.second] = true, true
-	}
-	var found []section
-	for i, s := range v.sections {
-		if !overlapped[i] && v.isUnprotected(s) {
-			found = append(found, s)
-		}
-	}
-	return describeFirst(found, func(s section) string {
-		since := v.lastConfirmed(s)
-		return fmt.Sprintf("a section of %q ran without the lock:", s.key) +
-			v.describeSection(s) + v.describeFaults(since, since+v.longest)
-	})
-}
-
-// isUnprotected reports whether the records prove that a section ran without its lock. If its client
-// has not asked for its key, they prove nothing: the lock may have another name.
-func (v *verifier) isUnprotected(s section) bool {
-	l, end := v.lastLease(s, s.start), min(s.end, v.h.Elapsed)
-	if v.failedAttempt(s) != nil && len(s.leases) == 0 && (l == nil || l.releasedBefore(s.start)) {
-		return true
-	}
-	if grants := v.grants[clientKey{s.client, s.key}]; l == nil && len(grants) > 0 {
-		l = v.leases[grants[0].Token] // granted after the start
-	}
-	for l != nil && l.graceEnd()+verifySlack < end { // further leases may follow without a long gap
-		next := v.lastLease(s, l.graceEnd()+verifySlack)
-		if next == nil || next.end() <= l.end() {
-			return true
-		}
-		l = next
-	}
-	return false
-}
-
-// hasLeases reports whether the client of s ever acquired its key.
-func (v *verifier) hasLeases(s section) bool { return len(v.grants[clientKey{s.client, s.key}]) > 0 }
-
-// lastLease returns the lease that ends last of those that the client of s had got on the key by the
-// given time, or nil.
-func (v *verifier) lastLease(s section, by time.Duration) *lease {
-	id := clientKey{s.client, s.key}
-	if n := countEnded(v.grants[id], by); n > 0 {
-		return v.lasting[id][n-1]
-	}
-	return nil
-}
-
-// failedAttempt returns the last acquisition of the client of s before the section, if it failed.
-func (v *verifier) failedAttempt(s section) *Op {
-	attempts := v.attempts[clientKey{s.client, s.key}]
-	if n := countEnded(attempts, s.start); n > 0 && attempts[n-1].Outcome != Done {
-		return attempts[n-1]
-	}
-	return nil
-}
-
-// countEnded returns how many of ops, which are sorted by End, had ended by the given time.
-func countEnded(ops []*Op, by time.Duration) int {
-	return sort.Search(len(ops), func(i int) bool { return ops[i].End > by })
-}
-
-func (v *verifier) violations() []string {
-	return describeFirst(v.check().Violations, func(x Violation) string {
-		return fmt.Sprintf("invariant %s (%s) is violated at %v:\n  %s",
-			x.Invariant, invariantMeanings[x.Invariant], roundTime(x.At), printable(x.Text)) +
-			v.describeFaults(x.At-v.longest, x.At)
-	})
-}
-
-func (v *verifier) missingLeases() []string {
-	const failure = "no lease was recorded, so nothing was tested: "
-	if len(v.leases) > 0 {
-		return nil
-	}
-	for _, o := range slices.Backward(v.h.Ops) {
-		if o.Kind == OpAcquire && o.Outcome != Ended {
-			hint := ""
-			if o.Outcome == Unavailable {
-				hint = "\non a busy machine, lengthen TTL and NodeTimeout, or run fewer tests in parallel"
-			}
-			return []string{failure + "the last attempt failed with: " + printable(o.Err) + hint}
-		}
-	}
-	return []string{failure + "set Config.Trace to recorder.Trace(name), and run the program before Verify"}
-}
-
-// missingSections finds a test of a program whose work Verify cannot see. A test without a nemesis may
-// be about the leases alone.
-func (v *verifier) missingSections() []string {
-	if v.seed == 0 || len(v.grants) == 0 {
-		return nil
-	}
-	workers := make(map[string]string) // a client with a section, for each key with a lease
-	for id := range v.grants {
-		workers[id.key] = ""
-	}
-	for _, s := range v.sections {
-		other, leased := workers[s.key]
-		if !leased {
-			continue
-		}
-		// A section is compared with the leases of its client, and with the sections of others.
-		if v.hasLeases(s) || other != "" && other != s.client {
-			return nil
-		}
-		workers[s.key] = s.client
-	}
-	example := slices.MinFunc(slices.Collect(maps.Keys(v.grants)), func(a, b clientKey) int {
-		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.client, b.client))
-	})
-	return []string{fmt.Sprintf("no section has the client and the key of a lease, so no work was checked: "+
-		"begin the work with defer recorder.Section(%q, %q)()\non a busy machine, a lease may also end before its work begins",
-		example.client, example.key)}
-}
-
-func (v *verifier) unreleased() []*lease {
-	var found []*lease
-	for _, k := range v.keys {
-		for _, l := range k.leases {
-			if len(l.releases) == 0 && !l.detached() {
-				found = append(found, l)
-			}
-		}
-	}
-	return found
+	return p
 }

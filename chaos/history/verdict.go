@@ -1,0 +1,46 @@
+package history
+
+import (
+	"time"
+)
+
+// A Violation is an invariant that did not hold.
+type Violation struct {
+	Invariant string        `json:"invariant"` // "I1" to "I15" of docs/testing.md
+	Text      string        `json:"text"`      // what happened, with names and times
+	At        time.Duration `json:"at"`
+	Clients   []string      `json:"clients,omitempty"`
+	Key       string        `json:"key,omitempty"`
+}
+
+// A Demonstration is an anomaly that leases cannot prevent. It occurred while an assumption was
+// broken. It says whether the fencing token protected the resource.
+type Demonstration struct {
+	Assumption Assumption    `json:"assumption,omitempty"` // "": a holder was paused
+	Text       string        `json:"text"`
+	At         time.Duration `json:"at"`
+}
+
+// A Verdict is the result of chaos.Check.
+type Verdict struct {
+	Violations     []Violation     `json:"violations"`
+	Demonstrations []Demonstration `json:"demonstrations"`
+	Overlaps       int             `json:"overlaps"`    // overlapping windows while an assumption was broken
+	StaleWrites    int             `json:"staleWrites"` // stale writes that the resource refused
+	LostUpdates    int             `json:"lostUpdates"` // lost updates of the unfenced resource
+
+	// Undecided is the number of operations on the fenced resource for which the search for an
+	// order took too many steps. They are still checked for stale writes.
+	Undecided int `json:"undecided,omitempty"`
+}
+
+// Latency has the durations of the operations of one kind, either with or without a fault.
+type Latency struct {
+	Kind   OpKind        `json:"kind"`
+	Faulty bool          `json:"faulty"` // during a fault
+	Count  int           `json:"count"`
+	P50    time.Duration `json:"p50"`
+	P90    time.Duration `json:"p90"`
+	P99    time.Duration `json:"p99"`
+	Max    time.Duration `json:"max"`
+}

@@ -1,0 +1,77 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// maxToken is the limit of fencing tokens. Lua and JavaScript do not represent all larger integers
+// exactly.
+const maxToken = 1 << 53
+
+// checkTokens checks I2 and I13. Owner tokens are unique. The fencing tokens of one permit are
+// unique, and each is larger than those of all leases that were granted before its acquisition began.
+// A shared lease has none, and a resumed one gets no new tokens. No fault excuses a violation.
+func (c *checker) checkTokens() {
+	for i := range c.h.Ops {
+		o := &c.h.Ops[i]
+		if o.Kind != history.OpAcquire || o.Outcome != history.Done || o.Resumed {
+			continue
+		}
+		if first := c.leases[o.Token].acquire; first != o {
+			c.violated("I2", o.Key, o.End, []*history.Op{first, o}, "token %q was given to %s at %v and to %s at %v",
+				o.Token, actorName(first), formatTime(first.End), actorName(o), formatTime(o.End))
+		}
+		if o.Token == "" {
+			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired without a token", actorName(o))
+		}
+		switch {
+		case o.Shared && o.Fencing != 0:
+			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired a shared lease with fencing token %d", actorName(o), o.Fencing)
+		case c.l.Unfenced, o.Shared:
+		case o.Fencing <= 0:
+			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired with fencing token %d", actorName(o), o.Fencing)
+		case o.Fencing >= maxToken:
+			c.violated("I13", o.Key, o.End, []*history.Op{o}, "%s acquired with fencing token %d, beyond 2^53", actorName(o), o.Fencing)
+		}
+	}
+	if c.l.Unfenced {
+		return
+	}
+	for _, k := range c.locks {
+		c.checkRise(k)
+	}
+}
+
+// checkRise compares each lease of a permit with the largest token that was granted before its
+// acquisition began.
+func (c *checker) checkRise(k *lockHistory) {
+	byCall := slices.Clone(k.fencing)
+	slices.SortStableFunc(byCall, func(a, b *lease) int { return cmp.Compare(a.called, b.called) })
+	byToken := make(map[int64]*history.Op, len(byCall))
+	var largest *history.Op
+	next := 0
+	for _, l := range byCall {
+		for ; next < len(k.fencing) && k.fencing[next].acquire.End < l.called; next++ {
+			if o := k.fencing[next].acquire; largest == nil || o.Fencing > largest.Fencing {
+				largest = o
+			}
+		}
+		o := l.acquire
+		if o.Fencing <= 0 {
+			continue
+		}
+		if other := byToken[o.Fencing]; other != nil {
+			c.violated("I2", k.key, max(o.End, other.End), []*history.Op{other, o}, "%s (token %s) and %s (token %s) both have fencing token %d",
+				actorName(other), other.Token, actorName(o), o.Token, o.Fencing)
+			continue
+		}
+		byToken[o.Fencing] = o
+		if largest != nil && largest.Fencing > o.Fencing {
+			c.violated("I2", k.key, o.End, []*history.Op{largest, o}, "%s acquired by %v with fencing token %d; %s requested it after %v and got %d",
+				actorName(largest), formatTime(largest.End), largest.Fencing, actorName(o), formatTime(l.called), o.Fencing)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package check_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos"
+)
+
+func TestFencingTokensIncrease(t *testing.T) {
+	a := acquired("c1", "a", 10*ms, 5)
+	run(t, limits, []testCase{
+		{"larger", "", historyOf(a, acquired("c2", "b", 200*ms, 6))},
+		{"smaller", "I2", historyOf(a, acquired("c2", "b", 200*ms, 4))},
+		{"equal", "I2", historyOf(a, acquired("c2", "b", 200*ms, 5))},
+		{"smaller after two", "I2", historyOf(a, acquired("c2", "b", 200*ms, 7), acquired("c3", "c", 400*ms, 6))},
+		{"smaller, of another key", "", historyOf(a, with(acquired("c2", "b", 200*ms, 4), func(o *chaos.Op) { o.Key = "other" }))},
+		{"smaller, during a fault", "I2", historyOf(
+			a, acquired("c2", "b", 200*ms, 4), faultOf(chaos.KeysLost, chaos.KeptMemory, 0, 500*ms),
+		)},
+		{"larger, after a hand-over", "", historyOf(a, released(48*ms), handedOver(6))},
+		{"smaller, after a hand-over", "I2", historyOf(a, released(48*ms), handedOver(4))},
+		{"equal, after a hand-over", "I2", historyOf(a, released(48*ms), handedOver(5))},
+		{"missing", "I2", historyOf(acquired("c1", "a", 10*ms, 0))},
+		{"beyond 2^53", "I13", historyOf(acquired("c1", "a", 10*ms, 1<<53))},
+		{"a duplicate owner token", "I2", historyOf(a, acquired("c2", "a", 200*ms, 6))},
+		{"no owner token", "I2", historyOf(acquired("c1", "", 10*ms, 5))},
+	})
+}
+
+func TestFencingTokensOfConcurrentAcquisitionsHaveAnyOrder(t *testing.T) {
+	// After a pause, the start of the second attempt is uncertain.
+	late := with(acquired("c2", "b", 200*ms, 4), func(o *chaos.Op) { o.Start = 5 * ms })
+	require.Equal(t, []string{"I2"}, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late), limits)),
+		"its lease shows that its attempt began after the first grant")
+	require.Empty(t, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late, paused("c2", 6*ms, 7*ms)), limits)))
+}
+
+func TestUnfencedTokensAreNotChecked(t *testing.T) {
+	l := limits
+	l.Unfenced = true
+	run(t, l, []testCase{
+		{"none", "", historyOf(acquired("c1", "a", 10*ms, 0), acquired("c2", "b", 200*ms, 0))},
+		{"a duplicate owner token", "I2", historyOf(acquired("c1", "a", 10*ms, 0), acquired("c2", "a", 200*ms, 0))},
+	})
+}

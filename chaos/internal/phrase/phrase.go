@@ -1,0 +1,98 @@
+// Package phrase formats times, counts and foreign text for reports and for the messages of tests.
+package phrase
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// Duration rounds a duration to about three digits.
+func Duration(d time.Duration) time.Duration {
+	for _, unit := range []time.Duration{time.Hour, time.Minute, time.Second, time.Millisecond, time.Microsecond} {
+		switch {
+		case d >= 100*unit:
+			return d.Round(unit)
+		case d >= 10*unit:
+			return d.Round(unit / 10)
+		case d >= unit:
+			return d.Round(unit / 100)
+		}
+	}
+	return d
+}
+
+// Time rounds a time of the history so that events remain distinguishable.
+func Time(d time.Duration) time.Duration {
+	if d < time.Second {
+		return d.Round(time.Microsecond)
+	}
+	return d.Round(time.Millisecond)
+}
+
+// Plural returns n with a noun that takes an s.
+func Plural(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+// Truncate shortens s to the given number of runes, with an ellipsis.
+func Truncate(s string, runes int) string {
+	if r := []rune(s); len(r) > runes {
+		return string(r[:runes-1]) + "…"
+	}
+	return s
+}
+
+// Printable returns s on one line, without characters that control a terminal.
+func Printable(s string) string {
+	return strings.Map(func(c rune) rune {
+		switch {
+		case c == '\n' || c == '\r' || c == '\t':
+			return ' '
+		case unicode.IsControl(c), unicode.Is(unicode.Cf, c): // escape sequences and changes of the writing direction
+			return unicode.ReplacementChar
+		}
+		return c
+	}, s)
+}
+
+// Cause describes the broken assumption.
+func Cause(a history.Assumption) string {
+	switch a {
+	case "":
+		return "holder was paused"
+	case history.SoundClocks:
+		return "clock ran ahead"
+	case history.KeptMemory:
+		return "node lost data"
+	default:
+		return Printable(string(a))
+	}
+}
+
+// Invariants has a short description of each invariant.
+var Invariants = map[string]string{
+	"I1":  "no two holders at one time",
+	"I2":  "fencing tokens are unique and increase",
+	"I3":  "a resource that checks fencing tokens accepts no stale write",
+	"I4":  "no key outlives its lease",
+	"I5":  "the release of a lost lease returns an error, and never changes another owner's lock",
+	"I6":  "an extension never creates, shortens or revives a lease",
+	"I7":  "a lease ends before its keys expire",
+	"I8":  "every operation ends within its bound",
+	"I9":  "after faults are healed, locks are acquired again",
+	"I10": "the end of a lease is signalled in time",
+	"I11": "goroutines and connections do not leak",
+	"I12": "outcomes and errors are correct",
+	"I13": "all keys expire, and tokens are exact",
+	"I14": "a job succeeds at most once a period, and is skipped only if it has succeeded",
+	"I15": "no two holders of a permit, and no reader beside a writer",
+}
+
+// newPage returns the data for the template, without the parts that WriteHTML adds.

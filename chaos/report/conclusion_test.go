@@ -1,0 +1,55 @@
+package report_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos"
+)
+
+func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
+	for want, change := range map[string]func(*chaos.Report){
+		"Safe: No violation found": func(r *chaos.Report) { r.Findings = []chaos.Finding{{Severity: "risky"}} },
+		"Violated: 1 violation":    func(r *chaos.Report) { r.Stopped, r.Verdict.Violations = "early", []chaos.Violation{{}} },
+
+		"Inconclusive: No lease was acquired":     func(r *chaos.Report) { r.Counts["acquired"] = 0 },
+		"Inconclusive: The run had only 9 leases": func(r *chaos.Report) { r.Counts["acquired"] = 9 },
+		"Inconclusive: No fault was injected":     func(r *chaos.Report) { r.Counts["faults"] = 0 },
+		"Inconclusive: The run ended early. Busy": func(r *chaos.Report) { r.Stopped, r.Doubts = "early", []string{"Busy"} },
+		"Inconclusive: A setting of the servers is unsafe": func(r *chaos.Report) {
+			r.Findings = []chaos.Finding{{Severity: "unsafe"}}
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			r := smallReport()
+			change(r)
+			title, reason, _ := strings.Cut(want, ": ")
+			var text, json strings.Builder
+			require.NoError(t, r.WriteText(&text))
+			require.True(t, strings.HasPrefix(text.String(), want+"\n"), text.String())
+			require.Contains(t, pageOf(t, r), "<h1>"+title+"</h1>\n<p><strong>"+reason)
+			require.NoError(t, r.WriteJSON(&json))
+			require.Contains(t, json.String(), `"conclusion":"`+strings.ToLower(title)+`"`)
+			back, err := chaos.ReadReport(strings.NewReader(json.String()))
+			require.NoError(t, err)
+			require.Equal(t, r, back)
+		})
+	}
+}
+
+func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
+	r := smallReport()
+	r.Guard, r.MinReplicas, r.Verdict = 0, 2, chaos.Verdict{Overlaps: 3, StaleWrites: 4, LostUpdates: 5}
+	r.Findings = []chaos.Finding{{Node: "n0", Problem: "evicts"}, {Node: "n1", Problem: "forgets"}, {Node: "n2", Problem: "evicts"}}
+	r.Findings[0].Severity, r.Findings[1].Severity, r.Findings[2].Severity = "unsafe", "risky", "unsafe"
+	page := pageOf(t, r)
+	head, _, _ := strings.Cut(page, "<nav")
+	for _, want := range []string{
+		"evicts", "forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates",
+	} {
+		require.Contains(t, head, want)
+	}
+	require.Regexp(t, `(?s)evicts.*n0, n2.*forgets.*n1`, section(t, page, "check"))
+}

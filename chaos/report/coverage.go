@@ -1,0 +1,139 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// A gap is a cell of the matrix, or a whole row, that the run did not reach.
+type gap struct {
+	Row    history.Row
+	Column history.Column
+	Whole  bool // no cell of the row was reached
+	Reason string
+}
+
+func (g gap) String() string {
+	if g.Whole {
+		return g.Row.String()
+	}
+	return g.Row.String() + "/" + g.Column.String()
+}
+
+// gaps returns the unreached cells in the order of the matrix, each with its reason.
+func (r *Report) gaps() []gap {
+	m := r.matrix()
+	injected := r.faultCounts()
+	var all []gap
+	for _, row := range history.Rows() {
+		var missing []history.Column
+		for _, c := range history.Columns() {
+			if m[row][c] == 0 {
+				missing = append(missing, c)
+			}
+		}
+		// If the cells of an unreached row have reasons of their own, list them one by one.
+		own := slices.ContainsFunc(missing, func(c history.Column) bool {
+			return r.Unreached[row.String()+"/"+c.String()] != ""
+		})
+		if len(missing) == int(numColumns) && !own {
+			all = append(all, gap{Row: row, Whole: true, Reason: r.reason(gap{Row: row, Whole: true}, injected[row])})
+			continue
+		}
+		for _, c := range missing {
+			g := gap{Row: row, Column: c}
+			g.Reason = r.reason(g, injected[row])
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// reason returns why a cell or row was not reached. It prefers the run's own reason.
+func (r *Report) reason(g gap, injected int) string {
+	for _, name := range []string{g.String(), g.Row.String()} {
+		if why := r.Unreached[name]; why != "" {
+			return why
+		}
+	}
+	if injected == 0 {
+		return "not injected in this run"
+	}
+	return "injected, but no such operation was in progress"
+}
+
+// reached returns the number of reached cells, and the number of all cells.
+func (r *Report) reached() (n, of int) {
+	m := r.matrix()
+	for _, cells := range m {
+		for _, count := range cells {
+			if of++; count > 0 {
+				n++
+			}
+		}
+	}
+	return n, of
+}
+
+// faultCounts returns the number of injected faults by row. It uses the run's counts if there are
+// any, and the history otherwise.
+func (r *Report) faultCounts() [numRows]int {
+	var n [numRows]int
+	for i := range r.records().Injections {
+		if in := &r.records().Injections[i]; in.Err == "" && in.Row < numRows {
+			n[in.Row]++
+		}
+	}
+	for row := range numRows {
+		if counted, ok := r.Counts["fault "+row.String()]; ok {
+			n[row] = counted
+		}
+	}
+	return n
+}
+
+// count returns one of the run's counts. Without them it counts the history.
+func (r *Report) count(name string) int {
+	if n, ok := r.Counts[name]; ok {
+		return n
+	}
+	n := 0
+	switch name {
+	case "ops":
+		n = len(r.records().Ops)
+	case "acquired":
+		for i := range r.records().Ops {
+			if o := &r.records().Ops[i]; o.Kind == history.OpAcquire && o.Outcome == history.Done {
+				n++
+			}
+		}
+	case "faults":
+		for _, k := range r.faultCounts() {
+			n += k
+		}
+	}
+	return n
+}
+
+// matrix returns the report's matrix, or an empty one.
+func (r *Report) matrix() *history.Matrix {
+	if r.Matrix == nil {
+		return new(history.Matrix)
+	}
+	return r.Matrix
+}
+
+// records returns the report's history, or an empty one.
+func (r *Report) records() *history.History {
+	if r.History == nil {
+		return new(history.History)
+	}
+	return r.History
+}
+
+// The size of the matrix.
+const (
+	numRows    = history.Row(len(history.Matrix{}))
+	numColumns = len(history.Matrix{}[0])
+)

@@ -1,0 +1,72 @@
+// Package report defines the result of a chaos run, and writes it as text, as HTML and as JSON.
+//
+// Package chaos makes the runs, and has the names of this package as aliases.
+package report
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// A Report is the result of one run.
+type Report struct {
+	Layer     string            `json:"layer"` // "embedded", "processes", "servers", "simulation"
+	Seed      uint64            `json:"seed"`
+	Seeds     int               `json:"seeds,omitempty"` // number of seeds, starting with Seed, that the report summarizes without a history; 0: one run
+	Command   string            `json:"command"`         // repeats the run
+	Version   map[string]string `json:"version"`         // of Go, Redis, go-redis, the machine
+	Began     time.Time         `json:"began"`
+	Nodes     []string          `json:"nodes"`
+	Clients   []string          `json:"clients"`
+	TTL       time.Duration     `json:"ttl"`
+	Guard     time.Duration     `json:"guard"`
+	Stopped   string            `json:"stopped,omitempty"` // why the run ended early
+	Verdict   history.Verdict   `json:"verdict"`
+	Matrix    *history.Matrix   `json:"matrix"`
+	Unreached map[string]string `json:"unreached,omitempty"` // row name, or row/column, to the reason
+	Counts    map[string]int    `json:"counts"`              // "acquired", "faults", ...
+	Latency   []history.Latency `json:"latency"`
+	History   *history.History  `json:"history"`
+
+	// With TTL and Guard, the settings under which the conclusion holds.
+	NodeTimeout time.Duration `json:"nodeTimeout,omitempty"`
+	MinReplicas int           `json:"minReplicas,omitempty"`
+	KeyPrefix   string        `json:"keyPrefix,omitempty"`
+
+	Findings []Finding `json:"findings,omitempty"` // of Locker.Check on existing servers, the worst first
+	Doubts   []string  `json:"doubts,omitempty"`   // reasons for Inconclusive that the other fields do not show
+}
+
+// OK reports whether no invariant was violated. That is also true of a run that tested nothing: see
+// [Report.Conclusion].
+func (r *Report) OK() bool { return len(r.Verdict.Violations) == 0 }
+
+// WriteJSON writes the report as one line of JSON, which [Read] reads back unchanged. Durations are
+// in nanoseconds, and the field "conclusion" has the headline. Call it after the run, because
+// it does not lock the history.
+func (r *Report) WriteJSON(w io.Writer) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false) // the output is not embedded in HTML
+	return e.Encode(struct {
+		Conclusion Conclusion `json:"conclusion"`
+		*Report
+	}{r.Conclusion(), r})
+}
+
+// Read reads a report that WriteJSON wrote. It returns an error if data follows the report.
+func Read(from io.Reader) (*Report, error) {
+	d := json.NewDecoder(from)
+	r := new(Report)
+	if err := d.Decode(r); err != nil {
+		return nil, fmt.Errorf("chaos: reading a report: %w", err)
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return nil, errors.New("chaos: reading a report: unexpected data after it")
+	}
+	return r, nil
+}
