@@ -154,6 +154,9 @@ type Conclusion = report.Conclusion
 // Finding is [report.Finding].
 type Finding = report.Finding
 
+// Scenario is [report.Scenario].
+type Scenario = report.Scenario
+
 // The values of [report.Conclusion].
 const (
 	Safe         = report.Safe

@@ -11,6 +11,10 @@ type Violation struct {
 	At        time.Duration `json:"at"`
 	Clients   []string      `json:"clients,omitempty"`
 	Key       string        `json:"key,omitempty"`
+
+	// Scenario is the name of the scenario that found it, or "" for the random faults. At then counts
+	// from the start of that scenario, and the history does not show it.
+	Scenario string `json:"scenario,omitempty"`
 }
 
 // A Demonstration is an anomaly that leases cannot prevent. It occurred while an assumption was

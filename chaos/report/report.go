@@ -38,6 +38,11 @@ type Report struct {
 	MinReplicas int           `json:"minReplicas,omitempty"`
 	KeyPrefix   string        `json:"keyPrefix,omitempty"`
 
+	// Scenarios ran before the random faults, on keys and proxies of their own. Their violations are in
+	// Verdict; History, Matrix, Counts and Latency are those of the random faults alone.
+	Scenarios     []Scenario `json:"scenarios,omitempty"`
+	OnlyScenarios bool       `json:"onlyScenarios,omitempty"` // no random faults were asked for
+
 	Findings []Finding `json:"findings,omitempty"` // of Locker.Check on existing servers, the worst first
 	Doubts   []string  `json:"doubts,omitempty"`   // reasons for Inconclusive that the other fields do not show
 }
