@@ -157,6 +157,15 @@ type Finding = report.Finding
 // Scenario is [report.Scenario].
 type Scenario = report.Scenario
 
+// The outcomes of a [Scenario]: see [report.Outcome].
+const (
+	ScenarioPassed       = report.Passed
+	ScenarioNeedsSetting = report.NeedsSetting
+	ScenarioNeedsFencing = report.NeedsFencing
+	ScenarioViolated     = report.Broken
+	ScenarioNotRun       = report.NotRun
+)
+
 // The values of [report.Conclusion].
 const (
 	Safe         = report.Safe

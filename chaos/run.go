@@ -15,9 +15,10 @@ import (
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// Run starts nodes and clients, injects faults while the clients compete for locks, heals all
-// faults, lets the clients continue for a few seconds, and checks the history. It takes
-// Options.Duration plus about ten TTLs, and waits for the restart guard of new nodes.
+// Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one
+// fault at the moment that matters. Then it injects random faults while clients compete for locks, heals
+// them, lets the clients continue for a few seconds, and checks the history. It takes Options.Duration
+// plus about fifteen TTLs, and waits for the restart guard of new nodes.
 //
 // On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
 // them, or a permission is missing, it injects no fault, and returns an error and an [Inconclusive] report.
@@ -47,25 +48,47 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	var checked serverCheck
 	if len(logins) > 0 {
 		if checked, err = o.checkServers(ctx, logins, cfg); err != nil {
-			report := o.newReport(cfg, checked.findings, stopReason(checked.findings, err))
-			for _, login := range logins {
-				report.Nodes = append(report.Nodes, login.Addr)
-			}
-			return report, err
+			return o.earlyReport(cfg, logins, checked.findings, stopReason(checked.findings, err)), err
 		}
 	}
+	played, err := o.playScenarios(ctx, cfg, checked.findings)
+	var report *Report
+	switch {
+	case err != nil:
+		report = o.earlyReport(cfg, logins, checked.findings, err.Error())
+	case len(o.Scenarios) > 0 || !o.NoScenarios && ctx.Err() != nil:
+		report = o.earlyReport(cfg, logins, checked.findings, interruption(ctx))
+	default:
+		report, err = runRandomFaults(ctx, o, cfg, checked, len(played.violations))
+	}
+	if report != nil {
+		played.addTo(report)
+	}
+	return report, err
+}
+
+// interruption returns Report.Stopped for a run whose context has ended, or "".
+func interruption(ctx context.Context) string {
+	if ctx.Err() == nil {
+		return ""
+	}
+	return "interrupted: " + context.Cause(ctx).Error()
+}
+
+// runRandomFaults is the part of a run after its scenarios, which have found the given number of violations.
+func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checked serverCheck, violations int) (*Report, error) {
 	r, err := newRun(o, cfg)
 	if err != nil {
 		return nil, err
 	}
-	r.checked = checked
+	r.checked, r.earlier = checked, violations
 	r.observe("starting", 0)
 	stopped, err := r.runFaults(ctx)
 	err = errors.Join(err, r.stopClients(ctx, stopped))
 	if stopped == "" && err != nil {
 		stopped = err.Error() // the last checks have no data
 	}
-	err = errors.Join(err, r.deleteKeys(ctx))
+	err = errors.Join(err, r.world.deleteKeys(ctx))
 	r.stalls.stop()
 	r.observe("checking", 0)
 	report := r.report(stopped)
@@ -88,6 +111,7 @@ type run struct {
 	live    liveCheck
 	stalls  *stallMeter
 	checked serverCheck
+	earlier int // violations that the scenarios have found
 	gaps    leaseGaps
 }
 
@@ -95,7 +119,7 @@ type run struct {
 var runs atomic.Int64
 
 func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
-	c, err := o.cluster()
+	c, err := o.cluster(o.prefix(), true)
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +159,10 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 		r.awaitProgress(ctx)
 		err = r.pingServers(ctx)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err.Error(), err
-	case ctx.Err() != nil:
-		return "interrupted: " + context.Cause(ctx).Error(), nil
 	}
-	return "", nil
+	return interruption(ctx), nil
 }
 
 // warmUp waits for the first lease, and reports whether it came. With a restart guard, new nodes do

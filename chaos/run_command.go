@@ -12,11 +12,15 @@ import (
 // command returns the command line that repeats the run. It has no passwords.
 func (o *Options) command() string {
 	line := fmt.Sprintf("%s --seed %d --duration %v --clients %d", o.Command, o.Seed, o.Duration, o.Clients)
+	if len(o.Scenarios) > 0 {
+		line = o.Command + " --scenario " + strings.Join(o.Scenarios, ",")
+	}
 	addIf := func(needed bool, format string, args ...any) {
 		if needed {
 			line += " " + fmt.Sprintf(format, args...)
 		}
 	}
+	addIf(o.NoScenarios, "--no-scenarios")
 	addIf(o.Processes, "--processes")
 	addIf(len(o.URLs) == 0, "--nodes %d", o.Nodes)
 	addIf(o.Plain, "--plain")
@@ -35,7 +39,7 @@ func (o *Options) command() string {
 			names = append(names, name)
 		}
 	}
-	addIf(o.Kinds != nil, "--faults %s", strings.Join(names, ","))
+	addIf(o.Kinds != nil && len(o.Scenarios) == 0, "--faults %s", strings.Join(names, ","))
 	return line
 }
 

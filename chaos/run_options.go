@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -34,6 +35,11 @@ type Options struct {
 	// Kinds are the faults to choose from; default all that the nodes support. If it is set, a run that
 	// does not inject a fault of each of its rows is [Inconclusive].
 	Kinds []Kind
+
+	// Scenarios, if not empty, are the only scenarios to play, and no random faults follow them. The
+	// function [Scenarios] has the names. NoScenarios leaves only the random faults.
+	Scenarios   []string
+	NoScenarios bool
 
 	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
 	// and Trace.
@@ -75,6 +81,8 @@ type Progress struct {
 	Acquired    int       // leases so far
 	Violations  int       // found so far
 	Findings    []Finding // as in the Report
+
+	ScenariosLeft int // that have not ended; scenarios are part of the phase "starting"
 }
 
 // ServerPrefix is the prefix of all keys that Run uses on existing servers, after Options.KeyPrefix.
@@ -92,6 +100,12 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Processes && len(o.URLs) > 0 {
 		return errors.New("chaos: Options.Processes and Options.URLs exclude each other: set one of them")
+	}
+	if o.NoScenarios && len(o.Scenarios) > 0 {
+		return errors.New("chaos: Options.Scenarios and Options.NoScenarios exclude each other: set one of them")
+	}
+	if err := scenario.Validate(o.Scenarios); err != nil {
+		return err
 	}
 	if len(o.URLs) > 0 {
 		o.Nodes = len(o.URLs)
@@ -158,17 +172,18 @@ func (o *Options) prefix() string {
 	return o.KeyPrefix + "chaos:"
 }
 
-// cluster starts the nodes, or connects to existing ones.
-func (o *Options) cluster() (*Cluster, error) {
+// cluster starts the nodes, or connects to existing ones, whose faults may change the keys with prefix.
+// Only random faults use TLS and destroy other data.
+func (o *Options) cluster(prefix string, random bool) (*Cluster, error) {
 	switch {
 	case o.Processes:
-		return StartProcesses(o.Nodes, ClusterOptions{TLS: !o.Plain})
+		return StartProcesses(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	case len(o.URLs) > 0:
 		return Connect(o.URLs, ClusterOptions{
-			Prefix: o.prefix(), AllowDestructive: o.AllowDestructive, TLSConfig: o.TLSConfig, serverNames: true,
+			Prefix: prefix, AllowDestructive: random && o.AllowDestructive, TLSConfig: o.TLSConfig, serverNames: true,
 		})
 	default:
-		return StartEmbedded(o.Nodes, ClusterOptions{TLS: !o.Plain})
+		return StartEmbedded(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	}
 }
 

@@ -60,6 +60,7 @@ func (r *run) observe(phase string, violations int) {
 	if phase != "done" { // in phase "done" all operations are in the archive
 		p.Acquired = r.acquired()
 	}
+	p.Violations += r.earlier
 	r.o.Observe(p)
 }
 
@@ -120,8 +121,21 @@ func (o *Options) newReport(cfg distlock.Config, findings []Finding, stopped str
 	return &Report{
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped, Findings: findings,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: cfg.MinReplicas, KeyPrefix: o.KeyPrefix,
-		Matrix: new(Matrix), History: new(History),
+		Matrix: new(Matrix), History: new(History), OnlyScenarios: len(o.Scenarios) > 0,
 	}
+}
+
+// earlyReport returns the report of a run that ends before its random faults.
+func (o *Options) earlyReport(cfg distlock.Config, logins []*redis.Options, findings []Finding, stopped string) *Report {
+	report := o.newReport(cfg, findings, stopped)
+	for i := range o.Nodes {
+		name := "node " + strconv.Itoa(i)
+		if len(logins) > 0 {
+			name = logins[i].Addr
+		}
+		report.Nodes = append(report.Nodes, name)
+	}
+	return report
 }
 
 // clientNames returns the names of all clients, including those that replaced a killed one.

@@ -178,7 +178,7 @@ func (c *Cluster) withServerNames(text string) string {
 // pingServers returns an error if an existing server has failed by itself. A lack of progress is then
 // no violation.
 func (r *run) pingServers(ctx context.Context) error {
-	return r.onServers(ctx, probeTimeout, func(ctx context.Context, n Node) error {
+	return r.world.onServers(ctx, probeTimeout, func(ctx context.Context, n Node) error {
 		if _, err := n.Do(ctx, "ping"); err != nil {
 			return fmt.Errorf("a server has failed, and not by a fault of the run: %w", err)
 		}
@@ -186,30 +186,30 @@ func (r *run) pingServers(ctx context.Context) error {
 	})
 }
 
-// deleteKeys deletes the run's keys on existing servers.
-func (r *run) deleteKeys(ctx context.Context) error {
-	return r.onServers(ctx, healWithin, func(ctx context.Context, n Node) error {
-		k, err := keysOf(ctx, r.world, n)
+// deleteKeys deletes the keys with the cluster's prefix on existing servers.
+func (c *Cluster) deleteKeys(ctx context.Context) error {
+	return c.onServers(ctx, healWithin, func(ctx context.Context, n Node) error {
+		k, err := keysOf(ctx, c, n)
 		for _, key := range k.all {
 			if err == nil {
 				_, err = n.Do(ctx, "del", key)
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("keys named %s* may be left: %w", r.world.prefix, err)
+			return fmt.Errorf("keys named %s* may be left: %w", c.prefix, err)
 		}
 		return nil
 	})
 }
 
 // onServers calls f for all existing servers at once, even if ctx has ended.
-func (r *run) onServers(ctx context.Context, timeout time.Duration, f func(context.Context, Node) error) error {
+func (c *Cluster) onServers(ctx context.Context, timeout time.Duration, f func(context.Context, Node) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	errs := make([]error, len(r.o.URLs))
+	errs := make([]error, len(c.login))
 	var all sync.WaitGroup
 	for i := range errs {
-		all.Go(func() { errs[i] = f(ctx, r.world.nodes[i]) })
+		all.Go(func() { errs[i] = f(ctx, c.nodes[i]) })
 	}
 	all.Wait()
 	return errors.Join(errs...)

@@ -127,6 +127,7 @@ func (l *link) requests(b []byte) []byte {
 		if n == 0 {
 			break
 		}
+		l.p.passGate(words)
 		if !l.request(commandName(words), b[:n]) {
 			return nil
 		}

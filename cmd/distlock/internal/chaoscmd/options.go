@@ -27,10 +27,12 @@ const defaultTTLs, minDuration = 20, 25 * time.Second
 func Flags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.Uint64Flag{Name: "seed", Usage: "plan the run from seed `N`; 0 chooses one and prints it"},
-		&cli.DurationFlag{Name: "duration", Usage: "inject faults for `TIME`; also ends a simulation", DefaultText: "25s, or 20 TTLs"},
+		&cli.StringSliceFlag{Name: "scenario", Usage: "play only the scenarios `NAMES`, separated by commas, and no random faults"},
+		&cli.BoolFlag{Name: "no-scenarios", Usage: "inject only the random faults"},
+		&cli.DurationFlag{Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation", DefaultText: "25s, or 20 TTLs"},
 		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
-		&cli.StringFlag{Name: "faults", Usage: "inject only `NAMES`, separated by commas"},
+		&cli.StringFlag{Name: "faults", Usage: "choose the random faults from `NAMES`, separated by commas"},
 		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
 		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "200ms, at most TTL/2"},
 		&cli.DurationFlag{
@@ -81,6 +83,14 @@ func checkConflicts(cmd *cli.Command) error {
 			return exit.Usagef("--%s needs --simulate", name)
 		}
 	}
+	for _, name := range []string{"no-scenarios", "duration", "faults", "clients", "allow-destructive"} {
+		if cmd.IsSet(name) && cmd.IsSet("scenario") {
+			return exit.Usagef("--%s is for the random faults, which --scenario leaves out: use one of the two", name)
+		}
+	}
+	if cmd.IsSet("scenario") && cmd.Bool("simulate") {
+		return exit.Usagef("--scenario cannot be combined with --simulate, which has only random faults")
+	}
 	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "prefix"} {
 		if cmd.IsSet(name) && cmd.Bool("simulate") {
 			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
@@ -107,6 +117,7 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 		Nodes:            cmd.Int("nodes"),
 		Clients:          cmd.Int("clients"),
 		Processes:        cmd.Bool("processes"),
+		NoScenarios:      cmd.Bool("no-scenarios"),
 		Plain:            cmd.Bool("plain"),
 		AllowDestructive: cmd.Bool("allow-destructive"),
 		TTL:              cmd.Duration("ttl"),
@@ -132,6 +143,11 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 	if names := cmd.String("faults"); names != "" {
 		if o.Kinds, err = chaos.KindsOf(strings.Split(names, ",")...); err != nil {
 			return o, exit.Usagef("--faults: %s", strings.TrimPrefix(err.Error(), "chaos: "))
+		}
+	}
+	for _, names := range cmd.StringSlice("scenario") {
+		for name := range strings.SplitSeq(names, ",") {
+			o.Scenarios = append(o.Scenarios, strings.TrimSpace(name))
 		}
 	}
 	if usesServers(cmd) {

@@ -61,6 +61,9 @@ func (b *progressDisplay) show(p chaos.Progress) {
 		clock = fmt.Sprintf("%5.1fs of %.0fs", min(p.Elapsed-time.Duration(b.faultsBegin.Load()), p.Of).Seconds(), p.Of.Seconds())
 	}
 	line := fmt.Sprintf("%-8s %s  faults %d  acquired %d  violations %d", p.Phase, clock, p.Faults, p.Acquired, p.Violations)
+	if p.ScenariosLeft > 0 {
+		line = fmt.Sprintf("%-8s %s  scenarios left %d  violations %d", p.Phase, clock, p.ScenariosLeft, p.Violations)
+	}
 	active := ""
 	if len(p.Active) > 0 {
 		active = "  now: " + strings.Join(p.Active, ", ")

@@ -26,7 +26,11 @@ func finish(cmd *cli.Command, report *chaos.Report) error {
 	if !report.OK() {
 		return &exit.Error{Code: ExitViolation} // the report has described it
 	}
-	if report.Counts["acquired"] == 0 {
+	played := slices.ContainsFunc(report.Scenarios, func(s chaos.Scenario) bool { return s.Outcome != chaos.ScenarioNotRun })
+	switch {
+	case report.OnlyScenarios && !played:
+		return NoRun(errors.New("no scenario was run: the report says why"))
+	case report.Counts["acquired"] == 0 && !(played && (report.OnlyScenarios || report.Stopped != "")):
 		return NoRun(errors.New("the run ended before a lock was acquired: nothing was checked under faults"))
 	}
 	if slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe) {

@@ -1,0 +1,167 @@
+package scenario
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/proxy"
+)
+
+// An actor is a Locker that shares nothing but the nodes with other actors, as if it ran in another
+// process. It reaches each node through a link of its own.
+type actor struct {
+	*distlock.Locker
+	s       *stage
+	name    string
+	links   []*proxy.Proxy
+	clients []redis.UniversalClient
+	reaches span
+
+	mu   sync.Mutex
+	sent []request
+	held func(request) <-chan struct{} // returns a channel for which the request waits, or nil; may be nil
+}
+
+// A request is a command that has arrived at a link.
+type request struct {
+	at    time.Time
+	node  int
+	words []string
+}
+
+// actor returns a new actor that has used each node.
+func (s *stage) actor(name string) *actor { return s.newcomer(name, s.n).warmUp() }
+
+// newcomer returns a new actor for the first n nodes that has not sent a request yet.
+func (s *stage) newcomer(name string, n int) *actor {
+	if s.cluster == nil {
+		s.start()
+	}
+	a := &actor{s: s, name: name, reaches: span{0, n}}
+	s.actors = append(s.actors, a)
+	for i, login := range s.cluster.Logins[:n] {
+		link, err := proxy.New(func(ctx context.Context) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", login.Addr)
+		}, nil)
+		if err != nil {
+			s.miss("a proxy did not start: %v", err)
+		}
+		link.SetDown(false)
+		link.SetGate(func(words []string) { a.gate(request{time.Now(), i, words}) })
+		options := *login
+		options.Addr = link.Addr()
+		a.links, a.clients = append(a.links, link), append(a.clients, redis.NewClient(&options))
+	}
+	var err error
+	a.Locker, err = s.setup.NewLocker(a.clients, s.cfg)
+	s.must(err, "creating a Locker")
+	return a
+}
+
+// warmUp opens the connections, and makes the nodes known to the restart guard.
+func (a *actor) warmUp() *actor {
+	s, key := a.s, "warm-up:"+a.name
+	for _, timed := range []bool{false, true} {
+		began := time.Now()
+		h, err := a.WaitForLock(s.ctx, key, s.patience())
+		s.must(err, "an acquisition without a fault")
+		if timed {
+			s.roundTrip = max(s.roundTrip, time.Since(began))
+		}
+		a.awaitKeys(h)
+		s.must(h.Release(s.ctx), "a release without a fault")
+		key += "+"
+	}
+	return a
+}
+
+func (a *actor) close() {
+	for _, link := range a.links {
+		link.Close()
+	}
+	for _, c := range a.clients {
+		_ = c.Close() // closed once
+	}
+	if a.Locker != nil {
+		_ = a.Close() // it cannot clean up without links; the keys end with the nodes, or the run deletes them
+	}
+}
+
+// gate records a request, and delays it if the schedule says so.
+func (a *actor) gate(r request) {
+	a.mu.Lock()
+	a.sent = append(a.sent, r)
+	held := a.held
+	a.mu.Unlock()
+	if held == nil {
+		return
+	}
+	if until := held(r); until != nil {
+		select {
+		case <-until:
+		case <-a.s.ctx.Done():
+		}
+	}
+}
+
+// hold delays the requests for which match returns true, until letGo is called.
+func (a *actor) hold(match func(request) bool) (letGo func()) {
+	open := make(chan struct{})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.held = func(r request) <-chan struct{} {
+		if match(r) {
+			return open
+		}
+		return nil
+	}
+	return func() { close(open) }
+}
+
+// requests returns the requests with the given word that have arrived since a time, in order.
+func (a *actor) requests(since time.Time, word string) []request {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	found := slices.DeleteFunc(slices.Clone(a.sent), func(r request) bool {
+		return r.at.Before(since) || !slices.Contains(r.words, word)
+	})
+	slices.SortStableFunc(found, func(x, y request) int { return x.at.Compare(y.at) })
+	return found
+}
+
+// trouble sets the faults of all links that reachOnly has left.
+func (a *actor) trouble(f proxy.Faults) {
+	for i := range a.reaches.all {
+		a.links[i].SetFaults(f)
+	}
+}
+
+// reachOnly disconnects the actor from all other nodes, for the rest of the play.
+func (a *actor) reachOnly(nodes span) *actor {
+	if nodes == a.reaches {
+		return a
+	}
+	for i, link := range a.links {
+		if i < nodes.from || i >= nodes.to {
+			link.SetFaults(proxy.Faults{Refuse: true})
+		}
+	}
+	a.reaches = nodes
+	if nodes.len() > 0 {
+		a.s.step("%s reaches only %v", a.name, nodes)
+	}
+	return a
+}
+
+// stall sets whether the links hold back all data.
+func (a *actor) stall(on bool) {
+	for _, link := range a.links {
+		link.Stall(on)
+	}
+}

@@ -1,0 +1,180 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+)
+
+// A recipe runs fn under the lock on key.
+type recipe func(ctx context.Context, l *distlock.Locker, key string, fn work, opts ...distlock.Option) error
+
+type work = func(context.Context) error
+
+func withDo(ctx context.Context, l *distlock.Locker, key string, fn work, opts ...distlock.Option) error {
+	return l.Do(ctx, key, fn, append(opts, distlock.WithWait(forever))...)
+}
+
+func withDoAll(ctx context.Context, l *distlock.Locker, key string, fn work, opts ...distlock.Option) error {
+	inGroup := func(ctx context.Context, _ *distlock.Group) error { return fn(ctx) }
+	return l.DoAll(ctx, []string{key, key + "+"}, inGroup, append(opts, distlock.WithWait(forever))...)
+}
+
+// withLead leads for one term.
+func withLead(ctx context.Context, l *distlock.Locker, key string, fn work, opts ...distlock.Option) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return l.Lead(ctx, key, func(ctx context.Context) error {
+		defer cancel()
+		return fn(ctx)
+	}, opts...)
+}
+
+func withOnce(period time.Duration) recipe {
+	return func(ctx context.Context, l *distlock.Locker, key string, fn work, opts ...distlock.Option) error {
+		_, err := l.Once(ctx, key, period, fn, opts...)
+		return err
+	}
+}
+
+// forever is longer than a play.
+const forever = 365 * 24 * time.Hour
+
+// A job is a call of a recipe in the background. Its function works until its context ends or the
+// schedule tells it to return. A field may be read once the channel above it is closed.
+type job struct {
+	a      *actor
+	key    string
+	called time.Time
+	result chan error // makes the function return
+
+	started   chan struct{}
+	startedAt time.Time
+	h         *distlock.Handle
+
+	told   chan struct{} // the function's context has ended
+	toldAt time.Time
+
+	returned chan struct{}
+	err      error
+}
+
+// begin calls a recipe in the background.
+func (a *actor) begin(run recipe, key string, opts ...distlock.Option) *job {
+	j := &job{
+		a: a, key: key, called: time.Now(), result: make(chan error, 1),
+		started: make(chan struct{}), told: make(chan struct{}), returned: make(chan struct{}),
+	}
+	a.s.background.Go(func() {
+		defer close(j.returned)
+		j.err = run(a.s.ctx, a.Locker, key, j.work, opts...)
+	})
+	return j
+}
+
+func (j *job) work(ctx context.Context) error {
+	j.startedAt, j.h = time.Now(), distlock.FromContext(ctx)
+	close(j.started)
+	select {
+	case err := <-j.result:
+		return err
+	case <-ctx.Done():
+		j.toldAt = time.Now()
+		close(j.told)
+		return context.Cause(ctx)
+	}
+}
+
+// run begins a job on a free key, and waits until it works.
+func (a *actor) run(run recipe, key string, opts ...distlock.Option) *job {
+	j := a.begin(run, key, opts...)
+	if !j.awaitStart(a.s.patience()) {
+		a.s.miss("the job on the free key %q did not start", key)
+	}
+	return j
+}
+
+// queue begins a job on a key that is held, and waits until it has asked for the key.
+func (a *actor) queue(run recipe, key string, opts ...distlock.Option) *job {
+	j := a.begin(run, key, opts...)
+	if !a.s.await(a.s.patience(), func() bool { return len(a.requests(j.called, a.s.cfg.KeyPrefix+key)) > 0 }) {
+		a.s.miss("%s did not ask for %q", a.name, key)
+	}
+	a.s.step("%s waits for %q", a.name, key)
+	return j
+}
+
+// awaitStart reports whether the function starts within d.
+func (j *job) awaitStart(d time.Duration) bool {
+	j.a.s.await(d, func() bool { return isClosed(j.started) || isClosed(j.returned) })
+	if !isClosed(j.started) {
+		return false
+	}
+	if j.h == nil {
+		j.a.s.violated("I10", "the work of %s on %q has a context without its lease", j.a.name, j.key)
+	}
+	j.a.granted(j.h)
+	return true
+}
+
+// finish makes the function return err, and returns the error of the call.
+func (j *job) finish(err error) error {
+	j.result <- err
+	return j.awaitReturn()
+}
+
+func (j *job) awaitReturn() error {
+	if s := j.a.s; !s.await(s.ttl+s.patience(), func() bool { return isClosed(j.returned) }) {
+		s.miss("the call of %s on %q did not return", j.a.name, j.key)
+	}
+	return j.err
+}
+
+// awaitLoss checks that the job is told to stop within a TTL of a fault that keeps it from renewing.
+func (j *job) awaitLoss(fault time.Time) {
+	s := j.a.s
+	told := s.await(time.Until(fault.Add(s.ttl))+s.patience(), func() bool { return isClosed(j.told) })
+	if j.h.ValidUntil().After(fault.Add(s.ttl)) {
+		s.violated("I7", "the lease on %q was extended although no majority could answer", j.key)
+	}
+	if !told {
+		s.late("I10", s.patience(), "the work on %q was not told to stop when its lease ended", j.key)
+	}
+	if j.toldAt.Before(fault) {
+		s.miss("the lease on %q ended before the fault", j.key)
+	}
+	s.step("%s was told to stop its work on %q, %v after the fault", j.a.name, j.key, phrase.Duration(j.toldAt.Sub(fault)))
+}
+
+// takesOver checks that a waiting job starts, but not before the lease of the last one and its grace have ended.
+func (j *job) takesOver(last *job, grace time.Duration) {
+	s := j.a.s
+	within := 2*s.ttl + s.cfg.MaxRetryDelay + s.patience()
+	switch {
+	case j.awaitStart(within):
+	case isClosed(j.returned) && j.err == nil:
+		s.violated("I14", "the call of %s returned without a run of %q, although no run had succeeded", j.a.name, j.key)
+	default:
+		s.late("I9", s.patience(), "%s did not get %q within %v of its holder's end", j.a.name, j.key, within)
+	}
+	early := func(by time.Duration) string {
+		return fmt.Sprintf("%s got %q %v before", j.a.name, j.key, phrase.Duration(by))
+	}
+	if by := last.h.ValidUntil().Sub(j.startedAt); by > 0 {
+		s.violated("I1", "%s its holder's lease ended", early(by))
+	} else if by += grace; by > 0 {
+		s.violated("I7", "%s its holder's grace ended", early(by))
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,170 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/lease"
+)
+
+// This file has the steps of a schedule that concern one lease. Each checks what the library promises
+// for it, so that every scenario checks the order of tokens and the length of leases.
+
+// A permit is a lock with fencing tokens of its own.
+type permit struct {
+	key    string
+	number int
+}
+
+// take acquires a free lock.
+func (a *actor) take(key string, opts ...distlock.Option) *distlock.Handle {
+	h, err := a.try(key, opts...)
+	a.s.must(err, fmt.Sprintf("the acquisition of the free key %q", key))
+	return h
+}
+
+// takeEverywhere acquires a free lock, and waits until each node that the actor reaches has the key.
+func (a *actor) takeEverywhere(key string, opts ...distlock.Option) *distlock.Handle {
+	h := a.take(key, opts...)
+	a.awaitKeys(h)
+	return h
+}
+
+func (a *actor) awaitKeys(h *distlock.Handle) {
+	for i := range a.reaches.all {
+		if !a.s.await(a.s.patience(), func() bool { return a.s.has(i, h.Key(), h.Token()) }) {
+			a.s.miss("node %d did not grant %q", i, h.Key())
+		}
+	}
+}
+
+// try makes one attempt to acquire a lock.
+func (a *actor) try(key string, opts ...distlock.Option) (*distlock.Handle, error) {
+	h, err := a.TryAcquire(a.s.ctx, key, opts...)
+	if err == nil {
+		a.granted(h)
+	}
+	return h, err
+}
+
+// granted records a lease, and checks that its fencing token is larger than the earlier ones.
+func (a *actor) granted(h *distlock.Handle) {
+	s, token := a.s, h.FencingToken()
+	if token == 0 {
+		s.step("%s acquires %q", a.name, h.Key())
+		return
+	}
+	s.step("%s acquires %q with fencing token %d", a.name, h.Key(), token)
+	p := permit{h.Key(), h.Permit()}
+	if last := s.tokens[p]; token <= last {
+		s.violated("I2", "%s got fencing token %d, after an earlier holder had got %d", a.name, token, last)
+	}
+	s.tokens[p] = token
+}
+
+// release releases a lease that is held.
+func (a *actor) release(h *distlock.Handle) {
+	a.s.must(h.Release(a.s.ctx), fmt.Sprintf("the release of %q", h.Key()))
+	a.s.step("%s releases %q", a.name, h.Key())
+}
+
+// extend extends a lease that is held.
+func (a *actor) extend(h *distlock.Handle, ttl time.Duration) {
+	a.s.must(h.Extend(a.s.ctx, ttl), fmt.Sprintf("the extension of %q", h.Key()))
+	a.s.step("%s extends %q by %v", a.name, h.Key(), ttl)
+}
+
+// isKeptOut checks that the actor does not get the key of holders, which keep it out together.
+func (a *actor) isKeptOut(invariant string, holders []*distlock.Handle, opts ...distlock.Option) {
+	s, key := a.s, holders[0].Key()
+	_, err := a.TryAcquire(s.ctx, key, opts...)
+	for _, h := range holders {
+		s.stillHeld(h)
+	}
+	if err == nil {
+		s.violated(invariant, "%s got %q although it was held", a.name, key)
+	}
+	if !errors.Is(err, distlock.ErrHeld) {
+		s.must(err, "an attempt on a held key")
+	}
+	s.step("%s is refused %q", a.name, key)
+}
+
+// isRefused checks that the actor does not get the lock of h.
+func (a *actor) isRefused(h *distlock.Handle) { a.isKeptOut("I1", []*distlock.Handle{h}) }
+
+// stillHeld ends the play as missed if the lease has ended.
+func (s *stage) stillHeld(h *distlock.Handle) {
+	if !h.IsHeld() {
+		s.miss("the lease on %q ended too soon", h.Key())
+	}
+}
+
+// hasNoMajority checks that an actor without a majority of the nodes gets no answer about a free key.
+func (a *actor) hasNoMajority(key string) {
+	switch _, err := a.TryAcquire(a.s.ctx, key); {
+	case err == nil:
+		a.s.violated("I1", "%s got %q without a majority of the nodes", a.name, key)
+	case errors.Is(err, distlock.ErrHeld):
+		a.s.violated("I12", "%s was told that the free key %q is held, when no majority answered", a.name, key)
+	}
+	a.s.step("%s is told that too few nodes answer", a.name)
+}
+
+// checkTerm checks that a lease counts from before the first request since a time, which had the given
+// TTL, and that it leaves the allowance for drift and the grace.
+func (a *actor) checkTerm(h *distlock.Handle, since time.Time, ttl, grace time.Duration) {
+	sent := a.requests(since, h.Token())
+	if len(sent) == 0 {
+		a.s.violated("I7", "the lease on %q was confirmed without a request", h.Key())
+	}
+	// Computed here and not by package lease, which is under test.
+	ttl = lease.WholeMillis(ttl)
+	drift := time.Duration(float64(ttl) * a.s.cfg.DriftFactor)
+	if over := h.ValidUntil().Sub(sent[0].at.Add(ttl - drift - grace)); over > 0 {
+		a.s.violated("I7", "the lease on %q lasts %v longer than its keys allow", h.Key(), phrase.Duration(over))
+	}
+}
+
+// checkKeys checks that at least the given number of the nodes keep the key until the end of the lease
+// and its grace.
+func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Duration, nodes span, atLeast int) {
+	needed, lasting := h.ValidUntil().Add(grace), 0
+	for i := range nodes.all {
+		if !s.expiry(i, h.Key(), h.Token()).Before(needed) {
+			lasting++
+		}
+	}
+	if lasting < atLeast {
+		s.violated(invariant, "the key %q does not last as long as its lease on %d of %v", h.Key(), nodes.len()-lasting, nodes)
+	}
+}
+
+// fence lets two holders write to a resource, the earlier one last. granted has checked that the
+// resource can tell them apart.
+func (s *stage) fence(first, second *distlock.Handle) {
+	if s.cfg.NoFencing {
+		s.step("without fencing tokens, a resource accepts the writes of both")
+		return
+	}
+	var resource history.Register
+	write := func(h *distlock.Handle) bool { return resource.Write(h.Key(), h.Token(), h.FencingToken(), 1) }
+	if !write(second) || write(first) {
+		s.violated("I3", "fencing tokens %d and %d do not stop the stale write", first.FencingToken(), second.FencingToken())
+	}
+	s.step("a resource accepts the write with token %d, and then refuses token %d", second.FencingToken(), first.FencingToken())
+}
+
+// needsFencing ends a play with harm that no lease can prevent. Call fence first.
+func (s *stage) needsFencing(harm string) {
+	const check = "make the resource check Handle.FencingToken"
+	if s.cfg.NoFencing {
+		s.conclude(report.NeedsSetting, harm+"; nothing stopped the stale write", "set NoFencing to false, and "+check)
+	}
+	s.conclude(report.NeedsFencing, harm+"; the fencing token stopped the stale write", check)
+}

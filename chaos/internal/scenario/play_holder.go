@@ -1,0 +1,149 @@
+package scenario
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/chaos/report"
+)
+
+// Scenarios in which the holder fails.
+
+// A succession is a job, and another actor's job that waits for its key.
+type succession struct {
+	first, next *job
+	grace       time.Duration
+}
+
+// lineUp starts a succession on key.
+func lineUp(holder, rival *actor, run recipe, key string, grace time.Duration) succession {
+	first := holder.run(run, key, distlock.WithGrace(grace))
+	return succession{first, rival.queue(run, key), grace}
+}
+
+// holderKilled closes the holder's connections for good, which is all that nodes see of a kill.
+func holderKilled(s *stage) {
+	s.describe("the holder vanishes without a release")
+	holder, rival := s.actor("holder"), s.actor("rival")
+	all := []succession{lineUp(holder, rival, withDo, "lock", 0), lineUp(holder, rival, withOnce(time.Hour), "job", 0)}
+	s.sleep(s.ttl / 2) // until after a renewal
+	for _, x := range all {
+		s.stillHeld(x.first.h)
+	}
+	holder.reachOnly(span{})
+	fault := time.Now()
+	s.step("holder vanishes")
+	var took time.Duration
+	for _, x := range all {
+		x.next.takesOver(x.first, 0)
+		took = max(took, x.next.startedAt.Sub(fault))
+	}
+	s.pass("another process took over within %v, also the job of Once", phrase.Duration(took))
+}
+
+// holderCutOff drops the holder's traffic while it works with each recipe.
+func holderCutOff(s *stage) {
+	s.describe("the holder loses its network")
+	holder, rival := s.actor("holder"), s.actor("rival")
+	all := []succession{
+		lineUp(holder, rival, withDo, "do", 0),
+		lineUp(holder, rival, withLead, "lead", 0),
+		lineUp(holder, rival, withOnce(time.Hour), "once", 0),
+		lineUp(holder, rival, withDoAll, "group", 0),
+		lineUp(holder, rival, withDo, "grace", s.ttl/4),
+	}
+	s.sleep(s.ttl / 2) // until after a renewal
+	checkSignals := holder.watchSignals()
+	holder.trouble(proxy.Faults{DropRequests: true, DropReplies: true})
+	fault := time.Now()
+	s.step("all traffic of holder is dropped")
+	margin := s.ttl
+	for _, x := range all {
+		x.first.awaitLoss(fault)
+		x.next.takesOver(x.first, x.grace)
+		ahead := x.next.startedAt.Sub(x.first.toldAt)
+		if ahead < 0 {
+			s.late("I10", -ahead, "the work on %q was told to stop %v after the next had started", x.first.key, phrase.Duration(-ahead))
+		}
+		if x.first.awaitReturn() == nil {
+			s.violated("I10", "the call on %q returned no error although its lease was lost", x.first.key)
+		}
+		margin = min(margin, ahead)
+	}
+	checkSignals()
+	s.conclude(report.Passed, fmt.Sprintf("it was told to stop %v before the next one started", phrase.Duration(margin)),
+		"if work needs longer to stop, pass WithGrace")
+}
+
+// lead is how long before its end a lease may be over for its holder: see Handle.Done.
+const lead = 3 * time.Millisecond
+
+// watchSignals acquires leases that expire one after the other. check finds that their signals come late
+// by however little: it compares them with timers of its own, which a busy machine delays as much.
+func (a *actor) watchSignals() (check func()) {
+	const leases = 12
+	s := a.s
+	var watchers sync.WaitGroup
+	var signals, timers atomic.Int64 // that came in time
+	for i := range leases {
+		h, err := a.TryAcquire(s.ctx, fmt.Sprint("signal-", i), distlock.WithTTL(s.ttl-s.ttl*time.Duration(i)/(3*leases)))
+		s.must(err, "the acquisition of a free key")
+		end := h.ValidUntil()
+		count := func(inTime *atomic.Int64) {
+			if time.Now().Before(end) {
+				inTime.Add(1)
+			}
+		}
+		watchers.Go(func() {
+			select {
+			case <-h.Done():
+				count(&signals)
+			case <-time.After(time.Until(end) + s.patience()):
+			case <-s.ctx.Done():
+			}
+		})
+		watchers.Go(func() {
+			if wait.For(s.ctx, time.Until(end)-lead) {
+				count(&timers)
+			}
+		})
+	}
+	s.background.Go(watchers.Wait)
+	return func() {
+		watchers.Wait()
+		if signals.Load() == 0 && timers.Load() >= leases/2 {
+			s.late("I10", forever, "Done was closed after the end of each of %d leases", leases)
+		}
+	}
+}
+
+// holderPaused is S1 and S11: the holder has checked its lease, and writes after the next holder has.
+func holderPaused(s *stage) {
+	s.describe("the holder pauses for longer than its lease")
+	holder, rival := s.actor("holder"), s.actor("rival")
+	first := holder.run(withDo, "lock")
+	next := rival.queue(withDo, "lock")
+	s.stillHeld(first.h)
+	holder.stall(true)
+	s.step("holder has checked its lease, and pauses")
+	next.takesOver(first, 0)
+	holder.stall(false)
+	s.step("holder continues")
+	s.fence(first.h, next.h)
+	if first.h.Extend(s.ctx, 0) == nil || first.h.IsHeld() {
+		s.violated("I6", "the holder revived its lease after the pause")
+	}
+	if first.finish(nil) == nil {
+		s.violated("I5", "the holder got no error although its lease had ended during the pause")
+	}
+	s.stillHeld(next.h)
+	s.checkKeys("I5", next.h, 0, s.everyNode(), s.quorum)
+	s.step("holder is told that it has lost the lock; its release leaves the key of rival")
+	s.needsFencing("it wrote after the next holder")
+}

@@ -1,0 +1,176 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/chaos/report"
+)
+
+// Scenarios in which nodes lose a lease that still runs.
+
+// bareMajority returns a fresh lease that needs the pivot for its majority, and a rival that it keeps out.
+func (s *stage) bareMajority() (h *distlock.Handle, rival *actor) {
+	holder, rival := s.actor("holder"), s.actor("rival")
+	h = holder.reachOnly(s.low()).takeEverywhere("lock")
+	rival.isRefused(h)
+	holder.extend(h, s.ttl)
+	return h, rival
+}
+
+// restartWithoutData is S4. The restart guard has two ways to notice a restart, so there are two rivals:
+// one that knew the node before, and one that has only the node's uptime.
+func restartWithoutData(s *stage) {
+	s.describe("a node that the holder needs restarts empty")
+	if s.pivot().len() > 1 {
+		s.describe("two nodes that the holder needs restart empty")
+	}
+	remedy := fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", s.ttl)
+	if s.setup.Existing {
+		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
+	}
+	h, rival := s.bareMajority()
+	rivals := []*actor{rival, s.newcomer("newcomer", s.n)}
+	s.kill(s.pivot())
+	for i := range s.pivot().all {
+		s.must(s.cluster.Restart(s.ctx, i), "the restart")
+	}
+	s.step("restart of %v without data", s.pivot())
+	abstentions := make(map[*actor]int)
+	for ; h.IsHeld(); s.sleep(s.ttl / 20) {
+		for _, a := range rivals {
+			second, err := a.try("lock")
+			left := time.Until(h.ValidUntil())
+			switch {
+			case !h.IsHeld():
+			case err == nil && s.cfg.RestartGuard > 0:
+				s.violated("I1", "two holders at once: the restarted node voted in spite of the restart guard")
+			case err == nil:
+				s.fence(h, second)
+				s.conclude(report.NeedsSetting, fmt.Sprintf("two holders at once, for %v", phrase.Duration(left)), remedy)
+			case abstained(err, s.pivot().from):
+				if abstentions[a]++; abstentions[a] == 1 {
+					s.step("%s does not get %q: the restarted node abstains", a.name, "lock")
+				}
+			}
+		}
+	}
+	if len(abstentions) < len(rivals) {
+		s.miss("the lease ended before the rivals had asked the restarted node")
+	}
+	s.pass("one holder: with RestartGuard %v, the node did not vote during the lease", s.cfg.RestartGuard)
+}
+
+// abstained reports whether a node abstained in the attempt that failed with err.
+func abstained(err error, node int) bool {
+	failure, ok := errors.AsType[*distlock.AcquisitionError](err)
+	return ok && node < len(failure.Votes) && failure.Votes[node].Outcome == distlock.Abstained
+}
+
+// clockJump is S3. A node ends a lease by its own clock.
+func clockJump(s *stage) {
+	s.describe("%s", s.real("a node's clock jumps forward", "keys expire early on a node, as in a clock jump"))
+	h, rival := s.bareMajority()
+	s.jump(s.pivot(), s.ttl+time.Second)
+	second := rival.take("lock")
+	s.stillHeld(h)
+	s.fence(h, second)
+	s.needsFencing("two holders at once")
+}
+
+// keyDeleted is S21 and S26. Nothing brings back a lease that a majority has lost, or may have lost.
+func keyDeleted(s *stage) {
+	s.describe("the holder's key is deleted or evicted")
+	holder, rival := s.actor("holder"), s.actor("rival")
+	h := holder.takeEverywhere("lock")
+	s.delete("lock", s.everyNode())
+	second := rival.take("lock", distlock.WithAutoExtend())
+	s.stillHeld(h)
+	s.fence(h, second)
+	holder.cannotExtend(h, s.everyNode())
+	if h.Release(s.ctx) == nil {
+		s.violated("I5", "the release of a lost lease returned no error")
+	}
+	s.stillHeld(second)
+	s.checkKeys("I5", second, 0, s.everyNode(), s.quorum)
+
+	extended, completed := holder.takeEverywhere("extended"), holder.takeEverywhere("completed")
+	s.delete("extended", s.everyNode())
+	s.delete("completed", s.everyNode())
+	holder.cannotComplete(completed)
+	holder.cannotExtend(extended, s.everyNode())
+
+	if lost := s.minority(); lost.len() > 0 { // with one silent node, too few are left that have the key
+		extended, completed = holder.takeEverywhere("in doubt"), holder.takeEverywhere("job in doubt")
+		s.delete("in doubt", lost)
+		s.delete("job in doubt", lost)
+		holder.reachOnly(span{0, s.n - 1})
+		holder.cannotComplete(completed)
+		holder.cannotExtend(extended, lost)
+	}
+	s.needsFencing("two holders until the next renewal")
+}
+
+// cannotExtend checks that an extension fails, and that it does not set the key on the nodes that have lost it.
+func (a *actor) cannotExtend(h *distlock.Handle, lost span) {
+	s := a.s
+	s.stillHeld(h)
+	if h.Extend(s.ctx, 0) == nil {
+		s.violated("I6", "%q was extended although no majority had the key", h.Key())
+	}
+	for range 4 { // a request that sets the key would follow the answer
+		for i := range lost.all {
+			if s.has(i, h.Key(), h.Token()) {
+				s.violated("I6", "an extension without a majority set %q again on node %d", h.Key(), i)
+			}
+		}
+		s.sleep(s.cfg.NodeTimeout / 16)
+	}
+	s.step("%s cannot extend %q", a.name, h.Key())
+}
+
+// cannotComplete checks that a success is not confirmed.
+func (a *actor) cannotComplete(h *distlock.Handle) {
+	a.s.stillHeld(h)
+	if h.Complete(a.s.ctx, time.Minute) == nil {
+		a.s.violated("I14", "a success of %q was confirmed although no majority had the key", h.Key())
+	}
+	a.s.step("%s cannot record a success of %q", a.name, h.Key())
+}
+
+// extension checks that the keys outlast a lease, however it is extended.
+func extension(s *stage) {
+	s.describe("a lease is extended by more, by less, and on fewer nodes")
+	holder, grace := s.actor("holder"), s.ttl/8
+	for _, grace := range []time.Duration{0, grace} {
+		began := time.Now()
+		h := holder.take(fmt.Sprint("grace of ", grace), distlock.WithGrace(grace))
+		holder.checkTerm(h, began, s.ttl, grace)
+		s.checkKeys("I7", h, grace, s.everyNode(), s.quorum)
+	}
+	h := holder.takeEverywhere("lock", distlock.WithGrace(grace))
+	s.sleep(s.ttl / 4)
+	began := time.Now()
+	holder.extend(h, s.ttl)
+	holder.checkTerm(h, began, s.ttl, grace)
+	s.checkKeys("I7", h, grace, s.everyNode(), s.quorum)
+
+	end := h.ValidUntil()
+	holder.extend(h, s.ttl/2)
+	if h.ValidUntil().Before(end) {
+		s.violated("I6", "a short extension shortened the lease")
+	}
+	s.checkKeys("I6", h, grace, s.everyNode(), s.quorum)
+
+	if lost := s.minority(); lost.len() > 0 {
+		s.delete("lock", lost)
+		holder.extend(h, s.ttl)
+		holder.awaitKeys(h)
+		s.step("%v got the key back", lost)
+		s.checkKeys("I7", h, grace, lost, lost.len())
+	}
+	s.pass("the keys always outlasted the lease and its grace")
+}

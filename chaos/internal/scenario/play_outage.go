@@ -1,0 +1,93 @@
+package scenario
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+)
+
+// Scenarios in which nodes do not answer.
+
+func (s *stage) describeOutage(down int) {
+	if down == 1 {
+		s.describe("1 of %s %s", phrase.Plural(s.n, "node"), s.real("hangs, then is killed", "is silenced, then disconnected"))
+		return
+	}
+	s.describe("%d of %d nodes %s", down, s.n, s.real("hang, then are killed", "are silenced, then disconnected"))
+}
+
+// minorityDown is S17: a lease is renewed, and other locks are as quick as before.
+func minorityDown(s *stage) {
+	down := s.minority()
+	if down.len() == 0 {
+		s.describe("a minority of the nodes fails")
+		s.skip("with " + phrase.Plural(s.n, "node") + ", locks stop when one fails: see majority-down")
+	}
+	s.describeOutage(down.len())
+	holder, rival := s.actor("holder"), s.actor("rival")
+	h := holder.take("lock", distlock.WithAutoExtend())
+	var slowest time.Duration
+	for _, fault := range []func(span){s.hang, s.kill} {
+		fault(down)
+		for range 2 {
+			s.sleep(s.ttl * 3 / 10) // together longer than a lease
+			began := time.Now()
+			other, err := rival.try("other")
+			slowest = max(slowest, time.Since(began))
+			if err != nil || !h.IsHeld() {
+				s.late("I9", s.cfg.NodeTimeout, "locks stopped although a majority of the nodes was up")
+			}
+			rival.release(other)
+		}
+		rival.isRefused(h)
+	}
+	if slowest >= s.cfg.NodeTimeout {
+		s.late("I8", s.cfg.NodeTimeout, "an acquisition took %v: it waited for a node that it did not need", phrase.Duration(slowest))
+	}
+	s.pass("locks went on: an acquisition took %v at most", phrase.Duration(slowest))
+}
+
+// majorityDown is S18 and S23: the holder is told in time, nobody gets in, and locks return with the nodes.
+func majorityDown(s *stage) {
+	down := span{s.quorum - 1, s.n}
+	s.describeOutage(down.len())
+	holder, rival := s.actor("holder"), s.actor("rival")
+	first := holder.run(withDo, "lock")
+	s.hang(down)
+	fault := time.Now()
+	rival.hasNoMajority("free")
+	first.awaitLoss(fault)
+	if by := first.toldAt.Sub(fault.Add(s.ttl)); by > 0 {
+		s.late("I10", by, "the holder was told to stop %v after its keys had expired", phrase.Duration(by))
+	}
+	next := rival.queue(withDo, "lock")
+	s.thaw(down)
+	back := time.Now()
+	next.takesOver(first, 0)
+	recovery := phrase.Duration(max(next.startedAt.Sub(back), 0))
+	s.kill(down)
+	holder.hasNoMajority("another")
+	s.pass("the holder was told in time, nobody got in, and locks were back %v after the nodes", recovery)
+}
+
+// networkSplit is S20: only the side with a majority gets the lock, and neither of two halves does.
+func networkSplit(s *stage) {
+	s.describe("the network splits, with a client on each side")
+	if s.n == 1 {
+		s.skip("one node cannot be split: see holder-cut-off")
+	}
+	result := "neither half got the lock"
+	if s.n%2 == 1 {
+		s.actor("small side").reachOnly(s.minority()).hasNoMajority("lock")
+		s.actor("large side").reachOnly(s.high()).take("lock")
+		result = "only the side with a majority got the lock"
+		s.step("two more clients use only %d nodes", s.n-1)
+	}
+	even := s.n - s.n%2
+	for i, half := range []span{{0, even / 2}, {even / 2, even}} {
+		s.newcomer(fmt.Sprintf("half %d", i+1), even).warmUp().reachOnly(half).hasNoMajority("tie")
+	}
+	s.pass("%s", result)
+}

@@ -1,0 +1,166 @@
+// Package scenario has the named scenarios of a chaos run. Each aims one kind of fault at the moment
+// that matters, such as the restart of a node that a holder needs for its majority.
+//
+// A scenario is a schedule that one goroutine plays on nodes of its own. Its actors are Lockers with
+// the user's settings. Each reaches the nodes through proxies of its own, so a fault can hit one actor
+// alone. A play ends in one of three ways:
+//
+//   - with an outcome. A violation rests on facts that no delay can cause, such as two handles that
+//     are held at once.
+//   - missed, if the schedule could not be kept, as when a lease expired too soon on a busy machine.
+//     The scenario is then played again.
+//   - with something that came too late. That is a violation only if it recurs on a calm machine.
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
+)
+
+// A scenario is a named schedule. play describes its fault first, and then ends the play.
+type scenario struct {
+	name string
+	play func(*stage)
+}
+
+var catalogue = []scenario{
+	{"minority-down", minorityDown},
+	{"majority-down", majorityDown},
+	{"holder-killed", holderKilled},
+	{"holder-cut-off", holderCutOff},
+	{"holder-paused", holderPaused},
+	{"restart-without-data", restartWithoutData},
+	{"clock-jump", clockJump},
+	{"replies-lost", repliesLost},
+	{"replies-late", repliesLate},
+	{"network-split", networkSplit},
+	{"key-deleted", keyDeleted},
+	{"extension", extension},
+	{"permits", permits},
+	{"readers", readers},
+	{"once", once},
+	{"tokens", tokens},
+	{"lease-moved", leaseMoved},
+}
+
+// Names returns the names of all scenarios, in the order of a report.
+func Names() []string {
+	names := make([]string, len(catalogue))
+	for i, sc := range catalogue {
+		names[i] = sc.name
+	}
+	return names
+}
+
+// Validate returns an error that lists all names if one of names is unknown.
+func Validate(names []string) error {
+	all := Names()
+	for _, name := range names {
+		if !slices.Contains(all, name) {
+			return fmt.Errorf("chaos: unknown scenario %q; the scenarios are %s", name, strings.Join(all, ", "))
+		}
+	}
+	return nil
+}
+
+// A Node is a Redis server. chaos.Node describes the methods.
+type Node interface {
+	Crash(ctx context.Context) error
+	Freeze(ctx context.Context) error
+	Thaw(ctx context.Context) error
+	JumpClock(ctx context.Context, by time.Duration) error
+	Do(ctx context.Context, args ...any) (any, error)
+}
+
+// A Cluster is the nodes of one play.
+type Cluster struct {
+	Nodes   []Node
+	Logins  []*redis.Options                          // of each node: its address, without TLS, and credentials
+	Restart func(ctx context.Context, node int) error // starts a node that has crashed, without its data
+	Close   func() error
+}
+
+// A Setup says where and how scenarios are played.
+type Setup struct {
+	Nodes    int
+	Existing bool            // the servers are the user's, so proxies imitate their faults
+	Config   distlock.Config // with its defaults
+	Parallel int             // how many scenarios are played at once
+
+	// Start returns the nodes for a play, whose keys have the given prefix.
+	Start func(prefix string) (*Cluster, error)
+
+	NewLocker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
+
+	// Ended, if not nil, is called with each result. Calls do not overlap.
+	Ended func(Result)
+}
+
+// A Result is what came of a scenario.
+type Result struct {
+	report.Scenario
+	Violation *history.Violation // nil unless the outcome is report.Broken
+}
+
+// Run plays the scenarios with the given names, and returns their results in the order of [Names].
+// Those that have not ended when ctx does are not run.
+func Run(ctx context.Context, setup Setup, names []string) []Result {
+	chosen := slices.DeleteFunc(slices.Clone(catalogue), func(sc scenario) bool { return !slices.Contains(names, sc.name) })
+	results := make([]Result, len(chosen))
+	var mu sync.Mutex
+	var all errgroup.Group
+	all.SetLimit(max(setup.Parallel, 1))
+	for i, sc := range chosen {
+		all.Go(func() error {
+			results[i] = sc.run(ctx, &setup)
+			if setup.Ended != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				setup.Ended(results[i])
+			}
+			return nil
+		})
+	}
+	_ = all.Wait() // none fails
+	return results
+}
+
+// maxPlays bounds the plays of a scenario whose moment is missed.
+const maxPlays = 4
+
+// run plays the scenario until a play has an outcome.
+func (sc scenario) run(ctx context.Context, setup *Setup) Result {
+	var s *stage
+	wasLate := false
+	for try := 1; try <= maxPlays && (s == nil || ctx.Err() == nil); try++ {
+		s = newStage(ctx, setup, sc.name, try)
+		s.perform(sc.play)
+		late := s.end == tooLate && ctx.Err() == nil && s.wasCalm()
+		if s.end == decided || late && wasLate {
+			return s.result
+		}
+		wasLate = wasLate || late
+	}
+	r := s.result.Scenario
+	r.Outcome, r.Remedy = report.NotRun, "repeat it on an idle machine, or with a longer TTL and NodeTimeout"
+	switch {
+	case ctx.Err() != nil:
+		r.Result, r.Remedy = "the run was interrupted", ""
+	case s.end == tooLate:
+		r.Result = "the machine or the network was too slow to judge: " + r.Result
+	default:
+		r.Result = "the moment was missed: " + r.Result
+	}
+	return Result{Scenario: r}
+}
