@@ -4,11 +4,13 @@
 //	go run ./chaos/mutants               # all of them, from the root of the repository
 //	go run ./chaos/mutants --list
 //	go run ./chaos/mutants --only extend-shortens
+//	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
 //
 // The files in the tree stay as they are: "go test -overlay" gives an edited copy to the compiler.
 // Some of the tests need redis-server.
 //
 // The exit code is 0 if every bug was found, 1 if one survived, and 2 if one could not be tried.
+// With --default-run, it is enough that four of five are found.
 package main
 
 import (
@@ -23,6 +25,8 @@ func main() {
 	var chosen []Mutant
 	all := catalogue()
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
+	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default run of distlock chaos")
+	seed := flag.Uint64("seed", 1, "with --default-run: the seed `N` of the runs")
 	flag.Func("only", "plant only the bug `NAME`; may be repeated", func(name string) error {
 		i := slices.IndexFunc(all, func(m Mutant) bool { return m.Name == name })
 		if i < 0 {
@@ -33,13 +37,17 @@ func main() {
 	})
 	flag.Parse()
 	if chosen == nil {
-		chosen = all
+		chosen = slices.DeleteFunc(all, func(m Mutant) bool { return *defaultRun && !m.isForDefaultRun() })
 	}
-	if !*list {
+	switch {
+	case *list:
+		for _, m := range chosen {
+			fmt.Printf("%-46s %-36s %s\n", m.Name, m.File, m.Breaks)
+		}
+	case *defaultRun:
+		os.Exit(measureDefaultRun(chosen, *seed))
+	default:
 		os.Exit(tryAll(chosen))
-	}
-	for _, m := range chosen {
-		fmt.Printf("%-46s %-36s %s\n", m.Name, m.File, m.Breaks)
 	}
 }
 

@@ -15,6 +15,7 @@ type Mutant struct {
 	File     string // from the module's root
 	Old, New string // Old occurs once; the shorter it is, the fewer changes outdate it
 	Test     string // the package and the test that must fail, such as "./redlock TestX/y"
+	Needs    string // what it takes to show the bug, if embedded nodes cannot
 }
 
 // Tests that find many mutants.

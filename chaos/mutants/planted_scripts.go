@@ -90,7 +90,7 @@ var inScripts = []Mutant{
 		Test: scriptTable,
 	},
 	{
-		Name: "complete-fails-while-the-slot-moves", Breaks: "I14, one success",
+		Name: "complete-fails-while-the-slot-moves", Breaks: "I14, one success", Needs: "a Cluster",
 		File: "internal/scripts/complete.lua", Old: "'PEXPIRE', KEYS[1], ttl", New: "'DEL', KEYS[1]",
 		Test: "./internal/scripts TestNoScriptFailsHalfwayWhileItsSlotMoves",
 	},

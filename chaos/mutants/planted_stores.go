@@ -73,12 +73,12 @@ var inStores = []Mutant{
 		Test: simulation,
 	},
 	{
-		Name: "moving-slot-gives-no-fencing-token", Breaks: "I2, rising tokens",
+		Name: "moving-slot-gives-no-fencing-token", Breaks: "I2, rising tokens", Needs: "a Cluster",
 		File: "internal/node/acquire.go", Old: "|| !fenced ||", New: "|| fenced ||",
 		Test: "./internal/node TestAClusterLocksWhileASlotMoves",
 	},
 	{
-		Name: "moving-slot-hides-the-success", Breaks: "I14, one success",
+		Name: "moving-slot-hides-the-success", Breaks: "I14, one success", Needs: "a Cluster",
 		File: "internal/node/inspect.go", Old: "i.needsSuccess && ", New: "!i.needsSuccess && ",
 		Test: "./internal/test/situations TestAJobRunsOnceWhileItsSlotMoves",
 	},
@@ -88,7 +88,7 @@ var inStores = []Mutant{
 		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
 	},
 	{
-		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner",
+		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner", Needs: "a Ring",
 		File: "internal/topology/server.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
 		Test: "./internal/node TestARingWithoutTheShardOfAKeyHasNoVote",
 	},
@@ -100,12 +100,12 @@ var inStores = []Mutant{
 		Test: "./redlock TestS4ARestartedNodeAbstainsUntilTheGuardHasPassed",
 	},
 	{
-		Name: "unconfirmed-write-counts", Breaks: "I1, one owner",
+		Name: "unconfirmed-write-counts", Breaks: "I1, one owner", Needs: "replicas",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
 		Test: "./internal/test/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
 	},
 	{
-		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner",
+		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner", Needs: "a Ring",
 		File: "internal/transport/flight.go", Old: "if lacksShards &&", New: "if false &&",
 		Test: "./internal/test/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
 	},

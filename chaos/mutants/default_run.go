@@ -1,0 +1,86 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// safety are the invariants whose violation the default run of "distlock chaos" has to report.
+var safety = []string{"I1", "I2", "I6", "I7", "I10", "I14", "I15"}
+
+// isForDefaultRun reports whether the mutant breaks one of safety in a way that embedded nodes can show.
+func (m Mutant) isForDefaultRun() bool {
+	return m.Needs == "" && slices.ContainsFunc(strings.Split(m.Breaks, ", "), func(b string) bool { return slices.Contains(safety, b) })
+}
+
+// measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
+// reports four of five at least.
+func measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
+	r := newRunner(".")
+	found := 0
+	for _, m := range mutants {
+		switch reported, err := r.tryDefaultRun(m, seed); {
+		case err != nil:
+			fmt.Printf("ERROR     %s: %v\n", m.Name, err)
+			exit = 2
+		case !reported:
+			fmt.Printf("missed    %s\n", m.Name)
+		default:
+			fmt.Printf("found     %s\n", m.Name)
+			found++
+		}
+	}
+	fmt.Printf("the default run reported %d of %d planted bugs\n", found, len(mutants))
+	if 5*found < 4*len(mutants) {
+		exit = max(exit, 1)
+	}
+	return exit
+}
+
+var progressWithViolations = regexp.MustCompile(`  violations [1-9]`)
+
+// tryDefaultRun reports whether "distlock chaos", built with the bug, exits with the code for a
+// violation. To save time, it interrupts a run whose progress shows one.
+func (r *runner) tryDefaultRun(m Mutant, seed uint64) (reported bool, err error) {
+	dir, err := os.MkdirTemp("", "mutant")
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(dir)
+	overlay, err := r.writeOverlay(m, dir)
+	if err != nil {
+		return false, err
+	}
+	program := filepath.Join(dir, "distlock")
+	build := exec.Command("go", "build", "-overlay="+overlay, "-o", program, "./cmd/distlock")
+	build.Dir = r.root
+	if output, err := build.CombinedOutput(); err != nil {
+		return false, fmt.Errorf("the command does not compile:\n%s", output)
+	}
+	run := exec.Command(program, "chaos", "--seed", strconv.FormatUint(seed, 10), "--report", "")
+	output, err := run.StdoutPipe()
+	if err == nil {
+		err = run.Start()
+	}
+	if err != nil {
+		return false, err
+	}
+	for lines, interrupted := bufio.NewScanner(output), false; lines.Scan(); {
+		if !interrupted && progressWithViolations.MatchString(lines.Text()) {
+			interrupted = run.Process.Signal(os.Interrupt) == nil
+		}
+	}
+	const exitViolation = 1
+	if err := run.Wait(); !errors.As(err, new(*exec.ExitError)) {
+		return false, err
+	}
+	return run.ProcessState.ExitCode() == exitViolation, nil
+}
