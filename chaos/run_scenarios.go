@@ -3,7 +3,10 @@ package chaos
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -20,61 +23,74 @@ type playedScenarios struct {
 	violations []Violation
 }
 
-func (p *playedScenarios) add(r scenario.Result) {
-	p.results = append(p.results, r.Scenario)
-	if r.Violation != nil {
-		p.violations = append(p.violations, *r.Violation)
-	}
-}
-
 // playScenarios plays the scenarios that o asks for. The error says that their keys may be left on existing
 // servers.
-func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, findings []Finding) (playedScenarios, error) {
-	var played, soFar playedScenarios
-	names := o.Scenarios
-	switch {
-	case o.NoScenarios:
+func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, findings []Finding) (played playedScenarios, err error) {
+	if o.NoScenarios {
 		return played, nil
-	case len(names) == 0:
-		names = Scenarios()
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.
 	cfg.KeyPrefix = strings.TrimSuffix(cfg.KeyPrefix, ":") + "-scenario:"
-	began := time.Now()
-	observe := func() {
-		if o.Observe != nil {
-			o.Observe(Progress{
-				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: findings,
-				Violations: len(soFar.violations), ScenariosLeft: len(names) - len(soFar.results),
-			})
-		}
-	}
-	observe()
-	for _, r := range scenario.Run(ctx, scenario.Setup{
+	for _, r := range o.observeScenarios(ctx, findings, scenario.Setup{
 		Nodes: o.Nodes, Existing: len(o.URLs) > 0, Config: cfg, Parallel: o.parallelScenarios(),
 		Start: o.scenarioCluster, NewLocker: o.locker,
-		Ended: func(r scenario.Result) { soFar.add(r); observe() },
-	}, names) {
-		played.add(r)
+	}) {
+		played.results = append(played.results, r.Scenario)
+		if r.Violation != nil {
+			played.violations = append(played.violations, *r.Violation)
+		}
 	}
 	if len(o.URLs) == 0 {
 		return played, nil
 	}
 	c, err := o.cluster(cfg.KeyPrefix, false)
 	if err != nil {
-		return played, err
+		return played, fmt.Errorf("keys named %s* may be left: %w", cfg.KeyPrefix, err)
 	}
 	return played, errors.Join(c.deleteKeys(ctx), c.Close())
+}
+
+// observeScenarios reports progress while the scenarios are played, and returns their results.
+func (o *Options) observeScenarios(ctx context.Context, findings []Finding, setup scenario.Setup) []scenario.Result {
+	names := slices.Compact(slices.Sorted(slices.Values(o.Scenarios)))
+	if len(names) == 0 {
+		names = Scenarios()
+	}
+	var ended, violations atomic.Int64
+	setup.Ended = func(r scenario.Result) {
+		if ended.Add(1); r.Violation != nil {
+			violations.Add(1)
+		}
+	}
+	done := make(chan []scenario.Result, 1)
+	go func() { done <- scenario.Run(ctx, setup, names) }() // the loop waits for it
+	for began := time.Now(); ; {
+		if o.Observe != nil {
+			o.Observe(Progress{
+				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: findings,
+				Violations: int(violations.Load()), ScenariosLeft: len(names) - int(ended.Load()),
+			})
+		}
+		select {
+		case results := <-done:
+			return results
+		case <-time.After(observeEvery):
+		}
+	}
 }
 
 // parallelScenarios returns how many scenarios are played at once. Each has nodes of its own, or about ten
 // connections to each existing server.
 func (o *Options) parallelScenarios() int {
 	const maxNodes = 45
-	if len(o.URLs) > 0 {
+	switch {
+	case len(o.URLs) > 0:
 		return 4
+	case o.TTL >= 2*time.Second: // long leases leave the machine more time
+		return max(2*maxNodes/o.Nodes, 1)
+	default:
+		return max(maxNodes/o.Nodes, 1)
 	}
-	return max(maxNodes/o.Nodes, 1)
 }
 
 // scenarioCluster starts the nodes for one play of a scenario.

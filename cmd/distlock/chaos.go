@@ -15,13 +15,14 @@ func newChaos() *cli.Command {
 		Name:  "chaos",
 		Usage: "inject faults while clients use locks, and check the guarantees",
 		UsageText: "distlock chaos [options]\n" +
+			"distlock chaos --scenario NAME[,NAME...] [options]\n" +
 			"distlock chaos --processes [options]\n" +
 			"distlock chaos --node URL [--node URL ...] [--allow-destructive] [options]\n" +
 			"distlock chaos --simulate [--seeds N] [options]",
-		Description: `Clients contend for locks and work while they hold them. Meanwhile servers, networks,
-clocks and clients fail. Then the history is checked: leases do not overlap while the
-assumptions hold, fencing tokens always rise, and no key is left behind. Without options
-a run takes half a minute and needs no server: five are embedded.
+		Description: `First, each scenario aims one fault at the moment that matters, such as the restart of a
+node that the holder needs. Then clients contend for locks while servers, networks, clocks
+and clients fail at random, and every lease is checked. Without options a run takes 40
+seconds and needs no server: five are embedded.
 
    --processes  use five redis-server processes, and clients in processes of their own
    --node       check your own servers, then use them behind proxies. Only keys named
@@ -30,13 +31,15 @@ a run takes half a minute and needs no server: five are embedded.
    --simulate   run the library on virtual time, hundreds of runs a minute for each
                 processor. The same seed gives the same run, and chooses the settings
 
-The headline is safe, violated or inconclusive. It holds for the settings beside it:
-give yours with --ttl, --node-timeout, --restart-guard and --prefix.
+The report says what happened, what came of it, and what to do. It holds for the run's
+settings: give yours with --ttl, --node-timeout, --restart-guard and --prefix.
 
-Faults: ` + strings.Join(rowNames(), " ") + `
+Scenarios: ` + strings.Join(chaos.Scenarios(), " ") + `
+
+Random faults: ` + strings.Join(rowNames(), " ") + `
 
 Exit codes:
-   0  nothing was violated; a short or interrupted run is inconclusive all the same
+   0  nothing was violated; the run may still be inconclusive, or ask for a setting
    1  something was violated: the report describes it and has the command that repeats it
    2  it could not run, no lock was acquired, or a setting of the servers is unsafe`,
 		Flags:  chaoscmd.Flags(),

@@ -62,7 +62,9 @@ func majorityDown(s *stage) {
 	if by := first.toldAt.Sub(fault.Add(s.ttl)); by > 0 {
 		s.late("I10", by, "the holder was told to stop %v after its keys had expired", phrase.Duration(by))
 	}
-	next := rival.queue(withDo, "lock")
+	next := rival.begin(withDo, "lock")
+	s.step("rival waits for %q", "lock")
+	s.sleep(s.ttl / 8)
 	s.thaw(down)
 	back := time.Now()
 	next.takesOver(first, 0)

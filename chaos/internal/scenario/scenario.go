@@ -17,7 +17,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -103,7 +102,7 @@ type Setup struct {
 
 	NewLocker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
 
-	// Ended, if not nil, is called with each result. Calls do not overlap.
+	// Ended, if not nil, is called with each result, from several goroutines.
 	Ended func(Result)
 }
 
@@ -118,15 +117,12 @@ type Result struct {
 func Run(ctx context.Context, setup Setup, names []string) []Result {
 	chosen := slices.DeleteFunc(slices.Clone(catalogue), func(sc scenario) bool { return !slices.Contains(names, sc.name) })
 	results := make([]Result, len(chosen))
-	var mu sync.Mutex
 	var all errgroup.Group
 	all.SetLimit(max(setup.Parallel, 1))
 	for i, sc := range chosen {
 		all.Go(func() error {
 			results[i] = sc.run(ctx, &setup)
 			if setup.Ended != nil {
-				mu.Lock()
-				defer mu.Unlock()
 				setup.Ended(results[i])
 			}
 			return nil

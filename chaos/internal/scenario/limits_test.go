@@ -1,4 +1,4 @@
-package chaos_test
+package scenario_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -18,31 +19,8 @@ import (
 // S1: C1 holds, pauses longer than its TTL between check and write; C2 acquires and
 // writes; C1 resumes.
 func TestS1AHolderPausedBetweenCheckAndWriteIsRefusedByTheFence(t *testing.T) {
-	onEachCluster(t, func(t *testing.T, s *fixture) {
-		var fenced chaos.Register
-		var unfenced chaos.Ledger
-		first := obtainAndCheck(t, s.locker(shortLease))
-		openFor(t, &fenced, first)
-		page := unfenced.Read("k")
-		// C1 is paused from here. It has checked its lease, and will write when it resumes.
-
-		second := obtain(t, s.locker(longLease))
-		openFor(t, &fenced, second)
-		require.True(t, writeFor(&fenced, second, 2))
-		unfenced.Put("k", append(unfenced.Read("k"), 2))
-
-		require.True(t, second.IsHeld(), "C1 resumes during C2's critical section")
-		requireOrdered(t, first, second)
-		require.False(t, writeFor(&fenced, first, 1), "the resource refuses the stale write")
-		require.Equal(t, int64(2), openFor(t, &fenced, second))
-		require.Empty(t, unfenced.Lost("k"))
-		unfenced.Put("k", append(page, 1))
-		require.Equal(t, []int64{2}, unfenced.Lost("k"), "without fencing, C2's update is lost")
-
-		require.False(t, first.IsHeld(), "another check shows C1 that its lease is over")
-		require.ErrorIs(t, first.Release(context.Background()), distlock.ErrLost)
-		require.NoError(t, second.Release(context.Background()))
-	}, 1, 3)
+	t.Parallel()
+	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, roomy), map[string]report.Outcome{"holder-paused": report.NeedsFencing})
 }
 
 // S2: as S1, but C1 checks its lease, and its write is delayed on the network.

@@ -1,4 +1,4 @@
-package chaos_test
+package scenario_test
 
 import (
 	"context"
@@ -11,8 +11,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 // A fixture has the nodes of a scenario. Its clients share nothing but the nodes, and all use the
@@ -78,13 +76,7 @@ func (s *fixture) locker(cfg distlock.Config) *distlock.Locker {
 
 func lockerOver(t *testing.T, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
 	t.Helper()
-	var l *distlock.Locker
-	var err error
-	if len(clients) == 1 {
-		l, err = single.New(clients[0], cfg)
-	} else {
-		l, err = redlock.New(clients, cfg)
-	}
+	l, err := newLocker(clients, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
 	return l
@@ -130,18 +122,6 @@ func (s *fixture) first(cfg distlock.Config) (*distlock.Locker, *distlock.Handle
 		<-voted
 	}
 	return l, h
-}
-
-// partition disconnects the nodes from all clients until end is called.
-func (s *fixture) partition(nodes ...int) (end func()) {
-	s.t.Helper()
-	set := func(what chaos.Trouble) {
-		for _, i := range nodes {
-			require.NoError(s.t, s.Nodes()[i].Trouble(s.t.Context(), what))
-		}
-	}
-	set(chaos.Trouble{Refuse: true})
-	return func() { set(chaos.Trouble{}) }
 }
 
 // owner returns the token of the lock on the node, or "".

@@ -1,0 +1,53 @@
+package scenario
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos/report"
+)
+
+func TestWhatABusyMachineCanCauseIsNoViolation(t *testing.T) {
+	pass := func(s *stage) { s.pass("well") }
+	miss := func(s *stage) { s.miss("too soon") }
+	late := func(s *stage) { s.late("I10", time.Second, "too late") }
+	busy := func(s *stage) { s.stalls.Note(100 * time.Millisecond); late(s) }
+	distant := func(s *stage) { s.roundTrip = 100 * time.Millisecond; late(s) }
+	for name, c := range map[string]struct {
+		plays   []func(*stage)
+		outcome report.Outcome
+		result  string
+	}{
+		"missed, then kept":         {[]func(*stage){miss, miss, pass}, report.Passed, "well"},
+		"always missed":             {[]func(*stage){miss, miss, miss, miss}, report.NotRun, "the moment was missed: too soon"},
+		"late once":                 {[]func(*stage){late, pass}, report.Passed, "well"},
+		"late twice":                {[]func(*stage){busy, late, miss, late}, report.Broken, "too late"},
+		"late on a busy machine":    {[]func(*stage){busy, busy, late, busy}, report.NotRun, "too slow to judge: too late"},
+		"late with distant servers": {[]func(*stage){distant, distant, distant, distant}, report.NotRun, "too slow to judge"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			played := 0
+			r := scenario{name, func(s *stage) { played++; c.plays[played-1](s) }}.run(t.Context(), &Setup{})
+			require.Len(t, c.plays, played, name)
+			require.Equal(t, c.outcome, r.Outcome, name)
+			require.Contains(t, r.Result, c.result, name)
+			require.Equal(t, c.outcome == report.Broken, r.Violation != nil, name)
+		})
+	}
+}
+
+func TestAnInterruptedScenarioIsNotRunAndStartsNoNodes(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	results := Run(ctx, Setup{Nodes: 3}, Names()) // Start is nil
+	require.Len(t, results, len(catalogue))
+	for _, r := range results {
+		require.Equal(t, report.NotRun, r.Outcome)
+		require.Equal(t, "the run was interrupted", r.Result)
+		require.NotEmpty(t, r.Fault, r.Name)
+	}
+}

@@ -1,0 +1,175 @@
+package scenario_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/internal/scenario"
+	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+func TestMain(m *testing.M) {
+	logging.Disable()                  // unreachable nodes are expected
+	_ = flag.Set("test.parallel", "4") // the tests wait more than they compute
+	goleak.VerifyTestMain(m)
+}
+
+type starter func(int, chaos.ClusterOptions) (*chaos.Cluster, error)
+
+// roomy has times that a busy machine keeps, also with the race detector.
+var roomy = distlock.Config{
+	TTL: 2 * time.Second, NodeTimeout: 900 * time.Millisecond, RestartGuard: 2 * time.Second,
+	RetryDelay: 20 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond,
+}
+
+func newLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+	if len(clients) == 1 {
+		return single.New(clients[0], cfg)
+	}
+	return redlock.New(clients, cfg)
+}
+
+// setupOf returns a Setup whose plays start n nodes each.
+func setupOf(t *testing.T, start starter, n int, cfg distlock.Config) scenario.Setup {
+	t.Helper()
+	cfg, err := cfg.Validate()
+	require.NoError(t, err)
+	return scenario.Setup{
+		Nodes: n, Config: cfg, Parallel: 9, NewLocker: newLocker,
+		Start: func(string) (*scenario.Cluster, error) {
+			c, err := start(n, chaos.ClusterOptions{})
+			if err != nil {
+				return nil, err
+			}
+			return clusterOf(c), nil
+		},
+	}
+}
+
+func clusterOf(c *chaos.Cluster) *scenario.Cluster {
+	sc := &scenario.Cluster{
+		Restart: func(ctx context.Context, i int) error { return c.Nodes()[i].Start(ctx, chaos.Empty) },
+		Close:   c.Close,
+	}
+	for i, client := range c.Dial() {
+		sc.Nodes = append(sc.Nodes, c.Nodes()[i])
+		sc.Logins = append(sc.Logins, &redis.Options{Addr: client.(*redis.Client).Options().Addr})
+	}
+	return sc
+}
+
+// requireOutcomes plays scenarios, and repeats those whose moment a busy machine has missed.
+func requireOutcomes(t *testing.T, setup scenario.Setup, want map[string]report.Outcome) map[string]scenario.Result {
+	t.Helper()
+	got := make(map[string]scenario.Result)
+	names := slices.Collect(maps.Keys(want))
+	for try := 0; try < 5 && len(names) > 0; try++ {
+		for _, r := range scenario.Run(t.Context(), setup, names) {
+			got[r.Name] = r
+		}
+		names = slices.DeleteFunc(names, func(name string) bool {
+			return got[name].Outcome != report.NotRun || want[name] == report.NotRun
+		})
+	}
+	for name, outcome := range want {
+		r := got[name]
+		require.Equal(t, outcome, r.Outcome, "%s: %s\n%q", name, r.Result, r.Steps)
+		require.NotEmpty(t, r.Fault, name)
+		require.NotEmpty(t, r.Result, name)
+		require.Equal(t, outcome == report.Broken, r.Violation != nil, name)
+	}
+	return got
+}
+
+// usualOutcomes returns the outcomes of all scenarios on n nodes with a restart guard.
+func usualOutcomes(n int) map[string]report.Outcome {
+	want := make(map[string]report.Outcome)
+	for _, name := range scenario.Names() {
+		want[name] = report.Passed
+	}
+	for _, name := range []string{"holder-paused", "clock-jump", "key-deleted"} {
+		want[name] = report.NeedsFencing
+	}
+	if n <= 2 {
+		want["minority-down"] = report.NotRun
+	}
+	if n == 1 {
+		want["network-split"] = report.NotRun
+	}
+	return want
+}
+
+func TestAllScenariosEndAsTheManualSays(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name  string
+		start starter
+		nodes int
+	}{{"embedded", chaos.StartEmbedded, 1}, {"processes", chaos.StartProcesses, 3}, {"processes", chaos.StartProcesses, 4}} {
+		t.Run(fmt.Sprintf("%s/nodes=%d", c.name, c.nodes), func(t *testing.T) {
+			t.Parallel()
+			if c.name == "processes" {
+				redistest.Slow(t)
+				redistest.Require(t)
+			}
+			requireOutcomes(t, setupOf(t, c.start, c.nodes, roomy), usualOutcomes(c.nodes))
+		})
+	}
+}
+
+func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {
+	t.Parallel()
+	cfg := longLease
+	cfg.NoFencing = true
+	got := requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, cfg), map[string]report.Outcome{
+		"restart-without-data": report.NeedsSetting, "clock-jump": report.NeedsSetting, "tokens": report.NotRun,
+	})
+	require.Contains(t, got["restart-without-data"].Result, "two holders")
+	require.Contains(t, got["restart-without-data"].Remedy, "RestartGuard (--restart-guard) to 2m0s")
+	require.Contains(t, got["clock-jump"].Remedy, "NoFencing")
+}
+
+func TestALibraryThatBreaksAPromiseIsReported(t *testing.T) {
+	t.Parallel()
+	type locker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
+	with := func(change func(*distlock.Config)) locker {
+		return func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+			change(&cfg)
+			return newLocker(clients, cfg)
+		}
+	}
+	for name, c := range map[string]struct {
+		invariant string
+		locker    locker
+	}{
+		"restart-without-data": {"I1", with(func(c *distlock.Config) { c.RestartGuard = 0 })},
+		"extension":            {"I7", with(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cfg := guardedLease
+			cfg.DriftFactor = 0.2
+			setup := setupOf(t, chaos.StartEmbedded, 3, cfg)
+			setup.NewLocker = c.locker
+			r := requireOutcomes(t, setup, map[string]report.Outcome{name: report.Broken})[name]
+			require.Equal(t, c.invariant, r.Violation.Invariant)
+			require.Equal(t, name, r.Violation.Scenario)
+			require.Contains(t, r.Steps[len(r.Steps)-1], r.Violation.Text)
+		})
+	}
+}
