@@ -2,6 +2,8 @@ package chaos
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -15,8 +17,9 @@ import (
 // lease are recorded as acquisitions. The hooks do not see the work that a lock protects: record that
 // with [Recorder.Section].
 //
-// Keys are recorded without Config.KeyPrefix, so all Lockers of one Recorder must have the same prefix
-// and the same nodes.
+// Equal keys under different values of Config.KeyPrefix are different locks, for [Verify] and for [Check].
+// Lockers that share a key must have the same nodes. Verify says so if their leases conflict and their
+// addresses differ. Check reports such a conflict as a violation, because two addresses may lead to one server.
 func (r *Recorder) Trace(client string) *distlock.Trace {
 	r.Amend(func(h *History) { h.Partial = true })
 	record := func(kind OpKind) func(distlock.Event) {
@@ -28,6 +31,7 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 				record(OpAcquire)(e)
 			}
 		},
+		Vote:     func(e distlock.Event) { r.noteNode(client, e.Vote.Node) },
 		Acquired: record(OpAcquire),
 		Extended: record(OpExtend),
 		Lost:     record(OpSignal),
@@ -42,6 +46,20 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 			}
 		},
 	}
+}
+
+// noteNode adds a node to History.Nodes. It replaces the map, which copies of the history share.
+func (r *Recorder) noteNode(client, node string) {
+	r.Amend(func(h *History) {
+		i, known := slices.BinarySearch(h.Nodes[client], node)
+		if known {
+			return
+		}
+		nodes := make(map[string][]string)
+		maps.Copy(nodes, h.Nodes)
+		nodes[client] = slices.Insert(slices.Clone(nodes[client]), i, node)
+		h.Nodes = nodes
+	})
 }
 
 // beginRelease records the start of a release. The next holder may be recorded before it returns.
@@ -59,7 +77,7 @@ func (r *Recorder) opOf(client string, kind OpKind, e distlock.Event) Op {
 	o := Op{
 		Client: client, Kind: kind, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL,
 		Start: max(now-e.Elapsed, 0), End: now, Outcome: OutcomeOf(e.Err), Attempts: e.Attempt,
-		Permit: e.Permit, Shared: e.Shared, Resumed: e.Op == "resume",
+		Permit: e.Permit, Shared: e.Shared, Resumed: e.Op == "resume", KeyPrefix: e.KeyPrefix,
 	}
 	if !e.ValidUntil.IsZero() {
 		o.Until = now + time.Until(e.ValidUntil)

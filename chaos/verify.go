@@ -58,6 +58,12 @@ func (r *Recorder) inSection() bool {
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
 // been recorded so far.
 //
+// If two clients that got in each other's way have different values of Config.KeyPrefix or different nodes,
+// the message names that difference, and no invariant.
+//
+// A test that passes but shows little gets a warning in the log: for example, if no two clients or
+// goroutines wanted the same key, as with a single worker or a key for each host.
+//
 // Letting a lease expire is no failure. [VerifyReleased] finds such leases.
 func Verify(t testing.TB, r *Recorder) {
 	t.Helper()

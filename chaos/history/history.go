@@ -73,6 +73,9 @@ type Op struct {
 	End     time.Duration `json:"end"`
 	Outcome Outcome       `json:"outcome"`
 
+	// KeyPrefix is Config.KeyPrefix, if it is known. Equal keys under different prefixes are different locks.
+	KeyPrefix string `json:"keyPrefix,omitempty"`
+
 	Token    string        `json:"token,omitempty"`   // the lease's owner token
 	Fencing  int64         `json:"fencing,omitempty"` // the fencing token
 	Until    time.Duration `json:"until,omitempty"`   // acquire, extend, renew, signal: Handle.ValidUntil
@@ -161,4 +164,7 @@ type History struct {
 	// Partial is set if keys may have holders that the history does not show, such as a success of
 	// Once or a Locker without hooks. chaos.Check then accepts every ErrHeld. chaos.Recorder.Trace sets it.
 	Partial bool `json:"partial,omitempty"`
+
+	// Nodes has the sorted addresses of the nodes that each client has asked. chaos.Recorder.Trace sets it.
+	Nodes map[string][]string `json:"nodes,omitempty"`
 }

@@ -22,15 +22,33 @@ type lockHistory struct {
 	fenced  []*history.Op // opens and writes, in the order of the records
 }
 
+// lockIdentities returns a function that returns the key of an operation with its prefix. A program may add
+// operations without a prefix, such as writes, to those of Recorder.Trace: they get that of the key's acquisitions.
+func lockIdentities(h *history.History) func(*history.Op) string {
+	prefixes := make(map[string]string)
+	for i := range h.Ops {
+		if o := &h.Ops[i]; o.Kind == history.OpAcquire {
+			prefixes[o.Key] = o.KeyPrefix
+		}
+	}
+	return func(o *history.Op) string {
+		if o.Kind != history.OpAcquire && o.KeyPrefix == "" {
+			return prefixes[o.Key] + o.Key
+		}
+		return o.KeyPrefix + o.Key
+	}
+}
+
 // indexOps assigns each operation to its key, its permit and its lease.
 func (c *checker) indexOps() {
+	identify := lockIdentities(c.h)
 	byKey := make(map[string]*keyHistory)
 	for i := range c.h.Ops {
 		o := &c.h.Ops[i]
-		k := byKey[o.Key]
+		k := byKey[identify(o)]
 		if k == nil {
 			k = &keyHistory{key: o.Key}
-			byKey[o.Key] = k
+			byKey[identify(o)] = k
 			c.keys = append(c.keys, k)
 		}
 		// Once requests the lock, and also succeeds if the job is done.
@@ -47,7 +65,7 @@ func (c *checker) indexOps() {
 			l.add(&c.h.Ops[i])
 		}
 	}
-	slices.SortFunc(c.keys, func(a, b *keyHistory) int { return cmp.Compare(a.key, b.key) })
+	slices.SortStableFunc(c.keys, func(a, b *keyHistory) int { return cmp.Compare(a.key, b.key) })
 	for _, k := range c.keys {
 		slices.SortStableFunc(k.leases, func(a, b *lease) int { return cmp.Compare(a.acquire.End, b.acquire.End) })
 		for _, l := range k.leases {
@@ -57,18 +75,18 @@ func (c *checker) indexOps() {
 			}
 		}
 	}
-	c.indexLocks()
+	c.indexLocks(identify)
 }
 
 // indexLocks divides the leases and the operations on fenced resources by permit.
-func (c *checker) indexLocks() {
+func (c *checker) indexLocks(identify func(*history.Op) string) {
 	type permit struct {
 		key    string
 		number int
 	}
 	byPermit := make(map[permit]*lockHistory)
 	lockOf := func(o *history.Op) *lockHistory {
-		p := permit{o.Key, o.Permit}
+		p := permit{identify(o), o.Permit}
 		if byPermit[p] == nil {
 			byPermit[p] = &lockHistory{key: o.Key}
 			c.locks = append(c.locks, byPermit[p])

@@ -29,7 +29,7 @@ func (p Program) Verify() (message string, ok bool) {
 	if len(failures) > 0 {
 		return v.message(failures), false
 	}
-	return "chaos: verified " + v.scope(), true
+	return "chaos: verified " + v.scope() + v.warnOfRivals(), true
 }
 
 // VerifyReleased returns whether all leases were released, and otherwise a message for the test.
@@ -120,8 +120,14 @@ func newVerifier(p Program) *verifier {
 
 func (v *verifier) describeOverlap(o overlap) string {
 	first, second := v.sections[o.first], v.sections[o.second]
+	cause := v.describeFaults(v.lastConfirmed(first), second.Start)
+	if a, b := v.lastLease(first, first.Start), v.lastLease(second, second.Start); a != nil && b != nil {
+		if mismatch := cmp.Or(prefixMismatch(a.acquire, b.acquire), v.nodeMismatch(first.Client, second.Client)); mismatch != "" {
+			cause = "\n  " + mismatch
+		}
+	}
 	return fmt.Sprintf("sections of %q overlap at %v:", first.Key, phrase.Time(second.Start)) +
-		v.describeSection(first) + v.describeSection(second) + v.describeFaults(v.lastConfirmed(first), second.Start)
+		v.describeSection(first) + v.describeSection(second) + cause
 }
 
 // unprotectedSections describes the sections that ran without their lock, although no other section
@@ -192,11 +198,25 @@ func countEnded(ops []*history.Op, by time.Duration) int {
 }
 
 func (v *verifier) violations() []string {
-	return describeFirst(v.check().Violations, func(x history.Violation) string {
+	var mismatches []string
+	violations := slices.DeleteFunc(v.check().Violations, func(x history.Violation) bool {
+		if len(x.Clients) != 2 {
+			return false
+		}
+		mismatch := v.nodeMismatch(slices.Min(x.Clients), slices.Max(x.Clients))
+		if text := fmt.Sprintf("leases of %q conflict: %s", x.Key, mismatch); mismatch != "" && !slices.Contains(mismatches, text) {
+			mismatches = append(mismatches, text)
+		}
+		return mismatch != ""
+	})
+	if len(mismatches) > 0 { // the entries that count further violations name no clients
+		violations = slices.DeleteFunc(violations, func(x history.Violation) bool { return len(x.Clients) == 0 && x.Key == "" })
+	}
+	return append(firstN(mismatches, describedFailures), describeFirst(violations, func(x history.Violation) string {
 		return fmt.Sprintf("invariant %s (%s) is violated at %v:\n  %s",
 			x.Invariant, phrase.Invariants[x.Invariant], phrase.Time(x.At), phrase.Printable(x.Text)) +
 			v.describeFaults(x.At-v.longest, x.At)
-	})
+	})...)
 }
 
 func (v *verifier) missingLeases() []string {
