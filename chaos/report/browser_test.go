@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,21 @@ func TestBrowserZooms(t *testing.T) {
 			require.Regexp(t, "^"+c.want+"$", shown[1])
 		})
 	}
+}
+
+func TestBrowserUnfoldsTheClients(t *testing.T) {
+	chromium, page := browser(t), pageOf(t, sampleReport(7, false))
+	height := func(page string) int {
+		found := regexp.MustCompile(`<canvas[^>]* height="(\d+)"`).FindStringSubmatch(render(t, chromium, page))
+		require.Len(t, found, 2)
+		n, err := strconv.Atoi(found[1])
+		require.NoError(t, err)
+		return n
+	}
+	folded := height(page)
+	page = regexp.MustCompile(`<meta http-equiv="Content-Security-Policy"[^>]*>`).ReplaceAllLiteralString(page, "")
+	page = strings.Replace(page, "</body>", "<script>document.querySelector('#clients summary').click()</script></body>", 1)
+	require.Greater(t, height(page), folded)
 }
 
 func TestBrowserShowsAPageWithoutATimeline(t *testing.T) {

@@ -1,15 +1,13 @@
 package report
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
-// A Conclusion is the headline of a [Report].
+// A Conclusion is the judgement of a [Report] on the library.
 type Conclusion string
 
 // Conclusions.
@@ -19,10 +17,12 @@ const (
 	Inconclusive Conclusion = "inconclusive" // none was violated, but that shows too little
 )
 
-// Conclusion returns the headline. A run without violations is [Inconclusive] if it ended early, if it
+// Conclusion judges the library. A run without violations is [Inconclusive] if it ended early, if it
 // had fewer than ten leases or no fault, if a setting of the servers is unsafe, or if it has Doubts.
+// With OnlyScenarios, leases and faults are not counted; instead, each scenario must have run.
 //
-// Safe does not mean that leases never overlapped: Verdict counts what only fencing stopped.
+// Safe does not mean that leases never overlapped: Verdict and Scenarios have the harm that only a
+// setting or fencing prevents. The printed headline takes that into account, and may differ.
 func (r *Report) Conclusion() Conclusion {
 	switch {
 	case !r.OK():
@@ -51,7 +51,10 @@ const conclusiveLeases = 10
 // whyInconclusive returns the reasons why a lack of violations shows too little, as sentences.
 func (r *Report) whyInconclusive() []string {
 	leases := r.count("acquired")
-	if leases == 0 {
+	if leases == 0 && !r.OnlyScenarios {
+		if len(r.Scenarios) > 0 {
+			return []string{"No lease was acquired under random faults"}
+		}
 		return []string{"No lease was acquired"}
 	}
 	var all []string
@@ -60,6 +63,9 @@ func (r *Report) whyInconclusive() []string {
 	}
 	if r.Stopped != "" && r.Seeds == 0 { // a sum over seeds has whole runs only
 		all = append(all, "The run ended early")
+	}
+	if r.OnlyScenarios {
+		return slices.Concat(all, r.missedScenarios(), r.Doubts)
 	}
 	if r.count("faults") == 0 {
 		all = append(all, "No fault was injected")
@@ -70,60 +76,18 @@ func (r *Report) whyInconclusive() []string {
 	return append(all, r.Doubts...)
 }
 
-// headline returns the conclusion as a title, and the reason for it.
-func (r *Report) headline() (title, reason string) {
-	switch r.Conclusion() {
-	case Violated:
-		return "Violated", phrase.Plural(len(r.Verdict.Violations), "violation")
-	case Inconclusive:
-		return "Inconclusive", phrase.Printable(strings.Join(r.whyInconclusive(), ". "))
-	default:
-		return "Safe", "No violation found"
+// missedScenarios returns a sentence for each scenario that was not run.
+func (r *Report) missedScenarios() []string {
+	if len(r.Scenarios) == 0 {
+		return []string{"No scenario was run"}
 	}
-}
-
-// conditions returns what a reader has to know beside the headline.
-func (r *Report) conditions() []fact {
-	all := []fact{{"settings", r.settings()}}
-	if r.count("acquired") == 0 {
-		return all
-	}
-	v := &r.Verdict
-	all = append(all, fact{"only fencing stopped", fmt.Sprintf(
-		"%s of leases and %s, which the run provoked; a resource without fencing lost %s",
-		phrase.Plural(v.Overlaps, "overlap"), phrase.Plural(v.StaleWrites, "stale write"), phrase.Plural(v.LostUpdates, "update"))})
-	for _, f := range r.groupedFindings() {
-		if f.Unsafe() || f.Severity == distlock.Risky.String() {
-			all = append(all, fact{f.Severity, phrase.Printable(f.Problem)})
+	var all []string
+	for _, s := range r.Scenarios {
+		if s.Outcome == NotRun {
+			all = append(all, "The scenario "+s.Name+" was not run")
 		}
 	}
-	if r.Layer == "servers" {
-		all = append(all, fact{"not tested", "real restarts and failovers of these servers, which may lose locks"})
-	}
 	return all
-}
-
-// settings describes the Config of the run's clients.
-func (r *Report) settings() string {
-	if r.Seeds > 0 {
-		return "drawn from each seed, with and without RestartGuard (off by default in the library)"
-	}
-	all := []string{fmt.Sprintf("TTL %v", r.TTL)}
-	if r.NodeTimeout > 0 {
-		all = append(all, fmt.Sprintf("NodeTimeout %v", r.NodeTimeout))
-	}
-	if r.Guard > 0 {
-		all = append(all, fmt.Sprintf("RestartGuard %v (off by default in the library)", r.Guard))
-	} else {
-		all = append(all, "RestartGuard off (a restart that loses data can give two holders)")
-	}
-	if r.MinReplicas > 0 {
-		all = append(all, fmt.Sprintf("MinReplicas %d", r.MinReplicas))
-	}
-	if r.KeyPrefix != "" {
-		all = append(all, fmt.Sprintf("KeyPrefix %q", r.KeyPrefix))
-	}
-	return strings.Join(all, ", ")
 }
 
 // groupedFindings returns the findings, with one entry for those that differ only in their node.

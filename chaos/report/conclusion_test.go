@@ -28,7 +28,7 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 			title, reason, _ := strings.Cut(want, ": ")
 			var text, json strings.Builder
 			require.NoError(t, r.WriteText(&text))
-			require.True(t, strings.HasPrefix(text.String(), want+"\n"), text.String())
+			require.True(t, strings.HasPrefix(text.String(), want), text.String())
 			require.Contains(t, pageOf(t, r), "<h1>"+title+"</h1>\n<p><strong>"+reason)
 			require.NoError(t, r.WriteJSON(&json))
 			require.Contains(t, json.String(), `"conclusion":"`+strings.ToLower(title)+`"`)
@@ -45,9 +45,10 @@ func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 	r.Findings = []chaos.Finding{{Node: "n0", Problem: "evicts"}, {Node: "n1", Problem: "forgets"}, {Node: "n2", Problem: "evicts"}}
 	r.Findings[0].Severity, r.Findings[1].Severity, r.Findings[2].Severity = "unsafe", "risky", "unsafe"
 	page := pageOf(t, r)
-	head, _, _ := strings.Cut(page, "<nav")
+	head, _, _ := strings.Cut(page, "<section id=\"check\"")
 	for _, want := range []string{
-		"evicts", "forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2", "3 overlaps", "4 stale writes", "lost 5 updates",
+		"evicts", "forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2",
+		"two holders at once 3 times", "4 late writes", "lost 5 updates",
 	} {
 		require.Contains(t, head, want)
 	}

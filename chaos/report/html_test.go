@@ -117,7 +117,7 @@ func TestPageShowsVerdictSeedAndCommand(t *testing.T) {
 
 	bad.Stopped = "the disk was full"
 	page = pageOf(t, bad)
-	require.Contains(t, page, "<h1>Violated</h1>\n<p><strong>2 violations.")
+	require.Contains(t, page, "<h1>Violated</h1>\n<p><strong>2 violations")
 	require.Contains(t, page, "the disk was full")
 	list := textIn(section(t, page, "violations"))
 	for _, v := range bad.Verdict.Violations {
@@ -189,6 +189,7 @@ func TestPageEscapesAllTexts(t *testing.T) {
 	r.Verdict.Violations[0] = chaos.Violation{Invariant: evil, Text: evil, At: time.Second, Clients: []string{evil}, Key: evil}
 	r.Verdict.Demonstrations[0] = chaos.Demonstration{Assumption: evil, Text: evil, At: time.Second}
 	r.Latency[0].Kind = evil
+	r.Scenarios, r.Verdict.Violations[1].Scenario = hostileScenarios(evil), evil
 	o := &r.History.Ops[0]
 	o.Client, o.Kind, o.Key, o.Outcome, o.Err = evil, evil, evil, evil, evil
 	in := &r.History.Injections[0]

@@ -42,22 +42,23 @@ func (r *Report) WriteHTML(w io.Writer) error {
 type pageContent struct {
 	Data template.JS
 
-	Conclusion           Conclusion
-	Title, Reason, Scope string
-	Conditions           []fact
-	Check                []Finding
-	HasHistory           bool // false for a sum over seeds, and for a run that did not begin
-	CanSay, CannotSay    []string
-	Command, Seed        string
-	Facts, Counts        []fact
-	Violations           pageFindings
-	Demonstrations       pageFindings
-	Omitted              string
-	Matrix               pageMatrix
-	Latency              pageLatency
-	Levels               []history.Level
-	Sightings            []pageSighting
-	MoreSightings        int
+	Headline          headline
+	Rows              []row
+	Conditions        []fact
+	Check             []Finding
+	HasHistory        bool // false for a sum over seeds, and for a run without random faults
+	HasMatrix         bool
+	CanSay, CannotSay []string
+	Command, Seed     string
+	Facts, Counts     []fact
+	Violations        pageFindings
+	Demonstrations    pageFindings
+	Omitted           string
+	Matrix            pageMatrix
+	Latency           pageLatency
+	Levels            []history.Level
+	Sightings         []pageSighting
+	MoreSightings     int
 }
 
 // A fact is a name with its value.
@@ -66,7 +67,8 @@ type fact struct{ Name, Value string }
 // A pageFinding is a violation or a demonstration.
 type pageFinding struct {
 	Title, Meaning, Text string
-	At                   string
+	When                 string
+	InTimeline           bool
 	Micros               int64
 	Key, Clients         string
 }
@@ -100,27 +102,32 @@ const (
 )
 
 func newPage(r *Report, t *timeline) *pageContent {
+	random := !r.OnlyScenarios && r.count("ops")+r.count("faults") > 0
 	p := &pageContent{
-		Conclusion: r.Conclusion(), Scope: r.scope(), Conditions: r.conditions(), Check: r.groupedFindings(),
-		HasHistory: r.Seeds == 0 && r.count("ops")+r.count("faults") > 0,
-		Command:    r.Command, Seed: fmt.Sprint(r.Seed),
+		Headline: r.headline(), Rows: r.rows(), Conditions: r.conditions(), Check: r.groupedFindings(),
+		HasHistory: random && r.Seeds == 0, HasMatrix: random,
+		Command: r.Command, Seed: fmt.Sprint(r.Seed),
 		Facts: r.pageFacts(), Counts: r.pageCounts(),
 		Matrix: newPageMatrix(r), Latency: newPageLatency(r.Latency),
 		Levels: r.records().Levels, Omitted: strings.Join(t.omitted, ", and "),
 	}
-	p.Title, p.Reason = r.headline()
 	p.CanSay, p.CannotSay = r.pageLimits()
+	retell := r.retelling()
 	var violations, demonstrations []pageFinding
 	for _, v := range firstN(r.Verdict.Violations, pageRows) {
+		if v.Scenario == "" {
+			v.Text = retell(v.Text)
+		}
 		violations = append(violations, pageFinding{
-			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: r.withNodeNames(v.Text),
-			At: phrase.Time(v.At).String(), Micros: micros(v.At), Key: v.Key, Clients: strings.Join(v.Clients, ", "),
+			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: v.Text, Key: v.Key, Clients: strings.Join(v.Clients, ", "),
+			When: when(v), InTimeline: p.HasHistory && v.Scenario == "", Micros: micros(v.At),
 		})
 	}
 	p.Violations = fold("bad", violations, len(r.Verdict.Violations))
 	for _, d := range firstN(r.Verdict.Demonstrations, pageRows) {
 		demonstrations = append(demonstrations, pageFinding{
-			Title: phrase.Cause(d.Assumption), Text: r.withNodeNames(d.Text), At: phrase.Time(d.At).String(), Micros: micros(d.At),
+			Title: r.cause(d.Assumption), Text: retell(d.Text),
+			When: "at " + phrase.Time(d.At).String(), InTimeline: p.HasHistory, Micros: micros(d.At),
 		})
 	}
 	p.Demonstrations = fold("demo", demonstrations, len(r.Verdict.Demonstrations))
@@ -142,11 +149,15 @@ func (r *Report) pageFacts() []fact {
 	if r.Seeds > 0 {
 		facts = append(facts, fact{"Seeds", r.seeds()})
 	} else {
-		facts = append(facts,
-			fact{"Nodes", fmt.Sprintf("%d: %s", len(r.Nodes), strings.Join(r.Nodes, ", "))},
-			fact{"Clients", r.clients() + ": " + strings.Join(r.Clients, ", ")})
+		facts = append(facts, fact{"Nodes", fmt.Sprintf("%d: %s", len(r.Nodes), strings.Join(r.Nodes, ", "))})
 	}
-	facts = append(facts, fact{"Began", r.Began.Format(time.RFC1123Z)}, fact{"Duration", r.duration()})
+	if len(r.Clients) > 0 {
+		facts = append(facts, fact{"Clients", r.clients() + ": " + strings.Join(r.Clients, ", ")})
+	}
+	facts = append(facts, fact{"Began", r.Began.Format(time.RFC1123Z)})
+	if !r.OnlyScenarios {
+		facts = append(facts, fact{"Duration", r.duration()})
+	}
 	if h.Healed > 0 {
 		facts = append(facts, fact{"Faults healed", "after " + phrase.Duration(h.Healed).String()})
 	}
@@ -158,7 +169,7 @@ func (r *Report) pageFacts() []fact {
 	return append(facts, versions...)
 }
 
-// pageCounts returns the counts of operations, faults and anomalies.
+// pageCounts returns the counts of the random faults.
 func (r *Report) pageCounts() []fact {
 	counts := []fact{
 		{"acquired", fmt.Sprint(r.count("acquired"))},
@@ -184,24 +195,27 @@ func (r *Report) pageCounts() []fact {
 
 // pageLimits returns what the run shows, and what it does not.
 func (r *Report) pageLimits() (can, cannot []string) {
-	n, of := r.reached()
-	can = []string{
-		fmt.Sprintf("%s during %s were checked against the invariants of the library.",
-			phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.count("faults"), "fault")),
-		fmt.Sprintf("%d of the %d cells of the fault matrix were reached: the operation was in progress during the fault.", n, of),
+	if len(r.Scenarios) > 0 {
+		can = append(can, "Each scenario that ran aimed one fault at the moment that matters, with the settings above.")
+	}
+	if !r.OnlyScenarios {
+		can = append(can, fmt.Sprintf("%s during %s were checked against the invariants of the library.",
+			phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.count("faults"), "random fault")))
 	}
 	cannot = []string{"That the library has no errors. A run without violations proves nothing about what it did not reach."}
 	switch r.Layer {
 	case "embedded":
 		cannot = append(cannot, "How real servers, disks and networks behave. The nodes were miniredis servers in the clients' process.")
 	case "processes":
-		cannot = append(cannot, "How separate machines behave. All processes ran on one machine, and clock faults changed the expiry of keys.")
+		cannot = append(cannot, "How separate machines behave. "+
+			"All processes ran on one machine, and clock faults changed the expiry of keys.")
 	case "servers":
-		cannot = append(cannot, "How the servers' own network fails. Proxies and commands injected the faults.")
+		cannot = append(cannot, "How your servers fail. None was stopped, restarted or reconfigured: "+
+			"proxies imitated crashes, hangs and errors, and clock faults changed the expiry of keys.")
 	case "simulation":
 		cannot = append(cannot, "How real servers, threads and networks behave. All but the library was simulated in virtual time.")
 	}
 	cannot = append(cannot, "That leases never overlap when a clock runs ahead, a node loses data or a holder is paused. "+
-		"No lock with leases can guarantee that. Such overlaps are listed as expected anomalies. Only a resource that checks fencing tokens is safe then.")
+		"No lock with leases can guarantee that. Only a resource that checks fencing tokens is safe then.")
 	return can, cannot
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -74,3 +75,14 @@ func newPageLatency(list []history.Latency) pageLatency {
 
 // logOf returns the decimal logarithm of d in nanoseconds. It is 0 for durations below one.
 func logOf(d time.Duration) float64 { return math.Log10(float64(max(1, d))) }
+
+// latencyKinds returns the kinds of operations in list, in order of first occurrence.
+func latencyKinds(list []history.Latency) []history.OpKind {
+	var kinds []history.OpKind
+	for _, l := range list {
+		if !slices.Contains(kinds, l.Kind) {
+			kinds = append(kinds, l.Kind)
+		}
+	}
+	return kinds
+}

@@ -30,17 +30,6 @@ type pageNote struct {
 	Text   string
 }
 
-var rowMeanings = [numRows]string{
-	"killed, restarted with its data", "killed, restarted without data", "down for longer than a lease",
-	"restarted with older data", "accepts connections, answers nothing", "replies are late",
-	"no traffic to or from the node", "executed, but the reply is lost", "connection is reset within the reply",
-	"node's clock jumps ahead", "node's clock jumps back", "node's clock too fast or too slow",
-	"client is paused and resumed", "client is killed, releases nothing", "FLUSHALL, DEL, eviction",
-	"READONLY, a replica behind the address", "LOADING, the node reads its data", "OOM, at maxmemory",
-	"MISCONF, snapshots fail", "script cache flushed", "key has another type",
-	"NOAUTH, NOPERM", "certificate refused", "connections look established, but are dead",
-}
-
 // newPageMatrix returns the table of r's matrix.
 func newPageMatrix(r *Report) pageMatrix {
 	var m pageMatrix
@@ -50,7 +39,7 @@ func newPageMatrix(r *Report) pageMatrix {
 	}
 	injected, counts := r.faultCounts(), r.matrix()
 	for _, row := range history.Rows() {
-		p := pageRow{Name: row.String(), Meaning: rowMeanings[row], Injected: injected[row]}
+		p := pageRow{Name: r.faultName(row), Meaning: r.faultMeaning(row), Injected: injected[row]}
 		for _, n := range counts[row] {
 			p.Cells = append(p.Cells, pageCell{Count: n, Shade: shade(n)})
 		}

@@ -52,8 +52,8 @@ type Report struct {
 func (r *Report) OK() bool { return len(r.Verdict.Violations) == 0 }
 
 // WriteJSON writes the report as one line of JSON, which [Read] reads back unchanged. Durations are
-// in nanoseconds, and the field "conclusion" has the headline. Call it after the run, because
-// it does not lock the history.
+// in nanoseconds, and the field "conclusion" has [Report.Conclusion]. Call it after the run,
+// because it does not lock the history.
 func (r *Report) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false) // the output is not embedded in HTML

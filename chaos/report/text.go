@@ -1,44 +1,41 @@
 package report
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
+	"unicode/utf8"
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
-// Maximum lengths in the text summary. The page and the JSON have more.
+// Limits of the text for a terminal. The page and the JSON have more.
 const (
-	textFindings = 5
-	textGaps     = 8
-	textFaults   = 6
-	textCells    = 6   // for each reason
-	textWidth    = 160 // runes in a finding
+	textWidth      = 120
+	textLines      = 28 // so that the headline stays on the screen; only passed scenarios give way
+	textViolations = 5
+	textViolation  = 2 * textWidth // runes
 )
 
 // Summary returns the headline and the size of the run in one line, without a newline.
 func (r *Report) Summary() string {
-	title, reason := r.headline()
-	return title + ": " + reason + "; " + r.scope()
-}
-
-// scope returns the size of the run.
-func (r *Report) scope() string {
-	reached, cells := r.reached()
-	s := fmt.Sprintf("%s, %s, %d of %d cells reached, %s, %s",
-		phrase.Plural(r.count("acquired"), "acquisition"), phrase.Plural(r.count("faults"), "fault"),
-		reached, cells, r.seeds(), r.duration())
-	if r.Stopped != "" {
-		s += ", ended early: " + phrase.Printable(r.Stopped)
+	h := r.headline()
+	var size []string
+	if len(r.Scenarios) > 0 && !r.OnlyScenarios {
+		size = append(size, phrase.Plural(len(r.Scenarios), "scenario"))
 	}
-	return s
+	if !r.OnlyScenarios {
+		size = append(size, phrase.Plural(r.count("acquired"), "lease"), phrase.Plural(r.count("faults"), "fault"), r.duration())
+	}
+	size = append(size, r.seeds())
+	if r.Stopped != "" {
+		size = append(size, "ended early: "+phrase.Printable(r.Stopped))
+	}
+	return fmt.Sprintf("%s: %s (%s)", h.Title, h.Text(), strings.Join(size, ", "))
 }
 
 // seeds returns the seeds of the run.
@@ -64,168 +61,139 @@ func (r *Report) duration() string {
 	}
 }
 
-// WriteText writes a summary of about twenty lines for a terminal. The headline and the violations
-// come first, the command that repeats the run last. Control characters in texts from the run are
-// replaced.
+// WriteText writes a summary for a terminal of 120 columns and 30 lines: the headline, a table of what
+// happened, what came of it and what to do, and the command that repeats the run. Violations, findings and
+// the steps of scenarios can make it longer. Control characters in texts from the run are replaced.
 func (r *Report) WriteText(w io.Writer) error {
-	var b bytes.Buffer
-	r.textHead(&b)
-	r.textCheck(&b)
-	r.textFindings(&b)
-	if r.count("ops") > 0 {
-		r.textMatrix(&b)
+	h := r.headline()
+	lines := fill(h.Title+": ", "  ", h.Sentences)
+	for _, f := range r.conditions() {
+		lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
 	}
-	r.textLatency(&b)
+	lines = append(lines, "")
+	var passed []row
+	for _, s := range r.rows() {
+		if s.Outcome == Passed && !r.OnlyScenarios {
+			passed = append(passed, s)
+		} else {
+			lines = append(lines, s.text(r.OnlyScenarios || s.Outcome == Broken)...)
+		}
+	}
 	seeds := r.seeds()
-	fmt.Fprintf(&b, "%s. To repeat:\n  %s\n", strings.ToUpper(seeds[:1])+seeds[1:], phrase.Printable(r.Command))
-	_, err := b.WriteTo(w)
+	repeat := fmt.Sprintf("%s. To repeat: %s", strings.ToUpper(seeds[:1])+seeds[1:], phrase.Printable(r.Command))
+	last := slices.Concat(r.violationsText(), r.findingsText(), []string{"", repeat})
+	lines = slices.Concat(lines, passedText(passed, textLines-len(lines)-len(last)), last)
+	_, err := io.WriteString(w, strings.Join(slices.CompactFunc(lines, func(a, b string) bool { return a+b == "" }), "\n")+"\n")
 	return err
 }
 
-func (r *Report) textHead(b *bytes.Buffer) {
-	title, reason := r.headline()
-	fmt.Fprintf(b, "%s: %s\n", title, reason)
-	for _, f := range r.conditions() {
-		fmt.Fprintf(b, "  %s: %s\n", f.Name, f.Value)
+// text returns the lines of a row in full.
+func (s row) text(withSteps bool) []string {
+	lines := wrap(phrase.Printable(strings.ToUpper(s.Verdict()))+"  ", s.Name+": "+s.Fault)
+	label := "    result: "
+	if s.Outcome == NotRun {
+		label = "    reason: "
 	}
-	if r.Stopped != "" {
-		fmt.Fprintf(b, "  ended early: %s\n", phrase.Printable(r.Stopped))
+	lines = append(lines, wrap(label, s.Result)...)
+	if s.Remedy != "" {
+		lines = append(lines, wrap("    to do:  ", s.Remedy)...)
 	}
-	nodes := phrase.Plural(len(r.Nodes), "node")
-	if r.Layer == "servers" {
-		nodes += " (" + phrase.Printable(strings.Join(r.Nodes, ", ")) + ")"
+	if withSteps {
+		for _, step := range s.Steps {
+			lines = append(lines, wrap("      ", step)...)
+		}
 	}
-	if r.Seeds > 0 {
-		fmt.Fprintf(b, "  %s: %s, %s\n", phrase.Printable(r.Layer), r.seeds(), r.duration())
-	} else {
-		fmt.Fprintf(b, "  %s: %s, %s, %s\n", phrase.Printable(r.Layer), nodes, r.clients(), r.duration())
-	}
-	fmt.Fprintf(b, "  %s, %s, %s\n", phrase.Plural(r.count("acquired"), "acquisition"),
-		phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.count("faults"), "fault"))
-	if list := r.commonFaults(); list != "" {
-		fmt.Fprintf(b, "  faults: %s\n", list)
-	}
+	return lines
 }
 
-// textCheck writes the findings of Locker.Check.
-func (r *Report) textCheck(b *bytes.Buffer) {
-	for i, f := range r.groupedFindings() {
-		if i == 0 {
-			fmt.Fprintln(b, "Check of the servers:")
-		}
-		fmt.Fprintf(b, "  %-8s%s: %s\n          %s\n",
-			phrase.Printable(f.Severity), phrase.Printable(cmp.Or(f.Node, "all")), phrase.Printable(f.Problem), phrase.Printable(f.Remedy))
+// passedText returns a line for each row. If that takes more than room lines, it only names the last rows.
+func passedText(rows []row, room int) []string {
+	var full, names []string
+	width := 0
+	for _, s := range rows {
+		names = append(names, s.Name)
+		width = max(width, len(s.Name))
 	}
+	for _, s := range rows {
+		line := fmt.Sprintf("passed  %-*s  %s → %s", width, s.Name, s.Fault, s.Result)
+		if utf8.RuneCountInString(line) > textWidth { // the name stands for the fault
+			line = fmt.Sprintf("passed  %-*s  %s", width, s.Name, s.Result)
+		}
+		full = append(full, phrase.Truncate(phrase.Printable(line), textWidth))
+	}
+	lines := full
+	for n := len(rows) - 2; n > 0 && len(lines) > room; n-- {
+		lines = slices.Concat(full[:n], wrap("passed  ", "also "+strings.Join(names[n:], ", ")))
+	}
+	return lines
 }
 
-// commonFaults lists the injected faults, the most frequent first. For a sum over many seeds, which
-// has no page, it lists all kinds.
-func (r *Report) commonFaults() string {
-	n := r.faultCounts()
-	list := slices.DeleteFunc(history.Rows(), func(row history.Row) bool { return n[row] == 0 })
-	slices.SortStableFunc(list, func(x, y history.Row) int { return n[y] - n[x] })
-	var parts []string
-	for i, row := range list {
-		if i == textFaults && r.Seeds == 0 {
-			parts = append(parts, phrase.Plural(len(list)-i, "more kind"))
-			break
-		}
-		parts = append(parts, fmt.Sprintf("%v %d", row, n[row]))
+func (r *Report) violationsText() []string {
+	if r.OK() {
+		return nil
 	}
-	return strings.Join(parts, ", ")
-}
-
-func (r *Report) textFindings(b *bytes.Buffer) {
-	for i, v := range r.Verdict.Violations {
-		if i == 0 {
-			fmt.Fprintln(b, "Violations:")
+	lines, retell := []string{"", "Violations:"}, r.retelling()
+	for _, v := range firstN(r.Verdict.Violations, textViolations) {
+		head, text := v.Invariant, v.Text
+		if meaning := phrase.Invariants[v.Invariant]; meaning != "" {
+			head += " (" + meaning + ")"
 		}
-		if i == textFindings {
-			fmt.Fprintf(b, "  … and %d more\n", len(r.Verdict.Violations)-i)
-			break
-		}
-		fmt.Fprintf(b, "  %s at %v", phrase.Printable(v.Invariant), phrase.Time(v.At))
-		if v.Key != "" {
-			fmt.Fprintf(b, ", key %q", v.Key)
+		if head += " " + when(v); v.Key != "" {
+			head += fmt.Sprintf(", key %q", v.Key)
 		}
 		if len(v.Clients) > 0 {
-			fmt.Fprintf(b, ", by %s", phrase.Printable(strings.Join(v.Clients, " and ")))
+			head += ", by " + strings.Join(v.Clients, " and ")
 		}
-		fmt.Fprintf(b, ":\n    %s\n", phrase.Truncate(phrase.Printable(r.withNodeNames(v.Text)), textWidth))
+		if v.Scenario == "" {
+			text = retell(text)
+		}
+		lines = slices.Concat(lines, wrap("  ", head+":"), wrap("    ", phrase.Truncate(text, textViolation)))
 	}
-	for i, d := range r.Verdict.Demonstrations {
-		if i == 0 {
-			fmt.Fprintln(b, "Expected anomalies, after a broken assumption or a late write:")
-		}
-		if i == textFindings {
-			fmt.Fprintf(b, "  … and %d more\n", len(r.Verdict.Demonstrations)-i)
-			break
-		}
-		fmt.Fprintf(b, "  %s at %v: %s\n", phrase.Cause(d.Assumption), phrase.Time(d.At), phrase.Truncate(phrase.Printable(r.withNodeNames(d.Text)), textWidth))
+	if more := len(r.Verdict.Violations) - textViolations; more > 0 {
+		lines = append(lines, fmt.Sprintf("  … and %d more", more))
 	}
+	return lines
 }
 
-func (r *Report) textMatrix(b *bytes.Buffer) {
-	n, of := r.reached()
-	fmt.Fprintf(b, "Matrix: %d of %d cells reached", n, of)
-	gaps := r.gaps()
-	if len(gaps) == 0 {
-		fmt.Fprintln(b)
-		return
+// when says where to look for a violation.
+func when(v history.Violation) string {
+	if v.Scenario != "" {
+		return "in the scenario " + v.Scenario
 	}
-	fmt.Fprintln(b, "; not reached:")
-	var reasons []string
-	byReason := make(map[string][]string)
-	for _, g := range gaps {
-		if byReason[g.Reason] == nil {
-			reasons = append(reasons, g.Reason)
-		}
-		byReason[g.Reason] = append(byReason[g.Reason], g.String())
-	}
-	for i, why := range reasons {
-		if i == textGaps-1 && len(reasons) > textGaps {
-			fmt.Fprintf(b, "  … for %d more reasons\n", len(reasons)-i)
-			break
-		}
-		cells := byReason[why]
-		if more := len(cells) - textCells; more > 1 {
-			cells = append(cells[:textCells:textCells], fmt.Sprintf("%d more", more))
-		}
-		fmt.Fprintf(b, "  %s: %s\n", strings.Join(cells, ", "), phrase.Printable(why))
-	}
+	return "at " + phrase.Time(v.At).String()
 }
 
-// textLatency writes a table with the latencies of each kind of operation, with and without faults.
-func (r *Report) textLatency(b *bytes.Buffer) {
-	if len(r.Latency) == 0 {
-		return
+// findingsText returns the findings of Locker.Check.
+func (r *Report) findingsText() []string {
+	if len(r.Findings) == 0 {
+		return nil
 	}
-	fmt.Fprintln(b, "Latency, p50 / p99 / longest:")
-	table := tabwriter.NewWriter(b, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(table, "  \twithout faults\tduring faults")
-	for _, kind := range latencyKinds(r.Latency) {
-		cells := [2]string{"-", "-"}
-		for _, l := range r.Latency {
-			if l.Kind == kind && l.Count > 0 {
-				i := 0
-				if l.Faulty {
-					i = 1
-				}
-				cells[i] = fmt.Sprintf("%v / %v / %v", phrase.Duration(l.P50), phrase.Duration(l.P99), phrase.Duration(l.Max))
-			}
-		}
-		fmt.Fprintf(table, "  %s\t%s\t%s\n", phrase.Printable(string(kind)), cells[0], cells[1])
+	lines := []string{"", "Check of the servers:"}
+	for _, f := range r.groupedFindings() { // not wrapped: a remedy may be a command to copy
+		lines = append(lines,
+			phrase.Printable(fmt.Sprintf("  %-8s%s: %s", f.Severity, cmp.Or(f.Node, "all"), f.Problem)),
+			"          "+phrase.Printable(f.Remedy))
 	}
-	_ = table.Flush() // a bytes.Buffer returns no errors
+	return lines
 }
 
-// latencyKinds returns the kinds of operations in list, in order of first occurrence.
-func latencyKinds(list []history.Latency) []history.OpKind {
-	var kinds []history.OpKind
-	for _, l := range list {
-		if !slices.Contains(kinds, l.Kind) {
-			kinds = append(kinds, l.Kind)
+// wrap returns the printable form of text after a label, in lines that are indented to the end of the label.
+func wrap(label, text string) []string {
+	return fill(label, strings.Repeat(" ", utf8.RuneCountInString(label)), strings.Split(phrase.Printable(text), " "))
+}
+
+// fill joins pieces with spaces, and starts a new line before a piece that would exceed textWidth.
+func fill(label, indent string, pieces []string) []string {
+	lines := []string{label}
+	for i, piece := range pieces {
+		switch line := &lines[len(lines)-1]; {
+		case i == 0:
+			*line += piece
+		case utf8.RuneCountInString(*line+piece) < textWidth:
+			*line += " " + piece
+		default:
+			lines = append(lines, indent+piece)
 		}
 	}
-	return kinds
+	return lines
 }

@@ -40,46 +40,37 @@ func smallReport() *chaos.Report {
 	}
 }
 
-const textWithout = `Safe: No violation found
+const textWithout = `Safe: No violation found. This result depends on RestartGuard, which is off by default: set it, as this run did.
   settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  only fencing stopped: 0 overlaps of leases and 0 stale writes, which the run provoked; a resource without fencing lost 0 updates
   embedded: 3 nodes, 1 client, 30.1s
-  1234 acquisitions, 1 operation, 2 faults
-  faults: crash 1, slow 1
-Matrix: 136 of 144 cells reached; not reached:
-  crash/extend: injected, but no such operation was in progress
-  noscript/fence: runs no script
-  tls: no TLS here
-Latency, p50 / p99 / longest:
-            without faults            during faults
-  acquire   1.23ms / 98.8ms / 1.23s   2ms / 3s / 4s
-  release   -                         700ns / 700ns / 700ns
-Seed 42. To repeat:
-  distlock chaos --seed 42
+
+passed  random faults  1234 leases met 2 faults of 2 kinds → no lock had two holders, and no update was lost
+
+Seed 42. To repeat: distlock chaos --seed 42
 `
 
-const textWith = `Violated: 1 violation
+const textWith = `Violated: 1 violation of the library's promises.
   settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  only fencing stopped: 1 overlap of leases and 2 stale writes, which the run provoked; a resource without fencing lost 0 updates
-  ended early: interrupted
   embedded: 3 nodes, 1 client, 30.1s
-  1234 acquisitions, 1 operation, 2 faults
-  faults: crash 1, slow 1
+  ended early: interrupted
+
+VIOLATED  random faults: 1234 leases met 2 faults of 2 kinds
+    result: 1 violation of the library's promises
+    to do:  report this as a bug, with the report's JSON file
+
 Violations:
-  I1 at 12.346s, key "jobs", by c0 and c1:
+  I1 (no two holders at one time) at 12.346s, key "jobs", by c0 and c1:
     both held it
-Expected anomalies, after a broken assumption or a late write:
-  clock ran ahead at 1.5ms: seen
-  node lost data at 2s: seen
-  holder was paused at 3s: seen
+
+Seed 42. To repeat: distlock chaos --seed 42
 `
 
 func TestTextWithoutViolations(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, smallReport().WriteText(&b))
 	require.Equal(t, textWithout, b.String())
-	require.Equal(t, "Safe: No violation found; 1234 acquisitions, 2 faults, 136 of 144 cells reached, seed 42, 30.1s",
-		smallReport().Summary())
+	headline, _, _ := strings.Cut(textWithout, "\n")
+	require.Equal(t, headline+" (1234 leases, 2 faults, 30.1s, seed 42)", smallReport().Summary())
 }
 
 func TestTextWithAViolation(t *testing.T) {
@@ -96,10 +87,9 @@ func TestTextWithAViolation(t *testing.T) {
 	}
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
-	_, rest, _ := strings.Cut(textWithout, "Matrix:")
-	require.Equal(t, textWith+"Matrix:"+rest, b.String())
-	require.Equal(t, "Violated: 1 violation; 1234 acquisitions, 2 faults, 136 of 144 cells reached, "+
-		"seed 42, 30.1s, ended early: interrupted", r.Summary())
+	require.Equal(t, textWith, b.String())
+	require.Equal(t, "Violated: 1 violation of the library's promises. "+
+		"(1234 leases, 2 faults, 30.1s, seed 42, ended early: interrupted)", r.Summary())
 }
 
 func TestTextIsLimited(t *testing.T) {
@@ -108,16 +98,11 @@ func TestTextIsLimited(t *testing.T) {
 		r.Verdict.Violations = append(r.Verdict.Violations, r.Verdict.Violations[i%2])
 		r.Verdict.Demonstrations = append(r.Verdict.Demonstrations, r.Verdict.Demonstrations[i%3])
 	}
-	for _, row := range chaos.Rows() {
-		r.Matrix[row] = [6]int{}
-		r.Unreached[row.String()] = "own reason: " + row.String()
-	}
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
-	require.LessOrEqual(t, strings.Count(b.String(), "\n"), 45)
-	require.Contains(t, b.String(), "1002 violations\n")
+	require.LessOrEqual(t, strings.Count(b.String(), "\n"), 28)
+	require.Contains(t, b.String(), "1002 violations")
 	require.Contains(t, b.String(), "… and 997 more\n")
-	require.Contains(t, b.String(), "… for 18 more reasons\n")
 	require.Contains(t, b.String(), r.Command)
 }
 
@@ -129,7 +114,8 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 	r.Verdict.Violations = []chaos.Violation{{Invariant: evil, Text: evil, Key: evil, Clients: []string{evil}}}
 	r.Verdict.Demonstrations = []chaos.Demonstration{{Assumption: evil, Text: evil}}
 	r.KeyPrefix, r.Findings = evil, []chaos.Finding{{Severity: evil, Node: evil, Problem: evil, Remedy: evil}}
-	r.Latency[0].Kind = evil
+	r.Scenarios = hostileScenarios(evil)
+	r.Verdict.Violations[0].Scenario = evil
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	for _, text := range []string{b.String(), r.Summary()} {
@@ -141,7 +127,7 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 		require.NotContains(t, text, "\nNo violation found")
 		require.Equal(t, strings.ToValidUTF8(text, ""), text)
 	}
-	require.True(t, strings.HasPrefix(b.String(), "Violated: 1 violation\n"))
+	require.True(t, strings.HasPrefix(b.String(), "Violated: 1 violation"))
 }
 
 func TestReportWithoutLeases(t *testing.T) {

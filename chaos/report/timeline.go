@@ -22,7 +22,7 @@ type timeline struct {
 
 	Leases [][8]int64     `json:"leases"` // key, client, from, to, how it ended, until, fencing token, extensions
 	Ops    [][12]int64    `json:"ops"`    // client, kind, key, start, end, outcome, until, fencing token, TTL, attempts, value, error
-	Faults [][9]int64     `json:"faults"` // row, fault, node, client, start, end, broken assumption, error, whether the node is down
+	Faults [][9]int64     `json:"faults"` // row, fault, node, client, start, end, broken assumption, error, what was done
 	Marks  []timelineMark `json:"marks"`
 
 	omitted []string // descriptions of what is not drawn
@@ -51,11 +51,16 @@ const severalNodes = -1
 // newTimeline returns the data of the chart for r.
 func newTimeline(r *Report) *timeline {
 	h := r.records()
-	t := &timeline{End: micros(h.Elapsed), TTL: micros(r.TTL), Leases: [][8]int64{}, Ops: [][12]int64{}, Faults: [][9]int64{}, Marks: []timelineMark{}}
+	t := &timeline{
+		End: micros(h.Elapsed), TTL: micros(r.TTL),
+		Leases: [][8]int64{}, Ops: [][12]int64{}, Faults: [][9]int64{}, Marks: []timelineMark{},
+	}
 	x := newExcerpt(r)
 	t.omitted = x.omitted()
 	lanes := lanesOf(r)
-	t.Keys, t.Clients, t.Nodes = t.limitLanes("keys", lanes.keys), t.limitLanes("clients", lanes.clients), t.limitLanes("nodes", lanes.nodes)
+	t.Keys, t.Clients = t.limitLanes("keys", lanes.keys), t.limitLanes("clients", lanes.clients)
+	t.Nodes = t.limitLanes("nodes", lanes.nodes)
+	slices.Sort(t.Keys) // the permits and the readers of a key follow it
 	keys, clients, nodes := newNames(t.Keys), newNames(t.Clients), newNames(t.Nodes)
 	kinds, outcomes, texts := newNames(nil), newNames(nil), newNames([]string{""})
 	for _, l := range leasesOf(h) {
@@ -75,18 +80,22 @@ func newTimeline(r *Report) *timeline {
 			})
 		}
 	}
+	retell := r.retelling()
 	for i := range h.Injections {
 		if in := &h.Injections[i]; x.faults[i] {
-			t.addFault(in, r.withNodeNames(in.Fault), nodes, clients, texts)
+			t.addFault(in, nodes, clients, [9]int64{
+				texts.add(r.faultName(in.Row)), texts.add(retell(in.Fault)), 0, 0, micros(in.Start), micros(in.End),
+				texts.add(string(in.Breaks)), texts.add(validUTF8(in.Err)), texts.add(r.faultMeaning(in.Row)),
+			})
 		}
 	}
-	t.addMarks(&r.Verdict, keys)
+	t.addMarks(r, keys, retell)
 	t.Kinds, t.Outcomes, t.Texts = kinds.list, outcomes.list, texts.list
 	return t
 }
 
-// addFault adds an injection to the lane of each node that it acts on.
-func (t *timeline) addFault(in *history.Injection, text string, nodes, clients, texts *names) {
+// addFault adds an injection to the lane of each node that it acts on. fault lacks only node and client.
+func (t *timeline) addFault(in *history.Injection, nodes, clients *names, fault [9]int64) {
 	lanes := []int64{severalNodes}
 	if in.Node != "" {
 		lanes[0] = nodes.of(in.Node)
@@ -104,22 +113,20 @@ func (t *timeline) addFault(in *history.Injection, text string, nodes, clients, 
 		if node < 0 && in.Node != "" || client < 0 && in.Client != "" {
 			continue // its lane is not drawn
 		}
-		t.Faults = append(t.Faults, [9]int64{
-			texts.add(in.Row.String()), texts.add(text), node, client,
-			micros(in.Start), micros(in.End), texts.add(string(in.Breaks)), texts.add(validUTF8(in.Err)), isDown(in),
-		})
+		fault[2], fault[3] = node, client
+		t.Faults = append(t.Faults, fault)
 	}
 }
 
-func (t *timeline) addMarks(v *history.Verdict, keys *names) {
-	for _, m := range firstN(v.Violations, timelineMarks) {
+func (t *timeline) addMarks(r *Report, keys *names, retell func(string) string) {
+	for _, m := range firstN(r.randomViolations(), timelineMarks) {
 		t.Marks = append(t.Marks, timelineMark{
-			At: micros(m.At), Bad: true, Name: m.Invariant + " violated", Text: m.Text, Key: keys.of(m.Key),
+			At: micros(m.At), Bad: true, Name: m.Invariant + " violated", Text: retell(m.Text), Key: keys.of(m.Key),
 		})
 	}
-	for _, d := range firstN(v.Demonstrations, timelineMarks) {
+	for _, d := range firstN(r.Verdict.Demonstrations, timelineMarks) {
 		t.Marks = append(t.Marks, timelineMark{
-			At: micros(d.At), Name: "Expected anomaly: " + phrase.Cause(d.Assumption), Text: d.Text, Key: -1,
+			At: micros(d.At), Name: "No violation: " + r.cause(d.Assumption), Text: retell(d.Text), Key: -1,
 		})
 	}
 	slices.SortStableFunc(t.Marks, func(a, b timelineMark) int { return int(min(1, max(-1, a.At-b.At))) })
@@ -171,11 +178,3 @@ func (n *names) add(s string) int64 {
 func firstN[T any](list []T, n int) []T { return list[:min(n, len(list))] }
 
 func micros(d time.Duration) int64 { return d.Microseconds() }
-
-// isDown returns 1 if the node's process was down during the fault, and 0 otherwise.
-func isDown(in *history.Injection) int64 {
-	if in.Row.Restarts() && in.Err == "" {
-		return 1
-	}
-	return 0
-}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/lilith/distlock/chaos/history"
 )
 
 // An excerpt selects the drawn part of a history. Short histories are drawn in full. Of long ones
@@ -51,7 +49,7 @@ func (x *excerpt) chooseAround(r *Report) {
 	}
 	budget := timelineOps * 3 / 4
 	margin := max(4*r.TTL, time.Second)
-	for i, at := range findingTimes(&r.Verdict) {
+	for i, at := range findingTimes(r) {
 		// The first finding is always drawn, if necessary with a smaller margin.
 		for i == 0 && margin > time.Millisecond && within(timeRange{at - margin, at + margin}) > budget {
 			margin /= 2
@@ -67,12 +65,12 @@ func (x *excerpt) chooseAround(r *Report) {
 }
 
 // findingTimes returns the times of the marked violations, then those of the marked demonstrations.
-func findingTimes(v *history.Verdict) []time.Duration {
+func findingTimes(r *Report) []time.Duration {
 	var at []time.Duration
-	for _, f := range firstN(v.Violations, timelineMarks) {
+	for _, f := range firstN(r.randomViolations(), timelineMarks) {
 		at = append(at, f.At)
 	}
-	for _, f := range firstN(v.Demonstrations, timelineMarks) {
+	for _, f := range firstN(r.Verdict.Demonstrations, timelineMarks) {
 		at = append(at, f.At)
 	}
 	return at

@@ -119,7 +119,7 @@ func (l *drawnLease) endAt(o *history.Op) {
 	}
 }
 
-// lanes has the names of the lanes, in the order in which they are drawn.
+// lanes has the names of the lanes, the most important first.
 type lanes struct{ keys, clients, nodes []string }
 
 // lanesOf returns the lanes of r. Names from the report come before those that only the history
@@ -148,7 +148,7 @@ func lanesOf(r *Report) lanes {
 			clients.add(in.Client)
 		}
 	}
-	for _, v := range r.Verdict.Violations {
+	for _, v := range r.randomViolations() {
 		weight[v.Key] += len(h.Ops)
 	}
 	slices.SortStableFunc(keys.list, func(a, b string) int { return weight[b] - weight[a] })

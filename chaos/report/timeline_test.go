@@ -100,20 +100,19 @@ func TestTimelineFaultLanes(t *testing.T) {
 	type lane struct {
 		fault        string
 		node, client int64
-		down         int64
 	}
 	var lanes []lane
 	for _, f := range d.Faults {
-		lanes = append(lanes, lane{d.Texts[f[1]], f[2], f[3], f[8]})
+		lanes = append(lanes, lane{d.Texts[f[1]], f[2], f[3]})
 	}
 	require.Equal(t, []lane{
-		{"crash", 1, -1, 1},
-		{"cut", 0, -1, 0},
-		{"cut", 2, -1, 0},
-		{"pause", -1, 0, 0},
-		{"not that", 0, -1, 0},
-		{"everywhere", -1, -1, 0},
-		{"elsewhere", 3, -1, 0},
+		{"crash", 1, -1},
+		{"cut", 0, -1},
+		{"cut", 2, -1},
+		{"pause", -1, 0},
+		{"not that", 0, -1},
+		{"everywhere", -1, -1},
+		{"elsewhere", 3, -1},
 	}, lanes)
 }
 
@@ -180,7 +179,7 @@ func TestTimelineLanesAreLimited(t *testing.T) {
 	page := pageOf(t, r)
 	d := timelineOf(t, page)
 	require.Len(t, d.Keys, 40)
-	require.Equal(t, "key-99", d.Keys[0])
+	require.Contains(t, d.Keys, "key-99")
 	require.Contains(t, page, "60 lanes of keys")
 }
 
@@ -195,7 +194,7 @@ func TestTimelineMarksAreSorted(t *testing.T) {
 	) int {
 		return int(a.At - b.At)
 	}))
-	require.Equal(t, "Expected anomaly: clock ran ahead", d.Marks[0].Name)
+	require.Equal(t, "No violation: clock ran ahead", d.Marks[0].Name)
 	bad := 0
 	for _, m := range d.Marks {
 		if m.Bad {

@@ -85,22 +85,27 @@
   const marks = data.marks.map((m) => ({ type: 'mark', a: m.at, b: m.at, v: m, important: m.bad }));
   const markStrip = Object.assign(strip(marks, marksHeight), { y: axisHeight });
 
+  // buildLanes lays out the keys, the nodes and the clients, and returns the height of the chart. The clients
+  // share one lane, with their faults only, until the reader unfolds them.
   function buildLanes() {
+    lanes.length = 0;
+    for (const it of [...leases, ...ops, ...faults]) it.strip = null;
     group(leases, data.keys.length, (it) => it.v[0]).forEach((items, i) => {
-      lanes.push({ label: 'key ' + data.keys[i], strips: rowsOf(items, 4, 18, paintLease), first: i === 0 });
+      lanes.push({ label: 'key ' + data.keys[i], strips: rowsOf(items, 4, 13, paintLease), first: i === 0 });
     });
-    const clientFaults = group(faults, data.clients.length, (it) => it.v[3]);
-    group(ops, data.clients.length, (it) => it.v[0]).forEach((items, i) => {
-      const strips = rowsOf(clientFaults[i], 3, 9, paintFault).concat(rowsOf(items, 3, 13, paintOp));
-      lanes.push({ label: data.clients[i], strips, first: i === 0, client: i });
-    });
-    const wide = faults.filter((it) => it.v[2] < 0 && it.v[3] < 0);
-    if (wide.length) lanes.push({ label: 'several', strips: rowsOf(wide, 4, 12, paintFault), first: true });
     group(faults, data.nodes.length, (it) => it.v[3] < 0 ? it.v[2] : -1).forEach((items, i) => {
-      const strips = rowsOf(items, 4, 12, paintFault);
-      strips.push(strip(items.filter((it) => it.v[8]), 5, (it, x, y, w, h) => fill(colours.down, x, y, w, h)));
-      lanes.push({ label: data.nodes[i], strips, first: i === 0 && !wide.length, node: true });
+      lanes.push({ label: data.nodes[i], strips: rowsOf(items, 4, 13, paintFault), first: i === 0 });
     });
+    const wide = faults.filter((it) => it.v[2] < 0 && it.v[3] < 0), ofClients = faults.filter((it) => it.v[3] >= 0);
+    if (wide.length) lanes.push({ label: 'several', strips: rowsOf(wide, 4, 13, paintFault) });
+    if (byId('clients').open) {
+      group(ops, data.clients.length, (it) => it.v[0]).forEach((items, i) => {
+        const strips = rowsOf(ofClients.filter((it) => it.v[3] === i), 3, 13, paintFault).concat(rowsOf(items, 3, 13, paintOp));
+        lanes.push({ label: data.clients[i], strips, first: i === 0, client: i });
+      });
+    } else if (ofClients.length) {
+      lanes.push({ label: 'clients', strips: rowsOf(ofClients, 4, 13, paintFault), first: true });
+    }
     let y = axisHeight + marksHeight;
     for (const l of lanes) {
       if (l.first) y += 6;
@@ -150,7 +155,7 @@
 
   function readColours() {
     const style = getComputedStyle(document.documentElement);
-    const names = ['back', 'panel', 'text', 'soft', 'line', 'bad', 'demo', 'fault', 'breaks', 'up', 'down', 'waits', 'on'];
+    const names = ['back', 'panel', 'text', 'soft', 'line', 'bad', 'demo', 'fault', 'breaks', 'waits', 'on'];
     colours = {};
     for (const name of names) colours[name] = style.getPropertyValue('--' + name).trim();
     colours.clients = [0, 1, 2, 3, 4, 5, 6, 7].map((i) => style.getPropertyValue('--c' + i).trim());
@@ -180,6 +185,12 @@
     redraw();
   }
 
+  function layOut() {
+    height = buildLanes();
+    canvas.style.height = height + 'px';
+    resize();
+  }
+
   function draw() {
     pending = false;
     fill(colours.back, 0, 0, width, height);
@@ -191,7 +202,6 @@
     ctx.rect(gutter, 0, width - gutter, height);
     ctx.clip();
     for (const l of lanes) {
-      if (l.node) fill(colours.up, xOf(0), l.y + l.height - 9, xOf(end) - xOf(0), 5);
       for (const s of l.strips) drawStrip(s);
     }
     drawMarks();
@@ -255,7 +265,7 @@
   function paintLease(it, x, y, w, h) {
     const v = it.v;
     fill(colourOf(v[1]), x, y, w, h);
-    if (w > 6 && v[4] !== 0) fill(it.important ? colours.bad : colours.soft, x + w - 3, y, 3, h); // not released
+    if (w > 6 && v[4] !== 0) fill(it.important ? colours.demo : colours.soft, x + w - 3, y, 3, h); // not released
     if (w < 30) return;
     const token = String(v[6] || '');
     write((data.clients[v[1]] || '') + optional(' #', token.length > 7 ? '…' + token.slice(-6) : token), colours.on, x, y, w, h);
@@ -264,15 +274,15 @@
   function paintOp(it, x, y, w, h) {
     const v = it.v, unknown = data.outcomes[v[5]] === 'unknown', coloured = it.important || v[5] === fine;
     if (unknown) frame(colours.soft, x, y, w, h);
-    else fill(it.important ? colours.bad : coloured ? colourOf(v[0]) : colours.waits, x, y, w, h);
+    else fill(it.important ? colours.demo : coloured ? colourOf(v[0]) : colours.waits, x, y, w, h);
     write(data.kinds[v[1]], coloured ? colours.on : colours.text, x, y, w, h);
   }
 
   function paintFault(it, x, y, w, h) {
     const v = it.v, colour = v[6] ? colours.breaks : colours.fault;
-    if (v[7]) return frame(colour, x, y, w, h); // it could not be injected
-    fill(colour, x, y, w, h);
-    write(data.texts[v[0]], colours.on, x, y, w, h);
+    if (v[7]) return frame(colours.breaks, x, y, w, h); // it could not be injected
+    fill(colour, x, y, w > 3 ? w - 1 : w, h); // the gap separates faults that follow each other
+    write(data.texts[v[0]], v[6] ? colours.on : colours.text, x, y, w, h);
   }
 
   // drawMarks draws the marks, with a line through all lanes for violations and for the chosen mark.
@@ -374,9 +384,10 @@
         data.texts[v[11]],
       ],
       fault: () => [
-        data.texts[v[0]] + ': ' + data.texts[v[1]] + (v[2] >= 0 ? ', ' + data.nodes[v[2]] : v[3] >= 0 ? ', ' + data.clients[v[3]] : ''),
+        data.texts[v[1]] + optional(', ', v[3] >= 0 && data.clients[v[3]]),
+        data.texts[v[0]] + optional(': ', data.texts[v[8]]),
         exact(v[4]) + ' to ' + exact(v[5]) + ' (' + formatDuration(v[5] - v[4]) + ')',
-        optional('breaks the assumption on ', data.texts[v[6]]), optional('could not be injected: ', data.texts[v[7]]),
+        v[6] ? 'can take a lock from its holder' : '', optional('could not be injected: ', data.texts[v[7]]),
       ],
     };
     return lines[it.type]().filter(Boolean).join('\n');
@@ -488,6 +499,7 @@
       choose(marks.find((m) => m.a === t && m.v.text === text) || null);
     }));
     window.addEventListener('resize', resize);
+    byId('clients').addEventListener('toggle', layOut);
     const recolour = (scheme) => () => {
       document.documentElement.dataset.scheme = scheme;
       readColours();
@@ -498,11 +510,9 @@
     window.addEventListener('afterprint', recolour(''));
   }
 
-  height = buildLanes();
-  canvas.style.height = height + 'px';
   canvas.hidden = byId('tools').hidden = false;
   readColours();
   actions.all();
-  resize();
+  layOut();
   listen();
 }());

@@ -1,0 +1,202 @@
+package report_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
+)
+
+const (
+	fence = "make the resource check Handle.FencingToken"
+	guard = "set RestartGuard (--restart-guard) to 800ms, or to your longest TTL if that is longer"
+)
+
+// sampleScenarios returns the scenarios of a default run.
+func sampleScenarios() []report.Scenario {
+	var all []report.Scenario
+	for _, s := range [][4]string{
+		{"minority-down", "2 of 5 nodes hang, then are killed", "locks went on: an acquisition took 1.2ms at most"},
+		{"majority-down", "3 of 5 nodes hang, then are killed", "the holder was told before its lease ended, and nobody got in"},
+		{"holder-killed", "the holder vanishes without a release", "another process had the lock after 803ms, and ran the job of Once"},
+		{"holder-cut-off", "the holder loses its network", "it was told to stop 14ms before the next one started", "pass WithGrace"},
+		{"holder-paused", "the holder pauses for longer than its lease", "it wrote after the next holder; the token stopped it", fence},
+		{"restart-without-data", "a node that the holder needs restarts empty", "the node did not vote until the lease had ended"},
+		{"clock-jump", "the clock of a node that the holder needs jumps ahead", "two holders at once for 640ms", fence},
+		{"replies-lost", "the replies to an acquisition are lost", "no key was left behind"},
+		{"replies-late", "the replies arrive after the lease has ended", "the caller got an error, not a lease"},
+		{"network-split", "two clients reach different nodes", "only the client with the majority got the lock"},
+		{"key-deleted", "an operator deletes the key on one node", "the holder kept the lock"},
+		{"extension", "an extension arrives after the lease has ended", "the next holder kept its lease"},
+		{"permits", "a node fails while all permits are taken", "there were never more than 3 holders"},
+		{"readers", "a node fails while a writer waits for readers", "the writer began after the last reader"},
+		{"once", "a node fails while Once records a success", "the job ran once"},
+		{"tokens", "the majority changes between two holders", "the fencing token rose"},
+		{"lease-moved", "a node fails while a lease moves to another process", "nobody else got in"},
+	} {
+		outcome := report.Passed
+		if s[3] == fence {
+			outcome = report.NeedsFencing
+		}
+		all = append(all, report.Scenario{
+			Name: s[0], Outcome: outcome, Fault: s[1], Result: s[2], Remedy: s[3],
+			Steps: []string{`0.012s holder acquires "lock" on nodes 1, 2, 3`, "0.815s last step of " + s[0]},
+		})
+	}
+	return all
+}
+
+// hostileScenarios returns a scenario for each outcome, with text in all fields.
+func hostileScenarios(text string) []report.Scenario {
+	var all []report.Scenario
+	for _, o := range []report.Outcome{report.Passed, report.NeedsSetting, report.Broken, report.NotRun, report.Outcome(text)} {
+		all = append(all, report.Scenario{Name: text, Outcome: o, Fault: text, Result: text, Remedy: text, Steps: []string{text}})
+	}
+	return all
+}
+
+// Indexes into sampleScenarios.
+const paused, restart, replies = 4, 5, 7
+
+func fullReport() *report.Report {
+	r := smallReport()
+	r.Scenarios, r.Verdict = sampleScenarios(), history.Verdict{Overlaps: 3, StaleWrites: 17, LostUpdates: 5}
+	return r
+}
+
+func unguard(r *report.Report, outcome report.Outcome) {
+	r.Guard, r.Scenarios[restart].Outcome, r.Scenarios[restart].Remedy = 0, outcome, guard
+}
+
+func only(r *report.Report, scenario int) {
+	r.OnlyScenarios, r.Scenarios = true, r.Scenarios[scenario:scenario+1]
+	r.History, r.Counts, r.Verdict = new(history.History), nil, history.Verdict{}
+}
+
+// overlapAfter leaves only the random faults, with two holders just after a fault of the given kind.
+func overlapAfter(r *report.Report, kind history.Row) {
+	r.Guard, r.Scenarios = 0, nil
+	r.History.Injections = []history.Injection{{Row: kind, Breaks: history.KeptMemory, Start: time.Second, End: 2 * time.Second}}
+	r.Verdict.Demonstrations = []history.Demonstration{{Assumption: history.KeptMemory, At: 2100 * ms}}
+}
+
+func textOf(t *testing.T, r *report.Report) string {
+	t.Helper()
+	var b strings.Builder
+	require.NoError(t, r.WriteText(&b))
+	return b.String()
+}
+
+func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
+	const unsafe, open = "Unsafe with these settings", "Safe only if no node loses its data"
+	for name, c := range map[string]struct {
+		change      func(*report.Report)
+		conclusion  report.Conclusion
+		title, says string
+	}{
+		"default":          {func(*report.Report) {}, report.Safe, "Safe", "depends on RestartGuard, which is off by default"},
+		"fencing":          {func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, "Safe", "needs fencing tokens"},
+		"one not run":      {func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "Safe", "No violation"},
+		"needs a setting":  {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, unsafe, guard},
+		"restart not run":  {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, open, "untested and unguarded"},
+		"random restart":   {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, unsafe, guard},
+		"random deletion":  {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open, "fencing"},
+		"many seeds":       {func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "Set RestartGuard"},
+		"alone":            {func(r *report.Report) { only(r, paused) }, report.Safe, "Safe", "Only 1 scenario ran"},
+		"alone, a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting); only(r, restart) }, report.Safe, unsafe, guard},
+		"alone, not run": {
+			func(r *report.Report) { unguard(r, report.NotRun); only(r, restart) },
+			report.Inconclusive, "Inconclusive", "The scenario restart-without-data was not run",
+		},
+		"alone, stopped": {func(r *report.Report) { only(r, 0); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", "ended early"},
+		"alone, doubts":  {func(r *report.Report) { only(r, 0); r.Doubts = []string{"Busy"} }, report.Inconclusive, "Inconclusive", "Busy"},
+		"stopped, a setting": {
+			func(r *report.Report) { unguard(r, report.NeedsSetting); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", guard,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := fullReport()
+			c.change(r)
+			require.Equal(t, c.conclusion, r.Conclusion())
+			text, _, _ := strings.Cut(textOf(t, r), "  settings:")
+			for _, head := range []string{text, r.Summary()} {
+				require.True(t, strings.HasPrefix(head, c.title+": "), head)
+				require.Contains(t, head, c.says)
+			}
+			page, _, _ := strings.Cut(pageOf(t, r), "</header>")
+			require.Contains(t, page, "<h1>"+c.title+"</h1>")
+			require.Contains(t, page, c.says)
+			require.Equal(t, c.title == "Safe", strings.Contains(page, `class="verdict safe"`))
+		})
+	}
+}
+
+func TestTheTableFitsOneScreenAndHasActionsFirst(t *testing.T) {
+	r := fullReport()
+	unguard(r, report.NeedsSetting)
+	r.Scenarios[replies].Outcome = report.NotRun
+	text := textOf(t, r)
+	require.LessOrEqual(t, strings.Count(text, "\n"), 28, text)
+	for line := range strings.SplitSeq(text, "\n") {
+		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
+	}
+	require.NotContains(t, text, "last step")
+	page := pageOf(t, r)
+	requireBalanced(t, page)
+	table := textIn(section(t, page, "results"))
+	for _, s := range r.Scenarios {
+		require.Contains(t, text, s.Name)
+		require.Contains(t, table, s.Result)
+		require.Contains(t, table, "last step of "+s.Name)
+	}
+	for _, shown := range []string{text, table} {
+		require.Regexp(t, `(?is)needs a setting.*needs fencing.*1234 leases met 2 faults.*not run.*passed`, shown)
+		require.NotRegexp(t, `cells|only fencing|anomal|demonstration`, shown)
+	}
+	require.NotRegexp(t, `<details[^>]* open`, page)
+}
+
+func TestAViolatedScenarioHasItsStepsAndNoMark(t *testing.T) {
+	r := fullReport()
+	r.Scenarios[replies].Outcome = report.Broken
+	r.Verdict.Violations = []history.Violation{{Invariant: "I4", Text: "left on node 1", At: time.Second, Scenario: "replies-lost"}}
+	text := textOf(t, r)
+	require.Regexp(t, `(?s)^Violated: .*VIOLATED  replies-lost.*last step of replies-lost.*NEEDS FENCING  random faults`, text)
+	require.Contains(t, text, "in the scenario replies-lost:\n    left on node 1\n")
+	page := pageOf(t, r)
+	require.Contains(t, section(t, page, "violations"), "in the scenario replies-lost")
+	require.NotContains(t, section(t, page, "violations"), "#timeline")
+	require.Empty(t, timelineOf(t, page).Marks)
+}
+
+func TestAScenarioAloneHasItsStepsAndNoRandomFaults(t *testing.T) {
+	r := fullReport()
+	only(r, 0)
+	require.Contains(t, textOf(t, r), "last step of minority-down")
+	require.NotContains(t, textOf(t, r), "leases")
+	page := pageOf(t, r)
+	requireBalanced(t, page)
+	require.NotRegexp(t, `<section id="(timeline|matrix|latency)"`, page)
+}
+
+func TestTheReportClaimsNoFaultThatWasImitated(t *testing.T) {
+	for layer, imitated := range map[string]bool{"servers": true, "processes": false} {
+		r := smallReport()
+		r.Layer = layer
+		r.History.Injections = []history.Injection{{Row: history.NodeCrash, Fault: "crash of node 1", Node: "n1"}}
+		r.Verdict.Violations = []history.Violation{{Invariant: "I1", Text: "after crash of node 1"}}
+		page := pageOf(t, r)
+		for _, shown := range []string{textOf(t, r), section(t, page, "violations"), fmt.Sprint(timelineOf(t, page).Texts)} {
+			require.Equal(t, imitated, strings.Contains(shown, "imitated crash of n1"), shown)
+		}
+		require.Equal(t, imitated, strings.Contains(section(t, page, "matrix"), "the server keeps running"))
+		require.Equal(t, !imitated, strings.Contains(page, "killed, restarted"))
+		require.NotContains(t, page, "clock jumps ahead")
+	}
+}

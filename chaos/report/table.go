@@ -1,0 +1,94 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/phrase"
+)
+
+// A row of the table at the top of a report is a scenario, or the sum of the random faults.
+type row Scenario
+
+// byUrgency has the outcomes in the order of the table.
+var byUrgency = []Outcome{Broken, NeedsSetting, NeedsFencing, NotRun, Passed}
+
+// Verdict returns the outcome in words.
+func (s row) Verdict() string {
+	if s.Outcome == NeedsSetting {
+		return "needs a setting"
+	}
+	return strings.ReplaceAll(string(s.Outcome), "-", " ")
+}
+
+// rows returns the table, with the rows that need action first.
+func (r *Report) rows() []row {
+	var all []row
+	for _, s := range r.Scenarios {
+		all = append(all, row(s))
+	}
+	if !r.OnlyScenarios && len(all)+r.count("acquired") > 0 {
+		if random := r.randomRow(); random.Outcome == Passed {
+			all = slices.Insert(all, 0, random) // the terminal abbreviates the last rows
+		} else {
+			all = append(all, random)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b row) int { return slices.Index(byUrgency, a.Outcome) - slices.Index(byUrgency, b.Outcome) })
+	return all
+}
+
+// randomRow sums up the random faults.
+func (r *Report) randomRow() row {
+	leases, faults := r.count("acquired"), r.count("faults")
+	s := row{Name: "random faults", Outcome: Passed, Result: r.harm()}
+	s.Fault = phrase.Plural(leases, "lease") + " met " + phrase.Plural(faults, "fault")
+	if kinds := r.injectedKinds(); kinds > 0 {
+		s.Fault += " of " + phrase.Plural(kinds, "kind")
+	}
+	violations := len(r.randomViolations())
+	switch {
+	case violations > 0:
+		s.Outcome, s.Result = Broken, phrase.Plural(violations, "violation")+" of the library's promises"
+		s.Remedy = "report this as a bug, with the report's JSON file"
+	case r.overlappedAfterRestart():
+		s.Outcome = NeedsSetting
+		s.Remedy = fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", r.TTL)
+	case s.Result != "":
+		s.Outcome, s.Remedy = NeedsFencing, "make the resource check Handle.FencingToken"
+	case leases == 0 || faults == 0:
+		s.Outcome, s.Result = NotRun, "nothing was tested"
+	default:
+		s.Result = "no lock had two holders, and no update was lost"
+	}
+	return s
+}
+
+// randomViolations returns the violations that the history shows: all but those of scenarios.
+func (r *Report) randomViolations() []history.Violation {
+	return slices.DeleteFunc(slices.Clone(r.Verdict.Violations), func(v history.Violation) bool { return v.Scenario != "" })
+}
+
+// harm describes what the random faults did that is no violation, or returns "".
+func (r *Report) harm() string {
+	var all []string
+	v := &r.Verdict
+	if v.Overlaps > 0 {
+		all = append(all, "two holders at once "+phrase.Plural(v.Overlaps, "time"))
+	}
+	if v.StaleWrites > 0 {
+		all = append(all, "fencing tokens stopped "+phrase.Plural(v.StaleWrites, "late write"))
+	}
+	if v.LostUpdates > 0 {
+		all = append(all, "data without fencing lost "+phrase.Plural(v.LostUpdates, "update"))
+	}
+	return strings.Join(all, "; ")
+}
+
+// injectedKinds returns the number of rows of the matrix that had a fault.
+func (r *Report) injectedKinds() int {
+	n := r.faultCounts()
+	return len(slices.DeleteFunc(history.Rows(), func(kind history.Row) bool { return n[kind] == 0 }))
+}
