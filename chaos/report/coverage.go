@@ -37,7 +37,7 @@ func (r *Report) gaps() []gap {
 		own := slices.ContainsFunc(missing, func(c history.Column) bool {
 			return r.Unreached[row.String()+"/"+c.String()] != ""
 		})
-		if len(missing) == int(numColumns) && !own {
+		if len(missing) == numColumns && !own {
 			all = append(all, gap{Row: row, Whole: true, Reason: r.reason(gap{Row: row, Whole: true}, injected[row])})
 			continue
 		}

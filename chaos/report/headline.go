@@ -67,7 +67,7 @@ func (r *Report) guardAdvice() string {
 	case r.Guard > 0:
 		return "This result depends on RestartGuard, which is off by default: set it, as this run did"
 	case r.restartIsOpen():
-		return "A restart without data, which can give two holders, is untested and unguarded: set RestartGuard to your longest TTL"
+		return "A restart without data can give two holders, and is untested and unguarded: set RestartGuard to your longest TTL"
 	default:
 		return ""
 	}
@@ -101,7 +101,8 @@ func (r *Report) conditions() []fact {
 		all = append(all, fact{"ended early", phrase.Printable(r.Stopped)})
 	}
 	if r.Layer == "servers" && len(r.rows()) > 0 {
-		all = append(all, fact{"not tested", "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were imitated"})
+		const gap = "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were imitated"
+		all = append(all, fact{"not tested", gap})
 	}
 	return all
 }

@@ -119,8 +119,9 @@ func newPage(r *Report, t *timeline) *pageContent {
 			v.Text = retell(v.Text)
 		}
 		violations = append(violations, pageFinding{
-			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: v.Text, Key: v.Key, Clients: strings.Join(v.Clients, ", "),
-			When: when(v), InTimeline: p.HasHistory && v.Scenario == "", Micros: micros(v.At),
+			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: v.Text, Key: v.Key,
+			Clients: strings.Join(v.Clients, ", "), When: when(v),
+			InTimeline: p.HasHistory && v.Scenario == "", Micros: micros(v.At),
 		})
 	}
 	p.Violations = fold("bad", violations, len(r.Verdict.Violations))

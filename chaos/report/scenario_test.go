@@ -24,10 +24,22 @@ func sampleScenarios() []report.Scenario {
 	for _, s := range [][4]string{
 		{"minority-down", "2 of 5 nodes hang, then are killed", "locks went on: an acquisition took 1.2ms at most"},
 		{"majority-down", "3 of 5 nodes hang, then are killed", "the holder was told before its lease ended, and nobody got in"},
-		{"holder-killed", "the holder vanishes without a release", "another process had the lock after 803ms, and ran the job of Once"},
-		{"holder-cut-off", "the holder loses its network", "it was told to stop 14ms before the next one started", "pass WithGrace"},
-		{"holder-paused", "the holder pauses for longer than its lease", "it wrote after the next holder; the token stopped it", fence},
-		{"restart-without-data", "a node that the holder needs restarts empty", "the node did not vote until the lease had ended"},
+		{
+			"holder-killed", "the holder vanishes without a release",
+			"another process had the lock after 803ms, and ran the job of Once",
+		},
+		{
+			"holder-cut-off", "the holder loses its network",
+			"it was told to stop 14ms before the next one started", "pass WithGrace",
+		},
+		{
+			"holder-paused", "the holder pauses for longer than its lease",
+			"it wrote after the next holder; the token stopped it", fence,
+		},
+		{
+			"restart-without-data", "a node that the holder needs restarts empty",
+			"the node did not vote until the lease had ended",
+		},
 		{"clock-jump", "the clock of a node that the holder needs jumps ahead", "two holders at once for 640ms", fence},
 		{"replies-lost", "the replies to an acquisition are lost", "no key was left behind"},
 		{"replies-late", "the replies arrive after the lease has ended", "the caller got an error, not a lease"},
@@ -100,24 +112,37 @@ func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
 		conclusion  report.Conclusion
 		title, says string
 	}{
-		"default":          {func(*report.Report) {}, report.Safe, "Safe", "depends on RestartGuard, which is off by default"},
-		"fencing":          {func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, "Safe", "needs fencing tokens"},
-		"one not run":      {func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "Safe", "No violation"},
-		"needs a setting":  {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, unsafe, guard},
-		"restart not run":  {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, open, "untested and unguarded"},
-		"random restart":   {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, unsafe, guard},
-		"random deletion":  {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open, "fencing"},
-		"many seeds":       {func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "Set RestartGuard"},
-		"alone":            {func(r *report.Report) { only(r, paused) }, report.Safe, "Safe", "Only 1 scenario ran"},
-		"alone, a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting); only(r, restart) }, report.Safe, unsafe, guard},
+		"default": {func(*report.Report) {}, report.Safe, "Safe", "depends on RestartGuard, which is off by default"},
+		"fencing": {
+			func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, "Safe", "needs fencing tokens",
+		},
+		"one not run": {
+			func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "Safe", "No violation",
+		},
+		"needs a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, unsafe, guard},
+		"restart not run": {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, open, "untested and unguarded"},
+		"random restart":  {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, unsafe, guard},
+		"random deletion": {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open, "fencing"},
+		"many seeds": {
+			func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "Set RestartGuard",
+		},
+		"alone": {func(r *report.Report) { only(r, paused) }, report.Safe, "Safe", "Only 1 scenario ran"},
+		"alone, a setting": {
+			func(r *report.Report) { unguard(r, report.NeedsSetting); only(r, restart) }, report.Safe, unsafe, guard,
+		},
 		"alone, not run": {
 			func(r *report.Report) { unguard(r, report.NotRun); only(r, restart) },
 			report.Inconclusive, "Inconclusive", "The scenario restart-without-data was not run",
 		},
-		"alone, stopped": {func(r *report.Report) { only(r, 0); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", "ended early"},
-		"alone, doubts":  {func(r *report.Report) { only(r, 0); r.Doubts = []string{"Busy"} }, report.Inconclusive, "Inconclusive", "Busy"},
+		"alone, stopped": {
+			func(r *report.Report) { only(r, 0); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", "ended early",
+		},
+		"alone, doubts": {
+			func(r *report.Report) { only(r, 0); r.Doubts = []string{"Busy"} }, report.Inconclusive, "Inconclusive", "Busy",
+		},
 		"stopped, a setting": {
-			func(r *report.Report) { unguard(r, report.NeedsSetting); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", guard,
+			func(r *report.Report) { unguard(r, report.NeedsSetting); r.Stopped = "x" },
+			report.Inconclusive, "Inconclusive", guard,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -165,7 +190,9 @@ func TestTheTableFitsOneScreenAndHasActionsFirst(t *testing.T) {
 func TestAViolatedScenarioHasItsStepsAndNoMark(t *testing.T) {
 	r := fullReport()
 	r.Scenarios[replies].Outcome = report.Broken
-	r.Verdict.Violations = []history.Violation{{Invariant: "I4", Text: "left on node 1", At: time.Second, Scenario: "replies-lost"}}
+	r.Verdict.Violations = []history.Violation{
+		{Invariant: "I4", Text: "left on node 1", At: time.Second, Scenario: "replies-lost"},
+	}
 	text := textOf(t, r)
 	require.Regexp(t, `(?s)^Violated: .*VIOLATED  replies-lost.*last step of replies-lost.*NEEDS FENCING  random faults`, text)
 	require.Contains(t, text, "in the scenario replies-lost:\n    left on node 1\n")

@@ -36,7 +36,9 @@ func (r *Report) rows() []row {
 			all = append(all, random)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b row) int { return slices.Index(byUrgency, a.Outcome) - slices.Index(byUrgency, b.Outcome) })
+	slices.SortStableFunc(all, func(a, b row) int {
+		return slices.Index(byUrgency, a.Outcome) - slices.Index(byUrgency, b.Outcome)
+	})
 	return all
 }
 

@@ -40,7 +40,8 @@ func smallReport() *chaos.Report {
 	}
 }
 
-const textWithout = `Safe: No violation found. This result depends on RestartGuard, which is off by default: set it, as this run did.
+const textWithout = "Safe: No violation found. " +
+	`This result depends on RestartGuard, which is off by default: set it, as this run did.
   settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
   embedded: 3 nodes, 1 client, 30.1s
 

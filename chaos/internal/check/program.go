@@ -204,7 +204,8 @@ func (v *verifier) violations() []string {
 			return false
 		}
 		mismatch := v.nodeMismatch(slices.Min(x.Clients), slices.Max(x.Clients))
-		if text := fmt.Sprintf("leases of %q conflict: %s", x.Key, mismatch); mismatch != "" && !slices.Contains(mismatches, text) {
+		text := fmt.Sprintf("leases of %q conflict: %s", x.Key, mismatch)
+		if mismatch != "" && !slices.Contains(mismatches, text) {
 			mismatches = append(mismatches, text)
 		}
 		return mismatch != ""
