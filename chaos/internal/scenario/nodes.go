@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
 // A span is the nodes with the numbers in [from, to).
@@ -111,7 +109,7 @@ func (s *stage) kill(nodes span) { s.inject(nodes, s.real("crash", "disconnectio
 
 // jump sets the clocks of the nodes forward, or back.
 func (s *stage) jump(nodes span, by time.Duration) {
-	what := fmt.Sprintf("jump by %v in the %s", phrase.Duration(by), s.real("clock", "keys' expiry"))
+	what := fmt.Sprintf("jump by %v in the %s", by, s.real("clock", "keys' expiry"))
 	s.inject(nodes, what, func(n Node, ctx context.Context) error { return n.JumpClock(ctx, by) })
 }
 

@@ -29,7 +29,7 @@ func lineUp(holder, rival *actor, run recipe, key string, grace time.Duration) s
 
 // holderKilled closes the holder's connections for good, which is all that nodes see of a kill.
 func holderKilled(s *stage) {
-	s.describe("the holder vanishes without a release")
+	s.describe("the holder vanishes")
 	holder, rival := s.actor("holder"), s.actor("rival")
 	all := []succession{lineUp(holder, rival, withDo, "lock", 0), lineUp(holder, rival, withOnce(time.Hour), "job", 0)}
 	s.sleep(s.ttl / 2) // until after a renewal
@@ -44,7 +44,7 @@ func holderKilled(s *stage) {
 		x.next.takesOver(x.first, 0)
 		took = max(took, x.next.startedAt.Sub(fault))
 	}
-	s.pass("another process took over within %v, also the job of Once", phrase.Duration(took))
+	s.pass("another process took over in %v, also the job of Once", phrase.Duration(took))
 }
 
 // holderCutOff drops the holder's traffic while it works with each recipe.

@@ -28,7 +28,8 @@ func restartWithoutData(s *stage) {
 	if s.pivot().len() > 1 {
 		s.describe("two nodes that the holder needs restart empty")
 	}
-	remedy := fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", s.ttl)
+	given := s.setup.Config // a play may have longer times
+	remedy := fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", given.TTL)
 	if s.setup.Existing {
 		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
 	}
@@ -61,7 +62,7 @@ func restartWithoutData(s *stage) {
 	if len(abstentions) < len(rivals) {
 		s.miss("the lease ended before the rivals had asked the restarted node")
 	}
-	s.pass("one holder: with RestartGuard %v, the node did not vote during the lease", s.cfg.RestartGuard)
+	s.pass("one holder: with RestartGuard %v, the node did not vote during the lease", given.RestartGuard)
 }
 
 // abstained reports whether a node abstained in the attempt that failed with err.

@@ -12,10 +12,10 @@ import (
 
 func (s *stage) describeOutage(down int) {
 	if down == 1 {
-		s.describe("1 of %s %s", phrase.Plural(s.n, "node"), s.real("hangs, then is killed", "is silenced, then disconnected"))
+		s.describe("1 of %s %s", phrase.Plural(s.n, "node"), s.real("hangs, then crashes", "is silenced, then disconnected"))
 		return
 	}
-	s.describe("%d of %d nodes %s", down, s.n, s.real("hang, then are killed", "are silenced, then disconnected"))
+	s.describe("%d of %d nodes %s", down, s.n, s.real("hang, then crash", "are silenced, then disconnected"))
 }
 
 // minorityDown is S17: a lease is renewed, and other locks are as quick as before.
@@ -46,7 +46,7 @@ func minorityDown(s *stage) {
 	if slowest >= s.cfg.NodeTimeout {
 		s.late("I8", s.cfg.NodeTimeout, "an acquisition took %v: it waited for a node that it did not need", phrase.Duration(slowest))
 	}
-	s.pass("locks went on: an acquisition took %v at most", phrase.Duration(slowest))
+	s.pass("locks went on, each acquired within %v", phrase.Duration(slowest))
 }
 
 // majorityDown is S18 and S23: the holder is told in time, nobody gets in, and locks return with the nodes.
@@ -71,12 +71,12 @@ func majorityDown(s *stage) {
 	recovery := phrase.Duration(max(next.startedAt.Sub(back), 0))
 	s.kill(down)
 	holder.hasNoMajority("another")
-	s.pass("the holder was told in time, nobody got in, and locks were back %v after the nodes", recovery)
+	s.pass("holder told in time, nobody got in, back in %v", recovery)
 }
 
 // networkSplit is S20: only the side with a majority gets the lock, and neither of two halves does.
 func networkSplit(s *stage) {
-	s.describe("the network splits, with a client on each side")
+	s.describe("the network splits between two clients")
 	if s.n == 1 {
 		s.skip("one node cannot be split: see holder-cut-off")
 	}

@@ -14,7 +14,7 @@ import (
 
 // repliesLost is S12, S22 and S13.
 func repliesLost(s *stage) {
-	s.describe("requests are executed, and their replies are lost")
+	s.describe("replies of the nodes are lost")
 	holder, rival := s.actor("holder"), s.actor("rival")
 	loseReplies := func() {
 		holder.trouble(proxy.Faults{LoseReplies: 1})
@@ -50,7 +50,7 @@ func repliesLost(s *stage) {
 	s.step("holder gives up an acquisition, and then its requests arrive")
 	s.sleep(s.ttl / 8)
 	rival.findsFree("given up")
-	s.pass("no key was left behind, and no free lock was called held")
+	s.pass("no key was left behind, no free lock called held")
 }
 
 // findsFree checks that the actor gets a key long before a lease on it would expire.
@@ -66,7 +66,7 @@ func (a *actor) findsFree(key string) {
 
 // repliesLate is S6 and S8. A lease counts from its request, so a late reply shortens it or makes it void.
 func repliesLate(s *stage) {
-	s.describe("replies come late, some after the end of the lease")
+	s.describe("replies come after the lease has ended")
 	holder := s.actor("holder")
 	delay := func(d time.Duration) {
 		holder.trouble(proxy.Faults{Delay: d})
@@ -109,5 +109,5 @@ func repliesLate(s *stage) {
 		s.violated("I14", "a success counted although it was confirmed after the end of its lease")
 	}
 	s.step("runner does not count a success that is confirmed after the end of its lease")
-	s.pass("leases counted from their requests, and no late reply counted")
+	s.pass("none counted, and no lease outlasted its keys")
 }

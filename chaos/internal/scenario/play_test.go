@@ -22,7 +22,7 @@ func TestWhatABusyMachineCanCauseIsNoViolation(t *testing.T) {
 		outcome report.Outcome
 		result  string
 	}{
-		"missed, then kept":         {[]func(*stage){miss, miss, pass}, report.Passed, "well"},
+		"missed, then kept":         {[]func(*stage){miss, miss, pass}, report.Passed, "well (with 2 times the TTL"},
 		"always missed":             {[]func(*stage){miss, miss, miss, miss}, report.NotRun, "the moment was missed: too soon"},
 		"late once":                 {[]func(*stage){late, pass}, report.Passed, "well"},
 		"late twice":                {[]func(*stage){busy, late, miss, late}, report.Broken, "too late"},

@@ -135,6 +135,16 @@ func Run(ctx context.Context, setup Setup, names []string) []Result {
 // maxPlays bounds the plays of a scenario whose moment is missed.
 const maxPlays = 4
 
+// stretch returns the factor for all times of a play. A busy machine cannot keep a schedule of short
+// leases, so the last two plays have longer ones. Existing servers have to keep the user's times.
+func (setup *Setup) stretch(try int) time.Duration {
+	const roomyTTL = 2 * time.Second
+	if setup.Existing || setup.Config.TTL >= roomyTTL {
+		return 1
+	}
+	return 1 << max(try-2, 0)
+}
+
 // run plays the scenario until a play has an outcome.
 func (sc scenario) run(ctx context.Context, setup *Setup) Result {
 	var s *stage
@@ -144,6 +154,9 @@ func (sc scenario) run(ctx context.Context, setup *Setup) Result {
 		s.perform(sc.play)
 		late := s.end == tooLate && ctx.Err() == nil && s.wasCalm()
 		if s.end == decided || late && wasLate {
+			if times := setup.stretch(try); times > 1 {
+				s.result.Result += fmt.Sprintf(" (with %d times the TTL, on a busy machine)", times)
+			}
 			return s.result
 		}
 		wasLate = wasLate || late

@@ -50,8 +50,12 @@ const (
 )
 
 func newStage(ctx context.Context, setup *Setup, name string, try int) *stage {
+	cfg := setup.Config
+	for _, d := range []*time.Duration{&cfg.TTL, &cfg.NodeTimeout, &cfg.RestartGuard} {
+		*d *= setup.stretch(try)
+	}
 	s := &stage{
-		setup: setup, cfg: setup.Config, ttl: setup.Config.TTL, n: setup.Nodes, quorum: majority.Of(setup.Nodes),
+		setup: setup, cfg: cfg, ttl: cfg.TTL, n: setup.Nodes, quorum: majority.Of(setup.Nodes),
 		began: time.Now(), tokens: make(map[permit]int64),
 	}
 	s.cfg.KeyPrefix += fmt.Sprintf("%s.%d:", name, try)
