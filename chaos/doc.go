@@ -42,9 +42,12 @@
 //
 // # A test of a deployment
 //
-// [Run] brings clients of its own, as the command "distlock chaos" does, and returns a [Report]. A run
-// proves nothing about what it did not reach: see [Report.Conclusion]. Package sim does the same in
-// virtual time, and repeats a run exactly from its seed.
+// [Run] brings clients of its own, as the command "distlock chaos" does. It plays the [Scenarios], injects
+// random faults, and returns a [Report]. A run proves nothing about what it did not reach: see
+// [report.Report.Conclusion]. Package sim injects random faults in virtual time, and repeats a run exactly
+// from its seed.
+//
+// Packages [history] and [report] define the records and the report. This package has their names as aliases.
 package chaos
 
 // The first word of a file's name is its topic:

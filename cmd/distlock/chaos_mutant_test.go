@@ -50,11 +50,14 @@ func TestEverySeedFindsAReleaseThatIgnoresTheOwner(t *testing.T) {
 	}
 	t.Parallel()
 	binary := buildWithBug(t, "internal/scripts/release.lua", "== ARGV[1]", "~= false")
+	start := func(seed string) *session { // a scenario would find it first
+		return startSession(t, binary, "chaos", "--seed", seed, "--no-scenarios", "--report", "")
+	}
 	seeds := []string{"1", "2", "3"}
 	found, output := make([]bool, len(seeds)), make([]string, len(seeds))
 	var all sync.WaitGroup
 	for i, seed := range seeds { // in parallel, because they mostly wait
-		s := startSession(t, binary, "chaos", "--seed", seed, "--report", "")
+		s := start(seed)
 		all.Go(func() { found[i], output[i] = s.findsOverlap() })
 	}
 	all.Wait()
@@ -62,7 +65,7 @@ func TestEverySeedFindsAReleaseThatIgnoresTheOwner(t *testing.T) {
 		// On a busy machine the parallel runs may lose no lease. Try again with one run at a time.
 		for tries := 0; !found[i] && tries < 2; tries++ {
 			t.Logf("seed %s found nothing in the parallel run", seed)
-			found[i], output[i] = startSession(t, binary, "chaos", "--seed", seed, "--report", "").findsOverlap()
+			found[i], output[i] = start(seed).findsOverlap()
 		}
 		require.True(t, found[i], "seed %s: %s", seed, output[i])
 	}

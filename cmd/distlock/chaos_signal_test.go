@@ -18,7 +18,7 @@ func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir, binary,
-		"chaos", "--seed", "8", "--duration", "10m", "--nodes", "3")
+		"chaos", "--seed", "8", "--duration", "10m", "--nodes", "3", "--no-scenarios")
 	for line := ""; !strings.HasPrefix(line, "faults") || strings.Contains(line, "acquired 0 "); {
 		line = s.line()
 	}
@@ -46,7 +46,8 @@ func TestAnInterruptedSimulationWritesAReport(t *testing.T) {
 
 func TestAnInterruptBeforeTheFirstLockIsAnError(t *testing.T) {
 	t.Parallel()
-	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", t.TempDir(), binary, "chaos", "--seed", "1", "--duration", "10m")
+	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", t.TempDir(), binary,
+		"chaos", "--seed", "1", "--no-scenarios", "--ttl", "1m") // new nodes abstain for a minute
 	require.Contains(t, s.line(), "starting")
 	s.signal(syscall.SIGINT)
 	_, stderr := s.endsWith(chaoscmd.ExitNoRun)

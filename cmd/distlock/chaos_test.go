@@ -58,6 +58,10 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"months in real time":      {[]string{"--months"}, "--simulate"},
 		"faults in simulation":     {[]string{"--simulate", "--faults", "slow"}, "--faults"},
 		"an unknown fault":         {[]string{"--faults", "slow,sloth"}, `"sloth"`},
+		"an unknown scenario":      {[]string{"--scenario", "once,twice"}, `"twice"; the scenarios are minority-down`},
+		"an empty scenario":        {[]string{"--scenario", ""}, "unknown scenario"},
+		"a scenario and faults":    {[]string{"--scenario", "once", "--faults", "slow"}, "--faults is for the random faults"},
+		"a simulated scenario":     {[]string{"--scenario", "once", "--simulate"}, "--simulate"},
 		"no nodes":                 {[]string{"--nodes", "0"}, "--nodes"},
 		"negative clients":         {[]string{"--clients", "-1"}, "--clients"},
 		"zero time":                {[]string{"--duration", "0s"}, "--duration"},
@@ -87,6 +91,9 @@ func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 	for _, r := range chaos.Rows() {
 		require.Contains(t, stdout, r.String())
 	}
+	for _, name := range chaos.Scenarios() {
+		require.Contains(t, stdout, name)
+	}
 	for _, code := range []string{"0  nothing", "1  something", "2  it could not run"} {
 		require.Contains(t, stdout, code)
 	}
@@ -102,6 +109,7 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	require.True(t, report.OK())
 	require.Equal(t, uint64(5), report.Seed)
 	require.Len(t, report.Nodes, 3)
+	require.Len(t, report.Scenarios, len(chaos.Scenarios()))
 	require.Positive(t, report.Counts["acquired"])
 	require.Positive(t, report.Counts["faults"])
 	html, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.html"))
@@ -111,10 +119,40 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	require.Contains(t, strings.ToLower(string(html)), "<h1>"+string(report.Conclusion())+"</h1>")
 }
 
+func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
+	t.Parallel()
+	code, stdout, stderr, dir := chaosProcess(t, "--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m")
+	require.Zero(t, code, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "\nUnsafe with these settings: ")
+	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --nodes 5 --ttl 1m0s")
+	text, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.json"))
+	require.NoError(t, err)
+	var report struct {
+		Conclusion string
+		Scenarios  []struct{ Name, Outcome, Remedy string }
+		Counts     map[string]int
+	}
+	require.NoError(t, json.Unmarshal(text, &report))
+	require.Equal(t, "safe", report.Conclusion, "it judges the library")
+	require.Len(t, report.Scenarios, 1)
+	require.Equal(t, "restart-without-data", report.Scenarios[0].Name)
+	require.Equal(t, "needs-setting", report.Scenarios[0].Outcome)
+	require.Contains(t, report.Scenarios[0].Remedy, "RestartGuard (--restart-guard) to 1m0s")
+	require.Zero(t, report.Counts["faults"])
+}
+
+func TestAScenarioThatCannotRunIsAnError(t *testing.T) {
+	t.Parallel()
+	code, stdout, stderr, _ := chaosProcess(t, "--scenario", "minority-down", "--nodes", "1")
+	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "Inconclusive: The scenario minority-down was not run")
+}
+
 func TestChaosInjectsOnlyTheNamedFaults(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	code, stdout, stderr, dir := chaosProcess(t, "--seed", "6", "--duration", "2s", "--nodes", "3", "--faults", "slow,reply-lost")
+	code, stdout, stderr, dir := chaosProcess(t,
+		"--seed", "6", "--duration", "2s", "--nodes", "3", "--faults", "slow,reply-lost", "--no-scenarios")
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.NotEmpty(t, readReport(t, dir).History.Injections)
 	for _, in := range readReport(t, dir).History.Injections {
