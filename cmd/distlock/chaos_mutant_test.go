@@ -82,7 +82,7 @@ func (s *session) findsOverlap() (found bool, output string) {
 			interrupted = true
 			_ = s.cmd.Process.Signal(syscall.SIGINT) // fails if the run has just ended
 		}
-		overlap = overlap || strings.HasPrefix(line, "  I1 at ")
+		overlap = overlap || strings.HasPrefix(line, "  I1 (")
 		output += line + "\n"
 	}
 	output += s.wait()

@@ -125,7 +125,7 @@ func TestTheCommandEndsIfDistlockIsKilled(t *testing.T) {
 func TestChaosProgressOnATerminal(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	term := onTerminal(t, binary, 
+	term := onTerminal(t, binary,
 		"chaos", "--seed", "9", "--duration", "1s", "--nodes", "1", "--faults", "slow", "--no-scenarios", "--report", "")
 	var live string
 	term.until(func(line string) bool {
