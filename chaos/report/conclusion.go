@@ -52,10 +52,14 @@ const conclusiveLeases = 10
 func (r *Report) whyInconclusive() []string {
 	leases := r.count("acquired")
 	if leases == 0 && !r.OnlyScenarios {
-		if len(r.Scenarios) > 0 {
+		switch {
+		case len(r.Scenarios) == 0:
+			return []string{"No lease was acquired"}
+		case r.Stopped != "":
+			return []string{"The run ended early, before its random faults"}
+		default:
 			return []string{"No lease was acquired under random faults"}
 		}
-		return []string{"No lease was acquired"}
 	}
 	var all []string
 	if slices.ContainsFunc(r.Findings, Finding.Unsafe) {

@@ -50,8 +50,12 @@ func (r *Report) headline() headline {
 	if slices.ContainsFunc(rows, func(s row) bool { return s.Outcome == NeedsFencing }) {
 		say = append(say, "Some faults defeat any lease: your data needs fencing tokens")
 	}
-	if r.OnlyScenarios && len(r.Scenarios) > 0 {
-		say = append(say, "Only "+phrase.Plural(len(r.Scenarios), "scenario")+" ran, and no random faults")
+	played := len(slices.DeleteFunc(slices.Clone(r.Scenarios), func(s Scenario) bool { return s.Outcome == NotRun }))
+	switch {
+	case r.OnlyScenarios && played > 0:
+		say = append(say, "Only "+phrase.Plural(played, "scenario")+" ran, and no random faults")
+	case !r.OnlyScenarios && played < len(r.Scenarios):
+		say = append(say, fmt.Sprintf("%d of %d scenarios ran", played, len(r.Scenarios)))
 	}
 	for _, sentence := range say {
 		h.Sentences = append(h.Sentences, phrase.Printable(sentence)+".")

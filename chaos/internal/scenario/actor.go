@@ -71,10 +71,10 @@ func (a *actor) warmUp() *actor {
 		began := time.Now()
 		h, err := a.WaitForLock(s.ctx, key, s.patience())
 		s.must(err, "an acquisition without a fault")
+		a.awaitKeys(h)
 		if timed {
 			s.roundTrip = max(s.roundTrip, time.Since(began))
 		}
-		a.awaitKeys(h)
 		s.must(h.Release(s.ctx), "a release without a fault")
 		key += "+"
 	}

@@ -84,7 +84,7 @@ func (j *job) work(ctx context.Context) error {
 	case <-ctx.Done():
 		j.toldAt = time.Now()
 		close(j.told)
-		return context.Cause(ctx)
+		return nil // so that only the library reports a loss
 	}
 }
 
@@ -149,8 +149,8 @@ func (j *job) awaitLoss(fault time.Time) {
 	s.step("%s was told to stop its work on %q, %v after the fault", j.a.name, j.key, phrase.Duration(j.toldAt.Sub(fault)))
 }
 
-// takesOver checks that a waiting job starts, but not before the lease of the last one and its grace have ended.
-func (j *job) takesOver(last *job, grace time.Duration) {
+// takesOver checks that a waiting job starts, but not before the last lease and its grace have ended.
+func (j *job) takesOver(last *distlock.Handle, grace time.Duration) {
 	s := j.a.s
 	within := 2*s.ttl + s.cfg.MaxRetryDelay + s.patience()
 	switch {
@@ -163,7 +163,7 @@ func (j *job) takesOver(last *job, grace time.Duration) {
 	early := func(by time.Duration) string {
 		return fmt.Sprintf("%s got %q %v before", j.a.name, j.key, phrase.Duration(by))
 	}
-	if by := last.h.ValidUntil().Sub(j.startedAt); by > 0 {
+	if by := last.ValidUntil().Sub(j.startedAt); by > 0 {
 		s.violated("I1", "%s its holder's lease ended", early(by))
 	} else if by += grace; by > 0 {
 		s.violated("I7", "%s its holder's grace ended", early(by))

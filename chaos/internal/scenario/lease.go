@@ -21,9 +21,13 @@ type permit struct {
 	number int
 }
 
-// take acquires a free lock.
-func (a *actor) take(key string, opts ...distlock.Option) *distlock.Handle {
-	h, err := a.try(key, opts...)
+// take acquires a free lock. A slow node may still have the key of an earlier attempt.
+func (a *actor) take(key string, opts ...distlock.Option) (h *distlock.Handle) {
+	var err error
+	a.s.await(a.s.cfg.NodeTimeout, func() bool {
+		h, err = a.try(key, opts...)
+		return !errors.Is(err, distlock.ErrHeld)
+	})
 	a.s.must(err, fmt.Sprintf("the acquisition of the free key %q", key))
 	return h
 }
@@ -145,8 +149,7 @@ func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Durat
 	}
 }
 
-// fence lets two holders write to a resource, the earlier one last. granted has checked that the
-// resource can tell them apart.
+// fence lets two holders write to a resource, the earlier one last.
 func (s *stage) fence(first, second *distlock.Handle) {
 	if s.cfg.NoFencing {
 		s.step("without fencing tokens, a resource accepts the writes of both")

@@ -94,22 +94,22 @@ func (s *stage) inject(nodes span, what string, fault func(Node, context.Context
 	s.step("%s of %v", what, nodes)
 }
 
-// real returns the words for a fault on nodes that the run has started, or else those for what the
+// words returns the words for a fault on nodes that the run has started, or else those for what the
 // proxies do instead.
-func (s *stage) real(own, imitated string) string {
+func (s *stage) words(own, imitated string) string {
 	if s.setup.Existing {
 		return imitated
 	}
 	return own
 }
 
-func (s *stage) hang(nodes span) { s.inject(nodes, s.real("hang", "silence"), Node.Freeze) }
+func (s *stage) hang(nodes span) { s.inject(nodes, s.words("hang", "silence"), Node.Freeze) }
 func (s *stage) thaw(nodes span) { s.inject(nodes, "return", Node.Thaw) }
-func (s *stage) kill(nodes span) { s.inject(nodes, s.real("crash", "disconnection"), Node.Crash) }
+func (s *stage) kill(nodes span) { s.inject(nodes, s.words("crash", "disconnection"), Node.Crash) }
 
 // jump sets the clocks of the nodes forward, or back.
 func (s *stage) jump(nodes span, by time.Duration) {
-	what := fmt.Sprintf("jump by %v in the %s", by, s.real("clock", "keys' expiry"))
+	what := fmt.Sprintf("jump by %v in the %s", by, s.words("clock", "keys' expiry"))
 	s.inject(nodes, what, func(n Node, ctx context.Context) error { return n.JumpClock(ctx, by) })
 }
 

@@ -41,7 +41,7 @@ func holderKilled(s *stage) {
 	s.step("holder vanishes")
 	var took time.Duration
 	for _, x := range all {
-		x.next.takesOver(x.first, 0)
+		x.next.takesOver(x.first.h, 0)
 		took = max(took, x.next.startedAt.Sub(fault))
 	}
 	s.pass("another process took over in %v, also the job of Once", phrase.Duration(took))
@@ -66,7 +66,7 @@ func holderCutOff(s *stage) {
 	margin := s.ttl
 	for _, x := range all {
 		x.first.awaitLoss(fault)
-		x.next.takesOver(x.first, x.grace)
+		x.next.takesOver(x.first.h, x.grace)
 		ahead := x.next.startedAt.Sub(x.first.toldAt)
 		if ahead < 0 {
 			s.late("I10", -ahead, "the work on %q was told to stop %v after the next had started", x.first.key, phrase.Duration(-ahead))
@@ -81,8 +81,8 @@ func holderCutOff(s *stage) {
 		"if work needs longer to stop, pass WithGrace")
 }
 
-// lead is how long before its end a lease may be over for its holder: see Handle.Done.
-const lead = 3 * time.Millisecond
+// signalLead is how long before its end a lease may be over for its holder: see Handle.Done.
+const signalLead = 3 * time.Millisecond
 
 // watchSignals acquires leases that expire one after the other. check finds that their signals come late
 // by however little: it compares them with timers of its own, which a busy machine delays as much.
@@ -109,7 +109,7 @@ func (a *actor) watchSignals() (check func()) {
 			}
 		})
 		watchers.Go(func() {
-			if wait.For(s.ctx, time.Until(end)-lead) {
+			if wait.For(s.ctx, time.Until(end)-signalLead) {
 				count(&timers)
 			}
 		})
@@ -123,23 +123,21 @@ func (a *actor) watchSignals() (check func()) {
 	}
 }
 
-// holderPaused is S1 and S11: the holder has checked its lease, and writes after the next holder has.
+// holderPaused lets a holder that has checked its lease write after the next holder has.
 func holderPaused(s *stage) {
 	s.describe("the holder pauses for longer than its lease")
 	holder, rival := s.actor("holder"), s.actor("rival")
-	first := holder.run(withDo, "lock")
+	h := holder.take("lock")
 	next := rival.queue(withDo, "lock")
-	s.stillHeld(first.h)
-	holder.stall(true)
+	s.stillHeld(h)
 	s.step("holder has checked its lease, and pauses")
-	next.takesOver(first, 0)
-	holder.stall(false)
+	next.takesOver(h, 0)
 	s.step("holder continues")
-	s.fence(first.h, next.h)
-	if first.h.Extend(s.ctx, 0) == nil || first.h.IsHeld() {
+	s.fence(h, next.h)
+	if h.Extend(s.ctx, 0) == nil || h.IsHeld() {
 		s.violated("I6", "the holder revived its lease after the pause")
 	}
-	if first.finish(nil) == nil {
+	if h.Release(s.ctx) == nil {
 		s.violated("I5", "the holder got no error although its lease had ended during the pause")
 	}
 	s.stillHeld(next.h)

@@ -71,7 +71,7 @@ var errJob = errors.New("the job failed")
 func once(s *stage) {
 	s.describe("a job of Once fails, overruns its period, succeeds")
 	a, b := s.actor("first"), s.actor("second")
-	long, short := withOnce(forever), withOnce(s.ttl/8)
+	long, short := withOnce(time.Hour+2*s.ttl), withOnce(s.ttl/8)
 	failing := a.run(long, "job")
 	next := b.queue(long, "job")
 	s.stillHeld(failing.h)
@@ -114,8 +114,7 @@ func leaseMoved(s *stage) {
 	under, cancel := h.Context(s.ctx)
 	defer cancel()
 	nested := holder.begin(func(_ context.Context, l *distlock.Locker, key string, fn work, _ ...distlock.Option) error {
-		ignoring := func(ctx context.Context) error { _ = fn(ctx); return nil }
-		return l.Do(under, key, ignoring, distlock.WithReentry())
+		return l.Do(under, key, fn, distlock.WithReentry())
 	}, "lock")
 	if !s.await(s.patience(), func() bool { return isClosed(nested.started) }) {
 		s.miss("the nested call did not start")

@@ -3,6 +3,7 @@ package scenario
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -21,8 +22,8 @@ func (s *stage) bareMajority() (h *distlock.Handle, rival *actor) {
 	return h, rival
 }
 
-// restartWithoutData is S4. The restart guard has two ways to notice a restart, so there are two rivals:
-// one that knew the node before, and one that has only the node's uptime.
+// restartWithoutData restarts the pivot. The restart guard has two ways to notice that, so there are two
+// rivals: one that knew the node before, and one that has only the node's uptime.
 func restartWithoutData(s *stage) {
 	s.describe("a node that the holder needs restarts empty")
 	if s.pivot().len() > 1 {
@@ -71,9 +72,9 @@ func abstained(err error, node int) bool {
 	return ok && node < len(failure.Votes) && failure.Votes[node].Outcome == distlock.Abstained
 }
 
-// clockJump is S3. A node ends a lease by its own clock.
+// clockJump sets the clock of the pivot forward. A node ends a lease by its own clock.
 func clockJump(s *stage) {
-	s.describe("%s", s.real("a node's clock jumps forward", "keys expire early on a node, as in a clock jump"))
+	s.describe("%s", s.words("a node's clock jumps forward", "keys expire early on a node, as in a clock jump"))
 	h, rival := s.bareMajority()
 	s.jump(s.pivot(), s.ttl+time.Second)
 	second := rival.take("lock")
@@ -82,7 +83,7 @@ func clockJump(s *stage) {
 	s.needsFencing("two holders at once")
 }
 
-// keyDeleted is S21 and S26. Nothing brings back a lease that a majority has lost, or may have lost.
+// keyDeleted checks that nothing brings back a lease that a majority has lost, or may have lost.
 func keyDeleted(s *stage) {
 	s.describe("the holder's key is deleted or evicted")
 	holder, rival := s.actor("holder"), s.actor("rival")
@@ -120,11 +121,13 @@ func (a *actor) cannotExtend(h *distlock.Handle, lost span) {
 	s := a.s
 	s.stillHeld(h)
 	if h.Extend(s.ctx, 0) == nil {
+		a.sentOneGrant(h)
 		s.violated("I6", "%q was extended although no majority had the key", h.Key())
 	}
 	for range 4 { // a request that sets the key would follow the answer
 		for i := range lost.all {
 			if s.has(i, h.Key(), h.Token()) {
+				a.sentOneGrant(h)
 				s.violated("I6", "an extension without a majority set %q again on node %d", h.Key(), i)
 			}
 		}
@@ -133,10 +136,25 @@ func (a *actor) cannotExtend(h *distlock.Handle, lost span) {
 	s.step("%s cannot extend %q", a.name, h.Key())
 }
 
+// sentOneGrant ends the play as missed if the request that acquired h was repeated, as after a pause. Such a
+// copy rightly sets a key that was deleted meanwhile.
+func (a *actor) sentOneGrant(h *distlock.Handle) {
+	first := make(map[int][]string) // by node
+	for _, r := range a.requests(time.Time{}, h.Token()) {
+		args := r.words[2:] // of EVALSHA or EVAL
+		if slices.Equal(first[r.node], args) {
+			a.s.miss("the acquisition of %q was sent twice", h.Key())
+		} else if first[r.node] == nil {
+			first[r.node] = args
+		}
+	}
+}
+
 // cannotComplete checks that a success is not confirmed.
 func (a *actor) cannotComplete(h *distlock.Handle) {
 	a.s.stillHeld(h)
 	if h.Complete(a.s.ctx, time.Minute) == nil {
+		a.sentOneGrant(h)
 		a.s.violated("I14", "a success of %q was confirmed although no majority had the key", h.Key())
 	}
 	a.s.step("%s cannot record a success of %q", a.name, h.Key())

@@ -12,13 +12,13 @@ import (
 
 func (s *stage) describeOutage(down int) {
 	if down == 1 {
-		s.describe("1 of %s %s", phrase.Plural(s.n, "node"), s.real("hangs, then crashes", "is silenced, then disconnected"))
+		s.describe("1 of %s %s", phrase.Plural(s.n, "node"), s.words("hangs, then crashes", "is silenced, then disconnected"))
 		return
 	}
-	s.describe("%d of %d nodes %s", down, s.n, s.real("hang, then crash", "are silenced, then disconnected"))
+	s.describe("%d of %d nodes %s", down, s.n, s.words("hang, then crash", "are silenced, then disconnected"))
 }
 
-// minorityDown is S17: a lease is renewed, and other locks are as quick as before.
+// minorityDown checks that a lease is renewed, and other locks are as quick as before.
 func minorityDown(s *stage) {
 	down := s.minority()
 	if down.len() == 0 {
@@ -49,7 +49,7 @@ func minorityDown(s *stage) {
 	s.pass("locks went on, each acquired within %v", phrase.Duration(slowest))
 }
 
-// majorityDown is S18 and S23: the holder is told in time, nobody gets in, and locks return with the nodes.
+// majorityDown checks that the holder is told in time, nobody gets in, and locks return with the nodes.
 func majorityDown(s *stage) {
 	down := span{s.quorum - 1, s.n}
 	s.describeOutage(down.len())
@@ -67,14 +67,14 @@ func majorityDown(s *stage) {
 	s.sleep(s.ttl / 8)
 	s.thaw(down)
 	back := time.Now()
-	next.takesOver(first, 0)
+	next.takesOver(first.h, 0)
 	recovery := phrase.Duration(max(next.startedAt.Sub(back), 0))
 	s.kill(down)
 	holder.hasNoMajority("another")
 	s.pass("holder told in time, nobody got in, back in %v", recovery)
 }
 
-// networkSplit is S20: only the side with a majority gets the lock, and neither of two halves does.
+// networkSplit checks that only the side with a majority gets the lock, and neither of two halves does.
 func networkSplit(s *stage) {
 	s.describe("the network splits between two clients")
 	if s.n == 1 {

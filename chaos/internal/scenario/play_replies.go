@@ -8,11 +8,12 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/internal/lease"
 )
 
 // Scenarios in which nodes execute a request, and the client learns of it late or never.
 
-// repliesLost is S12, S22 and S13.
+// repliesLost loses the replies to an acquisition and to a release, and then delivers a request that was given up.
 func repliesLost(s *stage) {
 	s.describe("replies of the nodes are lost")
 	holder, rival := s.actor("holder"), s.actor("rival")
@@ -33,7 +34,7 @@ func repliesLost(s *stage) {
 
 	loseReplies()
 	end := h.ValidUntil()
-	if err := h.Release(s.ctx); errors.Is(err, distlock.ErrLost) && time.Until(end) > lead {
+	if err := h.Release(s.ctx); errors.Is(err, distlock.ErrLost) && time.Until(end) > signalLead {
 		s.violated("I12", "a release whose replies were lost reported the lease as lost")
 	}
 	s.step("holder releases %q", "lock")
@@ -64,50 +65,71 @@ func (a *actor) findsFree(key string) {
 	a.granted(h)
 }
 
-// repliesLate is S6 and S8. A lease counts from its request, so a late reply shortens it or makes it void.
+// repliesLate checks that a lease counts from its request, so that a late reply shortens it or makes it void.
 func repliesLate(s *stage) {
 	s.describe("replies come after the lease has ended")
 	holder := s.actor("holder")
-	delay := func(d time.Duration) {
-		holder.trouble(proxy.Faults{Delay: d})
-		s.step("replies to holder take %v", phrase.Duration(d))
-	}
-	delay(min(s.cfg.NodeTimeout/2, s.ttl/8))
+	delay := min(s.cfg.NodeTimeout/2, s.ttl/8)
+	holder.trouble(proxy.Faults{Delay: delay})
+	s.step("replies to holder take %v", phrase.Duration(delay))
 	began := time.Now()
 	h := holder.take("slow")
 	holder.checkTerm(h, began, s.ttl, 0)
-	s.sleep(s.ttl / 8) // for the requests that were not needed
+	s.sleep(delay) // for the requests that were not needed
 	began = time.Now()
 	holder.extend(h, s.ttl)
 	holder.checkTerm(h, began, s.ttl, 0)
+	s.replyAfterTheEnd()
+	s.pass("none counted, and no lease outlasted its keys")
+}
 
-	// The longest grace makes leases so short that a client may still wait for a reply at their end.
-	// An actor waits less for a node that has been silent, so each call has an actor of its own.
-	half := s.ttl / 2
-	late, grace := proxy.Faults{Delay: half}, distlock.WithGrace(half)
+// replyAfterTheEnd delays the replies to an acquisition, an extension and a success until the lease has ended.
+func (s *stage) replyAfterTheEnd() {
+	// A client gives up after a few NodeTimeouts, so only a short lease ends while it waits for a reply.
+	// It waits less for a node that has been silent, so each call has an actor of its own.
+	half := max(min(s.ttl/2, 2*s.cfg.NodeTimeout), 10*time.Millisecond).Truncate(time.Millisecond)
+	late, short := proxy.Faults{Delay: half}, []distlock.Option{distlock.WithTTL(2 * half), distlock.WithGrace(half)}
+	s.step("replies to the next clients take %v, and their leases are shorter than that", half)
+	validity := half - time.Duration(float64(2*half)*s.cfg.DriftFactor) - lease.DriftMargin
+	requireWaited := func(since time.Time) {
+		if time.Since(since) < validity-signalLead {
+			s.miss("a call gave up before its lease had ended")
+		}
+	}
+
 	a := s.actor("acquirer")
 	a.trouble(late)
-	if _, err := a.TryAcquire(s.ctx, "granted", grace); err == nil {
+	began := time.Now()
+	if _, err := a.TryAcquire(s.ctx, "granted", short...); err == nil {
 		s.violated("I7", "a grant counted although it came after the end of its lease")
 	}
-	s.step("acquirer refuses a grant that comes after the end of its lease")
+	requireWaited(began)
+	s.step("acquirer does not count a grant")
 
 	a = s.actor("extender")
-	h = a.takeEverywhere("extended", grace)
+	began = time.Now()
+	h := a.take("extended", short...)
 	a.trouble(late)
-	if h.Extend(s.ctx, 0) == nil || h.IsHeld() {
+	end := h.ValidUntil()
+	s.stillHeld(h)
+	if h.Extend(s.ctx, 0) == nil || h.ValidUntil().After(end) {
 		s.violated("I6", "an extension revived a lease although it was confirmed after the end")
 	}
-	s.step("extender does not count an extension that is confirmed after the end of its lease")
+	requireWaited(began)
+	s.step("extender does not count an extension")
 
 	a = s.actor("runner")
-	_, err := a.Once(s.ctx, "job", time.Minute, func(context.Context) error {
+	began = time.Now()
+	ran, err := a.Once(s.ctx, "job", time.Minute, func(context.Context) error {
 		a.trouble(late)
 		return nil
-	}, grace)
-	if err == nil {
+	}, append(short, distlock.WithWait(s.patience()))...)
+	switch {
+	case !ran:
+		s.miss("the job did not start")
+	case err == nil:
 		s.violated("I14", "a success counted although it was confirmed after the end of its lease")
 	}
-	s.step("runner does not count a success that is confirmed after the end of its lease")
-	s.pass("none counted, and no lease outlasted its keys")
+	requireWaited(began)
+	s.step("runner does not count the success of its job")
 }

@@ -17,10 +17,10 @@ func tokens(s *stage) {
 		s.skip("NoFencing is set")
 	}
 	first, second := s.actor("first").reachOnly(s.low()), s.actor("second").reachOnly(s.high())
-	ahead := time.Now()
-	next := func() int64 { // a counter above all that the actors have seen
-		ahead = ahead.Add(s.ttl + 20*time.Second)
-		return max(ahead.UnixMicro(), time.Now().Add(20*time.Second).UnixMicro())
+	ahead := first.take("base").FencingToken()
+	next := func() int64 { // a counter above the clocks, and above all that the actors have seen
+		ahead += (20 * time.Second).Microseconds()
+		return ahead
 	}
 	s.setCounter("lock", 0, next())
 	first.release(first.take("lock"))

@@ -135,8 +135,8 @@ func Run(ctx context.Context, setup Setup, names []string) []Result {
 // maxPlays bounds the plays of a scenario whose moment is missed.
 const maxPlays = 4
 
-// stretch returns the factor for all times of a play. A busy machine cannot keep a schedule of short
-// leases, so the last two plays have longer ones. Existing servers have to keep the user's times.
+// stretch returns the factor for all times of a play; try counts from 1. A busy machine cannot keep a schedule
+// of short leases, so the last two plays have longer ones. Existing servers have to keep the user's times.
 func (setup *Setup) stretch(try int) time.Duration {
 	const roomyTTL = 2 * time.Second
 	if setup.Existing || setup.Config.TTL >= roomyTTL {

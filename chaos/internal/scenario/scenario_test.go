@@ -33,7 +33,7 @@ type starter func(int, chaos.ClusterOptions) (*chaos.Cluster, error)
 
 // roomy has times that a busy machine keeps, also with the race detector.
 var roomy = distlock.Config{
-	TTL: 2 * time.Second, NodeTimeout: 900 * time.Millisecond, RestartGuard: 2 * time.Second,
+	TTL: 2 * time.Second, NodeTimeout: 500 * time.Millisecond, RestartGuard: 2 * time.Second,
 	RetryDelay: 20 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond,
 }
 
@@ -130,6 +130,15 @@ func TestAllScenariosEndAsTheManualSays(t *testing.T) {
 			requireOutcomes(t, setupOf(t, c.start, c.nodes, roomy), usualOutcomes(c.nodes))
 		})
 	}
+}
+
+// The library's defaults have a TTL of 150 NodeTimeouts. These scenarios do not wait for a lease to end.
+func TestLongLeasesAndALongGuardChangeNoOutcome(t *testing.T) {
+	t.Parallel()
+	cfg := distlock.Config{TTL: time.Minute, NodeTimeout: 500 * time.Millisecond, RestartGuard: 24 * time.Hour}
+	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, cfg), map[string]report.Outcome{
+		"replies-late": report.Passed, "tokens": report.Passed, "lease-moved": report.Passed, "key-deleted": report.NeedsFencing,
+	})
 }
 
 func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {

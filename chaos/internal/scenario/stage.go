@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -33,7 +34,7 @@ type stage struct {
 	tokens     map[permit]int64 // the newest fencing token
 
 	stalls    *stall.Meter
-	roundTrip time.Duration // the slowest acquisition without a fault
+	roundTrip time.Duration // the longest time until each node had granted a lock, without a fault
 
 	end       ending
 	allowance time.Duration // if end is tooLate: the time that was exceeded
@@ -112,8 +113,11 @@ func (s *stage) miss(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// must ends the play as missed if err is not nil. The text has no addresses, which are those of proxies.
+// must ends the play if err is not nil. The text has no addresses, which are those of proxies.
 func (s *stage) must(err error, what string) {
+	if errors.Is(err, distlock.ErrRejected) {
+		s.conclude(report.NotRun, "the servers rejected "+what, "give the Redis user the permissions in docs/operating.md")
+	}
 	if err != nil {
 		s.miss("%s failed (%s)", what, history.OutcomeOf(err))
 	}
