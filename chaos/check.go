@@ -35,16 +35,22 @@ import "github.com/lilith/distlock/chaos/internal/check"
 // use [Verify].
 func Check(h *History, l Limits) Verdict { return check.Invariants(h, l) }
 
-// Counts returns the number of events of each kind, under the names of the report: "ops",
-// "acquired", "refused" and the other outcomes of acquisitions; "extended", "renewed", "released",
-// "detached", "signals"; "lost" (leases); "opens", "writes", "stale opens refused", "stale writes
-// refused", "adds", "lost updates"; "faults", "faults failed" (could not be injected), and "fault "
-// with the name of each row. It omits zeros.
+// Counts returns the number of events of each kind, under the names of the report. It omits zeros.
+//
+//   - "ops"; "acquired", "refused" and the other outcomes of acquisitions
+//   - of "acquired": "shared leases", "permits", "group leases", "resumed", "leases with grace"
+//   - "jobs done" (calls of Once that returned nil), "runs" (successful functions of Once and Lead)
+//   - "extended", "renewed", "released", "detached", "signals", "lost" (leases)
+//   - "opens", "writes", "stale opens refused", "stale writes refused", "adds", "lost updates"
+//   - "faults", "faults failed" (could not be injected), and "fault " with the name of each row
 func Counts(h *History) map[string]int { return check.Counts(h) }
 
 // Latencies returns the durations of operations by kind, separately for operations during a fault
-// of a node, the network or the client. It omits signals, and operations whose client was killed.
-// Percentiles use the nearest-rank method.
+// of a node, the network or the client. Percentiles use the nearest-rank method.
+//
+// Of acquisitions it takes only those that did not wait: they made one attempt, are no resumption, and
+// Op.Waited is not set. It omits signals, detachments, calls of Once, runs, and operations whose client
+// was killed.
 func Latencies(h *History) []Latency { return check.Latencies(h) }
 
 // Reached returns the matrix of h.

@@ -3,12 +3,14 @@ package chaos
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 // Sightings returns the keys with the given prefix on each node that is up, including those that
@@ -62,7 +64,18 @@ func sight(ctx context.Context, client *redis.Client, key string) (*Sighting, er
 	case errors.Is(err, redis.Nil):
 		return nil, nil
 	case err != nil && strings.HasPrefix(err.Error(), "WRONGTYPE"):
+		s.Value = readers(ctx, client, key)
 		return s, nil
 	}
 	return s, err
+}
+
+// readers returns the tokens in a set of readers, one a line, in the order of their expiry. It returns
+// "" if the key has other data, or if the user may not read it.
+func readers(ctx context.Context, client *redis.Client, key string) string {
+	tokens := client.ZRange(ctx, key, 0, -1).Val()
+	if slices.ContainsFunc(tokens, func(token string) bool { return !owner.IsShared(token) }) {
+		return "" // a reservation may outlast every lease
+	}
+	return strings.Join(tokens, "\n")
 }

@@ -57,5 +57,5 @@ package chaos
 //	plan, nemesis    when faults occur
 //	recorder         recording
 //	check, verify    the verdicts on the library and on a user's program
-//	run              Run
+//	run              Run; its clients are in internal/client, and their program in internal/workload
 //	alias            the names of packages history and report

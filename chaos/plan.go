@@ -28,15 +28,63 @@ func (p Planned) String() string {
 // lose data or clocks jump, which breaks the assumptions of mutual exclusion. Mutual exclusion is
 // checked in all other phases. A node or a client has at most one fault at a time.
 func Plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Duration) []Planned {
-	p := newPlanner(seed, kinds, nodes, clients, lease)
+	return densePace.plan(seed, kinds, nodes, clients, lease, duration)
+}
+
+// A pace says how hard a plan is on the nodes.
+type pace struct {
+	phases []phase // of one round; each comes once, in random order
+
+	// faultsPerLease is the number of faults that are tried for each lease. Those that the phase does
+	// not allow are left out.
+	faultsPerLease float64
+
+	// abstention is how many leases a restart guard is taken to keep a restarted node from voting.
+	abstention float64
+}
+
+// densePace is that of Plan. Faults that coincide find the most bugs.
+var densePace = pace{faultsPerLease: 20, abstention: 1.6, phases: []phase{
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true, majority: true},
+	{theme: dataLossTheme, faults: true},
+	{theme: dataLossTheme, faults: true, majority: true},
+	{theme: clockTheme, faults: true},
+	{theme: keyTheme, faults: true},
+	{},
+}}
+
+// lightPace is that of Run. A run has only seconds of real time, and tests no holder while the lock is
+// unavailable. So it disables a majority only briefly.
+var lightPace = pace{faultsPerLease: 10, abstention: 2.5, phases: []phase{
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true},
+	{theme: safeTheme, faults: true, majority: true, brief: true},
+	{theme: dataLossTheme, faults: true},
+	{theme: dataLossTheme, faults: true},
+	{theme: dataLossTheme, faults: true, majority: true, brief: true},
+	{theme: clockTheme, faults: true},
+	{theme: keyTheme, faults: true},
+}}
+
+// plan is Plan at this pace.
+func (pc *pace) plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Duration) []Planned {
+	p := newPlanner(pc, seed, kinds, nodes, clients, lease)
 	if len(p.themes) == 0 {
 		return nil
 	}
 	for now := time.Duration(0); now < duration; {
 		phase := p.nextPhase()
-		end := min(now+share(p.rand, lease, 1, 3), duration)
+		length := share(p.rand, lease, 1, 3)
+		if phase.brief {
+			length /= 6
+		}
+		end := min(now+length, duration)
 		for phase.faults {
-			now += time.Duration(p.rand.ExpFloat64() * float64(lease) / faultsPerLease).Truncate(time.Microsecond)
+			now += time.Duration(p.rand.ExpFloat64() * float64(lease) / pc.faultsPerLease).Truncate(time.Microsecond)
 			if now >= end {
 				break
 			}
@@ -47,10 +95,6 @@ func Plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Du
 	slices.SortStableFunc(p.plan, func(a, b Planned) int { return cmp.Compare(a.At, b.At) })
 	return p.plan
 }
-
-// faultsPerLease is the number of faults that are tried for each lease. Those that the phase does
-// not allow are left out.
-const faultsPerLease = 20
 
 // A theme is the assumption that the faults of a phase may break.
 type theme uint8
@@ -82,19 +126,7 @@ type phase struct {
 	theme    theme
 	faults   bool // false: a time for recovery
 	majority bool // faults may disable a majority
-}
-
-// phases are the phases of one round. Each comes once, in random order.
-var phases = []phase{
-	{theme: safeTheme, faults: true},
-	{theme: safeTheme, faults: true},
-	{theme: safeTheme, faults: true},
-	{theme: safeTheme, faults: true, majority: true},
-	{theme: dataLossTheme, faults: true},
-	{theme: dataLossTheme, faults: true, majority: true},
-	{theme: clockTheme, faults: true},
-	{theme: keyTheme, faults: true},
-	{},
+	brief    bool // it lasts at most half a lease
 }
 
 // allows reports whether the phase allows faults of theme t.

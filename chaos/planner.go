@@ -8,6 +8,7 @@ import (
 
 // A planner makes a plan.
 type planner struct {
+	pace   *pace
 	rand   *rand.Rand
 	kinds  []Kind
 	lease  time.Duration
@@ -21,9 +22,9 @@ type planner struct {
 	votesAt map[int]time.Duration    // when each node can vote again
 }
 
-func newPlanner(seed uint64, kinds []Kind, nodes, clients int, lease time.Duration) *planner {
+func newPlanner(pc *pace, seed uint64, kinds []Kind, nodes, clients int, lease time.Duration) *planner {
 	p := &planner{
-		rand: rand.New(rand.NewPCG(seed, 0xfa017)), kinds: kinds, lease: lease,
+		pace: pc, rand: rand.New(rand.NewPCG(seed, 0xfa017)), kinds: kinds, lease: lease,
 		world: newPlanWorld(nodes, clients), chosen: make([]int, len(kinds)), themes: make(map[theme]bool),
 		idleAt: make(map[string]time.Duration), votesAt: make(map[int]time.Duration),
 	}
@@ -46,7 +47,7 @@ func newPlanner(seed uint64, kinds []Kind, nodes, clients int, lease time.Durati
 func (p *planner) nextPhase() phase {
 	for {
 		if len(p.phases) == 0 {
-			p.phases = append(p.phases, phases...)
+			p.phases = append(p.phases, p.pace.phases...)
 			p.rand.Shuffle(len(p.phases), func(i, j int) { p.phases[i], p.phases[j] = p.phases[j], p.phases[i] })
 		}
 		next := p.phases[0]
@@ -185,7 +186,7 @@ func (p *planner) reserve(now, long time.Duration, f Fault, nodes NodeSet, names
 	}
 	whole := now + long
 	if f.Row().Restarts() {
-		whole += p.lease * 8 / 5 // a restart guard may keep it from voting
+		whole += time.Duration(float64(p.lease) * p.pace.abstention)
 	}
 	for _, i := range nodes.List() {
 		p.votesAt[i] = max(p.votesAt[i], whole)

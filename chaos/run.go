@@ -11,7 +11,9 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -28,10 +30,10 @@ import (
 // started or completed; the report may then be nil. Violations are not an error: see
 // [Report.Conclusion].
 //
-// Memory does not grow with the duration, except for about 200 bytes per fault. Every five minutes
+// Memory does not grow with the duration, except for about 200 bytes per fault. Every two minutes
 // the clients switch to new keys. The operations on the old keys are then checked and dropped,
-// except those near a violation. In such a run Report.History has the operations of the last five
-// to ten minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above five
+// except those near a violation. In such a run Report.History has the operations of at most the last
+// three minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above two
 // seconds, the parts last 60 TTLs.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := o.setDefaults(); err != nil {
@@ -102,7 +104,7 @@ type run struct {
 	o       Options
 	began   time.Time
 	world   *runWorld
-	shared  *sharedState
+	shared  *client.Shared
 	nemesis Nemesis
 	archive archive
 	before  map[string]int // connections to each node before the clients start
@@ -113,6 +115,9 @@ type run struct {
 	checked serverCheck
 	earlier int // violations that the scenarios have found
 	gaps    leaseGaps
+
+	recorder    *Recorder
+	lastFailure atomic.Pointer[error] // see lastError; client processes do not set it
 }
 
 // runs counts the runs of this process. The number labels a run's goroutines.
@@ -123,16 +128,15 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	shared := &sharedState{
-		recorder: NewRecorder(), label: strconv.FormatInt(runs.Add(1), 10), keys: o.keys(0),
-		config: workloadConfig{Seed: o.Seed, Config: lockerConfig, Margin: margin, lastError: new(atomic.Pointer[error])},
-	}
+	recorder := NewRecorder()
+	shared := &client.Shared{Config: o.workload(lockerConfig), Recorder: recorder, Label: strconv.FormatInt(runs.Add(1), 10)}
 	r := &run{
-		o: o, began: time.Now(), shared: shared,
+		o: o, began: time.Now(), shared: shared, recorder: recorder,
 		world:   &runWorld{Cluster: c, prefix: o.prefix(), clients: newClients(&o, c, shared)},
 		archive: archive{limits: o.limits(lockerConfig)},
-		plan:    Plan(o.Seed, o.kinds(), o.Nodes, o.Clients, o.TTL, o.Duration),
+		plan:    lightPace.plan(o.Seed, o.kinds(), o.Nodes, o.Clients, o.TTL, o.Duration),
 	}
+	shared.Config.OnError = func(err error) { r.lastFailure.Store(&err) }
 	r.version = r.versions()
 	r.stalls = newStallMeter()
 	return r, nil
@@ -144,7 +148,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	if r.before, err = r.world.Connections(ctx); err != nil {
 		return err.Error(), err
 	}
-	if err := r.world.startAll(); err != nil {
+	if err := r.startClients(ctx); err != nil {
 		return err.Error(), err
 	}
 	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == check.UsualSlack {
@@ -154,7 +158,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	}
 	r.gaps.leases = r.acquired()
 	done := make(chan error, 1)
-	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.shared.recorder) }() // observeFaults waits for it
+	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.recorder) }() // observeFaults waits for it
 	if err = r.observeFaults(done); err == nil {
 		r.awaitProgress(ctx)
 		err = r.pingServers(ctx)
@@ -168,8 +172,8 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 // warmUp waits for the first lease, and reports whether it came. With a restart guard, new nodes do
 // not vote at first.
 func (r *run) warmUp(ctx context.Context) bool {
-	deadline := r.shared.recorder.Now() + r.archive.limits.LiveWithin
-	for ctx.Err() == nil && r.shared.recorder.Now() < deadline {
+	deadline := r.recorder.Now() + r.archive.limits.LiveWithin
+	for ctx.Err() == nil && r.recorder.Now() < deadline {
 		if len(r.acquiredSince(0)) > 0 {
 			return true
 		}
@@ -179,12 +183,12 @@ func (r *run) warmUp(ctx context.Context) bool {
 	return false
 }
 
-// acquiredSince returns the keys that were acquired after the given time.
+// acquiredSince returns the keys that were acquired after the given time, or whose job was done.
 func (r *run) acquiredSince(since time.Duration) map[string]bool {
 	keys := make(map[string]bool)
-	r.shared.recorder.Amend(func(h *History) {
+	r.recorder.Amend(func(h *History) {
 		for i := range h.Ops {
-			if o := &h.Ops[i]; o.Kind == OpAcquire && o.Outcome == Done && o.End >= since {
+			if o := &h.Ops[i]; (o.Kind == OpAcquire || o.Kind == OpOnce) && o.Outcome == Done && o.End >= since {
 				keys[o.Key] = true
 			}
 		}
@@ -218,7 +222,7 @@ const observeEvery = 200 * time.Millisecond
 // another Options.Duration, until wantedLeases leases have been recorded: with fewer, a broken lock may
 // go unnoticed.
 func (r *run) awaitProgress(ctx context.Context) {
-	recorder, limits := r.shared.recorder, &r.archive.limits
+	recorder, limits := r.recorder, &r.archive.limits
 	r.stalls.recent.Store(0) // the faults themselves keep a machine busy
 	longest := max(limits.LiveWithin+check.UsualSlack, maxSettleTime)
 	var healed time.Duration
@@ -226,9 +230,9 @@ func (r *run) awaitProgress(ctx context.Context) {
 	for ctx.Err() == nil {
 		r.observe("settling", r.violations())
 		acquired := r.acquiredSince(healed)
-		live := !slices.ContainsFunc(r.shared.lockKeys(), func(key string) bool { return !acquired[key] })
+		live := !slices.ContainsFunc(r.shared.Keys().Names(), func(key string) bool { return !acquired[key] })
 		since := recorder.Now() - healed // read last, so that LiveWithin covers what was acquired
-		if r.stalls.delayed(r.shared.config.Config.NodeTimeout) {
+		if r.stalls.delayed(r.shared.Config.Locker.NodeTimeout) {
 			limits.LiveWithin = max(limits.LiveWithin, since)
 		}
 		switch {
@@ -258,7 +262,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 	err := r.world.stopAll()
 	ctx = context.WithoutCancel(ctx)
 	r.observe("settling", r.violations())
-	r.shared.recorder.Amend(func(h *History) { h.Erased = r.shared.ledger.Erased() })
+	r.recorder.Amend(func(h *History) { h.Erased = r.shared.Resources.Erased() })
 	if stopped != "" || err != nil {
 		return err
 	}
@@ -266,8 +270,8 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 	if err != nil {
 		return err
 	}
-	leakCounts, err := r.shared.leakCounts(ctx, r.world.Cluster, r.before, r.o.leaks)
-	r.shared.recorder.Amend(func(h *History) {
+	leakCounts, err := r.leakCounts(ctx)
+	r.recorder.Amend(func(h *History) {
 		h.Sightings, h.Levels = sightings, leakCounts
 		if len(sightings) > 0 {
 			h.Settled = sightings[0].At
@@ -279,7 +283,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 // awaitExpiry waits until no lock is left, or until all locks must have expired. It returns the
 // keys that are left.
 func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
-	recorder := r.shared.recorder
+	recorder := r.recorder
 	// A clock at half its rate, or one that was set back, makes keys live this long.
 	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + check.UsualSlack
 	for {
@@ -290,7 +294,7 @@ func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
 		}
 		locks := 0
 		for _, s := range found {
-			if !check.IsCompanion(s.Key) {
+			if !check.IsCompanion(s.Key) && !owner.IsCompleted(s.Value) {
 				locks++
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/client"
 )
 
 // An archive holds the results of past epochs, so that a long run needs memory for one epoch only.
@@ -23,7 +24,7 @@ type archive struct {
 }
 
 const (
-	epochLength = 5 * time.Minute
+	epochLength = 2 * time.Minute
 	epochGrace  = 30 * time.Second // time for late events of an epoch's leases, at the default TTL
 	graceTTLs   = 30               // the same for longer TTLs
 	keepAround  = 3 * time.Second  // operations this close to a violation are kept
@@ -137,20 +138,21 @@ func (e *keyRotation) rotate(r *run) {
 	now := time.Now()
 	switch {
 	case e.old == nil && now.Sub(e.since) >= r.o.epoch:
-		e.old = r.o.keys(e.number)
+		e.old = r.shared.Keys().Names()
 		e.number++
 		e.since, e.used = now, now
-		keys := r.o.keys(e.number)
-		r.shared.setKeys(keys)
+		keys := r.keys(e.number)
+		r.shared.SetKeys(keys)
 		for _, c := range r.world.clients {
-			c.setKeys(keys)
+			c.SetKeys(keys)
 		}
 	case e.old == nil:
-	case slices.ContainsFunc(r.world.clients, func(c runClient) bool { return c.uses(e.old) }):
+	case slices.ContainsFunc(r.world.clients, func(c client.Client) bool { return c.Uses(e.old) }):
 		e.used = now
 	case now.Sub(e.used) >= min(max(epochGrace, graceTTLs*r.o.TTL), r.o.epoch/2):
 		r.archive.limits.Slack = r.stalls.slack()
-		r.archive.take(r.shared.recorder, r.shared.ledger.Erased(), e.old)
+		r.archive.take(r.recorder, r.shared.Resources.Erased(), e.old)
+		r.shared.Resources.Forget(e.old)
 		e.old = nil
 	}
 }

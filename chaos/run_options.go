@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -23,8 +23,8 @@ type Options struct {
 
 	Duration time.Duration // how long faults are injected; default 25 s
 	Nodes    int           // default 5; ignored if URLs is set
-	Clients  int           // default 6; in about half of them several workers share a Locker
-	Keys     int           // default 2
+	Clients  int           // default 6; in half of them several workers share a Locker
+	Keys     int           // of plain locks, default 6; permits, readers, Once and Lead have one more each
 	TTL      time.Duration // of most leases, default 800 ms
 	Guard    time.Duration // Config.RestartGuard; at least TTL; default 5/4 of it; negative: none
 
@@ -66,10 +66,10 @@ type Options struct {
 	// Command is the program's name in the command line that repeats the run.
 	Command string
 
-	id     uint32        // random: see prefix
-	locker newLocker     // makes the clients' Lockers; nil: newLibraryLocker
-	leaks  time.Duration // how long goroutines and connections may take to end; 0: leakTimeout
-	epoch  time.Duration // how long clients use the same keys: see archive; 0: epochLength
+	id     uint32            // random: see prefix
+	locker client.LockerFunc // makes the clients' Lockers; nil: client.NewLocker
+	leaks  time.Duration     // how long goroutines and connections may take to end; 0: leakTimeout
+	epoch  time.Duration     // how long clients use the same keys: see archive; 0: epochLength
 }
 
 // Progress describes a run that is in progress.
@@ -95,7 +95,7 @@ const (
 
 // setDefaults sets the fields that are zero, and returns an error if o is invalid.
 func (o *Options) setDefaults() error {
-	if os.Getenv(workerVariable) != "" {
+	if client.IsChild() {
 		return errors.New("chaos: this process is a client of a run: call chaos.Worker at the start of main or TestMain")
 	}
 	if o.Processes && len(o.URLs) > 0 {
@@ -119,7 +119,7 @@ func (o *Options) setDefaults() error {
 	setDefault(&o.Duration, 25*time.Second)
 	setDefault(&o.Nodes, 5)
 	setDefault(&o.Clients, 6)
-	setDefault(&o.Keys, 2)
+	setDefault(&o.Keys, 6)
 	setDefault(&o.TTL, defaultTTL)
 	setDefault(&o.Command, "distlock chaos")
 	setDefault(&o.epoch, max(epochLength, 2*graceTTLs*o.TTL))
@@ -139,7 +139,7 @@ func (o *Options) setDefaults() error {
 		return wording.Errorf(nil, "chaos: %s is %v: it must be at least the TTL, %v", wording.ChaosGuard, o.Guard, o.TTL)
 	}
 	if o.locker == nil {
-		o.locker = newLibraryLocker
+		o.locker = client.NewLocker
 	}
 	return nil
 }
@@ -211,19 +211,6 @@ func (o *Options) lockerConfig() (distlock.Config, error) {
 	return c.Validate()
 }
 
-// keys returns the keys to lock in an epoch. Each epoch has keys of its own, so its history can be
-// checked separately.
-func (o *Options) keys(epoch int) []string {
-	keys := make([]string, o.Keys)
-	for i := range keys {
-		keys[i] = fmt.Sprintf("key-%d", i+1)
-		if epoch > 0 {
-			keys[i] += fmt.Sprintf(".%d", epoch+1)
-		}
-	}
-	return keys
-}
-
 // limits returns the limits that the run's history is checked against.
 func (o *Options) limits(c distlock.Config) Limits {
 	l := Limits{
@@ -235,7 +222,3 @@ func (o *Options) limits(c distlock.Config) Limits {
 	l.LiveWithin = 2*l.LongestTTL + o.TTL*3/2 + l.Guard + time.Second + 5*c.MaxRetryDelay
 	return l
 }
-
-// margin is how long after its bound an operation may end. An operation that hangs takes five
-// seconds.
-const margin = time.Second

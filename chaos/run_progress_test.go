@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
 func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
@@ -33,37 +35,38 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				shared := &sharedState{recorder: NewRecorder(), keys: []string{"new"}}
-				shared.config.Config.NodeTimeout = 50 * time.Millisecond
+				recorder, shared := NewRecorder(), &client.Shared{}
+				shared.SetKeys(workload.Keys{Locks: []workload.Key{{Name: "new"}}})
+				shared.Config.Locker.NodeTimeout = 50 * time.Millisecond
 				r := &run{
-					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, stalls: &stallMeter{},
+					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, recorder: recorder, stalls: &stallMeter{},
 					archive: archive{limits: Limits{Slack: check.UsualSlack, LiveWithin: within, Unfenced: true}},
 				}
 				r.stalls.worst.Store(int64(tc.late))
 				time.Sleep(time.Second)
-				healed := shared.recorder.Now()
-				shared.recorder.Amend(func(h *History) { h.Healed = healed })
+				healed := recorder.Now()
+				recorder.Amend(func(h *History) { h.Healed = healed })
 				if tc.old {
-					shared.recorder.Op(Op{Client: "a", Kind: OpAcquire, Key: "old", Start: healed, End: healed, Outcome: Done, Token: "1"})
+					recorder.Op(Op{Client: "a", Kind: OpAcquire, Key: "old", Start: healed, End: healed, Outcome: Done, Token: "1"})
 				}
 
 				ctx, cancel := context.WithCancel(t.Context())
-				var client sync.WaitGroup
-				client.Go(func() {
+				var trying sync.WaitGroup
+				trying.Go(func() {
 					try := Op{Client: "a", Kind: OpAcquire, Key: "new", Outcome: Unavailable}
-					for try.End = healed; try.End < healed+tc.after && ctx.Err() == nil; try.End = shared.recorder.Now() {
+					for try.End = healed; try.End < healed+tc.after && ctx.Err() == nil; try.End = recorder.Now() {
 						r.stalls.recent.Store(int64(tc.late))
-						shared.recorder.Op(try)
+						recorder.Op(try)
 						try.Start = try.End
 						time.Sleep(10 * time.Millisecond)
 					}
 					try.Outcome, try.Token = Done, "2"
-					shared.recorder.Op(try)
+					recorder.Op(try)
 				})
 				r.awaitProgress(ctx)
-				h := shared.recorder.History()
+				h := recorder.History()
 				cancel()
-				client.Wait()
+				trying.Wait()
 				r.archive.limits.Slack = r.stalls.slack()
 				var violated []string
 				for _, v := range Check(h, r.archive.limits).Violations {

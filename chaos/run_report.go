@@ -25,16 +25,18 @@ type liveCheck struct {
 // recorded after they have begun.
 func (r *run) violations() int {
 	const every, most = time.Second, 20_000
-	if time.Since(r.live.checked) < every {
+	if r.o.Observe == nil || time.Since(r.live.checked) < every {
 		return r.live.violations
 	}
 	r.live.checked = time.Now()
 	r.archive.limits.Slack = r.stalls.slack()
-	h := r.shared.recorder.History()
-	h.Elapsed -= 5 * time.Second
-	if len(h.Ops) > most {
+	var ops int
+	r.recorder.Amend(func(h *History) { ops = len(h.Ops) })
+	if ops > most {
 		return r.live.violations
 	}
+	h := r.recorder.History()
+	h.Elapsed -= 5 * time.Second
 	h.Ops = slices.DeleteFunc(h.Ops, func(o Op) bool {
 		// A release counts from its start, because the next holder may be recorded before it
 		// returns.
@@ -51,7 +53,7 @@ func (r *run) observe(phase string, violations int) {
 		return
 	}
 	p := Progress{
-		Elapsed: r.shared.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations, Findings: r.checked.findings,
+		Elapsed: r.recorder.Now(), Of: r.o.Duration, Phase: phase, Violations: violations, Findings: r.checked.findings,
 		Faults: r.nemesis.Injected(), Active: r.nemesis.Active(), Acquired: r.archive.counts["acquired"],
 	}
 	if phase == "done" || phase == "checking" {
@@ -68,7 +70,7 @@ func (r *run) observe(phase string, violations int) {
 // would count the last ones twice.
 func (r *run) acquired() int {
 	n := r.archive.counts["acquired"]
-	r.shared.recorder.Amend(func(h *History) {
+	r.recorder.Amend(func(h *History) {
 		for i := range h.Ops {
 			if h.Ops[i].Kind == OpAcquire && h.Ops[i].Outcome == Done {
 				n++
@@ -81,15 +83,10 @@ func (r *run) acquired() int {
 // report checks the rest of the history and returns the report.
 func (r *run) report(stopped string) *Report {
 	r.archive.limits.Slack = r.stalls.slack()
-	h := r.shared.recorder.History()
+	h := r.recorder.History()
 	if stopped != "" {
 		h.Healed = 0 // the run did not wait for progress, so do not check it
 	}
-	present := make(map[string]bool)
-	for i := range h.Ops {
-		present[h.Ops[i].Key] = true
-	}
-	h.Erased = slices.DeleteFunc(h.Erased, func(e Erasure) bool { return !present[e.Key] }) // the others are in the archive
 	r.archive.add(h)
 	r.live.violations = len(r.archive.verdict.Violations)
 	for what, n := range Counts(&History{Injections: h.Injections}) {
@@ -97,7 +94,7 @@ func (r *run) report(stopped string) *Report {
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
 	h.Ops = append(r.archive.kept, h.Ops...)
-	report := r.o.newReport(r.shared.config.Config, r.checked.findings, stopped)
+	report := r.o.newReport(r.shared.Config.Locker, r.checked.findings, stopped)
 	report.Version, report.Began, report.Clients, report.Doubts = r.version, r.began, r.clientNames(h), r.doubts()
 	report.Verdict, report.Matrix, report.Counts = r.archive.verdict, &r.archive.matrix, r.archive.counts
 	report.Latency, report.History = r.archive.latency, h

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/remedy"
@@ -24,6 +25,7 @@ import (
 type serverCheck struct {
 	findings      []Finding
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
+	noReaders     bool     // a server forbids a command that only shared leases need
 }
 
 // checkServers makes the checks of Locker.Check on the existing servers, without proxies. It returns
@@ -54,16 +56,26 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	if f := examined.Forbidden; f != nil {
 		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", f.Node, f.Remedy)
 	}
-	for i, client := range clients {
-		info, err := probeServer(ctx, client)
+	for i, node := range clients {
+		info, err := probeServer(ctx, node)
 		if err != nil {
 			return c, fmt.Errorf("chaos: %s: %w", logins[i].Addr, err)
 		}
 		if !strings.Contains(info, "maxmemory_policy:") {
 			c.unknownPolicy = append(c.unknownPolicy, logins[i].Addr)
 		}
+		c.noReaders = c.noReaders || forbidsReaders(ctx, node, cfg.KeyPrefix+"probe")
 	}
 	return c, nil
+}
+
+// forbidsReaders reports whether the user lacks a permission that WithShared needs. A program without
+// readers need not have those. The commands change nothing, because key does not exist.
+func forbidsReaders(ctx context.Context, node redis.UniversalClient, key string) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	commands := [][]any{{"zscore", key, "x"}, {"zrange", key, 0, 0}, {"zrem", key, "x"}, {"zadd", key, "xx", 0, "x"}}
+	return slices.ContainsFunc(commands, func(args []any) bool { return server.IsForbidden(node.Do(ctx, args...).Err()) })
 }
 
 // loginHints returns lines that supplement the remedy in err, which is meant for locks alone.
@@ -111,7 +123,7 @@ const probeTimeout = 3 * time.Second
 func tryLock(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) error {
 	const key = "probe"
 	cfg.RetryDelay, cfg.MaxRetryDelay, cfg.NoWakeups = 0, 0, true // the run's delays grow with its TTL
-	locker, err := newLibraryLocker(clients, cfg)
+	locker, err := client.NewLocker(clients, cfg)
 	if err != nil {
 		return err
 	}
@@ -217,7 +229,7 @@ func (c *Cluster) onServers(ctx context.Context, timeout time.Duration, f func(c
 
 // lastError returns the error of the last operation that the nodes made fail.
 func (r *run) lastError(words wording.Glossary) string {
-	if err := r.shared.config.lastError.Load(); err != nil {
+	if err := r.lastFailure.Load(); err != nil {
 		return r.world.withServerNames(remedy.Reword(*err, words).Error())
 	}
 	return "no attempt has ended"

@@ -1,24 +1,18 @@
 package chaos
 
 import (
+	"context"
 	"errors"
 	"sync"
-)
 
-// A runClient is a client that a run starts and stops.
-type runClient interface {
-	Client
-	start() error
-	stop() error             // releases the locks, closes the Locker and waits
-	setKeys(keys []string)   // the keys to lock from now on
-	uses(keys []string) bool // whether a worker's last acquisition was of one of keys
-}
+	"github.com/lilith/distlock/chaos/internal/client"
+)
 
 // A runWorld is the [World] of a run: a cluster and the clients that lock on it.
 type runWorld struct {
 	*Cluster
 	prefix  string
-	clients []runClient
+	clients []client.Client
 }
 
 // Clients implements [World].
@@ -34,22 +28,23 @@ func (w *runWorld) Clients() []Client {
 func (w *runWorld) Prefix() string { return w.prefix }
 
 // newClients returns the clients. They are not started.
-func newClients(o *Options, c *Cluster, s *sharedState) []runClient {
-	clients := make([]runClient, o.Clients)
+func newClients(o *Options, c *Cluster, s *client.Shared) []client.Client {
+	clients := make([]client.Client, o.Clients)
 	for i := range clients {
 		if o.Processes {
-			clients[i] = &processClient{shared: s, index: i, urls: c.URLs(), ca: c.CA()}
+			clients[i] = client.NewProcess(s, i, c.URLs(), c.CA())
 		} else {
-			clients[i] = &localClient{shared: s, index: i, dial: c.Dial, locker: o.locker}
+			clients[i] = client.NewLocal(s, i, c.Dial, o.locker)
 		}
 	}
 	return clients
 }
 
-// startAll starts the clients.
-func (w *runWorld) startAll() error {
-	for _, c := range w.clients {
-		if err := c.start(); err != nil {
+// startClients starts the clients on the keys of the first epoch.
+func (r *run) startClients(ctx context.Context) error {
+	r.shared.SetKeys(r.keys(0))
+	for _, c := range r.world.clients {
+		if err := c.Start(ctx); err != nil {
 			return err
 		}
 	}
@@ -61,7 +56,7 @@ func (w *runWorld) stopAll() error {
 	errs := make([]error, len(w.clients))
 	var stopping sync.WaitGroup
 	for i, c := range w.clients {
-		stopping.Go(func() { errs[i] = c.stop() })
+		stopping.Go(func() { errs[i] = c.Stop() })
 	}
 	stopping.Wait()
 	return errors.Join(errs...)

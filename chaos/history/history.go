@@ -93,6 +93,11 @@ type Op struct {
 
 	Shared  bool `json:"shared,omitempty"`  // acquire: with WithShared
 	Resumed bool `json:"resumed,omitempty"` // acquire: by Locker.Resume, so Token is not new
+	Grouped bool `json:"grouped,omitempty"` // acquire: one key of Locker.AcquireAll or Locker.DoAll
+
+	// Waited is set if an acquisition may have spent time on something else than its attempts: behind
+	// another caller of its Locker, on another key, or after its last attempt.
+	Waited bool `json:"waited,omitempty"`
 
 	// Bound is the maximum duration of the operation; 0 means none. It is not checked if the client
 	// was paused meanwhile.
@@ -129,7 +134,7 @@ const (
 type Sighting struct {
 	Node  string        `json:"node"`
 	Key   string        `json:"key"`
-	Value string        `json:"value,omitempty"` // of a string key
+	Value string        `json:"value,omitempty"` // of a string key; of readers, their tokens
 	TTL   time.Duration `json:"ttl"`             // negative: none
 	At    time.Duration `json:"at"`
 }

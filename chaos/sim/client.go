@@ -2,22 +2,22 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
-// A client is a simulated process with a Locker. If it is killed, another client replaces it.
+// A client is a simulated process that runs the workload, whose [workload.Env] it is. If it is killed,
+// another client replaces it.
 type client struct {
 	run            *run
 	index          int
 	name           string
-	locker         *distlock.Locker
+	workload       *workload.Workload
 	nodeTimeout    time.Duration // Config.NodeTimeout
 	readTimeout    time.Duration // of its go-redis clients
 	deadlineOffset time.Duration // between the deadlines of requests to successive nodes; may be negative
@@ -30,10 +30,6 @@ type client struct {
 	dead    bool
 	diedAt  time.Duration // when the client was killed, if dead
 	resumed chan struct{} // not nil while paused
-	pauses  int           // number of pauses so far, including suspends of the machine
-
-	leaseEnds     map[string]leaseEnd // by token
-	attemptCounts map[string]int      // by token
 
 	// For the current pause: the number of instants at which goroutines began to wait, and the last
 	// one.
@@ -44,12 +40,18 @@ type client struct {
 // Name implements [chaos.Client].
 func (c *client) Name() string { return c.name }
 
-// waitUnpaused blocks while the client is paused. It reports whether it was.
-func (c *client) waitUnpaused() (paused bool) { return c.waitUnpausedFor(nil) }
+// WaitUnpaused implements [workload.Env]. After a pause, workers continue one after another, because
+// events of the same instant occur in any order.
+func (c *client) WaitUnpaused(worker int) {
+	if c.waitUnpausedFor(nil) && worker > 0 {
+		time.Sleep(time.Duration(worker)*time.Microsecond + time.Duration(c.index+1)*37)
+	}
+}
 
-// waitUnpausedFor is waitUnpaused for a request to node n, or its reply. After a pause, requests
-// continue one after another: in the order in which they began to wait, then in the order of the
-// nodes. At the same instant the order would depend on Go's scheduler.
+// waitUnpausedFor blocks while the client is paused, and reports whether it was. n is the node of a
+// request or a reply, or nil. After a pause, requests continue one after another: in the order in which
+// they began to wait, then in the order of the nodes. At the same instant the order would depend on Go's
+// scheduler.
 func (c *client) waitUnpausedFor(n *node) (paused bool) {
 	c.mu.Lock()
 	resumed := c.resumed
@@ -75,19 +77,12 @@ func (c *client) isDead() bool {
 	return c.dead
 }
 
-func (c *client) paused() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.pauses
-}
-
 func (c *client) pause() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.resumed == nil {
 		c.resumed = make(chan struct{})
 		c.waitInstants = 0
-		c.pauses++
 	}
 }
 
@@ -115,98 +110,38 @@ func (c *client) kill() {
 	c.resume()
 }
 
-// record sets the result of an operation and records it. An operation that was in progress when the
-// client was killed has the outcome Unknown. Later ones are not recorded.
-func (c *client) record(o chaos.Op, err error, pauses int) {
+// Now implements [workload.Env].
+func (c *client) Now() time.Duration { return c.run.net.now() }
+
+// At implements [workload.Env].
+func (c *client) At(t, from time.Time) time.Duration { return c.run.historyTime(t, from) }
+
+// Keys implements [workload.Env].
+func (c *client) Keys() workload.Keys { return c.run.keys }
+
+// Begin implements [workload.Env]. It has nothing to do: the operations of a killed client go on
+// without a network, and come to End.
+func (c *client) Begin(chaos.Op) {}
+
+// End implements [workload.Env]. An operation that was in progress when the client was killed has the
+// outcome Unknown. Later ones are not recorded.
+func (c *client) End(o chaos.Op) {
 	c.mu.Lock()
 	dead, died := c.dead, c.diedAt
 	c.mu.Unlock()
-	o.Client, o.End = c.name, c.run.net.now()
 	switch {
 	case dead && (o.Start >= died || o.Kind == chaos.OpSignal):
 		return
 	case dead:
-		o.Outcome, o.End, o.Bound = chaos.Unknown, died, 0
-		c.run.recorder.Op(o)
-		return
-	case o.Outcome == "":
-		o.Outcome = chaos.OutcomeOf(err)
-	}
-	if err != nil {
-		o.Err = err.Error()
-	}
-	if c.paused() != pauses {
-		o.Bound = 0
+		o.Outcome, o.End, o.Err = chaos.Unknown, died, ""
 	}
 	c.run.recorder.Op(o)
 }
 
-// attempts returns the number of attempts that an acquisition took.
-func (c *client) attempts(h *distlock.Handle, err error) int {
-	var failure *distlock.AcquisitionError
-	if errors.As(err, &failure) {
-		return failure.Attempts
+// Ask implements [workload.Env].
+func (c *client) Ask(r workload.Request) workload.Reply {
+	if c.isDead() {
+		return workload.Reply{}
 	}
-	if h == nil {
-		return 0
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	defer delete(c.attemptCounts, h.Token())
-	return c.attemptCounts[h.Token()]
-}
-
-// onAcquired is a hook. For a successful acquisition, only the event has the number of attempts.
-func (c *client) onAcquired(e distlock.Event) {
-	if e.Key == jobKey || e.Key == leaderKey {
-		c.recordLease(e)
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.attemptCounts == nil {
-		c.attemptCounts = make(map[string]int)
-	}
-	c.attemptCounts[e.Token] = e.Attempt
-}
-
-// callBound returns how long an operation may take: the retries after a split vote, two phases
-// of four node timeouts each, and the release of the votes.
-func (c *client) callBound() time.Duration {
-	const release = 100 * time.Millisecond
-	return c.nodeTimeout + 2*4*c.nodeTimeout + min(release, c.nodeTimeout) + time.Millisecond
-}
-
-// until returns the end of a lease in the time of the history. If ValidUntil has not changed, it
-// returns the same time as before: a later suspend does not change the end.
-func (c *client) until(token string, validUntil, sent time.Time) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if known, ok := c.leaseEnds[token]; ok && validUntil.Equal(known.validUntil) {
-		return known.at
-	}
-	end := leaseEnd{validUntil, c.run.historyTime(validUntil, sent)}
-	if c.leaseEnds == nil {
-		c.leaseEnds = make(map[string]leaseEnd)
-	}
-	c.leaseEnds[token] = end
-	return end.at
-}
-
-// A leaseEnd is a lease's ValidUntil and the corresponding time of the history.
-type leaseEnd struct {
-	validUntil time.Time
-	at         time.Duration
-}
-
-// onExtended is a hook that records automatic extensions.
-func (c *client) onExtended(e distlock.Event) {
-	if e.TTL%(2*time.Millisecond) != 0 {
-		return // extend records explicit extensions
-	}
-	now := c.run.net.now()
-	c.record(chaos.Op{
-		Kind: chaos.OpRenew, Key: e.Key, Token: e.Token, Start: now - e.Elapsed,
-		TTL: e.TTL, Until: c.until(e.Token, e.ValidUntil, time.Now().Add(-e.Elapsed)),
-	}, e.Err, 0)
+	return c.run.resources.Answer(r)
 }

@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
 // A Config describes a run completely: the same Config gives the same history.
@@ -102,10 +104,23 @@ func Draw(seed uint64, miniredis bool) Config {
 	return c
 }
 
-// graceOf returns the grace of a lease with the given TTL.
-func (c *Config) graceOf(ttl time.Duration) time.Duration {
-	return time.Duration(float64(ttl) * c.Grace)
+// DrawSharing returns the run of [Draw] with permits, with readers, or with both on the same keys.
+// Some acquisitions remain plain ones.
+func DrawSharing(seed uint64, miniredis bool) Config {
+	c := Draw(seed, miniredis)
+	r := rand.New(rand.NewPCG(seed, 0x5a4e))
+	kind := r.IntN(5)
+	if kind <= 2 {
+		c.Permits = []int{2, 2, 3, 5}[r.IntN(4)]
+	}
+	c.Readers = kind >= 2
+	for i := range c.Workers {
+		c.Workers[i] += r.IntN(2) // more callers than permits
+	}
+	return c
 }
+
+func (c *Config) sharing() bool { return c.Permits > 0 || c.Readers }
 
 // drawWorkers gives about half of the clients several workers.
 func (c *Config) drawWorkers(r *rand.Rand) {
@@ -186,4 +201,27 @@ func (c *Config) maxClients() int {
 		}
 	}
 	return n
+}
+
+// keys returns the keys that the clients lock.
+func (c *Config) keys() workload.Keys {
+	keys := workload.Keys{Job: "job", Leader: workload.Key{Name: "leader", Permits: c.Permits}}
+	for i := range c.Keys {
+		keys.Locks = append(keys.Locks, workload.Key{Name: fmt.Sprintf("key-%d", i+1), Permits: c.Permits, Readers: c.Readers})
+	}
+	return keys
+}
+
+// workload returns what the client with the given index does. life counts the clients that were killed
+// at this index. Virtual time costs nothing, so all calls are long.
+func (c *Config) workload(index, life int) workload.Config {
+	name := fmt.Sprintf("client-%d", index+1)
+	if life > 0 {
+		name += fmt.Sprintf(".%d", life)
+	}
+	return workload.Config{
+		Name: name, Index: index, Life: life, Workers: c.Workers[index], Seed: c.Seed,
+		Locker: c.Library, LongestTTL: c.Library.TTL, Margin: time.Millisecond,
+		Think: c.Think, LongOneIn: 1, Grace: c.Grace, GraceOneIn: 1, JobOneIn: 4, Period: c.Period, Interval: c.Interval,
+	}
 }

@@ -6,16 +6,14 @@
 // go-redis would use a socket, each request is an event in one seeded queue. A node is a
 // small Redis in Go (internal/twin, which a differential test compares with redis-server), or
 // miniredis, which is slower. Both run the library's Lua scripts. Each node has a clock with an
-// offset and a rate of its own. Clients are paused and killed, and their machine is suspended.
+// offset and a rate of its own. Clients are paused and killed, and their machine is suspended. They
+// run the same program as the clients of chaos.Run (internal/workload).
 //
 //	config.go        the parameters of a run, drawn from a seed
 //	network.go       the event queue
 //	node.go          a node: its clock, state and faults
 //	subscription.go  the connections on which nodes notify clients of releases
-//	client.go        a client: its Locker, its pauses and end, and what it records
-//	worker.go        the work of a client's goroutines
-//	jobs.go          the work with Locker.Once and Locker.Lead
-//	sharing.go       runs with permits and readers
+//	client.go        a client: its pauses and end, and what it records
 //	run.go           one run, from its seed to its verdict
 //	hunt.go          a search through many seeds, and the reduction of a failing run
 //	bubble.go        virtual time outside a test

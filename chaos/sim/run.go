@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
@@ -42,17 +42,15 @@ func (r *Result) OK() bool { return len(r.Verdict.Violations) == 0 }
 
 // A run is one simulation: its nodes, its clients and the network. It implements [chaos.World].
 type run struct {
-	config   Config
-	tokens   *source
-	net      *network
-	nodes    []*node
-	recorder *chaos.Recorder
-	register chaos.Register
-	ledger   chaos.Ledger
-	stop     atomic.Bool
-	closed   chan struct{}
-	values   atomic.Int64
-	suspends []suspension
+	config    Config
+	tokens    *source
+	net       *network
+	nodes     []*node
+	recorder  *chaos.Recorder
+	keys      workload.Keys
+	resources workload.Resources
+	closed    chan struct{}
+	suspends  []suspension
 
 	mu            sync.Mutex
 	clients       []*client
@@ -86,7 +84,7 @@ func Run(t *testing.T, c Config) (*Result, error) {
 // simulate makes the run. It must be called in a bubble.
 func simulate(c Config, tokens *source) (*Result, error) {
 	r := &run{config: c, tokens: tokens, net: newNetwork(rand.New(rand.NewPCG(c.Seed, 0x4e7)), c.Storm), closed: make(chan struct{})}
-	r.recorder = chaos.NewRecorderAt(r.net.now)
+	r.recorder, r.keys = chaos.NewRecorderAt(r.net.now), c.keys()
 	defer r.close()
 	if err := r.start(); err != nil {
 		return nil, err
@@ -97,7 +95,9 @@ func simulate(c Config, tokens *source) (*Result, error) {
 		return nil, err
 	}
 	r.net.run(c.Duration + c.Calm)
-	r.stop.Store(true)
+	for _, cl := range r.all() {
+		cl.workload.Stop()
+	}
 	end, ended := r.awaitClients(c.Duration + c.Calm)
 	r.net.run(end + cleanupTime + 2*c.Library.NodeTimeout)
 	h := r.finish()
@@ -167,20 +167,13 @@ func (r *run) start() error {
 
 // startClient starts a client. successor counts the clients that were killed at this index.
 func (r *run) startClient(index, successor int) error {
-	c := &client{
-		run: r, index: index, name: fmt.Sprintf("client-%d", index+1),
-		nodeTimeout: r.config.Library.NodeTimeout,
-	}
+	config := r.config.workload(index, successor)
+	c := &client{run: r, index: index, name: config.Name, nodeTimeout: r.config.Library.NodeTimeout}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	workers := c.newWorkers(r.config.Workers[index], successor)
-	c.deadlineOffset = time.Duration(2*workers[0].rand.IntN(2)-1) * time.Microsecond
+	draw := rand.New(rand.NewPCG(r.config.Seed, 0xc11e<<48|uint64(index)<<32|uint64(successor)))
+	c.deadlineOffset = time.Duration(2*draw.IntN(2)-1) * time.Microsecond
 	// go-redis gives up before the caller does, or long after.
-	c.readTimeout = []time.Duration{c.nodeTimeout * 3 / 2, 10 * c.nodeTimeout}[workers[0].rand.IntN(2)]
-	if successor > 0 {
-		c.name += fmt.Sprintf(".%d", successor)
-	}
-	cfg := r.config.Library
-	cfg.Trace = &distlock.Trace{Acquired: c.onAcquired, Extended: c.onExtended, Released: c.onReleased}
+	c.readTimeout = []time.Duration{c.nodeTimeout * 3 / 2, 10 * c.nodeTimeout}[draw.IntN(2)]
 	clients := make([]redis.UniversalClient, len(r.nodes))
 	for i, d := range r.nodes {
 		pooled := pool[i][r.pooledClients]
@@ -190,11 +183,12 @@ func (r *run) startClient(index, successor int) error {
 	}
 	r.pooledClients++
 	var err error
-	if len(clients) == 1 {
-		c.locker, err = single.New(clients[0], cfg)
-	} else {
-		c.locker, err = redlock.New(clients, cfg)
-	}
+	c.workload, err = workload.New(config, c, func(cfg distlock.Config) (*distlock.Locker, error) {
+		if len(clients) == 1 {
+			return single.New(clients[0], cfg)
+		}
+		return redlock.New(clients, cfg)
+	})
 	if err != nil {
 		return fmt.Errorf("simulation of seed %d: %w", r.config.Seed, err)
 	}
@@ -206,9 +200,12 @@ func (r *run) startClient(index, successor int) error {
 	} else {
 		r.clients = append(r.clients, c)
 	}
-	for _, w := range workers {
-		c.running.Add(1)
-		go w.loop() // awaitClients waits for it
+	for i := range config.Workers {
+		tokens := rand.NewPCG(draw.Uint64(), 0)
+		c.running.Go(func() { // awaitClients waits for it
+			r.tokens.assign(tokens)
+			c.workload.RunWorker(c.ctx, i)
+		})
 	}
 	return nil
 }
@@ -218,10 +215,6 @@ func (r *run) all() []*client {
 	defer r.mu.Unlock()
 	return append(slices.Clone(r.killed), r.clients...)
 }
-
-func (r *run) stopped() bool { return r.stop.Load() }
-
-func (r *run) nextValue() int64 { return r.values.Add(1) }
 
 func (r *run) limits() chaos.Limits {
 	lib := &r.config.Library
@@ -240,10 +233,7 @@ func (r *run) limits() chaos.Limits {
 func (r *run) finish() *chaos.History {
 	r.recorder.Amend(func(h *chaos.History) {
 		h.Settled = r.net.now()
-		h.Erased = r.ledger.Erased()
-		for i := range h.Erased {
-			h.Erased[i].Key, _, _ = strings.Cut(h.Erased[i].Key, permitMark)
-		}
+		h.Erased = r.resources.Erased()
 		for _, d := range r.nodes {
 			h.Sightings = append(h.Sightings, d.sightings()...)
 		}
@@ -263,12 +253,11 @@ func (r *run) finish() *chaos.History {
 
 // close stops all goroutines of the run, so that its bubble can end.
 func (r *run) close() {
-	r.stop.Store(true)
 	close(r.closed)
 	var lockers sync.WaitGroup
 	for _, c := range r.all() {
 		c.kill() // all its requests fail from now on
-		lockers.Go(func() { _ = c.locker.Close() })
+		lockers.Go(c.workload.Close)
 	}
 	lockers.Wait()
 	for _, d := range r.nodes {

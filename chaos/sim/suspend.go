@@ -32,11 +32,6 @@ func (s Suspend) Inject(_ context.Context, w chaos.World) (func(context.Context)
 	if !ok {
 		return nil, chaos.ErrUnsupported
 	}
-	for _, c := range r.clients {
-		c.mu.Lock()
-		c.pauses++
-		c.mu.Unlock()
-	}
 	r.suspend(s.For)
 	clock.SimulateSuspend(s.For)
 	return func(context.Context) error { return nil }, nil

@@ -12,6 +12,9 @@ func Counts(h *history.History) map[string]int {
 		if what := countName(o); what != "" {
 			counts[what]++
 		}
+		if o.Kind == history.OpAcquire && o.Outcome == history.Done {
+			countLease(counts, o)
+		}
 		if o.Outcome == history.Lost && !lost[o.Token] {
 			lost[o.Token] = true
 			counts["lost"]++
@@ -32,11 +35,25 @@ func Counts(h *history.History) map[string]int {
 	return counts
 }
 
+// countLease counts the successful acquisition o under each kind of lease that it belongs to.
+func countLease(counts map[string]int, o *history.Op) {
+	countIf := func(is bool, name string) {
+		if is {
+			counts[name]++
+		}
+	}
+	countIf(o.Shared, "shared leases")
+	countIf(o.Permits > 1 || o.Permit > 0, "permits")
+	countIf(o.Grouped, "group leases")
+	countIf(o.Resumed, "resumed")
+	countIf(o.Grace > 0, "leases with grace")
+}
+
 // countNames are the names under which successful operations are counted.
 var countNames = map[history.OpKind]string{
 	history.OpAcquire: "acquired", history.OpExtend: "extended", history.OpRenew: "renewed", history.OpRelease: "released",
-	history.OpSignal: "signals", history.OpOpen: "opens", history.OpWrite: "writes", history.OpAdd: "adds", history.OpOnce: "jobs done", history.OpRun: "runs",
-	history.OpDetach: "detached",
+	history.OpSignal: "signals", history.OpOpen: "opens", history.OpWrite: "writes", history.OpAdd: "adds",
+	history.OpOnce: "jobs done", history.OpRun: "runs", history.OpDetach: "detached",
 }
 
 // countName returns the name under which the operation is counted, or "".
@@ -46,7 +63,7 @@ func countName(o *history.Op) string {
 		return countNames[o.Kind]
 	case o.Kind == history.OpAcquire && o.Outcome == history.Held:
 		return "refused"
-	case o.Kind == history.OpAcquire:
+	case o.Kind == history.OpAcquire && o.Outcome != history.Lost: // "lost" counts leases
 		return string(o.Outcome) // "unavailable", "rejected", ...
 	case o.Kind == history.OpWrite && o.Outcome == history.Stale:
 		return "stale writes refused"

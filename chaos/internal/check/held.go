@@ -41,9 +41,13 @@ func (l *lease) add(o *history.Op) {
 	l.killedInOp = l.killedInOp || o.Outcome == history.Unknown
 	switch o.Kind {
 	case history.OpAcquire:
-		if o.Resumed && o.Outcome == history.Done && o != l.acquire {
+		if !o.Resumed || o == l.acquire {
+			return
+		}
+		l.extensions = append(l.extensions, o) // one that fails may have extended some keys
+		if o.Outcome == history.Done {
 			l.resumed++
-			l.extensions, l.successful = append(l.extensions, o), append(l.successful, o)
+			l.successful = append(l.successful, o)
 		}
 	case history.OpExtend, history.OpRenew:
 		l.extensions = append(l.extensions, o)

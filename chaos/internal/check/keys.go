@@ -26,8 +26,8 @@ func (c *checker) checkSightings() {
 				c.violated("I13", s.Key, s.At, nil, "%s on %s is %d, beyond 2^53", s.Key, s.Node, n)
 			}
 		case IsCompanion(s.Key), s.Value == "":
-			// A tombstone, a set of waiters, or another program's key.
-		case strings.HasSuffix(s.Key, ":success"), owner.IsCompleted(s.Value):
+			// A tombstone, a set of waiters, the record of a success, or another program's key.
+		case owner.IsCompleted(s.Value):
 			// A success. The key stays until its period ends.
 		default:
 			if after == nil {
@@ -163,9 +163,10 @@ func (c *checker) acquiresOf(nodeKey string) []*history.Op {
 	return all
 }
 
-// IsCompanion reports whether a key is the fencing counter, a tombstone or a set of waiters of a lock.
+// IsCompanion reports whether a key belongs to a lock without being one: it is the fencing counter, a
+// tombstone, a set of waiters or the record of a success.
 func IsCompanion(name string) bool {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
 	return strings.Contains(name, ":dead:") ||
-		slices.ContainsFunc([]string{":fence", ":queue", ":distlock:readers", ":distlock:writers"}, hasSuffix)
+		slices.ContainsFunc([]string{":fence", ":queue", ":success", ":distlock:readers", ":distlock:writers"}, hasSuffix)
 }

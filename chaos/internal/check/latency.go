@@ -19,7 +19,7 @@ func Latencies(h *history.History) []history.Latency {
 	took := make(map[class][]time.Duration)
 	for i := range h.Ops {
 		o := &h.Ops[i]
-		if o.Outcome == history.Unknown || o.Kind == history.OpSignal {
+		if !isLatency(o) {
 			continue
 		}
 		k := class{o.Kind, onNodes.During(o.Start, o.End) != nil || onClient[o.Client].During(o.Start, o.End) != nil}
@@ -44,4 +44,16 @@ func Latencies(h *history.History) []history.Latency {
 		return cmp.Compare(a.Kind, b.Kind)
 	})
 	return all
+}
+
+// isLatency reports whether the duration of o is that of requests, and not that of a wait or of work.
+func isLatency(o *history.Op) bool {
+	switch o.Kind {
+	case history.OpSignal, history.OpDetach, history.OpOnce, history.OpRun:
+		return false
+	case history.OpAcquire:
+		return o.Outcome != history.Unknown && o.Attempts <= 1 && !o.Waited && !o.Resumed
+	default:
+		return o.Outcome != history.Unknown
+	}
 }

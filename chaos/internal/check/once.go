@@ -57,6 +57,15 @@ func (c *checker) granted(run *history.Op) time.Duration {
 // periodEnd returns the end of a run's period by its client's clock.
 func (c *checker) periodEnd(run *history.Op) time.Duration { return c.granted(run) + run.Period }
 
+// earliestPeriodEnd is periodEnd, unless the client was paused at the grant. It may then have
+// recorded the grant long after the period began.
+func (c *checker) earliestPeriodEnd(run *history.Op) time.Duration {
+	if l := c.leases[run.Token]; l != nil && c.paused(run.Client, l.acquire.End, l.acquire.End) {
+		return l.called + run.Period
+	}
+	return c.periodEnd(run)
+}
+
 // clockError returns how much a node's clock and a client's may differ after d.
 func (c *checker) clockError(d time.Duration) time.Duration {
 	return d/100 + 2*time.Millisecond + c.l.Slack
@@ -82,7 +91,7 @@ func (c *checker) checkRuns(j *job) {
 		call := j.call[r.Token]
 		switch {
 		case last == nil:
-		case r.Start < c.periodEnd(kept)-c.clockError(kept.Period):
+		case r.Start < c.earliestPeriodEnd(kept)-c.clockError(kept.Period):
 			if !excused(kept, r) {
 				c.violated("I14", j.key, r.Start, []*history.Op{kept, r}, "%s ran %s at %v; the success of %s at %v counts until %v",
 					actorName(r), j.key, formatTime(r.Start), actorName(kept), formatTime(kept.End), formatTime(c.periodEnd(kept)))

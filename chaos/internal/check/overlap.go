@@ -82,7 +82,8 @@ func (c *checker) checkGraces() {
 	for _, k := range c.locks {
 		for _, a := range k.leases {
 			mayLackRelease := len(a.releases) == 0 && c.h.Partial || c.crashes.during(a.acquire.Client, a.acquire.Start, Forever)
-			if a.acquire.Grace == 0 || a.resumed > 0 || mayLackRelease {
+			// A resumption that finds a detached lease lost deletes the rest of its keys.
+			if a.acquire.Grace == 0 || a.resumed > 0 || a.detached() || mayLackRelease {
 				continue
 			}
 			from, to := max(a.end(), a.acquire.End), a.graceEnd()-c.l.Slack // a release may be recorded late

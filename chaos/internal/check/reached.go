@@ -1,17 +1,35 @@
 package check
 
-import "github.com/lilith/distlock/chaos/history"
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
 
-// Reached returns the matrix of h.
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// Reached returns the matrix of h. For each fault it looks only at the operations near it.
 func Reached(h *history.History) *history.Matrix {
+	ops := make([]*history.Op, len(h.Ops))
+	for i := range ops {
+		ops[i] = &h.Ops[i]
+	}
+	slices.SortFunc(ops, func(a, b *history.Op) int { return cmp.Compare(a.End, b.End) })
+	earliest := make([]time.Duration, len(ops)+1) // earliest start of ops[i:]
+	earliest[len(ops)] = Forever
+	for i, o := range slices.Backward(ops) {
+		earliest[i] = min(earliest[i+1], o.Start)
+	}
 	var m history.Matrix
 	for i := range h.Injections {
 		in := &h.Injections[i]
 		if in.Err != "" || int(in.Row) >= len(m) {
 			continue
 		}
-		for j := range h.Ops {
-			meets(&h.Ops[j], in, m[in.Row][:])
+		first := sort.Search(len(ops), func(j int) bool { return ops[j].End >= in.Start })
+		for j := first; j < len(ops) && earliest[j] <= in.End; j++ {
+			meets(ops[j], in, m[in.Row][:])
 		}
 	}
 	return &m

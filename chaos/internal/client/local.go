@@ -1,4 +1,4 @@
-package chaos
+package client
 
 import (
 	"context"
@@ -8,30 +8,23 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
-// A newLocker makes the Locker of a client.
-type newLocker func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error)
-
-// newLibraryLocker returns a Locker of package single for one node, and of package redlock for
-// several.
-func newLibraryLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-	if len(clients) == 1 {
-		return single.New(clients[0], cfg)
-	}
-	return redlock.New(clients, cfg)
+// NewLocal returns the client with the given index as goroutines of this process. It is not started.
+func NewLocal(s *Shared, index int, dial func() []redis.UniversalClient, locker LockerFunc) Client {
+	return &localClient{shared: s, index: index, dial: dial, locker: locker}
 }
 
 // A localClient is a client in this process. It implements [Client]. While it is paused, its
 // workers stop at the next step, but the timers of the library continue, as if one thread of a
 // process were blocked. When it crashes, its connections are closed and nothing more is recorded.
 type localClient struct {
-	shared *sharedState
+	shared *Shared
 	index  int
 	dial   func() []redis.UniversalClient
-	locker newLocker
+	locker LockerFunc
 
 	mu        sync.Mutex
 	instance  *localInstance // the current one
@@ -39,13 +32,13 @@ type localClient struct {
 	all       sync.WaitGroup
 }
 
-// A localInstance is one instance of the client, from its start to its crash. It implements env.
+// A localInstance is one instance of the client, from its start to its crash. It implements
+// [workload.Env].
 type localInstance struct {
-	shared *sharedState
-	config workloadConfig
+	shared *Shared
+	config workload.Config
 	dialed []redis.UniversalClient
 	stop   context.CancelFunc
-	reads  ledgerReads
 	ops    pendingOps
 
 	mu           sync.Mutex
@@ -54,12 +47,14 @@ type localInstance struct {
 	resumed      chan struct{} // not nil while paused
 }
 
-// start starts an instance. stop ends it.
-func (c *localClient) start() error {
+// Start implements [Client].
+func (c *localClient) Start(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := &localInstance{shared: c.shared, config: c.shared.configFor(c.index, c.instances), dialed: c.dial(), disconnected: make(chan struct{})}
-	wl, err := newWorkload(l.config, l, func(cfg distlock.Config) (*distlock.Locker, error) { return c.locker(l.dialed, cfg) })
+	l := &localInstance{
+		shared: c.shared, config: c.shared.configFor(c.index, c.instances), dialed: c.dial(), disconnected: make(chan struct{}),
+	}
+	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (*distlock.Locker, error) { return c.locker(l.dialed, cfg) })
 	if err != nil {
 		l.close()
 		return err
@@ -69,16 +64,16 @@ func (c *localClient) start() error {
 	var ctx context.Context
 	ctx, l.stop = context.WithCancel(context.Background())
 	c.shared.withLabel(func() {
-		c.all.Go(func() { // stop waits for it
-			wl.run(ctx)
+		c.all.Go(func() { // Stop waits for it
+			wl.Run(ctx)
 			l.close()
 		})
 	})
 	return nil
 }
 
-// stop stops the client, and waits until all its instances have ended.
-func (c *localClient) stop() error {
+// Stop implements [Client]. It waits until all instances have ended.
+func (c *localClient) Stop() error {
 	if l := c.current(); l != nil {
 		l.resume()
 		l.stop()
@@ -87,9 +82,11 @@ func (c *localClient) stop() error {
 	return nil
 }
 
-func (c *localClient) setKeys([]string) {} // instances read them from sharedState
+// SetKeys implements [Client]. Instances read the keys from Shared.
+func (c *localClient) SetKeys(workload.Keys) {}
 
-func (c *localClient) uses(keys []string) bool { return c.current().ops.uses(keys) }
+// Uses implements [Client].
+func (c *localClient) Uses(keys []string) bool { return c.current().ops.uses(keys) }
 
 func (c *localClient) current() *localInstance {
 	c.mu.Lock()
@@ -118,11 +115,8 @@ func (c *localClient) Crash(context.Context) error {
 	return nil
 }
 
-// Start implements [Client].
-func (c *localClient) Start(context.Context) error { return c.start() }
-
 // Await returns when an operation of the given kind begins, or when ctx ends.
-func (c *localClient) Await(ctx context.Context, kind OpKind) error {
+func (c *localClient) Await(ctx context.Context, kind history.OpKind) error {
 	return c.current().ops.await(ctx, kind)
 }
 
@@ -144,7 +138,7 @@ func (l *localInstance) resume() {
 }
 
 // crash ends the instance without a release. It records the operations in progress with outcome
-// Unknown, and closes the connections.
+// history.Unknown, and closes the connections.
 func (l *localInstance) crash() {
 	l.mu.Lock()
 	if l.dead {
@@ -152,10 +146,7 @@ func (l *localInstance) crash() {
 		return
 	}
 	l.dead = true
-	for _, o := range l.ops.abandon() {
-		o.End, o.Outcome, o.Err = l.now(), Unknown, "the client was killed"
-		l.shared.recorder.Op(o)
-	}
+	l.shared.recordKilled(&l.ops)
 	l.mu.Unlock()
 	l.close()
 	close(l.disconnected)
@@ -169,11 +160,17 @@ func (l *localInstance) close() {
 	}
 }
 
-func (l *localInstance) lockKeys() []string { return l.shared.lockKeys() }
+// Keys implements [workload.Env].
+func (l *localInstance) Keys() workload.Keys { return l.shared.Keys() }
 
-func (l *localInstance) now() time.Duration { return l.shared.recorder.Now() }
+// Now implements [workload.Env].
+func (l *localInstance) Now() time.Duration { return l.shared.Recorder.Now() }
 
-func (l *localInstance) waitUnpaused() {
+// At implements [workload.Env].
+func (l *localInstance) At(t, _ time.Time) time.Duration { return timeOn(l.Now, t) }
+
+// WaitUnpaused implements [workload.Env].
+func (l *localInstance) WaitUnpaused(int) {
 	l.mu.Lock()
 	resumed := l.resumed
 	l.mu.Unlock()
@@ -182,7 +179,8 @@ func (l *localInstance) waitUnpaused() {
 	}
 }
 
-func (l *localInstance) begin(o Op) {
+// Begin implements [workload.Env].
+func (l *localInstance) Begin(o history.Op) {
 	l.mu.Lock()
 	dead := l.dead
 	awaited := !dead && l.ops.begin(o)
@@ -191,7 +189,7 @@ func (l *localInstance) begin(o Op) {
 		<-l.disconnected // an operation that is not recorded must not reach a node
 		return
 	}
-	if awaited && o.Kind != OpRenew { // the hook for a renewal runs in the middle of it
+	if awaited && o.Kind != history.OpRenew { // the hook for a renewal runs in the middle of it
 		holdForFault(func() bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -200,39 +198,23 @@ func (l *localInstance) begin(o Op) {
 	}
 }
 
-func (l *localInstance) end(o Op) {
+// End implements [workload.Env].
+func (l *localInstance) End(o history.Op) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.dead {
 		return
 	}
 	l.ops.end(o)
-	l.shared.recorder.Op(o)
+	l.shared.Recorder.Op(o)
 }
 
-func (l *localInstance) isDead() bool {
+// Ask implements [workload.Env].
+func (l *localInstance) Ask(r workload.Request) workload.Reply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.dead
-}
-
-func (l *localInstance) open(_ int, key, owner string, fencing int64) (int64, bool) {
-	if l.isDead() {
-		return 0, false
+	if l.dead {
+		return workload.Reply{}
 	}
-	return l.shared.register.Open(key, owner, fencing)
-}
-
-func (l *localInstance) write(_ int, key, owner string, fencing, value int64) bool {
-	return !l.isDead() && l.shared.register.Write(key, owner, fencing, value)
-}
-
-func (l *localInstance) read(worker int, key string) {
-	l.reads.read(&l.shared.ledger, worker, key)
-}
-
-func (l *localInstance) put(worker int, key string, value int64) {
-	if !l.isDead() {
-		l.reads.put(&l.shared.ledger, worker, key, value)
-	}
+	return l.shared.Resources.Answer(r)
 }

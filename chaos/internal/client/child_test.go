@@ -1,4 +1,4 @@
-package chaos_test
+package client
 
 import (
 	"reflect"
@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos"
 )
 
 func TestAClientProcessGetsTheWholeConfigExceptHooks(t *testing.T) {
@@ -29,10 +28,10 @@ func TestAClientProcessGetsTheWholeConfigExceptHooks(t *testing.T) {
 			require.Contains(t, []string{"Trace", "_"}, v.Type().Field(i).Name, "a field that client processes do not get")
 		}
 	}
-	require.Equal(t, c, chaos.ClientProcessConfig(c))
+	require.Equal(t, c, lockerSettingsOf(c).config())
 }
 
-func TestWorkerReturnsIfTheProcessIsNoClient(t *testing.T) {
+func TestMainReturnsIfTheProcessIsNoClient(t *testing.T) {
 	t.Parallel()
-	chaos.Worker() // returns
+	Main() // returns
 }

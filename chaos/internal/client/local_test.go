@@ -1,4 +1,4 @@
-package chaos_test
+package client
 
 import (
 	"testing"
@@ -6,17 +6,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Operations of a killed client are not recorded. If it sent a release, the lease would have no end
 // in the history.
 func TestAKilledClientStartsNoOperations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		begin, closeAll := chaos.KilledClient()
+		l := &localInstance{dead: true, disconnected: make(chan struct{})}
 		begun := make(chan struct{})
 		go func() {
-			begin(chaos.Op{Kind: chaos.OpRelease})
+			l.Begin(history.Op{Kind: history.OpRelease})
 			close(begun)
 		}()
 		synctest.Wait()
@@ -25,7 +25,7 @@ func TestAKilledClientStartsNoOperations(t *testing.T) {
 			require.Fail(t, "a killed client has started an operation")
 		default:
 		}
-		closeAll()
+		close(l.disconnected)
 		<-begun
 	})
 }

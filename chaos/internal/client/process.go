@@ -1,4 +1,4 @@
-package chaos
+package client
 
 import (
 	"context"
@@ -12,13 +12,22 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/internal/child"
 )
 
+// NewProcess returns the client with the given index as a child process. It is not started. ca is the
+// certificate of the nodes' authority, as PEM, or nil.
+func NewProcess(s *Shared, index int, urls []string, ca []byte) Client {
+	return &processClient{shared: s, index: index, urls: urls, ca: ca}
+}
+
 // A processClient is a client that runs in a process of its own. It implements [Client]: SIGSTOP
-// pauses it and SIGKILL kills it. The other end of its pipes is in client_child.go.
+// pauses it and SIGKILL kills it. The other end of its pipes is in child.go.
 type processClient struct {
-	shared *sharedState
+	shared *Shared
 	index  int
 	urls   []string
 	ca     []byte
@@ -30,11 +39,10 @@ type processClient struct {
 
 // A processInstance is one process.
 type processInstance struct {
-	shared *sharedState
-	config workloadConfig
+	shared *Shared
+	config workload.Config
 	child  *child.Process // done when all its messages are recorded
 	ops    pendingOps
-	reads  ledgerReads
 
 	mu     sync.Mutex
 	in     io.WriteCloser // standard input of the process
@@ -45,7 +53,8 @@ type processInstance struct {
 // stopWithin is how long a process may take to release its locks and to close its Locker.
 const stopWithin = 20 * time.Second
 
-func (c *processClient) start() error {
+// Start implements [Client].
+func (c *processClient) Start(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	program, err := os.Executable()
@@ -68,11 +77,12 @@ func (c *processClient) start() error {
 		return err
 	}
 	config := processConfig{
-		Habits: p.config, Settings: lockerSettingsOf(p.config.Config), URLs: c.urls, CA: c.ca,
-		Began: historyStart(c.shared.recorder),
+		Workload: p.config, Settings: lockerSettingsOf(p.config.Locker), Keys: c.shared.Keys(),
+		URLs: c.urls, CA: c.ca, Began: historyStart(c.shared.Recorder),
 	}
 	if err := json.NewEncoder(p.in).Encode(config); err != nil {
-		return errors.Join(fmt.Errorf("chaos: start a client process: call chaos.Worker at the start of main or TestMain: %w", err), p.kill())
+		err = fmt.Errorf("chaos: start a client process: call chaos.Worker at the start of main or TestMain: %w", err)
+		return errors.Join(err, p.kill())
 	}
 	c.instances++
 	c.instance = p
@@ -82,7 +92,7 @@ func (c *processClient) start() error {
 // historyStart returns the machine's time at the start of the history. It reads both clocks one
 // after the other. On a busy machine a millisecond may pass in between, which is longer than a
 // hand-over takes, so it uses the closest of 100 readings.
-func historyStart(r *Recorder) time.Duration {
+func historyStart(r Recorder) time.Duration {
 	var best time.Duration
 	tightest := time.Duration(math.MaxInt64)
 	for range 100 {
@@ -106,16 +116,13 @@ func (p *processInstance) serve(out io.Reader, wait func() error) {
 		}
 	}
 	err := wait()
-	now := p.shared.recorder.Now()
-	for _, o := range p.ops.abandon() {
-		o.End, o.Outcome, o.Err = now, Unknown, "the client was killed"
-		p.shared.recorder.Op(o)
-	}
+	p.shared.recordKilled(&p.ops)
+	now := p.shared.Recorder.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.killed {
-		p.shared.recorder.Op(Op{
-			Client: p.config.Name, Kind: OpRelease, Start: now, End: now, Outcome: Failed,
+		p.shared.Recorder.Op(history.Op{
+			Client: p.config.Name, Kind: history.OpRelease, Start: now, End: now, Outcome: history.Failed,
 			Err: fmt.Sprintf("the client process exited unexpectedly: %v (read: %v)", err, readErr),
 		})
 	}
@@ -134,25 +141,10 @@ func (p *processInstance) handle(message processMessage) {
 		}
 	case message.End != nil:
 		p.ops.end(*message.End)
-		p.shared.recorder.Op(*message.End)
-	default:
-		p.send(p.reply(message))
+		p.shared.Recorder.Op(*message.End)
+	case message.Ask != nil:
+		p.send(processReply{Worker: message.Ask.Worker, Reply: p.shared.Resources.Answer(*message.Ask)})
 	}
-}
-
-func (p *processInstance) reply(message processMessage) (r processReply) {
-	r.Worker = message.Worker
-	switch message.Ask {
-	case "open":
-		r.Value, r.OK = p.shared.register.Open(message.Key, message.Owner, message.Fencing)
-	case "write":
-		r.OK = p.shared.register.Write(message.Key, message.Owner, message.Fencing, message.Value)
-	case "read":
-		p.reads.read(&p.shared.ledger, message.Worker, message.Key)
-	case "put":
-		p.reads.put(&p.shared.ledger, message.Worker, message.Key, message.Value)
-	}
-	return r
 }
 
 // send writes a message to the process. It ignores errors: serve notices that a process has ended.
@@ -174,7 +166,7 @@ func (p *processInstance) kill() error {
 // pause pauses or resumes the process.
 func (p *processInstance) pause(on bool) error {
 	if !child.CanSuspend {
-		return ErrUnsupported
+		return server.ErrUnsupported
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -195,9 +187,8 @@ func (c *processClient) current() *processInstance {
 	return c.instance
 }
 
-// stop tells the process to stop and waits for it. If the process does not end in time, stop kills
-// it and returns an error.
-func (c *processClient) stop() error {
+// Stop implements [Client]. If the process does not end in time, Stop kills it and returns an error.
+func (c *processClient) Stop() error {
 	p := c.current()
 	if p == nil {
 		return nil
@@ -216,9 +207,11 @@ func (c *processClient) stop() error {
 	}
 }
 
-func (c *processClient) setKeys(keys []string) { c.current().send(processReply{Keys: keys}) }
+// SetKeys implements [Client].
+func (c *processClient) SetKeys(keys workload.Keys) { c.current().send(processReply{Keys: &keys}) }
 
-func (c *processClient) uses(keys []string) bool { return c.current().ops.uses(keys) }
+// Uses implements [Client].
+func (c *processClient) Uses(keys []string) bool { return c.current().ops.uses(keys) }
 
 // Name implements [Client].
 func (c *processClient) Name() string { return c.current().config.Name }
@@ -232,10 +225,7 @@ func (c *processClient) Resume(context.Context) error { return c.current().pause
 // Crash implements [Client].
 func (c *processClient) Crash(context.Context) error { return c.current().kill() }
 
-// Start implements [Client].
-func (c *processClient) Start(context.Context) error { return c.start() }
-
 // Await returns when an operation of the given kind begins, or when ctx ends.
-func (c *processClient) Await(ctx context.Context, kind OpKind) error {
+func (c *processClient) Await(ctx context.Context, kind history.OpKind) error {
 	return c.current().ops.await(ctx, kind)
 }

@@ -1,4 +1,4 @@
-package chaos
+package client
 
 import (
 	"crypto/x509"

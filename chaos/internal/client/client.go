@@ -1,0 +1,115 @@
+// Package client runs the workload in real time, in goroutines of this process or in child processes,
+// and lets faults pause and kill it.
+//
+//	client.go   what the clients of a run share
+//	local.go    a client in this process
+//	process.go  a client in a child process
+//	child.go    the other end of its pipes
+//	pending.go  the operations in progress
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/workload"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+// A Client is a user of locks that a run starts and stops. It implements chaos.Client.
+type Client interface {
+	Name() string
+	Start(ctx context.Context) error // starts the first life, or the next one after a Crash
+	Pause(ctx context.Context) error
+	Resume(ctx context.Context) error
+	Crash(ctx context.Context) error
+
+	// Await returns when an operation of the given kind begins, or when ctx ends.
+	Await(ctx context.Context, kind history.OpKind) error
+
+	Stop() error                // releases the locks, closes the Locker and waits
+	SetKeys(keys workload.Keys) // follows Shared.SetKeys
+	Uses(keys []string) bool    // whether a worker's last call was for one of keys
+}
+
+// A Recorder keeps the history of a run.
+type Recorder interface {
+	Now() time.Duration // since the start of the history
+	Op(o history.Op)    // records an operation that has ended
+}
+
+// Shared is the state that all clients of a run share.
+type Shared struct {
+	Config    workload.Config // without Name, Index, Life and Workers
+	Recorder  Recorder
+	Label     string // distinguishes the goroutines of this run from those of others
+	Resources workload.Resources
+
+	mu   sync.Mutex
+	keys workload.Keys
+}
+
+// Keys returns the keys to lock.
+func (s *Shared) Keys() workload.Keys {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.keys
+}
+
+// SetKeys sets the keys to lock from now on.
+func (s *Shared) SetKeys(keys workload.Keys) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keys = keys
+}
+
+// configFor returns the configuration of a client. life counts the clients that were killed at this
+// index. Every other client has several workers, which can hand a lock to one another.
+func (s *Shared) configFor(index, life int) workload.Config {
+	c := s.Config
+	c.Index, c.Life, c.Name = index, life, fmt.Sprintf("client-%d", index+1)
+	c.Workers = []int{1, 3, 1, 2}[index%4]
+	if life > 0 {
+		c.Name += fmt.Sprintf(".%d", life+1)
+	}
+	return c
+}
+
+// recordKilled records the operations that were in progress when their client ended.
+func (s *Shared) recordKilled(ops *pendingOps) {
+	now := s.Recorder.Now()
+	for _, o := range ops.abandon() {
+		o.End, o.Outcome, o.Err = now, history.Unknown, "the client was killed"
+		s.Recorder.Op(o)
+	}
+}
+
+// A LockerFunc makes the Locker of a client.
+type LockerFunc func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error)
+
+// NewLocker returns a Locker of package single for one node, and of package redlock for several.
+func NewLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+	if len(clients) == 1 {
+		return single.New(clients[0], cfg)
+	}
+	return redlock.New(clients, cfg)
+}
+
+// timeOn returns t on the clock now. It reads that clock first, so the result is never too late. It
+// tries again if the goroutine was stopped between the two clocks, which makes the result too early.
+func timeOn(now func() time.Duration, t time.Time) time.Duration {
+	for {
+		before := now()
+		left := time.Until(t)
+		if now()-before < time.Millisecond {
+			return before + left
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
+)
+
+// A call is one call of the library that acquires locks. Hooks record its leases, because Once, Lead
+// and AcquireAll also take and release leases that the worker never sees. A hook finds the call in
+// the context of its event.
+type call struct {
+	w    *worker
+	ctx  context.Context // the worker's, with the call as a value
+	keys []string
+
+	// Only the worker's goroutine uses these fields.
+	mayWait  bool // the call waits if the lock is held
+	received bool // the worker has got a lease
+
+	mu        sync.Mutex // also guards the mutable fields of the leases
+	op        history.Op // the acquisition, without its result
+	announced bool       // op is reported to Env.Begin; Once reports an operation of its own
+	attempts  int        // failed ones since the last lease
+	leases    map[string]*lease
+}
+
+type callKey struct{}
+
+func callOf(e distlock.Event) *call { return e.Context.Value(callKey{}).(*call) }
+
+// newCall returns a call that starts now. o has the terms of its acquisition. The caller must close it.
+func (w *worker) newCall(o history.Op, keys ...string) *call {
+	o.Kind, o.Key = history.OpAcquire, keys[0]
+	o.Waited = w.countCalls(keys, 1) || o.Grouped
+	c := &call{w: w, keys: keys, mayWait: !o.Resumed, op: w.started(o), leases: make(map[string]*lease)}
+	c.ctx = context.WithValue(w.ctx, callKey{}, c)
+	return c
+}
+
+func (c *call) close() { c.w.countCalls(c.keys, -1) }
+
+// beginCall is newCall, and announces the acquisition. The caller must finish the call.
+func (w *worker) beginCall(o history.Op, keys ...string) *call {
+	w.env.WaitUnpaused(w.number)
+	c := w.newCall(o, keys...)
+	c.announced = true
+	w.env.Begin(c.op)
+	return c
+}
+
+// restart notes that the call's next acquisition does not start before now.
+func (c *call) restart() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.op.Start = c.w.env.Now()
+}
+
+// finish closes the call, which has returned err. It records the last acquisition if that has failed.
+func (c *call) finish(err error) {
+	defer c.close()
+	c.mu.Lock()
+	o, attempts := c.op, c.attempts
+	c.mu.Unlock()
+	if c.received && (attempts == 0 || o.Grouped) {
+		c.w.unavailable = 0
+		return // err is about the work or the release
+	}
+	o.Attempts, o.Waited = attempts, o.Waited || c.mayWait
+	if failure, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
+		o.Key, o.Attempts = failure.Key, failure.Attempts
+	}
+	c.w.end(o, err)
+	if c.w.unavailable++; !errors.Is(err, distlock.ErrUnavailable) {
+		c.w.unavailable = 0
+	}
+}
+
+// onAttempt is the hook for the end of an attempt.
+func onAttempt(e distlock.Event) {
+	if e.Err == nil {
+		return
+	}
+	c := callOf(e)
+	c.mu.Lock()
+	c.attempts++
+	o, announced := c.op, c.announced
+	c.mu.Unlock()
+	switch {
+	case o.Grouped:
+		// The call's result names one key at most, but an attempt for any key may be in another's way.
+		o.Key, o.Attempts, o.Start = e.Key, e.Attempt, max(o.Start, c.w.env.Now()-e.Elapsed)
+		c.w.end(o, e.Err)
+	case announced:
+		c.w.env.Begin(o) // again, so that faults also meet callers that wait
+	}
+}
+
+// onAcquired is the hook for the start of a lease. It precedes the first renewal.
+func onAcquired(e distlock.Event) {
+	c := callOf(e)
+	c.mu.Lock()
+	o := c.op
+	l := &lease{
+		call: c, key: e.Key, token: e.Token, fencing: e.FencingToken, permit: e.Permit, permits: o.Permits,
+		shared: o.Shared, ttl: o.TTL, grace: o.Grace, renewed: c.w.env.Now(),
+	}
+	c.leases[e.Token] = l
+	c.attempts, c.op.Waited = 0, true // a further acquisition of the call has waited for this lease
+	c.mu.Unlock()
+	o.Key, o.Token, o.Fencing, o.Permit, o.Attempts = e.Key, e.Token, e.FencingToken, e.Permit, e.Attempt
+	o.Until = l.until(e.ValidUntil, o.TTL)
+	c.w.end(o, nil)
+}
+
+// lease returns the call's lease with the given token, or nil.
+func (c *call) lease(token string) *lease {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.leases[token]
+}
+
+// receive returns the lease of a handle that the call has given to the worker, and starts to watch
+// it. cancelled, if not nil, is the Done of a context that must end with the lease.
+func (c *call) receive(h *distlock.Handle, cancelled <-chan struct{}) *lease {
+	l := c.lease(h.Token())
+	l.handle, c.received = h, true
+	c.w.watchers.Go(func() { l.watch(cancelled) }) // worker.run waits for it
+	return l
+}
