@@ -58,7 +58,7 @@ var densePace = pace{faultsPerLease: 20, abstention: 1.6, phases: []phase{
 
 // lightPace is that of Run. A run has only seconds of real time, and tests no holder while the lock is
 // unavailable. So it disables a majority only briefly.
-var lightPace = pace{faultsPerLease: 10, abstention: 2.5, phases: []phase{
+var lightPace = pace{faultsPerLease: 6, abstention: 2.5, phases: []phase{
 	{theme: safeTheme, faults: true},
 	{theme: safeTheme, faults: true},
 	{theme: safeTheme, faults: true},

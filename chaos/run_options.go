@@ -24,7 +24,7 @@ type Options struct {
 	Duration time.Duration // how long faults are injected; default 25 s
 	Nodes    int           // default 5; ignored if URLs is set
 	Clients  int           // default 6; in half of them several workers share a Locker
-	Keys     int           // of plain locks, default 6; permits, readers, Once and Lead have one more each
+	Keys     int           // of plain locks, default 12; permits, readers, Once and Lead have one more each
 	TTL      time.Duration // of most leases, default 800 ms
 	Guard    time.Duration // Config.RestartGuard; at least TTL; default 5/4 of it; negative: none
 
@@ -119,7 +119,7 @@ func (o *Options) setDefaults() error {
 	setDefault(&o.Duration, 25*time.Second)
 	setDefault(&o.Nodes, 5)
 	setDefault(&o.Clients, 6)
-	setDefault(&o.Keys, 6)
+	setDefault(&o.Keys, 12)
 	setDefault(&o.TTL, defaultTTL)
 	setDefault(&o.Command, "distlock chaos")
 	setDefault(&o.epoch, max(epochLength, 2*graceTTLs*o.TTL))

@@ -160,6 +160,7 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			}
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
 			require.Positive(t, report.Counts["fault clock-forward"])
+			require.False(t, slices.ContainsFunc(report.History.Ops, func(o chaos.Op) bool { return o.Shared }), "readers need +zscore")
 			if strings.Contains(rules, "+script") {
 				require.Positive(t, report.Counts["fault noscript"])
 				require.NotRegexp(t, "noscript|clock-forward", report.Summary())

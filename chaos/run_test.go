@@ -3,6 +3,8 @@ package chaos_test
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 // busyTTL is for runs that must get leases from embedded nodes. With the race detector on a busy
@@ -67,6 +70,24 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	}
 }
 
+func TestARunHasEachKindOfLease(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	missing := map[string]bool{
+		"shared leases": true, "permits": true, "group leases": true, "resumed": true, "leases with grace": true,
+		"jobs done": true, "runs": true, "extended": true, "writes": true,
+	}
+	for seed := uint64(1); seed <= 20 && len(missing) > 0; seed++ { // one run is enough, except on a busy machine
+		report, err := chaos.Run(t.Context(), chaos.Options{
+			Seed: seed, Duration: time.Second, Nodes: 1, Keys: 2, Guard: -1, Kinds: []chaos.Kind{}, Plain: true,
+		})
+		require.NoError(t, err)
+		require.Empty(t, report.Verdict.Violations)
+		maps.DeleteFunc(missing, func(name string, _ bool) bool { return report.Counts[name] > 0 })
+	}
+	require.Empty(t, slices.Sorted(maps.Keys(missing)))
+}
+
 // handOvers counts hand-over requests.
 type handOvers struct{ number atomic.Int64 }
 
@@ -115,7 +136,7 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 	for _, op := range report.History.Ops {
 		if op.Kind == chaos.OpAcquire && op.Outcome == chaos.Done {
 			require.Positive(t, op.Attempts)
-			require.Positive(t, op.Worker)
+			require.Equal(t, op.Client == "client-2", op.Worker > 0, "only the second client has several workers")
 		}
 	}
 }
@@ -190,28 +211,21 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	require.Equal(t, "not among the faults to choose from", report.Unreached["crash"])
 }
 
-// A leakyStore is a permissiveStore that leaks a goroutine for each lease.
-type leakyStore struct {
-	permissiveStore
-	end chan struct{}
-}
-
-func (s leakyStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	go func() { <-s.end }() // ends with the test
-	return s.permissiveStore.Acquire(ctx, req)
-}
-
 func TestARunDetectsLeakedGoroutines(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	kinds, err := chaos.KindsOf("noscript")
 	require.NoError(t, err)
-	// With this seed the client has one worker. The store does not exclude several.
-	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds}
-	store := leakyStore{permissiveStore{new(atomic.Int64)}, make(chan struct{})}
-	defer close(store.end)
-	o.SetLocker(func(_ []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-		return distlock.New(store, cfg)
+	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds, Guard: -1}
+	end := make(chan struct{})
+	defer close(end)
+	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+		record := cfg.Trace.Acquired
+		cfg.Trace.Acquired = func(e distlock.Event) {
+			go func() { <-end }() // leaks until the end of the test
+			record(e)
+		}
+		return single.New(clients[0], cfg)
 	})
 	o.SetLeakTimeout(2 * time.Second) // the goroutines never end, so the run waits this long
 	report, err := chaos.Run(t.Context(), o)

@@ -19,11 +19,11 @@ func Worker() { client.Main() }
 
 // workload returns what the clients do. Most of their leases are brief, so that thousands meet the
 // faults. Their pauses keep the load on the nodes modest: at the default TTL, a worker makes fewer than
-// 25 calls a second.
+// 40 calls a second.
 func (o *Options) workload(locker distlock.Config) workload.Config {
 	return workload.Config{
 		Seed: o.Seed, Locker: locker, LongestTTL: maxTTL(o.TTL, o.Guard), Margin: margin, AnnounceRenewals: true,
-		Think: o.TTL / 10, LongOneIn: 24, Grace: 0.25, GraceOneIn: 4, JobOneIn: 24, Period: o.TTL,
+		Think: o.TTL / 16, LongOneIn: 32, Grace: 0.25, GraceOneIn: 4, JobOneIn: 24, Period: o.TTL,
 	}
 }
 

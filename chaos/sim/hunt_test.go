@@ -84,6 +84,17 @@ func unreached(totals *sim.Totals) (cells []string) {
 	return cells
 }
 
+func TestSimulatedSeedsHaveEachKindOfLease(t *testing.T) {
+	missing := []string{"shared leases", "permits", "group leases", "resumed", "leases with grace", "jobs done", "runs"}
+	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
+		r, err := sim.Run(t, sim.DrawSharing(seed, false))
+		require.NoError(t, err)
+		counts := chaos.Counts(r.History)
+		missing = slices.DeleteFunc(missing, func(name string) bool { return counts[name] > 0 })
+	}
+	require.Empty(t, missing)
+}
+
 func TestSimulatedSeedsOnMiniredis(t *testing.T) {
 	hunt(t, sim.Hunt{
 		From: redistest.Seed(t), Runs: max(seedCount(t, usualSeeds)/20, 1), Miniredis: true,

@@ -36,6 +36,33 @@ func TestLatencies(t *testing.T) {
 	require.Empty(t, chaos.Latencies(&chaos.History{}))
 }
 
+func TestLatenciesLeaveOutWaitsAndWork(t *testing.T) {
+	h := &chaos.History{Ops: []chaos.Op{
+		{Kind: chaos.OpAcquire, End: ms, Outcome: chaos.Done, Attempts: 1},
+		{Kind: chaos.OpAcquire, End: time.Second, Outcome: chaos.Done, Attempts: 2},
+		{Kind: chaos.OpAcquire, End: time.Second, Outcome: chaos.Done, Attempts: 1, Waited: true},
+		{Kind: chaos.OpAcquire, End: time.Second, Outcome: chaos.Done, Attempts: 1, Resumed: true},
+		{Kind: chaos.OpOnce, End: time.Second, Outcome: chaos.Done},
+		{Kind: chaos.OpRun, End: time.Second, Outcome: chaos.Done},
+		{Kind: chaos.OpDetach, Outcome: chaos.Done},
+	}}
+	require.Equal(t, []chaos.Latency{{Kind: chaos.OpAcquire, Count: 1, P50: ms, P90: ms, P99: ms, Max: ms}}, chaos.Latencies(h))
+}
+
+func TestCountsHaveEachKindOfLease(t *testing.T) {
+	require.Equal(t, map[string]int{
+		"ops": 6, "acquired": 4, "shared leases": 1, "permits": 1, "group leases": 1, "resumed": 1, "leases with grace": 1,
+		"refused": 1, "lost": 1,
+	}, chaos.Counts(&chaos.History{Ops: []chaos.Op{
+		{Kind: chaos.OpAcquire, Outcome: chaos.Done, Shared: true},
+		{Kind: chaos.OpAcquire, Outcome: chaos.Held, Shared: true},
+		{Kind: chaos.OpAcquire, Outcome: chaos.Done, Permits: 2},
+		{Kind: chaos.OpAcquire, Outcome: chaos.Done, Grouped: true, Grace: ms},
+		{Kind: chaos.OpAcquire, Outcome: chaos.Done, Resumed: true},
+		{Kind: chaos.OpAcquire, Outcome: chaos.Lost, Resumed: true},
+	}}))
+}
+
 func TestCounts(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"ops": 10, "acquired": 1, "refused": 1, "unavailable": 1, "renewed": 1, "lost": 1, "signals": 1,

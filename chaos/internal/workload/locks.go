@@ -19,13 +19,16 @@ func (w *worker) acquire(long bool) {
 	deadline := w.between(o.TTL, 4*o.TTL)
 	// Only callers of one key give up early. For I9, such a call must not be the only one for its key.
 	if key == keys[0] && w.oneIn(6) {
-		deadline = w.patience(0, w.config.Locker.NodeTimeout, long)
+		deadline = w.between(0, w.config.Locker.NodeTimeout)
+		if !long {
+			deadline /= 16 // so that it often ends during the attempt
+		}
 	}
 	wait, try := deadline, w.locker.Acquire
-	switch w.rand.IntN(3) {
-	case 0:
+	switch {
+	case w.oneIn(3), !long && w.oneIn(2): // retries cost as much processor time as leases
 		wait, try = 0, w.locker.TryAcquire
-	case 1:
+	case w.oneIn(2):
 		timeout := w.patience(0, 3*o.TTL, long)
 		wait = min(deadline, timeout)
 		try = func(ctx context.Context, key string, opts ...distlock.Option) (*distlock.Handle, error) {

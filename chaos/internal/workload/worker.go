@@ -83,13 +83,13 @@ func (w *worker) between(low, high time.Duration) time.Duration {
 }
 
 // patience returns how long a call waits for a held lock: from low to high if the call is long. A
-// brief call waits less, or all workers would soon be waiting for the few slow or dead holders.
+// brief call waits for about one request, or all workers would soon be waiting for the few slow or dead
+// holders. With even less time, it would waste its attempt on a busy machine.
 func (w *worker) patience(low, high time.Duration, long bool) time.Duration {
-	d := w.between(low, high)
 	if !long {
-		d /= 16
+		low, high = w.config.Locker.NodeTimeout/2, w.config.Locker.NodeTimeout
 	}
-	return d + 1 // 0 would mean not to wait
+	return max(w.between(low, high), 1) // 0 would mean not to wait
 }
 
 // oneIn returns true with probability 1/n.
