@@ -185,7 +185,11 @@ func (s permissiveStore) HandOver(ctx context.Context, req distlock.Request, gra
 func (permissiveStore) Await(distlock.Request, func(bool)) (stop func()) { return func() {} }
 
 func (permissiveStore) Inspect(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed}
+	return distlock.Result{Verdict: distlock.Agreed, Succeeded: time.Nanosecond} // Once finds its job done
+}
+
+func (s permissiveStore) Complete(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.Release(ctx, req)
 }
 
 func (permissiveStore) Close() error { return nil }

@@ -87,7 +87,9 @@ func unreached(totals *sim.Totals) (cells []string) {
 func TestSimulatedSeedsHaveEachKindOfLease(t *testing.T) {
 	missing := []string{"shared leases", "permits", "group leases", "resumed", "leases with grace", "jobs done", "runs"}
 	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
-		r, err := sim.Run(t, sim.DrawSharing(seed, false))
+		c := sim.Draw(seed, false)
+		c.Nodes, c.Plan, c.Permits, c.Readers, c.Grace, c.Period = 1, nil, 2, true, 0.25, c.Library.TTL
+		r, err := sim.Run(t, c)
 		require.NoError(t, err)
 		counts := chaos.Counts(r.History)
 		missing = slices.DeleteFunc(missing, func(name string) bool { return counts[name] > 0 })
