@@ -74,7 +74,11 @@ func (c *call) finish(err error) {
 		o.Key, o.Attempts = failure.Key, failure.Attempts
 	}
 	c.w.end(o, err)
-	if c.w.unavailable++; !errors.Is(err, distlock.ErrUnavailable) {
+	switch history.OutcomeOf(err) {
+	case history.Unavailable:
+		c.w.unavailable++
+	case history.Ended: // says nothing about the nodes
+	default:
 		c.w.unavailable = 0
 	}
 }

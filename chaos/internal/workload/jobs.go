@@ -30,7 +30,7 @@ func (w *worker) once(timeout time.Duration, long bool) {
 	key, o := w.env.Keys().Job, history.Op{TTL: w.config.Locker.TTL}
 	opts := w.drawGrace(&o)
 	if !long {
-		opts = append(opts, distlock.WithWait(w.patience(o.TTL, 4*o.TTL, long)))
+		opts = append(opts, distlock.WithWait(w.patience(0, timeout, long)))
 	}
 	once := w.begin(history.Op{Kind: history.OpOnce, Key: key, Period: w.config.Period})
 	c := w.newCall(o, key)

@@ -10,6 +10,8 @@ import (
 // until the lease has expired, or nearly so, unless it is extended.
 func (w *worker) drawHold(ttl time.Duration, long bool) time.Duration {
 	switch {
+	case !long && ttl < w.config.Locker.TTL/4 && w.oneIn(5):
+		return w.between(ttl, 3*ttl) // a short lease is overrun, or renewed, at little cost
 	case !long:
 		return w.between(0, ttl/100)
 	case w.oneIn(4):

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"time"
 
@@ -18,8 +19,9 @@ type worker struct {
 
 	ctx         context.Context // ends when the worker must stop at once
 	rand        *rand.Rand
-	values      int64 // how many it has written
-	unavailable int   // consecutive acquisitions that failed with ErrUnavailable
+	values      int64         // how many it has written
+	unavailable int           // consecutive acquisitions that failed with ErrUnavailable
+	lateness    time.Duration // how late it has woken recently
 	watchers    sync.WaitGroup
 }
 
@@ -29,7 +31,7 @@ func (w *worker) run() {
 			w.followSchedule()
 			continue
 		}
-		w.sleep(w.between(0, w.config.Think) + w.backoff())
+		w.think()
 		if w.isRunning() {
 			w.makeCall()
 		}
@@ -66,8 +68,20 @@ func (w *worker) makeCall() {
 	}
 }
 
-// backoff returns an extra pause for a worker that gets no replies. It doubles with each failure,
-// because on an overloaded machine the clients would otherwise do nothing but open connections. It
+// think pauses between two calls. On an overloaded machine, requests and handshakes miss their timeouts,
+// and the clients would soon do nothing but open connections. So the pause grows with the time that the
+// worker waits for a processor, which is 0 in a simulation.
+func (w *worker) think() {
+	pause := w.between(0, w.config.Think) + w.backoff() + min(8*w.lateness, 3*w.config.Locker.TTL)
+	began := time.Now()
+	wait.For(w.ctx, pause)
+	runtime.Gosched()                                                   // a goroutine whose timer fires runs next; now it waits for all others
+	late := min(max(time.Since(began)-pause, 0), w.config.Locker.TTL/2) // more is a pause of the process
+	w.lateness = (w.lateness + late) / 2
+	w.env.WaitUnpaused(w.number)
+}
+
+// backoff returns an extra pause for a worker that gets no replies. It doubles with each failure, but
 // stays below one lease, so that each lock is requested soon after the last fault.
 func (w *worker) backoff() time.Duration {
 	if w.unavailable < 3 {
