@@ -22,9 +22,8 @@ type client struct {
 	readTimeout    time.Duration // of its go-redis clients
 	deadlineOffset time.Duration // between the deadlines of requests to successive nodes; may be negative
 	running        sync.WaitGroup
-	ctx            context.Context // ends when the client is killed
-	cancel         context.CancelFunc
-	isolated       atomic.Bool // no node can be reached
+	cancels        []context.CancelFunc // of its workers; one context would cancel its children in random order
+	isolated       atomic.Bool          // no node can be reached
 
 	mu      sync.Mutex
 	dead    bool
@@ -103,7 +102,9 @@ func (c *client) kill() {
 		c.dead, c.diedAt = true, now
 	}
 	c.mu.Unlock()
-	c.cancel()
+	for _, cancel := range c.cancels {
+		cancel()
+	}
 	for _, d := range c.run.nodes {
 		d.closeSubscriptions(c, net.ErrClosed)
 	}

@@ -221,7 +221,7 @@ func (c *Config) workload(index, life int) workload.Config {
 	}
 	return workload.Config{
 		Name: name, Index: index, Life: life, Workers: c.Workers[index], Seed: c.Seed,
-		Locker: c.Library, LongestTTL: c.Library.TTL, Margin: time.Millisecond,
+		Locker: c.Library, LongestTTL: c.Library.TTL, Margin: time.Millisecond, Repeatable: true,
 		Think: c.Think, LongOneIn: 1, Grace: c.Grace, GraceOneIn: 1, JobOneIn: 4, Period: c.Period, Interval: c.Interval,
 	}
 }

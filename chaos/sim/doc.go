@@ -21,7 +21,7 @@
 // Limits: Go's scheduler, not the seed, determines the order in which goroutines run at the same
 // instant. So requests of the same instant are sorted before they are sent, and each event ends
 // before the next one begins. Two things can still change a history: the kernel may preempt the
-// process, and in a few seeds of a thousand two of the library's own timers are due at the same
-// instant, which Go fires in random order. If a seed does not repeat a violation, run it a few times
-// more. Only one simulation runs in a process at a time.
+// process, and two of the library's own timers may be due at the same instant, which Go fires in random
+// order. That changes about one seed in a hundred, and one in twenty with permits or readers. If a seed
+// does not repeat a violation, run it a few times more. Only one simulation runs in a process at a time.
 package sim

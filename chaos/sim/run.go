@@ -169,7 +169,6 @@ func (r *run) start() error {
 func (r *run) startClient(index, successor int) error {
 	config := r.config.workload(index, successor)
 	c := &client{run: r, index: index, name: config.Name, nodeTimeout: r.config.Library.NodeTimeout}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
 	draw := rand.New(rand.NewPCG(r.config.Seed, 0xc11e<<48|uint64(index)<<32|uint64(successor)))
 	c.deadlineOffset = time.Duration(2*draw.IntN(2)-1) * time.Microsecond
 	// go-redis gives up before the caller does, or long after.
@@ -201,10 +200,12 @@ func (r *run) startClient(index, successor int) error {
 		r.clients = append(r.clients, c)
 	}
 	for i := range config.Workers {
+		ctx, cancel := context.WithCancel(context.Background())
+		c.cancels = append(c.cancels, cancel)
 		tokens := rand.NewPCG(draw.Uint64(), 0)
 		c.running.Go(func() { // awaitClients waits for it
 			r.tokens.assign(tokens)
-			c.workload.RunWorker(c.ctx, i)
+			c.workload.RunWorker(ctx, i)
 		})
 	}
 	return nil
@@ -246,7 +247,8 @@ func (r *run) finish() *chaos.History {
 		case a.Start != b.Start:
 			return int(a.Start - b.Start)
 		}
-		return cmp.Or(strings.Compare(a.Client+string(a.Kind)+a.Token, b.Client+string(b.Kind)+b.Token), a.Worker-b.Worker)
+		return cmp.Or(strings.Compare(a.Client+string(a.Kind)+a.Token, b.Client+string(b.Kind)+b.Token),
+			a.Worker-b.Worker, strings.Compare(a.Key, b.Key))
 	})
 	return h
 }

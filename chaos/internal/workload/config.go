@@ -43,6 +43,10 @@ type Config struct {
 	// It costs a hook for each reply of a node.
 	AnnounceRenewals bool
 
+	// Repeatable keeps the work under a renewed group shorter than the time to its first renewal. The
+	// group's renewals would be due at the same instant, and Go fires such timers in random order.
+	Repeatable bool
+
 	// OnError, if not nil, gets the error of each operation that the nodes made fail.
 	OnError func(error) `json:"-"`
 }

@@ -15,7 +15,7 @@ func (w *worker) acquire(long bool) {
 	keys := w.env.Keys().Locks
 	key := keys[w.rand.IntN(len(keys))]
 	o, opts := w.drawTerms()
-	opts = append(opts, w.drawSharing(key, &o)...)
+	opts = slices.Concat(opts, w.drawRenewal(o.TTL), w.drawSharing(key, &o))
 	deadline := w.between(o.TTL, 4*o.TTL)
 	// Only callers of one key give up early. For I9, such a call must not be the only one for its key.
 	if key == keys[0] && w.oneIn(6) {
@@ -116,6 +116,8 @@ func (w *worker) lockGroup(long bool) {
 	wait := w.patience(0, 3*o.TTL, long)
 	opts = append(opts, distlock.WithWait(wait))
 	o.Grouped, o.Bound = true, w.config.groupBound(wait)
+	renewed := w.oneIn(2) // by DoAll
+	brief := renewed && len(keys) > 1 && w.config.Repeatable
 	c := w.beginCall(o, keys...)
 	work := func(ctx context.Context, g *distlock.Group) error {
 		var leases []*lease
@@ -123,15 +125,18 @@ func (w *worker) lockGroup(long bool) {
 			leases = append(leases, c.receive(g.Handle(key), ctx.Done()))
 		}
 		hold := w.drawHold(o.TTL, long) / time.Duration(len(leases))
+		if brief {
+			hold = w.between(0, o.TTL/20)
+		}
 		for _, l := range leases {
-			w.work(l, hold, long)
+			w.work(l, hold, long && !brief)
 		}
 		for _, l := range leases {
 			l.expectRelease()
 		}
 		return nil
 	}
-	if w.oneIn(2) {
+	if renewed {
 		c.finish(w.locker.DoAll(c.ctx, keys, work, opts...))
 		return
 	}
@@ -145,8 +150,7 @@ func (w *worker) lockGroup(long bool) {
 	c.finish(err)
 }
 
-// drawTerms draws the TTL, the grace and the renewal of a lease. It returns the acquisition and its
-// options.
+// drawTerms draws the TTL and the grace of a lease. It returns the acquisition and its options.
 func (w *worker) drawTerms() (o history.Op, opts []distlock.Option) {
 	o.TTL = w.config.Locker.TTL
 	if w.oneIn(2) {
@@ -154,7 +158,7 @@ func (w *worker) drawTerms() (o history.Op, opts []distlock.Option) {
 		o.TTL = w.between(max(o.TTL/8, 20*time.Millisecond), longest).Truncate(time.Millisecond)
 		opts = append(opts, distlock.WithTTL(o.TTL))
 	}
-	opts = slices.Concat(opts, w.drawGrace(&o), w.drawRenewal(o.TTL))
+	opts = append(opts, w.drawGrace(&o)...)
 	return o, opts
 }
 
