@@ -47,9 +47,9 @@ func Example() {
 	// violations: 0
 }
 
-// A complete run, as the command distlock chaos makes it.
+// A second of random faults. The zero Options make the whole run of the command distlock chaos.
 func ExampleRun() {
-	report, err := chaos.Run(context.Background(), chaos.Options{Nodes: 3, Duration: time.Second})
+	report, err := chaos.Run(context.Background(), chaos.Options{Nodes: 3, Duration: time.Second, NoScenarios: true})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -59,6 +59,23 @@ func ExampleRun() {
 	// Output:
 	// nothing violated: true
 	// leases: true
+}
+
+// One scenario, with the library's default of no restart guard.
+func ExampleRun_scenario() {
+	report, err := chaos.Run(context.Background(), chaos.Options{
+		Scenarios: []string{"restart-without-data"}, Nodes: 3, TTL: 30 * time.Second, Guard: -1,
+		Config: distlock.Config{NodeTimeout: 5 * time.Second},
+	})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(report.Scenarios[0].Outcome)
+	fmt.Println(report.Scenarios[0].Remedy)
+	// Output:
+	// needs-setting
+	// set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
 }
 
 // A nemesis injects a plan of faults while your program runs.

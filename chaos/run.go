@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/wording"
@@ -91,7 +92,7 @@ func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checke
 		stopped = err.Error() // the last checks have no data
 	}
 	err = errors.Join(err, r.world.deleteKeys(ctx))
-	r.stalls.stop()
+	r.stalls.Stop()
 	r.observe("checking", 0)
 	report := r.report(stopped)
 	err = errors.Join(err, r.world.Close())
@@ -111,7 +112,7 @@ type run struct {
 	version map[string]string
 	plan    []Planned
 	live    liveCheck
-	stalls  *stallMeter
+	stalls  *stall.Meter
 	checked serverCheck
 	earlier int // violations that the scenarios have found
 	gaps    leaseGaps
@@ -138,7 +139,7 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	}
 	shared.Config.OnError = func(err error) { r.lastFailure.Store(&err) }
 	r.version = r.versions()
-	r.stalls = newStallMeter()
+	r.stalls = stall.Start()
 	return r, nil
 }
 
@@ -151,7 +152,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	if err := r.startClients(ctx); err != nil {
 		return err.Error(), err
 	}
-	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.stalls.slack() == check.UsualSlack {
+	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.slack() == check.UsualSlack {
 		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s",
 			r.archive.limits.LiveWithin, r.lastError(wording.FromContext(ctx)))
 		return err.Error(), err
@@ -223,7 +224,7 @@ const observeEvery = 200 * time.Millisecond
 // go unnoticed.
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.recorder, &r.archive.limits
-	r.stalls.recent.Store(0) // the faults themselves keep a machine busy
+	r.stalls.Reset() // the faults themselves keep a machine busy
 	longest := max(limits.LiveWithin+check.UsualSlack, maxSettleTime)
 	var healed time.Duration
 	recorder.Amend(func(h *History) { healed = h.Healed })
@@ -232,14 +233,14 @@ func (r *run) awaitProgress(ctx context.Context) {
 		acquired := r.acquiredSince(healed)
 		live := !slices.ContainsFunc(r.shared.Keys().Names(), func(key string) bool { return !acquired[key] })
 		since := recorder.Now() - healed // read last, so that LiveWithin covers what was acquired
-		if r.stalls.delayed(r.shared.Config.Locker.NodeTimeout) {
+		if r.delayed() {
 			limits.LiveWithin = max(limits.LiveWithin, since)
 		}
 		switch {
 		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), wantedLeases)):
 			return
 		case live:
-		case since > longest && r.stalls.slack() > check.UsualSlack:
+		case since > longest && r.slack() > check.UsualSlack:
 			limits.LiveWithin = 0 // no verdict
 			return
 		case since > min(limits.LiveWithin+check.UsualSlack, longest):

@@ -150,7 +150,7 @@ func (e *keyRotation) rotate(r *run) {
 	case slices.ContainsFunc(r.world.clients, func(c client.Client) bool { return c.Uses(e.old) }):
 		e.used = now
 	case now.Sub(e.used) >= min(max(epochGrace, graceTTLs*r.o.TTL), r.o.epoch/2):
-		r.archive.limits.Slack = r.stalls.slack()
+		r.archive.limits.Slack = r.slack()
 		r.archive.take(r.recorder, r.shared.Resources.Erased(), e.old)
 		r.shared.Resources.Forget(e.old)
 		e.old = nil

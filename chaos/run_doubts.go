@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -78,4 +79,14 @@ func (g *leaseGaps) sample(leases int, elapsed time.Duration) {
 func (g *leaseGaps) tooLong(ttl time.Duration) bool {
 	const phaseTTLs = 5 // with its last fault
 	return g.longest > 0 && g.longest == g.total || g.longest > max(g.total/2, phaseTTLs*ttl)
+}
+
+// slack returns the tolerance for late operations and signals. It allows for three of the longest
+// delays, because up to three goroutines run between a timer and the record.
+func (r *run) slack() time.Duration { return max(check.UsualSlack, 3*r.stalls.Worst()) }
+
+// delayed reports whether healthy nodes may have missed their timeout recently. A request through a proxy and
+// its answer wake about six goroutines, and each may be late.
+func (r *run) delayed() bool {
+	return 6*r.stalls.Recent() > min(r.shared.Config.Locker.NodeTimeout, 2*check.UsualSlack)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
@@ -39,10 +40,10 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 				shared.SetKeys(workload.Keys{Locks: []workload.Key{{Name: "new"}}})
 				shared.Config.Locker.NodeTimeout = 50 * time.Millisecond
 				r := &run{
-					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, recorder: recorder, stalls: &stallMeter{},
+					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, recorder: recorder, stalls: &stall.Meter{},
 					archive: archive{limits: Limits{Slack: check.UsualSlack, LiveWithin: within, Unfenced: true}},
 				}
-				r.stalls.worst.Store(int64(tc.late))
+				r.stalls.Note(tc.late)
 				time.Sleep(time.Second)
 				healed := recorder.Now()
 				recorder.Amend(func(h *History) { h.Healed = healed })
@@ -55,7 +56,7 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 				trying.Go(func() {
 					try := Op{Client: "a", Kind: OpAcquire, Key: "new", Outcome: Unavailable}
 					for try.End = healed; try.End < healed+tc.after && ctx.Err() == nil; try.End = recorder.Now() {
-						r.stalls.recent.Store(int64(tc.late))
+						r.stalls.Note(tc.late)
 						recorder.Op(try)
 						try.Start = try.End
 						time.Sleep(10 * time.Millisecond)
@@ -67,7 +68,7 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 				h := recorder.History()
 				cancel()
 				trying.Wait()
-				r.archive.limits.Slack = r.stalls.slack()
+				r.archive.limits.Slack = r.slack()
 				var violated []string
 				for _, v := range Check(h, r.archive.limits).Violations {
 					violated = append(violated, v.Invariant)

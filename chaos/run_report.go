@@ -29,7 +29,7 @@ func (r *run) violations() int {
 		return r.live.violations
 	}
 	r.live.checked = time.Now()
-	r.archive.limits.Slack = r.stalls.slack()
+	r.archive.limits.Slack = r.slack()
 	var ops int
 	r.recorder.Amend(func(h *History) { ops = len(h.Ops) })
 	if ops > most {
@@ -82,7 +82,7 @@ func (r *run) acquired() int {
 
 // report checks the rest of the history and returns the report.
 func (r *run) report(stopped string) *Report {
-	r.archive.limits.Slack = r.stalls.slack()
+	r.archive.limits.Slack = r.slack()
 	h := r.recorder.History()
 	if stopped != "" {
 		h.Healed = 0 // the run did not wait for progress, so do not check it

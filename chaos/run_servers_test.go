@@ -97,7 +97,7 @@ func TestAPasswordInThePlaceOfTheUserIsNotReported(t *testing.T) {
 func briefRun(t *testing.T, urls ...string) chaos.Options {
 	kinds, err := chaos.KindsOf("slow")
 	require.NoError(t, err)
-	return chaos.Options{Seed: 1, URLs: urls, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds}
+	return chaos.Options{Seed: 1, URLs: urls, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds, NoScenarios: true}
 }
 
 func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
@@ -160,6 +160,13 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			}
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
 			require.Positive(t, report.Counts["fault clock-forward"])
+			for _, sc := range report.Scenarios {
+				require.NotRegexp(t, "kill|crash|hang", sc.Fault+strings.Join(sc.Steps, ""), "the server ran all the time")
+				if sc.Name == "restart-without-data" {
+					require.Equal(t, chaos.ScenarioNotRun, sc.Outcome)
+				}
+			}
+			require.Len(t, report.Scenarios, len(chaos.Scenarios()))
 			require.False(t, slices.ContainsFunc(report.History.Ops, func(o chaos.Op) bool { return o.Shared }), "readers need +zscore")
 			if strings.Contains(rules, "+script") {
 				require.Positive(t, report.Counts["fault noscript"])

@@ -31,7 +31,7 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	var phases []string
 	var last chaos.Progress
 	report, err := chaos.Run(t.Context(), chaos.Options{
-		Seed: 3, Duration: 6 * time.Second, Nodes: 3, Clients: 2,
+		Seed: 3, Duration: 6 * time.Second, Nodes: 3, Clients: 2, NoScenarios: true,
 		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2},
 		Observe: func(p chaos.Progress) {
 			if len(phases) == 0 || phases[len(phases)-1] != p.Phase {
@@ -47,7 +47,7 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	require.Equal(t, report.Counts["faults"], last.Faults)
 	require.Equal(t, "embedded", report.Layer)
 	require.Equal(t, uint64(3), report.Seed)
-	require.Equal(t, "distlock chaos --seed 3 --duration 6s --clients 2 --nodes 3 --ttl 4s --node-timeout 2s", report.Command)
+	require.Equal(t, "distlock chaos --seed 3 --duration 6s --clients 2 --no-scenarios --nodes 3 --ttl 4s --node-timeout 2s", report.Command)
 	require.Len(t, report.Nodes, 3)
 	require.GreaterOrEqual(t, len(report.Clients), 2)
 	require.Empty(t, report.Stopped)
@@ -79,7 +79,7 @@ func TestARunHasEachKindOfLease(t *testing.T) {
 	}
 	for seed := uint64(1); seed <= 20 && len(missing) > 0; seed++ { // one run is enough, except on a busy machine
 		report, err := chaos.Run(t.Context(), chaos.Options{
-			Seed: seed, Duration: time.Second, Nodes: 1, Keys: 2, Guard: -1, Kinds: []chaos.Kind{}, Plain: true,
+			Seed: seed, Duration: time.Second, Nodes: 1, Keys: 2, Guard: -1, Kinds: []chaos.Kind{}, Plain: true, NoScenarios: true,
 		})
 		require.NoError(t, err)
 		require.Empty(t, report.Verdict.Violations)
@@ -112,7 +112,7 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 	defer cancel()
 	var counted handOvers
 	o := chaos.Options{
-		Seed: 5, Duration: time.Minute, Nodes: 3, Clients: 2, Keys: 1, Kinds: []chaos.Kind{}, Plain: true,
+		Seed: 5, Duration: time.Minute, Nodes: 3, Clients: 2, Keys: 1, Kinds: []chaos.Kind{}, Plain: true, NoScenarios: true,
 		// The time within which a free lock must be acquired depends on MaxRetryDelay.
 		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2, MaxRetryDelay: 10 * time.Second},
 		Observe: func(chaos.Progress) {
@@ -146,7 +146,7 @@ func TestARunWithProcessesFindsNoViolations(t *testing.T) {
 	t.Parallel()
 	redistest.Require(t)
 	report, err := chaos.Run(t.Context(), chaos.Options{
-		Seed: 4, Duration: 5 * time.Second, Nodes: 3, Clients: 3, Processes: true,
+		Seed: 4, Duration: 5 * time.Second, Nodes: 3, Clients: 3, Processes: true, NoScenarios: true,
 	})
 	require.NoError(t, err)
 	require.Empty(t, report.Verdict.Violations)
@@ -198,7 +198,7 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	t.Parallel()
 	kinds, err := chaos.KindsOf("noscript")
 	require.NoError(t, err)
-	o := chaos.Options{Duration: time.Second, Nodes: 1, Clients: 3, Keys: 1, Kinds: kinds}
+	o := chaos.Options{Duration: time.Second, Nodes: 1, Clients: 3, Keys: 1, Kinds: kinds, NoScenarios: true}
 	var tokens atomic.Int64
 	o.SetLocker(func(_ []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
 		return distlock.New(permissiveStore{&tokens}, cfg)
@@ -220,7 +220,7 @@ func TestARunDetectsLeakedGoroutines(t *testing.T) {
 	t.Parallel()
 	kinds, err := chaos.KindsOf("noscript")
 	require.NoError(t, err)
-	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds, Guard: -1}
+	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds, Guard: -1, NoScenarios: true}
 	end := make(chan struct{})
 	defer close(end)
 	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
@@ -245,6 +245,7 @@ func TestALongRunRotatesKeysAndDropsOldOperations(t *testing.T) {
 	kinds, err := chaos.KindsOf("slow", "holder-crash")
 	require.NoError(t, err)
 	o := chaos.Options{Duration: 5 * time.Second, Nodes: 1, Clients: 3, Keys: 1, Guard: -1, TTL: 200 * time.Millisecond, Kinds: kinds}
+	o.NoScenarios = true
 	o.SetEpoch(400 * time.Millisecond)
 	for {
 		report, err := chaos.Run(t.Context(), o)
@@ -273,6 +274,7 @@ func TestAnInterruptedRunReturnsAPartialReport(t *testing.T) {
 	defer cancel(nil)
 	report, err := chaos.Run(ctx, chaos.Options{
 		Duration: time.Hour, Nodes: 3, Clients: 2, TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2},
+		NoScenarios: true,
 		Observe: func(p chaos.Progress) {
 			if p.Faults >= 5 {
 				cancel(errors.New("stopped by the test"))
@@ -292,6 +294,8 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 	t.Parallel()
 	for want, o := range map[string]chaos.Options{
 		"Options.Nodes is 65":                 {Nodes: 65},
+		`unknown scenario "x"`:                {Scenarios: []string{"x"}},
+		"Options.NoScenarios":                 {Scenarios: []string{"once"}, NoScenarios: true},
 		"Options.Clients is -1":               {Clients: -1},
 		"Options.Guard is 500ms":              {Guard: 500 * time.Millisecond},
 		"leases must last 100ms":              {TTL: time.Millisecond},
@@ -315,7 +319,7 @@ func TestARunOnExistingServersChangesOnlyItsOwnKeys(t *testing.T) {
 		require.NoError(t, err)
 	}
 	report, err := chaos.Run(t.Context(), chaos.Options{
-		Seed: 8, Duration: 4 * time.Second, Clients: 3, URLs: servers.URLs(),
+		Seed: 8, Duration: 4 * time.Second, Clients: 3, URLs: servers.URLs(), NoScenarios: true,
 		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2},
 	})
 	require.NoError(t, err)

@@ -28,7 +28,7 @@ func TestTLSFailuresOccurDuringEveryOperation(t *testing.T) {
 	}
 	for seed := uint64(1); seed <= 20 && len(missing()) > 0; seed++ {
 		report, err := chaos.Run(t.Context(), chaos.Options{
-			Seed: seed, Duration: 3 * time.Second, Nodes: 3, Clients: 6, Keys: 1, Kinds: kinds,
+			Seed: seed, Duration: 3 * time.Second, Nodes: 3, Clients: 6, Keys: 1, Kinds: kinds, NoScenarios: true,
 			Processes: true, // under the race detector, embedded nodes would starve the tests beside this one
 		})
 		require.NoError(t, err)

@@ -1,0 +1,64 @@
+package chaos_test
+
+import (
+	"context"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/redlock"
+)
+
+func TestAViolatedScenarioViolatesTheRun(t *testing.T) {
+	t.Parallel()
+	o := chaos.Options{
+		Scenarios: []string{"restart-without-data", "clock-jump"}, Nodes: 3,
+		TTL: time.Minute, Config: distlock.Config{NodeTimeout: 10 * time.Second},
+	}
+	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+		cfg.RestartGuard = 0 // the bug
+		return redlock.New(clients, cfg)
+	})
+	report, err := chaos.Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Equal(t, chaos.Violated, report.Conclusion())
+	require.Equal(t, chaos.ScenarioViolated, report.Scenarios[0].Outcome)
+	require.Equal(t, chaos.ScenarioNeedsFencing, report.Scenarios[1].Outcome)
+	require.Len(t, report.Verdict.Violations, 1)
+	require.Equal(t, "I1", report.Verdict.Violations[0].Invariant)
+	require.Equal(t, "restart-without-data", report.Verdict.Violations[0].Scenario)
+}
+
+func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	all := len(chaos.Scenarios())
+	report, err := chaos.Run(ctx, chaos.Options{
+		Nodes: 1, TTL: time.Hour, Config: distlock.Config{NodeTimeout: 10 * time.Second},
+		Observe: func(p chaos.Progress) {
+			if p.ScenariosLeft < all {
+				cancel()
+			}
+		},
+	})
+	require.NoError(t, err)
+	require.Contains(t, report.Summary(), "Inconclusive: The run ended early")
+	require.Empty(t, report.Verdict.Violations)
+	require.Empty(t, report.History.Injections)
+	require.Len(t, report.Scenarios, all)
+	require.Equal(t, "the run was interrupted", report.Scenarios[1].Result, "majority-down waits for a lease to end")
+}
+
+func TestTheManualNamesEachScenario(t *testing.T) {
+	page, err := os.ReadFile("../docs/chaos.md")
+	require.NoError(t, err)
+	for _, name := range chaos.Scenarios() {
+		require.Contains(t, string(page), "| `"+name+"` |")
+	}
+}
