@@ -168,6 +168,8 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			}
 			require.Len(t, report.Scenarios, len(chaos.Scenarios()))
 			require.False(t, slices.ContainsFunc(report.History.Ops, func(o chaos.Op) bool { return o.Shared }), "readers need +zscore")
+			isReader := func(o chaos.Op) bool { return o.Shared }
+			require.False(t, slices.ContainsFunc(report.History.Ops, isReader), "readers need +zscore")
 			if strings.Contains(rules, "+script") {
 				require.Positive(t, report.Counts["fault noscript"])
 				require.NotRegexp(t, "noscript|clock-forward", report.Summary())

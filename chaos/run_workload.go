@@ -19,11 +19,11 @@ func Worker() { client.Main() }
 
 // workload returns what the clients do. Most of their leases are brief, so that thousands meet the
 // faults. Their pauses keep the load on the nodes modest: at the default TTL, a worker makes fewer than
-// 50 calls a second.
+// 25 calls a second.
 func (o *Options) workload(locker distlock.Config) workload.Config {
 	return workload.Config{
 		Seed: o.Seed, Locker: locker, LongestTTL: maxTTL(o.TTL, o.Guard), Margin: margin, AnnounceRenewals: true,
-		Think: max(o.TTL/20, 25*time.Millisecond), LongOneIn: 32, Grace: 0.25, GraceOneIn: 4,
+		Think: max(o.TTL/10, 25*time.Millisecond), LongOneIn: 32, Grace: 0.25, GraceOneIn: 4,
 		JobOneIn: 24, Period: o.TTL,
 	}
 }

@@ -75,7 +75,8 @@ func (w *worker) think() {
 	pause := w.between(0, w.config.Think) + w.backoff() + min(8*w.lateness, 3*w.config.Locker.TTL)
 	began := time.Now()
 	wait.For(w.ctx, pause)
-	runtime.Gosched()                                                   // a goroutine whose timer fires runs next; now it waits for all others
+	// A goroutine whose timer fires runs next. After Gosched it has waited for all others.
+	runtime.Gosched()
 	late := min(max(time.Since(began)-pause, 0), w.config.Locker.TTL/2) // more is a pause of the process
 	w.lateness = (w.lateness + late) / 2
 	w.env.WaitUnpaused(w.number)
