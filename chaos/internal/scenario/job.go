@@ -98,8 +98,8 @@ func (a *actor) run(run recipe, key string, opts ...distlock.Option) *job {
 }
 
 // queue begins a job on a key that is held, and waits until it has asked for the key.
-func (a *actor) queue(run recipe, key string, opts ...distlock.Option) *job {
-	j := a.begin(run, key, opts...)
+func (a *actor) queue(run recipe, key string) *job {
+	j := a.begin(run, key)
 	if !a.s.await(a.s.patience(), func() bool { return len(a.requests(j.called, a.s.cfg.KeyPrefix+key)) > 0 }) {
 		a.s.miss("%s did not ask for %q", a.name, key)
 	}

@@ -28,9 +28,10 @@ func finish(cmd *cli.Command, report *chaos.Report) error {
 	}
 	played := slices.ContainsFunc(report.Scenarios, func(s chaos.Scenario) bool { return s.Outcome != chaos.ScenarioNotRun })
 	switch {
-	case report.OnlyScenarios && !played:
+	case played && (report.OnlyScenarios || report.Stopped != ""): // the scenarios have checked locks under faults
+	case report.OnlyScenarios:
 		return NoRun(errors.New("no scenario was run: the report says why"))
-	case report.Counts["acquired"] == 0 && !(played && (report.OnlyScenarios || report.Stopped != "")):
+	case report.Counts["acquired"] == 0:
 		return NoRun(errors.New("the run ended before a lock was acquired: nothing was checked under faults"))
 	}
 	if slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe) {
