@@ -54,7 +54,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 			return o.earlyReport(cfg, logins, checked.findings, stopReason(checked.findings, err)), err
 		}
 	}
-	played, err := o.playScenarios(ctx, cfg, checked.findings)
+	played, err := o.playScenarios(ctx, cfg, &checked)
 	var report *Report
 	switch {
 	case err != nil:

@@ -41,6 +41,9 @@ func (r *run) doubts() []string {
 		all = append(all, "INFO does not show the maxmemory-policy of "+strings.Join(r.checked.unknownPolicy, ", ")+
 			", which must be noeviction")
 	}
+	if doubt := r.checked.timelessDoubt(); doubt != "" {
+		all = append(all, doubt)
+	}
 	if slices.ContainsFunc(r.world.login, lacksPassword) {
 		all = append(all, `A URL has a user but no password, so the run was made as the user "default"`)
 	}

@@ -43,7 +43,7 @@ func (r *run) violations() int {
 		return o.End > h.Elapsed && (o.Kind != OpRelease || o.Start > h.Elapsed)
 	})
 	v := Check(h, r.archive.limits)
-	r.live.violations = len(v.Violations) + len(r.archive.verdict.Violations)
+	r.live.violations = len(slices.DeleteFunc(v.Violations, r.checked.excuses)) + len(r.archive.verdict.Violations)
 	return r.live.violations
 }
 
@@ -88,6 +88,7 @@ func (r *run) report(stopped string) *Report {
 		h.Healed = 0 // the run did not wait for progress, so do not check it
 	}
 	r.archive.add(h)
+	r.archive.verdict.Violations = slices.DeleteFunc(r.archive.verdict.Violations, r.checked.excuses)
 	r.live.violations = len(r.archive.verdict.Violations)
 	for what, n := range Counts(&History{Injections: h.Injections}) {
 		r.archive.counts[what] += n

@@ -25,15 +25,16 @@ type playedScenarios struct {
 
 // playScenarios plays the scenarios that o asks for. The error says that their keys may be left on existing
 // servers.
-func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, findings []Finding) (played playedScenarios, err error) {
+func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, checked *serverCheck) (playedScenarios, error) {
+	var played playedScenarios
 	if o.NoScenarios {
 		return played, nil
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.
 	cfg.KeyPrefix = strings.TrimSuffix(cfg.KeyPrefix, ":") + "-scenario:"
-	for _, r := range o.observeScenarios(ctx, findings, scenario.Setup{
+	for _, r := range o.observeScenarios(ctx, checked.findings, scenario.Setup{
 		Nodes: o.Nodes, Existing: len(o.URLs) > 0, Config: cfg, Parallel: o.parallelScenarios(),
-		Start: o.scenarioCluster, NewLocker: o.locker,
+		Start: o.scenarioCluster, NewLocker: o.locker, Obstacle: checked.timelessDoubt(),
 	}) {
 		played.results = append(played.results, r.Scenario)
 		if r.Violation != nil {

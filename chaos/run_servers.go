@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
@@ -25,6 +26,7 @@ import (
 type serverCheck struct {
 	findings      []Finding
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
+	timeless      []string // servers whose keys do not expire, as on a mock
 	noReaders     bool     // a server forbids a command that only shared leases need
 }
 
@@ -64,9 +66,34 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		if !strings.Contains(info, "maxmemory_policy:") {
 			c.unknownPolicy = append(c.unknownPolicy, logins[i].Addr)
 		}
+		if keepsKeys(ctx, node, cfg.KeyPrefix+"probe") {
+			c.timeless = append(c.timeless, logins[i].Addr)
+		}
 		c.noReaders = c.noReaders || forbidsReaders(ctx, node, cfg.KeyPrefix+"probe")
 	}
 	return c, nil
+}
+
+// keepsKeys reports whether a key outlives its expiry on a server.
+func keepsKeys(ctx context.Context, node redis.UniversalClient, key string) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	defer node.Del(ctx, key)
+	node.Set(ctx, key, 1, time.Millisecond)
+	return wait.For(ctx, 20*time.Millisecond) && node.Exists(ctx, key).Val() == 1
+}
+
+// timelessDoubt returns a sentence about the servers whose keys do not expire, or "" if there are none.
+func (c *serverCheck) timelessDoubt() string {
+	if len(c.timeless) == 0 {
+		return ""
+	}
+	return "Keys do not expire on " + strings.Join(c.timeless, ", ")
+}
+
+// excuses reports whether a violation may be the fault of servers whose keys do not expire.
+func (c *serverCheck) excuses(v Violation) bool {
+	return len(c.timeless) > 0 && slices.Contains([]string{"I4", "I9", "I12", "I14"}, v.Invariant)
 }
 
 // forbidsReaders reports whether the user lacks a permission that WithShared needs. A program without

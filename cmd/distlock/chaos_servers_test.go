@@ -21,13 +21,14 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 	t.Setenv(connect.PasswordEnv, "s3cret")
 	brief := []string{"--ttl", "200ms", "--restart-guard", "0", "--duration", "1ms", "--clients", "1"}
 
-	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain")...)
+	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain", "--no-scenarios")...)
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Zero(t, server.TotalConnectionCount())
 	require.Contains(t, stdout, "Faults were injected for less than two TTLs")
 
 	code, stdout, stderr, _ = chaosProcess(t, append(brief, "--nodes-from-env")...)
 	require.Zero(t, code, "%s%s", stdout, stderr)
+	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Keys do not expire on "+server.Addr())
 	require.Contains(t, stdout, "servers: 1 node ("+server.Addr()+")")
 	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --node-timeout 100ms --restart-guard 0s\n")
 
@@ -47,12 +48,13 @@ func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+password+"\r\n"), 0o600))
 
 	code, stdout, stderr, dir := chaosProcess(t, "--node", "redis://app@"+s.Addr(), "--password-file", file, "--seed", "3",
-		"--prefix", "it's:", "--ttl", "500ms", "--node-timeout", "150ms", "--restart-guard", "500ms", "--duration", "1s")
+		"--prefix", "it's:", "--ttl", "500ms", "--node-timeout", "150ms", "--restart-guard", "500ms", "--duration", "1s",
+		"--no-scenarios")
 	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
 	require.Regexp(t, `(?s)unsafe: .*\nstarting.*Inconclusive: A setting of the servers is unsafe.*noeviction`, stdout)
 	require.Contains(t, stdout, "TTL 500ms, NodeTimeout 150ms, RestartGuard 500ms")
 	report := readReport(t, dir)
-	require.Equal(t, "distlock chaos --seed 3 --duration 1s --clients 6 --node redis://app@"+s.Addr()+
+	require.Equal(t, "distlock chaos --seed 3 --duration 1s --clients 6 --no-scenarios --node redis://app@"+s.Addr()+
 		` --ttl 500ms --node-timeout 150ms --restart-guard 500ms --prefix 'it'\''s:' --password-file `+file, report.Command)
 	require.Positive(t, report.Counts["acquired"])
 	var json strings.Builder

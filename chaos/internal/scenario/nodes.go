@@ -47,6 +47,9 @@ func (s *stage) minority() span  { return span{0, s.n - s.quorum} }
 
 // start starts the nodes, and waits until they are older than the restart guard.
 func (s *stage) start() {
+	if s.setup.Obstacle != "" {
+		s.skip(s.setup.Obstacle)
+	}
 	if s.ctx.Err() != nil {
 		s.miss("the run has ended")
 	}

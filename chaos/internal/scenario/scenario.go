@@ -95,6 +95,7 @@ type Setup struct {
 	Nodes    int
 	Existing bool            // the servers are the user's, so proxies imitate their faults
 	Config   distlock.Config // with its defaults
+	Obstacle string          // if not "", why no scenario can be played
 	Parallel int             // how many scenarios are played at once
 
 	// Start returns the nodes for a play, whose keys have the given prefix.
