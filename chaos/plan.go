@@ -27,6 +27,8 @@ func (p Planned) String() string {
 // healthy and keep all assumptions of the protocol. Some phases disable a majority. In some, nodes
 // lose data or clocks jump, which breaks the assumptions of mutual exclusion. Mutual exclusion is
 // checked in all other phases. A node or a client has at most one fault at a time.
+//
+// [Run] draws fewer faults than that, and disables a majority only briefly.
 func Plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Duration) []Planned {
 	return densePace.plan(seed, kinds, nodes, clients, lease, duration)
 }
@@ -43,7 +45,7 @@ type pace struct {
 	abstention float64
 }
 
-// densePace is that of Plan. Faults that coincide find the most bugs.
+// densePace is the pace of Plan, StartNemesis and the simulation. Faults that coincide find the most bugs.
 var densePace = pace{faultsPerLease: 20, abstention: 1.6, phases: []phase{
 	{theme: safeTheme, faults: true},
 	{theme: safeTheme, faults: true},
@@ -56,7 +58,7 @@ var densePace = pace{faultsPerLease: 20, abstention: 1.6, phases: []phase{
 	{},
 }}
 
-// lightPace is that of Run. A run has only seconds of real time, and tests no holder while the lock is
+// lightPace is the pace of Run. A run has only seconds of real time, and tests no holder while the lock is
 // unavailable. So it disables a majority only briefly.
 var lightPace = pace{faultsPerLease: 6, abstention: 2.5, phases: []phase{
 	{theme: safeTheme, faults: true},
@@ -70,7 +72,7 @@ var lightPace = pace{faultsPerLease: 6, abstention: 2.5, phases: []phase{
 	{theme: keyTheme, faults: true},
 }}
 
-// plan is Plan at this pace.
+// plan draws faults at this pace. Plan describes the arguments.
 func (pc *pace) plan(seed uint64, kinds []Kind, nodes, clients int, lease, duration time.Duration) []Planned {
 	p := newPlanner(pc, seed, kinds, nodes, clients, lease)
 	if len(p.themes) == 0 {
@@ -79,7 +81,7 @@ func (pc *pace) plan(seed uint64, kinds []Kind, nodes, clients int, lease, durat
 	for now := time.Duration(0); now < duration; {
 		phase := p.nextPhase()
 		length := share(p.rand, lease, 1, 3)
-		if phase.brief {
+		if phase.brief && nodes > 2 { // with fewer, only such phases have faults that cost a vote
 			length /= 6
 		}
 		end := min(now+length, duration)

@@ -28,8 +28,8 @@ func (o *Options) workload(locker distlock.Config) workload.Config {
 	}
 }
 
-// margin is how long after its bound an operation may end. An operation that hangs takes five
-// seconds.
+// margin is how long after its bound an operation may end. One that hangs takes five seconds,
+// the read timeout of go-redis.
 const margin = time.Second
 
 // maxTTL returns the longest TTL that clients use, for a given default TTL and restart guard.

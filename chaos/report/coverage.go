@@ -116,6 +116,9 @@ func (r *Report) count(name string) int {
 	return n
 }
 
+// leases returns the number of leases. One that has moved is acquired twice.
+func (r *Report) leases() int { return r.count("acquired") - r.count("resumed") }
+
 // matrix returns the report's matrix, or an empty one.
 func (r *Report) matrix() *history.Matrix {
 	if r.Matrix == nil {

@@ -44,7 +44,7 @@ func (r *Report) rows() []row {
 
 // randomRow sums up the random faults.
 func (r *Report) randomRow() row {
-	leases, faults := r.count("acquired"), r.count("faults")
+	leases, faults := r.leases(), r.count("faults")
 	s := row{Name: "random faults", Outcome: Passed, Result: r.harm()}
 	s.Fault = phrase.Plural(leases, "lease") + " met " + phrase.Plural(faults, "fault")
 	if kinds := r.injectedKinds(); kinds > 0 {

@@ -29,7 +29,7 @@ func (r *Report) Summary() string {
 		size = append(size, phrase.Plural(len(r.Scenarios), "scenario"))
 	}
 	if !r.OnlyScenarios {
-		size = append(size, phrase.Plural(r.count("acquired"), "lease"), phrase.Plural(r.count("faults"), "fault"), r.duration())
+		size = append(size, phrase.Plural(r.leases(), "lease"), phrase.Plural(r.count("faults"), "fault"), r.duration())
 	}
 	size = append(size, r.seeds())
 	if r.Stopped != "" {

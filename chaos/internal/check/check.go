@@ -82,7 +82,7 @@ func clientFaultsOf(h *history.History, row history.Row) clientFaults {
 }
 
 func (f clientFaults) during(client string, from, to time.Duration) bool {
-	return f[client].During(from, to) != nil || f[""].During(from, to) != nil
+	return f[client].during(from, to) != nil || f[""].during(from, to) != nil
 }
 
 // paused reports whether the client was paused at any time in [from, to]. What it did then may have

@@ -87,7 +87,7 @@ func (c *checker) checkLock(s *history.Sighting, faults *faultIndex) {
 // sent. That is the longest TTL before the sighting, or earlier if faults delayed the request.
 func (c *checker) sentSince(s *history.Sighting, faults *faultIndex) time.Duration {
 	since := s.At - c.longest - time.Millisecond - c.l.Slack - c.l.Late
-	byEnd := slices.Clone(faults.Faults)
+	byEnd := slices.Clone(faults.faults)
 	slices.SortStableFunc(byEnd, func(a, b *history.Injection) int { return cmp.Compare(b.End, a.End) })
 	for _, in := range byEnd {
 		if in.End+c.l.Slack < since {
@@ -112,7 +112,7 @@ func (c *checker) mayLinger(s *history.Sighting, l *lease, live []*history.Op, f
 		if l == nil && (o.Outcome == history.Unknown || o.End >= s.At) || c.crashes.during(o.Client, o.Start, s.At) {
 			return true
 		}
-		for _, in := range faults.Faults {
+		for _, in := range faults.faults {
 			if in.End >= o.Start && in.Start <= s.At && (in.Breaks == history.KeptMemory || losesKeys(in.Row)) {
 				return true // the node also lost the tombstone that barred the token
 			}
@@ -136,7 +136,7 @@ func (l *lease) lastRequest() time.Duration {
 
 // clockMoved reports whether a fault moved the node's clock in [from, to].
 func (c *checker) clockMoved(node string, from, to time.Duration) bool {
-	for _, in := range c.clocks.Faults {
+	for _, in := range c.clocks.faults {
 		if (in.Node == node || in.Node == "") && in.Start <= to && in.End >= from {
 			return true
 		}

@@ -22,7 +22,7 @@ func Latencies(h *history.History) []history.Latency {
 		if !isLatency(o) {
 			continue
 		}
-		k := class{o.Kind, onNodes.During(o.Start, o.End) != nil || onClient[o.Client].During(o.Start, o.End) != nil}
+		k := class{o.Kind, onNodes.during(o.Start, o.End) != nil || onClient[o.Client].during(o.Start, o.End) != nil}
 		took[k] = append(took[k], o.End-o.Start)
 	}
 	all := make([]history.Latency, 0, len(took))

@@ -57,18 +57,21 @@ func (c *checker) granted(run *history.Op) time.Duration {
 // periodEnd returns the end of a run's period by its client's clock.
 func (c *checker) periodEnd(run *history.Op) time.Duration { return c.granted(run) + run.Period }
 
-// earliestPeriodEnd is periodEnd, unless the client was paused at the grant. It may then have
-// recorded the grant long after the period began.
+// earliestPeriodEnd returns a time before which a run's period has certainly not ended on a node with a
+// sound clock. It counts from the run's request, so it needs no slack.
 func (c *checker) earliestPeriodEnd(run *history.Op) time.Duration {
-	if l := c.leases[run.Token]; l != nil && c.paused(run.Client, l.acquire.End, l.acquire.End) {
-		return l.called + run.Period
+	if l := c.leases[run.Token]; l != nil {
+		return l.called + run.Period - drift(run.Period)
 	}
-	return c.periodEnd(run)
+	return c.periodEnd(run) - c.clockError(run.Period)
 }
+
+// drift returns how much a node's clock may gain on a client's within d.
+func drift(d time.Duration) time.Duration { return d/100 + 2*time.Millisecond }
 
 // clockError returns how much a node's clock and a client's may differ after d.
 func (c *checker) clockError(d time.Duration) time.Duration {
-	return d/100 + 2*time.Millisecond + c.l.Slack
+	return drift(d) + c.l.Slack
 }
 
 // recordKept is the minimum time for which nodes keep the record of a success for waiting callers.
@@ -84,20 +87,20 @@ func (c *checker) checkRuns(j *job) {
 	excuses := indexFaults(c.h, func(in *history.Injection) bool { return in.Breaks != "" })
 	setBack := indexFaults(c.h, func(in *history.Injection) bool { return in.Row == history.ClockBackward })
 	excused := func(success, r *history.Op) bool {
-		return excuses.During(success.Start-c.longest, r.Start+c.l.Slack) != nil || c.paused(r.Client, c.granted(r), r.Start)
+		return excuses.during(success.Start-c.longest, r.Start+c.l.Slack) != nil || c.paused(r.Client, c.granted(r), r.Start)
 	}
 	var last, kept *history.Op // the last success, and the one whose period ends last
 	for _, r := range j.runs {
 		call := j.call[r.Token]
 		switch {
 		case last == nil:
-		case r.Start < c.earliestPeriodEnd(kept)-c.clockError(kept.Period):
+		case r.Start < c.earliestPeriodEnd(kept):
 			if !excused(kept, r) {
 				c.violated("I14", j.key, r.Start, []*history.Op{kept, r}, "%s ran %s at %v; the success of %s at %v counts until %v",
 					actorName(r), j.key, formatTime(r.Start), actorName(kept), formatTime(kept.End), formatTime(c.periodEnd(kept)))
 			}
 		case call != nil && call.Start < last.End-c.clockError(r.Start-last.End) && r.Start < last.End+recordKept:
-			if !excused(last, r) && !c.paused(r.Client, call.Start, call.Start) && setBack.During(last.End, r.Start) == nil {
+			if !excused(last, r) && !c.paused(r.Client, call.Start, call.Start) && setBack.during(last.End, r.Start) == nil {
 				c.violated("I14", j.key, r.Start, []*history.Op{last, r}, "%s ran %s at %v for a call that had waited since %v; %s had succeeded at %v",
 					actorName(r), j.key, formatTime(r.Start), formatTime(call.Start), actorName(last), formatTime(last.End))
 			}
@@ -129,7 +132,7 @@ func (c *checker) isDone(j *job, call *history.Op) bool {
 		}
 		// The request that records a success may be late, but not later than the lease.
 		kept := c.periodEnd(r) + c.clockError(r.Period) + 2*c.longest + c.l.Late
-		if max(r.End, kept) >= call.Start || c.clocks.During(r.Start, call.End) != nil {
+		if max(r.End, kept) >= call.Start || c.clocks.during(r.Start, call.End) != nil {
 			return true
 		}
 	}

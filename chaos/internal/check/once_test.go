@@ -46,6 +46,15 @@ func TestJobSucceedsOncePerPeriod(t *testing.T) {
 	})
 }
 
+func TestSlackHidesNoRunWithinAShortPeriod(t *testing.T) {
+	again := once("c2", "b", 60*ms, 2)
+	call := again[3].(chaos.Op)
+	call.Start = 50 * ms
+	lenient := limits
+	lenient.Slack = time.Second
+	run(t, lenient, []testCase{{"another run", "I14", historyOf(append(once("c1", "a", 10*ms, 1), again[0], again[1], again[2], call)...)}})
+}
+
 func TestJobIsSkippedOnlyIfItIsDone(t *testing.T) {
 	failed := once("c1", "a", 10*ms, 1)
 	for _, i := range []int{1, 3} {

@@ -24,7 +24,7 @@ func (c *checker) checkFailures() {
 // expected reports whether an undocumented error is the client's doing. The client had closed its
 // Locker, or released the lease that it extends or watches.
 func (c *checker) expected(o *history.Op) bool {
-	if strings.Contains(o.Err, errorText(distlock.ErrClosed)) || o.Kind == history.OpOnce || o.Kind == history.OpRun {
+	if strings.Contains(o.Err, errorText(distlock.ErrClosed)) || o.Kind == history.OpOnce && o.Token != "" || o.Kind == history.OpRun {
 		return true // the error of the job's function
 	}
 	if !strings.Contains(o.Err, errorText(distlock.ErrReleased)) {
@@ -70,7 +70,7 @@ func (c *checker) checkRefusals() {
 			if o.Outcome != history.Held || o.Attempts != 1 {
 				continue
 			}
-			if leavingKeys.During(o.Start-far, o.End) != nil || c.clocks.During(-Forever, o.End) != nil {
+			if leavingKeys.during(o.Start-far, o.End) != nil || c.clocks.during(-Forever, o.End) != nil {
 				continue
 			}
 			if !obstacles[o.Shared].blocks(o) {

@@ -86,7 +86,10 @@ func (c *checker) checkGraces() {
 			if a.acquire.Grace == 0 || a.resumed > 0 || a.detached() || mayLackRelease {
 				continue
 			}
-			from, to := max(a.end(), a.acquire.End), a.graceEnd()-c.l.Slack // a release may be recorded late
+			from, to := max(a.end(), a.acquire.End), a.graceEnd()
+			if len(a.releases) > 0 { // it may be recorded late
+				to = min(to, a.releases[0].Start-c.l.Slack)
+			}
 			first := sort.Search(len(k.leases), func(i int) bool { return k.leases[i].acquire.End >= from })
 			for _, b := range k.leases[first:] {
 				if b.acquire.End >= to {
@@ -152,5 +155,5 @@ func (c *checker) excuse(a, b *lease) *history.Injection {
 
 // stolenVote returns a fault that may be the reason why b got a vote that a relied on.
 func (c *checker) stolenVote(a, b *lease) *history.Injection {
-	return c.breaks.During(a.confirmed(b.called)-c.l.Slack, b.acquire.End+c.l.Slack)
+	return c.breaks.during(a.confirmed(b.called)-c.l.Slack, b.acquire.End+c.l.Slack)
 }

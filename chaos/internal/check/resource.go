@@ -56,7 +56,7 @@ func ownerOf(o *history.Op) string {
 func (c *checker) refused(o *history.Op) {
 	l := c.leases[o.Token]
 	if l != nil && l.holds(o) {
-		if in := c.breaks.During(l.called-c.l.Slack, o.End+c.l.Slack); in != nil {
+		if in := c.breaks.during(l.called-c.l.Slack, o.End+c.l.Slack); in != nil {
 			c.demonstrated(in.Breaks, o.End, "%s wrote to %s at %v with token %d within its lease, and the resource refused it, because it had seen a newer token; %s had broken an assumption",
 				actorName(o), o.Key, formatTime(o.End), o.Fencing, in.Fault)
 			return

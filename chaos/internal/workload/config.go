@@ -58,7 +58,8 @@ type Keys struct {
 	Leader Key    // of Lead; it has no readers
 }
 
-// A Key is a key with the kinds of leases that callers ask for. Each key also gets plain ones.
+// A Key is a key with the kinds of leases that callers ask for.
+// Some callers ask for a plain exclusive lease on every key.
 type Key struct {
 	Name    string
 	Permits int  // if not 0, most callers ask for one of this many permits

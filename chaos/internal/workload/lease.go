@@ -205,8 +205,8 @@ func (l *lease) watch(cancelled <-chan struct{}) {
 	l.call.w.end(o, err)
 }
 
-// overdueAfter is the delay after which a signal is overdue. It exceeds the delays of a busy machine
-// by far.
+// overdueAfter is how long after the end of a lease a missing signal is a failure. It exceeds the delays of a
+// busy machine by far.
 const overdueAfter = 5 * time.Second
 
 // await waits until signal is closed. It returns false if the signal is overdue twice in a row: after

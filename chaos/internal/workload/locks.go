@@ -13,7 +13,7 @@ import (
 // leaves it to another worker.
 func (w *worker) acquire(long bool) {
 	keys := w.env.Keys().Locks
-	key := keys[w.rand.IntN(len(keys))]
+	key := w.drawKey(keys)
 	o, opts := w.drawTerms()
 	opts = slices.Concat(opts, w.drawRenewal(o.TTL), w.drawSharing(key, &o))
 	deadline := w.between(o.TTL, 4*o.TTL)
@@ -90,8 +90,7 @@ func (w *worker) release(l *lease) {
 
 // do calls Do.
 func (w *worker) do(long bool) {
-	keys := w.env.Keys().Locks
-	key := keys[w.rand.IntN(len(keys))]
+	key := w.drawKey(w.env.Keys().Locks)
 	o, opts := w.drawTerms()
 	wait := w.patience(0, 3*o.TTL, long)
 	opts = append(append(opts, w.drawSharing(key, &o)...), distlock.WithWait(wait))
@@ -148,6 +147,15 @@ func (w *worker) lockGroup(long bool) {
 		_ = g.Release(c.ctx) // the hooks record the result for each lease
 	}
 	c.finish(err)
+}
+
+// drawKey draws one of keys. It prefers those with permits or readers, which need several callers at once.
+func (w *worker) drawKey(keys []Key) Key {
+	isPlain := func(k Key) bool { return k.Permits == 0 && !k.Readers }
+	if others := slices.DeleteFunc(slices.Clone(keys), isPlain); len(others) > 0 && len(others) < len(keys) && w.oneIn(5) {
+		keys = others
+	}
+	return keys[w.rand.IntN(len(keys))]
 }
 
 // drawTerms draws the TTL and the grace of a lease. It returns the acquisition and its options.

@@ -32,8 +32,8 @@ type Env interface {
 	// from, which matters if the machine has been suspended since.
 	At(t, from time.Time) time.Duration
 
-	// Begin announces an operation, and End records it. Once the client has been killed, neither
-	// records anything, and no request that follows Begin reaches a node.
+	// Begin announces an operation, and End records it. Once the client has been killed, no further
+	// result is recorded, and no request that follows Begin reaches a node.
 	Begin(o history.Op)
 	End(o history.Op)
 
