@@ -60,7 +60,9 @@ func (r *runner) tryDefaultRun(m Mutant, seed uint64) (reported bool, err error)
 		return false, err
 	}
 	program := filepath.Join(dir, "distlock")
-	build := exec.Command("go", "build", "-overlay="+overlay, "-o", program, "./cmd/distlock")
+	// Without inlining and debug information, the build takes half the time.
+	build := exec.Command("go", "build", "-gcflags=github.com/lilith/distlock/...=-l -dwarf=false", "-ldflags=-w",
+		"-overlay="+overlay, "-o", program, "./cmd/distlock")
 	build.Dir = r.root
 	if output, err := build.CombinedOutput(); err != nil {
 		return false, fmt.Errorf("the command does not compile:\n%s", output)

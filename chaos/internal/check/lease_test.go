@@ -173,4 +173,10 @@ func TestNoOwnerStartsDuringAGrace(t *testing.T) {
 		{"a lease that leaves no grace", "I7", historyOf(with(a, func(o *chaos.Op) { o.Until = 106 * ms }))},
 		{"an extension that leaves no grace", "I7", historyOf(a, extended("c1", 20*ms))},
 	})
+	lenient := limits
+	lenient.Slack = 50 * ms
+	run(t, lenient, []testCase{
+		{"during the grace, with slack", "I7", historyOf(a, next(100*ms))},
+		{"before a release that may be recorded late", "", historyOf(a, next(100*ms), op(chaos.OpRelease, "c1", "a", 140*ms, chaos.Lost))},
+	})
 }
