@@ -186,7 +186,7 @@ func extension(s *stage) {
 
 	if lost := s.minority(); lost.len() > 0 {
 		s.delete("lock", lost)
-		holder.extend(h, s.ttl)
+		holder.extend(h, s.ttl/2) // the key must cover the longer term that the lease has already
 		holder.awaitKeys(h)
 		s.step("%v got the key back", lost)
 		s.checkKeys("I7", h, grace, lost, lost.len())

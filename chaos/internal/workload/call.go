@@ -135,3 +135,14 @@ func (c *call) receive(h *distlock.Handle, cancelled <-chan struct{}) *lease {
 	c.w.watchers.Go(func() { l.watch(cancelled) }) // worker.run waits for it
 	return l
 }
+
+// receiveFrom is receive for the function of Do, Once or Lead. If ctx does not come from a lease, it
+// records that and returns nil.
+func (c *call) receiveFrom(ctx context.Context) *lease {
+	if h := distlock.FromContext(ctx); h != nil {
+		return c.receive(h, ctx.Done())
+	}
+	c.received = true
+	c.w.end(c.w.started(history.Op{Kind: history.OpSignal, Key: c.keys[0]}), errors.New("the work got a context without its lease"))
+	return nil
+}

@@ -38,8 +38,8 @@ func (w *worker) once(timeout time.Duration, long bool) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	_, err := w.locker.Once(ctx, key, once.Period, func(ctx context.Context) error {
-		once.Token = distlock.FromContext(ctx).Token()
 		return w.runJob(ctx, c, once.Period, func(l *lease) {
+			once.Token = l.token
 			long := long || w.oneIn(4) // few calls run the job, and others should meet them
 			w.work(l, w.drawJobHold(long), long)
 		})
@@ -80,7 +80,10 @@ var errJob = errors.New("the job failed")
 
 // runJob is the function that Once and Lead run.
 func (w *worker) runJob(ctx context.Context, c *call, period time.Duration, work func(*lease)) error {
-	l := c.receive(distlock.FromContext(ctx), ctx.Done())
+	l := c.receiveFrom(ctx)
+	if l == nil {
+		return errJob
+	}
 	o := l.op(history.OpRun)
 	o.Period = period
 	o = w.begin(o)

@@ -97,9 +97,10 @@ func (w *worker) do(long bool) {
 	o.Bound = w.config.acquireBound(key, o.Permits, wait)
 	c := w.beginCall(o, key.Name)
 	c.finish(w.locker.Do(c.ctx, key.Name, func(ctx context.Context) error {
-		l := c.receive(distlock.FromContext(ctx), ctx.Done())
-		w.work(l, w.drawHold(l.ttl, long), long)
-		l.expectRelease()
+		if l := c.receiveFrom(ctx); l != nil {
+			w.work(l, w.drawHold(l.ttl, long), long)
+			l.expectRelease()
+		}
 		return nil
 	}, opts...))
 }
