@@ -18,7 +18,8 @@ var safety = []string{"I1", "I2", "I6", "I7", "I10", "I14", "I15"}
 
 // isForDefaultRun reports whether the mutant breaks one of safety in a way that embedded nodes can show.
 func (m Mutant) isForDefaultRun() bool {
-	return m.Needs == "" && slices.ContainsFunc(strings.Split(m.Breaks, ", "), func(b string) bool { return slices.Contains(safety, b) })
+	isSafety := func(promise string) bool { return slices.Contains(safety, promise) }
+	return m.Needs == "" && slices.ContainsFunc(strings.Split(m.Breaks, ", "), isSafety)
 }
 
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run

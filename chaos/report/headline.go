@@ -138,7 +138,7 @@ func (r *Report) settings() string {
 	if r.Guard > 0 {
 		all = append(all, fmt.Sprintf("RestartGuard %v (off by default in the library)", r.Guard))
 	} else {
-		all = append(all, "RestartGuard off")
+		all = append(all, "RestartGuard off (the library's default)")
 	}
 	if r.MinReplicas > 0 {
 		all = append(all, fmt.Sprintf("MinReplicas %d", r.MinReplicas))

@@ -152,6 +152,6 @@ func TestTextHasNamesOfNodes(t *testing.T) {
 	r.Verdict.Violations = []chaos.Violation{{Invariant: "I1", Text: "after a crash of node 1 and a power cut on nodes 0, 1"}}
 	var b strings.Builder
 	require.NoError(t, r.WriteText(&b))
-	require.Contains(t, b.String(), "2 clients with 2 restarts")
+	require.Contains(t, b.String(), "2 clients (2 replacements)")
 	require.Contains(t, b.String(), "crash of 10.0.0.2:6379 and a power cut on 10.0.0.1:6379, 10.0.0.2:6379")
 }

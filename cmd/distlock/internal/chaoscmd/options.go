@@ -29,7 +29,10 @@ func Flags() []cli.Flag {
 		&cli.Uint64Flag{Name: "seed", Usage: "plan the run from seed `N`; 0 chooses one and prints it"},
 		&cli.StringSliceFlag{Name: "scenario", Usage: "play only the scenarios `NAMES`, separated by commas, and no random faults"},
 		&cli.BoolFlag{Name: "no-scenarios", Usage: "inject only the random faults"},
-		&cli.DurationFlag{Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation", DefaultText: "25s, or 20 TTLs"},
+		&cli.DurationFlag{
+			Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
+			DefaultText: "25s, or 20 TTLs",
+		},
 		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
 		&cli.StringFlag{Name: "faults", Usage: "choose the random faults from `NAMES`, separated by commas"},
