@@ -14,7 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// Options configures [Run]. The zero value is a run of 40 seconds on five embedded nodes.
+// Options configures [Run]. The zero value is a run of half a minute on five embedded nodes.
 type Options struct {
 	// Seed determines the planned faults and the decisions of the clients; 0 means a random seed.
 	// The timing of threads and networks still differs between runs of one seed. Package sim

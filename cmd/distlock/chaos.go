@@ -21,8 +21,8 @@ func newChaos() *cli.Command {
 			"distlock chaos --simulate [--seeds N] [options]",
 		Description: `First, each scenario aims one fault at the moment that matters, such as the restart of a
 node that the holder needs. Then clients contend for locks while servers, networks, clocks
-and clients fail at random, and every lease is checked. Without options a run takes 40
-seconds and needs no server: five are embedded.
+and clients fail at random, and every lease is checked. Without options a run takes half
+a minute and needs no server: five are embedded.
 
    --processes  use five redis-server processes, and clients in processes of their own
    --node       check your own servers, then use them behind proxies. Only keys named
