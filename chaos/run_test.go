@@ -111,8 +111,11 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var counted handOvers
+	// The faults keep the run going until two workers have met on a key. Without any, it would end at once.
+	kinds, err := chaos.KindsOf("slow")
+	require.NoError(t, err)
 	o := chaos.Options{
-		Seed: 5, Duration: time.Minute, Nodes: 3, Clients: 2, Keys: 1, Kinds: []chaos.Kind{}, Plain: true, NoScenarios: true,
+		Seed: 5, Duration: 5 * time.Minute, Nodes: 3, Clients: 2, Keys: 1, Kinds: kinds, Plain: true, NoScenarios: true,
 		// The time within which a free lock must be acquired depends on MaxRetryDelay.
 		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2, MaxRetryDelay: 10 * time.Second},
 		Observe: func(chaos.Progress) {
