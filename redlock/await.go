@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -99,7 +100,10 @@ func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func
 		subs[i] = n.Subscribe(&req, w.onNotify)
 	}
 	w.mu.Unlock()
-	w.ask()
+	// If one node has notified since the last call, the lock may be free. Only a majority can say so.
+	if slices.ContainsFunc(subs, func(sub *node.Subscription) bool { return !sub.IsQueued() }) {
+		w.ask()
+	}
 	return func() {
 		w.stop()
 		for _, sub := range subs {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -73,4 +74,44 @@ func TestAMajorityThatReportsOneReleaseWakesInAnyOrder(t *testing.T) {
 		stop()
 		require.Equal(t, c.wakes, wakes, "%d nodes report %s", c.nodes, c.tokens)
 	}
+}
+
+func TestAQueuedProcessDoesNotEnterAgainAfterEachPoll(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		r := newFixture(t, nodes)
+		for _, s := range r.servers {
+			s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
+		}
+		const polls = 50
+		cfg := busyMachine
+		cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = polls, 4*time.Millisecond, 4*time.Millisecond
+		l := r.newLocker(r.newClients(), cfg)
+		began := time.Now()
+		_, err := l.Acquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		// One entry serves for 250 ms. Until all nodes have the subscription, each poll enters.
+		expected := polls/2 + int(time.Since(began)/(50*time.Millisecond))
+		require.Less(t, r.servers[0].Requests()["zadd"], expected)
+	}
+}
+
+func TestAProcessThatHasLostItsEntryIsNotifiedAgainAfterAPoll(t *testing.T) {
+	r := newFixture(t, 3)
+	h, err := r.locker(longTimeout).Acquire(background, "k")
+	require.NoError(t, err)
+	r.requireEverywhere(h)
+	cfg := busyMachine
+	cfg.RetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 20*time.Millisecond
+	waiter, acquired := r.newLocker(r.newClients(), cfg), make(chan error, 1)
+	go func() {
+		_, err := waiter.WaitForLock(background, "k", time.Minute)
+		acquired <- err
+	}()
+	for range 2 {
+		for _, s := range r.servers {
+			s.Await(func() bool { return s.Do("DEL", scripts.QueueKey("k")) == int64(1) })
+		}
+	}
+	require.NoError(t, h.Release(background))
+	require.NoError(t, <-acquired)
 }

@@ -102,7 +102,9 @@ func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func
 // Await implements [distlock.Store].
 func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func()) {
 	sub := s.node.Subscribe(&req, func(token string) { wake(token != "") })
-	sub.Enqueue()
+	if !sub.IsQueued() {
+		sub.Enqueue()
+	}
 	return sub.Stop
 }
 

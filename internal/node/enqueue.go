@@ -16,9 +16,9 @@ type enqueue struct {
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
 // the lock is free, or with req.Recheck if the process was not in the queue.
 func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
-	args := []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL)}
-	if req.Recheck {
-		args = append(args, flag(true))
+	since := time.Now().Add(-waited).UnixMicro()
+	args := []string{
+		entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), flag(req.Recheck), strconv.FormatInt(since, 10),
 	}
 	return &Call{op: &enqueue{req.Key, args}, timeout: req.NodeTimeout}
 }

@@ -18,13 +18,12 @@ type release struct {
 	resumed    bool // the same, but the token was a lease
 	notifies   bool // the process that has waited longest
 	isCleanup  bool // it notifies this process, too, and the clean-up repeats it
+	call       Call
 }
 
 // Release deletes the lock. With req.Abandon or req.Resume it leaves a tombstone in any case; with req.Wake it
 // notifies the process that has waited longest. If it fails, the clean-up repeats it.
-func Release(req *distlock.Request) *Call {
-	return &Call{op: newRelease(req), timeout: req.NodeTimeout}
-}
+func Release(req *distlock.Request) *Call { return &newRelease(req).call }
 
 func newRelease(req *distlock.Request) *release {
 	script, keys := scripts.Unshare, append(make([]string, 0, 5), req.Key, scripts.TombstoneKey(req.Key, req.Token))
@@ -38,11 +37,13 @@ func newRelease(req *distlock.Request) *release {
 	if req.Wake && req.PermitOf != "" {
 		keys = append(keys, awaited)
 	}
-	return &release{
+	l := &release{
 		base: script.Eval(keys, req.Token, millis(req.TTL)),
 		key:  req.Key, awaited: awaited, token: req.Token, ttl: req.TTL,
 		abandons: req.Abandon, resumed: req.Resume, notifies: req.Wake,
 	}
+	l.call = Call{op: l, timeout: req.NodeTimeout}
+	return l
 }
 
 func (l *release) eval(n *Node) scripts.Eval {
@@ -83,6 +84,7 @@ func (l *release) finish(r *Request, reply Reply) Reply {
 	if r.node.resent.has(l.token) {
 		r.node.Disown(l.token) // a copy of its acquisition may still come
 	}
+	r.node.subs.distrustEntry(l.awaited) // the script removes it
 	switch {
 	case l.isCleanup:
 	case reply.Outcome == distlock.Unreachable:

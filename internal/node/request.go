@@ -23,6 +23,8 @@ type Request struct {
 	first    transport.Request
 	current  atomic.Pointer[transport.Request] // the latest step
 	answered atomic.Bool
+	harmless atomic.Bool            // its reply says that it has not set the lock, and cannot
+	undo     atomic.Pointer[func()] // see IfItMayHaveSet
 
 	// Of all steps so far. They belong to the goroutine that handles the latest result.
 	resent bool
@@ -32,11 +34,17 @@ type Request struct {
 // Start makes the call and returns at once. answer gets the reply exactly once, however late it
 // comes, and must not block. It runs on another goroutine, or on this one if the queue is full.
 func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Request {
-	r := &Request{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
+	r := n.newRequest(ctx, c)
+	r.answer = answer
+	n.sender.Send(&r.first)
+	return r
+}
+
+func (n *Node) newRequest(ctx context.Context, c *Call) *Request {
+	r := &Request{node: n, call: c, ctx: ctx, began: time.Now()}
 	r.prepare(&r.first, c.op.eval(n), r)
 	r.first.Direct = c.direct
 	r.current.Store(&r.first)
-	n.sender.Send(&r.first)
 	return r
 }
 
@@ -81,19 +89,49 @@ func (r *Request) cleanUpLateGrant() {
 
 // conclude delivers the reply, after the further steps that it needs.
 func (r *Request) conclude(reply Reply) {
-	if f, is := r.call.op.(follower); is && f.needsMore(r.node, reply) {
-		go func(reply Reply) { r.deliver(f.follow(r, reply)) }(reply)
+	if r.needsMore(reply) {
+		go func(reply Reply) { r.deliver(r.call.op.(follower).follow(r, reply)) }(reply)
 	} else {
 		r.deliver(reply)
 	}
 }
 
+func (r *Request) needsMore(reply Reply) bool {
+	f, is := r.call.op.(follower)
+	return is && f.needsMore(r.node, reply)
+}
+
 func (r *Request) deliver(reply Reply) {
+	reply = r.settle(reply)
+	r.harmless.Store(reply.Outcome != distlock.Granted && !reply.MaySet)
+	r.answer(reply)
+	r.answered.Store(true) // not before: Wait would end without the reply
+	r.decideUndo()
+}
+
+// IfItMayHaveSet calls undo once, unless the reply to the acquisition r comes within the given time and says
+// that the lock is not set. It does not wait, and undo must not block.
+func (r *Request) IfItMayHaveSet(within time.Duration, undo func()) {
+	r.undo.Store(&undo)
+	if r.answered.Load() {
+		r.decideUndo()
+	} else {
+		time.AfterFunc(within, r.decideUndo)
+	}
+}
+
+func (r *Request) decideUndo() {
+	if undo := r.undo.Swap(nil); undo != nil && !r.harmless.Load() {
+		(*undo)()
+	}
+}
+
+// settle returns the reply of the whole call, whose last step had the given one.
+func (r *Request) settle(reply Reply) Reply {
 	if reply.Outcome == distlock.Granted || reply.MaySet {
 		r.cleanUpLateGrant()
 	}
-	r.answer(r.finish(reply, r.resent))
-	r.answered.Store(true) // not before: Wait would end without the reply
+	return r.finish(reply, r.resent)
 }
 
 func (r *Request) finish(reply Reply, resent bool) Reply {

@@ -44,7 +44,9 @@ type Subscription struct {
 	notify func(token string)
 	ctx    context.Context // only its values count
 
-	storedKey string // as notifications name the key; guarded by of.mu
+	// of.mu guards these fields.
+	storedKey   string        // as notifications name the key
+	queuedUntil clock.Instant // until then, the process counts on its entry in the node's queue
 }
 
 const (
@@ -52,6 +54,10 @@ const (
 	pingAfter      = 3                      // ticks without a message before a PING
 	reconnectDelay = 100 * time.Millisecond // after the first failure; it doubles
 	maxReconnect   = 2 * time.Second        // the longest delay
+
+	// trustInEntry is how long a process counts on its entry unless it learns of its removal. If a
+	// notification is lost, the first poll after this time enters the process again.
+	trustInEntry = 250 * time.Millisecond
 )
 
 func (s *subscriptions) init(n *Node) {
@@ -84,6 +90,9 @@ func (n *Node) Subscribe(req *distlock.Request, notify func(token string)) *Subs
 	}
 	if req.Context != nil {
 		sub.ctx = req.Context
+	}
+	if previous := s.byKey[req.Key]; previous != nil && previous.storedKey == req.Key {
+		sub.queuedUntil = previous.queuedUntil
 	}
 	s.byKey[req.Key], s.latest = sub, sub
 	if !s.running {
@@ -129,18 +138,44 @@ func (sub *Subscription) Enqueue() {
 	s := sub.of
 	s.mu.Lock()
 	useful := s.live && s.byKey[sub.req.Key] == sub
+	if useful {
+		sub.queuedUntil = clock.Now().Add(trustInEntry) // not at the answer, which a notification may overtake
+	}
 	s.mu.Unlock()
 	if !useful {
 		return
 	}
 	call := Enqueue(sub.req, s.entry, clock.Since(sub.since))
 	s.n.Start(sub.ctx, call, func(r Reply) {
+		if r.Outcome != distlock.Refused {
+			s.distrustEntry(sub.req.Key)
+		}
 		if r.Outcome == distlock.Granted {
 			sub.notify("")
 		} else if r.Outcome == distlock.Refused && sub.rename(r.storedKey) {
 			sub.Enqueue() // a notification under that name may have been missed
 		}
 	})
+}
+
+// IsQueued reports whether the process has entered the node's queue a short time ago, and nothing is known
+// to have removed it. Enqueue would change nothing then.
+func (sub *Subscription) IsQueued() bool {
+	if sub == nil {
+		return false
+	}
+	sub.of.mu.Lock()
+	defer sub.of.mu.Unlock()
+	return clock.Now().Before(sub.queuedUntil)
+}
+
+// distrustEntry notes that the node's queue for key may lack this process.
+func (s *subscriptions) distrustEntry(key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sub := s.byKey[key]; sub != nil {
+		sub.queuedUntil = 0
+	}
 }
 
 // notify tells the subscription of key, if there is one, that token has released the lock.
@@ -255,6 +290,7 @@ func (s *subscriptions) handle(message any) {
 		key, samePrefix := strings.CutPrefix(key, strings.TrimSuffix(latest.storedKey, latest.req.Key))
 		s.mu.Unlock()
 		if sub != nil {
+			s.distrustEntry(sub.req.Key)
 			sub.notify(token)
 		} else if key != "" && samePrefix {
 			// This process waits no longer: the next one in the queue must know.

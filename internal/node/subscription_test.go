@@ -239,3 +239,35 @@ func TestAStoppedSubscriptionLeavesItsSuccessorAlone(t *testing.T) {
 	require.Equal(t, "mine", receive(t, notified))
 	require.Empty(t, firstNotified)
 }
+
+func TestAProcessCountsOnItsEntryUntilItMayBeGone(t *testing.T) {
+	t.Parallel()
+	for name, remove := range map[string]func(t *testing.T, n, owner *node.Node, notified <-chan string){
+		"a notification": func(t *testing.T, _, owner *node.Node, notified <-chan string) {
+			requireGranted(t, owner.Do(background, node.Release(request("mine"))))
+			receive(t, notified)
+		},
+		"its own release": func(t *testing.T, n, _ *node.Node, _ <-chan string) {
+			requireGranted(t, n.Do(background, node.Release(request("mine"))))
+		},
+		"time, because a notification may be lost": func(*testing.T, *node.Node, *node.Node, <-chan string) {
+			time.Sleep(250 * time.Millisecond)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := redistest.Start(t)
+			n, owner := newNode(t, server.Client()), newNode(t, server.Client())
+			requireGranted(t, owner.Do(background, node.Acquire(request("mine"))))
+			sub, _ := subscribe(t, server, n)
+			notified := make(chan string, 100)
+			server.Await(func() bool { // more than once only on a busy machine
+				sub.Enqueue()
+				sub = n.Subscribe(request(""), func(token string) { notified <- token }) // as after a poll
+				return sub.IsQueued()
+			})
+			remove(t, n, owner, notified)
+			require.False(t, sub.IsQueued())
+		})
+	}
+}

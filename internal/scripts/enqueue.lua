@@ -4,12 +4,12 @@
 -- ARGV  1 entry of the process, see lib/queue.lua; '' to notify the next   2 what it has waited in µs
 --       3 how long the queue is to be kept, in ms   4 with an entry, '1' if the lock's key does
 --       not show whether the process can get it; without, the token that was released, if known
---       (may be left out)
+--       (may be left out)   5 when it began to wait by its own clock, in µs since 1970 (may be left out)
 --
--- Returns -2 if the process should try to get the lock: the key is free, or with ARGV[4] the entry
--- was not in the queue and may have missed a notification. Otherwise it returns the PTTL of the lock,
--- or -1. The queue only decides which process is notified, not which one gets the lock. If foreign
--- data has the queue's name, the process polls.
+-- Returns -2 if the process should try to get the lock: the key is free and no process has waited
+-- longer, or with ARGV[4] the entry was not in the queue and may have missed a notification. Otherwise
+-- it returns the PTTL of the lock, or -1. The queue only decides which process is notified, not which
+-- one gets the lock. If foreign data has the queue's name, the process polls.
 
 --#include lib/queue.lua
 
@@ -26,7 +26,14 @@ local entries, err = readQueue(KEYS[2])
 local added = 0
 if entries then
   local time = redis.call('TIME')
-  added = redis.call('ZADD', KEYS[2], string.format('%.0f', time[1] * 1000000 + time[2] - ARGV[2]), ARGV[1])
+  local since = time[1] * 1000000 + time[2] - ARGV[2]
+  -- The process's own time is the same on all nodes of a quorum, so they notify the same process. A wrong
+  -- clock may change the order only a little.
+  local MAX_SKEW = 20000
+  if ARGV[5] and math.abs(ARGV[5] - since) <= MAX_SKEW then
+    since = tonumber(ARGV[5])
+  end
+  added = redis.call('ZADD', KEYS[2], string.format('%.0f', since), ARGV[1])
   if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[3]) then
     local expiry = redis.pcall('PEXPIRE', KEYS[2], ARGV[3])
     if type(expiry) == 'table' then -- no permission: a new queue would stay for ever
@@ -37,5 +44,7 @@ if entries then
 end
 if ARGV[4] == '1' then
   left = added == 1 and -2 or -1
+elseif left == -2 and entries and redis.call('ZRANGE', KEYS[2], '0', '0')[1] ~= ARGV[1] then
+  left = -1 -- others have waited longer, and the release has notified one of them
 end
 return err or left

@@ -64,6 +64,12 @@ var enqueueScenarios = []scenario{
 		want: outcome{reply: -2, queue: queueOf(long, caller)},
 	},
 	{
+		name:  "enqueue: a free lock is left to a process that has waited longer",
+		given: queued(long, first),
+		call:  enqueue(0),
+		want:  outcome{reply: -1, queue: queueOf(long, first, caller)},
+	},
+	{
 		name:  "enqueue: a lock without an expiry has the PTTL -1",
 		given: []command{{"SET", lock, other}},
 		call:  enqueue(0),
@@ -74,13 +80,13 @@ var enqueueScenarios = []scenario{
 		given:      queued(short, first, second),
 		subscribed: []string{first},
 		call:       enqueue(0),
-		want:       outcome{reply: -2, queue: queueOf(long, first, second, caller)},
+		want:       outcome{reply: -1, queue: queueOf(long, first, second, caller)},
 	},
 	{
 		name:  "enqueue: a process that has waited longer comes before one that entered earlier",
 		given: append(queued(short, first), command{"ZADD", queue, "9007199254740000", second}),
 		call:  enqueue(time.Hour),
-		want:  outcome{reply: -2, queue: queueOf(long, first, caller, second)},
+		want:  outcome{reply: -1, queue: queueOf(long, first, caller, second)},
 	},
 	{
 		name:  "enqueue: a process that has waited for a century is the first",
@@ -92,13 +98,13 @@ var enqueueScenarios = []scenario{
 		name:  "enqueue: a process has one entry",
 		given: queued(short, caller, first),
 		call:  enqueue(0),
-		want:  outcome{reply: -2, queue: queueOf(long, first, caller)},
+		want:  outcome{reply: -1, queue: queueOf(long, first, caller)},
 	},
 	{
 		name:  "enqueue: the TTL of a queue is not shortened",
 		given: queued(week, first),
 		call:  enqueue(0),
-		want:  outcome{reply: -2, queue: queueOf(week, first, caller)},
+		want:  outcome{reply: -1, queue: queueOf(week, first, caller)},
 	},
 	{
 		name:  "enqueue: a lock of another type is held",
@@ -164,4 +170,17 @@ func TestAUserWithoutPEXPIRELeavesNoQueue(t *testing.T) {
 	err, _ := r.eval(enqueue(0)).(error)
 	require.True(t, remedy.IsPermissionError(err), "%v", err)
 	require.Empty(t, redisServer.Do("KEYS", "*"))
+}
+
+func TestAProcessIsQueuedByItsOwnClockUnlessThatIsWrong(t *testing.T) {
+	client := redistest.Start(t).Client()
+	// Redis's time is replaced, so that the test needs no quick machine.
+	const now, waited = 1_800_000_000_000_000, 5_000_000
+	source := "local real = redis; local redis = {pcall = real.pcall, call = function(command, ...) " +
+		"if command == 'TIME' then return {'1800000000', '0'} end return real.call(command, ...) end}\n" + scripts.Enqueue.Source
+	for skew, used := range map[int64]int64{0: 0, -20_000: -20_000, 20_000: 20_000, -20_001: 0, 3_600_000_000: 0} {
+		err := client.Eval(t.Context(), source, []string{lock, queue}, caller, waited, 60_000, "0", now-waited+skew).Err()
+		require.NoError(t, err)
+		require.EqualValues(t, now-waited+used, int64(client.ZScore(t.Context(), queue, caller).Val()), "skew %d", skew)
+	}
 }
