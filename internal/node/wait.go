@@ -19,20 +19,36 @@ func (n *Node) DoOrLater(ctx context.Context, c *Call, late func(Reply)) Reply {
 		r := &Request{node: n, call: c, ctx: ctx, began: time.Now()}
 		return r.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, false)
 	}
+	r := n.newRequest(ctx, c)
+	res, succeeded := n.sender.Try(&r.first)
+	if !succeeded {
+		return r.await(late, func() { n.sender.Send(&r.first) })
+	}
+	r.words = res.Words
+	reply := c.op.parse(n, res.Value)
+	if r.needsMore(reply) {
+		return r.await(late, func() { r.conclude(reply) })
+	}
+	return r.settle(reply)
+}
+
+// await calls start, which leads to the reply of r, and waits for that reply.
+func (r *Request) await(late func(Reply), start func()) Reply {
 	var outcome struct {
 		claimed atomic.Bool // by the answer, or by the end of the wait
 		reply   Reply
 	}
 	done := make(chan struct{})
-	r := n.Start(ctx, c, func(reply Reply) {
+	r.answer = func(reply Reply) {
 		if !outcome.claimed.Swap(true) {
 			outcome.reply = reply
 			close(done)
 		} else if late != nil {
 			late(reply)
 		}
-	})
-	if err := Wait(ctx, done, r); err != nil && !outcome.claimed.Swap(true) {
+	}
+	start()
+	if err := Wait(r.ctx, done, r); err != nil && !outcome.claimed.Swap(true) {
 		return r.GiveUp(err)
 	}
 	<-done

@@ -40,9 +40,12 @@ func (e Eval) Args() []string { return texts(e.words[e.keys:]) }
 // FirstKey is the position of the first key in a command.
 const FirstKey = 3
 
-// Command returns the words of EVALSHA, or of EVAL if withSource is set. The caller may change them.
-func (e Eval) Command(withSource bool) []any {
-	command := make([]any, 0, FirstKey+len(e.words))
+// Words returns the keys and the arguments. The caller must not change them.
+func (e Eval) Words() []any { return e.words }
+
+// AppendCommand appends the words of EVALSHA to command, or those of EVAL if withSource is set.
+func (e Eval) AppendCommand(command []any, withSource bool) []any {
+	command = slices.Grow(command, FirstKey+len(e.words))
 	if withSource {
 		command = append(command, "eval", e.script.Source, e.keys)
 	} else {

@@ -13,7 +13,7 @@ const ChannelPrefix = "distlock:wake:"
 func FenceKey(key string) string { return companion(key, ":fence") }
 
 // TombstoneKey names the tombstone of one token of a lock: {key}:dead:token.
-func TombstoneKey(key, token string) string { return companion(key, ":dead:"+token) }
+func TombstoneKey(key, token string) string { return companionOf(key, ":dead:", token) }
 
 // QueueKey names the queue of processes that wait for a lock: {key}:queue.
 func QueueKey(key string) string { return companion(key, ":queue") }
@@ -33,21 +33,24 @@ func PermitKey(key string, permit int) string {
 	if permit == 0 {
 		return key
 	}
-	return companion(key, permitInfix+strconv.Itoa(permit))
+	return companionOf(key, permitInfix, strconv.Itoa(permit))
 }
 
 const permitInfix = ":distlock:permit:"
 
 // companion returns a name beside key that ends in suffix and falls into the same Cluster slot.
-func companion(key, suffix string) string {
+func companion(key, suffix string) string { return companionOf(key, suffix, "") }
+
+// companionOf is like companion, with id after the suffix.
+func companionOf(key, suffix, id string) string {
 	if tag := HashTag(key); len(tag) < len(key) {
-		return key + suffix // key has a hash tag, which serves both
+		return key + suffix + id // key has a hash tag, which serves both
 	}
 	if strings.IndexByte(key, '}') < 0 {
-		return "{" + key + "}" + suffix
+		return "{" + key + "}" + suffix + id
 	}
 	// Braces around this key would end at its own }. A tag that has the same slot serves instead.
-	return "{" + slotTags()[Slot(key)] + "}" + key + suffix
+	return "{" + slotTags()[Slot(key)] + "}" + key + suffix + id
 }
 
 // HashTag returns the part of key that decides about its slot or shard: the text between the

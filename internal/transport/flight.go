@@ -38,6 +38,7 @@ func (*command) NoRetry() bool { return true }
 type writeMark struct {
 	text   string
 	flight *flight
+	buffer [40]byte // for the bytes of a usual text
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
@@ -46,11 +47,20 @@ func (m *writeMark) MarshalBinary() ([]byte, error) {
 	if f.writtenAt.CompareAndSwap(int64(never), int64(f.queue.sender.now())) {
 		f.queue.health.expectBy(f.overdueAt(f.commands[0].request.Timeout))
 	}
-	return []byte(m.text), nil
+	return append(m.buffer[:0], m.text...), nil
 }
 
 // String returns the argument for hooks that print it.
 func (m *writeMark) String() string { return m.text }
+
+// init makes f the flight of commands, and marks the first of them.
+func (f *flight) init(q *queue, commands []command) {
+	args := commands[0].Args()
+	f.queue, f.commands = q, commands
+	f.mark.text, f.mark.flight = args[len(args)-1].(string), f
+	f.writtenAt.Store(int64(never))
+	args[len(args)-1] = &f.mark
+}
 
 func (f *flight) isWritten() bool { return instant(f.writtenAt.Load()) != never }
 
@@ -72,16 +82,16 @@ func detach(ctx context.Context) context.Context {
 // fly sends the commands, and returns when each has its value or error. sent is false if the server
 // has got none of them.
 func (q *queue) fly(commands []command, asPipeline bool) (sent bool) {
-	f := &flight{queue: q, commands: commands}
-	f.writtenAt.Store(int64(never))
-	first := commands[0].request
+	f, first := new(flight), commands[0].request
 	ctx, began := detach(first.Context), q.sender.now()
 	for i := range commands {
-		commands[i].prepare(ctx, f)
+		commands[i].prepare(ctx)
+	}
+	f.init(q, commands)
+	for _, c := range commands {
+		c.request.board(f)
 	}
 	args := commands[0].Args()
-	f.mark = writeMark{args[len(args)-1].(string), f}
-	args[len(args)-1] = &f.mark
 	q.health.expectBy(began + longestWait(first.Timeout))
 
 	q.exec(ctx, commands, asPipeline)
@@ -89,7 +99,7 @@ func (q *queue) fly(commands []command, asPipeline bool) (sent bool) {
 	err, now := commands[0].Err(), q.sender.now()
 	sent = f.isWritten() || args[len(args)-1] != any(&f.mark) // a hook may have replaced the mark
 	if err == nil || IsAnswer(err) {
-		q.health.answered(now, max(now-instant(f.writtenAt.Load()), 0))
+		q.health.answered(now, max(now-instant(f.writtenAt.Load()), 0), err)
 		return sent || err == nil
 	}
 	if sent {
@@ -101,15 +111,18 @@ func (q *queue) fly(commands []command, asPipeline bool) (sent bool) {
 }
 
 // prepare makes the go-redis command. Its arguments are its own, because hooks may change them.
-func (c *command) prepare(ctx context.Context, f *flight) {
+func (c *command) prepare(ctx context.Context) {
 	r := c.request
 	if r.Direct != nil {
 		c.Cmd = r.Direct.newCmd(ctx)
 	} else {
-		c.Cmd = redis.NewCmd(ctx, r.Command(c.withSource)...)
+		c.Cmd = redis.NewCmd(ctx, r.AppendCommand(nil, c.withSource)...)
 		c.SetFirstKeyPos(scripts.FirstKey)
 	}
+}
 
+// board notes that f carries r.
+func (r *Request) board(f *flight) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.flight = f

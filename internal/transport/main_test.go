@@ -87,10 +87,20 @@ func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPip
 // A call is a request and its receiver.
 type call struct {
 	transport.Request
-	result chan transport.Result
+	result     chan transport.Result
+	resendings atomic.Int64
 }
 
-func (*call) Resending() bool { return true }
+func newCall(ctx context.Context) *call {
+	c := &call{result: make(chan transport.Result, 1)}
+	c.Eval, c.Context, c.Timeout, c.Receiver = scripts.Extend.EvalOn("job", "token"), ctx, timeout, c
+	return c
+}
+
+func (c *call) Resending() bool {
+	c.resendings.Add(1)
+	return true
+}
 
 func (*call) RanAgain() {}
 
@@ -100,8 +110,7 @@ func (c *call) Receive(res transport.Result) {
 }
 
 func (s *server) start(t *testing.T) *call {
-	c := &call{result: make(chan transport.Result, 1)}
-	c.Eval, c.Context, c.Timeout, c.Receiver = scripts.Extend.EvalOn("job", "token"), t.Context(), timeout, c
+	c := newCall(t.Context())
 	c.Replicas = s.replicas
 	s.Send(&c.Request)
 	return c

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/lilith/distlock/internal/topology"
 )
 
@@ -12,17 +14,20 @@ import (
 // one pipeline, so the more goroutines ask at once, the less each request costs.
 type queue struct {
 	route
-	sender *Sender
-	health health
-	wake   chan struct{} // one message for each idle worker that is needed
+	sender   *Sender
+	health   health
+	bareness topology.Bareness
+	wake     chan struct{} // one message for each idle worker that is needed
 
 	mu      sync.Mutex
 	waiting []*Request   // oldest first
 	spare   [16]*Request // what waiting begins with, so that few requests allocate nothing
+	flying  int          // requests that workers have taken and not finished
 	busy    int          // workers that send
 	idle    int          // workers that wait for wake
-	takenAt instant      // when a worker last took requests; -never once that worker is idle
+	takenAt instant      // when a worker last started or took requests; -never once that worker is idle
 	watched bool         // watch will run
+	lone    lone
 }
 
 const (
@@ -33,14 +38,17 @@ const (
 	maxLone     = 2           // workers that may use the main pool
 	workerIdle  = time.Second // how long a worker waits for the next request
 
-	// While no worker returns, another one starts after stuckAfter, and beyond fewWorkers after
-	// hungAfter and the wait for replicas.
-	stuckAfter = 5 * time.Millisecond
-	hungAfter  = 200 * time.Millisecond
+	// While no worker returns, another one starts after two round trips, but within these limits. Beyond
+	// fewWorkers, it starts after hungAfter and the wait for replicas.
+	minStuck, maxStuck = time.Millisecond, 5 * time.Millisecond
+	hungAfter          = 200 * time.Millisecond
 )
 
 func newQueue(s *Sender, to route) *queue {
-	return &queue{route: to, sender: s, health: health{silentFrom: never}, wake: make(chan struct{}, maxWorkers)}
+	return &queue{
+		route: to, sender: s, health: health{silentFrom: never}, bareness: s.client.BarenessOf(to.server),
+		wake: make(chan struct{}, maxWorkers), lone: lone{clones: make(map[time.Duration]*redis.Client)},
+	}
 }
 
 func (q *queue) add(r *Request) {
@@ -55,18 +63,18 @@ func (q *queue) add(r *Request) {
 		return
 	}
 	q.waiting = append(q.waiting, r)
-	if q.busy < q.workersWanted() {
+	if q.busy < q.workersWanted() || q.isStuck() {
 		q.startWorker()
 	} else if !q.watched {
 		q.watched = true
-		time.AfterFunc(stuckAfter, q.watch)
+		time.AfterFunc(max(q.untilStuck(), minStuck/2), q.watch)
 	}
 	q.mu.Unlock()
 }
 
 // workersWanted returns how many workers serve a server that answers at once.
 func (q *queue) workersWanted() int {
-	const enoughForAPipeline = 3
+	const enoughForAPipeline, fewRequests, distant = 3, 4, 500 * time.Microsecond
 	switch {
 	case q.sender.client.Kind == topology.Unknown:
 		return maxWorkers
@@ -74,7 +82,9 @@ func (q *queue) workersWanted() int {
 		return fewWorkers // each blocks a connection while a replica is down
 	case !q.sender.pipelines && q.server != nil:
 		return max(q.poolSize()/2, 1) // the rest is the program's
-	case q.sender.alone && len(q.waiting) >= enoughForAPipeline:
+	case q.flying < fewRequests && q.health.distance() > distant:
+		return fewWorkers // side by side: waiting for a worker would cost more than a pipeline saves
+	case q.sender.onlyNode && !q.sender.client.IsSharded() && len(q.waiting) >= enoughForAPipeline:
 		return 3 // the server works on one pipeline while this process writes and reads others
 	}
 	return 1
@@ -82,6 +92,7 @@ func (q *queue) workersWanted() int {
 
 // startWorker must be called with mu held.
 func (q *queue) startWorker() {
+	q.takenAt = q.sender.now()
 	switch {
 	case q.busy >= maxWorkers:
 	case q.idle > 0:
@@ -100,14 +111,22 @@ func (q *queue) watch() {
 	q.mu.Lock()
 	_, expired := q.take(nil, 0)
 	if q.watched = len(q.waiting) > 0; q.watched {
-		stuck := q.sender.now() - q.takenAt
-		if stuck >= hungAfter+q.replicas.Within || stuck >= stuckAfter && q.busy < fewWorkers {
+		if q.isStuck() || q.sender.now()-q.takenAt >= hungAfter+q.replicas.Within {
 			q.startWorker()
 		}
-		time.AfterFunc(stuckAfter, q.watch)
+		time.AfterFunc(maxStuck, q.watch)
 	}
 	q.mu.Unlock()
 	drop(expired)
+}
+
+// isStuck reports whether another of the few workers must start. It must be called with mu held.
+func (q *queue) isStuck() bool { return q.busy < fewWorkers && q.untilStuck() <= 0 }
+
+// untilStuck returns how long the workers may still take before another one starts. It must be called
+// with mu held.
+func (q *queue) untilStuck() time.Duration {
+	return q.takenAt + min(max(2*q.health.lastRoundTrip(), minStuck), maxStuck) - q.sender.now()
 }
 
 // take removes requests from the head of the queue: up to limit for batch, and those for which
@@ -170,8 +189,9 @@ func (q *queue) drain(batch []*Request) []*Request {
 	if q.sender.pipelines {
 		limit = maxPipeline
 	}
-	for tookAt := never; ; {
+	for tookAt, carried := never, 0; ; {
 		q.mu.Lock()
+		q.flying -= carried
 		if len(q.waiting) == 0 {
 			if q.takenAt == tookAt {
 				q.takenAt = -never // it has overtaken the busy workers, so they must not hold up the next one
@@ -186,6 +206,8 @@ func (q *queue) drain(batch []*Request) []*Request {
 		if len(batch) > 0 {
 			tookAt = q.takenAt
 		}
+		carried = len(batch)
+		q.flying += carried
 		isLone := len(batch) == 1 && q.busy <= maxLone
 		q.mu.Unlock()
 		drop(expired)
@@ -230,5 +252,5 @@ func (q *queue) retire() bool {
 func (q *queue) isBusy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.busy > 0
+	return q.busy > 0 || q.lone.callers > 0
 }

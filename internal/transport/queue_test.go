@@ -100,3 +100,30 @@ func TestWaitsForReplicasStayWithinThePoolForPipelines(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		roundTrip, delay time.Duration
+		slow             int
+	}{
+		"a distant server":                     {time.Millisecond, 0, 3},
+		"a distant server with many in flight": {time.Millisecond, 2 * time.Millisecond, 4},
+		"a nearby server":                      {100 * time.Microsecond, time.Millisecond, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withServer(t, func(t *testing.T, s *server) {
+				s.takes(0, c.roundTrip)
+				s.start(t).wait()
+				s.takes(0, timeout/2)
+				for range c.slow {
+					s.start(t)
+					synctest.Wait()
+				}
+				s.takes(0, c.roundTrip)
+				res, took := s.start(t).wait()
+				require.NoError(t, res.Err)
+				require.Equal(t, c.roundTrip+c.delay, took)
+			})
+		})
+	}
+}

@@ -20,7 +20,7 @@ import (
 func (q *queue) carry(batch []*Request, isLone bool) {
 	commands := make([]command, len(batch))
 	for i, r := range batch {
-		commands[i].request = r
+		commands[i] = command{request: r, withSource: r.lacksScript}
 	}
 	for round, rounds := 0, 1; len(commands) > 0; round++ {
 		sent := q.fly(commands, q.needsPipeline(isLone))
@@ -29,7 +29,7 @@ func (q *queue) carry(batch []*Request, isLone bool) {
 			r := c.request
 			value, err := c.Result()
 			switch {
-			case err != nil && !c.withSource && redis.HasErrorPrefix(err, "NOSCRIPT"):
+			case !c.withSource && isScriptMissing(err):
 				r.restartClock()
 				again = append(again, command{request: r, withSource: true})
 			case err != nil && r.needsAnotherConnection(err, sent, round < rounds):
@@ -49,6 +49,8 @@ func (q *queue) carry(batch []*Request, isLone bool) {
 		commands = again
 	}
 }
+
+func isScriptMissing(err error) bool { return err != nil && redis.HasErrorPrefix(err, "NOSCRIPT") }
 
 // needsAnotherConnection reports whether to send r again after err. mayBeStale is false once a new
 // connection has been tried.

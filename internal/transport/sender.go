@@ -21,7 +21,7 @@ import (
 type Sender struct {
 	client    *topology.Client
 	pipelines bool          // requests may share a pipeline
-	alone     bool          // its one server gets all requests of the Locker
+	onlyNode  bool          // the Locker has no other Sender
 	epoch     time.Time     // the origin of instants
 	closed    chan struct{} // ends idle workers
 	masters   singleflight.Group
@@ -54,7 +54,7 @@ func New(client *topology.Client, o Options) *Sender {
 	return &Sender{
 		client:    client,
 		pipelines: !o.NoPipelining && client.Kind != topology.Unknown,
-		alone:     o.OnlyNode && !client.IsSharded(),
+		onlyNode:  o.OnlyNode,
 		epoch:     time.Now(),
 		closed:    make(chan struct{}),
 		queues:    make(map[route]*queue),
@@ -72,7 +72,9 @@ func (s *Sender) Send(r *Request) {
 		to.server, _ = s.client.ServerOf(r.Key()) // the worker checks it again
 	}
 	q := s.queueOf(to)
-	r.since = s.now()
+	if r.queue == nil { // otherwise its time has begun with Try
+		r.since = s.now()
+	}
 	q.add(r)
 }
 
