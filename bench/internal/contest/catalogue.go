@@ -174,7 +174,7 @@ func distinct() []*Workload {
 			}
 			reference = peer.Redsync.Name
 		}
-		for _, g := range []int{1, 8, 64, 512} {
+		for _, g := range []int{1, 2, 8, 64, 512} {
 			all = append(all, &Workload{
 				Name: fmt.Sprintf("distinct-%d-%d", n, g), Chapter: "Distinct keys, " + nodes(n),
 				Title: "Distinct keys, " + nodes(n) + ", " + many(g, "goroutine"), Short: many(g, "goroutine"),
