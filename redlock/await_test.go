@@ -82,16 +82,25 @@ func TestAQueuedProcessDoesNotEnterAgainAfterEachPoll(t *testing.T) {
 		for _, s := range r.servers {
 			s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
 		}
-		const polls = 50
 		cfg := busyMachine
-		cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = polls, 4*time.Millisecond, 4*time.Millisecond
+		cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = distlock.RetryForever, 4*time.Millisecond, 4*time.Millisecond
 		l := r.newLocker(r.newClients(), cfg)
-		began := time.Now()
-		_, err := l.Acquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		// One entry serves for 250 ms. Until all nodes have the subscription, each poll enters.
-		expected := polls/2 + int(time.Since(began)/(50*time.Millisecond))
-		require.Less(t, r.servers[0].Requests()["zadd"], expected)
+		ctx, cancel := context.WithCancel(background)
+		ended := make(chan error, 1)
+		go func() {
+			_, err := l.Acquire(ctx, "k")
+			ended <- err
+		}()
+		for _, s := range r.servers {
+			s.Await(func() bool { return s.Do("EXISTS", scripts.QueueKey("k")) == int64(1) })
+		}
+		node, began := r.servers[0], time.Now()
+		node.ForgetRequests()
+		node.Await(func() bool { return node.Requests()["evalsha"] >= 50 })
+		entries := node.Requests()["zadd"]
+		require.LessOrEqual(t, entries, 3+int(time.Since(began)/(250*time.Millisecond)))
+		cancel()
+		require.ErrorIs(t, <-ended, context.Canceled)
 	}
 }
 

@@ -1,6 +1,7 @@
 package single_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -40,8 +41,11 @@ func TestAnUncontendedLockTakesTwoRequests(t *testing.T) {
 			require.NoError(t, err)
 			redistest.Pair(t, l)
 			server.ForgetRequests()
+			ctx := context.Background() // or a stall of the machine would cause a second try
 			for range 100 {
-				redistest.Pair(t, l)
+				h, err := l.Acquire(ctx, "job")
+				require.NoError(t, err)
+				require.NoError(t, h.Release(ctx))
 			}
 			requests := server.Requests()
 			require.Equal(t, 200, requests["evalsha"])

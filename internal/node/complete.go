@@ -88,7 +88,7 @@ func (c *complete) follow(r *Request, reply Reply) Reply {
 }
 
 func (c *complete) finish(r *Request, reply Reply) Reply {
-	r.node.subs.distrustEntry(c.key) // the script removes it
+	r.node.subs.distrustEntry(c.key) // the script may remove it
 	if reply.Outcome != distlock.Unreachable && r.node.resent.has(c.token) {
 		r.node.Disown(c.token) // a copy of its acquisition may still come
 	}

@@ -84,7 +84,9 @@ func (l *release) finish(r *Request, reply Reply) Reply {
 	if r.node.resent.has(l.token) {
 		r.node.Disown(l.token) // a copy of its acquisition may still come
 	}
-	r.node.subs.distrustEntry(l.awaited) // the script removes it
+	if l.notifies {
+		r.node.subs.distrustEntry(l.awaited) // the script removes it
+	}
 	switch {
 	case l.isCleanup:
 	case reply.Outcome == distlock.Unreachable:

@@ -288,9 +288,11 @@ func (s *subscriptions) handle(message any) {
 		s.mu.Lock()
 		sub, latest := cmp.Or(s.renamed[key], s.byKey[key]), s.latest
 		key, samePrefix := strings.CutPrefix(key, strings.TrimSuffix(latest.storedKey, latest.req.Key))
+		if sub != nil {
+			sub.queuedUntil = 0 // the release has removed the entry
+		}
 		s.mu.Unlock()
 		if sub != nil {
-			s.distrustEntry(sub.req.Key)
 			sub.notify(token)
 		} else if key != "" && samePrefix {
 			// This process waits no longer: the next one in the queue must know.

@@ -20,14 +20,18 @@ func (n *Node) DoOrLater(ctx context.Context, c *Call, late func(Reply)) Reply {
 		return r.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, false)
 	}
 	r := n.newRequest(ctx, c)
+	send := func() { n.sender.Send(&r.first) }
+	if late != nil { // only a worker stays for a late answer
+		return r.await(late, send)
+	}
 	res, succeeded := n.sender.Try(&r.first)
 	if !succeeded {
-		return r.await(late, func() { n.sender.Send(&r.first) })
+		return r.await(nil, send)
 	}
 	r.words = res.Words
 	reply := c.op.parse(n, res.Value)
 	if r.needsMore(reply) {
-		return r.await(late, func() { r.conclude(reply) })
+		return r.await(nil, func() { r.conclude(reply) })
 	}
 	return r.settle(reply)
 }

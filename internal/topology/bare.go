@@ -8,7 +8,7 @@ import (
 )
 
 // A Bareness tells whether a command goes to one server without passing through code of the
-// program, which may block for any time.
+// program that may block for any time. Connections and recorders of metrics are trusted not to.
 type Bareness struct {
 	client, server *hookList // nil if the client has such code besides hooks, or if its hooks are not known
 }

@@ -19,6 +19,7 @@ type flight struct {
 	mark      writeMark
 	writtenAt atomic.Int64 // an instant; never until go-redis has a connection
 	resent    atomic.Bool
+	byCaller  bool // see Try; its answer is never overdue, because nobody waits that long
 }
 
 // A command is one copy of a request.
@@ -44,7 +45,7 @@ type writeMark struct {
 // MarshalBinary implements encoding.BinaryMarshaler.
 func (m *writeMark) MarshalBinary() ([]byte, error) {
 	f := m.flight
-	if f.writtenAt.CompareAndSwap(int64(never), int64(f.queue.sender.now())) {
+	if f.writtenAt.CompareAndSwap(int64(never), int64(f.queue.sender.now())) && !f.byCaller {
 		f.queue.health.expectBy(f.overdueAt(f.commands[0].request.Timeout))
 	}
 	return append(m.buffer[:0], m.text...), nil

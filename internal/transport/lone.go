@@ -16,14 +16,14 @@ import (
 
 const (
 	maxLoneCallers = 4                     // for one server; more are better served by pipelines
-	minPatience    = 25 * time.Millisecond // how long a cancelled call may take to return
+	minPatience    = 25 * time.Millisecond // for each answer, also in a login, if the caller may be cancelled
 )
 
 // Try sends r on the caller's goroutine, if a quick success is likely. If it succeeds, Try returns the
 // result, and the Receiver gets none. Otherwise the caller must pass r to Send, and the workers deal with
-// whatever was wrong.
+// whatever was wrong. The Receiver must not be one that prevents copies.
 func (s *Sender) Try(r *Request) (res Result, succeeded bool) {
-	if r.Direct != nil || r.Timeout < 2*minPatience {
+	if r.Direct != nil || r.Replicas.Count > 0 || r.Timeout < 2*minPatience {
 		return res, false
 	}
 	server, _ := s.client.ServerOf(r.Key())
@@ -45,7 +45,7 @@ func (s *Sender) Try(r *Request) (res Result, succeeded bool) {
 	q.health.noteFailedTry()
 	r.lacksScript, r.mayHaveRun = isScriptMissing(err), sent && !IsAnswer(err)
 	if r.mayHaveRun {
-		r.Receiver.Resending() // a caller that still waits wants the copy
+		r.Receiver.Resending()
 	}
 	return res, false
 }
@@ -119,7 +119,7 @@ type loneFlight struct {
 	args    []any
 }
 
-var loneFlights = sync.Pool{New: func() any { return new(loneFlight) }}
+var loneFlights = sync.Pool{New: func() any { return &loneFlight{flight: flight{byCaller: true}} }}
 
 // try sends r. sent is false if the server has not got it.
 func (q *queue) try(ctx context.Context, client *redis.Client, r *Request) (value any, sent bool, err error) {

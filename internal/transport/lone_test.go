@@ -241,3 +241,13 @@ func TestCloseWaitsForAnOwnTry(t *testing.T) {
 		require.GreaterOrEqual(t, time.Since(began), 20*time.Millisecond)
 	})
 }
+
+func TestAFailedTryDoesNotMakeTheServerSilent(t *testing.T) {
+	withWire(t, redis.Options{}, func(t *testing.T, w *wire) {
+		w.delay.Store(int64(30 * time.Millisecond))
+		_, succeeded := w.Try(&newCall(t.Context()).Request)
+		require.False(t, succeeded)
+		time.Sleep(time.Minute)
+		require.False(t, w.IsSilent("job"))
+	})
+}

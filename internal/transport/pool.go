@@ -9,12 +9,12 @@ import (
 )
 
 // needsPipeline reports whether a worker sends its requests as a pipeline or as a plain command.
-// isLone means that it has one request, which is no copy, and that few are in flight.
+// isSingle means that it has one request, which is no copy, and that few are in flight.
 //
 // go-redis has a pool for each of the two. The program's commands use the main one and may block in
 // all of its connections, so a request goes there only while half of it is free.
-func (q *queue) needsPipeline(isLone bool) bool {
-	if !q.sender.pipelines || !isLone || q.server == nil {
+func (q *queue) needsPipeline(isSingle bool) bool {
+	if !q.sender.pipelines || !isSingle || q.server == nil {
 		return q.sender.pipelines
 	}
 	stats := q.server.PoolStats()
@@ -48,8 +48,7 @@ func (q *queue) idleConnections() (idle int, room bool) {
 }
 
 // makeRoom has go-redis drop one idle connection unless it answers in time. It is the last resort
-// for a pool that is full of connections which may all be dead, and the only use of a timeout other
-// than the client's own.
+// for a pool that is full of connections which may all be dead.
 func (q *queue) makeRoom(ctx context.Context, within time.Duration) {
 	if q.server.Options().ReadTimeout < 0 { // its connections do not support deadlines
 		return

@@ -35,7 +35,7 @@ const (
 	maxPipeline = 128         // requests
 	maxWorkers  = 64          // bounds what a server that hangs can cost
 	fewWorkers  = 8           // fit into go-redis's default pool for pipelines
-	maxLone     = 2           // workers that may use the main pool
+	maxPlain    = 2           // workers that may use the main pool
 	workerIdle  = time.Second // how long a worker waits for the next request
 
 	// While no worker returns, another one starts after two round trips, but within these limits. Beyond
@@ -208,10 +208,10 @@ func (q *queue) drain(batch []*Request) []*Request {
 		}
 		carried = len(batch)
 		q.flying += carried
-		isLone := len(batch) == 1 && q.busy <= maxLone
+		isSingle := len(batch) == 1 && q.busy <= maxPlain
 		q.mu.Unlock()
 		drop(expired)
-		q.carry(q.reroute(batch), isLone)
+		q.carry(q.reroute(batch), isSingle)
 		clear(batch)
 	}
 }

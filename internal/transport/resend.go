@@ -17,13 +17,13 @@ import (
 // go at once if they hang.
 
 // carry sends the requests, with further copies where those can help, and finishes each of them.
-func (q *queue) carry(batch []*Request, isLone bool) {
+func (q *queue) carry(batch []*Request, isSingle bool) {
 	commands := make([]command, len(batch))
 	for i, r := range batch {
 		commands[i] = command{request: r, withSource: r.lacksScript}
 	}
 	for round, rounds := 0, 1; len(commands) > 0; round++ {
-		sent := q.fly(commands, q.needsPipeline(isLone))
+		sent := q.fly(commands, q.needsPipeline(isSingle))
 		var again []command
 		for _, c := range commands {
 			r := c.request
@@ -33,7 +33,7 @@ func (q *queue) carry(batch []*Request, isLone bool) {
 				r.restartClock()
 				again = append(again, command{request: r, withSource: true})
 			case err != nil && r.needsAnotherConnection(err, sent, round < rounds):
-				isLone = false
+				isSingle = false
 				again = append(again, command{request: r, withSource: c.withSource})
 			default:
 				r.finish(Result{Value: value, Err: err, Words: c.Args()[scripts.FirstKey:], Sent: sent})

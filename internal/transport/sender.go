@@ -3,7 +3,7 @@
 //
 // A timeout bounds only how long a caller waits. Workers call go-redis with a context that never
 // ends, so dialling, logins and requests go on under the client's own settings, and a late answer
-// is still delivered.
+// is still delivered. A lone caller may make one short try before that: see [Sender.Try].
 package transport
 
 import (
