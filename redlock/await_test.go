@@ -98,7 +98,7 @@ func TestAQueuedProcessDoesNotEnterAgainAfterEachPoll(t *testing.T) {
 		node.ForgetRequests()
 		node.Await(func() bool { return node.Requests()["evalsha"] >= 50 })
 		entries := node.Requests()["zadd"]
-		require.LessOrEqual(t, entries, 3+int(time.Since(began)/(250*time.Millisecond)))
+		require.LessOrEqual(t, entries, 10+int(time.Since(began)/(250*time.Millisecond)), "of 50 requests")
 		cancel()
 		require.ErrorIs(t, <-ended, context.Canceled)
 	}

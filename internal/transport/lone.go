@@ -101,9 +101,10 @@ func (q *queue) endTry() {
 	q.lone.callers--
 }
 
-// welcomesCallers reports whether the server answers promptly, and a clone's timeout would hold.
+// welcomesCallers reports whether the server answers promptly, and a clone's timeout would hold. The locks of
+// a quorum ask several nodes at once, so they have no use for it.
 func (q *queue) welcomesCallers(now instant) bool {
-	if !q.bareness.IsBare() || !q.health.isPrompt(now) {
+	if !q.sender.onlyNode || !q.bareness.IsBare() || !q.health.isPrompt(now) {
 		return false
 	}
 	o := q.server.Options()

@@ -19,7 +19,7 @@ func (q *queue) needsPipeline(isSingle bool) bool {
 	}
 	stats := q.server.PoolStats()
 	savesALogin := stats.IdleConns == 0 && stats.PipelineStats != nil && stats.PipelineStats.IdleConns > 0
-	servesCallers := q.sender.onlyNode && q.welcomesCallers(q.sender.now()) // they need an idle one in the main pool
+	servesCallers := q.welcomesCallers(q.sender.now()) // they need an idle one in the main pool
 	return savesALogin && !servesCallers || q.freeOfHalf(stats) <= 0
 }
 
