@@ -11,14 +11,6 @@ import (
 	"github.com/lilith/distlock/internal/topology"
 )
 
-type idleHook struct{}
-
-func (idleHook) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (idleHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (idleHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
-
 // This test fails if a new version of go-redis keeps its hooks elsewhere. Locks still work then, but slower.
 func TestAClientIsBareUntilItGetsAHook(t *testing.T) {
 	addr := redistest.ClosedAddr(t)
@@ -37,9 +29,9 @@ func TestAClientIsBareUntilItGetsAHook(t *testing.T) {
 				bareness := topology.Of(client).BarenessOf(server)
 				require.True(t, bareness.IsBare())
 				if onServer {
-					server.AddHook(idleHook{})
+					server.AddHook(redistest.IdleHook{})
 				} else {
-					client.AddHook(idleHook{})
+					client.AddHook(redistest.IdleHook{})
 				}
 				require.False(t, bareness.IsBare())
 				require.NoError(t, client.Close())

@@ -107,17 +107,9 @@ func TestALoneCallerSendsItsOwnRequest(t *testing.T) {
 	})
 }
 
-type idleHook struct{}
-
-func (idleHook) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (idleHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (idleHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
-
 func TestWorkersSendOnceACallerCouldBeBlocked(t *testing.T) {
 	for name, change := range map[string]func(*testing.T, *wire){
-		"a hook is added":        func(_ *testing.T, w *wire) { w.client.AddHook(idleHook{}) },
+		"a hook is added":        func(_ *testing.T, w *wire) { w.client.AddHook(redistest.IdleHook{}) },
 		"the last answer is old": func(*testing.T, *wire) { time.Sleep(time.Second) },
 		"the last answer was slow": func(t *testing.T, w *wire) {
 			w.delay.Store(int64(3 * time.Millisecond))
