@@ -51,10 +51,10 @@ func (s *Sender) Try(r *Request) (res Result, succeeded bool) {
 }
 
 // patienceOf returns how long the caller of r may be blocked. One that cannot be cancelled waits for up
-// to half of its timeout, so that a short stall costs no connection.
+// to its timeout, as for a worker. So a short stall costs no connection, and a release hears its answer.
 func patienceOf(r *Request) time.Duration {
 	patience := minPatience
-	for r.Context.Done() == nil && patience <= r.Timeout/4 {
+	for r.Context.Done() == nil && patience <= r.Timeout/2 {
 		patience *= 2 // in steps, because each value needs a clone
 	}
 	return patience

@@ -160,7 +160,7 @@ func TestAStallBlocksACallerBrieflyAndCostsOneConnection(t *testing.T) {
 
 func TestACallerThatCannotBeCancelledOutwaitsAShortStall(t *testing.T) {
 	withWire(t, redis.Options{ContextTimeoutEnabled: true}, func(t *testing.T, w *wire) {
-		w.delay.Store(int64(timeout/2 - time.Millisecond))
+		w.delay.Store(int64(timeout - time.Millisecond))
 		res, _, byCaller := w.do(context.WithoutCancel(t.Context()))
 		require.True(t, byCaller)
 		require.False(t, res.Resent)
