@@ -19,7 +19,7 @@ import (
 	"github.com/lilith/distlock/bench/internal/report"
 )
 
-// committedDir has the summary and the results of one complete run. --update writes it.
+// committedDir has the summary, two figures and the results of one complete run. --update writes it.
 const committedDir = "report"
 
 // Default directories of the full report, which Git ignores. They differ so that nothing but a
@@ -52,7 +52,7 @@ during a run. Ctrl-C ends the run and writes the report so far.`,
 			&cli.StringFlag{Name: "out", Usage: "write to `DIR`", DefaultText: fullDir + "; " + partDir + " if anything is left out"},
 			&cli.StringFlag{Name: "cpuprofile", Usage: "write a CPU profile of the clients to `FILE`"},
 			&cli.StringFlag{Name: "from", Usage: "write the report from the saved results in `FILE`, without measuring: beside FILE, or for " + committedDir + "/ into " + renderedDir},
-			&cli.BoolFlag{Name: "update", Usage: "also replace the committed summary and results in " + committedDir + "/; needs a complete run"},
+			&cli.BoolFlag{Name: "update", Usage: "also replace the committed report in " + committedDir + "/; needs a complete run"},
 			&cli.BoolFlag{Name: "list", Usage: "list the workloads, and about how long each takes"},
 		},
 		Action:          action,

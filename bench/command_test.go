@@ -120,7 +120,10 @@ func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
 	require.FileExists(t, "report-committed/bars-uncontended.svg")
 	files, err := fs.Glob(os.DirFS("report"), "*")
 	require.NoError(t, err)
-	require.Equal(t, []string{report.MarkdownFile, report.ResultsFile}, files)
+	require.ElementsMatch(t, append([]string{report.MarkdownFile, report.ResultsFile}, report.CommittedFigures...), files)
+	for _, name := range report.CommittedFigures {
+		require.True(t, readFile(t, "report-committed", name) == readFile(t, "report", name), "%s is of another run", name)
+	}
 }
 
 // The manual's table is copied from the report, so it would otherwise go stale after --update.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lilith/distlock/bench/internal/figure"
 )
@@ -27,23 +28,37 @@ func (r *Record) Write(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("the report's directory: %w", err)
 	}
-	for _, f := range figures {
-		if err := os.WriteFile(filepath.Join(dir, f.File), f.SVG, 0o644); err != nil {
-			return fmt.Errorf("a figure of the report: %w", err)
-		}
-	}
 	return errors.Join(
+		writeFigures(dir, figures),
 		writeFile(filepath.Join(dir, MarkdownFile), func(w io.Writer) error { return r.WriteMarkdown(w, figures) }),
 		writeFile(filepath.Join(dir, SummaryFile), r.WriteSummary),
 		writeFile(filepath.Join(dir, ResultsFile), r.Save))
 }
 
+// CommittedFigures are the figures that the manual shows.
+var CommittedFigures = []string{"curve-locks-a-second-by-goroutines-one-node.svg", "latency-network-5.svg"}
+
 // WriteCommitted writes the files that the repository keeps to dir, which must exist: the summary
-// as its report, and the results, from which Write can produce the rest.
+// as its report, the CommittedFigures, and the results, from which Write can produce the rest.
 func (r *Record) WriteCommitted(dir string) error {
+	figures, err := figure.All(r.Results)
+	if err != nil {
+		return err
+	}
+	figures = slices.DeleteFunc(figures, func(f figure.Figure) bool { return !slices.Contains(CommittedFigures, f.File) })
 	return errors.Join(
+		writeFigures(dir, figures),
 		writeFile(filepath.Join(dir, MarkdownFile), r.WriteSummary),
 		writeFile(filepath.Join(dir, ResultsFile), r.Save))
+}
+
+func writeFigures(dir string, figures []figure.Figure) error {
+	for _, f := range figures {
+		if err := os.WriteFile(filepath.Join(dir, f.File), f.SVG, 0o644); err != nil {
+			return fmt.Errorf("a figure of the report: %w", err)
+		}
+	}
+	return nil
 }
 
 func writeFile(name string, write func(io.Writer) error) error {
