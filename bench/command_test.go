@@ -156,8 +156,14 @@ func TestUpdateTakesOnlyACompleteRun(t *testing.T) {
 		require.True(t, committed == readFile(t, "report", report.ResultsFile), partial)
 	}
 
+	for _, name := range report.CommittedFigures {
+		require.NoError(t, os.Remove(filepath.Join("report", name)))
+	}
 	code, stderr := update(`"cpu":"`, `"cpu":"Another `)
 	require.Zero(t, code, stderr)
+	for _, name := range report.CommittedFigures {
+		require.Equal(t, readFile(t, name), readFile(t, "report", name))
+	}
 	require.Contains(t, readFile(t, "report", report.ResultsFile), `"cpu":"Another `)
 	require.Contains(t, readFile(t, "report", report.MarkdownFile), "| processor | Another ")
 	require.Equal(t, readFile(t, report.SummaryFile), readFile(t, "report", report.MarkdownFile))

@@ -1,10 +1,12 @@
 package redlock_test
 
 import (
-	"sync"
+	"context"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -16,25 +18,35 @@ import (
 // returns, and says so only after answer is called.
 func refuseWithOneLate(t *testing.T, r *fixture) (l *distlock.Locker, answer func()) {
 	t.Helper()
-	granted, mayAnswer := make(chan struct{}), make(chan struct{})
-	answer = sync.OnceFunc(func() { close(mayAnswer) })
-	r.servers[2].Do("SCRIPT", "LOAD", scripts.Acquire.Source)
-	late := redistest.NewFilter(t, r.servers[2].Addr(), func(request []string, forward func([]string) string) string {
-		reply := forward(request)
-		if request[0] == "evalsha" && request[1] == scripts.Acquire.SHA {
-			close(granted)
-			<-mayAnswer
+	granted, noteGrant := context.WithCancel(t.Context())
+	mayAnswer, answer := context.WithCancel(t.Context())
+	defer noteGrant()
+	var clients []redis.UniversalClient
+	for i, s := range r.servers {
+		s.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
+		if i < 2 {
+			s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
 		}
-		return reply
-	})
-	l = r.newLocker(append(r.clients[:2:2], redistest.NewClient(t, late)), longTimeout)
-	t.Cleanup(answer)
-	for _, s := range r.servers[:2] {
-		s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
+		addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
+			reply := forward(request)
+			switch {
+			case request[0] != "evalsha" || request[1] != scripts.Acquire.SHA:
+			case i < 2:
+				<-granted.Done() // or the rollback could overtake the third request
+			default:
+				if granted.Err() == nil { // not for a copy
+					assert.Regexp(t, `^:\d`, reply, "no grant")
+				}
+				noteGrant()
+				<-mayAnswer.Done()
+			}
+			return reply
+		})
+		clients = append(clients, redistest.NewClient(t, addr))
 	}
+	l = r.newLocker(clients, longTimeout)
 	_, err := l.TryAcquire(background, "k")
 	require.ErrorIs(t, err, distlock.ErrHeld)
-	<-granted
 	return l, answer
 }
 
@@ -48,9 +60,12 @@ func TestALateGrantIsRolledBackBeforeCloseReturns(t *testing.T) {
 	r := newFixture(t, 3)
 	l, answer := refuseWithOneLate(t, r)
 	answer()
-	if l.Close() == nil { // it fails if the machine is too slow
-		require.Empty(t, r.value(2))
+	began := time.Now()
+	if err := l.Close(); err != nil {
+		require.Greater(t, time.Since(began), time.Second, err) // only a slow machine is an excuse
+		return
 	}
+	require.Empty(t, r.value(2))
 }
 
 func TestARollbackBesideAnotherOwnerNotifiesNobody(t *testing.T) {

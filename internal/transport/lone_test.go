@@ -140,6 +140,15 @@ func TestWorkersSendForAClientWithoutDeadlines(t *testing.T) {
 	withWire(t, redis.Options{ReadTimeout: -2}, func(t *testing.T, w *wire) { require.False(t, w.isTriedByCaller(t)) })
 }
 
+func TestWorkersSendForANodeOfAQuorum(t *testing.T) {
+	withWire(t, redis.Options{}, func(t *testing.T, w *wire) {
+		w.Sender = transport.New(topology.Of(w.client), transport.Options{})
+		for range 2 { // after the first, the server is known to be prompt
+			require.False(t, w.isTriedByCaller(t))
+		}
+	})
+}
+
 func TestAStallBlocksACallerBrieflyAndCostsOneConnection(t *testing.T) {
 	withWire(t, redis.Options{}, func(t *testing.T, w *wire) {
 		w.delay.Store(int64(timeout * 3 / 4))
