@@ -50,8 +50,8 @@ func (s *Sender) Try(r *Request) (res Result, succeeded bool) {
 	return res, false
 }
 
-// patienceOf returns how long the caller of r may be blocked. One that cannot be cancelled waits for up
-// to its timeout, as for a worker. So a short stall costs no connection, and a release hears its answer.
+// patienceOf returns how long the caller of r may be blocked. One that cannot be cancelled waits for half
+// to all of its timeout. So a shorter stall costs no connection, and a release hears its answer.
 func patienceOf(r *Request) time.Duration {
 	patience := minPatience
 	for r.Context.Done() == nil && patience <= r.Timeout/2 {
