@@ -65,7 +65,7 @@ func waiters() []*Workload {
 			Nodes: 1, Reference: peer.Queued.Name,
 			Contestants: []peer.Contestant{peer.Queued, peer.Distlock, peer.Redislock, peer.Redsync, peer.Rueidislock},
 			Metrics:     contentionMetrics, Measure: contendedKey(w, hold, 0),
-			Heavy: 3, Turn: sections(4 * time.Millisecond),
+			Heavy: 3, Turn: sections(2 * time.Millisecond),
 			Series: Point{Curve: "Time a section by waiters", Axis: "workers", X: float64(w)},
 		})
 	}
