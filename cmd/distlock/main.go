@@ -20,7 +20,6 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -78,9 +77,26 @@ func splitCommand(args []string) (own, command []string) {
 	return args[:i], slices.Clip(args[i+1:])
 }
 
+// subcommandHelp is the flag parser's help with the options before the description, which is longer
+// than a screen for some subcommands.
+const subcommandHelp = `NAME:
+   {{template "helpNameTemplate" .}}
+
+USAGE:
+   {{template "usageTemplate" .}}
+
+OPTIONS:{{template "visibleFlagTemplate" .}}{{if .Description}}
+
+DESCRIPTION:
+   {{template "descriptionTemplate" .}}{{end}}
+`
+
 func newRoot(command []string) *cli.Command {
-	subcommands := []*cli.Command{newRun(command), newStatus(), newList(), newCheck(), newRelease(), newDemo(), newChaos()}
+	subcommands := []*cli.Command{
+		newRun(command), newStatus(), newList(), newCheck(), newRelease(), newDemo(), newChaos(), newCompletion(), newVersion(),
+	}
 	for _, sub := range subcommands {
+		sub.CustomHelpTemplate = subcommandHelp
 		sub.HideHelpCommand = true
 		sub.DisableSliceFlagSeparator = true // the parser would split a password with a comma in it
 		if sub.OnUsageError == nil {
@@ -149,23 +165,6 @@ func noCommand(_ context.Context, cmd *cli.Command) error {
 		return err
 	}
 	return exit.Usagef("the command is missing: name a command of distlock, such as run")
-}
-
-// version returns the version of the module, or the revision if the build has no version.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			return "(devel) " + s.Value
-		}
-	}
-	return "(devel)"
 }
 
 // invalidValue matches the flag parser's error for an invalid value. The value may be a URL with a

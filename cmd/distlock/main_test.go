@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -141,6 +142,19 @@ func TestHelpAndVersion(t *testing.T) {
 	code, stdout, _ = inProcess("--version")
 	require.Zero(t, code)
 	require.Regexp(t, `^distlock version \S+`, stdout)
+	code, same, _ := inProcess("version")
+	require.Zero(t, code)
+	require.Equal(t, stdout, same)
+}
+
+func TestHelpReachesTheFirstOptionWithinAScreen(t *testing.T) {
+	for _, sub := range newRoot(nil).Commands {
+		code, stdout, stderr := inProcess(sub.Name, "--help")
+		require.Zero(t, code, stderr)
+		before, _, found := strings.Cut(stdout, "\nOPTIONS:\n   --")
+		require.True(t, found, stdout)
+		require.Less(t, strings.Count(before, "\n"), 12, sub.Name)
+	}
 }
 
 func TestHelpOfRunListsEveryExitCode(t *testing.T) {

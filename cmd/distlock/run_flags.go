@@ -41,8 +41,12 @@ moment at which the command got the lock. Choose half of the time between two ru
 longer than the period, and than 10 seconds, says who holds the key, unless --quiet is given.
 Use --timeout, so that a job that hangs does not stop all later runs.
 
-A script without #! is run by /bin/sh. distlock writes only to standard error, and only if
-something is wrong, or to say on a terminal for whom it waits.
+Only one command runs under the lock. In "distlock run --once ... -- a && b", your shell runs b
+without the lock, and on every machine. Write -- sh -c 'a && b' instead, and the same for a
+pipe or a redirection. A script without #! is run by /bin/sh.
+
+distlock writes only to standard error, and only if something is wrong, or to say on a
+terminal for whom it waits.
 
 A first SIGINT, SIGTERM, SIGHUP or SIGQUIT goes to every process that the command started. The
 lock is held until all of them have ended; distlock names those that take long. After a second
@@ -126,7 +130,7 @@ func runFlags() []cli.Flag {
 				"so that no other machine runs the command again before that",
 		},
 		duration("grace", 10*time.Second, "time between SIGTERM and SIGKILL, "+
-			"after a second signal, --timeout or the loss of the lease; see above for its effect on the lease"),
+			"after a second signal, --timeout or the loss of the lease; see below for its effect on the lease"),
 		&cli.IntFlag{
 			Name: "held-code", Value: exit.Held,
 			Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1",

@@ -62,6 +62,9 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 		"no key for status":            {[]string{"status", "--node", node}, "--key"},
 		"an argument for status":       {[]string{"status", "--node", node, "--key", "k", "l"}, `"l"`},
 		"an argument for demo":         {[]string{"demo", "now"}, "demo"},
+		"an argument for version":      {[]string{"version", "now"}, "version"},
+		"no shell":                     {[]string{"completion"}, "bash, zsh or fish"},
+		"an unknown shell":             {[]string{"completion", "csh"}, "bash, zsh or fish"},
 		"an unknown flag of status":    {[]string{"status", "--yaml"}, "--yaml"},
 	} {
 		t.Run(name, func(t *testing.T) {
