@@ -7,11 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	_ "github.com/ncruces/go-sqlite3/driver"
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/memory"
 )
 
 func deposit(ctx context.Context, locker *distlock.Locker, db *sql.DB, amount int64) error {
@@ -103,4 +107,60 @@ func TestDepositsAreAllCounted(t *testing.T) {
 	var balance int
 	require.NoError(t, db.QueryRow(statements[1]).Scan(&balance))
 	require.Equal(t, 500, balance)
+}
+
+// fencedSet stores a token in a hash, and any fields that follow it, unless the hash has a larger token.
+var fencedSet = redis.NewScript(`
+if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
+	return redis.error_reply("STALE a later owner has begun")
+end
+return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)
+
+func restock(ctx context.Context, locker *distlock.Locker, client *redis.Client, amount int64) error {
+	return locker.Do(ctx, "lock:stock", func(ctx context.Context) error {
+		token := distlock.FromContext(ctx).FencingToken()
+		if err := fencedSet.Run(ctx, client, []string{"stock"}, token).Err(); err != nil { // claims the hash
+			return err
+		}
+		count, err := client.HGet(ctx, "stock", "count").Int64()
+		if err != nil && !errors.Is(err, redis.Nil) {
+			return err
+		}
+		return fencedSet.Run(ctx, client, []string{"stock"}, token, "count", count+amount).Err()
+	})
+}
+
+// afterRead is a hook of go-redis that calls the function after each HGET.
+type afterRead func()
+
+func (afterRead) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (afterRead) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func (f afterRead) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if cmd.Name() == "hget" {
+			defer f()
+		}
+		return next(ctx, cmd)
+	}
+}
+
+func TestRedisRefusesALateWrite(t *testing.T) {
+	server := redistest.Start(t)
+	var locks memory.Server
+	first, err := locks.Locker(distlock.Config{TTL: time.Hour})
+	require.NoError(t, err)
+	second, err := locks.Locker(distlock.Config{TTL: time.Hour})
+	require.NoError(t, err)
+	paused := server.Client()
+	paused.AddHook(afterRead(func() {
+		locks.Delete("lock:stock")
+		require.NoError(t, restock(t.Context(), second, server.Client(), 5))
+	}))
+	require.ErrorContains(t, restock(t.Context(), first, paused, 100), "STALE")
+	require.NoError(t, restock(t.Context(), first, server.Client(), 2))
+	require.Equal(t, "7", server.Do("HGET", "stock", "count"))
 }

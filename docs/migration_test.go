@@ -1,14 +1,19 @@
 package docs_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/single"
 )
 
 // averageWait returns how long Acquire waits for a held lock on average, in virtual time.
@@ -77,5 +82,82 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, status.Remaining)
 		require.Positive(t, time.Until(handle.ValidUntil()), "the handle does not notice the deletion")
+	})
+}
+
+func portedLocker(client *redis.Client) (*distlock.Locker, error) {
+	locker, err := single.New(client, distlock.Config{ // once, when the process starts
+		NodeTimeout: 2 * time.Second, // outlasts a pause of Redis
+		NoFencing:   true,            // leaves no counters behind; remove it to use fencing tokens
+		NoWakeups:   true,            // until the last old process is gone
+	})
+	return locker, err
+}
+
+func portedJob(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	handle, err := locker.TryAcquire(ctx, "job", distlock.WithTTL(8*time.Second)) // one try
+	if errors.Is(err, distlock.ErrHeld) {                                         // never ==
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer handle.Release(ctx) // only now: handle is nil after an error
+	return work(ctx)
+}
+
+func TestAPortedJobOutlastsAPauseAndLeavesNoKey(t *testing.T) {
+	server := redistest.Start(t)
+	locker, err := portedLocker(server.Client())
+	require.NoError(t, err)
+	defer locker.Close()
+	require.ErrorIs(t, portedJob(t.Context(), locker, func(ctx context.Context) error {
+		require.NoError(t, portedJob(ctx, locker, nil), "a held lock skips the work")
+		return errExport
+	}), errExport)
+	require.Empty(t, server.Do("KEYS", "*fence"))
+
+	byDefault, err := single.New(server.Client(), distlock.Config{})
+	require.NoError(t, err)
+	defer byDefault.Close()
+	server.Freeze()
+	defer server.Thaw()
+	ported := make(chan error, 1)
+	go func() { ported <- portedJob(t.Context(), locker, work) }()
+	_, err = byDefault.TryAcquire(t.Context(), "other")
+	server.Thaw()
+	require.ErrorIs(t, err, distlock.ErrUnavailable)
+	require.NoError(t, <-ported)
+}
+
+func TestTheTrapsOfAPortAreAsThePageSays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tries = 1
+		var server memory.Server
+		owner, err := server.Locker(distlock.Config{})
+		require.NoError(t, err)
+		lease, err := owner.Acquire(t.Context(), "job", distlock.WithAutoExtend())
+		require.NoError(t, err)
+		defer lease.Release(t.Context())
+		require.NoError(t, owner.Close())
+		time.Sleep(time.Hour)
+		require.True(t, lease.IsHeld(), "Close has ended the lease")
+
+		locker, err := server.Locker(distlock.Config{MaxRetries: tries - 1})
+		require.NoError(t, err)
+		handle, err := locker.Acquire(t.Context(), "job")
+		var refusal *distlock.AcquisitionError
+		require.ErrorAs(t, err, &refusal)
+		require.Equal(t, 4, refusal.Attempts)
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.NotEqual(t, distlock.ErrHeld, err)
+		require.Panics(t, func() { _ = handle.Release(t.Context()) })
+
+		server.SetDown(true)
+		defer server.SetDown(false)
+		start := time.Now()
+		_, err = locker.WaitForLock(t.Context(), "free", 10*time.Second)
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.GreaterOrEqual(t, time.Since(start), 10*time.Second)
 	})
 }

@@ -37,6 +37,7 @@ func TestTheRecipesRun(t *testing.T) {
 		start(t, filepath.Join(bin, "leader"), output)
 		start(t, filepath.Join(bin, "leader"), output)
 		first := next(t, output, "leading with fencing token ", 0)
+		next(t, output, "the leader is ", first.process)
 		kill(first.process, syscall.SIGTERM)
 		second := next(t, output, "leading with fencing token ", first.process)
 		require.Greater(t, second.text, first.text) // tokens have the same number of digits
@@ -53,6 +54,10 @@ func TestTheRecipesRun(t *testing.T) {
 		dir := t.TempDir()
 		require.Contains(t, run(t, dir, "payment"), "transferring 100 for payment 42")
 		require.Empty(t, run(t, dir, "payment"))
+	})
+	t.Run("a program on redigo locks with a second client", func(t *testing.T) {
+		require.Contains(t, run(t, t.TempDir(), "secondclient"), "writing export 1")
+		require.NotNil(t, server.Do("GET", "{myapp:export}:fence"), "it has taken no lock")
 	})
 	t.Run("metrics are exported", func(t *testing.T) {
 		require.Contains(t, run(t, t.TempDir(), "metrics"), "distlock.lock.hold_time")

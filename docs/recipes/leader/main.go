@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
+	"os"
 	"os/signal"
 	"syscall"
 	"time"
@@ -18,10 +20,15 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:7001"})
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:"})
+	host, err := os.Hostname()
 	if err != nil {
 		log.Fatal(err)
 	}
+	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", Owner: fmt.Sprintf("%s/%d", host, os.Getpid())})
+	if err != nil {
+		log.Fatal(err)
+	}
+	go follow(ctx, locker, func(leader string) { log.Printf("the leader is %q", leader) })
 	log.Print(campaign(ctx, locker, schedule))
 }
 
@@ -51,6 +58,26 @@ func schedule(ctx context.Context) error {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
 			return ctx.Err()
+		}
+	}
+}
+
+// follow calls changed with the Owner of each new leader, and with "" if no leader is known, until ctx ends.
+func follow(ctx context.Context, locker *distlock.Locker, changed func(leader string)) {
+	token := "" // differs for each term, also if the same process leads again
+	for {
+		status, err := locker.Inspect(ctx, "scheduler")
+		if err != nil {
+			status = distlock.Status{} // too few nodes answered, so the last leader may be gone
+		}
+		if status.Token != token && ctx.Err() == nil {
+			token = status.Token
+			changed(status.Owner)
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return
 		}
 	}
 }

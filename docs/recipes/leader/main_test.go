@@ -78,3 +78,39 @@ func TestTheCampaignEndsWithItsLocker(t *testing.T) {
 	require.NoError(t, locker.Close())
 	require.ErrorIs(t, campaign(t.Context(), locker, schedule), distlock.ErrClosed)
 }
+
+func TestAFollowerLearnsOfEachChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		process := func(name string) *distlock.Locker {
+			locker, err := server.Locker(distlock.Config{Owner: name})
+			require.NoError(t, err)
+			return locker
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		var leaders []string
+		var follower sync.WaitGroup
+		follower.Go(func() { follow(ctx, process("web-3"), func(leader string) { leaders = append(leaders, leader) }) })
+		time.Sleep(time.Second / 2) // the changes fall between the follower's requests
+
+		lead := func(name string, term func()) {
+			require.NoError(t, process(name).Lead(ctx, "scheduler", func(context.Context) error {
+				time.Sleep(time.Minute)
+				term()
+				return nil
+			}))
+		}
+		lead("web-1", func() {})
+		lead("web-1", func() {})
+		lead("web-2", func() {
+			server.SetDown(true)
+			time.Sleep(3 * time.Second)
+			server.SetDown(false)
+			time.Sleep(3 * time.Second)
+		})
+		time.Sleep(3 * time.Second)
+		cancel()
+		follower.Wait()
+		require.Equal(t, []string{"web-1", "web-1", "web-2", "", "web-2", ""}, leaders)
+	})
+}
