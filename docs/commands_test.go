@@ -21,21 +21,15 @@ import (
 )
 
 // TestEveryCommandRuns runs the shell blocks of all pages with "sh -eu", each page in an
-// empty directory or in the tutorial's module, on the three servers that the tutorial starts.
+// empty directory, on the three servers that the tutorial starts.
 func TestEveryCommandRuns(t *testing.T) {
 	redistest.Require(t)
 	sh := newShell(t)
-	tutorialModule := t.TempDir()
-	for _, page := range pages(t) { // sorted, so the tutorial precedes its unit test
+	for _, page := range pages(t) {
 		dir := t.TempDir()
-		require.NoError(t, os.Mkdir(filepath.Join(dir, ".ci"), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, ".ci/run"), nil, 0o700)) // the gate takes too long
-		if usesTutorialModule(page) {
-			dir = tutorialModule
-		}
 		for _, b := range blocks(t, page) {
 			switch {
-			case usesTutorialModule(page) && strings.HasPrefix(b.text, "package main"):
+			case page == "tutorial.md" && strings.HasPrefix(b.text, "package main"):
 				name := "main.go"
 				if strings.Contains(b.text, "*testing.T") {
 					name = "main_test.go"

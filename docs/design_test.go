@@ -107,10 +107,10 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	}, callers)
 }
 
-func TestTheManualNamesEachPackageBelowChaos(t *testing.T) {
+func TestContributingNamesEachPackageBelowChaos(t *testing.T) {
 	packages, err := os.ReadDir("../chaos/internal")
 	require.NoError(t, err)
 	for _, p := range packages {
-		require.Contains(t, read(t, "project-tests.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
+		require.Contains(t, read(t, "../.github/CONTRIBUTING.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,7 +59,9 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	t.Setenv("PATH", dir)
 
 	var manifest cronJob
-	require.NoError(t, yaml.Unmarshal([]byte(blocks(t, "kubernetes.md")[0].text), &manifest))
+	all := blocks(t, "scheduled-jobs.md")
+	text := all[slices.IndexFunc(all, func(b block) bool { return b.language == "yaml" })].text
+	require.NoError(t, yaml.Unmarshal([]byte(text), &manifest))
 	container := manifest.Spec.JobTemplate.Spec.Template.Spec.Containers[0]
 	local := strings.NewReplacer(container.Mounts[0].Path, dir, "redis.example.com:6379", server.Addr(), "--wait=8h", "--wait=1m")
 	command := strings.Split(local.Replace(strings.Join(container.Command, "\n")), "\n")

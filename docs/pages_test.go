@@ -20,10 +20,6 @@ func pages(t *testing.T) []string {
 	return append(found, "../README.md")
 }
 
-// usesTutorialModule reports whether the reader saves the programs of the page in the module that the
-// tutorial creates.
-func usesTutorialModule(page string) bool { return page == "tutorial.md" || page == "unit-tests.md" }
-
 func read(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -56,19 +52,11 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 	}
 	indent := regexp.MustCompile(`(?m)^\t+`)
 	compiled := indent.ReplaceAllString(source.String(), "")
-	var programs []string
-	for _, file := range recipes {
-		programs = append(programs, read(t, file))
-	}
 	for _, page := range pages(t) {
 		for _, b := range blocks(t, page) {
 			require.Contains(t, []string{"", "go", "sh", "sql", "crontab", "ini", "dockerfile", "yaml"}, b.language,
 				"%s has a block that no test runs", page)
-			switch {
-			case b.language != "go" || usesTutorialModule(page) && strings.HasPrefix(b.text, "package main"):
-			case strings.HasPrefix(b.text, "package main"):
-				require.Contains(t, programs, b.text, "%s has a program that is no file in recipes/", page)
-			default:
+			if b.language == "go" && page != "tutorial.md" { // TestEveryCommandRuns saves the tutorial's files
 				require.True(t, strings.Contains(compiled, indent.ReplaceAllString(b.text, "")),
 					"%s has a Go block that no test of docs/ runs: copy it into one verbatim:\n%s", page, b.text)
 			}
@@ -85,7 +73,8 @@ func TestTheReadmeListsEveryPage(t *testing.T) {
 	}
 }
 
-func TestPagesAreShort(t *testing.T) {
+func TestPagesAreFewAndShort(t *testing.T) {
+	require.LessOrEqual(t, len(pages(t)), 20+1, "the manual has at most 20 pages beside the README")
 	for _, page := range append(pages(t), "../DESIGN.md") {
 		limit := 18 << 10
 		if page == "../README.md" {
