@@ -148,19 +148,26 @@ func (f afterRead) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	}
 }
 
+// The first owner loses its lease after its read, and writes between the read and the write of the second.
 func TestRedisRefusesALateWrite(t *testing.T) {
 	server := redistest.Start(t)
 	var locks memory.Server
-	first, err := locks.Locker(distlock.Config{TTL: time.Hour})
+	locker, err := locks.Locker(distlock.Config{TTL: time.Hour})
 	require.NoError(t, err)
-	second, err := locks.Locker(distlock.Config{TTL: time.Hour})
-	require.NoError(t, err)
-	paused := server.Client()
-	paused.AddHook(afterRead(func() {
-		locks.Delete("lock:stock")
-		require.NoError(t, restock(t.Context(), second, server.Client(), 5))
-	}))
-	require.ErrorContains(t, restock(t.Context(), first, paused, 100), "STALE")
-	require.NoError(t, restock(t.Context(), first, server.Client(), 2))
+	pausedOwner := func(amount int64) (resume func() error) {
+		read, resumed, result := make(chan struct{}), make(chan struct{}), make(chan error)
+		client := server.Client()
+		client.AddHook(afterRead(func() { close(read); <-resumed }))
+		go func() { result <- restock(t.Context(), locker, client, amount) }()
+		<-read
+		return func() error { close(resumed); return <-result }
+	}
+	first := pausedOwner(100)
+	locks.Delete("lock:stock")
+	second := pausedOwner(5)
+	late := first()
+	require.NoError(t, second())
+	require.ErrorContains(t, late, "STALE")
+	require.NoError(t, restock(t.Context(), locker, server.Client(), 2))
 	require.Equal(t, "7", server.Do("HGET", "stock", "count"))
 }

@@ -87,9 +87,10 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 
 func portedLocker(client *redis.Client) (*distlock.Locker, error) {
 	locker, err := single.New(client, distlock.Config{ // once, when the process starts
-		NodeTimeout: 2 * time.Second, // outlasts a pause of Redis
-		NoFencing:   true,            // leaves no counters behind; remove it to use fencing tokens
-		NoWakeups:   true,            // until the last old process is gone
+		NodeTimeout:   2 * time.Second,        // outlasts a pause of Redis
+		MaxRetryDelay: 200 * time.Millisecond, // retries as often as redsync
+		NoFencing:     true,                   // leaves no counters behind; remove it to use fencing tokens
+		NoWakeups:     true,                   // until the last old process is gone
 	})
 	return locker, err
 }
@@ -102,7 +103,7 @@ func portedJob(ctx context.Context, locker *distlock.Locker, work func(context.C
 	if err != nil {
 		return err
 	}
-	defer handle.Release(ctx) // only now: handle is nil after an error
+	defer handle.Release(ctx) // after the checks, because a failed call returns a nil handle
 	return work(ctx)
 }
 
@@ -124,7 +125,9 @@ func TestAPortedJobOutlastsAPauseAndLeavesNoKey(t *testing.T) {
 	defer server.Thaw()
 	ported := make(chan error, 1)
 	go func() { ported <- portedJob(t.Context(), locker, work) }()
+	pause := time.After(time.Second)
 	_, err = byDefault.TryAcquire(t.Context(), "other")
+	<-pause
 	server.Thaw()
 	require.ErrorIs(t, err, distlock.ErrUnavailable)
 	require.NoError(t, <-ported)

@@ -35,8 +35,8 @@ func TestTheRecipesRun(t *testing.T) {
 	t.Run("another process leads after the leader", func(t *testing.T) {
 		output := make(chan line)
 		start(t, filepath.Join(bin, "leader"), output)
-		start(t, filepath.Join(bin, "leader"), output)
 		first := next(t, output, "leading with fencing token ", 0)
+		start(t, filepath.Join(bin, "leader"), output)
 		next(t, output, "the leader is ", first.process)
 		kill(first.process, syscall.SIGTERM)
 		second := next(t, output, "leading with fencing token ", first.process)

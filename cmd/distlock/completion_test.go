@@ -23,19 +23,21 @@ var askShell = map[string]string{
 read -ra COMP_WORDS <<<"$LINE"
 [[ $LINE != *' ' ]] || COMP_WORDS+=('')
 COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+[[ $(complete -p distlock) == *'-o default -F _distlock distlock' ]] || exit
 default=on
 compopt() { default=off; }
 _distlock distlock "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
 [[ ${#COMPREPLY[@]} != 0 || $default == off ]] || COMPREPLY=($(compgen -f -- "${COMP_WORDS[COMP_CWORD]}"))
 printf '%s\n' "${COMPREPLY[@]}"`,
 
-	// zsh completes only on a terminal. The widget puts all completions into the command line.
+	// zsh completes only on a terminal. The widget puts all completions into the command line, and
+	// zsh follows the last one with "=" if it takes a value.
 	"zsh": `zmodload zsh/zpty
 cat >setup <<'END'
 autoload -U compinit && compinit -u -D
 source ./script
 all() { _main_complete; compstate[insert]=all }
-finish() { print -r -- ${BUFFER#"${LINE% *}"} >reply; exit }
+finish() { print -r -- ${${BUFFER#"${LINE% *}"}%=} >reply; exit }
 zle -C all complete-word all; zle -N finish; bindkey '^I' all '^G' finish
 PS1='ready> '
 END
@@ -60,8 +62,9 @@ func TestShellsCompleteTheCommandLine(t *testing.T) {
 			code, script, stderr := inProcess("completion", shell)
 			require.Zero(t, code, stderr)
 			dir := t.TempDir()
+			require.NoError(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 			for name, text := range map[string]string{
-				"script": script, "authority.pem": "", "nightly-job": "#!/bin/sh\n", "distlock": "#!/bin/sh\n>started\n",
+				"script": script, "authority.pem": "", "bin/nightly-job": "#!/bin/sh\n", "bin/distlock": "#!/bin/sh\n>started\n",
 			} {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 			}
@@ -72,6 +75,7 @@ func TestShellsCompleteTheCommandLine(t *testing.T) {
 				"distlock release --t":                  {"--token"},
 				"distlock chaos --sim":                  {"--simulate"},
 				"distlock check --cacert auth":          {"authority.pem"},
+				"distlock chaos --report auth":          {"authority.pem"},
 				"distlock run --key ":                   nil,
 				"distlock run --key k -- nightly-j":     {"nightly-job"},
 				"distlock run --key k -- nightly-job a": {"authority.pem"},
@@ -84,13 +88,13 @@ func TestShellsCompleteTheCommandLine(t *testing.T) {
 	}
 }
 
-// complete returns the sorted completions of line, with dir as the home directory and first in PATH.
+// complete returns the sorted completions of line, with dir as the home directory and its bin first in PATH.
 func complete(t *testing.T, shell, dir, line string) []string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, shell, "-c", askShell[shell])
-	cmd.Dir, cmd.Env = dir, []string{"LINE=" + line, "HOME=" + dir, "TERM=xterm", "PATH=" + dir + ":" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = dir, []string{"LINE=" + line, "HOME=" + dir, "TERM=xterm", "PATH=" + dir + "/bin:" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return slices.Sorted(strings.FieldsSeq(string(out)))

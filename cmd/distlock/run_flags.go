@@ -30,7 +30,7 @@ If the lease cannot be renewed, the command gets SIGTERM before another owner ca
 of the rest of the TTL, 13s with the defaults. A longer --ttl lengthens that. For a command that
 needs more than 10s to stop, raise --grace, and --ttl to three times as much.
 
-A run inside a run of the same key never waits. Unless it gets the lock at once, as a further
+A run never waits for a lease of a run around it. Unless it gets the lock at once, as a further
 reader or with a free permit, it fails with 64, whatever --wait, --quiet and --held-code say.
 
 With --once, all machines may start the same job at the same time, as by cron: one runs it,
@@ -43,7 +43,7 @@ Use --timeout, so that a job that hangs does not stop all later runs.
 
 Only one command runs under the lock. In "distlock run --once ... -- a && b", your shell runs b
 without the lock, and on every machine. Write -- sh -c 'a && b' instead, and the same for a
-pipe or a redirection. A script without #! is run by /bin/sh.
+pipe or a redirection. PATH is searched as by a shell, and a script without #! is run by /bin/sh.
 
 distlock writes only to standard error, and only if something is wrong, or to say on a
 terminal for whom it waits.
@@ -133,7 +133,7 @@ func runFlags() []cli.Flag {
 			"after a second signal, --timeout or the loss of the lease; see below for its effect on the lease"),
 		&cli.IntFlag{
 			Name: "held-code", Value: exit.Held,
-			Usage: "exit with code `N` if another owner has the key; the command's own N then becomes 1",
+			Usage: "exit with code `N` if another owner has the key; with this flag, the command's own N becomes 1",
 		},
 		&cli.BoolFlag{Name: "quiet", Usage: "write nothing if another owner has the key, so that cron sends no mail"},
 	}

@@ -31,7 +31,7 @@ func Flags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-scenarios", Usage: "inject only the random faults"},
 		&cli.DurationFlag{
 			Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
-			DefaultText: "25s, or 20 TTLs",
+			DefaultText: "25s, or 20 TTLs if that is longer",
 		},
 		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},

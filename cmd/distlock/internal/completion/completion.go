@@ -56,17 +56,17 @@ func flagsOf(cmd *cli.Command) []flag {
 		if !ok || slices.Contains(f.Names(), "help") { // the templates add --help to every command
 			continue
 		}
-		text, _ := f.(*cli.StringFlag)
 		flags = append(flags, flag{
 			Name: f.Names()[0], Summary: summary(described.GetUsage()),
-			TakesValue: described.TakesValue(), TakesFile: text != nil && text.TakesFile,
+			TakesValue: described.TakesValue(), TakesFile: strings.Contains(described.GetUsage(), "`FILE`"),
 		})
 	}
 	return flags
 }
 
-// details matches what follows the first clause of a usage text, and the marks around a placeholder.
-var details = regexp.MustCompile("(?s) ?[;:([].*|`")
+// details matches a condition before the first clause of a usage text, what follows that clause, and
+// the marks around a placeholder.
+var details = regexp.MustCompile("(?s)^with --[a-z]+: | ?[;:([].*|`")
 
 // summary returns the first clause of usage, in a form that all three shells read between single
 // quotation marks. It has no colon and no opening bracket, which would mean something to zsh.

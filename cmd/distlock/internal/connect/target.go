@@ -47,7 +47,7 @@ func ServerFlags() []cli.Flag {
 func Flags() []cli.Flag {
 	return append(ServerFlags(), &cli.StringFlag{
 		Name: "key", OnlyOnce: true,
-		Usage: "the `KEY` to lock, as it is in Redis: for a lock of a Go program, KeyPrefix and name",
+		Usage: "the `KEY` of the lock, as it is in Redis: for a lock of a Go program, KeyPrefix and name",
 	})
 }
 
