@@ -88,7 +88,7 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 func portedLocker(client *redis.Client) (*distlock.Locker, error) {
 	locker, err := single.New(client, distlock.Config{ // once, when the process starts
 		NodeTimeout:   2 * time.Second,        // outlasts a pause of Redis
-		MaxRetryDelay: 200 * time.Millisecond, // retries as often as redsync
+		MaxRetryDelay: 200 * time.Millisecond, // retries as often as redsync by default
 		NoFencing:     true,                   // leaves no counters behind; remove it to use fencing tokens
 		NoWakeups:     true,                   // until the last old process is gone
 	})
