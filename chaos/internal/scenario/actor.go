@@ -22,6 +22,7 @@ type actor struct {
 	links   []*proxy.Proxy
 	clients []redis.UniversalClient
 	reaches span
+	leases  []*distlock.Handle // all that try has got
 
 	mu   sync.Mutex
 	sent []request
@@ -87,6 +88,12 @@ func (a *actor) close() {
 	}
 	for _, c := range a.clients {
 		_ = c.Close() // closed once
+	}
+	// A lease that is still renewed would go on trying until it expires, even after Close.
+	for _, h := range a.leases {
+		if h.IsHeld() {
+			_ = h.Release(a.s.ctx) // it ends the lease, although it reaches no node
+		}
 	}
 	if a.Locker != nil {
 		_ = a.Close() // it cannot clean up without links; the keys end with the nodes, or the run deletes them

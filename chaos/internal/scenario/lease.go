@@ -51,6 +51,7 @@ func (a *actor) awaitKeys(h *distlock.Handle) {
 func (a *actor) try(key string, opts ...distlock.Option) (*distlock.Handle, error) {
 	h, err := a.TryAcquire(a.s.ctx, key, opts...)
 	if err == nil {
+		a.leases = append(a.leases, h)
 		a.granted(h)
 	}
 	return h, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -139,6 +140,19 @@ func TestLongLeasesAndALongGuardChangeNoOutcome(t *testing.T) {
 	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, cfg), map[string]report.Outcome{
 		"replies-late": report.Passed, "tokens": report.Passed, "lease-moved": report.Passed, "key-deleted": report.NeedsFencing,
 	})
+}
+
+// The second holder of this scenario renews its lease, and the play ends without a release.
+func TestNoLeaseOutlivesItsPlay(t *testing.T) {
+	t.Parallel()
+	var held atomic.Int32
+	cfg := distlock.Config{TTL: time.Minute, NodeTimeout: 500 * time.Millisecond}
+	cfg.Trace = &distlock.Trace{
+		Acquired: func(distlock.Event) { held.Add(1) },
+		Ended:    func(distlock.Event) { held.Add(-1) },
+	}
+	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, cfg), map[string]report.Outcome{"key-deleted": report.NeedsFencing})
+	require.Eventually(t, func() bool { return held.Load() == 0 }, 30*time.Second, time.Millisecond) // hooks may be late
 }
 
 func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {
