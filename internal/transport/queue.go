@@ -67,7 +67,7 @@ func (q *queue) add(r *Request) {
 		q.startWorker()
 	} else if !q.watched {
 		q.watched = true
-		time.AfterFunc(max(q.untilStuck(), minStuck/2), q.watch)
+		q.watchLater()
 	}
 	q.mu.Unlock()
 }
@@ -114,10 +114,19 @@ func (q *queue) watch() {
 		if q.isStuck() || q.sender.now()-q.takenAt >= hungAfter+q.replicas.Within {
 			q.startWorker()
 		}
-		time.AfterFunc(maxStuck, q.watch)
+		q.watchLater()
 	}
 	q.mu.Unlock()
 	drop(expired)
+}
+
+// watchLater runs watch when the next worker may be due. It must be called with mu held.
+func (q *queue) watchLater() {
+	delay := maxStuck
+	if q.busy < fewWorkers {
+		delay = q.untilStuck()
+	}
+	time.AfterFunc(delay, q.watch)
 }
 
 // isStuck reports whether another of the few workers must start. It must be called with mu held.

@@ -127,3 +127,21 @@ func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestAWorkerIsStuckByTheTimeOfItsLastPipeline(t *testing.T) {
+	const roundTrip, stuckAfter = 100 * time.Microsecond, time.Millisecond
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, roundTrip)
+		first := s.start(t)
+		synctest.Wait()
+		s.takes(0, timeout/2)
+		s.start(t) // waits for the worker, which takes it one round trip later
+		first.wait()
+		synctest.Wait()
+
+		s.takes(0, roundTrip)
+		res, took := s.start(t).wait()
+		require.NoError(t, res.Err)
+		require.Equal(t, stuckAfter+roundTrip, took)
+	})
+}
