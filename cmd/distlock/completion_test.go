@@ -24,11 +24,13 @@ read -ra COMP_WORDS <<<"$LINE"
 [[ $LINE != *' ' ]] || COMP_WORDS+=('')
 COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 [[ $(complete -p distlock) == *'-o default -F _distlock distlock' ]] || exit
-default=on
-compopt() { default=off; }
+default=on filenames=off
+compopt() { if [[ $1 == -o ]]; then eval "$2=on"; else eval "$2=off"; fi; }
 _distlock distlock "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
 [[ ${#COMPREPLY[@]} != 0 || $default == off ]] || COMPREPLY=($(compgen -f -- "${COMP_WORDS[COMP_CWORD]}"))
-printf '%s\n' "${COMPREPLY[@]}"`,
+for word in "${COMPREPLY[@]}"; do
+	if [[ $filenames == on && -d $word ]]; then echo "$word/"; else echo "$word"; fi
+done`,
 
 	// zsh completes only on a terminal. The widget puts all completions into the command line, and
 	// zsh follows the last one with "=" if it takes a value.
@@ -79,6 +81,7 @@ func TestShellsCompleteTheCommandLine(t *testing.T) {
 				"distlock run --key ":                   nil,
 				"distlock run --key k -- nightly-j":     {"nightly-job"},
 				"distlock run --key k -- nightly-job a": {"authority.pem"},
+				"distlock run --key k -- ./bi":          {"./bin/"},
 				"distlock completion z":                 {"zsh"},
 			} {
 				require.Equal(t, want, complete(t, shell, dir, line), line)
