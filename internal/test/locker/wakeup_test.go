@@ -106,9 +106,9 @@ func TestATryThatReleasesItsGrantWakesTheHead(t *testing.T) {
 		}
 		_, err = l.TryAcquire(ctx, "k", distlock.WithTTL(time.Hour))
 		require.ErrorIs(t, err, context.Canceled)
-		require.Empty(t, store.owner("k"), "it is released")
 		released := time.Now()
 		c.done.Wait()
+		require.Equal(t, []int{1}, c.served)
 		require.Less(t, time.Since(released), soon)
 	})
 }
