@@ -24,13 +24,11 @@ read -ra COMP_WORDS <<<"$LINE"
 [[ $LINE != *' ' ]] || COMP_WORDS+=('')
 COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 [[ $(complete -p distlock) == *'-o default -F _distlock distlock' ]] || exit
-default=on filenames=off
-compopt() { if [[ $1 == -o ]]; then eval "$2=on"; else eval "$2=off"; fi; }
+default=on
+compopt() { default=off; }
 _distlock distlock "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
-[[ ${#COMPREPLY[@]} != 0 || $default == off ]] || COMPREPLY=($(compgen -f -- "${COMP_WORDS[COMP_CWORD]}"))
-for word in "${COMPREPLY[@]}"; do
-	if [[ $filenames == on && -d $word ]]; then echo "$word/"; else echo "$word"; fi
-done`,
+[[ ${#COMPREPLY[@]} != 0 || $default == off ]] || ls -dp -- "${COMP_WORDS[COMP_CWORD]}"* 2>/dev/null
+printf '%s\n' "${COMPREPLY[@]}"`,
 
 	// zsh completes only on a terminal. The widget puts all completions into the command line, and
 	// zsh follows the last one with "=" if it takes a value.
