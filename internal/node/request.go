@@ -66,7 +66,7 @@ func (r *Request) Receive(res transport.Result) {
 		r.node.unsent.add(r.call.sets.token)
 	}
 	if r.mustSplit(r.call.op, res.Err) {
-		go func() { r.conclude(r.interpret(r.call.op, res)) }()
+		r.node.sender.Go(func() { r.conclude(r.interpret(r.call.op, res)) })
 	} else {
 		r.conclude(r.interpret(r.call.op, res))
 	}
@@ -90,7 +90,8 @@ func (r *Request) cleanUpLateGrant() {
 // conclude delivers the reply, after the further steps that it needs.
 func (r *Request) conclude(reply Reply) {
 	if r.needsMore(reply) {
-		go func(reply Reply) { r.deliver(r.call.op.(follower).follow(r, reply)) }(reply)
+		first := reply // a copy, so that reply stays on the stack in the usual case
+		r.node.sender.Go(func() { r.deliver(r.call.op.(follower).follow(r, first)) })
 	} else {
 		r.deliver(reply)
 	}

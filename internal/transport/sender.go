@@ -28,6 +28,7 @@ type Sender struct {
 
 	mu     sync.Mutex
 	queues map[route]*queue
+	calls  int // functions of Go that run
 }
 
 // A route is what the requests of one pipeline have in common.
@@ -78,6 +79,22 @@ func (s *Sender) Send(r *Request) {
 	q.add(r)
 }
 
+// Go runs steps, which sends the further requests of a call, on a goroutine of its own. No queue is busy
+// between two of those requests, so Close waits for that goroutine, unless one of the servers hangs.
+func (s *Sender) Go(steps func()) {
+	s.addCalls(1)
+	go func() {
+		defer s.addCalls(-1)
+		steps()
+	}()
+}
+
+func (s *Sender) addCalls(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls += n
+}
+
 // IsSilent reports whether the server of key left its last request unanswered.
 func (s *Sender) IsSilent(key string) bool {
 	server, _ := s.client.ServerOf(key)
@@ -116,10 +133,14 @@ func (s *Sender) Close(within time.Duration) bool {
 func (s *Sender) expectsAnswers() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	hangs := false // the calls may be waiting for that server
 	for _, q := range s.queues {
-		if q.isBusy() && !q.health.isSilentAt(s.now()) {
-			return true
+		if q.isBusy() {
+			if !q.health.isSilentAt(s.now()) {
+				return true
+			}
+			hangs = true
 		}
 	}
-	return false
+	return s.calls > 0 && !hangs
 }
