@@ -19,9 +19,14 @@ const (
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
 	format3 = "cb0c885" // adds permits, readers and leases that move
+	latest  = "a012ded" // still format 3
 )
 
-var released = []string{format1, format2, format3}
+var (
+	released     = []string{format1, format2, format3, latest}
+	sinceFormat2 = released[1:]
+	sinceFormat3 = released[2:]
+)
 
 var buildDir string
 

@@ -10,7 +10,7 @@ import (
 
 func TestALeaseMovesFromOneVersionToTheOtherAndBack(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
 		key := "moved:" + first
 		from, to := s.start(t, first, often), s.start(t, second, often)
 		held := from.acquire(key, time.Minute, 0)

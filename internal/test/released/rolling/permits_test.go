@@ -9,7 +9,7 @@ import (
 
 func TestBothVersionsShareThePermits(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
 		key := "pool:" + first
 		zero, one, waiter := s.start(t, second, often), s.start(t, first, often), s.start(t, second, never)
 		zero.acquire(key, 2*never, 0, "permits=2")

@@ -88,7 +88,7 @@ func TestFormat2WaitsForAReader(t *testing.T) {
 
 func TestReadersOfBothVersionsShareALock(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
 		key := "shared:" + first
 		workers := []*worker{s.start(t, first, often), s.start(t, second, often)}
 		writer := s.start(t, second, often)
@@ -108,7 +108,7 @@ func TestReadersOfBothVersionsShareALock(t *testing.T) {
 
 func TestAWaitingWriterOfOneVersionKeepsTheOthersNewReadersOut(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format3}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first
 		reader, newReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
 		reader.acquire(key, time.Hour, 0, "shared")

@@ -166,7 +166,7 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 
 func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{format2, format3}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, sinceFormat2, func(t *testing.T, s *servers, first, second string) {
 		runner, waiter := s.start(t, first, often), s.start(t, second, often)
 		begin := func(key string, period time.Duration) {
 			runner.requireAnswer("running", "once", key, period)
