@@ -50,13 +50,13 @@ func TestOneConnectionIsEnoughForManyLocks(t *testing.T) {
 	}
 }
 
-func TestCloseWaitsForARequestThatItsCallerSends(t *testing.T) {
+func TestCloseWaitsForARequestInFlight(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
 	proxy := redistest.NewProxy(t, server.Addr())
 	l, err := single.New(proxy.Client(), distlock.Config{NodeTimeout: 2 * time.Second})
 	require.NoError(t, err)
-	h, err := l.Acquire(context.Background(), "first") // from now on callers send their own requests
+	h, err := l.Acquire(context.Background(), "first") // connects, and loads the scripts
 	require.NoError(t, err)
 	require.NoError(t, h.Release(context.Background()))
 

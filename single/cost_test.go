@@ -1,7 +1,6 @@
 package single_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -41,7 +40,7 @@ func TestAnUncontendedLockTakesTwoRequests(t *testing.T) {
 			require.NoError(t, err)
 			redistest.Pair(t, l)
 			server.ForgetRequests()
-			ctx := context.Background() // or a stall of the machine would cause a second try
+			ctx := t.Context()
 			for range 100 {
 				h, err := l.Acquire(ctx, "job")
 				require.NoError(t, err)

@@ -147,8 +147,8 @@ func (c closeCountingConn) Close() error {
 }
 
 // The pause is shorter than the client's ReadTimeout, so go-redis has no reason to close a connection.
-// The caller's own try costs one. The pool for pipelines is full, so one more makes room for a new one.
-func TestAPauseClosesAtMostTwoConnections(t *testing.T) {
+// The pool for pipelines is full, so one is closed to make room for a new one.
+func TestAPauseBeyondTheNodeTimeoutClosesAtMostOneConnection(t *testing.T) {
 	onKinds(t, commonKinds, func(t *testing.T, d *deployment) {
 		var closed atomic.Int64
 		dial := wrapConns(func(conn net.Conn) net.Conn { return closeCountingConn{conn, &closed} })
@@ -160,7 +160,7 @@ func TestAPauseClosesAtMostTwoConnections(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		thaw()
 		mustLock(t, l, "after")
-		require.LessOrEqual(t, int(closed.Load()), 2*len(d.masters), "closed connections")
+		require.LessOrEqual(t, int(closed.Load()), len(d.masters), "closed connections")
 	})
 }
 
