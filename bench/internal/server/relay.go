@@ -23,13 +23,18 @@ func Relay() {
 	if target == "" {
 		return
 	}
-	// A goroutine that sleeps in the kernel until a reply is due occupies a P.
-	runtime.GOMAXPROCS(32)
-	if err := serveRelay(target); err != nil {
+	// Idle Ps spin and wake each other, which takes CPU time from the contestants.
+	runtime.GOMAXPROCS(1)
+	exitOnError(target, serveRelay(target))
+	os.Exit(0)
+}
+
+// exitOnError ends the relay process if err is not nil, so that no run continues with wrong delays.
+func exitOnError(target string, err error) {
+	if err != nil {
 		_, _ = os.Stderr.WriteString("relay to " + target + ": " + err.Error() + "\n")
 		os.Exit(1)
 	}
-	os.Exit(0)
 }
 
 // serveRelay serves calls on standard input until it is closed.
@@ -95,6 +100,9 @@ const maxDelays = 1 << 18
 
 // serve forwards one connection until either side closes it.
 func (r *relay) serve(client net.Conn) {
+	timer, err := newTimer()
+	exitOnError(r.target, err)
+	defer timer.close()
 	server, err := net.Dial("tcp", r.target)
 	if err != nil {
 		return
@@ -113,7 +121,7 @@ func (r *relay) serve(client net.Conn) {
 		}
 		due := requested.Add(r.draw())
 		return func() {
-			sleepUntil(due)
+			exitOnError(r.target, timer.sleepUntil(due))
 			r.record(time.Since(requested))
 			_, _ = client.Write(data) // the other direction notices a closed connection
 		}

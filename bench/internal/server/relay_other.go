@@ -10,4 +10,14 @@ import (
 // executable returns the path of this program.
 func executable() (string, error) { return os.Executable() }
 
-func sleepUntil(at time.Time) { time.Sleep(time.Until(at)) }
+// A timer lets one goroutine sleep.
+type timer struct{}
+
+func newTimer() (*timer, error) { return &timer{}, nil }
+
+func (*timer) sleepUntil(at time.Time) error {
+	time.Sleep(time.Until(at))
+	return nil
+}
+
+func (*timer) close() {}

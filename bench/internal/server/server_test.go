@@ -2,7 +2,9 @@ package server_test
 
 import (
 	"bufio"
+	"errors"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -75,6 +77,43 @@ func TestAProxyDelaysRepliesAndRecordsTheDelays(t *testing.T) {
 	for _, h := range delays {
 		require.GreaterOrEqual(t, h, 3*time.Millisecond)
 	}
+}
+
+func TestDelaysOfDifferentConnectionsDoNotAddUp(t *testing.T) {
+	const conns, delay = 64, 100 * time.Millisecond
+	s := servertest.Start(t, 1)[0]
+	p, err := server.NewProxy(s.Addr(), server.Network{Base: delay})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, p.Close()) })
+	errs := make([]error, conns)
+	var pings sync.WaitGroup
+	began := time.Now()
+	for i := range conns {
+		pings.Go(func() { errs[i] = ping(p.Addr()) })
+	}
+	pings.Wait()
+	require.Less(t, time.Since(began), conns*delay/2)
+	require.NoError(t, errors.Join(errs...))
+	delays, err := p.Delays()
+	require.NoError(t, err)
+	require.Len(t, delays, conns)
+	for _, d := range delays {
+		require.GreaterOrEqual(t, d, delay)
+	}
+}
+
+// ping makes one round trip on a new connection.
+func ping(addr string) error {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
+		return err
+	}
+	_, err = bufio.NewReader(conn).ReadString('\n')
+	return err
 }
 
 func TestAProxyAddsTheTailToReplies(t *testing.T) {
