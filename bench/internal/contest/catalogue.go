@@ -12,8 +12,8 @@ import (
 func Catalogue() []*Workload {
 	var all []*Workload
 	for _, part := range [][]*Workload{
-		uncontended(), oneCore(), network(), distinct(), redisCluster(),
-		contended(), waiters(), faults(), fsync(), memory(), renewal(),
+		uncontended(), oneCore(), remoteCaller(), network(), distinct(), remoteDistinct(),
+		redisCluster(), contended(), waiters(), faults(), fsync(), memory(), renewal(),
 	} {
 		all = append(all, part...)
 	}

@@ -1,7 +1,9 @@
 package contest_test
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,7 +31,9 @@ func TestEveryWorkloadRuns(t *testing.T) {
 				if !w.Pinned { // pinning affects the whole process
 					t.Parallel()
 				}
-				r, err := contest.Run(t.Context(), w, tiny, func(contest.Progress) {})
+				checkContexts(t, w)
+				// Run must not rely on its caller for a context that can be cancelled.
+				r, err := contest.Run(context.WithoutCancel(t.Context()), w, tiny, noProgress)
 				if errors.Is(err, contest.ErrUnsupported) {
 					t.Skip(err)
 				}
@@ -62,6 +66,26 @@ func requireValues(t *testing.T, r *contest.Result, name string) {
 			require.True(t, r.Value(name, m.Name).Known(), "%s: %s", name, m.Name)
 		}
 	}
+}
+
+func TestRemoteWorkloadsPayTwoRoundTripsForALock(t *testing.T) {
+	servertest.Require(t)
+	var names []string
+	for _, w := range contest.Catalogue() {
+		if !strings.HasPrefix(w.Name, "remote-") {
+			continue
+		}
+		names = append(names, w.Name)
+		r, err := contest.Run(t.Context(), w, tiny, noProgress)
+		require.NoError(t, err)
+		var measured []string
+		for _, e := range r.Entries {
+			measured = append(measured, e.Name)
+		}
+		require.Equal(t, []string{"distlock", "redislock", "redsync", "rueidislock"}, measured, w.Name)
+		require.GreaterOrEqual(t, r.Value(w.Reference, contest.Pair).Median, 0.002, w.Name)
+	}
+	require.Equal(t, []string{"remote-1-1", "remote-1-8", "remote-1-64"}, names)
 }
 
 func TestWorkloadNamesAreUnique(t *testing.T) {

@@ -30,7 +30,7 @@ func contendedKey(workers int, hold, think time.Duration) func(context.Context, 
 		if err != nil {
 			return Sample{}, err
 		}
-		bounded, cancel := context.WithTimeout(ctx, b.MaxTurn)
+		competing, cancel := context.WithTimeout(ctx, b.MaxTurn)
 		defer cancel()
 		c := &contention{
 			key: e.Key + "one", hold: hold, think: think, sections: int64(b.Sections),
@@ -39,7 +39,7 @@ func contendedKey(workers int, hold, think time.Duration) func(context.Context, 
 		var all sync.WaitGroup
 		c.workers = make([]worker, workers)
 		for i := range workers {
-			all.Go(func() { c.work(bounded, i, e.Lockers[i%len(e.Lockers)]) })
+			all.Go(func() { c.work(competing, ctx, i, e.Lockers[i%len(e.Lockers)]) })
 		}
 		all.Wait()
 		c.took = time.Since(c.began)
@@ -78,7 +78,9 @@ type worker struct {
 	unfinished float64   // the wait in progress at the end of the turn
 }
 
-func (c *contention) work(ctx context.Context, i int, l peer.Locker) {
+// work competes for the key until ctx ends. It releases with releaseCtx, which outlives ctx, so that
+// the last holder does not leave the key behind.
+func (c *contention) work(ctx, releaseCtx context.Context, i int, l peer.Locker) {
 	w := &c.workers[i]
 	for ctx.Err() == nil {
 		waitStart := time.Now()
@@ -99,7 +101,7 @@ func (c *contention) work(ctx context.Context, i int, l peer.Locker) {
 			w.done++
 			c.section(i)
 		}
-		c.fail(lock.Release(context.WithoutCancel(ctx)))
+		c.fail(lock.Release(releaseCtx))
 		if n >= c.sections {
 			c.stop()
 			return

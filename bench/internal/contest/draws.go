@@ -17,9 +17,9 @@ const BestOfDraws = "best of the draws"
 // numDraws is the number of simulated operations.
 const numDraws = 20_000
 
-// bestOfDraws returns the entry, or nil without a simulated network.
+// bestOfDraws returns the entry, or nil unless it is the workload's reference.
 func bestOfDraws(w *Workload, a *Cluster, seed uint64, rounds int) *Entry {
-	if w.Network == nil || w.Network.Base == 0 {
+	if w.Reference != BestOfDraws {
 		return nil
 	}
 	e := newEntry(BestOfDraws)

@@ -34,6 +34,9 @@ type Workload struct {
 	Phases []Phase
 
 	Metrics []Metric // the figures show the first one
+
+	// Measure runs one turn. As in a program, each measured call must get a context that can be
+	// cancelled, such as ctx: a contestant may take a faster path if Done returns nil.
 	Measure func(ctx context.Context, e *Entrant, b Budget) (Sample, error)
 
 	Heavy int                          // divides the number of rounds; 0: 1
