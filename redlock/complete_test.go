@@ -157,8 +157,10 @@ func learnOfASuccess(t *testing.T, earlier bool) {
 		h, err := worker.WaitForLock(t.Context(), "k", time.Minute)
 		require.NoError(t, err)
 		for _, s := range servers {
-			s.Await(func() bool { return s.Do("GET", "k") == h.Token() })
+			// A node that still had the earlier success has refused the lock. An extension repairs it.
+			s.Await(func() bool { return s.Do("GET", "k") == h.Token() || h.Extend(t.Context(), 0) != nil })
 		}
+		require.NoError(t, h.Err())
 		return h
 	}
 	if earlier {

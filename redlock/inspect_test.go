@@ -19,6 +19,7 @@ func TestInspectReturnsTheFencingTokenAfterRepairs(t *testing.T) {
 	l := r.locker(busyMachine)
 	h, err := l.Acquire(background, "k")
 	require.NoError(t, err)
+	r.requireEverywhere(h) // or the first DEL could leave the lease with a minority
 	for node := range 2 {
 		r.servers[node].Do("DEL", "k")
 		require.NoError(t, h.Extend(background, 0))

@@ -40,12 +40,18 @@ type Margin struct {
 // 1 ms for the drift of short leases.
 const DriftMargin = 2 * time.Millisecond
 
-// Validity returns the length of a term whose request sends ttl.
+// Validity returns the length of a term whose request sends ttl. A shorter one is the safe side.
+// DriftMargin covers what the conversions cut off.
 func (m Margin) Validity(ttl time.Duration) time.Duration {
 	return ttl - time.Duration(float64(ttl)*m.Drift) - DriftMargin - m.Grace
 }
 
-// ttlFor is the inverse of Validity, in whole milliseconds.
+// OnANode returns the most that a node's clock can advance while the holder's advances by d.
+func (m Margin) OnANode(d time.Duration) time.Duration {
+	return time.Duration(min(float64(d)/(1-m.Drift), float64(never)))
+}
+
+// ttlFor is the inverse of Validity, rounded up to milliseconds so that the key outlives the term.
 func (m Margin) ttlFor(validity time.Duration) time.Duration {
 	return WholeMillis(time.Duration(float64(validity+DriftMargin+m.Grace) / (1 - m.Drift)))
 }

@@ -14,11 +14,16 @@ type enqueue struct {
 }
 
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
-// the lock is free, or with req.Recheck if the process was not in the queue.
+// the process should try to get the lock: see enqueue.lua.
 func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
-	since := time.Now().Add(-waited).UnixMicro()
+	const ifFreeOrSucceeded = "2"
+	mode := flag(req.Recheck)
+	if !req.Recheck && req.Completed == "" {
+		mode = ifFreeOrSucceeded
+	}
+	since := time.Now().Add(-waited).UnixMicro() // rounding changes only the order of waiters
 	args := []string{
-		entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), flag(req.Recheck), strconv.FormatInt(since, 10),
+		entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), mode, strconv.FormatInt(since, 10),
 	}
 	return &Call{op: &enqueue{req.Key, args}, timeout: req.NodeTimeout}
 }

@@ -41,7 +41,8 @@ func (g *guard) args(length time.Duration) (known, uptime string) {
 	return known, uptime
 }
 
-// uptimeFor is the uptime that a node must report to have been up for length.
+// uptimeFor is the uptime that a node must report to have been up for length. It rounds up, and adds
+// the second by which the uptime may run ahead: a node that votes too late is safe.
 func uptimeFor(length time.Duration) int64 { return int64(math.Ceil(length.Seconds())) + 1 }
 
 // check records what an acquire script said about its node, and completes r.

@@ -29,7 +29,7 @@ type Reply struct {
 	// client leads to the same server.
 	HeldAlready bool
 
-	Succeeded time.Duration // of Inspect: since the last success, rounded up; 0 where unknown
+	Succeeded time.Duration // of Inspect: since the last success, rounded down; 0 where unknown
 	Counter   int64         // the fencing counter, if the script returns it
 	Owner     string        // of a refusal and of Inspect: the present owner's token; may be "" for a key of another program
 	Remaining time.Duration // of the owner's lease; 0 where unknown
@@ -92,6 +92,8 @@ func unexpected(value any) Reply {
 }
 
 // remaining turns a PTTL into a duration: 0 where there is no key (-2) or it never expires (-1).
+// The key may last up to 1 ms longer. That is the safe side: no lease depends on the result, and
+// waiters add the millisecond.
 func remaining(pttl int64) time.Duration {
 	if pttl == 0 {
 		return time.Microsecond // the key expires within 1 ms

@@ -7,9 +7,9 @@
 -- with a token or a sorted set of readers. A large string is not read.
 
 --#include lib/holder.lua
+--#include lib/token.lua
 
 local MAX_VALUE_LENGTH = 302 -- an owner of 255 bytes, '/', a UUID and '/completed'
-local UUID = '%x%x%x%x%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%x%x%x%x%x%x%x%x$'
 
 -- read returns the answer of a command, or nil if the key has another type.
 local function read(...)
@@ -47,7 +47,7 @@ local function isLock(key)
   local value = read('GET', key)
   if value then
     local token = string.gsub(value, '/completed$', '')
-    return string.find(token, '^' .. UUID) or string.find(token, '^[^ ]+/' .. UUID)
+    return isToken(token)
   end
   return hasLease(key)
 end

@@ -72,7 +72,8 @@ func (q *queue) waitBehind(ctx context.Context, pipe redis.Pipeliner, commands [
 	if limit := q.server.Options().ReadTimeout; limit > 0 {
 		wanted.Within = min(wanted.Within, limit/2) // or go-redis would close the connection
 	}
-	wait := redis.NewIntCmd(ctx, "wait", wanted.Count, max(wanted.Within.Milliseconds(), 1)) // 0 is for ever
+	// Rounding down is safe, as it can only fail the request. But 0 would wait for ever.
+	wait := redis.NewIntCmd(ctx, "wait", wanted.Count, max(wanted.Within.Milliseconds(), 1))
 	execPipeline(ctx, pipe, commands, wait)
 	confirmed, err := wait.Result()
 	if err == nil && confirmed < int64(wanted.Count) {

@@ -1,6 +1,7 @@
 -- A set of leases is a sorted set that expires with the last of them. Its members are tokens, see
 -- isLease in lib/holder.lua, and its scores are their ends in ms. The set has a clock of its own: the
 -- last end less the PTTL. So leases end as keys do, also after the key has moved to another server.
+-- A millisecond that passes between PTTL and PEXPIRE sets that clock back, which is the safe side.
 -- Scores are converted by adding 0, because tonumber of miniredis does not read an exponent.
 
 local function format(number)

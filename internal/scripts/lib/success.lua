@@ -1,17 +1,17 @@
 --#include lib/retention.lua
+--#include lib/token.lua
 
 -- readSuccess returns the token of the last run that succeeded, and the age of that record in ms, or
--- -1 if it is unknown. A record is a UUID, or a name, '/' and a UUID, and expires. If the key holds
--- anything else, the third result is an error reply.
+-- -1 if it is unknown. A record is a token that expires. If the key holds anything else,
+-- the third result is an error reply.
 local function readSuccess(key)
-  local UUID = '%x%x%x%x%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%-%x%x%x%x%x%x%x%x%x%x%x%x$'
   local MAX_SET_BACK_MS = 1000 -- if the node's clock was set back further, the age is unknown
   local left = redis.call('PTTL', key)
   if left == -2 then
     return nil, -1
   end
   local token = left >= 0 and redis.pcall('GET', key)
-  if type(token) == 'string' and (string.find(token, '^' .. UUID) or string.find(token, '^[^ ]+/' .. UUID)) then
+  if type(token) == 'string' and isToken(token) then
     local age = SUCCESS_RETENTION_MS - left
     return token, age < -MAX_SET_BACK_MS and -1 or math.max(age, 0)
   end
