@@ -19,6 +19,15 @@ func raise(hint any, ttl time.Duration) call {
 	return call{script: scripts.Raise, keys: []string{fence}, args: []any{hint, ttl}}
 }
 
+// grantedAhead is like granted, for a counter that is ahead of the node's clock and lasts that much longer.
+func grantedAhead(counter any, lead time.Duration) outcome {
+	o := granted(counter)
+	o.fence.ttl += lead
+	return o
+}
+
+func leadOf(counter int64) time.Duration { return time.Until(time.UnixMicro(counter)) }
+
 // counterScenarios are those of acquire that depend on the fencing counter.
 var counterScenarios = append([]scenario{
 	{
@@ -47,19 +56,19 @@ var counterScenarios = append([]scenario{
 		want: granted(now{}),
 	},
 	{
-		name: "counter: without one a hint 31 minutes behind is replaced by the node's clock",
-		call: acquire(own, short, fromClock(-31*time.Minute)),
+		name: "counter: without one a hint 2 minutes behind is replaced by the node's clock",
+		call: acquire(own, short, fromClock(-2*time.Minute)),
 		want: granted(now{}),
 	},
 	{
-		name: "counter: without one a hint 29 minutes behind is taken",
-		call: acquire(own, short, fromClock(-29*time.Minute)),
-		want: granted(fromClock(-29 * time.Minute)),
+		name: "counter: without one a hint 10 seconds behind is taken",
+		call: acquire(own, short, fromClock(-10*time.Second)),
+		want: granted(fromClock(-10 * time.Second)),
 	},
 	{
 		name: "counter: without one a hint 59 minutes ahead is taken",
 		call: acquire(own, short, fromClock(59*time.Minute)),
-		want: granted(fromClock(59 * time.Minute)),
+		want: grantedAhead(fromClock(59*time.Minute), 59*time.Minute),
 	},
 	{
 		name: "counter: without one a hint 62 minutes ahead is replaced by the node's clock",
@@ -81,7 +90,7 @@ var counterScenarios = append([]scenario{
 		name:  "counter: a hint 59 minutes ahead is taken if it is larger",
 		given: []command{set(fence, 41, short)},
 		call:  acquire(own, short, fromClock(59*time.Minute)),
-		want:  granted(fromClock(59 * time.Minute)),
+		want:  grantedAhead(fromClock(59*time.Minute), 59*time.Minute),
 	},
 	{
 		name:  "counter: a hint 62 minutes ahead is replaced by the node's clock",
@@ -93,13 +102,13 @@ var counterScenarios = append([]scenario{
 		name:  "counter: the node's clock never lowers it",
 		given: []command{set(fence, 9000000000000000, short)},
 		call:  acquire(own, short, 9000000000000002),
-		want:  granted(9000000000000001),
+		want:  grantedAhead(9000000000000001, leadOf(9000000000000001)),
 	},
 	{
 		name:  "counter: a hint beyond 2^53 is replaced by the node's clock, however close it is",
 		given: []command{set(fence, 9007199254740988, short)},
 		call:  acquire(own, short, 9007199254740993),
-		want:  granted(9007199254740989),
+		want:  grantedAhead(9007199254740989, leadOf(9007199254740989)),
 	},
 
 	// The token of a lease whose key is set again.
@@ -138,8 +147,8 @@ var counterScenarios = append([]scenario{
 		name:  "counter: the largest is 2^53-1",
 		given: []command{set(fence, 9007199254740990, short)},
 		call:  acquire(own, short, 0),
-		want:  granted(9007199254740991),
-		again: &outcome{reply: failed("WRONGTYPE " + fence), lock: text(own, short), fence: text(9007199254740991, counterTTL(short))},
+		want:  grantedAhead(9007199254740991, leadOf(9007199254740991)),
+		again: &outcome{reply: failed("WRONGTYPE " + fence), lock: text(own, short), fence: text(9007199254740991, counterTTL(short)+leadOf(9007199254740991))},
 	},
 	{
 		name:  "counter: a list is an error, and the lock is not set",
@@ -149,9 +158,16 @@ var counterScenarios = append([]scenario{
 	},
 
 	{
-		name: "counter: after a lease of less than 100 s it is kept as long as after 100 s",
+		name: "counter: after a lease of less than a minute it is kept as long as after a minute",
 		call: acquire(own, 20*time.Second, 0),
-		want: outcome{reply: now{}, lock: text(own, 20*time.Second), fence: text(now{}, counterTTL(100*time.Second))},
+		want: outcome{reply: now{}, lock: text(own, 20*time.Second), fence: text(now{}, counterTTL(time.Minute))},
+	},
+
+	{
+		name:  "accept: a proposal that is ahead of the node's clock is kept until the clock reaches it",
+		given: []command{set(lock, own, short), set(fence, 41, short)},
+		call:  call{scripts.Accept, own, []string{lock, fence}, []any{own, 9000000000000000, short}},
+		want:  outcome{reply: 1, lock: text(own, short), fence: text(9000000000000000, counterTTL(short)+leadOf(9000000000000000))},
 	},
 
 	// The script alone.
@@ -193,7 +209,7 @@ func longTTLScenarios() []scenario {
 	var all []scenario
 	for _, ttl := range []time.Duration{
 		100 * time.Hour, 125 * time.Hour, 250 * time.Hour, 720 * time.Hour, 1_000_000 * time.Second,
-		900_000_000*time.Millisecond - 105*time.Minute, 10_000_000*time.Second - 105*time.Minute,
+		900_000_000*time.Millisecond - 4*time.Minute, 10_000_000*time.Second - 4*time.Minute,
 	} {
 		lease := outcome{reply: 1, lock: text(own, ttl), fence: text(41, counterTTL(ttl))}
 		given := []command{set(lock, own, short), set(fence, 41, short)}
@@ -224,8 +240,8 @@ func longTTLScenarios() []scenario {
 }
 
 // TestFencingTokensRiseAfterTheCounterIsForgotten moves the node's clock between acquisitions. The
-// clocks of the clients are up to three hours off: the script takes a hint that is up to half an
-// hour behind or an hour ahead, and replaces others.
+// clocks of the clients are up to three hours off: the script takes a hint that is up to a
+// minute behind or an hour ahead, and replaces others.
 func TestFencingTokensRiseAfterTheCounterIsForgotten(t *testing.T) {
 	node := miniredis.RunT(t)
 	node.ClockTTL(true)
@@ -239,9 +255,9 @@ func TestFencingTokensRiseAfterTheCounterIsForgotten(t *testing.T) {
 	for range 3000 {
 		offset := upTo(6*time.Hour) - 3*time.Hour
 		if random.IntN(2) == 0 {
-			offset = []time.Duration{-30 * time.Minute, time.Hour}[random.IntN(2)]
+			offset = []time.Duration{-time.Minute, 0, time.Hour}[random.IntN(3)]
 		}
-		hint, ttl := clock.Add(offset).UnixMicro(), time.Millisecond+upTo(time.Hour)
+		hint, ttl := clock.Add(offset).UnixMicro(), time.Millisecond+upTo([]time.Duration{time.Minute, time.Hour}[random.IntN(2)])
 		node.SetTime(clock)
 		if !node.Exists(fence) {
 			forgotten++

@@ -115,8 +115,9 @@ const (
 	noExpiry = time.Duration(-1)
 )
 
-// counterTTL returns how long a counter is kept after a lease of ttl began.
-func counterTTL(ttl time.Duration) time.Duration { return ttl + 105*time.Minute }
+// counterTTL returns how long a counter is kept after a lease of ttl began. The scripts round the
+// node's clock down to seconds.
+func counterTTL(ttl time.Duration) time.Duration { return ttl + 4*time.Minute + time.Second }
 
 // A scenario is one script call with the state of Redis before and after it.
 type scenario struct {

@@ -31,10 +31,9 @@ func tokens(s *stage) {
 		overtake(first, second, "copied", next(), true)
 	}
 
-	// The clocks differ by as much as DESIGN.md allows, in both directions. The counter must outlast that.
-	const behind, idle = 58 * time.Minute, 85 * time.Minute
-	s.jump(s.everyNode(), -behind)
-	s.setCounter("idle", 0, next())
+	// A token may be up to an hour ahead of the nodes' clocks. Its counter must last until they reach it.
+	const lead, idle = 55 * time.Minute, 50 * time.Minute
+	s.setCounter("idle", 0, next()+lead.Microseconds())
 	first.release(first.take("idle"))
 	s.jump(s.everyNode(), idle)
 	second.take("idle")

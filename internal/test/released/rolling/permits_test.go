@@ -10,7 +10,7 @@ import (
 func TestBothVersionsShareThePermits(t *testing.T) {
 	t.Parallel()
 	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
-		key := "pool:" + first
+		key := "pool:" + first + second
 		zero, one, waiter := s.start(t, second, often), s.start(t, first, often), s.start(t, second, never)
 		zero.acquire(key, 2*never, 0, "permits=2")
 		zero.requireAnswer("ok 0", "permit", key)

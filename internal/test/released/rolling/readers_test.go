@@ -89,7 +89,7 @@ func TestFormat2WaitsForAReader(t *testing.T) {
 func TestReadersOfBothVersionsShareALock(t *testing.T) {
 	t.Parallel()
 	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
-		key := "shared:" + first
+		key := "shared:" + first + second
 		workers := []*worker{s.start(t, first, often), s.start(t, second, often)}
 		writer := s.start(t, second, often)
 		for _, reader := range workers {
@@ -109,7 +109,7 @@ func TestReadersOfBothVersionsShareALock(t *testing.T) {
 func TestAWaitingWriterOfOneVersionKeepsTheOthersNewReadersOut(t *testing.T) {
 	t.Parallel()
 	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
-		key := "turns:" + first
+		key := "turns:" + first + second
 		reader, newReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
 		reader.acquire(key, time.Hour, 0, "shared")
 		s.awaitKey(key)
