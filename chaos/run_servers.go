@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -52,7 +53,7 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		words := wording.FromContext(ctx)
-		return c, fmt.Errorf("%w: %w%s", errNoLock, remedy.Reword(err, words), o.loginHints(logins, err, words))
+		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(logins, err, words))
 	}
 	// The check has also extended and released a lock, on each server.
 	if f := examined.Forbidden; f != nil {
@@ -257,7 +258,7 @@ func (c *Cluster) onServers(ctx context.Context, timeout time.Duration, f func(c
 // lastError returns the error of the last operation that the nodes made fail.
 func (r *run) lastError(words wording.Glossary) string {
 	if err := r.lastFailure.Load(); err != nil {
-		return r.world.withServerNames(remedy.Reword(*err, words).Error())
+		return r.world.withServerNames(reword.Error(*err, words).Error())
 	}
 	return "no attempt has ended"
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -31,4 +32,26 @@ func askAll(ctx context.Context, clients []redis.UniversalClient, call *node.Cal
 	}
 	requests.Wait()
 	return answers
+}
+
+// verdictOf returns what the votes of all nodes say about a key: Agreed if a majority has granted,
+// Denied if a majority has granted or refused, and otherwise Unanswered.
+func verdictOf(votes []distlock.Vote) distlock.Verdict {
+	granted, refused := 0, 0
+	for _, v := range votes {
+		switch v.Outcome {
+		case distlock.Granted:
+			granted++
+		case distlock.Refused:
+			refused++
+		}
+	}
+	switch quorum := majority.Of(len(votes)); {
+	case granted >= quorum:
+		return distlock.Agreed
+	case granted+refused >= quorum:
+		return distlock.Denied
+	default:
+		return distlock.Unanswered
+	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -63,7 +62,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	what := key
 	if owner.IsShared(token) {
 		what = "one reader of " + key
-	} else if deleted == 0 && majority.Verdict(votes) != distlock.Unanswered { // it may be the token of another permit
+	} else if deleted == 0 && verdictOf(votes) != distlock.Unanswered { // it may be the token of another permit
 		for _, p := range heldPermits(ctx, conn, t) {
 			if p.Token == token {
 				req.Key, req.PermitOf = scripts.PermitKey(t.Key, p.Permit), t.Key
@@ -72,7 +71,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 			}
 		}
 	}
-	verdict := majority.Verdict(votes)
+	verdict := verdictOf(votes)
 	if verdict == distlock.Agreed && deleted == 0 {
 		warnOfPattern(cmd, "key")
 	}

@@ -20,7 +20,6 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/majority"
 )
 
 func newStatus() *cli.Command {
@@ -110,7 +109,7 @@ func newLockReport(key string, st distlock.Status) lockReport {
 	switch {
 	case st.Locked:
 		r.State = "held"
-	case majority.Verdict(st.Votes) == distlock.Agreed:
+	case verdictOf(st.Votes) == distlock.Agreed:
 		r.State = "free"
 	}
 	return r

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,19 +45,14 @@ func (s *settings) checkVersion() *distlock.Finding {
 
 // isOlder compares versions such as 7.0.15 or df-v1.11.0.
 func isOlder(version, than string) bool {
-	notDigit := func(r rune) bool { return r < '0' || r > '9' }
-	a, b := strings.FieldsFunc(version, notDigit), strings.FieldsFunc(than, notDigit)
-	for i := range max(len(a), len(b)) {
-		x, y := 0, 0
-		if i < len(a) {
-			x, _ = strconv.Atoi(a[i])
-		}
-		if i < len(b) {
-			y, _ = strconv.Atoi(b[i])
-		}
-		if x != y {
-			return x < y
-		}
+	return slices.Compare(numbersOf(version), numbersOf(than)) < 0
+}
+
+// numbersOf returns the major, the minor and the patch number of a version. Missing ones are 0.
+func numbersOf(version string) []int {
+	numbers, digits := make([]int, 3), strings.FieldsFunc(version, func(r rune) bool { return r < '0' || r > '9' })
+	for i := range min(len(numbers), len(digits)) {
+		numbers[i], _ = strconv.Atoi(digits[i])
 	}
-	return false
+	return numbers
 }

@@ -37,10 +37,11 @@ type explained struct {
 	remedy Remedy
 }
 
-func (e *explained) Error() string { return withRemedy(e.error, e.remedy, nil) }
+func (e *explained) Error() string { return e.remedy.After(e.error, nil) }
 func (e *explained) Unwrap() error { return e.error }
 
-func withRemedy(err error, r Remedy, g wording.Glossary) string {
+// After returns the text of err, followed by r in the words of g.
+func (r Remedy) After(err error, g wording.Glossary) string {
 	return fmt.Sprintf("%v (%s)", err, r.In(g))
 }
 
@@ -54,6 +55,17 @@ func Explain(err error, c *topology.Client, key string) error {
 	}
 	return err
 }
+
+// echoedLogin matches the answer of a server or a proxy that does not know a command with a password.
+var echoedLogin = regexp.MustCompile("(?is)(unknown command ['`](?:auth|hello)['`]), with args .*")
+
+// WithoutPassword returns the text of an error without a password that the server has repeated.
+func WithoutPassword(text string) string { return echoedLogin.ReplaceAllString(text, "$1") }
+
+type censored struct{ error }
+
+func (e censored) Error() string { return WithoutPassword(e.error.Error()) }
+func (e censored) Unwrap() error { return e.error }
 
 // Split returns the remedy that an error has, if any, and the error without it.
 func Split(err error) (remedy Remedy, bare error) {

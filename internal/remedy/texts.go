@@ -125,6 +125,8 @@ var connectionRemedies = []rule{
 	{"ring shards are down", say("no server listens at the addresses of the Ring: start them")},
 	{"a hook renames keys", say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)},
 	{"which has this key, is down", say("restart that shard: its keys cannot be locked elsewhere")},
+	{"(the read timeout)", say("check the address, the firewall and that the server runs; if it is only slow, raise %s", wording.ReadTimeout)},
+	{"(half of the lease)", say("check the address, the firewall and that the server runs; if it is only slow, raise %s", wording.TTL)},
 	{
 		noConnection,
 		say("check the address, the firewall and that the server runs; if it is far away, raise %s", wording.NodeTimeout),

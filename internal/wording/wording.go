@@ -4,7 +4,7 @@
 // A message has such parts as arguments of the type [Term], and a [Glossary] has a reader's words for
 // them. Other arguments, such as keys and the answers of servers, are never changed.
 //
-// Errors keep their [Message], and whoever shows them supplies the Glossary: see remedy.Reword.
+// Errors keep their [Message], and whoever shows them supplies the Glossary: see package reword.
 // Locker.Check and chaos.Run return plain strings, so they take the Glossary from their context.
 package wording
 

@@ -18,7 +18,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -74,7 +74,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	report, err := chaos.Run(wording.NewContext(ctx, words), o)
 	display.end()
 	if err != nil {
-		err = NoRun(remedy.Reword(err, words))
+		err = NoRun(reword.Error(err, words))
 	}
 	if report == nil {
 		return err

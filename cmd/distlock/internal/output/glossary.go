@@ -2,7 +2,7 @@ package output
 
 import (
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -55,13 +55,13 @@ func Glossary() wording.Glossary {
 }
 
 // Error returns the text of an error of the library for the operator.
-func Error(err error) string { return remedy.Reword(err, Glossary()).Error() }
+func Error(err error) string { return reword.Error(err, Glossary()).Error() }
 
 // FailedVotes returns a line for each server that has not granted a request, to follow a message.
 func FailedVotes(votes []distlock.Vote) (lines string) {
 	for _, v := range votes {
 		if v.Outcome != distlock.Granted {
-			v.Err = remedy.Reword(v.Err, Glossary())
+			v.Err = reword.Error(v.Err, Glossary())
 			lines += "\n\t" + v.String()
 		}
 	}

@@ -1,17 +1,19 @@
-package remedy
+// Package reword shows the library's errors to readers who have other words for its settings: the
+// operator of the command, and the reader of a chaos report. The library itself does not need it.
+package reword
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// Reword returns an error of a Locker or of a vote in the words of g, and without the library's name
+// Error returns an error of a Locker or of a vote in the words of g, and without the library's name
 // in front. The result unwraps to err. If g is nil, it is err itself.
-func Reword(err error, g wording.Glossary) error {
+func Error(err error, g wording.Glossary) error {
 	if err == nil || g == nil {
 		return err
 	}
@@ -45,8 +47,8 @@ func textOf(err error, g wording.Glossary) string {
 		return c.Error()
 	}
 	// A wrapper may only mark the error, as that of a refused login does. One with text keeps it.
-	if e, ok := errors.AsType[*explained](err); ok && e.Error() == err.Error() {
-		return withRemedy(e.error, e.remedy, g)
+	if r, bare := remedy.Split(err); r.After(bare, nil) == err.Error() {
+		return r.After(bare, g)
 	}
 	return err.Error()
 }
@@ -54,7 +56,7 @@ func textOf(err error, g wording.Glossary) string {
 func rewordVotes(votes []distlock.Vote, g wording.Glossary) []distlock.Vote {
 	votes = slices.Clone(votes)
 	for i := range votes {
-		votes[i].Err = Reword(votes[i].Err, g)
+		votes[i].Err = Error(votes[i].Err, g)
 	}
 	return votes
 }

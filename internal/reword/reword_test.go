@@ -1,4 +1,4 @@
-package remedy_test
+package reword_test
 
 import (
 	"context"
@@ -7,13 +7,23 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/wording"
 	"github.com/lilith/distlock/memory"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// An answer is an error of a server.
+type answer string
+
+func (a answer) Error() string { return string(a) }
+func (answer) RedisError()     {}
 
 func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 	const key = "use redis.NewClusterClient"
@@ -22,13 +32,13 @@ func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 	err := &distlock.AcquisitionError{Key: key, Votes: []distlock.Vote{{Node: "b", Latency: time.Second, Err: moved}}}
 	before := err.Error()
 
-	got := remedy.Reword(err, g)
+	got := reword.Error(err, g)
 	require.ErrorIs(t, got, err)
 	require.Regexp(t, `^acquire "use redis.NewClusterClient": `, got.Error())
 	require.ErrorContains(t, got, "\n\tb: error after 1s: MOVED 1 a:1 (the server belongs to a Cluster: use --cluster)")
 	require.Equal(t, before, err.Error())
-	require.Same(t, err, remedy.Reword(err, nil))
-	require.NoError(t, remedy.Reword(nil, g))
+	require.Same(t, err, reword.Error(err, nil))
+	require.NoError(t, reword.Error(nil, g))
 }
 
 func TestRewordKnowsEachKindOfError(t *testing.T) {
@@ -41,15 +51,15 @@ func TestRewordKnowsEachKindOfError(t *testing.T) {
 	require.NoError(t, err)
 
 	_, unavailable := l.Inspect(t.Context(), "k")
-	require.ErrorContains(t, remedy.Reword(unavailable, g), "use --cluster")
+	require.ErrorContains(t, reword.Error(unavailable, g), "use --cluster")
 	lost := h.Release(t.Context())
 	require.ErrorIs(t, lost, distlock.ErrLost)
-	require.ErrorContains(t, remedy.Reword(lost, g), "use --cluster")
+	require.ErrorContains(t, reword.Error(lost, g), "use --cluster")
 	_, invalid := distlock.Config{TTL: time.Millisecond}.Validate()
-	require.Regexp(t, `^--ttl is 1ms`, remedy.Reword(invalid, g))
-	require.EqualError(t, remedy.Reword(answer("ERR Config.TTL"), g), "ERR Config.TTL")
-	require.ErrorContains(t, remedy.Reword(fmt.Errorf("%w", moved), g), "use --cluster")
-	require.ErrorContains(t, remedy.Reword(fmt.Errorf("at b: %w", moved), g), "at b: MOVED")
+	require.Regexp(t, `^--ttl is 1ms`, reword.Error(invalid, g))
+	require.EqualError(t, reword.Error(answer("ERR Config.TTL"), g), "ERR Config.TTL")
+	require.ErrorContains(t, reword.Error(fmt.Errorf("%w", moved), g), "use --cluster")
+	require.ErrorContains(t, reword.Error(fmt.Errorf("at b: %w", moved), g), "at b: MOVED")
 }
 
 // A failingStore fails inspections and releases with one vote.

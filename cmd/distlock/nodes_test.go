@@ -1,16 +1,12 @@
-package majority_test
+package main
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/majority"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestAVerdictNeedsMoreThanHalfOfTheVotes(t *testing.T) {
 	outcomes := map[rune]distlock.Outcome{
@@ -26,7 +22,7 @@ func TestAVerdictNeedsMoreThanHalfOfTheVotes(t *testing.T) {
 			for _, letter := range letters {
 				votes = append(votes, distlock.Vote{Outcome: outcomes[letter]})
 			}
-			require.Equal(t, want, majority.Verdict(votes), letters)
+			require.Equal(t, want, verdictOf(votes), letters)
 		}
 	}
 }
