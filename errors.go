@@ -25,11 +25,13 @@ var (
 	ErrClosed          = errors.New("distlock: locker closed")
 )
 
+var errClientClosed = fmt.Errorf("%w, because its Redis client is closed", ErrClosed)
+
 // An AcquisitionError reports why a lock was not acquired. It unwraps to the result of the
 // last attempt: [ErrHeld], [ErrUnavailable] or [ErrRejected]. If the key is held because a run
 // succeeded, it also unwraps to [ErrCompleted]. If the context ended the
-// wait, it also unwraps to the context's error and cause, and to [ErrClosed] if Close did.
-// Errors of single nodes are in Votes and in the text, but do not unwrap.
+// wait, it also unwraps to the context's error and cause, and to [ErrClosed] if the Locker or too many
+// of its clients are closed. Errors of single nodes are in Votes and in the text, but do not unwrap.
 type AcquisitionError struct {
 	Key      string        // without Config.KeyPrefix
 	Attempts int           // attempts made, by this call or by the waiter in front of it

@@ -3,6 +3,10 @@ package distlock
 import (
 	"context"
 	"sync"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 // A handOver is an attempt that a holder makes for a waiting call, in one request with its own
@@ -13,34 +17,44 @@ type handOver struct {
 	result  Result
 }
 
-// maxHandOvers is how many times in a row a lock is handed over within this process. Then it is
-// released, so that other processes can get it.
-const maxHandOvers = 8
+// A lock is handed over within this process only so many times in a row, and only while those leases
+// are short. Then it is released, so that other processes can get it. Beside a long lease, the round
+// trip that a hand-over saves is nothing.
+const (
+	maxHandOvers = 8
+	maxKept      = 100 * time.Millisecond // of the leases together
+)
 
-// successor returns the waiting call to which h must hand its lock over, or nil if there is none.
-func (h *Handle) successor() *acquisition {
+// keptFor returns for how long this process has had the lock without releasing it.
+func (h *Handle) keptFor() time.Duration { return h.kept + clock.Since(h.granted) }
+
+// successor returns the waiting call to which h must hand its lock over, with the attempt for that call.
+// It returns nil if there is none.
+func (h *Handle) successor() (*acquisition, *handOver) {
 	// With MinReplicas a grant waits for replicas, and a release must not. With NoPipelining each
-	// request needs the context of its own caller.
-	if h.l.cfg.MinReplicas > 0 || h.l.cfg.NoPipelining || h.handOvers >= maxHandOvers {
-		return nil
+	// request needs the context of its own caller. A hand-over may be sent twice, and the release of
+	// another library's token must not.
+	if h.l.cfg.MinReplicas > 0 || h.l.cfg.NoPipelining || h.resumed && !owner.IsValue(h.token) || h.handOvers >= maxHandOvers {
+		return nil, nil
 	}
 	// The queue only proposes a call. Check that the call wants this key and may hold this permit.
 	next, ok := h.l.queues.Head(h.redisKey)
-	if !ok || next.redisKey != h.redisKey || next.mode.Shared || h.permit >= next.mode.Permits {
-		return nil
+	if !ok || next.redisKey != h.redisKey || next.mode.Shared || h.permit >= next.mode.Permits || h.keptFor() >= maxKept {
+		return nil, nil
 	}
-	if !next.waiter.BeginHandOver() {
-		return nil // next is busy or has left meanwhile; the plain release wakes the head
+	ho := &handOver{attempt: attempt{permit: h.permit, handOvers: h.handOvers + 1, kept: h.keptFor()}}
+	if !next.waiter.BeginHandOver(func() { ho.attempt.number = next.attempts + 1 }) {
+		return nil, nil // next is busy or has left meanwhile; the plain release wakes the head
 	}
-	return next
+	return next, ho
 }
 
-// handOver releases the lock and asks for it on behalf of next, in one round trip. It returns the
-// result of the release.
-func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition) Result {
-	ho := &handOver{attempt: attempt{number: next.attempts + 1, permit: h.permit, handOvers: h.handOvers + 1}}
+// handOver releases the lock and makes the attempt of ho on behalf of next, in one round trip. It
+// returns the result of the release.
+func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition, ho *handOver) Result {
 	next.prepare(&ho.attempt)
 	req.Successor = new(ho.attempt.request) // a copy, because the Handle is built from the original
+	req.Patience = 0                        // the waiting callers need the result soon
 	var once sync.Once
 	returned := false
 	defer func() {
@@ -58,11 +72,18 @@ func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition) R
 	return res
 }
 
-// deliver gives the sleeping call a the hand-over ho with its result, and wakes the call.
+// deliver gives the sleeping call a the hand-over ho with its result, and wakes the call. If the call
+// has left, deliver releases the grant.
 func (a *acquisition) deliver(ho *handOver, res Result) {
 	ho.result = res
 	a.handedOver = ho
-	a.waiter.FinishHandOver()
+	if a.waiter.FinishHandOver() {
+		return
+	}
+	if res.Verdict == Agreed {
+		a.abandon(&ho.attempt)
+	}
+	a.l.queues.Wake(a.redisKey)
 }
 
 // receive judges the delivered hand-over as if the call had made that attempt itself.

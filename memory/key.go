@@ -143,6 +143,7 @@ func (k *key) denied() distlock.Result {
 	if k.lease != nil {
 		res.Owner, res.Remaining = k.lease.value, k.remaining()
 		res.Shared = k.readers() != nil
+		res.Poll = !res.Shared && !owner.Notifies(res.Owner)
 		vote.Owner, vote.Remaining = owner.Name(res.Owner), res.Remaining
 	}
 	res.Votes = []distlock.Vote{vote}

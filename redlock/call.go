@@ -182,7 +182,7 @@ func (q *quorumCall) result() distlock.Result {
 	res := distlock.Result{Verdict: q.verdict, Votes: make([]distlock.Vote, len(q.replies))}
 	for i, r := range q.replies {
 		res.Votes[i] = q.nodes[i].Vote(r)
-		res.Woken = res.Woken || r.Notified
+		res.Woken, res.Poll = res.Woken || r.Notified, res.Poll || r.Poll
 	}
 	return res
 }

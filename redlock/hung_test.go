@@ -82,7 +82,7 @@ func TestS17ThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 func TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{TTL: time.Hour, MaxRetries: distlock.NoRetries}) // no key expires
+		l := r.locker(distlock.Config{TTL: time.Hour, NodeTimeout: 200 * time.Millisecond, MaxRetries: distlock.NoRetries}) // no key expires
 		r.warmUp(l)
 		hung := make([]int, len(r.servers)/2+1)
 		for i := range hung {

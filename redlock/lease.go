@@ -43,7 +43,7 @@ func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.C
 func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Result {
 	q := s.newRelease(&req)
 	q.ask(ctx, node.Release(&req))
-	return s.released(q, req.Token)
+	return s.released(q, &req)
 }
 
 // Complete implements [distlock.Completer]. Nodes that lack the key get the success too, so that it
@@ -52,11 +52,20 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }
+	abandon := func(n *node.Node) {
+		if !req.Resume {
+			n.Abandon(ctx, req.Key, req.Token, req.TTL)
+			return
+		}
+		once := req // no leftover of this process, so the clean-up must not repeat the release
+		once.Abandon, once.Patience = true, 0
+		n.Start(ctx, node.Release(&once), func(node.Reply) {})
+	}
 	mend := func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &kept)
 		} else if r.Outcome == distlock.Unreachable { // its old key would refuse the next run for a TTL
-			n.Abandon(ctx, req.Key, req.Token, req.TTL)
+			abandon(n)
 		}
 	}
 	q := s.confirm(ctx, &req, node.Complete(&req), mend)
@@ -64,7 +73,7 @@ func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
 		for i, r := range q.replies {
 			if r.Outcome != distlock.Refused {
-				s.nodes[i].Abandon(ctx, req.Key, req.Token, req.TTL) // first, so that a late request finds no lock to complete
+				abandon(s.nodes[i]) // first, so that a late request finds no lock to complete
 				s.nodes[i].Abandon(ctx, req.Key, req.Completed, req.TTL)
 			}
 		}
@@ -86,10 +95,10 @@ func (s *store) newRelease(req *distlock.Request) *quorumCall {
 }
 
 // released is the result of a release that has a verdict.
-func (s *store) released(q *quorumCall, token string) distlock.Result {
+func (s *store) released(q *quorumCall, req *distlock.Request) distlock.Result {
 	for i, n := range s.nodes {
 		if !q.known[i] {
-			n.NoteRelease(token)
+			n.NoteRelease(req)
 		}
 	}
 	res := q.result()
@@ -122,5 +131,5 @@ func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func
 	} else {
 		go conclude() // a release does not wait for the rest of an acquisition
 	}
-	return s.released(release, req.Token)
+	return s.released(release, &req)
 }

@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"slices"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
@@ -16,12 +17,7 @@ func (s *store) Announce(ctx context.Context, req distlock.Request) {
 
 // anyReaders reports whether a node has refused because readers have the lock.
 func anyReaders(replies []node.Reply) bool {
-	for _, r := range replies {
-		if r.Owner == owner.Readers {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(replies, func(r node.Reply) bool { return r.Owner == owner.Readers })
 }
 
 // countReaders returns how many readers may have the lock on a majority. Each has its own majority, so

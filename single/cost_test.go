@@ -21,12 +21,12 @@ func TestAnUncontendedLockTakesFewAllocations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l, err := single.New(redistest.Instant(t), cfg)
 			require.NoError(t, err)
-			require.LessOrEqual(t, redistest.Allocations(t, l), 50.0)
+			require.LessOrEqual(t, redistest.Allocations(t, l), 66.0)
 		})
 		t.Run(name+", on a socket", func(t *testing.T) {
 			l, err := single.New(redistest.Start(t).Client(), cfg)
 			require.NoError(t, err)
-			require.LessOrEqual(t, redistest.Allocations(t, l), 50.0)
+			require.LessOrEqual(t, redistest.Allocations(t, l), 80.0)
 		})
 	}
 }

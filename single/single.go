@@ -78,7 +78,7 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 
 // released is the result of a release that the node answered with r.
 func (s *store) released(req *distlock.Request, r node.Reply) distlock.Result {
-	s.node.NoteRelease(req.Token)
+	s.node.NoteRelease(req)
 	res := s.result(req, r)
 	if r.Outcome == distlock.Refused && (req.Repeated || r.Resent) {
 		res.Verdict = distlock.Agreed // an earlier request, which got no answer, has deleted the key
@@ -121,6 +121,12 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 	return res
 }
 
+// List implements [distlock.Lister].
+func (s *store) List(ctx context.Context, req distlock.Request) ([]string, distlock.Result) {
+	keys, r := s.node.Scan(ctx, &req)
+	return keys, s.result(&req, r)
+}
+
 // PermitKey implements [distlock.Semaphore].
 func (s *store) PermitKey(key string, permit int) string { return scripts.PermitKey(key, permit) }
 
@@ -157,7 +163,7 @@ func (s *store) result(req *distlock.Request, r node.Reply) distlock.Result {
 	case r.Rejected:
 		verdict = distlock.Rejected
 	}
-	return distlock.Result{Verdict: verdict, Votes: []distlock.Vote{vote}, Woken: r.Notified}
+	return distlock.Result{Verdict: verdict, Votes: []distlock.Vote{vote}, Woken: r.Notified, Poll: r.Poll}
 }
 
 // MinReplicas implements [distlock.Replicator].

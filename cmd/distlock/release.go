@@ -54,9 +54,8 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	defer conn.Close()
-	req := distlock.Request{
-		Key: t.Key, Token: token, TTL: tombstoneTime, NodeTimeout: t.Config.NodeTimeout, Abandon: true, Wake: true,
-	}
+	// As with Resume, another process has made the token.
+	req := *t.Request(distlock.Request{Key: t.Key, Token: token, TTL: tombstoneTime, Abandon: true, Resume: true, Wake: true})
 	votes, deleted := releaseOnAll(ctx, conn.Clients, req)
 	key := output.QuoteAlways(t.Key)
 	what := key

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -40,6 +41,7 @@ type job struct {
 	conn        *connect.Conn
 	outer       []outerLease // those that may still be held
 	nestedErr   error        // why this run cannot get the lock inside an outer run, or nil
+	releaseErr  error        // of the latest release, which Once does not return
 	stopWaiting context.CancelFunc
 }
 
@@ -138,9 +140,7 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	var err error
 	switch {
 	case j.wait > 0:
-		limited, stop := context.WithTimeoutCause(ctx, j.wait, waitTimeout(j.wait)) // so the error names the flag
-		defer stop()
-		handle, err = locker.WaitForLock(limited, j.Key, j.wait, opts...)
+		handle, err = locker.Acquire(ctx, j.Key, append(opts, distlock.WithWait(j.wait))...)
 	case j.keep: // retry, because simultaneous requests can split the votes of a quorum
 		handle, err = locker.Acquire(ctx, j.Key, opts...)
 	default:
@@ -149,7 +149,7 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	signaled := stopSignals()
 	switch {
 	case signaled == nil:
-		return handle, acquireError(err)
+		return handle, j.acquireError(err)
 	case handle != nil:
 		return nil, j.release(ctx, handle, signaled)
 	default:
@@ -161,27 +161,13 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 // owner starts. The limit leaves two thirds of the TTL for renewals.
 func (j *job) withGrace() distlock.Option { return distlock.WithGrace(min(j.grace, j.Config.TTL/3)) }
 
-// waitTimeout is the error of a wait that --wait has ended.
-type waitTimeout time.Duration
-
-func (w waitTimeout) Error() string { return fmt.Sprintf("--wait %v is over", time.Duration(w)) }
-
-// Is makes the error replace the one of the context that it ends.
-func (waitTimeout) Is(err error) bool {
-	return err == context.Canceled || err == context.DeadlineExceeded
-}
-
-// acquireError is [exit.FromLock], with advice for each server whose request --wait has cut short.
-func acquireError(err error) error {
-	if failed, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
-		for i, v := range failed.Votes {
-			if _, cutShort := errors.AsType[waitTimeout](v.Err); cutShort {
-				failed.Votes[i].Err = errors.New("no answer before the end of --wait " +
-					"(check the address and that the server runs; if it is slow or far away, raise --wait)")
-			}
-		}
+// acquireError is [exit.FromLock], and names the flag if --wait has ended the call.
+func (j *job) acquireError(err error) error {
+	failure := exit.FromLock(err)
+	if e, ok := errors.AsType[*exit.Error](failure); ok && errors.Is(err, context.DeadlineExceeded) {
+		e.Text = strings.Replace(e.Text, "; "+context.DeadlineExceeded.Error(), fmt.Sprintf("; --wait %v is over", j.wait), 1)
 	}
-	return exit.FromLock(err)
+	return failure
 }
 
 // hold runs the command until it ends or the lease is lost.

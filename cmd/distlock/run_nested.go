@@ -75,7 +75,7 @@ func outerLeases(key string, permits int) (outer []outerLease) {
 func (j *job) isNested(ctx context.Context) bool {
 	for _, lease := range slices.Clone(j.outer) {
 		holding, lacking := 0, 0
-		call := node.Inspect(&distlock.Request{Key: lease.key, NodeTimeout: j.Config.NodeTimeout})
+		call := node.Inspect(j.Request(distlock.Request{Key: lease.key}))
 		for _, a := range askAll(ctx, j.conn.Clients, call) {
 			switch {
 			case a.Outcome == distlock.Unreachable:

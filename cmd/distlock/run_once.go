@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
-	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -18,15 +18,12 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	defer cancel(nil)
 	j.stopWaiting = func() { cancel(nil) }
 	stopSignals := supervise.UntilSignal(signals, j.stopWaiting)
-	stopWait := func() bool { return true }
+	opts := []distlock.Option{j.withGrace()}
 	if j.waitSet {
-		// An attempt may take as long as the slowest server.
-		stopWait = time.AfterFunc(max(j.wait, j.Config.NodeTimeout), func() { cancel(waitTimeout(j.wait)) }).Stop
+		opts = append(opts, distlock.WithWait(j.wait))
 	}
-	defer stopWait()
 	var ended error
 	ran, err := locker.Once(ctx, j.Key, j.once, func(held context.Context) error {
-		stopWait()
 		if err := stopSignals(); err != nil {
 			return err
 		}
@@ -35,17 +32,17 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 			return nil
 		}
 		return ended
-	}, j.withGrace())
+	}, opts...)
 	if signaled := stopSignals(); signaled != nil {
 		return signaled
 	}
 	if !ran {
-		return j.refused(acquireError(err))
+		return j.refused(j.acquireError(err))
 	}
 	var failed *distlock.OperationError
 	if errors.As(err, &failed) && succeeded(ended) {
 		j.say(output.Error(failed) + "\nthe command succeeded, but it may run again within the period")
 		return ended
 	}
-	return j.released(err, ended)
+	return j.released(cmp.Or(j.releaseErr, err), ended)
 }

@@ -142,22 +142,21 @@ func TestTheWaitTimesOut(t *testing.T) {
 	require.NotContains(t, stderr, "context")
 }
 
-func TestAWaitThatEndsBeforeAServerAnswersNamesTheServerAndTheFlag(t *testing.T) {
+func TestAWaitLetsItsAttemptFinishAndNamesTheServerAndTheFlag(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = silent.Close() })
 	addr := silent.Addr().String()
+	url := "redis://" + addr + "?read_timeout=2s"
 	for _, options := range []string{"--permits=1", "--permits=2", "--shared", "--once=1h"} {
 		t.Run(options, func(t *testing.T) {
 			t.Parallel()
-			_, stderr := runUnderLock(t, args("--node", addr, "--key", "job", "--wait", "1s", options), "echo ran").
+			_, stderr := runUnderLock(t, args("--node", url, "--key", "job", "--wait", "1s", options), "echo ran").
 				endsWith(exit.Unavailable)
 			require.Contains(t, stderr, "--wait 1s is over")
 			require.NotContains(t, stderr, "context")
-			if !strings.Contains(stderr, "attempts 0") { // as on a busy machine
-				require.Regexp(t, addr+`: .*raise --(wait|node-timeout)`, stderr)
-			}
+			require.Regexp(t, addr+`: .*raise .*read_timeout`, stderr)
 		})
 	}
 }

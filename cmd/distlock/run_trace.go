@@ -7,8 +7,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
-// trace returns the hooks that observe the wait for the lock. They run on the goroutine that waits,
-// after j.conn is set.
+// trace returns the hooks that observe the wait for the lock, and its release. They run on the goroutine
+// that waits, after j.conn is set.
 func (j *job) trace() *distlock.Trace {
 	trace := output.ReportOutage(j.say)
 	hooks := []func(distlock.Event){trace.Attempt, j.refuseNested}
@@ -24,5 +24,6 @@ func (j *job) trace() *distlock.Trace {
 			hook(e)
 		}
 	}
+	trace.Released = func(e distlock.Event) { j.releaseErr = e.Err }
 	return trace
 }

@@ -29,6 +29,8 @@ func retry(ctx context.Context, f func() error) error {
 		switch {
 		case previous != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()):
 			return previous // an interrupted call does not know the cause
+		case errors.Is(err, distlock.ErrClosed):
+			return err
 		case errors.Is(err, distlock.ErrUnavailable), errors.Is(err, errUnconfirmed):
 		case !errors.Is(err, distlock.ErrRejected):
 			return err

@@ -55,7 +55,7 @@ type Report struct {
 func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
-	timeout := min(max(cfg.NodeTimeout, minTimeout), maxTimeout)
+	timeout := min(max(cfg.NodeTimeout, cfg.Patience(cfg.TTL), minTimeout), maxTimeout)
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{

@@ -245,7 +245,7 @@ func (s *settings) checkClock() *distlock.Finding {
 
 func (s *settings) checkRoundTrip() *distlock.Finding {
 	needed := s.roundTrip * roundTripPart
-	if needed <= s.cfg.NodeTimeout {
+	if needed <= max(s.cfg.NodeTimeout, s.cfg.Patience(s.cfg.TTL)) {
 		return nil
 	}
 	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower

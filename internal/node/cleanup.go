@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -33,7 +32,8 @@ type leftover struct {
 }
 
 // Abandon deletes the lock of a token that no caller wants, also if a request that sets it is still
-// in flight. It does so in the background, until the node answers or the key has expired.
+// in flight. It does so in the background, until the node answers or the key has expired. The
+// Locker must have made the token.
 func (n *Node) Abandon(ctx context.Context, key, token string, ttl time.Duration) {
 	if n.mayHave(token) {
 		n.cleanup.add(leftover{ctx: ctx, key: key, token: token, ttl: ttl})
@@ -44,8 +44,12 @@ func (n *Node) Abandon(ctx context.Context, key, token string, ttl time.Duration
 func (n *Node) Disown(token string) { n.disowned.add(token) }
 
 // NoteRelease does the same for a token whose release has returned. That release may still be in
-// flight, or be lost in a failover.
-func (n *Node) NoteRelease(token string) { n.released.add(token) }
+// flight, or be lost in a failover. A resumed token is never a leftover: it may be held again.
+func (n *Node) NoteRelease(req *distlock.Request) {
+	if !req.Resume {
+		n.released.add(req.Token)
+	}
+}
 
 // mayHave reports whether a request that sets the key for token may have left for the node.
 func (n *Node) mayHave(token string) bool { return !n.unsent.has(token) || n.resent.has(token) }
@@ -143,24 +147,18 @@ func (c *cleanup) take(final bool) []leftover {
 
 // release returns the leftovers that the node did not release.
 func (c *cleanup) release(batch []leftover) (left []leftover) {
-	requests, settled := make([]*Request, len(batch)), make([]atomic.Bool, len(batch))
-	var answers atomic.Int64
-	done := make(chan struct{})
-	for i, l := range batch {
-		op := newRelease(&distlock.Request{Key: l.key, Token: l.token, TTL: l.ttl, Abandon: true, Wake: true})
-		op.isCleanup = true
-		requests[i] = c.n.Start(l.ctx, &Call{op: op, timeout: cleanupTimeout}, func(r Reply) {
-			hopeless := r.Rejected && !isLoginError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
-			settled[i].Store(r.Outcome != distlock.Unreachable || hopeless)
-			if answers.Add(1) == int64(len(batch)) {
-				close(done)
-			}
+	replies := doAll(context.Background(), len(batch), func(i int, answer func(Reply)) *Request {
+		l := batch[i]
+		op := newRelease(&distlock.Request{
+			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: true,
 		})
-	}
-	_ = Wait(context.Background(), done, requests...)
-	for i, l := range batch {
-		if !settled[i].Load() {
-			left = append(left, l)
+		op.isCleanup = true
+		return c.n.Start(l.ctx, &op.call, answer)
+	})
+	for i, r := range replies {
+		hopeless := r.Rejected && !isLoginError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
+		if r.Outcome == distlock.Unreachable && !hopeless {
+			left = append(left, batch[i])
 		}
 	}
 	return left

@@ -36,7 +36,10 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 	if n.client.IsSharded() {
 		key = r.storedKey(w.key) // the client's hooks do not see this request
 	}
-	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait)}
+	// Replicas pause as masters do, so they get a part of the patience. It is rounded down to few
+	// values, because only requests with the same wait share a pipeline.
+	patience := min(r.call.patience/2, 2*time.Second).Truncate(250 * time.Millisecond)
+	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait, patience)}
 	script := scripts.Confirm
 	if owner.IsShared(w.value) {
 		script = scripts.ExtendShare

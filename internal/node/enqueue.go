@@ -25,12 +25,12 @@ func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
 	args := []string{
 		entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), mode, strconv.FormatInt(since, 10),
 	}
-	return &Call{op: &enqueue{req.Key, args}, timeout: req.NodeTimeout}
+	return &Call{op: &enqueue{req.Key, args}, limits: limitsOf(req)}
 }
 
 // PassOn notifies the next process that waits for the lock, if it is free. token released it.
 func PassOn(key, token string, timeout time.Duration) *Call {
-	return &Call{op: &enqueue{key, []string{"", "0", "0", token}}, timeout: timeout}
+	return &Call{op: &enqueue{key, []string{"", "0", "0", token}}, limits: limits{timeout: timeout}}
 }
 
 func (e *enqueue) eval(*Node) scripts.Eval {

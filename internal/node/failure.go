@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
@@ -17,6 +18,8 @@ func (n *Node) failed(err error, key string) Reply {
 	reply := Reply{Rejected: n.isPermanent(err), Err: remedy.Explain(err, n.client, key)}
 	if isLoginError(err) {
 		reply.Err = loginError{reply.Err}
+	} else if errors.Is(err, redis.ErrClosed) {
+		reply.Err = closedError{reply.Err}
 	}
 	return reply
 }
@@ -32,6 +35,11 @@ type loginError struct{ error }
 func (loginError) RefusedLogin() {}
 
 func (e loginError) Unwrap() error { return e.error }
+
+// A closedError is the error of a client that is closed, and so never works again.
+type closedError struct{ error }
+
+func (e closedError) Unwrap() []error { return []error{e.error, distlock.ErrClosed} }
 
 // transientCodes has the errors of Redis that end without a change of the server, the client's settings
 // or the key (redis.io; src/server.c, createSharedObjects).

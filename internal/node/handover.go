@@ -19,9 +19,10 @@ func HandOver(req *distlock.Request) *Call {
 	next := req.Successor
 	a := newAcquire(next, next.TTL, next.FencingToken)
 	return &Call{
-		op:      &handOver{newRelease(req), a},
-		timeout: max(req.NodeTimeout, next.NodeTimeout), // the release keeps its own, however short the successor's is
-		sets:    a,
+		op: &handOver{newRelease(req), a},
+		// The release keeps its own timeout, however short the successor's is.
+		limits: limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
+		sets:   a,
 	}
 }
 

@@ -16,6 +16,7 @@ type Reply struct {
 	Absent   bool // Refused, and no owner has the key
 	Held     bool // of Inspect: an owner has the key
 	Notified bool // of Release: a waiting process was notified
+	Poll     bool // Refused by a holder that will not notify of its release
 
 	// MaySet says that a request of this call may still set the key: it got no answer, or was
 	// sent a second time.
@@ -81,6 +82,7 @@ func refusal(token string, pttl int64) Reply {
 	reply := Reply{
 		Outcome: distlock.Refused, Owner: owner.OfValue(token), token: token, Remaining: remaining(pttl), Absent: pttl == noKey,
 	}
+	reply.Poll = !reply.Absent && !owner.Notifies(token)
 	if pttl == noExpiry {
 		reply.Err = remedy.ErrNeverExpires
 	}

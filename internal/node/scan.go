@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -30,7 +29,7 @@ const (
 // the keys are complete; otherwise there are none.
 func (n *Node) Scan(ctx context.Context, req *distlock.Request) ([]string, Reply) {
 	began := time.Now()
-	s := scan{node: n, prefix: req.Key, timeout: req.NodeTimeout}
+	s := scan{node: n, prefix: req.Key, limits: limitsOf(req)}
 	reply := s.run(ctx)
 	reply.Latency = time.Since(began)
 	if reply.Outcome != distlock.Granted {
@@ -41,9 +40,9 @@ func (n *Node) Scan(ctx context.Context, req *distlock.Request) ([]string, Reply
 
 // A scan is one call of Scan. Its steps return a reply that is Granted if they succeed.
 type scan struct {
-	node    *Node
-	prefix  string
-	timeout time.Duration
+	node   *Node
+	prefix string
+	limits limits
 
 	outer string   // what the client's hooks put before each key
 	found []string // as the Locker names them
@@ -56,7 +55,7 @@ func (s *scan) run(ctx context.Context) Reply {
 			"(give a go-redis client, or a struct that embeds one)", n.client.Outer))
 	}
 	// Hooks rename the keys of scripts, so a script shows what to scan for.
-	probe := n.Do(ctx, &Call{op: recognize{s.prefix}, timeout: s.timeout})
+	probe := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
 	if probe.Outcome != distlock.Granted {
 		return probe
 	}
@@ -64,7 +63,7 @@ func (s *scan) run(ctx context.Context) Reply {
 	if s.outer, isPrefixed = strings.CutSuffix(probe.storedKey, s.prefix); !isPrefixed {
 		return rejection(errors.New("a hook of the client renames keys other than by a prefix, so SCAN cannot find them"))
 	}
-	masters, err := n.sender.Masters(ctx, s.timeout)
+	masters, err := n.sender.Masters(ctx, s.limits.timeout, s.limits.patience)
 	if err != nil {
 		return n.failed(err, s.prefix)
 	}
@@ -82,7 +81,7 @@ func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
 	wanted, plain := scripts.Pattern(s.outer, s.prefix), scripts.Pattern("", s.prefix)
 	for cursor, pattern := "0", wanted; ; {
 		p := new(page)
-		reply := s.node.Do(ctx, &Call{op: p, timeout: s.timeout, direct: &transport.Direct{
+		reply := s.node.Do(ctx, &Call{op: p, limits: s.limits, direct: &transport.Direct{
 			Server: master, Key: s.prefix, Words: []any{"scan", cursor, "match", pattern, "count", scanCount},
 		}})
 		switch {
@@ -126,23 +125,9 @@ func (s *scan) ownNames(stored []string) (keys []string) {
 // keepLocks adds the keys that have the form of a lock to s.found. Each key has a script of its own,
 // because the keys are in different slots, also behind the proxy of a hosted service.
 func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
-	replies, requests := make([]Reply, len(keys)), make([]*Request, len(keys))
-	done := make(chan struct{})
-	var answers atomic.Int64
-	for i, key := range keys {
-		requests[i] = s.node.Start(ctx, &Call{op: recognize{key}, timeout: s.timeout}, func(r Reply) {
-			replies[i] = r
-			if answers.Add(1) == int64(len(keys)) {
-				close(done)
-			}
-		})
-	}
-	if err := Wait(ctx, done, requests...); err != nil {
-		if reply, isMissing := giveUp(requests, err); isMissing {
-			return reply
-		}
-		<-done
-	}
+	replies := doAll(ctx, len(keys), func(i int, answer func(Reply)) *Request {
+		return s.node.Start(ctx, &Call{op: recognize{keys[i]}, limits: s.limits}, answer)
+	})
 	for i, reply := range replies {
 		if reply.Outcome != distlock.Granted {
 			return reply
@@ -152,16 +137,6 @@ func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 		}
 	}
 	return Reply{Outcome: distlock.Granted}
-}
-
-// giveUp gives up the requests that have no answer, and returns the reply of one if there is any.
-func giveUp(requests []*Request, reason error) (reply Reply, isMissing bool) {
-	for _, r := range requests {
-		if !r.answered.Load() {
-			reply, isMissing = r.GiveUp(reason), true
-		}
-	}
-	return reply, isMissing
 }
 
 // A page is one SCAN, which is a [transport.Direct] and no script. Its fields may be read after a

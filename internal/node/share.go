@@ -30,13 +30,13 @@ func Announce(req *distlock.Request) *Call {
 		waiting = scripts.ReadersKey(req.Key)
 	}
 	if req.TTL > 0 {
-		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, timeout: req.NodeTimeout}
+		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, limits: limitsOf(req)}
 	}
 	keys := []string{waiting, req.Key}
 	if req.Wake {
 		keys = append(keys, scripts.QueueKey(req.Key))
 	}
-	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, flag(!req.Shared))}}, timeout: req.NodeTimeout}
+	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, flag(!req.Shared))}}, limits: limitsOf(req)}
 }
 
 type announce struct{ base scripts.Eval }

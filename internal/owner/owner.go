@@ -24,6 +24,24 @@ func IsPlain(name string) bool {
 	})
 }
 
+// notifyMark is the second group of a UUID whose holder notifies waiters of its release. Nothing else
+// tells a token from the plain UUID of another library. It is a hint, on which no safety depends.
+const notifyMark = "-d15c-"
+
+// NewID returns the UUID of a new token. With the mark of a holder that notifies, 106 bits are random.
+func NewID(notifies bool) uuid.UUID {
+	id := uuid.New()
+	if notifies {
+		id[4], id[5] = 0xd1, 0x5c
+	}
+	return id
+}
+
+// Notifies reports whether waiters will be notified when value stops keeping them out.
+func Notifies(value string) bool {
+	return value == WaitingWriter || strings.Contains(value, notifyMark)
+}
+
 // Token returns the token of one lease of the process that is called name. name may be "".
 func Token(name string, id uuid.UUID) string {
 	if name == "" {

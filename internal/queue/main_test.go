@@ -33,9 +33,9 @@ type table struct {
 // callers leave.
 func withTable(t *testing.T, test func(t *testing.T, tb *table)) {
 	synctest.Test(t, func(t *testing.T) {
-		closed := make(chan struct{})
-		tb := &table{t: t, close: func() { close(closed) }}
-		tb.Backoff, tb.Closed = retry.Backoff{First: 100 * ms, Max: 10 * time.Second}, closed
+		open, cancel := context.WithCancel(context.Background())
+		tb := &table{t: t, close: cancel}
+		tb.Backoff, tb.Open = retry.Backoff{First: 100 * ms, Max: 10 * time.Second}, open
 		test(t, tb)
 		require.Zero(t, queue.Count(&tb.Table).Waiting)
 		_, hasQueue := tb.Head("k")

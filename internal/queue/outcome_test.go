@@ -144,11 +144,11 @@ func TestAHeadWhoseAttemptsCameEarlyTriesOnceMoreWhenItsBudgetEnds(t *testing.T)
 		head := tb.join("head", retries(2))
 		head.gets(queue.Attempt, 0)
 		time.Sleep(10 * ms)
-		require.False(t, head.MayGiveUp())
+		require.False(t, head.MayGiveUp(false))
 		head.progress.OutOfTries = true
 		head.fails(retry.Held, "")
 		head.gets(queue.Attempt, 300*ms)
-		require.True(t, head.MayGiveUp())
+		require.True(t, head.MayGiveUp(false))
 		head.givesUp()
 	})
 }

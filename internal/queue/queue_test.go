@@ -21,7 +21,7 @@ func TestOnlyTheHeadAsksAndCallersAreServedInOrder(t *testing.T) {
 			for _, later := range callers[i+1:] {
 				later.sleeps()
 			}
-			tb.Released("k", false)
+			tb.Released("k", false, 0)
 		}
 		require.False(t, tb.HasWaiters("k"))
 	})
@@ -72,7 +72,7 @@ func TestALongerTimeoutGoesFirstWhileTheNodesAreSlow(t *testing.T) {
 		for _, c := range []*caller{patient, head, second} {
 			c.gets(queue.Attempt, 0)
 			c.succeeds()
-			tb.Released("k", false)
+			tb.Released("k", false, 0)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func (tb *table) hold(pause time.Duration) {
 	c.gets(queue.Attempt, pause)
 	c.succeeds()
 	time.Sleep(time.Second)
-	tb.Released("k", true)
+	tb.Released("k", true, 0)
 }
 
 func TestPausesDoubleUntilAnotherProcessHasTheLock(t *testing.T) {
@@ -55,12 +55,12 @@ func TestReadersAndCallersWithANearDeadlineDoNotPause(t *testing.T) {
 
 func TestTimeInWhichTheLockWasFreePostponesThePause(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
-		tb.Released("k", true)
+		tb.Released("k", true, 0)
 		for range 100 {
 			time.Sleep(ms)
 			tb.Acquired("k", clock.Now())
 			time.Sleep(4 * ms)
-			tb.Released("k", true)
+			tb.Released("k", true, 0)
 			require.False(t, tb.HasWaiters("k"))
 		}
 	})
@@ -68,10 +68,10 @@ func TestTimeInWhichTheLockWasFreePostponesThePause(t *testing.T) {
 
 func TestOnlyKeysThatOthersWaitForHaveStreaksAndTheirNumberIsBounded(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
-		tb.Released("k", false)
+		tb.Released("k", false, 0)
 		require.Zero(t, queue.Count(&tb.Table).Streaks)
 		for i := range 5000 {
-			tb.Released(strconv.Itoa(i), true)
+			tb.Released(strconv.Itoa(i), true, 0)
 			require.Equal(t, i%1024+1, queue.Count(&tb.Table).Streaks)
 		}
 	})

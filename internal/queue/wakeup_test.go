@@ -38,12 +38,12 @@ func TestAReleaseEndsTheSleepOfTheHeadAndIsNotMissedDuringAnAttempt(t *testing.T
 	withTable(t, func(_ *testing.T, tb *table) {
 		head := tb.join("head")
 		head.gets(queue.Attempt, 0)
-		tb.Released("k", false)
+		tb.Released("k", false, 0)
 		head.fails(retry.Held, "")
 		head.gets(queue.Attempt, 0)
 		head.fails(retry.Held, "")
 		head.sleeps()
-		tb.Released("k", false)
+		tb.Released("k", false, 0)
 		head.gets(queue.Attempt, 0)
 		head.succeeds()
 	})
@@ -71,19 +71,33 @@ func TestOnlyTheFourOldestOfSeparateCallersAreWoken(t *testing.T) {
 	})
 }
 
-func TestAHeadThatReceivesAHandOverStaysForItsResult(t *testing.T) {
+func TestAHeadSleepsUntilTheResultOfItsHandOver(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
 		head := tb.join("head")
 		head.gets(queue.Attempt, 0)
 		head.fails(retry.Held, "")
 		call, _ := tb.Head("k")
 		require.Equal(t, "head", call)
-		require.True(t, head.BeginHandOver())
-		require.False(t, head.BeginHandOver(), "a second holder")
-		head.cancel()
-		time.AfterFunc(time.Second, head.FinishHandOver)
-		head.gets(queue.HandedOver, time.Second)
+		require.True(t, head.BeginHandOver(func() {}))
+		require.False(t, head.BeginHandOver(func() {}), "a second holder")
+		time.AfterFunc(time.Hour, func() { head.FinishHandOver() })
+		head.gets(queue.HandedOver, time.Hour)
 		head.givesUp()
+	})
+}
+
+func TestAHeadLeavesAHandOverWhenItsContextEnds(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		head, follower := tb.join("head"), tb.join("follower")
+		head.gets(queue.Attempt, 0)
+		head.fails(retry.Held, "")
+		require.True(t, head.BeginHandOver(func() {}))
+		time.AfterFunc(time.Second, head.cancel)
+		head.gets(queue.Over, time.Second)
+		head.givesUp()
+		require.False(t, head.FinishHandOver(), "the holder must release the grant")
+		follower.gets(queue.Attempt, 0)
+		follower.givesUp()
 	})
 }
 
@@ -91,20 +105,20 @@ func TestOnlyTheWaitingHeadOfTheOnlyQueueGetsAHandOver(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
 		head, follower := tb.join("head"), tb.join("follower")
 		head.gets(queue.Attempt, 0)
-		require.False(t, head.BeginHandOver(), "it asks for itself")
+		require.False(t, head.BeginHandOver(func() {}), "it asks for itself")
 		head.fails(retry.Held, "")
-		require.False(t, follower.BeginHandOver())
+		require.False(t, follower.BeginHandOver(func() {}))
 
 		other := tb.join("other", reader)
 		other.gets(queue.Attempt, 0)
 		other.fails(retry.Held, "")
-		require.False(t, head.BeginHandOver(), "a reader waits too")
-		require.False(t, other.BeginHandOver(), "a writer waits too")
+		require.False(t, head.BeginHandOver(func() {}), "a reader waits too")
+		require.False(t, other.BeginHandOver(func() {}), "a writer waits too")
 		cancelAll(other)
 
 		head.cancel()
-		require.False(t, head.BeginHandOver(), "its context has ended")
+		require.False(t, head.BeginHandOver(func() {}), "its context has ended")
 		cancelAll(head, follower)
-		require.False(t, follower.BeginHandOver(), "it has left")
+		require.False(t, follower.BeginHandOver(func() {}), "it has left")
 	})
 }

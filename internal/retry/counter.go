@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -17,6 +18,7 @@ const (
 	Split                   // the nodes refused, but no owner has a majority
 	Unanswered              // too few nodes answered in time
 	Rejected                // the nodes answered with a permanent error
+	Closed                  // too few of the clients are still open
 )
 
 // IsHeld reports whether the key belongs to another owner.
@@ -36,10 +38,15 @@ type Attempt struct {
 //
 // Callers that start together can split the vote, which leaves the lock free. They retry after
 // short random pauses for a limited time, the split window, and these attempts are not counted.
+//
+// Unanswered attempts in a row are an outage. They share one patience, or each retry would wait for a
+// hung node as long as the first attempt did.
 type Counter struct {
 	Failures int // attempts that count against Config.MaxRetries
 
-	splitSince clock.Instant // start of the first of consecutive split votes, or 0
+	splitSince  clock.Instant // start of the first of consecutive split votes, or 0
+	outageSince clock.Instant // start of the first attempt of the outage, or 0
+	longestWait time.Duration // of the attempts of the outage
 }
 
 // Record notes the failed attempt a, and reports whether it counts as a failure. A hand-over does
@@ -50,11 +57,25 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	} else if c.splitSince == 0 {
 		c.splitSince = a.Start
 	}
+	if a.Cause == Unanswered {
+		c.outageSince, c.longestWait = cmp.Or(c.outageSince, a.Start), max(c.longestWait, clock.Since(a.Start))
+	} else {
+		c.outageSince, c.longestWait = 0, 0
+	}
 	if a.HandOver || c.splitWindow(a, clock.Now()) > 0 {
 		return false
 	}
 	c.Failures++
 	return true
+}
+
+// Outage returns how long the outage has lasted, and the longest of its attempts. Both are 0 if the
+// latest attempt was answered.
+func (c *Counter) Outage() (total, longest time.Duration) {
+	if c.outageSince == 0 {
+		return 0, 0
+	}
+	return clock.Since(c.outageSince), c.longestWait
 }
 
 // Delay returns how long to wait after a, which was recorded last. In the split window the delay is

@@ -22,7 +22,7 @@ func (r StopRule) Note(c Cause) {
 
 // Stops reports whether the call ends after an attempt that failed because of c.
 func (r StopRule) Stops(c Cause) bool {
-	return c == Rejected && (r.Rejections == nil || r.Rejections.AreFinal()) || c == Completed && r.OnCompleted
+	return c == Closed || c == Rejected && (r.Rejections == nil || r.Rejections.AreFinal()) || c == Completed && r.OnCompleted
 }
 
 // RejectionLimit is how long a call outlasts permanent errors from nodes that accepted it before.

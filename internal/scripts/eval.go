@@ -40,18 +40,12 @@ func (e Eval) Args() []string { return texts(e.words[e.keys:]) }
 // FirstKey is the position of the first key in a command.
 const FirstKey = 3
 
-// Words returns the keys and the arguments. The caller must not change them.
-func (e Eval) Words() []any { return e.words }
-
-// AppendCommand appends the words of EVALSHA to command, or those of EVAL if withSource is set.
-func (e Eval) AppendCommand(command []any, withSource bool) []any {
-	command = slices.Grow(command, FirstKey+len(e.words))
+// Command returns the words of EVALSHA, or those of EVAL if withSource is set.
+func (e Eval) Command(withSource bool) []any {
 	if withSource {
-		command = append(command, "eval", e.script.Source, e.keys)
-	} else {
-		command = append(command, "evalsha", e.script.shaWord, e.keys)
+		return slices.Concat([]any{"eval", e.script.Source, e.keys}, e.words)
 	}
-	return append(command, e.words...)
+	return slices.Concat([]any{"evalsha", e.script.shaWord, e.keys}, e.words)
 }
 
 func appendWords(words []any, texts []string) []any {

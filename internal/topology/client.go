@@ -3,8 +3,12 @@
 package topology
 
 import (
+	"math"
 	"reflect"
+	"runtime"
+	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -58,6 +62,31 @@ func Of(client redis.UniversalClient) *Client {
 
 // IsSharded reports whether the client is known to spread keys over servers.
 func (c *Client) IsSharded() bool { return c.Kind == Cluster || c.Kind == Ring }
+
+// UsesSentinels reports whether the client asks Sentinels for its master. That includes the client
+// of redis.NewFailoverClusterClient, which only its ClusterSlots function tells from a Cluster's.
+func (c *Client) UsesSentinels() bool {
+	if cluster, is := c.Inner.(*redis.ClusterClient); is && cluster.Options().ClusterSlots != nil {
+		slots := runtime.FuncForPC(reflect.ValueOf(cluster.Options().ClusterSlots).Pointer())
+		return strings.Contains(slots.Name(), ".NewFailoverClusterClient.")
+	}
+	return c.Kind == Sentinel
+}
+
+// ReadTimeout returns how long the client waits for an answer of server, which is nil if it is not
+// known. Without a read timeout, that is the longest Duration.
+func (c *Client) ReadTimeout(server *redis.Client) time.Duration {
+	timeout := 5 * time.Second // go-redis's default
+	if server != nil {
+		timeout = server.Options().ReadTimeout
+	} else if cluster, is := c.Inner.(*redis.ClusterClient); is {
+		timeout = cluster.Options().ReadTimeout
+	}
+	if timeout <= 0 {
+		return math.MaxInt64
+	}
+	return timeout
+}
 
 // unwrap returns the go-redis client that v is or embeds, or nil. A named field does not count,
 // because nothing says that commands go there, except in go-redis's own AutoPipeliner.

@@ -48,19 +48,20 @@ func (q *queue) execDirect(ctx context.Context, commands []command, asPipeline b
 }
 
 // Masters returns the client of each server that may have keys. It waits until ctx ends, and for as
-// long as a request with this node timeout would. Callers share one question to a Cluster, so a
-// server that hangs costs one goroutine.
-func (s *Sender) Masters(ctx context.Context, timeout time.Duration) ([]*redis.Client, error) {
+// long as a request with this timeout and patience would. Callers share one question to a Cluster,
+// so a server that hangs costs one goroutine.
+func (s *Sender) Masters(ctx context.Context, timeout, patience time.Duration) ([]*redis.Client, error) {
 	if s.client.Kind != topology.Cluster {
 		return s.client.Masters(ctx) // does not block
 	}
-	timer := time.NewTimer(longestWait(timeout))
+	patience = min(patience, s.client.ReadTimeout(nil))
+	timer := time.NewTimer(max(longestWait(timeout), patience))
 	defer timer.Stop()
 	select {
 	case res := <-s.masters.DoChan("", func() (any, error) { return s.client.Masters(detach(ctx)) }):
 		return res.Val.([]*redis.Client), res.Err
 	case <-timer.C:
-		return nil, fmt.Errorf("no answer within %v to the request for the Cluster's masters", timeout)
+		return nil, fmt.Errorf("no answer within %v to the request for the Cluster's masters", max(timeout, patience))
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

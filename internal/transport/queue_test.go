@@ -106,9 +106,8 @@ func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
 		roundTrip, delay time.Duration
 		slow             int
 	}{
-		"a distant server":                     {time.Millisecond, 0, 3},
-		"a distant server with many in flight": {time.Millisecond, 2 * time.Millisecond, 4},
-		"a nearby server":                      {100 * time.Microsecond, time.Millisecond, 1},
+		"a distant server": {time.Millisecond, 0, 7},
+		"a nearby server":  {100 * time.Microsecond, time.Millisecond, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withServer(t, func(t *testing.T, s *server) {

@@ -78,3 +78,24 @@ func TestOtherConnectionsAreTriedAlsoIfTheFirstCallerLeftEarly(t *testing.T) {
 		require.NoError(t, res.Err)
 	})
 }
+
+func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
+	const readTimeout = 5 * time.Second // go-redis's default
+	for _, c := range []struct{ patience, waited, want time.Duration }{
+		{forever, 0, readTimeout},
+		{2 * time.Second, 0, 2 * time.Second},
+		{forever, 3 * time.Second, readTimeout - 3*time.Second},
+		{forever, readTimeout, timeout * 7 / 2},
+	} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.takes(0, forever)
+			r := newCall(t.Context())
+			r.Patience, r.Waited = c.patience, c.waited
+			s.Send(&r.Request)
+			res, took := r.wait()
+			require.Error(t, res.Err)
+			require.Equal(t, c.want, took)
+			require.EqualValues(t, 1, r.resendings.Load(), "another connection is still tried early")
+		})
+	}
+}

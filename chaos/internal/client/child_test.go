@@ -25,7 +25,7 @@ func TestAClientProcessGetsTheWholeConfigExceptHooks(t *testing.T) {
 		case reflect.Float64:
 			field.SetFloat(float64(i + 1))
 		default:
-			require.Contains(t, []string{"Trace", "_"}, v.Type().Field(i).Name, "a field that client processes do not get")
+			require.Contains(t, []string{"Trace", "filled"}, v.Type().Field(i).Name, "a field that client processes do not get")
 		}
 	}
 	require.Equal(t, c, lockerSettingsOf(c).config())

@@ -47,6 +47,7 @@ var cases = []struct {
 	{"a failed run of Once is replaced", aFailedRunIsReplaced},
 	{"a run of Once that lost its lease is replaced", aRunThatLostItsLeaseIsReplaced},
 	{"a run of Once longer than its period counts for waiting callers", aRunLongerThanItsPeriod},
+	{"a success just after the call of Once counts, also before its subscription", aSuccessJustAfterTheCall},
 	{"Complete keeps the key for the period", completeKeepsTheKey},
 	{"a success outlives the nodes that recorded it", aSuccessOutlivesItsNodes},
 	{"WithWait limits the wait and not the work", waitIsLimited},

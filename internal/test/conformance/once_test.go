@@ -3,6 +3,7 @@ package conformance_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -291,4 +293,24 @@ func oneLeaderAtATime(t *testing.T, f fixture) {
 	calls.Wait()
 	require.GreaterOrEqual(t, terms.Load(), int32(20))
 	f.requireFree(t, "k")
+}
+
+// The waiter's backoff is longer than the test, so it must learn of the success in another way.
+func aSuccessJustAfterTheCall(t *testing.T, f fixture) {
+	runner := f.locker(t, distlock.Config{})
+	for round, period := range slices.Repeat([]time.Duration{time.Hour, time.Millisecond}, 5) {
+		key := fmt.Sprint("job:", round)
+		h, err := runner.Acquire(background, key)
+		require.NoError(t, err)
+		f.requireEverywhere(t, key, h.Token())
+		succeed := sync.OnceFunc(func() { assert.NoError(t, h.Complete(background, period)) })
+		waiter := f.locker(t, distlock.Config{
+			RetryDelay: time.Hour, MaxRetryDelay: time.Hour, Trace: &distlock.Trace{Waiting: func(distlock.Event) { succeed() }},
+		})
+		ctx, cancel := context.WithTimeout(background, 20*time.Second)
+		ran, err := waiter.Once(ctx, key, time.Hour, func(context.Context) error { return nil })
+		cancel()
+		require.NoError(t, err, "period %v", period)
+		require.False(t, ran, "period %v", period)
+	}
 }

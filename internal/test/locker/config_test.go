@@ -14,7 +14,7 @@ import (
 func TestTheZeroConfigHasTheDocumentedDefaults(t *testing.T) {
 	cfg, err := distlock.Config{}.Validate()
 	require.NoError(t, err)
-	require.Equal(t, distlock.Config{
+	require.EqualExportedValues(t, distlock.Config{
 		TTL: 30 * time.Second, MaxRetries: 3, RetryDelay: 100 * time.Millisecond, MaxRetryDelay: 2 * time.Second,
 		NodeTimeout: 200 * time.Millisecond, DriftFactor: 0.01,
 	}, cfg)
@@ -64,7 +64,7 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 		{distlock.Config{MaxRetries: -3}, []string{"Config.MaxRetries", "-3", "NoRetries", "RetryForever"}},
 		{distlock.Config{RetryDelay: -1}, []string{"Config.RetryDelay", "negative", "100ms"}},
 		{distlock.Config{MaxRetryDelay: -1}, []string{"Config.MaxRetryDelay", "negative", "2s"}},
-		{distlock.Config{NodeTimeout: -1}, []string{"Config.NodeTimeout", "negative", "200ms"}},
+		{distlock.Config{NodeTimeout: -1}, []string{"Config.NodeTimeout", "negative", "leave it 0"}},
 		{distlock.Config{NodeTimeout: time.Second, TTL: time.Second}, []string{"Config.NodeTimeout", "1s", "below the TTL", "Config.TTL"}},
 		{distlock.Config{DriftFactor: -0.1}, []string{"Config.DriftFactor", "-0.1", "below 1"}},
 		{distlock.Config{DriftFactor: 1}, []string{"Config.DriftFactor", "below 1"}},

@@ -87,7 +87,7 @@ func TestTheTTLOfAResumedLease(t *testing.T) {
 	l, store := newLocker(t, distlock.Config{TTL: time.Hour})
 	store.lockAsOther("k", time.Hour)
 	ttl := func(info time.Duration, opts ...distlock.Option) time.Duration {
-		h, err := l.Resume(background, distlock.Info{Key: "k", Token: "another", TTL: info}, opts...)
+		h, err := l.Resume(background, distlock.Info{Key: "k", Token: another, TTL: info}, opts...)
 		require.NoError(t, err)
 		return h.Info().TTL
 	}
@@ -100,7 +100,7 @@ func TestAnUnansweredOrLateResumeLeavesTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
-		info := distlock.Info{Key: "k", Token: "another"}
+		info := distlock.Info{Key: "k", Token: another}
 		ended, cancel := context.WithCancel(background)
 		cancel()
 		require.ErrorIs(t, second(l.Resume(ended, info)), context.Canceled)
@@ -108,7 +108,7 @@ func TestAnUnansweredOrLateResumeLeavesTheLease(t *testing.T) {
 		require.ErrorIs(t, second(l.Resume(background, info)), distlock.ErrUnavailable)
 		store.setVerdict("extend", distlock.Unanswered)
 		require.ErrorIs(t, second(l.Resume(background, info)), distlock.ErrUnavailable)
-		require.Equal(t, "another", store.owner("k"))
+		require.Equal(t, another, store.owner("k"))
 	})
 }
 

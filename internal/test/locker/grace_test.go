@@ -101,7 +101,7 @@ func TestAWaiterThatGetsAHandOverHasItsOwnGrace(t *testing.T) {
 		l, store := newLocker(t, forever)
 		first := acquire(t, l)
 		go func() {
-			time.Sleep(time.Second)
+			time.Sleep(time.Millisecond)
 			_ = first.Release(background)
 		}()
 		h := acquire(t, l, distlock.WithGrace(grace))

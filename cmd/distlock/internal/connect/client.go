@@ -38,7 +38,7 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
 		// go-redis may keep a Sentinel that hangs unless its reads time out before the dial.
 		const readsPerDial = 5
-		opts.ReadTimeout = cmp.Or(opts.ReadTimeout, max(t.Config.NodeTimeout, time.Second))
+		opts.ReadTimeout = cmp.Or(opts.ReadTimeout, max(t.sentinelTimeout(), time.Second))
 		opts.DialTimeout = cmp.Or(opts.DialTimeout, readsPerDial*max(opts.ReadTimeout, time.Second))
 		t.secure(opts.TLSConfig)
 		opts.Dialer = dialByEitherName(opts.TLSConfig, opts.DialTimeout)
@@ -54,11 +54,14 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 	}
 }
 
+// sentinelTimeout returns how long a Sentinel may take to answer.
+func (t *Target) sentinelTimeout() time.Duration { return cmp.Or(t.Config.NodeTimeout, 2*time.Second) }
+
 // chooseSentinel lets a client of Sentinels make its first dial. That waits for all of them, and one that
 // hangs would use up the time of the first request. The request reports any failure.
-func chooseSentinel(client *redis.Client, nodeTimeout time.Duration) {
+func chooseSentinel(client *redis.Client, timeout time.Duration) {
 	opts := client.Options()
-	ctx, cancel := context.WithTimeout(context.Background(), opts.ReadTimeout+nodeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), opts.ReadTimeout+timeout)
 	defer cancel()
 	go func() { // ends with the reads from the Sentinels
 		defer cancel()

@@ -2,7 +2,6 @@ package connect
 
 import (
 	"errors"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -19,8 +18,7 @@ type Conn struct {
 	Clients []redis.UniversalClient
 }
 
-// Open creates the clients and the Locker. It fills in the default of t.Config.NodeTimeout, which
-// depends on the TTL. Only Sentinels get a request yet.
+// Open creates the clients and the Locker. Only Sentinels get a request yet.
 func (t *Target) Open() (_ *Conn, err error) {
 	c := &Conn{}
 	defer func() {
@@ -28,9 +26,6 @@ func (t *Target) Open() (_ *Conn, err error) {
 			_ = c.Close()
 		}
 	}()
-	if t.Config.NodeTimeout == 0 {
-		t.Config.NodeTimeout = defaultTimeout(t.Config.TTL)
-	}
 	at := make(map[string]int, len(t.urls))
 	for i, u := range t.urls {
 		client, addr, err := t.newClient(u)
@@ -50,19 +45,16 @@ func (t *Target) Open() (_ *Conn, err error) {
 		c.Locker, err = redlock.New(c.Clients, t.Config)
 	}
 	if err == nil && t.kind == sentinels {
-		chooseSentinel(c.Clients[0].(*redis.Client), t.Config.NodeTimeout)
+		chooseSentinel(c.Clients[0].(*redis.Client), t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)
 }
 
-// defaultTimeout returns the default timeout of a node: 2 seconds, or less if a short TTL leaves no
-// time for a second attempt to renew the lease.
-func defaultTimeout(ttl time.Duration) time.Duration {
-	const standard, minimum = 2 * time.Second, 200 * time.Millisecond // minimum is the library's default
-	if ttl == 0 {
-		return standard
-	}
-	return min(standard, max(ttl/4, min(minimum, ttl/2)))
+// Request returns req with the limits that the Locker gives its own requests. Open must have succeeded.
+func (t *Target) Request(req distlock.Request) *distlock.Request {
+	cfg, _ := t.Config.Validate()
+	req.NodeTimeout, req.Patience = cfg.NodeTimeout, cfg.Patience(cfg.TTL)
+	return &req
 }
 
 // Close closes the Locker, which takes up to about two seconds, and the clients.

@@ -37,7 +37,7 @@ func ServerFlags() []cli.Flag {
 		},
 		&cli.DurationFlag{
 			Name: "node-timeout", HideDefault: true,
-			Usage: "how long a server may take to answer (default: 2s; in run and check, less if --ttl is below 8s)",
+			Usage: "how long a server may take to answer (default: the URL's read_timeout, at most half of the TTL)",
 		},
 		&cli.IntFlag{Name: "min-replicas", Usage: "count a lock only once `N` replicas have it, so that a failover keeps it"},
 	}, CredentialFlags()...)

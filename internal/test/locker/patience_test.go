@@ -1,0 +1,152 @@
+package locker_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+)
+
+func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
+	validate := func(cfg distlock.Config) distlock.Config {
+		cfg, err := cfg.Validate()
+		require.NoError(t, err)
+		return cfg
+	}
+	changed := validate(distlock.Config{})
+	changed.NodeTimeout = time.Second
+	for cfg, want := range map[distlock.Config]time.Duration{
+		{}:                                    15 * time.Second,
+		validate(validate(distlock.Config{})): 15 * time.Second,
+		{NodeTimeout: 200 * time.Millisecond}: 0,
+		validate(distlock.Config{NodeTimeout: 200 * time.Millisecond}): 0,
+		changed: 0,
+	} {
+		l, store := newLocker(t, cfg)
+		require.NoError(t, acquire(t, l).Release(background))
+		_, err := l.IsLocked(background, "k")
+		require.NoError(t, err)
+		for _, op := range []string{"acquire", "release", "inspect"} {
+			require.Equal(t, want, store.requests(op)[0].req.Patience, "%s with %+v", op, cfg)
+		}
+	}
+}
+
+func TestExtendAndCompleteWaitForHalfOfTheRestOfTheLeaseAndARenewalNotAtAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{})
+		h := acquire(t, l, distlock.WithAutoExtend())
+		time.Sleep(15 * time.Second)
+		require.Zero(t, store.requests("extend")[0].req.Patience)
+
+		left := time.Until(h.ValidUntil())
+		require.NoError(t, h.Extend(background, time.Second))
+		require.Equal(t, left/2, store.requests("extend")[1].req.Patience)
+		require.NoError(t, h.Complete(background, time.Hour))
+		require.Equal(t, left/2, store.requests("complete")[0].req.Patience)
+	})
+}
+
+func TestTheReleaseOfALostLeaseIsNotPatient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{})
+		h := acquire(t, l)
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
+		require.Zero(t, store.requests("release")[0].req.Patience)
+	})
+}
+
+// A hungStore waits as package single does for a server that hangs, with a read timeout of 5 s.
+type hungStore struct{ *fakeStore }
+
+func (hungStore) Acquire(_ context.Context, req distlock.Request) distlock.Result {
+	time.Sleep(max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited))
+	return failed(req, distlock.Unanswered, nil)
+}
+
+func (s hungStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.Acquire(ctx, req)
+}
+
+func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
+	for name, call := range waitingCalls {
+		for _, callers := range []int{1, 10} {
+			synctest.Test(t, func(t *testing.T) {
+				l, err := distlock.New(hungStore{newFakeStore()}, distlock.Config{})
+				require.NoError(t, err)
+				wait := distlock.WithTTL(time.Minute) // the default retries
+				if name == "Once" {
+					wait = distlock.WithWait(time.Second)
+				}
+				start := time.Now()
+				var calls sync.WaitGroup
+				for range callers {
+					calls.Go(func() { assert.ErrorIs(t, call(l, wait), distlock.ErrUnavailable, name) })
+				}
+				calls.Wait()
+				require.InDelta(t, 5.5, time.Since(start).Seconds(), 0.5, "%d callers of %s", callers, name)
+			})
+		}
+	}
+}
+
+func TestALongWaitOutlastsItsPatience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := distlock.New(hungStore{newFakeStore()}, distlock.Config{})
+		require.NoError(t, err)
+		start := time.Now()
+		_, err = l.Acquire(background, "k", distlock.WithWait(time.Minute))
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.InDelta(t, 60.125, time.Since(start).Seconds(), 0.125)
+	})
+}
+
+func TestAFollowerWaitsForASlowAttemptAsForItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, distlock.Config{})
+		store.lockAsOther("k", 4*time.Second)
+		time.AfterFunc(time.Millisecond, func() { store.setDelay("acquire", 4*time.Second) }) // from the second attempt on
+		var calls sync.WaitGroup
+		for range 3 {
+			calls.Go(func() {
+				start := time.Now()
+				_ = l.Do(background, "k", succeed)
+				assert.Greater(t, time.Since(start), 4*time.Second)
+			})
+		}
+		calls.Wait()
+	})
+}
+
+func TestAClosedClientEndsEveryWait(t *testing.T) {
+	for name, call := range waitingCalls {
+		synctest.Test(t, func(t *testing.T) {
+			l, store := newLocker(t, forever)
+			store.err = fmt.Errorf("client is closed: %w", distlock.ErrClosed)
+			holdAll(store, another)
+			time.AfterFunc(time.Second, func() {
+				store.setVerdict("acquire", distlock.Unanswered)
+				store.setVerdict("survey", distlock.Unanswered)
+			})
+			start := time.Now()
+			var calls sync.WaitGroup
+			for range 3 {
+				calls.Go(func() {
+					err := call(l, distlock.WithWait(time.Hour))
+					assert.True(t, errors.Is(err, distlock.ErrClosed) && errors.Is(err, distlock.ErrUnavailable), "%s: %v", name, err)
+				})
+			}
+			calls.Wait()
+			require.Less(t, time.Since(start), 5*time.Second, name)
+		})
+	}
+}
