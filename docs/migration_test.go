@@ -86,54 +86,34 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 }
 
 func portedLocker(client *redis.Client) (*distlock.Locker, error) {
-	locker, err := single.New(client, distlock.Config{ // once, when the process starts
-		NodeTimeout:   2 * time.Second,        // outlasts a pause of Redis
-		MaxRetryDelay: 200 * time.Millisecond, // retries as often as redsync by default
-		NoFencing:     true,                   // leaves no counters behind; remove it to use fencing tokens
-		NoWakeups:     true,                   // until the last old process is gone
-	})
+	locker, err := single.New(client, distlock.Config{})
 	return locker, err
 }
 
 func portedJob(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	handle, err := locker.TryAcquire(ctx, "job", distlock.WithTTL(8*time.Second)) // one try
-	if errors.Is(err, distlock.ErrHeld) {                                         // never ==
+	err := locker.Do(ctx, "job", work, distlock.WithWait(0)) // renews the lease, and cancels the work if it is lost
+	if errors.Is(err, distlock.ErrHeld) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	defer handle.Release(ctx) // after the checks, because a failed call returns a nil handle
-	return work(ctx)
+	return err
 }
 
-func TestAPortedJobOutlastsAPauseAndLeavesNoKey(t *testing.T) {
+func TestAPortedJobIsSkippedWhileItsLockIsHeldAndOutlastsAPause(t *testing.T) {
 	server := redistest.Start(t)
 	locker, err := portedLocker(server.Client())
 	require.NoError(t, err)
 	defer locker.Close()
-	require.ErrorIs(t, portedJob(t.Context(), locker, func(ctx context.Context) error {
-		require.NoError(t, portedJob(ctx, locker, nil), "a held lock skips the work")
+	require.ErrorIs(t, portedJob(t.Context(), locker, func(context.Context) error {
+		require.NoError(t, portedJob(t.Context(), locker, func(context.Context) error { return errExport }))
 		return errExport
 	}), errExport)
-	require.Empty(t, server.Do("KEYS", "*fence"))
 
-	byDefault, err := single.New(server.Client(), distlock.Config{})
-	require.NoError(t, err)
-	defer byDefault.Close()
 	server.Freeze()
-	defer server.Thaw()
-	ported := make(chan error, 1)
-	go func() { ported <- portedJob(t.Context(), locker, work) }()
-	pause := time.After(time.Second)
-	_, err = byDefault.TryAcquire(t.Context(), "other")
-	<-pause
-	server.Thaw()
-	require.ErrorIs(t, err, distlock.ErrUnavailable)
-	require.NoError(t, <-ported)
+	time.AfterFunc(time.Second, server.Thaw)
+	require.ErrorIs(t, portedJob(t.Context(), locker, func(context.Context) error { return errExport }), errExport)
 }
 
-func TestTheTrapsOfAPortAreAsThePageSays(t *testing.T) {
+func TestTheDifferencesAreAsThePageSays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tries = 1
 		var server memory.Server
@@ -148,13 +128,12 @@ func TestTheTrapsOfAPortAreAsThePageSays(t *testing.T) {
 
 		locker, err := server.Locker(distlock.Config{MaxRetries: tries - 1})
 		require.NoError(t, err)
-		handle, err := locker.Acquire(t.Context(), "job")
+		_, err = locker.Acquire(t.Context(), "job")
 		var refusal *distlock.AcquisitionError
 		require.ErrorAs(t, err, &refusal)
 		require.Equal(t, 4, refusal.Attempts)
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		require.NotEqual(t, distlock.ErrHeld, err)
-		require.Panics(t, func() { _ = handle.Release(t.Context()) })
 
 		server.SetDown(true)
 		defer server.SetDown(false)

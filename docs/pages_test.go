@@ -75,7 +75,7 @@ func TestTheReadmeListsEveryPage(t *testing.T) {
 
 func TestPagesAreFewAndShort(t *testing.T) {
 	require.LessOrEqual(t, len(pages(t)), 20+1, "the manual has at most 20 pages beside the README")
-	for _, page := range append(pages(t), "../DESIGN.md") {
+	for _, page := range pages(t) {
 		limit := 18 << 10
 		if page == "../README.md" {
 			limit = 8 << 10

@@ -98,8 +98,7 @@ func (j *job) isNested(ctx context.Context) bool {
 // refuseNested is a hook for Trace.Attempt. If the lock was refused to a run inside a run of the same
 // key, it sets j.nestedErr and ends the wait.
 func (j *job) refuseNested(e distlock.Event) {
-	// The end of --wait must not interrupt the check, or the run would count as skipped.
-	if !errors.Is(e.Err, distlock.ErrHeld) || !j.isNested(context.WithoutCancel(e.Context)) {
+	if !errors.Is(e.Err, distlock.ErrHeld) || !j.isNested(e.Context) {
 		return
 	}
 	held := "holds the lock"
