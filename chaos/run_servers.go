@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/diagnose"
+	redisnode "github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/scripts"
@@ -44,7 +45,7 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	anyRun := cfg
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
 	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
-	examined, err := diagnose.ExamineClients(ctx, clients, anyRun)
+	examined, err := examineClients(ctx, clients, anyRun)
 	if err != nil {
 		return serverCheck{}, err
 	}
@@ -261,4 +262,19 @@ func (r *run) lastError(words wording.Glossary) string {
 		return r.world.withServerNames(reword.Error(*err, words).Error())
 	}
 	return "no attempt has ended"
+}
+
+// examineClients is [diagnose.Examine] for a caller that has no Locker. cfg must have its defaults.
+func examineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (diagnose.Report, error) {
+	nodes := make([]*redisnode.Node, len(clients))
+	for i, client := range clients {
+		nodes[i] = redisnode.New(client, i, cfg)
+	}
+	report, err := diagnose.Examine(ctx, nodes, cfg)
+	var closing sync.WaitGroup
+	for _, n := range nodes {
+		closing.Go(func() { _ = n.Close() })
+	}
+	closing.Wait()
+	return report, err
 }

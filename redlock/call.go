@@ -20,12 +20,13 @@ type quorumCall struct {
 	began    time.Time
 	onVote   func(distlock.Vote)
 
-	count         func(node.Reply) ballot         // what an answer counts as
-	certain       func(replies []node.Reply) bool // decides instead of the tally, if not nil
-	onLateReply   func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
-	onLateVerdict func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
-	allNodes      bool                            // wait for every node
-	graceTime     time.Duration                   // for the other nodes after a majority: see mayEndEarly
+	count          func(node.Reply) ballot         // what an answer counts as
+	certain        func(replies []node.Reply) bool // decides instead of the tally, if not nil
+	onLateReply    func(i int, r node.Reply)       // gets the answers after the verdict, if not nil
+	onLateVerdict  func(distlock.Result)           // is called if late answers decide an Unanswered call, if not nil
+	allNodes       bool                            // wait for every node
+	waitsForSilent bool                            // see mayEndEarly
+	graceTime      time.Duration                   // for the other nodes after a majority: see mayEndEarly
 
 	mu       sync.Mutex
 	tally    tally
@@ -124,7 +125,7 @@ const silentGrace = 2 * time.Millisecond
 // have answered, and the others must be silent, unless graceTime is set. Waiting for a silent node
 // would leave the lock unused for a node timeout whenever two callers split the vote.
 func (q *quorumCall) mayEndEarly() bool {
-	if q.tally.got[yes]+q.tally.got[no] < quorum(q.tally.size) {
+	if q.waitsForSilent || q.tally.got[yes]+q.tally.got[no] < quorum(q.tally.size) {
 		return false
 	}
 	for i, n := range q.nodes {

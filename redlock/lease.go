@@ -24,6 +24,7 @@ func (s *store) confirm(ctx context.Context, req *distlock.Request, call *node.C
 ) *quorumCall {
 	q := s.newCall(req)
 	q.tally.lease, q.onLateVerdict = true, req.OnLate
+	q.waitsForSilent = req.Patience > 0 // the lease depends on that node
 	q.onLateReply = func(i int, r node.Reply) {
 		if q.verdict == distlock.Agreed {
 			mend(s.nodes[i], r)

@@ -115,6 +115,11 @@ var inStores = []Mutant{
 		Test: "./internal/node TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp",
 	},
 	{
+		Name: "resumed-value-is-a-leftover", Breaks: "I1, I5", Needs: "a library that reuses its value",
+		File: "internal/node/cleanup.go", Old: "if !req.Resume {", New: "if true {",
+		Test: "./internal/test/situations TestAResumedValueIsNoLeftover",
+	},
+	{
 		Name: "late-grant-stays", Breaks: "I4",
 		File: "internal/node/request.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
 		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",

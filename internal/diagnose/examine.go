@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
@@ -91,16 +89,6 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Repo
 	r.Findings = append(r.Findings, checkQuorum(limited, len(nodes), answered)...)
 	slices.SortStableFunc(r.Findings, func(a, b distlock.Finding) int { return cmp.Compare(a.Severity, b.Severity) })
 	return r, nil
-}
-
-// ExamineClients is [Examine] for a caller that has no Locker. cfg must have its defaults.
-func ExamineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (Report, error) {
-	nodes := make([]*node.Node, len(clients))
-	for i, client := range clients {
-		nodes[i] = node.New(client, i, cfg)
-	}
-	defer inParallel(nodes, func(n *node.Node) { _ = n.Close() })
-	return Examine(ctx, nodes, cfg)
 }
 
 // mergeRepeated merges a finding about the node into that of a lock that failed with the same error.

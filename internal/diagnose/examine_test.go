@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/diagnose"
+	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -18,11 +19,16 @@ func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
 	servers[0].SetError("MOVED 1 " + servers[1].Addr())
 	cfg, err := distlock.Config{}.Validate()
 	require.NoError(t, err)
+	var nodes []*node.Node
+	for i, client := range clients {
+		nodes = append(nodes, node.New(client, i, cfg))
+		defer nodes[i].Close()
+	}
 	ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
 
 	// On a busy machine, a server may miss the timeout of a check.
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		report, err := diagnose.ExamineClients(ctx, clients, cfg)
+		report, err := diagnose.Examine(ctx, nodes, cfg)
 		require.NoError(c, err)
 		require.Nil(c, report.Forbidden)
 		var remedies string

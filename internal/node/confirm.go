@@ -22,6 +22,16 @@ func (n *Node) needsReplicas(reply Reply) bool {
 	return n.minReplicas > 0 && reply.Outcome == distlock.Granted
 }
 
+// patienceForReplicas returns a part of the caller's time, because replicas pause as masters do. It is
+// rounded down to few values, as only requests with the same wait share a pipeline.
+func (r *Request) patienceForReplicas() time.Duration {
+	left := min(r.call.patience, 4*time.Second) - r.call.waited
+	if end, ok := r.ctx.Deadline(); ok {
+		left = min(left, time.Until(end))
+	}
+	return (left / 2).Truncate(250 * time.Millisecond)
+}
+
 // confirm returns reply once enough replicas have w, and a failure otherwise.
 //
 // confirm.lua finds w and writes again, and WAIT follows on the same connection. Replicas apply
@@ -36,10 +46,7 @@ func (r *Request) confirm(reply Reply, w written) Reply {
 	if n.client.IsSharded() {
 		key = r.storedKey(w.key) // the client's hooks do not see this request
 	}
-	// Replicas pause as masters do, so they get a part of the patience. It is rounded down to few
-	// values, because only requests with the same wait share a pipeline.
-	patience := min(r.call.patience/2, 2*time.Second).Truncate(250 * time.Millisecond)
-	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait, patience)}
+	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait, r.patienceForReplicas())}
 	script := scripts.Confirm
 	if owner.IsShared(w.value) {
 		script = scripts.ExtendShare

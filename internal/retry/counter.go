@@ -69,6 +69,14 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	return true
 }
 
+// Share counts the time since start as part of the outage, unless the call has one of its own. Other
+// callers have been asking on its behalf.
+func (c *Counter) Share(start clock.Instant) {
+	if c.outageSince == 0 {
+		c.outageSince, c.longestWait = start, clock.Since(start)
+	}
+}
+
 // Outage returns how long the outage has lasted, and the longest of its attempts. Both are 0 if the
 // latest attempt was answered.
 func (c *Counter) Outage() (total, longest time.Duration) {

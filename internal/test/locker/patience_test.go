@@ -65,15 +65,26 @@ func TestTheReleaseOfALostLeaseIsNotPatient(t *testing.T) {
 	})
 }
 
-// A hungStore waits as package single does for a server that hangs, with a read timeout of 5 s.
-type hungStore struct{ *fakeStore }
-
-func (hungStore) Acquire(_ context.Context, req distlock.Request) distlock.Result {
-	time.Sleep(max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited))
-	return failed(req, distlock.Unanswered, nil)
+// A pausedStore waits as package single does with a read timeout of 5 s. Its server answers nothing until
+// the end of a pause, and slowly after that.
+type pausedStore struct {
+	*fakeStore
+	until    time.Time
+	slowness time.Duration
 }
 
-func (s hungStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().Add(time.Hour), 0} }
+
+func (s pausedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	limit, needed := max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited), max(time.Until(s.until), s.slowness)
+	time.Sleep(min(limit, needed))
+	if needed > limit {
+		return failed(req, distlock.Unanswered, nil)
+	}
+	return s.fakeStore.Acquire(ctx, req)
+}
+
+func (s pausedStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
 	return s.Acquire(ctx, req)
 }
 
@@ -81,7 +92,7 @@ func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 	for name, call := range waitingCalls {
 		for _, callers := range []int{1, 10} {
 			synctest.Test(t, func(t *testing.T) {
-				l, err := distlock.New(hungStore{newFakeStore()}, distlock.Config{})
+				l, err := distlock.New(newHungStore(), distlock.Config{})
 				require.NoError(t, err)
 				wait := distlock.WithTTL(time.Minute) // the default retries
 				if name == "Once" {
@@ -99,15 +110,51 @@ func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 	}
 }
 
-func TestALongWaitOutlastsItsPatience(t *testing.T) {
+func TestALongWaitEndsWithinOnePatienceOfItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(hungStore{newFakeStore()}, distlock.Config{})
+		l, err := distlock.New(newHungStore(), distlock.Config{})
 		require.NoError(t, err)
 		start := time.Now()
 		_, err = l.Acquire(background, "k", distlock.WithWait(time.Minute))
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		require.InDelta(t, 60.125, time.Since(start).Seconds(), 0.125)
+		require.InDelta(t, 62.5, time.Since(start).Seconds(), 2.5)
 	})
+}
+
+func TestALongWaitGetsTheLockFromNodesThatStaySlowAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := distlock.New(pausedStore{newFakeStore(), time.Now().Add(20 * time.Second), time.Second}, distlock.Config{})
+		require.NoError(t, err)
+		acquire(t, l, distlock.WithWait(time.Minute))
+	})
+}
+
+func TestAFollowerHasOnePatienceFromItsOwnCall(t *testing.T) {
+	for _, c := range []struct {
+		pause, joins, wait, takes time.Duration
+		err                       error
+	}{
+		{pause: time.Hour, joins: 3 * time.Second, takes: 5 * time.Second, err: distlock.ErrUnavailable},
+		{pause: time.Hour, joins: time.Millisecond, wait: 4 * time.Second, takes: 5 * time.Second, err: distlock.ErrUnavailable},
+		{pause: 6 * time.Second, joins: 2500 * time.Millisecond, takes: 3500 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, err := distlock.New(pausedStore{newFakeStore(), time.Now().Add(c.pause), 0}, distlock.Config{})
+			require.NoError(t, err)
+			var head sync.WaitGroup
+			defer head.Wait()
+			head.Go(func() { _ = l.Do(background, "k", succeed) })
+			time.Sleep(c.joins)
+			var opts []distlock.Option
+			if c.wait > 0 {
+				opts = append(opts, distlock.WithWait(c.wait))
+			}
+			start := time.Now()
+			_, err = l.Acquire(background, "k", opts...)
+			require.ErrorIs(t, err, c.err)
+			require.InDelta(t, c.takes.Seconds(), time.Since(start).Seconds(), 0.3)
+		})
+	}
 }
 
 func TestAFollowerWaitsForASlowAttemptAsForItsOwn(t *testing.T) {

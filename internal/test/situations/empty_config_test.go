@@ -112,6 +112,19 @@ func TestAHungMinorityGetsNoPatience(t *testing.T) {
 	})
 }
 
+func TestALeaseOnABareMajorityOutlastsAPauseOfOneOfItsNodes(t *testing.T) {
+	onKinds(t, []string{"redlock"}, func(t *testing.T, d *deployment) {
+		d.masters[0].Do("SET", "k", "another", "EX", 3600)
+		l := d.locker(t, distlock.Config{}, slowClient)
+		h := mustLock(t, l, "k")
+		time.AfterFunc(1500*time.Millisecond, freeze(t, d.masters[1]))
+		first := inBackground(func() error { return h.Extend(background, 0) })
+		time.Sleep(500 * time.Millisecond) // the node counts as silent by now
+		require.NoError(t, h.Extend(background, 0))
+		require.NoError(t, <-first)
+	})
+}
+
 func TestTheFirstCallGetsALockOnADistantRedis(t *testing.T) {
 	onKinds(t, topologies, func(t *testing.T, d *deployment) {
 		l := d.locker(t, distlock.Config{}, clientOptions{Dialer: d.atDistance(t, 250*time.Millisecond), ReadTimeout: time.Minute})
