@@ -47,6 +47,7 @@ type Counter struct {
 	splitSince  clock.Instant // start of the first of consecutive split votes, or 0
 	outageSince clock.Instant // start of the first attempt of the outage, or 0
 	longestWait time.Duration // of the attempts of the outage
+	unanswered  bool          // the latest attempt that the call made itself got no answer
 }
 
 // Record notes the failed attempt a, and reports whether it counts as a failure. A hand-over does
@@ -57,7 +58,7 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	} else if c.splitSince == 0 {
 		c.splitSince = a.Start
 	}
-	if a.Cause == Unanswered {
+	if c.unanswered = a.Cause == Unanswered; c.unanswered {
 		c.outageSince, c.longestWait = cmp.Or(c.outageSince, a.Start), max(c.longestWait, clock.Since(a.Start))
 	} else {
 		c.outageSince, c.longestWait = 0, 0
@@ -69,10 +70,10 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	return true
 }
 
-// Share counts the time since start as part of the outage, unless the call has one of its own. Other
-// callers have been asking on its behalf.
+// Share makes the time since start the outage, unless the call has one of its own. Other callers have
+// been asking on its behalf.
 func (c *Counter) Share(start clock.Instant) {
-	if c.outageSince == 0 {
+	if !c.unanswered {
 		c.outageSince, c.longestWait = start, clock.Since(start)
 	}
 }

@@ -98,3 +98,26 @@ func TestPausesAfterSplitVotesGrowAndStayInTheWindow(t *testing.T) {
 		require.Equal(t, []time.Duration{ms, 4 * ms, 20 * ms, 100 * ms, 74 * ms}, pauses)
 	})
 }
+
+func TestACallSharesTheOutageOfItsQueueUntilItHasOneOfItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c retry.Counter
+		outage := func() [2]time.Duration {
+			total, longest := c.Outage()
+			return [2]time.Duration{total, longest}
+		}
+		queueAsks := clock.Now()
+		c.Share(queueAsks)
+		time.Sleep(5 * time.Second)
+		c.Share(queueAsks)
+		require.Equal(t, [2]time.Duration{5 * time.Second, 5 * time.Second}, outage())
+
+		c.Record(failed(retry.Unanswered))
+		time.Sleep(time.Second)
+		c.Share(clock.Now())
+		require.Equal(t, [2]time.Duration{6 * time.Second, 5 * time.Second}, outage())
+
+		c.Record(failed(retry.Held))
+		require.Zero(t, outage())
+	})
+}
