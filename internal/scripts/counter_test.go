@@ -19,14 +19,12 @@ func raise(hint any, ttl time.Duration) call {
 	return call{script: scripts.Raise, keys: []string{fence}, args: []any{hint, ttl}}
 }
 
-// grantedAhead is like granted, for a counter that is ahead of the node's clock and lasts that much longer.
-func grantedAhead(counter any, lead time.Duration) outcome {
-	o := granted(counter)
-	o.fence.ttl += lead
-	return o
+// grantedAhead is like granted, for a counter that is ahead of the node's clock.
+func grantedAhead(counter any) outcome {
+	return outcome{reply: counter, lock: text(own, short), fence: ahead(counter)}
 }
 
-func leadOf(counter int64) time.Duration { return time.Until(time.UnixMicro(counter)) }
+func ahead(counter any) content { return content{value: counter, ttl: counterTTL(short), ahead: true} }
 
 // counterScenarios are those of acquire that depend on the fencing counter.
 var counterScenarios = append([]scenario{
@@ -68,7 +66,7 @@ var counterScenarios = append([]scenario{
 	{
 		name: "counter: without one a hint 59 minutes ahead is taken",
 		call: acquire(own, short, fromClock(59*time.Minute)),
-		want: grantedAhead(fromClock(59*time.Minute), 59*time.Minute),
+		want: grantedAhead(fromClock(59 * time.Minute)),
 	},
 	{
 		name: "counter: without one a hint 62 minutes ahead is replaced by the node's clock",
@@ -90,7 +88,7 @@ var counterScenarios = append([]scenario{
 		name:  "counter: a hint 59 minutes ahead is taken if it is larger",
 		given: []command{set(fence, 41, short)},
 		call:  acquire(own, short, fromClock(59*time.Minute)),
-		want:  grantedAhead(fromClock(59*time.Minute), 59*time.Minute),
+		want:  grantedAhead(fromClock(59 * time.Minute)),
 	},
 	{
 		name:  "counter: a hint 62 minutes ahead is replaced by the node's clock",
@@ -102,13 +100,13 @@ var counterScenarios = append([]scenario{
 		name:  "counter: the node's clock never lowers it",
 		given: []command{set(fence, 9000000000000000, short)},
 		call:  acquire(own, short, 9000000000000002),
-		want:  grantedAhead(9000000000000001, leadOf(9000000000000001)),
+		want:  grantedAhead(9000000000000001),
 	},
 	{
 		name:  "counter: a hint beyond 2^53 is replaced by the node's clock, however close it is",
 		given: []command{set(fence, 9007199254740988, short)},
 		call:  acquire(own, short, 9007199254740993),
-		want:  grantedAhead(9007199254740989, leadOf(9007199254740989)),
+		want:  grantedAhead(9007199254740989),
 	},
 
 	// The token of a lease whose key is set again.
@@ -147,8 +145,8 @@ var counterScenarios = append([]scenario{
 		name:  "counter: the largest is 2^53-1",
 		given: []command{set(fence, 9007199254740990, short)},
 		call:  acquire(own, short, 0),
-		want:  grantedAhead(9007199254740991, leadOf(9007199254740991)),
-		again: &outcome{reply: failed("WRONGTYPE " + fence), lock: text(own, short), fence: text(9007199254740991, counterTTL(short)+leadOf(9007199254740991))},
+		want:  grantedAhead(9007199254740991),
+		again: &outcome{reply: failed("WRONGTYPE " + fence), lock: text(own, short), fence: ahead(9007199254740991)},
 	},
 	{
 		name:  "counter: a list is an error, and the lock is not set",
@@ -167,7 +165,7 @@ var counterScenarios = append([]scenario{
 		name:  "accept: a proposal that is ahead of the node's clock is kept until the clock reaches it",
 		given: []command{set(lock, own, short), set(fence, 41, short)},
 		call:  call{scripts.Accept, own, []string{lock, fence}, []any{own, 9000000000000000, short}},
-		want:  outcome{reply: 1, lock: text(own, short), fence: text(9000000000000000, counterTTL(short)+leadOf(9000000000000000))},
+		want:  outcome{reply: 1, lock: text(own, short), fence: ahead(9000000000000000)},
 	},
 
 	// The script alone.

@@ -35,7 +35,7 @@ func queued(ttl time.Duration, entries ...string) []command {
 }
 
 func queueOf(ttl time.Duration, entries ...string) content {
-	return content{members(entries), ttl, "zset"}
+	return content{value: members(entries), ttl: ttl, kind: "zset"}
 }
 
 // notification is the message on the channel of an entry.

@@ -24,7 +24,7 @@ func recognizeScenarios() (all []scenario) {
 		add(name, isLock, text(value, short), set(lock, value, short))
 	}
 	addSet := func(name string, isLock int, member string) {
-		add(name, isLock, content{members{member}, short, "zset"},
+		add(name, isLock, content{value: members{member}, ttl: short, kind: "zset"},
 			command{"ZADD", lock, 1, member}, command{"PEXPIRE", lock, short.Milliseconds()})
 	}
 	addText("a UUID is a lock", 1, other)

@@ -170,9 +170,8 @@ func (r *runner) checkKey(what, key string, want content) {
 		require.EqualValues(r, -1, left, "%s has an expiry", what)
 		return
 	}
-	if want.ttl > 100*365*24*time.Hour { // a counter's lead on the clock shrinks while the tests run
-		require.InDelta(r, want.ttl.Milliseconds(), left, float64(time.Hour.Milliseconds()), "TTL of the "+what)
-		return
+	if want.ahead {
+		want.ttl += time.Duration(r.number(r.do("GET", key))-r.before) * time.Microsecond
 	}
 	r.match(within(want.ttl), left, "TTL of the "+what)
 }

@@ -166,6 +166,7 @@ type content struct {
 	value any // of a string; members of a sorted set
 	ttl   time.Duration
 	kind  string // "" for a string
+	ahead bool   // a counter that lasts longer than ttl, by its lead on the node's clock
 }
 
 func text(value any, ttl time.Duration) content { return content{value: value, ttl: ttl} }
