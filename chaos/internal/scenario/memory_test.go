@@ -181,7 +181,10 @@ func TestS9TheGuardOutlastsALeaseThatWasNotReplicated(t *testing.T) {
 		cfg := shortLease
 		cfg.TTL, cfg.NodeTimeout = time.Second, 900*time.Millisecond
 		cfg.RestartGuard = cfg.TTL * 3 / 2
-		f.age(time.Minute)
+		// The embedded node ages by its clock. Tokens rise across a failover only if that clock is
+		// less than a minute ahead of the clients'.
+		const oldEnough = 10 * time.Second
+		f.age(oldEnough)
 		first := f.locker(t, cfg)
 		var abstained atomic.Int64
 		cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
@@ -195,7 +198,7 @@ func TestS9TheGuardOutlastsALeaseThatWasNotReplicated(t *testing.T) {
 		f.lag(t)
 		a := obtain(t, first)
 		f.promote(t)
-		f.age(time.Minute) // a replica may be as old as its master
+		f.age(oldEnough) // a replica may be as old as its master
 		abstained.Store(0)
 		b := obtain(t, second)
 		require.Positive(t, abstained.Load(), "the replica did not vote at first")
