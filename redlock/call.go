@@ -76,7 +76,7 @@ func (q *quorumCall) add(i int, r node.Reply) {
 	late, reported := q.closed, q.timedOut
 	if !late {
 		q.replies[i], q.known[i] = r, true
-		q.allNodes = q.allNodes || owner.IsCompleted(r.Owner) // to copy the success to those that lack it
+		q.allNodes = q.allNodes || !q.tally.lease && owner.IsCompleted(r.Owner) // to copy the success to all
 		q.tally.add(q.count(r))
 		verdict, certain := q.tally.verdict()
 		if q.certain != nil {

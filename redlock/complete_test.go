@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
 )
@@ -223,4 +224,19 @@ func TestAWaitingCallerLearnsOfASuccessThatIsBeingRecorded(t *testing.T) {
 	slow.Heal()
 	slow.Reset() // so that the request is sent again
 	require.NoError(t, <-completed)
+}
+
+func TestALossToARunThatSucceededDoesNotWaitForAHungNode(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, 3)
+	l := r.locker(longTimeout)
+	h, err := l.Acquire(background, "k")
+	require.NoError(t, err)
+	r.requireEverywhere(h)
+	success := owner.Completed(owner.Token("", owner.NewID(true)))
+	for _, s := range r.servers[:2] {
+		s.Do("SET", "k", success, "EX", 3600)
+	}
+	r.freeze(2)
+	requirePrompt(t, func() { require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost) })
 }
