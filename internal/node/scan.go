@@ -87,7 +87,7 @@ func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
 		switch {
 		case reply.Outcome != distlock.Granted:
 			if s.node.client.IsSharded() {
-				reply.Err = serverError(master, reply.Err)
+				reply.Err = fmt.Errorf("SCAN on %s: %w", master.Options().Addr, reply.Err)
 			}
 			return reply
 		case p.pattern != wanted && pattern != plain:
@@ -105,10 +105,6 @@ func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
 			return reply
 		}
 	}
-}
-
-func serverError(master *redis.Client, err error) error {
-	return fmt.Errorf("SCAN on %s: %w", master.Options().Addr, err)
 }
 
 // ownNames returns the stored keys that belong to a lock with the prefix, as the Locker names them.

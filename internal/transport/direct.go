@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -27,11 +26,6 @@ func (r *Request) Key() string {
 		return r.Direct.Key
 	}
 	return r.Eval.Key()
-}
-
-// newCmd returns the go-redis command for a Direct.
-func (d *Direct) newCmd(ctx context.Context) *redis.Cmd {
-	return redis.NewCmd(ctx, slices.Clone(d.Words)...)
 }
 
 // execDirect sends Direct commands. Outer would choose a server of its own if it has several.
