@@ -31,7 +31,7 @@ type Attempt struct {
 	NodeTimeout time.Duration
 	Remaining   time.Duration // until the nodes can grant the lock; 0 if unknown
 	Jitter      Jitter
-	HandOver    bool // the previous holder sent the request, with its release
+	Unchosen    bool // a hand-over, or another request that is not one of the call's own tries
 }
 
 // A Counter counts the failed attempts of one call. The zero value has counted none.
@@ -50,8 +50,7 @@ type Counter struct {
 	unanswered  bool          // the latest attempt that the call made itself got no answer
 }
 
-// Record notes the failed attempt a, and reports whether it counts as a failure. A hand-over does
-// not count, because the call did not choose to make it.
+// Record notes the failed attempt a, and reports whether it counts as a failure.
 func (c *Counter) Record(a Attempt) (counts bool) {
 	if a.Cause != Split {
 		c.splitSince = 0
@@ -63,18 +62,22 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	} else {
 		c.outageSince, c.longestWait = 0, 0
 	}
-	if a.HandOver || c.splitWindow(a, clock.Now()) > 0 {
+	if a.Unchosen || c.splitWindow(a, clock.Now()) > 0 {
 		return false
 	}
 	c.Failures++
 	return true
 }
 
-// Share makes the time since start the outage, unless the call has one of its own. Other callers have
-// been asking on its behalf.
-func (c *Counter) Share(start clock.Instant) {
-	if !c.unanswered {
-		c.outageSince, c.longestWait = start, clock.Since(start)
+// Share makes the outage of the call's queue its own, unless it has one. start is when that began, or 0
+// if there is none. The time before the call does not count.
+func (c *Counter) Share(start, called clock.Instant) {
+	switch {
+	case c.unanswered:
+	case start == 0:
+		c.outageSince, c.longestWait = 0, 0
+	default:
+		c.outageSince, c.longestWait = max(start, called), clock.Since(max(start, called))
 	}
 }
 

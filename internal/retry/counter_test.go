@@ -31,7 +31,7 @@ func TestEachFailureLengthensTheDelay(t *testing.T) {
 func TestAFailedHandOverDoesNotCount(t *testing.T) {
 	var c retry.Counter
 	a := failed(retry.Held)
-	a.HandOver = true
+	a.Unchosen = true
 	require.False(t, c.Record(a))
 	require.Zero(t, c.Failures)
 }
@@ -107,14 +107,18 @@ func TestACallSharesTheOutageOfItsQueueUntilItHasOneOfItsOwn(t *testing.T) {
 			return [2]time.Duration{total, longest}
 		}
 		queueAsks := clock.Now()
-		c.Share(queueAsks)
+		time.Sleep(time.Second)
+		called := clock.Now()
+		c.Share(queueAsks, called)
 		time.Sleep(5 * time.Second)
-		c.Share(queueAsks)
+		c.Share(0, called)
+		require.Zero(t, outage())
+		c.Share(queueAsks, called)
 		require.Equal(t, [2]time.Duration{5 * time.Second, 5 * time.Second}, outage())
 
 		c.Record(failed(retry.Unanswered))
 		time.Sleep(time.Second)
-		c.Share(clock.Now())
+		c.Share(0, called)
 		require.Equal(t, [2]time.Duration{6 * time.Second, 5 * time.Second}, outage())
 
 		c.Record(failed(retry.Held))

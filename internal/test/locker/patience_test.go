@@ -75,17 +75,86 @@ type pausedStore struct {
 
 func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().Add(time.Hour), 0} }
 
-func (s pausedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	limit, needed := max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited), max(time.Until(s.until), s.slowness)
-	time.Sleep(min(limit, needed))
-	if needed > limit {
-		return failed(req, distlock.Unanswered, nil)
+// ask waits for the server, and makes the request if the answer comes in time.
+func (s pausedStore) ask(ctx context.Context, req distlock.Request,
+	op func(context.Context, distlock.Request) distlock.Result,
+) distlock.Result {
+	limit := max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited)
+	needed := max(time.Until(s.until), s.slowness)
+	select {
+	case <-time.After(min(limit, needed)):
+		if needed <= limit {
+			return op(ctx, req)
+		}
+	case <-ctx.Done():
 	}
-	return s.fakeStore.Acquire(ctx, req)
+	return failed(req, distlock.Unanswered, nil)
+}
+
+func (s pausedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.ask(ctx, req, s.fakeStore.Acquire)
+}
+
+func (s pausedStore) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.ask(ctx, req, s.fakeStore.Extend)
 }
 
 func (s pausedStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.Acquire(ctx, req)
+	return s.ask(ctx, req, s.fakeStore.FreePermits)
+}
+
+func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {
+	for _, opts := range [][]distlock.Option{nil, {distlock.WithWait(3 * time.Second)}} {
+		synctest.Test(t, func(t *testing.T) {
+			store := pausedStore{newFakeStore(), time.Now(), 2 * time.Second}
+			store.lockAsOther("k", time.Hour)
+			l, err := distlock.New(store, distlock.Config{})
+			require.NoError(t, err)
+			require.Equal(t, 1, acquire(t, l, append(opts, distlock.WithPermits(2))...).Permit())
+		})
+	}
+}
+
+func TestAFollowerHasOnePatienceBehindHeadsWhoseContextsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := distlock.New(newHungStore(), distlock.Config{})
+		require.NoError(t, err)
+		var heads sync.WaitGroup
+		defer heads.Wait()
+		for _, limit := range []time.Duration{4 * time.Second, 8 * time.Second, 12 * time.Second} {
+			ctx, cancel := context.WithTimeout(background, limit)
+			defer cancel()
+			heads.Go(func() { _ = l.Do(ctx, "k", succeed) })
+			synctest.Wait()
+		}
+		start := time.Now()
+		_, err = l.Acquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.InDelta(t, 5.5, time.Since(start).Seconds(), 0.5)
+	})
+}
+
+func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.T) {
+	for _, c := range []struct {
+		pause, takes time.Duration
+		opts         []distlock.Option
+		err          error
+	}{
+		{time.Second, time.Second, []distlock.Option{distlock.WithWait(time.Hour)}, distlock.ErrHeld},
+		{time.Hour, 5 * time.Second, nil, distlock.ErrUnavailable},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := &pausedStore{fakeStore: newFakeStore()}
+			l, err := distlock.New(store, distlock.Config{NoPipelining: true})
+			require.NoError(t, err)
+			ctx, cancel := acquire(t, l).Context(background)
+			defer cancel()
+			start := time.Now()
+			store.until = start.Add(c.pause)
+			require.ErrorIs(t, l.Do(ctx, "k", succeed, c.opts...), c.err)
+			require.InDelta(t, c.takes.Seconds(), time.Since(start).Seconds(), 0.3)
+		})
+	}
 }
 
 func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
