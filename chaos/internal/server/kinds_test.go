@@ -66,7 +66,10 @@ func injectWhileHeld(t *testing.T, locker *distlock.Locker, f chaos.Fault, c *ch
 		h, err := locker.WaitForLock(t.Context(), "k", 30*time.Second)
 		require.NoError(t, err, "before %v", f)
 		if u, ok := f.(chaos.Usurp); ok && !u.Overwrite {
-			require.NoError(t, h.Release(t.Context()))
+			if err := h.Release(t.Context()); err != nil {
+				require.Less(t, try, 20, "%v: %v", f, err)
+				continue
+			}
 		}
 		aimed, ok := f.(chaos.Aimed)
 		if ok {
