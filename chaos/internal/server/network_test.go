@@ -244,6 +244,7 @@ func TestPubSubAndLargeRepliesPass(t *testing.T) {
 		require.Equal(t, "hello", message.Payload)
 		require.NoError(t, sub.Close())
 
+		ctx = t.Context() // with the race detector, a busy machine needs many seconds for these
 		long := strings.Repeat("x\r\n$5", 100_000)
 		require.NoError(t, client.Set(ctx, "long", long, 0).Err())
 		require.NoError(t, client.HSet(ctx, "hash", "a", "1", "b", long).Err())
