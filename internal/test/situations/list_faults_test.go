@@ -32,7 +32,7 @@ func awaitJobs(t *testing.T, l *distlock.Locker, want int) {
 	t.Helper()
 	var keys []string
 	require.NoError(t, whenAvailable(func() (err error) {
-		keys, err = listJobs(boundedContext(t), l)
+		keys, err = listJobs(t.Context(), l) // thousands of keys take long on such a machine
 		return err
 	}))
 	require.Len(t, keys, want)
