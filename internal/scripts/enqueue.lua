@@ -51,8 +51,8 @@ elseif left == -2 and entries and redis.call('ZRANGE', KEYS[2], '0', '0')[1] ~= 
   left = -1 -- others have waited longer, and the release has notified one of them
 elseif ARGV[4] == '2' then
   --#include lib/token.lua
-  local value = redis.pcall('GET', KEYS[1])
-  if type(value) == 'string' and string.sub(value, -10) == '/completed' and isToken(string.sub(value, 1, -11)) then
+  local value = redis.pcall('GET', KEYS[1]) -- on miniredis, the key can have expired since PTTL
+  if not value or type(value) == 'string' and string.sub(value, -10) == '/completed' and isToken(string.sub(value, 1, -11)) then
     left = -2
   end
 end
