@@ -2,6 +2,7 @@ package redlock_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -73,12 +74,19 @@ func TestAFreeLockThatCannotBeGrantedCausesNoHotLoop(t *testing.T) {
 			var attempts atomic.Int64
 			var waiting sync.WaitGroup
 			for range waiters {
+				ctx, cancel := context.WithCancel(t.Context())
+				waitTwoSeconds := sync.OnceFunc(func() { time.AfterFunc(2*time.Second, cancel) })
 				cfg := busyMachine
-				cfg.Trace = &distlock.Trace{Attempt: func(distlock.Event) { attempts.Add(1) }}
+				cfg.Trace = &distlock.Trace{Waiting: func(e distlock.Event) {
+					attempts.Add(1)
+					if errors.Is(e.Err, distlock.ErrHeld) {
+						waitTwoSeconds()
+					}
+				}}
 				l := r.newLocker(r.newClients(), cfg)
 				waiting.Go(func() {
-					_, err := l.WaitForLock(background, "k", 2*time.Second)
-					assert.ErrorIs(t, err, context.DeadlineExceeded) // on a busy machine, no attempt may end in time
+					_, err := l.WaitForLock(ctx, "k", time.Minute)
+					assert.ErrorIs(t, err, context.Canceled, "no attempt has found the lock held")
 				})
 			}
 			waiting.Wait()
