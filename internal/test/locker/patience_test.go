@@ -157,6 +157,24 @@ func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.
 	}
 }
 
+func TestANestedGroupWithoutPipeliningHasOnePatienceForAllKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &pausedStore{fakeStore: newFakeStore()}
+		l, err := distlock.New(store, distlock.Config{NoPipelining: true})
+		require.NoError(t, err)
+		keys := []string{"a", "b", "c"}
+		group, err := l.AcquireAll(background, keys)
+		require.NoError(t, err)
+		ctx, cancel := group.Context(background)
+		defer cancel()
+		start := time.Now()
+		store.until = start.Add(time.Hour)
+		_, err = l.AcquireAll(ctx, keys)
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.InDelta(t, 5.5, time.Since(start).Seconds(), 0.6)
+	})
+}
+
 func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 	for name, call := range waitingCalls {
 		for _, callers := range []int{1, 10} {
