@@ -266,10 +266,7 @@ func (r *run) lastError(words wording.Glossary) string {
 
 // examineClients is [diagnose.Examine] for a caller that has no Locker. cfg must have its defaults.
 func examineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (diagnose.Report, error) {
-	nodes := make([]*redisnode.Node, len(clients))
-	for i, client := range clients {
-		nodes[i] = redisnode.New(client, i, cfg)
-	}
+	nodes := redisnode.New(clients, cfg)
 	report, err := diagnose.Examine(ctx, nodes, cfg)
 	var closing sync.WaitGroup
 	for _, n := range nodes {

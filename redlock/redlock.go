@@ -12,18 +12,15 @@
 package redlock
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
-	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/quorum"
 )
 
 // New returns a Locker over the given clients, one for each independent master. It sends nothing and
@@ -38,7 +35,6 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 	if len(clients) == 0 {
 		return nil, fmt.Errorf("%w: clients is empty: give one client for each independent master", distlock.ErrInvalidArgument)
 	}
-	s := new(store)
 	for i, client := range clients {
 		if err := node.Validate(client, fmt.Sprintf("clients[%d]", i), cfg); err != nil {
 			return nil, err
@@ -47,9 +43,8 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 			return nil, fmt.Errorf("%w: clients[%d] and clients[%d] are one client: its node would vote twice; give each master once",
 				distlock.ErrInvalidArgument, first, i)
 		}
-		s.nodes = append(s.nodes, node.New(client, i, cfg))
 	}
-	return distlock.New(s, cfg)
+	return distlock.New(quorum.New(clients, cfg), cfg)
 }
 
 // indexOf returns the index of client in clients, or -1. Clients of a kind that cannot be compared count
@@ -61,33 +56,4 @@ func indexOf(clients []redis.UniversalClient, client redis.UniversalClient) int 
 	return slices.IndexFunc(clients, func(c redis.UniversalClient) bool {
 		return reflect.ValueOf(c).Comparable() && c == client
 	})
-}
-
-// A store is what package distlock asks of a quorum.
-type store struct {
-	nodes  []*node.Node
-	shared atomic.Bool // several clients lead to one server
-}
-
-// MinReplicas implements [distlock.Replicator].
-func (s *store) MinReplicas() int { return s.nodes[0].MinReplicas() }
-
-// Polls implements [distlock.Poller].
-func (s *store) Polls() bool {
-	return !slices.ContainsFunc(s.nodes, (*node.Node).CanNotify)
-}
-
-// Check implements [distlock.Checker].
-func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	report, err := diagnose.Examine(ctx, s.nodes, cfg)
-	return report.Findings, err
-}
-
-// Close implements [distlock.Store].
-func (s *store) Close() error {
-	var nodes errgroup.Group
-	for _, n := range s.nodes {
-		nodes.Go(n.Close)
-	}
-	return nodes.Wait()
 }

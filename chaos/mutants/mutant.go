@@ -14,7 +14,7 @@ type Mutant struct {
 	Breaks   string // invariants of docs/testing.md and promises of the README, separated by ", "
 	File     string // from the module's root
 	Old, New string // Old occurs once; the shorter it is, the fewer changes outdate it
-	Test     string // the package and the test that must fail, such as "./redlock TestX/y"
+	Test     string // the package and the test that must fail, such as "./internal/quorum TestX/y"
 	Needs    string // what it takes to show the bug, if embedded nodes cannot
 }
 

@@ -22,9 +22,8 @@ type answer struct {
 func askAll(ctx context.Context, clients []redis.UniversalClient, call *node.Call) []answer {
 	answers := make([]answer, len(clients))
 	var requests sync.WaitGroup
-	for i, client := range clients {
+	for i, n := range node.New(clients, distlock.Config{}) {
 		requests.Go(func() {
-			n := node.New(client, i, distlock.Config{})
 			defer n.Close()
 			reply := n.Do(ctx, call)
 			answers[i] = answer{reply, n.Vote(reply)}

@@ -19,10 +19,9 @@ func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
 	servers[0].SetError("MOVED 1 " + servers[1].Addr())
 	cfg, err := distlock.Config{}.Validate()
 	require.NoError(t, err)
-	var nodes []*node.Node
-	for i, client := range clients {
-		nodes = append(nodes, node.New(client, i, cfg))
-		defer nodes[i].Close()
+	nodes := node.New(clients, cfg)
+	for _, n := range nodes {
+		defer n.Close()
 	}
 	ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
 

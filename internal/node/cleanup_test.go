@@ -147,7 +147,7 @@ func TestCleanUpPausesBetweenAttemptsThatFailAtOnce(t *testing.T) {
 func TestCleanUpEndsWithItsClient(t *testing.T) {
 	t.Parallel()
 	client := redistest.Start(t).Client()
-	n := node.New(client, 0, distlock.Config{})
+	n := open(client)
 	require.NoError(t, client.Close())
 	n.Abandon(background, key, "mine", time.Hour)
 	require.ErrorIs(t, n.Do(background, node.Acquire(request("mine"))).Err, redis.ErrClosed)
@@ -157,7 +157,7 @@ func TestCleanUpEndsWithItsClient(t *testing.T) {
 func TestCloseMakesOneMoreAttempt(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	n := node.New(server.Client(), 0, distlock.Config{})
+	n := open(server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 	for i := range 100 {
 		n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
@@ -184,7 +184,7 @@ func TestCloseIsBoundedWhileTheServerHangs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := redistest.Start(t)
-			n := node.New(newClient(t, server), 0, distlock.Config{})
+			n := open(newClient(t, server))
 			requireGranted(t, n.Do(background, node.Inspect(request(""))))
 			server.Freeze()
 			for i := range 500 {

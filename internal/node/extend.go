@@ -30,7 +30,7 @@ func Extend(req *distlock.Request) *Call {
 		// Replicas may lag. Whole seconds let the renewals of different leases share a pipeline.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second).Truncate(time.Second)
 	}
-	return &Call{op: e, limits: limitsOf(req), needsGrants: true}
+	return &Call{op: e, limits: limitsOf(req)}
 }
 
 func (e *extend) eval(*Node) scripts.Eval { return e.base }

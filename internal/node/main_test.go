@@ -54,10 +54,15 @@ var calls = map[string]func(*distlock.Request) *node.Call{
 	"accept": func(req *distlock.Request) *node.Call { return node.Accept(req, 1000) },
 }
 
+// open returns the node behind client.
+func open(client redis.UniversalClient) *node.Node {
+	return node.New([]redis.UniversalClient{client}, distlock.Config{})[0]
+}
+
 // newNode returns the node behind client. It is closed with the test.
 func newNode(t *testing.T, client redis.UniversalClient) *node.Node {
 	t.Helper()
-	n := node.New(client, 0, distlock.Config{})
+	n := open(client)
 	t.Cleanup(func() { _ = n.Close() })
 	return n
 }

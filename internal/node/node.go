@@ -41,14 +41,13 @@ type Node struct {
 	disowned, released tokens
 }
 
-// New returns the node behind client, the index-th of its Locker, counted from 0.
-func New(client redis.UniversalClient, index int, cfg distlock.Config) *Node {
-	return newNode(client, index, cfg, transport.Options{NoPipelining: cfg.NoPipelining})
-}
-
-// NewSingle returns the only node of a Locker.
-func NewSingle(client redis.UniversalClient, cfg distlock.Config) *Node {
-	return newNode(client, 0, cfg, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: true})
+// New returns the nodes of one Locker, one for each client.
+func New(clients []redis.UniversalClient, cfg distlock.Config) []*Node {
+	nodes := make([]*Node, len(clients))
+	for i, client := range clients {
+		nodes[i] = newNode(client, i, cfg, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: len(clients) == 1})
+	}
+	return nodes
 }
 
 func newNode(client redis.UniversalClient, index int, cfg distlock.Config, o transport.Options) *Node {

@@ -44,7 +44,7 @@ func TestANodeIsNamedByItsAddress(t *testing.T) {
 	t.Parallel()
 	addr := redistest.ClosedAddr(t)
 	require.Equal(t, addr, newNode(t, redistest.NewClient(t, addr)).Name())
-	require.Equal(t, "node 3", node.New(newRing(t), 2, distlock.Config{}).Vote(node.Reply{}).Node)
+	require.Equal(t, "node 2", node.New([]redis.UniversalClient{newRing(t), newRing(t)}, distlock.Config{})[1].Vote(node.Reply{}).Node)
 }
 
 // requireLocks acquires, extends and releases locks whose names are hard to route.

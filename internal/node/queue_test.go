@@ -138,7 +138,7 @@ func TestEachRequestIsAnsweredOnce(t *testing.T) {
 	t.Parallel()
 	const callers, rounds = 40, 25
 	proxy := redistest.NewProxy(t, redistest.Start(t).Addr())
-	n := node.New(proxy.Client(), 0, distlock.Config{})
+	n := open(proxy.Client())
 	seed := redistest.Seed(t)
 	var done sync.WaitGroup
 	var started, answered, granted atomic.Int64

@@ -201,7 +201,7 @@ func TestCloseEndsASubscriptionToAServerThatHangs(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := node.New(c.client, 0, distlock.Config{})
+			n := open(c.client)
 			requireGranted(t, n.Do(background, node.Inspect(request(""))))
 			c.server.Freeze()
 			defer c.server.Thaw()

@@ -85,7 +85,7 @@ func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
 				for name, call := range calls {
 					bounded(t, func() { requireNoVote(t, n.Do(background, call(shortRequest("mine"))), "") })
 					r := n.Start(background, call(shortRequest("mine")), func(node.Reply) {})
-					bounded(t, func() { require.ErrorIs(t, node.Wait(background, nil, r), transport.ErrTimeout, name) })
+					bounded(t, func() { require.ErrorIs(t, node.Wait(background, nil, nil, r), transport.ErrTimeout, name) })
 				}
 				require.True(t, n.Silent(key))
 				server.Thaw()
@@ -127,9 +127,9 @@ func TestAServerThatDoesNotAcceptCostsTheNodeTimeout(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := node.New(closing(t, redis.NewClient(&redis.Options{
+			n := open(closing(t, redis.NewClient(&redis.Options{
 				Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return nil, dial(ctx) },
-			})), 0, distlock.Config{})
+			})))
 			for range 2 {
 				requireNoVote(t, doUntil(t, n, "within 100ms"), "within 100ms")
 			}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -21,13 +20,13 @@ func TestOnlyAnAcquisitionThatMayHaveSetTheLockIsUndone(t *testing.T) {
 	} {
 		for _, answersFirst := range []bool{false, true} {
 			mayAnswer, answered := make(chan struct{}), make(chan struct{})
-			n := node.New(redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
+			n := open(redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
 				if !redistest.IsScript(request) {
 					return "-ERR unknown command\r\n"
 				}
 				<-mayAnswer
 				return answer
-			})), 0, distlock.Config{})
+			})))
 			r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) { close(answered) })
 			if answersFirst {
 				close(mayAnswer)

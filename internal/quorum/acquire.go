@@ -1,0 +1,210 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// Acquire implements [distlock.Store]. It has a second phase if the nodes granted different fencing
+// counters.
+func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	grant := s.newElection(&req, onLock)
+	call := node.Acquire(&req)
+	call.Wanted = grant.isOpen
+	grant.ask(ctx, call)
+	return s.finishAcquire(ctx, &req, grant)
+}
+
+// finishAcquire returns the result of an acquisition whose first phase, grant, has a verdict. It runs
+// the second phase if the counters differ, and rolls a failed attempt back.
+func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant *election) distlock.Result {
+	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
+		s.sameServer.Store(true)
+	}
+	res := grant.result()
+	token, same := highest(grant.replies)
+	if res.Verdict == distlock.Agreed && !same {
+		res = s.propose(ctx, req, grant, token)
+	}
+	if res.Verdict == distlock.Agreed {
+		res.FencingToken = token
+		return res
+	}
+	res.Remaining = freeIn(grant.replies)
+	value, held := majorityOwner(grant.replies)
+	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held
+	res.Shared = anyReaders(grant.replies)
+	s.rollback(ctx, req, grant, value)
+	return res
+}
+
+// isWon reports whether the nodes granted the lock with one counter, so that no second phase is needed.
+func (e *election) isWon() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	_, same := highest(e.replies)
+	return e.closed && e.verdict == distlock.Agreed && same
+}
+
+// highest returns the largest counter granted, and whether all are the same.
+func highest(replies []node.Reply) (token int64, same bool) {
+	same = true
+	granted := false
+	for _, r := range replies {
+		if r.Outcome == distlock.Granted {
+			same = same && (!granted || r.Counter == token)
+			token, granted = max(token, r.Counter), true
+		}
+	}
+	return token, same
+}
+
+// propose runs the second phase: token becomes the fencing token if a quorum of nodes still has the lock
+// and no counter above token. DESIGN.md proves that two holders never share a token then.
+func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *election, token int64) distlock.Result {
+	accept := s.newElection(req, onLock)
+	accept.onVote = nil // the hook has had the votes of the first phase
+	for i, r := range grant.replies {
+		if isMissing(r) {
+			r.Err = errors.New("not awaited: a majority had granted the lock")
+		}
+		if r.Outcome != distlock.Granted {
+			accept.add(i, r)
+		}
+	}
+	accept.onVote = req.OnVote
+	second := *req
+	second.Waited += time.Since(grant.began) // both phases share one patience
+	call := node.Accept(&second, token)
+	for i, r := range grant.replies {
+		if r.Outcome == distlock.Granted {
+			accept.start(ctx, i, call)
+		}
+	}
+	accept.wait(ctx)
+	return accept.result()
+}
+
+// rollbackTimeout bounds how long a failed attempt waits for the release of its grants, which the
+// next attempt would meet otherwise.
+const rollbackTimeout = 100 * time.Millisecond
+
+// rollback releases the lock on every node that may have granted it. The release leaves a tombstone
+// for requests that are still in flight.
+//
+// value is the result of majorityOwner. If it records a success of Once, rollback copies it to the
+// nodes that lack it. The nodes can then restart one after the other without losing the success.
+func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *election, value string) {
+	again := *req
+	again.Abandon = true
+	again.OnVote, again.Patience = nil, 0
+	// Do not notify if permits or readers are involved: their waiters act on the notification of a single
+	// node. Each waiter would be granted the same minority, and its rollback would wake the next.
+	// Nor while another owner has a majority: its release notifies, and this one would wake a waiter in vain.
+	again.Wake = req.Wake && req.Permits <= 1 && !req.Shared && !anyReaders(grant.replies) && value == ""
+	release := node.Release(&again)
+	call, left := release, shortest(grant.replies, value)
+	// A copy outlives its source by the request's latency. Stop copying near the end of the period, or
+	// copies could renew each other forever.
+	copies := owner.IsCompleted(value) && left > req.NodeTimeout && !req.Shared
+	if copies {
+		call = node.CopySuccess(&again, value, left)
+	}
+	released := make(chan struct{}, len(s.nodes))
+	granted, within := 0, min(rollbackTimeout, req.NodeTimeout)
+	for i, n := range s.nodes {
+		r := grant.replies[i]
+		if r.Outcome != distlock.Refused || r.MaySet {
+			n.Disown(req.Token)
+		}
+		abstained := copies && r.Outcome == distlock.Abstained // it needs the copy before it votes again
+		switch {
+		case abstained && !r.MaySet:
+			n.Repair(ctx, &distlock.Request{
+				Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
+			})
+		case abstained || r.Outcome == distlock.Granted:
+			granted++
+			n.Start(ctx, call, func(r node.Reply) {
+				if copies && r.Outcome == distlock.Unreachable {
+					n.Abandon(ctx, req.Key, req.Token, req.TTL)
+				}
+				released <- struct{}{}
+			})
+		case r.MaySet || isMissing(r) && n.Silent(req.Key):
+			n.Start(ctx, release, func(node.Reply) {}).Forget()
+		case isMissing(r): // as a rule it refuses, like the others
+			grant.exchanges[i].IfItMayHaveSet(within, func() { n.Start(ctx, release, func(node.Reply) {}).Forget() })
+		}
+	}
+	if granted == 0 {
+		return
+	}
+	timer := time.NewTimer(within)
+	defer timer.Stop()
+	for range granted {
+		select {
+		case <-released:
+		case <-timer.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// majorityOwner returns the value with which a majority of the nodes refused the lock. For a run that succeeded,
+// half of the nodes are enough, because they refuse it to everybody until the period ends.
+func majorityOwner(replies []node.Reply) (value string, held bool) {
+	nodes := make(map[string]int)
+	for _, r := range replies {
+		if r.Outcome == distlock.Refused && !r.Absent {
+			nodes[r.Owner]++
+			if n := nodes[r.Owner]; n >= majority.Of(len(replies)) || owner.IsCompleted(r.Owner) && 2*n >= len(replies) {
+				return r.Owner, true
+			}
+		}
+	}
+	return "", false
+}
+
+// shortest returns the shortest time for which a node keeps the key with value.
+func shortest(replies []node.Reply, value string) time.Duration {
+	left := time.Duration(0)
+	for _, r := range replies {
+		if r.Outcome == distlock.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
+			left = r.Remaining
+		}
+	}
+	return left
+}
+
+// freeIn returns how long the owners' leases, and the restart guards of nodes that abstain, keep an
+// attempt from a majority: 0 if unknown.
+func freeIn(replies []node.Reply) time.Duration {
+	granted := 0
+	var left []time.Duration
+	for _, r := range replies {
+		switch {
+		case r.Outcome == distlock.Granted:
+			granted++
+		case r.Outcome == distlock.Refused && r.Remaining > 0:
+			left = append(left, r.Remaining)
+		case r.Outcome == distlock.Abstained && r.VotesIn > 0:
+			left = append(left, r.VotesIn)
+		}
+	}
+	missing := majority.Of(len(replies)) - granted
+	if missing < 1 || missing > len(left) {
+		return 0
+	}
+	slices.Sort(left)
+	return left[missing-1]
+}

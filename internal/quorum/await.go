@@ -1,0 +1,114 @@
+package quorum
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
+)
+
+// A wakeQuorum turns the nodes' notifications into one wake-up: when a majority has notified of the same
+// release, or says that the lock is free. If fewer do, the lock may still be free, because queues
+// differ from node to node. So all nodes are asked a moment later.
+type wakeQuorum struct {
+	needed int // a majority of the nodes
+	wake   func(released bool)
+	ask    func() // has each node say whether the lock is free
+
+	// recheck means that the nodes cannot say so. The waiter is woken instead.
+	recheck bool
+
+	mu       sync.Mutex
+	notified map[string]int // how many nodes have notified of each token's release; their orders differ
+	free     int            // how many say that the lock is free, since they were last asked
+	timer    *time.Timer
+	stopped  bool
+}
+
+const (
+	notifyGrace = 2 * time.Millisecond // how long a majority may take: some round trips on a local network
+	maxReleases = 64                   // bounds the memory of a long wait; beyond it, the counts start anew
+)
+
+// onNotify handles a node's notification: the lock was released by token, or is free if that is "".
+func (w *wakeQuorum) onNotify(token string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.stopped {
+		return
+	}
+	if token == "" {
+		if w.free++; w.free == w.needed {
+			w.wake(false)
+		}
+		return
+	}
+	if w.notified == nil || len(w.notified) >= maxReleases {
+		w.notified = make(map[string]int)
+	}
+	w.notified[token]++
+	switch count := w.notified[token]; {
+	case count == w.needed:
+		w.stopTimer()
+		w.wake(true)
+	case count < w.needed && w.timer == nil:
+		w.timer = time.AfterFunc(notifyGrace, w.onTimer)
+	}
+}
+
+// stopTimer must be called with mu locked.
+func (w *wakeQuorum) stopTimer() {
+	if w.timer != nil {
+		w.timer.Stop()
+		w.timer = nil
+	}
+}
+
+func (w *wakeQuorum) onTimer() {
+	w.mu.Lock()
+	due := w.timer != nil && !w.stopped
+	w.timer, w.free = nil, 0
+	w.mu.Unlock()
+	switch {
+	case due && w.recheck:
+		w.wake(true)
+	case due:
+		w.ask()
+	}
+}
+
+func (w *wakeQuorum) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopped = true
+	w.stopTimer()
+}
+
+// Await implements [distlock.Store].
+func (s *Store) Await(req distlock.Request, wake func(released bool)) (stop func()) {
+	w := &wakeQuorum{needed: majority.Of(len(s.nodes)), wake: wake, recheck: req.Recheck}
+	subs := make([]*node.Subscription, len(s.nodes))
+	w.ask = func() {
+		for _, sub := range subs {
+			sub.Enqueue()
+		}
+	}
+	w.mu.Lock() // no notification counts before all subscriptions exist
+	for i, n := range s.nodes {
+		subs[i] = n.Subscribe(&req, w.onNotify)
+	}
+	w.mu.Unlock()
+	// If one node has notified since the last call, the lock may be free. Only a majority can say so.
+	if slices.ContainsFunc(subs, func(sub *node.Subscription) bool { return !sub.IsQueued() }) {
+		w.ask()
+	}
+	return func() {
+		w.stop()
+		for _, sub := range subs {
+			sub.Stop()
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// An election asks every node the same thing, in parallel, and counts the replies. It is open until
+// they make the verdict certain or its caller gives up. Then it is closed, and its verdict and replies
+// never change: later replies go to onLateReply and onLateVerdict.
+type election struct {
+	nodes     []*node.Node
+	exchanges []*node.Request // nil where a node is not asked
+	key       string
+	began     time.Time
+	repeated  bool // see distlock.Request.Repeated
+	onVote    func(distlock.Vote)
+
+	// The caller may set these before it asks.
+	certain        func(replies []node.Reply) bool // decides instead of the tally, if not nil
+	onLateReply    func(i int, r node.Reply)       // may be nil
+	onLateVerdict  func(distlock.Result)           // is called if late replies change an Unanswered verdict, if not nil
+	waitsForSilent bool                            // see mayEndEarly
+	graceTime      time.Duration                   // for the other nodes after a majority: see mayEndEarly
+
+	mu          sync.Mutex
+	tally       tally
+	replies     []node.Reply // see isMissing
+	allNodes    bool         // wait for every node, also if the verdict is certain
+	waitReports bool         // wait calls onVote for the replies that are missing now, and add does not
+	verdict     distlock.Verdict
+	closed      bool
+	done        chan struct{} // closed with the election
+	grace       *time.Timer   // ends the wait for silent nodes
+}
+
+var errNotAwaited = errors.New("not awaited: the other nodes decided")
+
+// isMissing reports whether r stands for a reply that has not come. After wait, that means that the
+// other nodes have decided without it, and its request goes on.
+func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, errNotAwaited) }
+
+func (s *Store) newElection(req *distlock.Request, on subject) *election {
+	n := len(s.nodes)
+	return &election{
+		nodes: s.nodes, exchanges: make([]*node.Request, n), key: req.Key, began: time.Now(),
+		repeated: req.Repeated, onVote: req.OnVote,
+		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: errNotAwaited}}, n),
+		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late
+		done:        make(chan struct{}),
+	}
+}
+
+// ask asks all nodes and returns the verdict once it is certain, the time for all nodes is over, or
+// ctx ends. It sends nothing if ctx has ended already.
+func (e *election) ask(ctx context.Context, call *node.Call) distlock.Verdict {
+	ended := ctx.Err() != nil
+	e.allNodes = e.allNodes || ended
+	for i, n := range e.nodes {
+		if ended {
+			e.add(i, n.Skip(ctx, call))
+		} else {
+			e.start(ctx, i, call)
+		}
+	}
+	return e.wait(ctx)
+}
+
+// start asks node i.
+func (e *election) start(ctx context.Context, i int, call *node.Call) {
+	e.exchanges[i] = e.nodes[i].Start(ctx, call, func(r node.Reply) { e.add(i, r) })
+}
+
+// isOpen reports whether a reply can still change the verdict.
+func (e *election) isOpen() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return !e.closed
+}
+
+// add counts the reply of node i. Node.Start delivers exactly one reply, so no node counts twice.
+func (e *election) add(i int, r node.Reply) {
+	e.mu.Lock()
+	late, reports := e.closed, e.onVote != nil && !e.waitReports
+	if !late {
+		e.replies[i] = r
+		e.allNodes = e.allNodes || e.tally.subject == onLock && owner.IsCompleted(r.Owner) // for copySuccess
+		e.tally.add(e.count(r))
+		verdict, certain := e.tally.verdict()
+		if e.certain != nil {
+			certain = e.certain(e.replies)
+		}
+		switch {
+		case e.tally.pending() == 0, certain && !e.allNodes:
+			e.close(verdict)
+		case e.grace == nil && e.mayEndEarly():
+			e.grace = time.AfterFunc(max(silentGrace, 2*time.Since(e.began), e.graceTime), e.endGrace) // wait stops it
+		}
+	}
+	e.mu.Unlock()
+	if late && e.onLateReply != nil {
+		e.onLateReply(i, r)
+	}
+	if late && e.onLateVerdict != nil {
+		e.countLate(i, r)
+	}
+	if reports {
+		e.onVote(e.nodes[i].Vote(r))
+	}
+}
+
+// count returns the ballot for a reply.
+func (e *election) count(r node.Reply) ballot {
+	if e.tally.subject == onRelease && r.Outcome == distlock.Refused && (e.repeated || r.Resent) {
+		return yes // an earlier request, which got no answer, has deleted the key
+	}
+	return ballotOf(r)
+}
+
+// countLate counts a reply that came after the wait had ended, and calls onLateVerdict if it decides.
+func (e *election) countLate(i int, r node.Reply) {
+	e.mu.Lock()
+	before := e.tally.settled()
+	e.tally.add(e.count(r))
+	after := e.tally.settled()
+	e.mu.Unlock()
+	if after != before && (after == distlock.Agreed || after == distlock.Denied) {
+		e.onLateVerdict(distlock.Result{Verdict: after, Votes: []distlock.Vote{e.nodes[i].Vote(r)}})
+	}
+}
+
+// close must be called with mu held.
+func (e *election) close(verdict distlock.Verdict) {
+	e.closed, e.verdict = true, verdict
+	close(e.done)
+}
+
+// silentGrace is the least time that silent nodes get to decide a split vote.
+const silentGrace = 2 * time.Millisecond
+
+// mayEndEarly reports whether the election may wait only briefly for the remaining nodes. A majority must
+// have answered, and the others must be silent, unless graceTime is set. Waiting for a silent node
+// would leave the lock unused for a node timeout whenever two callers split the vote.
+func (e *election) mayEndEarly() bool {
+	if e.waitsForSilent || e.tally.got[yes]+e.tally.got[no] < majority.Of(e.tally.size) {
+		return false
+	}
+	for i, n := range e.nodes {
+		if isMissing(e.replies[i]) && !n.Silent(e.key) && e.graceTime == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (e *election) endGrace() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.closed {
+		e.close(e.tally.settled())
+	}
+}
+
+// needsPatience reports whether no majority has voted yet. After that, a hung minority must not cost
+// more than the node timeout. Only a node that agrees helps a lease.
+func (e *election) needsPatience() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	votes := 0
+	for i, r := range e.replies {
+		if b := ballotOf(r); e.exchanges[i] != nil && (b == yes || b == no && e.tally.subject != onLease) {
+			votes++
+		}
+	}
+	return votes < majority.Of(len(e.nodes))
+}
+
+// wait returns the verdict, and the election is then closed. If the time is over or ctx ends first, the
+// reply of a node that has not answered is an error with that reason.
+func (e *election) wait(ctx context.Context) distlock.Verdict {
+	reason := node.Wait(ctx, e.done, e.needsPatience, e.exchanges...)
+	e.mu.Lock()
+	if e.grace != nil {
+		e.grace.Stop()
+	}
+	gaveUp := !e.closed // the verdict may have come at the same moment
+	if gaveUp {
+		e.close(e.tally.settled())
+		e.waitReports = e.waitReports || ctx.Err() == nil // the end of ctx is not the fault of a node
+	}
+	e.mu.Unlock()
+	for i, x := range e.exchanges {
+		missing := isMissing(e.replies[i])
+		if missing && gaveUp {
+			e.replies[i] = x.GiveUp(reason)
+		} else if missing {
+			x.Forget()
+		}
+		if e.waitReports && e.onVote != nil && (missing || len(e.nodes) == 1) {
+			e.onVote(e.nodes[i].Vote(e.replies[i]))
+		}
+	}
+	return e.verdict
+}
+
+// result returns the verdict with every node's vote. It may be called after wait.
+func (e *election) result() distlock.Result {
+	res := distlock.Result{Verdict: e.verdict, Votes: make([]distlock.Vote, len(e.replies))}
+	for i, r := range e.replies {
+		res.Votes[i] = e.nodes[i].Vote(r)
+		res.Woken, res.Poll = res.Woken || r.Notified, res.Poll || r.Poll
+	}
+	return res
+}

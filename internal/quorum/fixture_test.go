@@ -1,0 +1,173 @@
+package quorum_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+// A fixture has real servers, each behind a proxy, and clients with default settings.
+type fixture struct {
+	t       *testing.T
+	servers []*redistest.Server
+	proxies []*redistest.Proxy
+	clients []redis.UniversalClient // through the proxies
+	busy    bool                    // warmUp makes many requests
+}
+
+var background = context.Background()
+
+func newFixture(t *testing.T, n int) *fixture {
+	t.Helper()
+	if n > 3 {
+		redistest.Slow(t) // many servers
+	}
+	r := &fixture{t: t, servers: redistest.StartN(t, n)}
+	for _, s := range r.servers {
+		p := redistest.NewProxy(t, s.Addr())
+		r.proxies = append(r.proxies, p)
+		r.clients = append(r.clients, p.Client())
+	}
+	return r
+}
+
+// locker returns a Locker on all servers, through the proxies.
+func (r *fixture) locker(cfg distlock.Config) *distlock.Locker { return newLocker(r.t, r.clients, cfg) }
+
+// newLocker returns a Locker of package single for one client, and one of redlock for more. It is closed
+// with the test.
+func newLocker(t *testing.T, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
+	t.Helper()
+	var l *distlock.Locker
+	var err error
+	if len(clients) == 1 {
+		l, err = single.New(clients[0], cfg)
+	} else {
+		l, err = redlock.New(clients, cfg)
+	}
+	require.NoError(t, err)
+	t.Cleanup(func() { redistest.Close(t, l) })
+	return l
+}
+
+// newClients returns new clients that connect to the servers directly.
+func (r *fixture) newClients() []redis.UniversalClient { return redistest.Clients(r.servers) }
+
+func (r *fixture) freeze(nodes ...int) {
+	for _, i := range nodes {
+		r.servers[i].Freeze()
+		r.t.Cleanup(r.servers[i].Thaw)
+	}
+}
+
+func (r *fixture) thaw(nodes ...int) {
+	for _, i := range nodes {
+		r.servers[i].Thaw()
+	}
+}
+
+// value returns the value of "k" on the node.
+func (r *fixture) value(node int) string {
+	r.t.Helper()
+	v, _ := r.servers[node].Do("get", "k").(string)
+	return v
+}
+
+// requireEverywhere waits until every node has h's key. Then no grant is in flight.
+func (r *fixture) requireEverywhere(h *distlock.Handle) {
+	r.t.Helper()
+	start := time.Now()
+	for i, s := range r.servers {
+		s.Await(func() bool {
+			if r.value(i) == h.Token() {
+				return true
+			}
+			if time.Since(start) > time.Second { // on a busy machine, a node may have missed its timeout
+				_ = h.Extend(background, 0) // which repairs the node
+			}
+			return false
+		})
+	}
+}
+
+// requireGone waits until no node holds the key that the tests use, "k".
+func (r *fixture) requireGone() {
+	r.t.Helper()
+	for i := range r.servers {
+		require.Eventually(r.t, func() bool { return r.value(i) == "" },
+			20*time.Second, 5*time.Millisecond, "node %d keeps the key", i)
+	}
+}
+
+// expire deletes "k" on every node, as if it had expired.
+func (r *fixture) expire() {
+	for _, s := range r.servers {
+		s.Do("del", "k")
+	}
+}
+
+// warmUp makes every client connect. It tolerates timeouts, which occur on a busy machine.
+func (r *fixture) warmUp(l *distlock.Locker) {
+	r.t.Helper()
+	rounds := 3
+	if r.busy {
+		rounds = 60
+	}
+	for range rounds {
+		h, err := l.WaitForLock(background, "warm", time.Minute)
+		require.NoError(r.t, err)
+		if err := h.Release(background); !errors.Is(err, distlock.ErrUnavailable) {
+			require.NoError(r.t, err)
+		}
+	}
+	require.Eventually(r.t, func() bool {
+		status, _ := l.Inspect(background, "warm") // waits for every node
+		return !slices.ContainsFunc(status.Votes, func(v distlock.Vote) bool { return v.Outcome == distlock.Unreachable })
+	}, time.Minute, time.Millisecond)
+}
+
+// longTimeout has a node timeout that shows whether an operation waited for a hung node, even on a slow
+// machine.
+var longTimeout = distlock.Config{TTL: time.Minute, NodeTimeout: 20 * time.Second, MaxRetries: distlock.NoRetries}
+
+// busyMachine gives healthy nodes time to answer on a busy machine.
+var busyMachine = distlock.Config{NodeTimeout: 10 * time.Second}
+
+// requirePrompt requires that f does not wait for the node timeout of longTimeout.
+func requirePrompt(t *testing.T, f func()) {
+	t.Helper()
+	start := time.Now()
+	f()
+	require.Less(t, time.Since(start), longTimeout.NodeTimeout/2, "it waited for a hung node")
+}
+
+// onEachSize runs a test on one, three and five nodes. Without DISTLOCK_REDIS=require it runs two of the six
+// cases.
+func onEachSize(t *testing.T, f func(t *testing.T, r *fixture)) {
+	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
+		for _, busy := range []bool{false, true} {
+			if busy {
+				name += ", busy"
+			}
+			if (n != 1 || busy) && (n != 3 || !busy) && !redistest.Thorough() {
+				continue
+			}
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				r := newFixture(t, n)
+				r.busy = busy
+				f(t, r)
+			})
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package quorum_test
+
+import (
+	"context"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/single"
+)
+
+// A handOver is a holder and a waiter in one process.
+type handOver struct {
+	holder *distlock.Handle
+	next   <-chan *distlock.Handle // the lease of the waiter, or nil if it stopped waiting
+	cancel context.CancelFunc
+}
+
+// newHandOver acquires "k" and starts a waiter in the same process.
+func (r *fixture) newHandOver(cfg distlock.Config) *handOver {
+	r.t.Helper()
+	waiting := make(chan struct{}, 1)
+	cfg.MaxRetries = distlock.RetryForever
+	cfg.MaxRetryDelay = cfg.TTL // the waiter must not poll
+	cfg.RetryDelay = cfg.TTL
+	cfg.NoWakeups = true
+	cfg.Trace = &distlock.Trace{Waiting: func(distlock.Event) {
+		select {
+		case waiting <- struct{}{}:
+		default:
+		}
+	}}
+	l := r.locker(cfg)
+	r.warmUp(l)
+	h, err := l.Acquire(background, "k")
+	require.NoError(r.t, err)
+	r.requireEverywhere(h)
+	ctx, cancel := context.WithCancel(background)
+	r.t.Cleanup(cancel)
+	next := make(chan *distlock.Handle, 1)
+	go func() { // ends with ctx
+		n, _ := l.Acquire(ctx, "k")
+		next <- n
+	}()
+	<-waiting
+	return &handOver{h, next, cancel}
+}
+
+func TestAHungMinorityDoesNotDelayAHandOver(t *testing.T) {
+	r := newFixture(t, 3)
+	o := r.newHandOver(longTimeout)
+	r.freeze(2)
+	var next *distlock.Handle
+	requirePrompt(t, func() {
+		require.NoError(t, o.holder.Release(background))
+		next = <-o.next
+	})
+	require.NotNil(t, next)
+	require.Greater(t, next.FencingToken(), o.holder.FencingToken())
+	r.thaw(2)
+	r.requireEverywhere(next)
+	require.NoError(t, next.Release(background))
+	r.requireGone()
+}
+
+func TestALostHandOverLeavesNoKeyOnANodeThatAnswersLater(t *testing.T) {
+	r := newFixture(t, 3)
+	o := r.newHandOver(longTimeout)
+	r.freeze(2)
+	for _, s := range r.servers[:2] {
+		s.Do("set", "k", "another", "px", time.Minute.Milliseconds())
+	}
+	requirePrompt(t, func() {
+		require.ErrorIs(t, o.holder.Release(background), distlock.ErrLost)
+		o.cancel()
+		require.Nil(t, <-o.next)
+	})
+	r.thaw(2)
+	r.servers[2].Await(func() bool { return r.value(2) == "" })
+	require.Equal(t, "another", r.value(0))
+}
+
+func TestAnUnansweredHandOverOnOneNodeLeavesNoKey(t *testing.T) {
+	r := newFixture(t, 1)
+	cfg := longTimeout
+	cfg.NodeTimeout = time.Second
+	o := r.newHandOver(cfg)
+	r.servers[0].Do("script", "load", scripts.HandOver.Source) // otherwise the late request gets NOSCRIPT
+	r.freeze(0)
+	require.ErrorIs(t, o.holder.Release(background), distlock.ErrUnavailable)
+	o.cancel()
+	require.Nil(t, <-o.next)
+	r.thaw(0)
+	r.requireGone()
+}
+
+func TestGoexitInAHookDoesNotBlockTheNextWaiter(t *testing.T) {
+	m := miniredis.RunT(t)
+	client := redis.NewClient(&redis.Options{Addr: m.Addr()})
+	defer client.Close()
+	waiting := make(chan struct{}, 10)
+	l, err := single.New(client, distlock.Config{
+		TTL: 2 * time.Second, RetryDelay: time.Second, MaxRetryDelay: time.Second, NoWakeups: true, MaxRetries: distlock.RetryForever,
+		Trace: &distlock.Trace{
+			Waiting: func(distlock.Event) { waiting <- struct{}{} },
+			Vote: func(e distlock.Event) {
+				if e.Op == "release" {
+					runtime.Goexit()
+				}
+			},
+		},
+	})
+	require.NoError(t, err)
+	defer l.Close()
+	h, err := l.Acquire(context.Background(), "k")
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Second)
+	defer cancel()
+	go func() { <-waiting; _ = h.Release(context.Background()) }()
+	go func() {
+		for ctx.Err() == nil {
+			time.Sleep(50 * time.Millisecond)
+			m.FastForward(50 * time.Millisecond)
+		}
+	}()
+	_, err = l.Acquire(ctx, "k")
+	require.NoError(t, err)
+}
+
+// The server executes the hand-over when it resumes, but the waiter has gone.
+func TestAnUnansweredHandOverLeavesNoKey(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	waiting := make(chan struct{}, 10)
+	l, err := single.New(server.Client(), distlock.Config{
+		TTL: time.Hour, NodeTimeout: time.Second, MaxRetries: distlock.RetryForever,
+		RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true,
+		Trace: &distlock.Trace{Waiting: func(distlock.Event) { waiting <- struct{}{} }},
+	})
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	type result struct {
+		h   *distlock.Handle
+		err error
+	}
+	results := make(chan result, 1)
+	wait := func() {
+		go func() {
+			h, err := l.Acquire(ctx, "k")
+			results <- result{h, err}
+		}()
+		<-waiting
+	}
+	h, err := l.Acquire(context.Background(), "k")
+	require.NoError(t, err)
+	wait()
+	require.NoError(t, h.Release(context.Background())) // the server caches the script
+	next := <-results
+	require.NoError(t, next.err)
+	h = next.h
+	wait()
+
+	server.Freeze()
+	require.ErrorIs(t, h.Release(context.Background()), distlock.ErrUnavailable)
+	cancel()
+	require.ErrorIs(t, (<-results).err, context.Canceled)
+	server.Thaw()
+	require.Eventually(t, func() bool { return server.Do("EXISTS", "k") == int64(0) }, 20*time.Second, 5*time.Millisecond)
+	require.NoError(t, l.Close())
+	require.EqualValues(t, 0, server.Do("EXISTS", "k"))
+}
+
+type slowConn struct {
+	net.Conn
+	d *atomic.Int64
+}
+
+func (c slowConn) Read(b []byte) (int, error) {
+	time.Sleep(time.Duration(c.d.Load()))
+	return c.Conn.Read(b)
+}
+
+func TestAShortTTLOfTheNextWaiterDoesNotFailTheRelease(t *testing.T) {
+	m := miniredis.RunT(t)
+	var d atomic.Int64
+	client := redis.NewClient(&redis.Options{Addr: m.Addr(), DialerRetries: 1, Dialer: func(_ context.Context, network, addr string) (net.Conn, error) {
+		c, err := net.Dial(network, addr)
+		return slowConn{c, &d}, err
+	}})
+	defer client.Close()
+	waiting := make(chan struct{}, 10)
+	l, err := single.New(client, distlock.Config{
+		TTL: 10 * time.Second, NodeTimeout: time.Second, RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true, MaxRetries: distlock.RetryForever,
+		Trace: &distlock.Trace{Waiting: func(distlock.Event) { waiting <- struct{}{} }},
+	})
+	require.NoError(t, err)
+	defer l.Close()
+	h, err := l.Acquire(context.Background(), "k")
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go l.Acquire(ctx, "k", distlock.WithTTL(60*time.Millisecond))
+	<-waiting
+	d.Store(int64(100 * time.Millisecond))
+	require.NoError(t, h.Release(context.Background()))
+}

@@ -1,0 +1,262 @@
+package quorum_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+func TestS17AHungMinorityIsNotWaitedFor(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	for name, c := range map[string]struct{ nodes, hung int }{
+		"one of three": {3, 1}, "one of five": {5, 1}, "two of five": {5, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newFixture(t, c.nodes)
+			l := r.locker(longTimeout)
+			r.warmUp(l)
+			for i := range c.hung {
+				r.freeze(i)
+			}
+			for range 20 {
+				requirePrompt(t, func() {
+					h, err := l.Acquire(background, "k")
+					require.NoError(t, err)
+					require.NoError(t, h.Extend(background, 0))
+					locked, err := l.IsLocked(background, "k")
+					require.NoError(t, err)
+					require.True(t, locked)
+					require.NoError(t, h.Release(background))
+				})
+			}
+			for i := range c.hung {
+				r.thaw(i)
+			}
+			r.requireGone()
+		})
+	}
+}
+
+// There are more locks than the clean-up of a node can remember.
+func TestS17ThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	r := newFixture(t, 3)
+	l := newLocker(r.t, r.newClients(), distlock.Config{TTL: time.Hour})
+	r.warmUp(l)
+	r.freeze(2)
+	var wg sync.WaitGroup
+	for g := range 10 {
+		wg.Go(func() {
+			for i := range 1000 {
+				h, err := l.WaitForLock(background, fmt.Sprintf("k%d.%d", g, i), time.Minute)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				// On a busy machine another node may seem to hang too.
+				if err := h.Release(background); err != nil && !errors.Is(err, distlock.ErrUnavailable) {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	r.thaw(2)
+	// Far fewer requests than locks were sent, because they share the connections of one pool.
+	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "*:dead:*").([]any)) > 0 })
+	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "k*").([]any)) == 0 })
+}
+
+func TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(distlock.Config{TTL: time.Hour, NodeTimeout: 200 * time.Millisecond, MaxRetries: distlock.NoRetries}) // no key expires
+		r.warmUp(l)
+		hung := make([]int, len(r.servers)/2+1)
+		for i := range hung {
+			hung[i] = i
+		}
+		r.freeze(hung...)
+		for range 3 { // on open connections, and on new ones
+			start := time.Now()
+			_, err := l.Acquire(background, "k")
+			require.ErrorIs(t, err, distlock.ErrUnavailable)
+			require.ErrorContains(t, err, "within 200ms")
+			require.Less(t, time.Since(start), 3*time.Second, "go-redis alone waits for 5 s and longer")
+		}
+		for i := len(hung); i < len(r.servers); i++ {
+			r.servers[i].Await(func() bool { return r.value(i) == "" }) // the others still hang
+		}
+		r.thaw(hung...)
+		r.requireGone()
+	})
+}
+
+func TestS18TheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(distlock.Config{TTL: 3 * time.Second})
+		h, err := l.WaitForLock(background, "k", time.Minute, distlock.WithAutoExtend())
+		require.NoError(t, err)
+		ctx, cancel := h.Context(background)
+		defer cancel()
+		for i := range len(r.servers)/2 + 1 {
+			r.freeze(i)
+		}
+		<-h.Done()
+		require.WithinDuration(t, h.ValidUntil(), time.Now(), time.Second)
+		require.ErrorIs(t, h.Err(), distlock.ErrLost)
+		require.ErrorIs(t, context.Cause(ctx), distlock.ErrLost)
+	})
+}
+
+// If a key expired before its lease, another process could acquire the lock before the holder notices.
+func TestALeaseEndsBeforeItsKeys(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		h, err := r.locker(busyMachine).Acquire(background, "k")
+		require.NoError(t, err)
+		r.requireEverywhere(h)
+		for _, ttl := range []time.Duration{0, time.Minute, time.Second} { // the last changes nothing
+			if ttl > 0 {
+				require.NoError(t, h.Extend(background, ttl))
+			}
+			for _, s := range r.servers {
+				s.Await(func() bool { // a request may still be in flight
+					end, _ := s.Do("pexpiretime", "k").(int64)
+					return time.UnixMilli(end).After(h.ValidUntil())
+				})
+			}
+		}
+		require.NoError(t, h.Release(background))
+	})
+}
+
+func TestS19ACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	for name, n := range map[string]int{"three nodes": 3, "five nodes": 5} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newFixture(t, n)
+			l := r.locker(longTimeout)
+			r.warmUp(l)
+			var hung []int
+			for i := range n/2 + 1 {
+				hung = append(hung, i)
+			}
+			r.freeze(hung...)
+			ctx, cancel := context.WithCancel(background)
+			time.AfterFunc(300*time.Millisecond, cancel) // during the first attempt
+			requirePrompt(t, func() {
+				_, err := l.Acquire(ctx, "k")
+				require.ErrorIs(t, err, context.Canceled)
+				require.ErrorIs(t, err, distlock.ErrUnavailable)
+			})
+			r.thaw(hung...)
+			r.requireGone()
+		})
+	}
+	t.Run("one node", func(t *testing.T) {
+		t.Parallel()
+		r := newFixture(t, 1)
+		l := r.locker(distlock.Config{})
+		r.warmUp(l)
+		r.freeze(0)
+		ctx, cancel := context.WithTimeout(background, 20*time.Millisecond)
+		defer cancel()
+		start := time.Now()
+		_, err := l.Acquire(ctx, "k")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Less(t, time.Since(start), 3*time.Second)
+		r.thaw(0)
+		r.requireGone()
+	})
+}
+
+func TestS28CancelledWaitsOnHungNodesLeaveNothingBehind(t *testing.T) {
+	r := newFixture(t, 5) // not parallel: it counts the process's goroutines
+	l := newLocker(r.t, r.newClients(), distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 10 * time.Millisecond})
+	r.warmUp(l)
+	before := runtime.NumGoroutine()
+	r.freeze(0, 1, 2)
+	var wg sync.WaitGroup
+	for range 500 {
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(background, 300*time.Millisecond)
+			defer cancel()
+			_, err := l.Acquire(ctx, "k")
+			if err == nil {
+				t.Error("acquired on two of five")
+			}
+		})
+	}
+	wg.Wait()
+	start := time.Now()
+	_ = l.Close() // requests to the frozen nodes may still be in flight
+	require.Less(t, time.Since(start), 4*time.Second, "Close is bounded by two seconds")
+	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+5 }, 20*time.Second, 10*time.Millisecond,
+		"goroutines: %d before", before)
+	r.thaw(0, 1, 2)
+}
+
+// TestALateReleaseWakesWaiters releases a lock while all nodes hang. They execute the release when
+// they resume. That must wake a waiter in the same process and in another one.
+func TestALateReleaseWakesWaiters(t *testing.T) {
+	redistest.Slow(t)
+	for _, n := range []int{1, 3} {
+		testLateRelease(t, fmt.Sprint("nodes=", n), n, func(r *fixture, cfg distlock.Config, _ *distlock.Locker) *distlock.Locker {
+			cfg.NodeTimeout = 10 * time.Second
+			return newLocker(r.t, r.newClients(), cfg)
+		})
+		testLateRelease(t, fmt.Sprint("nodes=", n, ",the same Locker"), n, func(_ *fixture, _ distlock.Config, l *distlock.Locker) *distlock.Locker {
+			return l
+		})
+	}
+}
+
+func testLateRelease(t *testing.T, name string, n int, newWaiter func(*fixture, distlock.Config, *distlock.Locker) *distlock.Locker) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		r := newFixture(t, n)
+		cfg := distlock.Config{TTL: time.Hour, MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour}
+		l := r.locker(cfg)
+		var h *distlock.Handle
+		require.Eventually(t, func() bool { // Acquire would wait for an hour after a late reply
+			var err error
+			h, err = l.TryAcquire(background, "k")
+			return err == nil
+		}, time.Minute, time.Millisecond)
+		r.requireEverywhere(h)
+		waiter := newWaiter(r, cfg, l)
+		got := make(chan error)
+		go func() {
+			ctx, cancel := context.WithTimeout(background, 30*time.Second)
+			defer cancel()
+			_, err := waiter.Acquire(ctx, "k")
+			got <- err
+		}()
+		for i, s := range r.servers {
+			s.Await(func() bool { return s.Do("exists", "{k}:queue") == int64(1) })
+			r.freeze(i)
+		}
+		require.ErrorIs(t, h.Release(background), distlock.ErrUnavailable)
+		time.Sleep(time.Second) // the waiter's attempts fail meanwhile
+		for i := range r.servers {
+			r.thaw(i)
+		}
+		require.NoError(t, <-got)
+	})
+}

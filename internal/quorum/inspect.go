@@ -1,0 +1,113 @@
+package quorum
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// Inspect implements [distlock.Store]. While the lock changes hands, the answers come from different
+// moments, and may not show which owner has a majority. Then it asks again, until the node timeout is over.
+func (s *Store) Inspect(ctx context.Context, req distlock.Request) distlock.Result {
+	for deadline, pause := time.Now().Add(req.NodeTimeout), time.Millisecond; ; pause *= 2 {
+		e := s.newElection(&req, onLock)
+		e.certain = ownerCertain
+		e.allNodes = !req.OwnerOnly
+		if req.OwnerOnly {
+			e.graceTime = 4 * pause
+		}
+		e.ask(ctx, node.Inspect(&req))
+		res := e.result()
+		res.Succeeded = lastSuccess(e.replies)
+		if ownerCertain(e.replies) {
+			with, held := holder(e.replies)
+			res.Verdict = distlock.Agreed // the nodes agree, be it held or free
+			res.Held, res.Owner, res.FencingToken, res.Remaining = held, with.Owner, with.Counter, with.Remaining
+			if with.Owner == owner.Readers {
+				res.Readers = countReaders(e.replies)
+			}
+			return res
+		}
+		if res.Verdict != distlock.Rejected {
+			res.Verdict = distlock.Unanswered
+		}
+		if time.Until(deadline) < pause || ctx.Err() != nil || answered(e.replies) < majority.Of(len(s.nodes)) {
+			return res
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return res
+		}
+	}
+}
+
+// answered counts the nodes that answered whether an owner has the key.
+func answered(replies []node.Reply) (n int) {
+	for _, r := range replies {
+		if b := ballotOf(r); b == yes || b == no {
+			n++
+		}
+	}
+	return n
+}
+
+// ownerCertain reports whether a majority has answered and no other node could change the owner.
+func ownerCertain(replies []node.Reply) bool {
+	q := majority.Of(len(replies))
+	most, known := 0, answered(replies)
+	held := make(map[string]int)
+	for _, r := range replies {
+		if r.Held {
+			held[r.Owner]++
+			most = max(most, held[r.Owner])
+		}
+	}
+	return most >= q || known >= q && most+len(replies)-known < q
+}
+
+// lastSuccess returns the time since the last success that a node has recorded, or 0.
+func lastSuccess(replies []node.Reply) (last time.Duration) {
+	for _, r := range replies {
+		if r.Succeeded > 0 && (last == 0 || r.Succeeded < last) {
+			last = r.Succeeded
+		}
+	}
+	return last
+}
+
+// holder returns the owner that has the key on a majority of all nodes, with the counter that a majority
+// shares, if one does, and the time for which it will go on having one.
+func holder(replies []node.Reply) (with node.Reply, held bool) {
+	q := majority.Of(len(replies))
+	for _, candidate := range replies {
+		if !candidate.Held {
+			continue
+		}
+		var left []time.Duration
+		counters := make(map[int64]int)
+		for _, r := range replies {
+			if r.Held && r.Owner == candidate.Owner {
+				left = append(left, r.Remaining)
+				counters[r.Counter]++
+			}
+		}
+		if len(left) < q {
+			continue
+		}
+		for counter, n := range counters {
+			if n >= q {
+				with.Counter = counter
+			}
+		}
+		slices.Sort(left)
+		with.Owner, with.Remaining = candidate.Owner, left[len(left)-q] // until the q-th longest ends
+		return with, true
+	}
+	return node.Reply{}, false
+}

@@ -1,0 +1,127 @@
+package quorum
+
+import (
+	"context"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+)
+
+// Extend implements [distlock.Store].
+func (s *Store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.askHolders(ctx, &req, node.Extend(&req), func(n *node.Node, r node.Reply) {
+		if r.Absent {
+			n.Repair(ctx, &req)
+		}
+	}).result()
+}
+
+// askHolders makes a call to which only nodes with the token agree. If a majority agrees, it calls
+// mend with each reply, however late it comes. No other owner can have a majority then, so mend may
+// set the key again on a minority that has lost it.
+func (s *Store) askHolders(ctx context.Context, req *distlock.Request, call *node.Call,
+	mend func(*node.Node, node.Reply),
+) *election {
+	e := s.newElection(req, onLease)
+	e.onLateVerdict = req.OnLate
+	e.waitsForSilent = req.Patience > 0 // the lease depends on that node
+	e.onLateReply = func(i int, r node.Reply) {
+		if e.verdict == distlock.Agreed {
+			mend(s.nodes[i], r)
+		}
+	}
+	if e.ask(ctx, call) == distlock.Agreed {
+		for i, r := range e.replies {
+			if !isMissing(r) {
+				mend(s.nodes[i], r)
+			}
+		}
+	}
+	return e
+}
+
+// Release implements [distlock.Store].
+func (s *Store) Release(ctx context.Context, req distlock.Request) distlock.Result {
+	e := s.newRelease(&req)
+	e.ask(ctx, node.Release(&req))
+	return s.released(e, &req)
+}
+
+// Complete implements [distlock.Completer]. Nodes that lack the key get the success too, so that it
+// survives the later loss of a minority. The next caller copies it to nodes that did not answer: see
+// rollback.
+func (s *Store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
+	kept := req // sets the key of the success instead of a lock
+	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }
+	abandon := func(n *node.Node) {
+		if !req.Resume {
+			n.Abandon(ctx, req.Key, req.Token, req.TTL)
+			return
+		}
+		once := req // no leftover of this process, so the clean-up must not repeat the release
+		once.Abandon, once.Patience = true, 0
+		n.Start(ctx, node.Release(&once), func(node.Reply) {})
+	}
+	mend := func(n *node.Node, r node.Reply) {
+		if r.Absent {
+			n.Repair(ctx, &kept)
+		} else if r.Outcome == distlock.Unreachable { // its old key would refuse the next run for a TTL
+			abandon(n)
+		}
+	}
+	e := s.askHolders(ctx, &req, node.Complete(&req), mend)
+	res := e.result()
+	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
+		for i, r := range e.replies {
+			if r.Outcome != distlock.Refused {
+				abandon(s.nodes[i]) // first, so that a late request finds no lock to complete
+				s.nodes[i].Abandon(ctx, req.Key, req.Completed, req.TTL)
+			}
+		}
+	}
+	return res
+}
+
+func (s *Store) newRelease(req *distlock.Request) *election {
+	e := s.newElection(req, onRelease)
+	e.allNodes = s.sameServer.Load()
+	return e
+}
+
+// released returns the result of a release that has a verdict.
+func (s *Store) released(e *election, req *distlock.Request) distlock.Result {
+	for _, n := range s.nodes {
+		n.NoteRelease(req)
+	}
+	res := e.result()
+	if s.sameServer.Load() && res.Verdict == distlock.Denied && e.tally.got[yes] > 0 {
+		res.Verdict = distlock.Agreed // the first request deleted the key for the other clients of its server
+	}
+	return res
+}
+
+// HandOver implements [distlock.Store]. Each node's answer counts in two elections: for the release, and for
+// the acquisition.
+func (s *Store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+	release, grant := s.newRelease(&req), s.newElection(req.Successor, onLock)
+	call := node.HandOver(&req)
+	call.Wanted = grant.isOpen
+	for i, n := range s.nodes {
+		x := n.Start(ctx, call, func(r node.Reply) {
+			grant.add(i, r) // first: the caller that wakes at the release's verdict finds this one known, too
+			release.add(i, *r.Released)
+		})
+		release.exchanges[i], grant.exchanges[i] = x, x
+	}
+	verdict := release.wait(ctx)
+	conclude := func() {
+		grant.wait(ctx)
+		granted(s.finishAcquire(ctx, req.Successor, grant))
+	}
+	if len(s.nodes) == 1 || verdict == distlock.Agreed && grant.isWon() {
+		conclude() // nothing is left to wait for
+	} else {
+		go conclude() // a release does not wait for the rest of an acquisition
+	}
+	return s.released(release, &req)
+}

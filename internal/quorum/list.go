@@ -1,0 +1,49 @@
+package quorum
+
+import (
+	"context"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+)
+
+// List implements [distlock.Lister]. It scans all nodes, and stops when a majority is complete: that
+// majority shares a node with the majority of each lock.
+func (s *Store) List(ctx context.Context, req distlock.Request) ([]string, distlock.Result) {
+	type scanned struct {
+		index int
+		keys  []string
+		reply node.Reply
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	scans := make(chan scanned, len(s.nodes)) // so that the scans end if a hook panics
+	for i, n := range s.nodes {
+		go func() {
+			keys, reply := n.Scan(ctx, &req)
+			scans <- scanned{i, keys, reply}
+		}()
+	}
+
+	var keys []string
+	res := distlock.Result{Votes: make([]distlock.Vote, len(s.nodes))}
+	count, decided := tally{size: len(s.nodes)}, false
+	for range s.nodes { // a scan that is stopped returns at once
+		scan := <-scans
+		n := s.nodes[scan.index]
+		if decided {
+			res.Votes[scan.index] = n.Vote(node.Reply{Err: errNotAwaited})
+			continue
+		}
+		res.Votes[scan.index] = n.Vote(scan.reply)
+		if req.OnVote != nil {
+			req.OnVote(res.Votes[scan.index])
+		}
+		keys = append(keys, scan.keys...)
+		count.add(ballotOf(scan.reply))
+		if res.Verdict, decided = count.verdict(); decided {
+			stop(errNotAwaited)
+		}
+	}
+	return keys, res
+}

@@ -1,0 +1,67 @@
+package quorum
+
+import (
+	"context"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// PermitKey implements [distlock.Semaphore].
+func (s *Store) PermitKey(key string, permit int) string { return scripts.PermitKey(key, permit) }
+
+// FreePermits implements [distlock.Semaphore]. It counts the nodes for each permit, because a node's
+// own number of free permits says nothing: different majorities hold different ones.
+func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+	e := s.newElection(&req, onLock)
+	e.certain = func(replies []node.Reply) bool {
+		free, undecided := freePermits(replies, req.Permits)
+		return answered(replies) >= majority.Of(len(replies)) && (len(free) > 0 || !undecided)
+	}
+	e.ask(ctx, node.Survey(&req))
+	res := e.result()
+	if answered(e.replies) < majority.Of(len(s.nodes)) {
+		return res // Unanswered or Rejected
+	}
+	if res.Free, _ = freePermits(e.replies, req.Permits); len(res.Free) > 0 {
+		res.Verdict = distlock.Agreed
+		return res
+	}
+	res.Verdict = distlock.Denied
+	votes := make([]node.Reply, len(s.nodes))
+	for permit := range req.Permits {
+		for i, r := range e.replies {
+			if r.Permits != nil {
+				votes[i] = r.Permits[permit].Reply()
+			}
+		}
+		_, held := majorityOwner(votes)
+		res.Split = res.Split || !held
+		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {
+			res.Remaining = left
+		}
+	}
+	return res
+}
+
+// freePermits returns those of n permits that are free on a majority, and whether the nodes that have
+// not answered could add one.
+func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
+	q, silent := majority.Of(len(replies)), len(replies)-answered(replies)
+	for permit := range n {
+		nodes := 0
+		for _, r := range replies {
+			if r.Permits != nil && r.Permits[permit].Free {
+				nodes++
+			}
+		}
+		if nodes >= q {
+			free = append(free, permit)
+		} else if nodes+silent >= q {
+			undecided = true
+		}
+	}
+	return free, undecided
+}

@@ -1,0 +1,252 @@
+package quorum_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// pausing is a hook that delays replies during a pause, as if the process did not read them.
+type pausing struct {
+	mu     sync.Mutex
+	resume chan struct{}
+	held   chan struct{} // receives for each delayed reply
+}
+
+func (p *pausing) pause() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.resume, p.held = make(chan struct{}), make(chan struct{}, 100)
+}
+
+func (p *pausing) DialHook(next redis.DialHook) redis.DialHook { return next }
+func (p *pausing) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		alone := func(ctx context.Context, _ []redis.Cmder) error { return next(ctx, cmd) }
+		return p.ProcessPipelineHook(alone)(ctx, []redis.Cmder{cmd})
+	}
+}
+
+func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := next(ctx, cmds)
+		p.mu.Lock()
+		resume, held := p.resume, p.held
+		p.mu.Unlock()
+		if resume != nil && cmds[0].Name() != "hello" && cmds[0].Name() != "client" {
+			held <- struct{}{}
+			<-resume
+		}
+		return err
+	}
+}
+
+func TestS6LateGrantsAreNoLease(t *testing.T) {
+	redistest.Slow(t)
+	// Not parallel, because it changes the clock of the process.
+	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
+		t.Run(name, func(t *testing.T) {
+			r := newFixture(t, n)
+			p := &pausing{}
+			clients := make([]redis.UniversalClient, n)
+			for i, s := range r.servers {
+				c := redistest.NewClient(t, s.Addr())
+				c.AddHook(p)
+				clients[i] = c
+			}
+			first := newLocker(r.t, clients, longTimeout)
+			r.warmUp(first)
+			p.pause()
+			refused := make(chan error, 1)
+			go func() {
+				_, err := first.TryAcquire(background, "k")
+				refused <- err
+			}()
+			for range n {
+				<-p.held // granted, but not read yet
+			}
+			clock.SimulateSuspend(longTimeout.TTL)
+			r.expire()
+			second, err := r.locker(busyMachine).Acquire(background, "k")
+			require.NoError(t, err)
+
+			p.mu.Lock()
+			close(p.resume)
+			p.resume = nil
+			p.mu.Unlock()
+			err = <-refused
+			require.ErrorIs(t, err, distlock.ErrUnavailable)
+			require.ErrorContains(t, err, "too late")
+			require.NoError(t, second.Extend(background, 0), "the second owner's keys are untouched")
+			require.NoError(t, second.Release(background))
+		})
+	}
+}
+
+func TestS8AnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(distlock.Config{TTL: 300 * time.Millisecond, NodeTimeout: 299 * time.Millisecond, MaxRetries: distlock.NoRetries})
+		for _, p := range r.proxies {
+			p.Delay(297 * time.Millisecond) // of a validity of 295 ms
+		}
+		_, err := l.Acquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		for _, p := range r.proxies {
+			p.Heal()
+		}
+		r.requireGone()
+	})
+}
+
+func TestS11ALateReleaseLeavesTheNextOwnersKey(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		first, err := r.locker(busyMachine).Acquire(background, "k")
+		require.NoError(t, err)
+		r.expire()
+		second, err := r.locker(busyMachine).Acquire(background, "k")
+		require.NoError(t, err)
+		require.ErrorIs(t, first.Release(background), distlock.ErrLost)
+		require.NoError(t, second.Extend(background, 0))
+		require.NoError(t, second.Release(background))
+		r.requireGone()
+	})
+}
+
+func TestS12AGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(longTimeout)
+		r.warmUp(l)
+		for _, p := range r.proxies {
+			p.DropNextReply()
+		}
+		before := time.Now()
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		// 60 s from the first request, minus 0.6 s and 2 ms for drift.
+		require.WithinDuration(t, before.Add(59398*time.Millisecond), h.ValidUntil(), time.Second)
+		require.NoError(t, h.Release(background))
+		r.requireGone()
+	})
+}
+
+func TestS12AnIncompleteReplyIsNoAnswer(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(longTimeout)
+		r.warmUp(l)
+		for _, p := range r.proxies {
+			p.CutNextReply()
+		}
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		require.NoError(t, h.Release(background))
+		r.requireGone()
+	})
+}
+
+func TestS13AResumedNodeKeepsNoKey(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(distlock.Config{NodeTimeout: time.Second, MaxRetries: distlock.NoRetries})
+		r.warmUp(l) // so that the request is sent on an open connection
+		all, before := make([]int, len(r.servers)), make([]int, len(r.servers))
+		for i := range all {
+			all[i], before[i] = i, calls(r, i)
+		}
+		r.freeze(all...)
+		_, err := l.Acquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		r.thaw(all...)
+		for i, s := range r.servers {
+			// The node has executed the grant and its release, in either order.
+			s.Await(func() bool { return calls(r, i) >= before[i]+2 && r.value(i) == "" })
+		}
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		require.NoError(t, h.Release(background))
+	})
+}
+
+func TestS14ASuspendPastTheLeaseLosesIt(t *testing.T) {
+	r := newFixture(t, 3) // not parallel, because it changes the clock of the process
+	h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithAutoExtend())
+	require.NoError(t, err)
+	clock.SimulateSuspend(time.Minute)
+	require.False(t, h.IsHeld())
+	require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
+	<-h.Done()
+	require.ErrorIs(t, h.Release(background), distlock.ErrLost)
+	r.requireGone()
+}
+
+func TestS15ALeaseCountsFromTheSuccessfulAttempt(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(distlock.Config{TTL: 3 * time.Second, NodeTimeout: time.Second})
+		first, err := l.WaitForLock(background, "k", time.Minute)
+		require.NoError(t, err)
+		second, err := l.WaitForLock(background, "k", time.Minute, distlock.WithTTL(30*time.Second))
+		require.NoError(t, err)
+		require.False(t, first.IsHeld(), "it expired while the other waited")
+		require.True(t, second.IsHeld())
+		require.Greater(t, second.ValidUntil().Sub(first.ValidUntil()), 20*time.Second)
+		require.Greater(t, second.FencingToken(), first.FencingToken())
+		require.NoError(t, second.Release(background))
+	})
+}
+
+// A register is a resource that checks fencing tokens.
+type register struct {
+	mu    sync.Mutex
+	mark  int64
+	value string
+}
+
+func (g *register) open(token int64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if token < g.mark {
+		return false
+	}
+	g.mark = token
+	return true
+}
+
+func (g *register) write(token int64, value string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if token < g.mark {
+		return false
+	}
+	g.mark, g.value = token, value
+	return true
+}
+
+func TestS16ALateWriteIsRefused(t *testing.T) {
+	t.Parallel()
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		var resource register
+		stale, err := r.locker(busyMachine).Acquire(background, "k")
+		require.NoError(t, err)
+		require.True(t, resource.open(stale.FencingToken()))
+		r.expire() // the paused holder does not notice
+		next, err := r.locker(busyMachine).Acquire(background, "k")
+		require.NoError(t, err)
+		require.Greater(t, next.FencingToken(), stale.FencingToken())
+		require.True(t, resource.open(next.FencingToken()))
+		require.False(t, resource.write(stale.FencingToken(), "stale"))
+		require.True(t, resource.write(next.FencingToken(), "next"))
+		require.NoError(t, next.Release(background))
+	})
+}

@@ -1,0 +1,51 @@
+// Package quorum is the [distlock.Store] for Redis. It asks all nodes, turns their replies into a
+// verdict, and rolls back what a failed attempt was granted. Package single makes a quorum of one node,
+// and package redlock one of several.
+//
+// It knows no script and no connection: package node has those.
+package quorum
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/diagnose"
+	"github.com/lilith/distlock/internal/node"
+)
+
+// A Store has one vote for each of its nodes. Its methods are safe for concurrent use.
+type Store struct {
+	nodes      []*node.Node
+	sameServer atomic.Bool // a reply has shown that several clients lead to one server
+}
+
+// New returns a Store with one node for each client. [node.Validate] must have accepted the clients.
+func New(clients []redis.UniversalClient, cfg distlock.Config) *Store {
+	return &Store{nodes: node.New(clients, cfg)}
+}
+
+// MinReplicas implements [distlock.Replicator].
+func (s *Store) MinReplicas() int { return s.nodes[0].MinReplicas() }
+
+// Polls implements [distlock.Poller].
+func (s *Store) Polls() bool { return !slices.ContainsFunc(s.nodes, (*node.Node).CanNotify) }
+
+// Check implements [distlock.Checker].
+func (s *Store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
+	report, err := diagnose.Examine(ctx, s.nodes, cfg)
+	return report.Findings, err
+}
+
+// Close implements [distlock.Store].
+func (s *Store) Close() error {
+	var nodes errgroup.Group
+	for _, n := range s.nodes {
+		nodes.Go(n.Close)
+	}
+	return nodes.Wait()
+}

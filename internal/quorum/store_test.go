@@ -1,0 +1,21 @@
+package quorum_test
+
+import (
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// A Locker pauses for the waiters of other processes only if its Store says that they poll.
+func TestWaitersPollOnlyBehindARing(t *testing.T) {
+	_, clients := redistest.Minis(t, 1)
+	ring := redis.NewRing(&redis.RingOptions{})
+	defer ring.Close()
+	require.True(t, quorum.New([]redis.UniversalClient{ring}, distlock.Config{}).Polls())
+	require.False(t, quorum.New([]redis.UniversalClient{clients[0]}, distlock.Config{}).Polls())
+}
