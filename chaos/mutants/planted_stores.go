@@ -84,7 +84,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
-		File: "internal/node/request.go", Old: "\t\tr.node.resent.add(r.call.sets.token) // before", New: "\t\t// before",
+		File: "internal/node/exchange.go", Old: "\t\tx.node.resent.add(x.call.sets.token) // before", New: "\t\t// before",
 		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
 	},
 	{
@@ -121,7 +121,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",
-		File: "internal/node/request.go", Old: "r.node.Abandon(r.ctx, a.key, a.token, a.ttl)", New: "",
+		File: "internal/node/exchange.go", Old: "x.node.Abandon(x.ctx, a.key, a.token, a.ttl)", New: "",
 		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
 	},
 	{

@@ -24,9 +24,9 @@ func (n *Node) needsReplicas(reply Reply) bool {
 
 // patienceForReplicas returns a part of the caller's time, because replicas pause as masters do. It is
 // rounded down to few values, as only requests with the same wait share a pipeline.
-func (r *Request) patienceForReplicas() time.Duration {
-	left := min(r.call.patience, 4*time.Second) - r.call.waited
-	if end, ok := r.ctx.Deadline(); ok {
+func (x *Exchange) patienceForReplicas() time.Duration {
+	left := min(x.call.patience, 4*time.Second) - x.call.waited
+	if end, ok := x.ctx.Deadline(); ok {
 		left = min(left, time.Until(end))
 	}
 	return (left / 2).Truncate(250 * time.Millisecond)
@@ -37,23 +37,23 @@ func (r *Request) patienceForReplicas() time.Duration {
 // confirm.lua finds w and writes again, and WAIT follows on the same connection. Replicas apply
 // writes in order, so those that confirm have w. That holds also if the operation was redirected,
 // split or repeated without a write, and if the master has changed since.
-func (r *Request) confirm(reply Reply, w written) Reply {
-	n := r.node
+func (x *Exchange) confirm(reply Reply, w written) Reply {
+	n := x.node
 	if !n.needsReplicas(reply) {
 		return reply
 	}
-	key := r.first.Keys()[w.key]
+	key := x.first.Keys()[w.key]
 	if n.client.IsSharded() {
-		key = r.storedKey(w.key) // the client's hooks do not see this request
+		key = x.storedKey(w.key) // the client's hooks do not see this request
 	}
-	replicas := transport.Replicas{Count: n.minReplicas, Within: max(r.call.timeout, w.minWait, r.patienceForReplicas())}
+	replicas := transport.Replicas{Count: n.minReplicas, Within: max(x.call.timeout, w.minWait, x.patienceForReplicas())}
 	script := scripts.Confirm
 	if owner.IsShared(w.value) {
 		script = scripts.ExtendShare
 	}
-	switch res := r.step(script.EvalOn(key, w.value, millis(w.ttl)), replicas); {
+	switch res := x.step(script.EvalOn(key, w.value, millis(w.ttl)), replicas); {
 	case res.Err != nil:
-		reply = r.failed(res.Err)
+		reply = x.failed(res.Err)
 	case res.Value != int64(1):
 		reply = Reply{Err: errors.New("the write was gone before replicas could confirm it: the master may have changed")}
 	default:

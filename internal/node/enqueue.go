@@ -48,9 +48,9 @@ func (*enqueue) parse(_ *Node, answer any) Reply {
 	}
 }
 
-func (*enqueue) finish(r *Request, reply Reply) Reply {
+func (*enqueue) finish(x *Exchange, reply Reply) Reply {
 	if reply.Outcome == distlock.Refused {
-		reply.storedKey = r.storedKey(0)
+		reply.storedKey = x.storedKey(0)
 	}
 	return reply
 }

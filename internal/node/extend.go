@@ -37,8 +37,8 @@ func (e *extend) eval(*Node) scripts.Eval { return e.base }
 
 func (*extend) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
 
-func (*extend) split(r *Request, e scripts.Eval) (any, error) { return r.run(e.OnFirstKey()) }
+func (*extend) split(x *Exchange, e scripts.Eval) (any, error) { return x.run(e.OnFirstKey()) }
 
 func (*extend) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
 
-func (e *extend) follow(r *Request, reply Reply) Reply { return r.confirm(reply, e.effect) }
+func (e *extend) follow(x *Exchange, reply Reply) Reply { return x.confirm(reply, e.effect) }

@@ -50,17 +50,17 @@ func (h *handOver) parse(n *Node, answer any) Reply {
 }
 
 // split only releases. The successor has to ask by itself.
-func (h *handOver) split(r *Request, _ scripts.Eval) (any, error) {
-	released, err := r.run(h.release.base.OnFirstKey())
+func (h *handOver) split(x *Exchange, _ scripts.Eval) (any, error) {
+	released, err := x.run(h.release.base.OnFirstKey())
 	return []any{released, errors.New("not acquired: the Cluster moves the slot")}, err
 }
 
-func (h *handOver) finish(r *Request, reply Reply) Reply {
+func (h *handOver) finish(x *Exchange, reply Reply) Reply {
 	released := Reply{Err: reply.Err, Rejected: reply.Rejected} // if there is one error for both
 	if reply.Released != nil {
 		released = *reply.Released
 	}
 	released.Resent, released.Latency = reply.Resent, reply.Latency
-	reply.Released = new(h.release.finish(r, released))
+	reply.Released = new(h.release.finish(x, released))
 	return reply
 }

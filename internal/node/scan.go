@@ -121,7 +121,7 @@ func (s *scan) ownNames(stored []string) (keys []string) {
 // keepLocks adds the keys that have the form of a lock to s.found. Each key has a script of its own,
 // because the keys are in different slots, also behind the proxy of a hosted service.
 func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
-	replies := doAll(ctx, len(keys), func(i int, answer func(Reply)) *Request {
+	replies := doAll(ctx, len(keys), func(i int, answer func(Reply)) *Exchange {
 		return s.node.Start(ctx, &Call{op: recognize{keys[i]}, limits: s.limits}, answer)
 	})
 	for i, reply := range replies {
@@ -174,9 +174,9 @@ func (p *page) parse(_ *Node, answer any) Reply {
 	return Reply{Outcome: distlock.Granted}
 }
 
-func (p *page) finish(r *Request, reply Reply) Reply {
+func (p *page) finish(x *Exchange, reply Reply) Reply {
 	if reply.Outcome == distlock.Granted {
-		p.pattern = r.storedKey(0) // the pattern is where a script has its first key
+		p.pattern = x.storedKey(0) // the pattern is where a script has its first key
 	}
 	return reply
 }

@@ -48,8 +48,8 @@ func (*announce) parse(_ *Node, answer any) Reply { return parseOwnership(answer
 type withdraw struct{ announce }
 
 // split removes the record, and then the reservation.
-func (*withdraw) split(r *Request, e scripts.Eval) (any, error) {
-	_, first := r.run(e.OnFirstKey())
-	answer, second := r.run(scripts.Withdraw.EvalOn(e.Keys()[1], e.Args()...))
+func (*withdraw) split(x *Exchange, e scripts.Eval) (any, error) {
+	_, first := x.run(e.OnFirstKey())
+	answer, second := x.run(scripts.Withdraw.EvalOn(e.Keys()[1], e.Args()...))
 	return answer, cmp.Or(first, second)
 }

@@ -18,7 +18,7 @@ import (
 // never change: later replies go to onLateReply and onLateVerdict.
 type election struct {
 	nodes     []*node.Node
-	exchanges []*node.Request // nil where a node is not asked
+	exchanges []*node.Exchange // nil where a node is not asked
 	key       string
 	began     time.Time
 	repeated  bool // see distlock.Request.Repeated
@@ -51,7 +51,7 @@ func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, errN
 func (s *Store) newElection(req *distlock.Request, on subject) *election {
 	n := len(s.nodes)
 	return &election{
-		nodes: s.nodes, exchanges: make([]*node.Request, n), key: req.Key, began: time.Now(),
+		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: req.Key, began: time.Now(),
 		repeated: req.Repeated, onVote: req.OnVote,
 		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: errNotAwaited}}, n),
 		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late

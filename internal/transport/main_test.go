@@ -97,12 +97,12 @@ func newCall(ctx context.Context) *call {
 	return c
 }
 
-func (c *call) Resending() bool {
+func (c *call) MayCopy() bool {
 	c.resendings.Add(1)
 	return true
 }
 
-func (*call) RanAgain() {}
+func (*call) CopyRan() {}
 
 func (c *call) Receive(res transport.Result) {
 	c.result <- res

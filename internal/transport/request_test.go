@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
@@ -16,7 +18,7 @@ func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
 				for _, limit := range []time.Duration{4 * timeout, timeout * 3 / 2, timeout * 3 / 2} {
 					res, took := s.start(t).wait()
 					require.ErrorContains(t, res.Err, text)
-					require.True(t, res.Sent)
+					require.True(t, res.Delivery.MayStillRun())
 					require.Less(t, took, limit)
 					require.Greater(t, took, limit*2/3)
 				}
@@ -50,7 +52,7 @@ func TestAnOverdueRequestIsSentOnAnotherConnection(t *testing.T) {
 		s.takes(timeout, timeout)
 		res, took := c.wait()
 		require.NoError(t, res.Err)
-		require.True(t, res.Resent)
+		require.Equal(t, transport.Copied, res.Delivery)
 		require.Equal(t, 3*timeout, took)
 	})
 }

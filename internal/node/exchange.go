@@ -1,0 +1,227 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+// An Exchange is one Call to one node, up to its reply. Usually that is one script. Some replies need
+// further steps, each with a script and a timeout of its own. An Exchange never repeats a script whose
+// answer is missing: package transport does that.
+type Exchange struct {
+	node   *Node
+	call   *Call
+	ctx    context.Context // of the caller; only its values count
+	began  time.Time
+	answer func(Reply)
+
+	first   transport.Request
+	current atomic.Pointer[transport.Request] // the latest step
+	state   atomic.Int32
+	undo    atomic.Pointer[func()] // see IfItMayHaveSet
+
+	// These belong to the goroutine that handles the latest result.
+	delivery transport.Delivery // of all steps so far, the one with the most doubt
+	words    []any              // of the first step: see storedKey
+}
+
+// The states of an Exchange. It leaves the first one once its reply has been delivered.
+const (
+	pending    = iota
+	setNothing // the reply says that the lock is not set for its token, and will not be
+	mayHaveSet // the reply is a grant, or has MaySet
+)
+
+// Start makes the call and returns at once. answer gets the reply exactly once, however late it
+// comes, and must not block. It runs on another goroutine, or on this one if the queue is full.
+func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange {
+	x := n.newExchange(ctx, c)
+	x.answer = answer
+	n.sender.Send(&x.first)
+	return x
+}
+
+func (n *Node) newExchange(ctx context.Context, c *Call) *Exchange {
+	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now()}
+	x.prepare(&x.first, c.op.eval(n), x)
+	x.first.Direct = c.direct
+	x.current.Store(&x.first)
+	return x
+}
+
+// storedKey returns the i-th key of an answered call, as the client's hooks left it.
+func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]) }
+
+// MayCopy implements [transport.Receiver].
+func (x *Exchange) MayCopy() bool {
+	if x.call.sets != nil {
+		x.node.resent.add(x.call.sets.token) // before Wanted: a release that comes after it finds the token
+	}
+	return x.call.Wanted == nil || x.call.Wanted()
+}
+
+// Receive implements [transport.Receiver], for the first step.
+func (x *Exchange) Receive(res transport.Result) {
+	x.delivery, x.words = res.Delivery, res.Words
+	if res.Delivery == transport.NotSent && x.call.sets != nil {
+		x.node.unsent.add(x.call.sets.token)
+	}
+	if x.mustSplit(x.call.op, res.Err) {
+		x.node.sender.Go(func() { x.conclude(x.interpret(x.call.op, res)) })
+	} else {
+		x.conclude(x.interpret(x.call.op, res))
+	}
+}
+
+// CopyRan implements [transport.Receiver].
+func (x *Exchange) CopyRan() {
+	if a := x.call.sets; a != nil && time.Since(x.began) > a.ttl { // until then, a tombstone refuses it
+		x.cleanUpLateGrant()
+	}
+}
+
+// cleanUpLateGrant releases a lock that was set after its token had been given up. The tombstone may
+// have expired while the request waited for a connection.
+func (x *Exchange) cleanUpLateGrant() {
+	if a := x.call.sets; a != nil && time.Since(x.began) > x.call.timeout && x.node.hasGivenUp(a.token) {
+		x.node.Abandon(x.ctx, a.key, a.token, a.ttl)
+	}
+}
+
+// conclude delivers the reply, after the further steps that it needs.
+func (x *Exchange) conclude(reply Reply) {
+	if f, is := x.call.op.(follower); is && f.needsMore(x.node, reply) {
+		first := reply // a copy, so that reply stays on the stack in the usual case
+		x.node.sender.Go(func() { x.deliver(f.follow(x, first)) })
+	} else {
+		x.deliver(reply)
+	}
+}
+
+func (x *Exchange) deliver(reply Reply) {
+	reply = x.finish(reply, x.delivery)
+	state := int32(setNothing)
+	if reply.Outcome == distlock.Granted || reply.MaySet {
+		state = mayHaveSet
+		x.cleanUpLateGrant()
+	}
+	x.answer(reply)
+	x.state.Store(state) // only after delivery: otherwise Wait could return before the reply is stored
+	x.decideUndo()
+}
+
+// IfItMayHaveSet calls undo once, unless the reply to the acquisition x comes within the given time and says
+// that the lock is not set. It does not wait, and undo must not block.
+func (x *Exchange) IfItMayHaveSet(within time.Duration, undo func()) {
+	x.undo.Store(&undo)
+	if x.state.Load() != pending {
+		x.decideUndo()
+	} else {
+		time.AfterFunc(within, x.decideUndo)
+	}
+}
+
+func (x *Exchange) decideUndo() {
+	if undo := x.undo.Swap(nil); undo != nil && x.state.Load() != setNothing {
+		(*undo)()
+	}
+}
+
+// Forget says that the call was decided without x. It is still sent, unless the node is too slow.
+func (x *Exchange) Forget() { x.current.Load().Forget() }
+
+// GiveUp returns the reply for a caller that waits no longer. reason is the error of Wait.
+func (x *Exchange) GiveUp(reason error) Reply {
+	step := x.current.Load()
+	res := step.GiveUp(reason)
+	if errors.Is(reason, transport.ErrTimeout) {
+		if step.Replicas.Count > 0 {
+			res.Err = fmt.Errorf("no replicas confirmed the write: %w", res.Err)
+		}
+		res.Err = x.failed(res.Err).Err
+	}
+	return x.finish(Reply{Err: res.Err, MaySet: step != &x.first}, res.Delivery)
+}
+
+// Skip returns the reply to a call that is not made, because ctx has ended.
+func (n *Node) Skip(ctx context.Context, c *Call) Reply {
+	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now()}
+	return x.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, transport.NotSent)
+}
+
+// finish adds to a reply what follows from the delivery of its scripts.
+func (x *Exchange) finish(reply Reply, d transport.Delivery) Reply {
+	reply.MaySet = x.call.sets != nil && (reply.MaySet || d.MayStillRun())
+	reply.Resent = d == transport.Copied
+	reply.HeldAlready = reply.HeldAlready && !reply.Resent
+	reply.Latency = time.Since(x.began)
+	if f, is := x.call.op.(finisher); is {
+		return f.finish(x, reply)
+	}
+	return reply
+}
+
+func (x *Exchange) mustSplit(op operation, err error) bool {
+	_, can := op.(splitter)
+	return err != nil && can && x.node.mayBeCluster() && isSlotMoving(err)
+}
+
+// interpret returns the reply to op, whose script had the result res. It blocks if op must be split.
+func (x *Exchange) interpret(op operation, res transport.Result) Reply {
+	isSplit := x.mustSplit(op, res.Err)
+	if isSplit {
+		res.Value, res.Err = op.(splitter).split(x, op.eval(x.node))
+	}
+	if res.Err == nil {
+		return op.parse(x.node, res.Value)
+	}
+	reply := x.failed(res.Err)
+	reply.MaySet = isSplit // one script changes nothing before it fails, but an earlier one may have
+	return reply
+}
+
+func (x *Exchange) failed(err error) Reply { return x.node.failed(err, x.first.Key()) }
+
+// do runs another operation as a further step.
+func (x *Exchange) do(op operation) Reply {
+	return x.interpret(op, x.step(op.eval(x.node), transport.Replicas{}))
+}
+
+// run runs a script as a further step.
+func (x *Exchange) run(e scripts.Eval) (answer any, err error) {
+	res := x.step(e, transport.Replicas{})
+	return res.Value, res.Err
+}
+
+// step waits for the result without a limit: the caller's wait is bounded by Wait, and the number of
+// requests that hang by the transport.
+func (x *Exchange) step(e scripts.Eval, replicas transport.Replicas) transport.Result {
+	step, receiver := &transport.Request{Replicas: replicas}, stepReceiver{x, make(chan transport.Result, 1)}
+	x.prepare(step, e, receiver)
+	step.Waited += time.Since(x.began) // the steps share one patience
+	x.node.sender.Send(step)
+	x.current.Store(step)
+	res := <-receiver.result
+	x.delivery = max(x.delivery, res.Delivery)
+	return res
+}
+
+func (x *Exchange) prepare(step *transport.Request, e scripts.Eval, receiver transport.Receiver) {
+	step.Eval, step.Context, step.Timeout, step.Receiver = e, x.ctx, x.call.timeout, receiver
+	step.Patience, step.Waited = x.call.patience, x.call.waited
+}
+
+type stepReceiver struct {
+	*Exchange
+	result chan transport.Result
+}
+
+// Receive implements [transport.Receiver].
+func (s stepReceiver) Receive(res transport.Result) { s.result <- res }
