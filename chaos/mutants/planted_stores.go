@@ -84,7 +84,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
-		File: "internal/node/exchange.go", Old: "\t\tx.node.resent.add(x.call.sets.token) // before", New: "\t\t// before",
+		File: "internal/node/exchange.go", Old: "record{requests: copied}", New: "record{}",
 		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
 	},
 	{
@@ -111,17 +111,17 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "own-leftover-is-an-owner", Breaks: "I12",
-		File: "internal/node/cleanup.go", Old: "n.hasGivenUp(reply.token)", New: "false",
+		File: "internal/node/record.go", Old: "n.hasGivenUp(reply.token)", New: "false",
 		Test: "./internal/node TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp",
 	},
 	{
 		Name: "resumed-value-is-a-leftover", Breaks: "I1, I5", Needs: "a library that reuses its value",
-		File: "internal/node/cleanup.go", Old: "if !req.Resume {", New: "if true {",
+		File: "internal/node/record.go", Old: "if !req.Resume {\n\t\tn.records", New: "if true {\n\t\tn.records",
 		Test: "./internal/test/situations TestAResumedValueIsNoLeftover",
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",
-		File: "internal/node/exchange.go", Old: "x.node.Abandon(x.ctx, a.key, a.token, a.ttl)", New: "",
+		File: "internal/node/exchange.go", Old: "x.node.hasGivenUp(a.token)", New: "false",
 		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
 	},
 	{

@@ -61,7 +61,7 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	case reply.Outcome == distlock.Refused && !reply.Resent: // else the first copy has freed the lock
 		reply.Err = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
 	case reply.Err != nil && maySet:
-		p.node.Abandon(ctx, req.Key, req.Token, req.TTL)
+		p.node.Abandon(ctx, req)
 	}
 	return reply
 }

@@ -16,7 +16,7 @@ import (
 const (
 	minKept        = time.Minute            // a leftover is kept this long, or two TTLs
 	cleanupTimeout = 500 * time.Millisecond // of one attempt
-	cleanupDelay   = 20 * time.Millisecond  // before the first attempt; it doubles
+	cleanupDelay   = 20 * time.Millisecond  // after the first attempt; it doubles
 	maxDelay       = 500 * time.Millisecond // between two attempts
 	cleanupBatch   = 64                     // leftovers that are released together
 	maxLeftovers   = 1 << 14                // beyond, the oldest is forgotten: its key expires
@@ -28,38 +28,8 @@ type leftover struct {
 	ctx        context.Context // of its caller; only the values count
 	key, token string
 	ttl        time.Duration
+	notifies   bool          // a waiter, if the release deletes the key
 	until      clock.Instant // then it is dropped, because its key has expired
-}
-
-// Abandon deletes the lock of a token that no caller wants, also if a request that sets it is still
-// in flight. It does so in the background, until the node answers or the key has expired. The
-// Locker must have made the token.
-func (n *Node) Abandon(ctx context.Context, key, token string, ttl time.Duration) {
-	if n.mayHave(token) {
-		n.cleanup.add(leftover{ctx: ctx, key: key, token: token, ttl: ttl})
-	}
-}
-
-// Disown notes that the attempt of token has failed. An acquisition that meets the token removes it.
-func (n *Node) Disown(token string) { n.disowned.add(token) }
-
-// NoteRelease does the same for a token whose release has returned. That release may still be in
-// flight, or be lost in a failover. A resumed token is never a leftover: it may be held again.
-func (n *Node) NoteRelease(req *distlock.Request) {
-	if !req.Resume {
-		n.released.add(req.Token)
-	}
-}
-
-// mayHave reports whether a request that sets the key for token may have left for the node.
-func (n *Node) mayHave(token string) bool { return !n.unsent.has(token) || n.resent.has(token) }
-
-func (n *Node) hasGivenUp(token string) bool { return n.disowned.has(token) || n.released.has(token) }
-
-// isOwnLeftover reports whether an acquisition was refused because of a token that this process has
-// given up.
-func (n *Node) isOwnLeftover(reply Reply) bool {
-	return reply.Outcome == distlock.Refused && n.hasGivenUp(reply.token)
 }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
@@ -78,7 +48,7 @@ func (c *cleanup) add(left ...leftover) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, l := range left {
-		c.n.Disown(l.token) // again with each attempt, so that newer tokens do not displace it
+		c.n.Disown(l.token) // on each attempt, or the record would be forgotten before the leftover
 		if l.until == 0 {
 			l.until = clock.Now().Add(max(2*l.ttl, minKept))
 		}
@@ -95,7 +65,7 @@ func (c *cleanup) add(left ...leftover) {
 
 // run makes attempts until nothing is left.
 func (c *cleanup) run() {
-	delay := cleanupDelay
+	var delay time.Duration
 	for final := false; ; {
 		select {
 		case <-time.After(delay):
@@ -150,7 +120,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	replies := doAll(context.Background(), len(batch), func(i int, answer func(Reply)) *Exchange {
 		l := batch[i]
 		op := newRelease(&distlock.Request{
-			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: true,
+			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: l.notifies,
 		})
 		op.isCleanup = true
 		return c.n.Start(l.ctx, &op.call, answer)

@@ -19,6 +19,10 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
+func abandon(n *node.Node, key, token string) {
+	n.Abandon(background, &distlock.Request{Key: key, Token: token, TTL: time.Hour})
+}
+
 // awaitTombstone waits until the clean-up has released the lock of a token.
 func awaitTombstone(server *redistest.Server, key, token string) {
 	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, token)) == int64(1) })
@@ -29,13 +33,13 @@ func TestAnAbandonedLockStaysReleased(t *testing.T) {
 	server := redistest.Start(t)
 	n := newNode(t, server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	awaitTombstone(server, key, "mine")
 	require.Nil(t, server.Do("GET", key))
 	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("mine"))).Outcome, "a late copy")
 	requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
 
-	n.Abandon(background, key, "another", time.Hour)
+	abandon(n, key, "another")
 	awaitTombstone(server, key, "another")
 	require.Equal(t, "theirs", server.Do("GET", key))
 }
@@ -49,9 +53,9 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 	server.Freeze()
 	require.Equal(t, distlock.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
 	for i := range 200 {
-		n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
+		abandon(n, fmt.Sprint("key ", i), "mine")
 	}
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	server.Thaw()
 	awaitTombstone(server, key, "mine")
 	for i := range 200 {
@@ -72,7 +76,7 @@ func TestAnAbandonedLockIsReleasedOnceAServerIsBack(t *testing.T) {
 		},
 	})))
 	server.Kill()
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	eventually(t, func() bool { return dials.Load() >= 3 }, "the clean-up does not retry")
 	server.Restart()
 	awaitTombstone(server, key, "mine")
@@ -98,7 +102,7 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 			r := n.Do(background, node.HandOver(req))
 			require.Equal(t, distlock.Unreachable, r.Released.Outcome)
 			if r.MaySet {
-				n.Abandon(background, key, "next", time.Hour) // as its store does
+				abandon(n, key, "next") // as its store does
 			}
 			s.Thaw()
 		},
@@ -136,7 +140,7 @@ func TestCleanUpPausesBetweenAttemptsThatFailAtOnce(t *testing.T) {
 	t.Parallel()
 	client, dials := countDials(t)
 	n := newNode(t, client)
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	eventually(t, func() bool { return dials.Load() >= 3 })
 	began, first := time.Now(), dials.Load()
 	eventually(t, func() bool { return time.Since(began) > 500*time.Millisecond })
@@ -149,7 +153,7 @@ func TestCleanUpEndsWithItsClient(t *testing.T) {
 	client := redistest.Start(t).Client()
 	n := open(client)
 	require.NoError(t, client.Close())
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	require.ErrorIs(t, n.Do(background, node.Acquire(request("mine"))).Err, redis.ErrClosed)
 	// TestMain fails if the goroutine is still running.
 }
@@ -160,9 +164,9 @@ func TestCloseMakesOneMoreAttempt(t *testing.T) {
 	n := open(server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 	for i := range 100 {
-		n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
+		abandon(n, fmt.Sprint("key ", i), "mine")
 	}
-	n.Abandon(background, key, "mine", time.Hour)
+	abandon(n, key, "mine")
 	began := time.Now()
 	require.NoError(t, n.Close())
 	if time.Since(began) < 500*time.Millisecond { // the attempt has not timed out, so Close waited for it
@@ -173,7 +177,7 @@ func TestCloseMakesOneMoreAttempt(t *testing.T) {
 	// A handle stays usable.
 	requireGranted(t, n.Do(background, node.Acquire(request("next"))))
 	requireGranted(t, n.Do(background, node.Release(request("next"))))
-	n.Abandon(background, key, "after close", time.Hour)
+	abandon(n, key, "after close")
 	awaitTombstone(server, key, "after close")
 }
 
@@ -188,7 +192,7 @@ func TestCloseIsBoundedWhileTheServerHangs(t *testing.T) {
 			requireGranted(t, n.Do(background, node.Inspect(request(""))))
 			server.Freeze()
 			for i := range 500 {
-				n.Abandon(background, fmt.Sprint("key ", i), "mine", time.Hour)
+				abandon(n, fmt.Sprint("key ", i), "mine")
 			}
 			n.Subscribe(request(""), func(string) {})
 			n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
@@ -224,9 +228,9 @@ func TestCleanUpDoesNotWaitBehindAHungMaster(t *testing.T) {
 	hung.Freeze()
 	defer hung.Thaw()
 	for i := range 8000 {
-		n.Abandon(background, "{hung}", strconv.Itoa(i), time.Hour)
+		abandon(n, "{hung}", strconv.Itoa(i))
 	}
 	healthy.Do("PEXPIRE", key, time.Hour.Milliseconds())
-	n.Abandon(background, key, "token", time.Hour)
+	abandon(n, key, "token")
 	healthy.Await(func() bool { return healthy.Do("EXISTS", key) == int64(0) })
 }

@@ -62,7 +62,8 @@ func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]
 // MayCopy implements [transport.Receiver].
 func (x *Exchange) MayCopy() bool {
 	if x.call.sets != nil {
-		x.node.resent.add(x.call.sets.token) // before Wanted: a release that comes after it finds the token
+		// Write the record before asking Wanted, so that a release that comes later leaves a tombstone.
+		x.node.records.note(x.call.sets.token, record{requests: copied})
 	}
 	return x.call.Wanted == nil || x.call.Wanted()
 }
@@ -71,7 +72,7 @@ func (x *Exchange) MayCopy() bool {
 func (x *Exchange) Receive(res transport.Result) {
 	x.delivery, x.words = res.Delivery, res.Words
 	if res.Delivery == transport.NotSent && x.call.sets != nil {
-		x.node.unsent.add(x.call.sets.token)
+		x.node.records.note(x.call.sets.token, record{requests: unsent})
 	}
 	if x.mustSplit(x.call.op, res.Err) {
 		x.node.sender.Go(func() { x.conclude(x.interpret(x.call.op, res)) })
@@ -91,7 +92,7 @@ func (x *Exchange) CopyRan() {
 // have expired while the request waited for a connection.
 func (x *Exchange) cleanUpLateGrant() {
 	if a := x.call.sets; a != nil && time.Since(x.began) > x.call.timeout && x.node.hasGivenUp(a.token) {
-		x.node.Abandon(x.ctx, a.key, a.token, a.ttl)
+		x.node.abandon(leftover{ctx: x.ctx, key: a.key, token: a.token, ttl: a.ttl, notifies: true})
 	}
 }
 

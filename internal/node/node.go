@@ -1,6 +1,6 @@
-// Package node has the operations on one Redis node, each in the file that is named like its script.
-// It turns answers into votes, and cleans up after requests whose outcome is unknown. Package
-// transport sends the requests. This package decides nothing about a quorum.
+// Package node knows what the scripts mean. It has the operations on one Redis node, each in the file
+// that is named like its script. It turns answers into votes, keeps a record of each token that is in
+// doubt, and cleans up after it. Package transport delivers the scripts, and package quorum counts the votes.
 package node
 
 import (
@@ -27,18 +27,7 @@ type Node struct {
 	guard       guard
 	cleanup     cleanup
 	subs        subscriptions
-
-	// resent has the tokens for which a second request that sets the key was sent. The first may
-	// still be in flight. Their release leaves a tombstone even if it finds the key.
-	resent tokens
-
-	// unsent has the tokens whose acquire request never left for this node. It holds nothing of
-	// theirs, so thousands of them cannot displace the leftovers of a node that hangs.
-	unsent tokens
-
-	// The tokens that this process has given up, and that the node may still have: see Disown and
-	// NoteRelease. Releases are so many that they would displace the others.
-	disowned, released tokens
+	records     records
 }
 
 // New returns the nodes of one Locker, one for each client.
@@ -53,8 +42,7 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) []*Node {
 func newNode(client redis.UniversalClient, index int, cfg distlock.Config, o transport.Options) *Node {
 	n := &Node{
 		name: fmt.Sprintf("node %d", index+1), client: topology.Of(client), minReplicas: cfg.MinReplicas,
-		resent: tokens{size: maxLeftovers}, unsent: tokens{size: 4096},
-		disowned: tokens{size: maxLeftovers}, released: tokens{size: 512},
+		records: records{byToken: make(map[string]record)},
 	}
 	if n.client.Kind == topology.Plain {
 		n.name = n.client.Inner.(*redis.Client).Options().Addr

@@ -134,7 +134,7 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 			granted++
 			n.Start(ctx, call, func(r node.Reply) {
 				if copies && r.Outcome == distlock.Unreachable {
-					n.Abandon(ctx, req.Key, req.Token, req.TTL)
+					n.Abandon(ctx, req)
 				}
 				released <- struct{}{}
 			})

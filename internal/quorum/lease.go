@@ -53,29 +53,21 @@ func (s *Store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 func (s *Store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }
-	abandon := func(n *node.Node) {
-		if !req.Resume {
-			n.Abandon(ctx, req.Key, req.Token, req.TTL)
-			return
-		}
-		once := req // no leftover of this process, so the clean-up must not repeat the release
-		once.Abandon, once.Patience = true, 0
-		n.Start(ctx, node.Release(&once), func(node.Reply) {})
-	}
 	mend := func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &kept)
 		} else if r.Outcome == distlock.Unreachable { // its old key would refuse the next run for a TTL
-			abandon(n)
+			n.Abandon(ctx, &req)
 		}
 	}
 	e := s.askHolders(ctx, &req, node.Complete(&req), mend)
 	res := e.result()
 	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
+		success := &distlock.Request{Key: req.Key, Token: req.Completed, TTL: req.TTL, Wake: req.Wake}
 		for i, r := range e.replies {
 			if r.Outcome != distlock.Refused {
-				abandon(s.nodes[i]) // first, so that a late request finds no lock to complete
-				s.nodes[i].Abandon(ctx, req.Key, req.Completed, req.TTL)
+				s.nodes[i].Abandon(ctx, &req) // first, so that a late request finds no lock to complete
+				s.nodes[i].Abandon(ctx, success)
 			}
 		}
 	}
