@@ -36,9 +36,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "failed-acquisition-keeps-its-grants", Breaks: "I4",
-		File: "internal/quorum/acquire.go",
-		Old:  "granted++\n\t\t\tn.Start(ctx, call, func(r node.Reply) {",
-		New:  "granted++\n\t\t\tfunc(_ *node.Call, answer func(node.Reply)) { answer(node.Reply{}) }(call, func(r node.Reply) {",
+		File: "internal/quorum/rollback.go", Old: "tell(ctx, granted,", New: "tell(ctx, granted[:0],",
 		Test: simulation,
 	},
 	{

@@ -41,7 +41,8 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	value, held := majorityOwner(grant.replies)
 	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held
 	res.Shared = anyReaders(grant.replies)
-	s.rollback(ctx, req, grant, value)
+	replaced := s.copySuccess(ctx, req, grant.replies, value)
+	s.rollback(ctx, req, grant, replaced)
 	return res
 }
 
@@ -92,74 +93,6 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	return accept.result()
 }
 
-// rollbackTimeout bounds how long a failed attempt waits for the release of its grants, which the
-// next attempt would meet otherwise.
-const rollbackTimeout = 100 * time.Millisecond
-
-// rollback releases the lock on every node that may have granted it. The release leaves a tombstone
-// for requests that are still in flight.
-//
-// value is the result of majorityOwner. If it records a success of Once, rollback copies it to the
-// nodes that lack it. The nodes can then restart one after the other without losing the success.
-func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *election, value string) {
-	again := *req
-	again.Abandon = true
-	again.OnVote, again.Patience = nil, 0
-	// Do not notify if permits or readers are involved: their waiters act on the notification of a single
-	// node. Each waiter would be granted the same minority, and its rollback would wake the next.
-	// Nor while another owner has a majority: its release notifies, and this one would wake a waiter in vain.
-	again.Wake = req.Wake && req.Permits <= 1 && !req.Shared && !anyReaders(grant.replies) && value == ""
-	release := node.Release(&again)
-	call, left := release, shortest(grant.replies, value)
-	// A copy outlives its source by the request's latency. Stop copying near the end of the period, or
-	// copies could renew each other forever.
-	copies := owner.IsCompleted(value) && left > req.NodeTimeout && !req.Shared
-	if copies {
-		call = node.CopySuccess(&again, value, left)
-	}
-	released := make(chan struct{}, len(s.nodes))
-	granted, within := 0, min(rollbackTimeout, req.NodeTimeout)
-	for i, n := range s.nodes {
-		r := grant.replies[i]
-		if r.Outcome != distlock.Refused || r.MaySet {
-			n.Disown(req.Token)
-		}
-		abstained := copies && r.Outcome == distlock.Abstained // it needs the copy before it votes again
-		switch {
-		case abstained && !r.MaySet:
-			n.Repair(ctx, &distlock.Request{
-				Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
-			})
-		case abstained || r.Outcome == distlock.Granted:
-			granted++
-			n.Start(ctx, call, func(r node.Reply) {
-				if copies && r.Outcome == distlock.Unreachable {
-					n.Abandon(ctx, req)
-				}
-				released <- struct{}{}
-			})
-		case r.MaySet || isMissing(r) && n.Silent(req.Key):
-			n.Start(ctx, release, func(node.Reply) {}).Forget()
-		case isMissing(r): // as a rule it refuses, like the others
-			grant.exchanges[i].IfItMayHaveSet(within, func() { n.Start(ctx, release, func(node.Reply) {}).Forget() })
-		}
-	}
-	if granted == 0 {
-		return
-	}
-	timer := time.NewTimer(within)
-	defer timer.Stop()
-	for range granted {
-		select {
-		case <-released:
-		case <-timer.C:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // majorityOwner returns the value with which a majority of the nodes refused the lock. For a run that succeeded,
 // half of the nodes are enough, because they refuse it to everybody until the period ends.
 func majorityOwner(replies []node.Reply) (value string, held bool) {
@@ -173,17 +106,6 @@ func majorityOwner(replies []node.Reply) (value string, held bool) {
 		}
 	}
 	return "", false
-}
-
-// shortest returns the shortest time for which a node keeps the key with value.
-func shortest(replies []node.Reply, value string) time.Duration {
-	left := time.Duration(0)
-	for _, r := range replies {
-		if r.Outcome == distlock.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
-			left = r.Remaining
-		}
-	}
-	return left
 }
 
 // freeIn returns how long the owners' leases, and the restart guards of nodes that abstain, keep an

@@ -1,0 +1,118 @@
+package quorum
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// This file undoes an attempt that has failed. It touches only keys with the token of that attempt, and
+// keys that are free.
+
+// rollbackTime bounds how long a failed attempt waits for the release of its grants, which the next
+// attempt would meet otherwise.
+func rollbackTime(req *distlock.Request) time.Duration {
+	return min(100*time.Millisecond, req.NodeTimeout)
+}
+
+// rollback releases the lock on every node that may have granted it, except those in done. The release
+// leaves a tombstone for requests that are still in flight.
+func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *election, done []*node.Node) {
+	if !slices.ContainsFunc(grant.replies, mayHaveKey) {
+		return
+	}
+	undo := *req
+	undo.Abandon, undo.Patience, undo.Wake = true, 0, rollbackWakes(req, grant.replies)
+	release := node.Release(&undo)
+	var granted []*node.Node
+	for i, n := range s.nodes {
+		r := grant.replies[i]
+		if !mayHaveKey(r) {
+			continue
+		}
+		n.Disown(req.Token)
+		switch {
+		case slices.Contains(done, n):
+		case r.Outcome == distlock.Granted:
+			granted = append(granted, n)
+		case isMissing(r) && !n.Silent(req.Key):
+			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
+			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), func() { n.Start(ctx, release, func(node.Reply) {}).Forget() })
+		default:
+			n.Abandon(ctx, &undo)
+		}
+	}
+	tell(ctx, granted, release, rollbackTime(req))
+}
+
+// mayHaveKey reports whether the node that gave r to an acquisition has its key, or may come to have it.
+func mayHaveKey(r node.Reply) bool { return r.Outcome == distlock.Granted || r.MaySet || isMissing(r) }
+
+// rollbackWakes reports whether the rollback of req notifies a waiter.
+//
+// It does not if another owner has a majority: the lock is still held, and that owner's release will
+// notify. Nor does it for permits and readers on several nodes, because their waiters act on the
+// notification of a single node. Each would be granted the same minority, and wake the next.
+func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
+	holder, _ := majorityOwner(replies)
+	admitsSeveral := req.Permits > 1 || req.Shared || anyReaders(replies)
+	return req.Wake && holder == "" && (!admitsSeveral || len(replies) == 1)
+}
+
+// copySuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success
+// of Once. The nodes can then restart one after the other without losing the success. It returns those on
+// which the copy replaces the attempt's own key.
+func (s *Store) copySuccess(ctx context.Context, req *distlock.Request, replies []node.Reply, value string) (replaced []*node.Node) {
+	// A copy outlives its source by the request's latency. Stop copying near the end of the period, or
+	// copies could renew each other forever.
+	left := shortest(replies, value)
+	if !owner.IsCompleted(value) || left <= req.NodeTimeout || req.Shared {
+		return nil
+	}
+	success := &distlock.Request{
+		Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
+	}
+	for i, r := range replies {
+		switch abstained := r.Outcome == distlock.Abstained; { // it needs the copy before it votes again
+		case r.Outcome == distlock.Granted, abstained && r.MaySet:
+			replaced = append(replaced, s.nodes[i])
+		case abstained:
+			s.nodes[i].Repair(ctx, success)
+		}
+	}
+	tell(ctx, replaced, node.CopySuccess(req, value, left), rollbackTime(req))
+	return replaced
+}
+
+// shortest returns the shortest time for which a node keeps the key with value.
+func shortest(replies []node.Reply, value string) (left time.Duration) {
+	for _, r := range replies {
+		if r.Outcome == distlock.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
+			left = r.Remaining
+		}
+	}
+	return left
+}
+
+// tell makes a call to some nodes. It waits for their replies for the given time, or until ctx ends.
+func tell(ctx context.Context, nodes []*node.Node, call *node.Call, within time.Duration) {
+	if len(nodes) == 0 {
+		return
+	}
+	replied := make(chan struct{}, len(nodes))
+	for _, n := range nodes {
+		n.Start(ctx, call, func(node.Reply) { replied <- struct{}{} })
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for range nodes {
+		select {
+		case <-replied:
+		case <-ctx.Done():
+		}
+	}
+}
