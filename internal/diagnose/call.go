@@ -46,7 +46,11 @@ func (c caller) addAbandoned(delta int) (total int) {
 }
 
 func (c caller) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.limit, fmt.Errorf("no answer within %v", c.limit))
+	return context.WithTimeoutCause(ctx, c.limit, c.timeoutError())
+}
+
+func (c caller) timeoutError() error {
+	return &transport.TimeoutError{Missing: transport.NoAnswer, Limit: c.limit}
 }
 
 // errPanic is the error of a client that implements only a part of its interface.
@@ -60,7 +64,7 @@ type result[T any] struct {
 // call starts fn, even if ctx has ended, and waits for it until ctx or c's limit ends.
 func call[T any](ctx context.Context, c caller, fn func(context.Context) (T, error)) (value T, err error) {
 	if c.addAbandoned(0) >= maxAbandoned {
-		return value, fmt.Errorf("no answer within %v to earlier checks", c.limit)
+		return value, fmt.Errorf("%w to earlier checks", c.timeoutError())
 	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()

@@ -143,9 +143,6 @@ func (x *Exchange) GiveUp(reason error) Reply {
 	step := x.current.Load()
 	res := step.GiveUp(reason)
 	if errors.Is(reason, transport.ErrTimeout) {
-		if step.Replicas.Count > 0 {
-			res.Err = fmt.Errorf("no replicas confirmed the write: %w", res.Err)
-		}
 		res.Err = x.failed(res.Err).Err
 	}
 	return x.finish(Reply{Err: res.Err, MaySet: step != &x.first}, res.Delivery)

@@ -1,4 +1,5 @@
 // Package remedy adds to the errors of Redis and go-redis what an operator can do about them.
+// It recognizes the library's own errors by their type, and only those of servers and go-redis by their text.
 package remedy
 
 import (
@@ -6,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -94,14 +96,14 @@ func For(err error, c *topology.Client, key string) Remedy {
 			"raise %s and the client's %s, half of which caps WAIT",
 			wording.MinReplicas, wording.NodeTimeout, wording.ReadTimeout)
 	case !transport.IsAnswer(err):
-		return connectionRemedy(text, c)
+		return connectionRemedy(err, c)
 	case IsPermissionError(err):
 		noWait, cancel := context.WithCancel(context.Background())
 		cancel()
 		grant := NewGrant(noWait, c, err)
 		return Remedy{wording.Messagef("%s", grant.Remedy(key, programPart(key))), &grant}
 	}
-	return answerRemedy(text, c)
+	return answerRemedy(err, c)
 }
 
 // IsUnknownMaster reports whether err says that the Sentinels do not know the client's MasterName.
@@ -112,32 +114,62 @@ func IsUnknownMaster(err error) bool {
 // IsUnconfirmed reports whether err says that too few replicas confirmed a write.
 func IsUnconfirmed(err error) bool {
 	_, tooFew := errors.AsType[*transport.ReplicasError](err)
-	return tooFew || strings.Contains(err.Error(), "no replicas confirmed")
+	return tooFew || errors.Is(err, transport.ErrUnconfirmed)
 }
 
 var (
-	timedOut     = regexp.MustCompile(`no (connection|answer) within|i/o timeout|deadline exceeded`)
+	timedOut     = regexp.MustCompile(`i/o timeout|deadline exceeded`)
 	notASentinel = regexp.MustCompile("(?i)unknown command ['`]sentinel['`]")
 	waitCommand  = regexp.MustCompile(`\bwait\b`)
 )
 
-func connectionRemedy(text string, c *topology.Client) Remedy {
-	advice := find(connectionRemedies, text)
-	if c.UsesSentinels() && timedOut.MatchString(text) {
+// connectionRemedy returns the remedy for an error that is no answer of a server.
+func connectionRemedy(err error, c *topology.Client) Remedy {
+	var missing transport.Missing
+	advice := find(connectionRemedies, err.Error())
+	if timeout, is := errors.AsType[*transport.TimeoutError](err); is {
+		missing, advice = timeout.Missing, timeoutRemedy(timeout)
+	} else if _, is := errors.AsType[*topology.ShardDownError](err); is {
+		advice = say("restart that shard: its keys cannot be locked elsewhere")
+	} else if errors.Is(err, transport.ErrRenamedKey) {
+		advice = say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)
+	}
+	if c.UsesSentinels() && (missing == transport.NoAnswer || missing == transport.NoConnection || timedOut.MatchString(err.Error())) {
 		advice = say("check the master and each Sentinel; to get past a Sentinel that hangs, %s; "+
 			"if these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
 	}
 	switch {
 	case !usesTLS(c):
-	case text == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
+	case err.Error() == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
 		return say("the TLS handshake timed out; if the server does not use TLS on this port, %s; "+
 			"otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)
-	case strings.Contains(text, noConnection):
+	case missing == transport.NoConnection:
 		return say("if the server does not use TLS on this port, %s; otherwise %s", wording.OmitTLS, advice.Message)
 	case advice.String() == closed.String():
 		return closedWithTLS
 	}
 	return advice
+}
+
+// timeoutRemedy names the cause of a timeout if that is known, and otherwise the setting that has limited the wait.
+func timeoutRemedy(e *transport.TimeoutError) Remedy {
+	const check = "check the address, the firewall and that the server runs; if it is %s, raise %s"
+	if e.Cause != nil {
+		if advice := find(causeRemedies, e.Cause.Error()); !advice.IsZero() {
+			return advice
+		}
+	}
+	switch {
+	case e.Missing == transport.NoFreeConnection:
+		return poolInUse
+	case e.LimitBy == transport.ByReadTimeout:
+		return say(check, "only slow", wording.ReadTimeout)
+	case e.LimitBy == transport.ByLease:
+		return say(check, "only slow", wording.TTL)
+	case e.Missing == transport.NoConnection:
+		return say(check, "far away", wording.NodeTimeout)
+	}
+	return say("the server hangs, is busy or is far away: check it, or raise %s", wording.NodeTimeout)
 }
 
 func usesTLS(c *topology.Client) bool {
@@ -150,7 +182,8 @@ func usesTLS(c *topology.Client) bool {
 	return false
 }
 
-func answerRemedy(text string, c *topology.Client) Remedy {
+func answerRemedy(err error, c *topology.Client) Remedy {
+	text := err.Error()
 	for _, code := range Codes(text) {
 		if c.Kind == topology.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
 			return say("the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters")
@@ -167,7 +200,7 @@ func answerRemedy(text string, c *topology.Client) Remedy {
 	}
 	command, _, _ := strings.Cut(strings.ToLower(text), ",") // the command's arguments follow the comma
 	switch {
-	case strings.HasPrefix(text, transport.WaitFailed+"ERR"):
+	case errors.Is(err, transport.ErrWaitFailed) && slices.Contains(Codes(text), "ERR"):
 		return lacksWait
 	case !strings.Contains(command, "command") && !strings.Contains(command, "support"):
 	case strings.Contains(command, "eval"):

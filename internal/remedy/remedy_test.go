@@ -2,6 +2,8 @@ package remedy_test
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +26,7 @@ func (a answer) Error() string { return string(a) }
 func (answer) RedisError()     {}
 
 func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
+	noAnswer := &transport.TimeoutError{Missing: transport.NoAnswer}
 	for _, c := range []struct {
 		kind topology.Kind
 		err  error
@@ -46,16 +49,30 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{topology.Cluster, answer("MOVED 1 a:1"), "CLUSTER NODES"},
 		{topology.Cluster, answer("ERR Script attempted to write while the cluster is down"), "CLUSTER NODES"},
 		{topology.Plain, &transport.ReplicasError{}, "MinReplicas"},
-		{topology.Sentinel, errors.New("no replicas confirmed the write: no answer within 1s"), "MinReplicas"},
+		{topology.Sentinel, fmt.Errorf("%w: %w", transport.ErrUnconfirmed, noAnswer), "MinReplicas"},
 		{topology.Plain, answer("ERR unknown command `WAIT`, with args beginning with: `1`"), "MinReplicas"},
-		{topology.Sentinel, errors.New("no connection within 1s: redis: connection pool timeout"), "ReadTimeout"},
-		{topology.Sentinel, errors.New("no answer within 1s"), "each Sentinel"},
-		{topology.Sentinel, errors.New("no answer within 200ms"), "retry or raise Config.NodeTimeout"},
+		{topology.Sentinel, &transport.TimeoutError{Missing: transport.NoConnection, Cause: redis.ErrPoolTimeout}, "ReadTimeout"},
+		{topology.Sentinel, noAnswer, "each Sentinel"},
+		{topology.Sentinel, noAnswer, "retry or raise Config.NodeTimeout"},
 		{topology.Plain, &transport.ReplicasError{}, "ReadTimeout, half of which caps WAIT"},
+		{topology.Plain, fmt.Errorf("%w: %w", transport.ErrWaitFailed, answer("ERR not here")), "needs the command WAIT"},
+		{topology.Plain, fmt.Errorf("in other words: %w", noAnswer), "raise Config.NodeTimeout"},
+		{topology.Plain, &transport.TimeoutError{LimitBy: transport.ByReadTimeout, Cause: io.EOF}, "only slow, raise ReadTimeout"},
+		{topology.Plain, &transport.TimeoutError{LimitBy: transport.ByLease}, "only slow, raise Config.TTL"},
+		{topology.Plain, &transport.TimeoutError{LimitBy: transport.ByLease, Cause: errors.New("no such host")}, "host name"},
+		{topology.Plain, &transport.TimeoutError{Missing: transport.NoFreeConnection}, "uses all connections"},
+		{topology.Ring, &topology.ShardDownError{}, "cannot be locked elsewhere"},
+		{topology.Ring, transport.ErrRenamedKey, "instead of the hook"},
 		{topology.Unknown, answer("NOPERM User app has no permissions to run the 'wait' command"), "SETUSER app +"},
 	} {
 		advice, _ := remedy.Split(remedy.Explain(c.err, &topology.Client{Kind: c.kind}, "job"))
 		require.Contains(t, advice.String(), c.want, c.err)
+	}
+}
+
+func TestTheLibrarysWordsInAnotherErrorGetNoRemedy(t *testing.T) {
+	for _, text := range []string{"no answer within 1s", "a hook renames keys", "no replicas confirmed the write"} {
+		require.Zero(t, remedy.For(errors.New("my hook: "+text), &topology.Client{}, "job"))
 	}
 }
 

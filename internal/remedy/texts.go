@@ -1,6 +1,7 @@
 package remedy
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -76,10 +77,7 @@ var throttledLogin = say("the service limits logins: retry, and open fewer conne
 // SentinelSettings lets a client replace a Sentinel that hangs within seconds.
 var SentinelSettings = wording.Messagef("set the client's %s to 1s and its %s to 5s", wording.ReadTimeout, wording.DialTimeout)
 
-const (
-	noSentinel   = "all sentinels specified in configuration are unreachable"
-	noConnection = "no connection within"
-)
+const noSentinel = "all sentinels specified in configuration are unreachable"
 
 var closed = say("the server closed the connection: if it uses TLS, %s; otherwise see its log, and its maxclients",
 	wording.EnableTLS)
@@ -113,25 +111,19 @@ var tlsRemedies = []rule{
 
 var otherName = say("the certificate is for another host: %s", wording.CheckServerName)
 
-var connectionRemedies = []rule{
+var poolInUse = say("the program uses all connections of the client, or the server hangs: if it answers, raise %s", wording.PoolLimits)
+
+// causeRemedies are for errors that also explain a timeout.
+var causeRemedies = []rule{
 	{"connection refused", say("no server listens there: start it, and check the address")},
 	{"no such host", say("check the host name in the client's address")},
 	{"no such file or directory", say("no server listens there: start it, and check the path of its socket")},
 	{"permission denied", say("this user may not use the server's socket: see unixsocketperm")},
-	{
-		"connection pool",
-		say("the program uses all connections of the client, or the server hangs: if it answers, raise %s", wording.PoolLimits),
-	},
+	{"connection pool", poolInUse},
 	{"ring shards are down", say("no server listens at the addresses of the Ring: start them")},
-	{"a hook renames keys", say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)},
-	{"which has this key, is down", say("restart that shard: its keys cannot be locked elsewhere")},
-	{"(the read timeout)", say("check the address, the firewall and that the server runs; if it is only slow, raise %s", wording.ReadTimeout)},
-	{"(half of the lease)", say("check the address, the firewall and that the server runs; if it is only slow, raise %s", wording.TTL)},
-	{
-		noConnection,
-		say("check the address, the firewall and that the server runs; if it is far away, raise %s", wording.NodeTimeout),
-	},
-	{"no answer within", say("the server hangs, is busy or is far away: check it, or raise %s", wording.NodeTimeout)},
+}
+
+var connectionRemedies = slices.Concat(causeRemedies, []rule{
 	{
 		"i/o timeout",
 		say("the server hangs or is far away: check it, or raise the client's %s and %s", wording.ReadTimeout, wording.DialTimeout),
@@ -140,4 +132,4 @@ var connectionRemedies = []rule{
 	{"EOF", closed},
 	{"connection reset by peer", closed},
 	{"broken pipe", closed},
-}
+})

@@ -104,7 +104,14 @@ func shardOf(ring *redis.Ring, key string) (*redis.Client, error) {
 	}
 	name := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs))).Get(scripts.HashTag(key))
 	if client.Options().Addr != o.Addrs[name] {
-		return nil, fmt.Errorf("shard %s (%s), which has this key, is down", name, o.Addrs[name])
+		return nil, &ShardDownError{name, o.Addrs[name]}
 	}
 	return client, nil
+}
+
+// A ShardDownError says that a Ring has taken out the shard of a key.
+type ShardDownError struct{ name, addr string }
+
+func (e *ShardDownError) Error() string {
+	return fmt.Sprintf("shard %s (%s), which has this key, is down", e.name, e.addr)
 }

@@ -71,25 +71,66 @@ func (r *Request) Forget() {
 	r.forgotten, r.Patience = true, 0
 }
 
+// A TimeoutError says that the time for a request is over, and what was missing then.
+type TimeoutError struct {
+	Missing Missing
+	Limit   time.Duration
+	LimitBy LimitBy
+	Cause   error // why the last connection failed, or nil
+}
+
+// A Missing is what a request has waited for in vain.
+type Missing string
+
+// What can be missing.
+const (
+	NoAnswer         Missing = "no answer"
+	NoConnection     Missing = "no connection"
+	NoFreeConnection Missing = "no free connection"
+)
+
+// A LimitBy is the setting that has limited a wait, as its error names it.
+type LimitBy string
+
+// The settings.
+const (
+	ByNodeTimeout LimitBy = ""
+	ByReadTimeout LimitBy = " (the read timeout)"
+	ByLease       LimitBy = " (half of the lease)"
+)
+
+func (e *TimeoutError) Error() string {
+	text := fmt.Sprintf("%s within %v%s", e.Missing, e.Limit, e.LimitBy)
+	if e.Cause != nil {
+		text += ": " + e.Cause.Error()
+	}
+	return text
+}
+
+// Unwrap returns e.Cause.
+func (e *TimeoutError) Unwrap() error { return e.Cause }
+
 // timeoutError says how far r has come. r.mu must be held.
 func (r *Request) timeoutError() error {
-	q, limit := r.queue, r.Timeout.String()
+	q, err := r.queue, &TimeoutError{Missing: NoAnswer, Limit: r.Timeout}
 	if patience := r.patience(); patience == q.readTimeout {
-		limit = patience.String() + " (the read timeout)"
+		err.Limit, err.LimitBy = patience, ByReadTimeout
 	} else if patience > 0 {
-		limit = patience.Round(time.Millisecond).String() + " (half of the lease)"
+		err.Limit, err.LimitBy = patience.Round(time.Millisecond), ByLease
 	}
 	switch cause := q.health.latest().connectErr; {
 	case r.resent || r.flight != nil && r.flight.isWritten():
-		return fmt.Errorf("no answer within %s", limit)
 	case cause != nil:
-		return fmt.Errorf("no connection within %s: %w", limit, cause)
+		err.Missing, err.Cause = NoConnection, cause
 	case q.poolIsFull():
-		return fmt.Errorf("no free connection within %s: all of the client's connection pool is in use", limit)
+		err.Missing = NoFreeConnection
+		return fmt.Errorf("%w: all of the client's connection pool is in use", err)
 	case r.state != sending:
-		return fmt.Errorf("no answer within %s to earlier requests, so this one was not sent", limit)
+		return fmt.Errorf("%w to earlier requests, so this one was not sent", err)
+	default:
+		err.Missing = NoConnection
 	}
-	return fmt.Errorf("no connection within %s", limit)
+	return err
 }
 
 // restartClock gives r its time anew, after an answer that asks for another request.

@@ -55,7 +55,7 @@ func (s *Sender) Masters(ctx context.Context, timeout, patience time.Duration) (
 	case res := <-s.masters.DoChan("", func() (any, error) { return s.client.Masters(detach(ctx)) }):
 		return res.Val.([]*redis.Client), res.Err
 	case <-timer.C:
-		return nil, fmt.Errorf("no answer within %v to the request for the Cluster's masters", max(timeout, patience))
+		return nil, fmt.Errorf("%w to the request for the Cluster's masters", &TimeoutError{Missing: NoAnswer, Limit: max(timeout, patience)})
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

@@ -32,8 +32,13 @@ func (e *ReplicasError) Error() string {
 // RedisError implements redis.Error.
 func (*ReplicasError) RedisError() {}
 
-// WaitFailed precedes an error reply to WAIT, because some servers do not name a command that they lack.
-const WaitFailed = "WAIT failed: "
+var (
+	// ErrWaitFailed wraps an error reply to WAIT, because some servers do not name a command that they lack.
+	ErrWaitFailed = errors.New("WAIT failed")
+
+	// ErrUnconfirmed wraps the timeout of a request that waits for replicas.
+	ErrUnconfirmed = errors.New("no replicas confirmed the write")
+)
 
 // execAndWait sends the commands with a WAIT, and follows a Cluster's redirections once.
 func (q *queue) execAndWait(ctx context.Context, commands []command) {
@@ -79,7 +84,7 @@ func (q *queue) waitBehind(ctx context.Context, pipe redis.Pipeliner, commands [
 	if err == nil && confirmed < int64(wanted.Count) {
 		err = &ReplicasError{wanted, confirmed}
 	} else if IsAnswer(err) {
-		err = fmt.Errorf("%s%w", WaitFailed, err)
+		err = fmt.Errorf("%w: %w", ErrWaitFailed, err)
 	}
 	for _, c := range commands {
 		if c.Err() == nil {

@@ -2,7 +2,6 @@ package output_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,13 +12,14 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestAWaitReportsAnOutageOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said []string
 		hooks := output.ReportOutage(func(text string) { said = append(said, text) })
-		hangs := remedy.Explain(errors.New("no answer within 2s"), &topology.Client{}, "job")
+		hangs := remedy.Explain(&transport.TimeoutError{Missing: transport.NoAnswer, Limit: 2 * time.Second}, &topology.Client{}, "job")
 		attempts := func(ctx context.Context, err error, d time.Duration) {
 			for range int(d / time.Second) {
 				hooks.Vote(distlock.Event{Op: "acquire", Vote: distlock.Vote{Node: "b", Err: hangs}})
