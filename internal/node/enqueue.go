@@ -16,10 +16,11 @@ type enqueue struct {
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
 // the process should try to get the lock: see enqueue.lua.
 func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
-	const ifFreeOrSucceeded = "2"
-	mode := flag(req.Recheck)
-	if !req.Recheck && req.Completed == "" {
-		mode = ifFreeOrSucceeded
+	mode := scripts.TryIfFreeOrDone
+	if req.Recheck {
+		mode = scripts.TryIfNew
+	} else if req.Completed != "" {
+		mode = scripts.TryIfFree
 	}
 	since := time.Now().Add(-waited).UnixMicro() // rounding changes only the order of waiters
 	args := []string{
@@ -30,7 +31,7 @@ func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
 
 // PassOn notifies the next process that waits for the lock, if it is free. token released it.
 func PassOn(key, token string, timeout time.Duration) *Call {
-	return &Call{op: &enqueue{key, []string{"", "0", "0", token}}, limits: limits{timeout: timeout}}
+	return &Call{op: &enqueue{key, []string{scripts.PassOn, token}}, limits: limits{timeout: timeout}}
 }
 
 func (e *enqueue) eval(*Node) scripts.Eval {

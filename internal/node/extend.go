@@ -24,7 +24,7 @@ func Extend(req *distlock.Request) *Call {
 	}
 	e := &extend{script.Eval(keys, req.Token, millis(req.TTL)), written{value: req.Token, ttl: req.TTL}}
 	if req.Resume {
-		e.base = e.base.With(flag(true))
+		e.base = e.base.With(scripts.OnlyExpiring)
 	}
 	if req.OnLate != nil {
 		// Replicas may lag. Whole seconds let the renewals of different leases share a pipeline.

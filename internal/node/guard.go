@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A guard knows whether a node may have forgotten leases: whether it has been the same process, with
@@ -33,6 +34,7 @@ func (g *guard) args(length time.Duration) (known, uptime string) {
 	if g.run != "" && time.Since(g.since) >= length {
 		g.trusted = true
 	}
+	known, uptime = scripts.None, scripts.None
 	if g.trusted {
 		known = g.run
 	} else if g.run == "" || g.first {

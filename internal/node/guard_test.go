@@ -74,7 +74,7 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 		return fmt.Sprintf("*4\r\n$7\r\ngranted\r\n:1000\r\n$%d\r\n%s\r\n:1000000\r\n", len(run.Load().(string)), run.Load())
 	})
 	requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
-	require.Empty(t, known.Load())
+	require.Equal(t, scripts.None, known.Load())
 	require.Equal(t, "3601", uptime.Load(), "the uptime may run a second ahead")
 	requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
 	require.Equal(t, "first", known.Load())
@@ -87,8 +87,8 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 		require.ErrorContains(t, r.Err, "run_id second is new")
 		clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
 	}
-	require.Empty(t, known.Load())
-	require.Empty(t, uptime.Load(), "no uptime is evidence")
+	require.Equal(t, scripts.None, known.Load())
+	require.Equal(t, scripts.None, uptime.Load(), "no uptime is evidence")
 	eventually(t, func() bool {
 		return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == distlock.Granted
 	})

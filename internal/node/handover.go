@@ -28,10 +28,9 @@ func HandOver(req *distlock.Request) *Call {
 
 func (h *handOver) eval(n *Node) scripts.Eval {
 	release, acquire := h.release.base, h.acquire.eval(n)
-	tombstone := h.release.tombstone(n)
 	old, next := release.Keys(), acquire.Keys()
 	keys := append([]string{old[0], old[1], next[1], old[2], scripts.QueueKey(old[0])}, next[2:]...)
-	return scripts.HandOver.Eval(keys, slices.Concat(release.Args(), []string{tombstone}, acquire.Args())...)
+	return scripts.HandOver.Eval(keys, slices.Concat(release.Args(), []string{h.release.bury(n)}, acquire.Args())...)
 }
 
 func (h *handOver) parse(n *Node, answer any) Reply {

@@ -138,7 +138,7 @@ func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 // recognize asks whether a key has the form of a lock. The reply is Granted, and Held if it has.
 type recognize struct{ key string }
 
-func (r recognize) eval(*Node) scripts.Eval { return scripts.Recognize.EvalOn(r.key, "") }
+func (r recognize) eval(*Node) scripts.Eval { return scripts.Recognize.EvalOn(r.key, scripts.None) }
 
 func (recognize) parse(_ *Node, answer any) Reply {
 	fields, _ := answer.([]any)

@@ -15,9 +15,9 @@ import (
 // shareEval returns the script that adds a reader.
 func shareEval(req *distlock.Request, ttl time.Duration, overtakes bool) scripts.Eval {
 	keys := []string{req.Key, scripts.TombstoneKey(req.Key, req.Token), scripts.WritersKey(req.Key)}
-	pass := req.Waiter
+	pass := cmp.Or(req.Waiter, scripts.None)
 	if overtakes {
-		pass = flag(true)
+		pass = scripts.Overtake
 	}
 	return scripts.Share.Eval(keys, req.Token, millis(ttl), pass)
 }
@@ -25,9 +25,9 @@ func shareEval(req *distlock.Request, ttl time.Duration, overtakes bool) scripts
 // Announce records for req.TTL that the reader or writer req.Waiter waits for the lock. If req.TTL is 0,
 // it removes the record.
 func Announce(req *distlock.Request) *Call {
-	waiting := scripts.WritersKey(req.Key)
+	waiting, as := scripts.WritersKey(req.Key), scripts.AsWriter
 	if req.Shared {
-		waiting = scripts.ReadersKey(req.Key)
+		waiting, as = scripts.ReadersKey(req.Key), scripts.AsReader
 	}
 	if req.TTL > 0 {
 		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, limits: limitsOf(req)}
@@ -36,7 +36,7 @@ func Announce(req *distlock.Request) *Call {
 	if req.Wake {
 		keys = append(keys, scripts.QueueKey(req.Key))
 	}
-	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, flag(!req.Shared))}}, limits: limitsOf(req)}
+	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, as)}}, limits: limitsOf(req)}
 }
 
 type announce struct{ base scripts.Eval }

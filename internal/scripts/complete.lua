@@ -5,8 +5,8 @@
 --       process's success to this node)   4 queue of waiters (left out to notify none); 2 to 4 are
 --       left out while a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms   3 new value of the key   4 its TTL in ms, or 0 to delete the key
---       5 '1' to leave a tombstone in any case   6 entry in the queue to remove without a
---       notification (5 and 6 may be left out)
+--       5 when to leave a tombstone: 'if-missing' or 'always'   6 entry in the queue to remove without
+--       a notification (5 and 6 may be left out)
 --
 -- Returns 1 if this token owned the lock, also if the script has run before. Otherwise it returns
 -- what release.lua does. It never sets a free key, because the owner may have lost its lease.
@@ -22,7 +22,7 @@ local owner = holder(KEYS[1])
 if owner ~= token and KEYS[3] and readSuccess(KEYS[3]) == token then
   return 1
 end
-if KEYS[2] and (owner ~= token or ARGV[5] == '1') then
+if KEYS[2] and (owner ~= token or ARGV[5] == 'always') then
   bury(KEYS[2], ttl)
 end
 if owner ~= token then

@@ -19,21 +19,21 @@ func complete(keep time.Duration, more ...any) call {
 
 // completeAndNotify is one that also notifies waiting processes, except for the entry.
 func completeAndNotify(keep time.Duration, except string) call {
-	c := complete(keep, 0, except)
+	c := complete(keep, scripts.BuryIfMissing, except)
 	c.keys = append(c.keys, queue)
 	return c
 }
 
 // copySuccess is a call that copies a success to this node.
 func copySuccess() call {
-	c := complete(long, 1)
+	c := complete(long, scripts.BuryAlways)
 	c.keys = c.keys[:2]
 	return c
 }
 
-// recordSuccess is a call that writes the record alone, or reads it if there is no token.
-func recordSuccess(token ...any) call {
-	return call{script: scripts.Success, keys: []string{success}, args: token}
+// recordSuccess is a call that writes the record alone, or reads it if the token is scripts.None.
+func recordSuccess(token string) call {
+	return call{script: scripts.Success, keys: []string{success}, args: []any{token}}
 }
 
 var completeScenarios = []scenario{
@@ -52,10 +52,10 @@ var completeScenarios = []scenario{
 	{
 		name:  "success: reading returns the age",
 		given: []command{set(success, other, successTTL-short)},
-		call:  recordSuccess(),
+		call:  recordSuccess(scripts.None),
 		want:  outcome{reply: after(short), success: text(other, successTTL-short)},
 	},
-	{name: "success: reading creates no record", call: recordSuccess(), want: outcome{reply: -1}},
+	{name: "success: reading creates no record", call: recordSuccess(scripts.None), want: outcome{reply: -1}},
 	{
 		name:  "complete: the key stays with another value, and the success is recorded",
 		given: []command{set(lock, own, short), set(fence, 41, long)},
@@ -119,7 +119,7 @@ var completeScenarios = []scenario{
 	{
 		name:  "release: a key that is kept after a success stays",
 		given: []command{set(lock, completed, long)},
-		call:  release(own, 0),
+		call:  release(own, scripts.BuryIfMissing),
 		want:  outcome{reply: refused(long, completed), lock: text(completed, long), tombstone: text("", short)},
 	},
 	{

@@ -211,7 +211,7 @@ func longTTLScenarios() []scenario {
 	} {
 		lease := outcome{reply: 1, lock: text(own, ttl), fence: text(41, counterTTL(ttl))}
 		given := []command{set(lock, own, short), set(fence, 41, short)}
-		toSuccessor := handOver(own, successor, 0, 0)
+		toSuccessor := handOver(own, successor, scripts.BuryIfMissing, 0)
 		toSuccessor.args[4] = ttl
 		handedOver := outcome{reply: []any{1, 42}, lock: text(successor, ttl), fence: text(42, counterTTL(ttl))}
 		handedOverAgain := handedOver

@@ -48,7 +48,7 @@ func enqueue(waited time.Duration) call {
 
 // notifyNext is a call that notifies the next process if the lock is free.
 func notifyNext(released ...any) call {
-	return call{script: scripts.Enqueue, keys: []string{lock, queue}, args: append([]any{"", 0, 0}, released...)}
+	return call{script: scripts.Enqueue, keys: []string{lock, queue}, args: append([]any{scripts.PassOn}, released...)}
 }
 
 var enqueueScenarios = []scenario{
@@ -179,7 +179,7 @@ func TestAProcessIsQueuedByItsOwnClockUnlessThatIsWrong(t *testing.T) {
 	source := "local real = redis; local redis = {pcall = real.pcall, call = function(command, ...) " +
 		"if command == 'TIME' then return {'1800000000', '0'} end return real.call(command, ...) end}\n" + scripts.Enqueue.Source
 	for skew, used := range map[int64]int64{0: 0, -20_000: -20_000, 20_000: 20_000, -20_001: 0, 3_600_000_000: 0} {
-		err := client.Eval(t.Context(), source, []string{lock, queue}, caller, waited, 60_000, "0", now-waited+skew).Err()
+		err := client.Eval(t.Context(), source, []string{lock, queue}, caller, waited, 60_000, scripts.TryIfFree, now-waited+skew).Err()
 		require.NoError(t, err)
 		require.EqualValues(t, now-waited+used, int64(client.ZScore(t.Context(), queue, caller).Val()), "skew %d", skew)
 	}

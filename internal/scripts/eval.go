@@ -10,7 +10,7 @@ type Eval struct {
 	keys   int
 }
 
-// Eval returns a run of the script. It needs at least one key and one argument.
+// Eval returns a run of the script. It needs at least one key and one argument, which may be None.
 func (s *Script) Eval(keys []string, args ...string) Eval {
 	words := make([]any, 0, len(keys)+len(args))
 	return Eval{s, appendWords(appendWords(words, keys), args), len(keys)}

@@ -1,8 +1,8 @@
 -- extend: make the lock expire no earlier than the TTL from now. It never creates or shortens it.
 --
 -- KEYS  1 lock   2 fencing counter (left out without fencing, and while a Cluster moves the slot)
--- ARGV  1 token  2 TTL in ms  3 '1' to refuse a key without an expiry, which may be foreign data that
---       a caller has named (may be left out)
+-- ARGV  1 token  2 TTL in ms  3 'only-expiring' to refuse a key without an expiry, which may be foreign
+--       data that a caller has named (may be left out)
 --
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
 -- another token owns it.
@@ -15,7 +15,7 @@ local owner = holder(KEYS[1])
 if not owner then
   return 0
 end
-if owner ~= ARGV[1] or ARGV[3] and redis.call('PTTL', KEYS[1]) == -1 then
+if owner ~= ARGV[1] or ARGV[3] == 'only-expiring' and redis.call('PTTL', KEYS[1]) == -1 then
   return {'refused', redis.call('PTTL', KEYS[1]), owner}
 end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then

@@ -19,9 +19,9 @@ var everyCall = map[string]call{
 	"extend":                     extend(own, week),
 	"release":                    releaseAndNotify(own, ""),
 	"release by a waiter":        releaseAndNotify(own, first),
-	"release with a tombstone":   release(own, 1),
-	"hand over":                  handOver(own, successor, 0, -50),
-	"hand over with a tombstone": handOver(own, successor, 1, -50),
+	"release with a tombstone":   release(own, scripts.BuryAlways),
+	"hand over":                  handOver(own, successor, scripts.BuryIfMissing, -50),
+	"hand over with a tombstone": handOver(own, successor, scripts.BuryAlways, -50),
 	"complete":                   completeAndNotify(long, first),
 	"complete after the period":  completeAndNotify(0, caller),
 	"copy a success":             copySuccess(),
@@ -33,11 +33,11 @@ var everyCall = map[string]call{
 	"recognize":                  recognize,
 	"raise":                      raise(-50, short),
 	"record a success":           recordSuccess(own),
-	"share":                      share(reader, short, ""),
+	"share":                      share(reader, short, scripts.None),
 	"unshare":                    unshare(reader),
 	"announce":                   announce(waitingWriters, waitingWriter),
 	"withdraw":                   withdraw(waitingReaders, waitingReader),
-	"read a success":             recordSuccess(),
+	"read a success":             recordSuccess(scripts.None),
 }
 
 // ownData returns the command with which the library would create a companion key, less the expiry.

@@ -15,7 +15,7 @@ func guarded(known, enough any) call {
 }
 
 func guardedHandOver(known, enough any) call {
-	c := handOver(own, successor, 0, 0)
+	c := handOver(own, successor, scripts.BuryIfMissing, 0)
 	c.args = append(c.args, known, enough)
 	return c
 }
@@ -29,7 +29,7 @@ var guardScenarios = []scenario{
 	{
 		name:      "guard: an unknown node abstains if its uptime is too small",
 		given:     []command{set(lock, other, long)},
-		call:      guarded("", century),
+		call:      guarded(scripts.None, century),
 		want:      outcome{reply: abstained, lock: text(other, long)},
 		redisOnly: true,
 	},
@@ -41,14 +41,14 @@ var guardScenarios = []scenario{
 	},
 	{
 		name:      "guard: a restarted node abstains if no uptime is enough",
-		call:      guarded("c0ffee", ""),
+		call:      guarded("c0ffee", scripts.None),
 		want:      outcome{reply: abstained},
 		redisOnly: true,
 	},
 	{
 		name:      "guard: a known node votes",
 		given:     []command{set(fence, 41, short)},
-		call:      guarded(runID{}, ""),
+		call:      guarded(runID{}, scripts.None),
 		want:      guardedGrant,
 		redisOnly: true,
 	},
@@ -62,21 +62,21 @@ var guardScenarios = []scenario{
 	{
 		name:      "guard: an unknown node votes if its uptime is enough",
 		given:     []command{set(fence, 41, short)},
-		call:      guarded("", 0),
+		call:      guarded(scripts.None, 0),
 		want:      guardedGrant,
 		redisOnly: true,
 	},
 	{
 		name:      "guard: a node that votes refuses another token's lock",
 		given:     []command{set(lock, other, long), set(fence, 41, long)},
-		call:      guarded(runID{}, ""),
+		call:      guarded(runID{}, scripts.None),
 		want:      outcome{reply: refused(long, other), lock: text(other, long), fence: text(41, long)},
 		redisOnly: true,
 	},
 	{
 		name:      "guard: a released token is not granted",
 		given:     []command{set(scripts.TombstoneKey(lock, own), "", long)},
-		call:      guarded(runID{}, ""),
+		call:      guarded(runID{}, scripts.None),
 		want:      outcome{reply: []any{"released"}, tombstone: text("", long)},
 		redisOnly: true,
 	},
@@ -85,7 +85,7 @@ var guardScenarios = []scenario{
 		call: call{
 			scripts.Acquire, own,
 			[]string{lock, scripts.TombstoneKey(lock, own)},
-			[]any{own, short, 0, runID{}, ""},
+			[]any{own, short, 0, runID{}, scripts.None},
 		},
 		want:      outcome{reply: []any{"granted", 0, runID{}, uptime{}}, lock: text(own, short)},
 		redisOnly: true,
@@ -101,7 +101,7 @@ var guardedHandOvers = []scenario{
 	{
 		name:      "handover: a node that abstains releases the lock",
 		given:     []command{set(lock, own, long), set(fence, 41, long)},
-		call:      guardedHandOver("", century),
+		call:      guardedHandOver(scripts.None, century),
 		want:      outcome{reply: []any{1, abstained}, fence: text(41, long)},
 		again:     &outcome{reply: []any{0, abstained}, fence: text(41, long), tombstone: text("", long)},
 		redisOnly: true,
@@ -109,7 +109,7 @@ var guardedHandOvers = []scenario{
 	{
 		name:  "handover: a known node votes for the successor",
 		given: []command{set(lock, own, long), set(fence, 41, long)},
-		call:  guardedHandOver(runID{}, ""),
+		call:  guardedHandOver(runID{}, scripts.None),
 		want: outcome{
 			reply: []any{1, []any{"granted", 42, runID{}, uptime{}}},
 			lock:  text(successor, short), fence: text(42, counterTTL(short)),

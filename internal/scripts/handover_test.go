@@ -9,18 +9,17 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// handOver is a call with fencing. The holder's TTL is long and the successor's is short. The
-// release leaves a tombstone in any case if flag is 1.
-func handOver(from, to string, flag int, hint any) call {
+// handOver is a call with fencing. The holder's TTL is long and the successor's is short.
+func handOver(from, to, bury string, hint any) call {
 	return call{
 		script: scripts.HandOver, token: from,
 		keys: []string{lock, scripts.TombstoneKey(lock, from), scripts.TombstoneKey(lock, to), waitingReaders, queue, fence},
-		args: []any{from, long, flag, to, short, hint},
+		args: []any{from, long, bury, to, short, hint},
 	}
 }
 
 func handOverUnfenced(from, to string) call {
-	c := handOver(from, to, 0, 0)
+	c := handOver(from, to, scripts.BuryIfMissing, 0)
 	c.keys = c.keys[:5]
 	return c
 }
@@ -39,17 +38,17 @@ func handOverScenario(name string, c call, counter int, given ...command) scenar
 
 var handOverScenarios = append([]scenario{
 	handOverScenario("the successor gets the lock with a larger counter and its own TTL",
-		handOver(own, successor, 0, 0), 42, set(lock, own, long), set(fence, 41, short)),
+		handOver(own, successor, scripts.BuryIfMissing, 0), 42, set(lock, own, long), set(fence, 41, short)),
 	handOverScenario("the hint applies to the successor's counter",
-		handOver(own, successor, 0, 1000), 1000, set(lock, own, long), set(fence, 41, short)),
+		handOver(own, successor, scripts.BuryIfMissing, 1000), 1000, set(lock, own, long), set(fence, 41, short)),
 	handOverScenario("a lock without an expiry gets one",
-		handOver(own, successor, 0, 0), 42, command{"SET", lock, own}, set(fence, 41, short)),
+		handOver(own, successor, scripts.BuryIfMissing, 0), 42, command{"SET", lock, own}, set(fence, 41, short)),
 	handOverScenario("a token may have any bytes",
-		handOver(anyBytes, successor, 0, 0), 42, set(lock, anyBytes, long), set(fence, 41, short)),
+		handOver(anyBytes, successor, scripts.BuryIfMissing, 0), 42, set(lock, anyBytes, long), set(fence, 41, short)),
 	{
 		name:  "handover: the flag leaves a tombstone in any case",
 		given: []command{set(lock, own, long), set(fence, 41, short)},
-		call:  handOver(own, successor, 1, 0),
+		call:  handOver(own, successor, scripts.BuryAlways, 0),
 		want: outcome{
 			reply: []any{1, 42},
 			lock:  text(successor, short), fence: text(42, counterTTL(short)), tombstone: text("", long),
@@ -62,7 +61,7 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: the successor gets a free lock",
 		given: []command{set(fence, 41, short)},
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want: outcome{
 			reply: []any{0, 42},
 			lock:  text(successor, short), fence: text(42, counterTTL(short)), tombstone: text("", long),
@@ -75,7 +74,7 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: another token's lock is refused to both",
 		given: []command{set(lock, "worker-12", long), set(fence, 41, long)},
-		call:  handOver("worker-1", successor, 0, 1000),
+		call:  handOver("worker-1", successor, scripts.BuryIfMissing, 1000),
 		want: outcome{
 			reply: []any{refused(long, "worker-12"), refused(long, "worker-12")},
 			lock:  text("worker-12", long), fence: text(41, long), tombstone: text("", long),
@@ -84,7 +83,7 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: a released successor is not granted, and the lock is free",
 		given: []command{set(lock, own, long), set(scripts.TombstoneKey(lock, successor), "", short)},
-		call:  handOver(own, successor, 0, 1000),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 1000),
 		want:  outcome{reply: []any{1, []any{"released"}}, successorTombstone: text("", short)},
 		again: &outcome{
 			reply:     []any{0, []any{"released"}},
@@ -94,7 +93,7 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: a late copy does not shorten the successor's extended lease",
 		given: []command{set(lock, successor, week), set(fence, 42, week)},
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want: outcome{
 			reply: []any{refused(week, successor), []any{"again", 42}},
 			lock:  text(successor, week), fence: text(42, week), tombstone: text("", long),
@@ -103,7 +102,7 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: a token may succeed itself",
 		given: []command{set(lock, own, long), set(fence, 41, short)},
-		call:  handOver(own, own, 0, 0),
+		call:  handOver(own, own, scripts.BuryIfMissing, 0),
 		want:  outcome{reply: []any{1, 42}, lock: text(own, short), fence: text(42, counterTTL(short))},
 		again: &outcome{reply: []any{1, 43}, lock: text(own, short), fence: text(43, counterTTL(short))},
 	},
@@ -124,13 +123,13 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: a list that expires is refused to both",
 		given: setList(lock, long),
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want:  outcome{reply: []any{refused(long, ""), refused(long, "")}, lock: list(long), tombstone: text("", long)},
 	},
 	{
 		name:  "handover: a list without an expiry is refused, and an error of the acquisition",
 		given: []command{{"RPUSH", lock, "x"}},
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want: outcome{
 			reply: []any{[]any{"refused", -1, ""}, typeError},
 			lock:  list(noExpiry), tombstone: text("", long),
@@ -139,14 +138,14 @@ var handOverScenarios = append([]scenario{
 	{
 		name:  "handover: a counter of another type is an error of the acquisition alone",
 		given: append(setList(fence, long), set(lock, own, long)),
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want:  outcome{reply: []any{1, failed("WRONGTYPE")}, fence: list(long)},
 		again: &outcome{reply: []any{0, failed("WRONGTYPE")}, fence: list(long), tombstone: text("", long)},
 	},
 	{
 		name:  "handover: a malformed counter is an error of the acquisition alone",
 		given: []command{set(lock, own, long), set(fence, "malformed", long)},
-		call:  handOver(own, successor, 0, 0),
+		call:  handOver(own, successor, scripts.BuryIfMissing, 0),
 		want:  outcome{reply: []any{1, failed("WRONGTYPE " + fence)}, fence: text("malformed", long)},
 		again: &outcome{
 			reply: []any{0, failed("WRONGTYPE " + fence)},
@@ -159,7 +158,7 @@ var handOverScenarios = append([]scenario{
 		call: call{
 			script: scripts.HandOver, token: own,
 			keys: []string{lock, scripts.TombstoneKey(lock, own), scripts.TombstoneKey(lock, successor), waitingReaders, queue},
-			args: []any{own, long, 0, successor, 0},
+			args: []any{own, long, scripts.BuryIfMissing, successor, 0},
 		},
 		want:      outcome{reply: []any{1, failed("ERR invalid expire time")}},
 		again:     &outcome{reply: []any{0, failed("ERR invalid expire time")}, tombstone: text("", long)},
@@ -174,13 +173,13 @@ func TestLateCopiesOfHandOversChangeNothing(t *testing.T) {
 		r := &runner{T: t, server: s}
 		r.do(set(fence, 1, short)...)
 		r.expect(2, acquire("a", long, 0))
-		r.expect([]any{1, 3}, handOver("a", "b", 0, 0))
-		r.expect([]any{1, 4}, handOver("b", "c", 1, 0))
-		r.expect([]any{refused(short, "c"), refused(short, "c")}, handOver("a", "b", 0, 0))
+		r.expect([]any{1, 3}, handOver("a", "b", scripts.BuryIfMissing, 0))
+		r.expect([]any{1, 4}, handOver("b", "c", scripts.BuryAlways, 0))
+		r.expect([]any{refused(short, "c"), refused(short, "c")}, handOver("a", "b", scripts.BuryIfMissing, 0))
 		r.expect(refused(short, "c"), acquire("b", short, 0))
-		r.expect(1, release("c", 1))
-		r.expect([]any{0, []any{"released"}}, handOver("b", "c", 1, 0))
-		r.expect([]any{0, []any{"released"}}, handOver("a", "b", 0, 0))
+		r.expect(1, release("c", scripts.BuryAlways))
+		r.expect([]any{0, []any{"released"}}, handOver("b", "c", scripts.BuryAlways, 0))
+		r.expect([]any{0, []any{"released"}}, handOver("a", "b", scripts.BuryIfMissing, 0))
 		r.expect([]any{"", -2, 4, -1}, inspect)
 		r.expect(5, acquire("d", long, 0))
 		require.Empty(t, r.keysWithoutExpiry())
@@ -195,7 +194,7 @@ func TestAHandOverNeedsNoMemoryOnAFullNode(t *testing.T) {
 		r.do(c...)
 	}
 	r.do("CONFIG", "SET", "maxmemory", 1)
-	r.expect([]any{1, 42}, handOver(own, successor, 0, 0))
+	r.expect([]any{1, 42}, handOver(own, successor, scripts.BuryIfMissing, 0))
 	r.match(successor, r.do("GET", lock), "lock")
 	r.expect(failed("OOM"), enqueue(0))
 	r.expect(1, releaseAndNotify(successor, caller))
@@ -203,7 +202,7 @@ func TestAHandOverNeedsNoMemoryOnAFullNode(t *testing.T) {
 
 func TestALeaseCanEndOnAFullNode(t *testing.T) {
 	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
-	for _, c := range []call{release(own, 1), complete(long), complete(0), alone(complete(long)), copySuccess(), recordSuccess(own)} {
+	for _, c := range []call{release(own, scripts.BuryAlways), complete(long), complete(0), alone(complete(long)), copySuccess(), recordSuccess(own)} {
 		r.do("CONFIG", "SET", "maxmemory", 0)
 		r.do("FLUSHALL")
 		r.do(set(lock, own, long)...)
@@ -217,7 +216,7 @@ func TestAReplicaRefusesToWrite(t *testing.T) {
 	r := &runner{T: t, server: server{client: replica.Client()}}
 	r.do(set(lock, own, long)...)
 	replica.Demote()
-	for _, c := range []call{handOver(own, successor, 0, 0), releaseAndNotify(own, caller), enqueue(0)} {
+	for _, c := range []call{handOver(own, successor, scripts.BuryIfMissing, 0), releaseAndNotify(own, caller), enqueue(0)} {
 		r.expect(failed("READONLY"), c)
 	}
 	r.match(own, r.do("GET", lock), "lock")

@@ -2,8 +2,8 @@
 --
 -- KEYS  1 lock   2 fencing counter   3 record of the last success; 2 and 3 are left out while a
 --       Cluster moves the slot
--- ARGV  1 '1' to fail if foreign data has the name of the record   2 '1' to list the readers (both
---       may be left out)
+-- ARGV  1 'need-success' to fail if foreign data has the name of the record, or 'none'
+--       2 'list-readers', or 'none' (both may be left out)
 --
 -- Returns {owner's token or '', PTTL of the lock, fencing counter, ms since the last success or
 -- -1}. A PTTL of -1 is a lock without an expiry, -2 is no lock. If readers have the lock and are to be
@@ -19,14 +19,14 @@ end
 local since = -1
 if KEYS[3] then
   local _, age, foreign = readSuccess(KEYS[3])
-  if foreign and ARGV[1] == '1' then
+  if foreign and ARGV[1] == 'need-success' then
     return foreign
   end
   since = age
 end
 local counter = KEYS[2] and tonumber(redis.pcall('GET', KEYS[2])) or 0
 local state = {owner or '', redis.call('PTTL', KEYS[1]), counter, since}
-if ARGV[2] == '1' and isLease(owner) then
+if ARGV[2] == 'list-readers' and isLease(owner) then
   --#include lib/leases.lua
   local now, readers = readLeases(KEYS[1]), {}
   local leases = now and redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES') or {}

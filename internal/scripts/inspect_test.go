@@ -92,7 +92,7 @@ var inspectScenarios = []scenario{
 	{
 		name:  "inspect: foreign data is an error for a caller that needs the record",
 		given: []command{set(success, 4711, successTTL)},
-		call:  call{script: scripts.Inspect, keys: inspect.keys, args: []any{1}},
+		call:  call{script: scripts.Inspect, keys: inspect.keys, args: []any{scripts.NeedSuccess}},
 		want:  outcome{reply: failed("WRONGTYPE " + success), success: text(4711, successTTL)},
 	},
 }

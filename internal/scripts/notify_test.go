@@ -6,15 +6,16 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // releaseAndNotify is a release that notifies the next waiting process, except for the entry.
 func releaseAndNotify(token, except string) call {
-	c := release(token, 0)
+	c := release(token, scripts.BuryIfMissing)
 	c.keys = append(c.keys, waitingReaders, queue)
 	if except != "" {
-		c.args = append(c.args, 0, except)
+		c.args = append(c.args, scripts.BuryIfMissing, except)
 	}
 	return c
 }
@@ -136,7 +137,7 @@ var notifyScenarios = []scenario{
 		name:       "notify: a release without the queue's key notifies no process",
 		given:      append(queued(short, first), set(lock, own, long)),
 		subscribed: []string{first},
-		call:       release(own, 0),
+		call:       release(own, scripts.BuryIfMissing),
 		want:       outcome{reply: 1, queue: queueOf(short, first)},
 		again:      &outcome{reply: 0, tombstone: text("", short), queue: queueOf(short, first)},
 	},

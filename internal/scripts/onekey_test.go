@@ -29,7 +29,7 @@ var oneKeyScenarios = []scenario{
 	},
 	{
 		name:      "one key: acquire with a restart guard",
-		call:      alone(guarded(runID{}, "")),
+		call:      alone(guarded(runID{}, scripts.None)),
 		want:      outcome{reply: []any{"granted", 0, runID{}, uptime{}}, lock: text(own, short)},
 		redisOnly: true,
 	},
@@ -42,14 +42,14 @@ var oneKeyScenarios = []scenario{
 	{
 		name:  "one key: release deletes the lock and leaves no tombstone",
 		given: []command{set(lock, own, short)},
-		call:  alone(release(own, 1)),
+		call:  alone(release(own, scripts.BuryAlways)),
 		want:  outcome{reply: 1},
 		again: &outcome{reply: 0},
 	},
 	{
 		name:  "one key: release leaves another token's lock alone",
 		given: []command{set(lock, other, short)},
-		call:  alone(release(own, 1)),
+		call:  alone(release(own, scripts.BuryAlways)),
 		want:  outcome{reply: refused(short, other), lock: text(other, short)},
 	},
 	{
@@ -75,7 +75,7 @@ func TestScriptsOfOneKeyMakeALeaseWithAFencingToken(t *testing.T) {
 		r.expect([]any{"again", 0}, alone(acquire(own, short, 0)))
 		r.expect(1, alone(extend(own, long)))
 		r.expect([]any{own, within(long), 42, -1}, inspect)
-		r.expect(1, alone(release(own, 0)))
+		r.expect(1, alone(release(own, scripts.BuryIfMissing)))
 		r.expect(43, acquire(other, short, 0))
 		require.Empty(t, r.keysWithoutExpiry())
 	})

@@ -3,8 +3,10 @@
 -- KEYS  1 lock   2 tombstone of this token   3 waiting readers   4 queue of waiters (left out to notify
 --       none)   5 the key that they wait for, if the lock is one of its permits; 2 to 5 are left out
 --       while a Cluster moves the slot
--- ARGV  1 token  2 TTL in ms  3 '1' to leave a tombstone in any case; '2' after a resumed lease, to leave
---       one unless there is one already (may be left out)
+-- ARGV  1 token  2 TTL in ms  3 when to leave a tombstone (may be left out for the first):
+--         'if-missing'  if this token does not own the lock
+--         'always'
+--         'resumed'     also if it does, unless there is a tombstone already
 --       4 entry in the queue to remove without a notification (may be left out)
 --
 -- Returns 1 if the lock was deleted, 2 if a waiter was notified as well, 0 if the lock was free, and
@@ -12,8 +14,8 @@
 -- request may still arrive. The tombstone makes acquire.lua refuse it.
 
 local mine = redis.pcall('GET', KEYS[1]) == ARGV[1]
-local resumed = ARGV[3] == '2' and KEYS[2] and redis.call('EXISTS', KEYS[2]) == 0
-if KEYS[2] and (not mine or ARGV[3] == '1' or resumed) then
+local resumed = ARGV[3] == 'resumed' and KEYS[2] and redis.call('EXISTS', KEYS[2]) == 0
+if KEYS[2] and (not mine or ARGV[3] == 'always' or resumed) then
   --#include lib/tombstone.lua
   bury(KEYS[2], ARGV[2])
 end

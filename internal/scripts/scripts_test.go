@@ -200,7 +200,7 @@ func TestAnErrorIsNoFreeLock(t *testing.T) {
 	limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
 	defer limited.Close()
 	redisServer.Do(set(lock, other, long)...)
-	for _, c := range []call{acquire(own, short, 0), extend(own, short), accept(own, 9), release(own, 0), inspect} {
+	for _, c := range []call{acquire(own, short, 0), extend(own, short), accept(own, 9), release(own, scripts.BuryIfMissing), inspect} {
 		err := limited.Eval(context.Background(), c.script.Source, c.keys, c.args...).Err()
 		require.Error(t, err, c.script.Name)
 	}
@@ -217,15 +217,15 @@ func TestScriptsWorkOnEachOthersKeys(t *testing.T) {
 		r.expect(refused(long, own), extend(other, long))
 		r.expect(1, accept(own, 9))
 		r.expect([]any{own, within(long), 9, -1}, inspect)
-		r.expect(refused(long, own), release(other, 1))
-		r.expect(1, release(own, 0))
+		r.expect(refused(long, own), release(other, scripts.BuryAlways))
+		r.expect(1, release(own, scripts.BuryIfMissing))
 		r.expect([]any{"", -2, 9, -1}, inspect)
 		r.expect(0, extend(own, long))
 		r.expect([]any{"released"}, acquire(other, short, 0))
 		r.expect(10, acquire("third", short, 0))
-		r.expect(refused(short, "third"), release(own, 0))
+		r.expect(refused(short, "third"), release(own, scripts.BuryIfMissing))
 		r.expect(refused(short, "third"), acquire(own, short, 0))
-		r.expect(1, release("third", 1))
+		r.expect(1, release("third", scripts.BuryAlways))
 		r.expect([]any{"released"}, acquire("third", short, 0)) // a late copy of the request
 		r.expect([]any{"released"}, acquire(own, short, 0))
 		r.expect(11, acquire("fourth", short, 0))

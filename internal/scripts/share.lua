@@ -2,8 +2,8 @@
 --
 -- KEYS  1 lock   2 tombstone of this token   3 waiting writers; 2 and 3 are left out while a Cluster
 --       moves the slot
--- ARGV  1 token  2 TTL in ms   3 '1' to overtake waiting writers; or the token of the reader's wait,
---       which does so if it has a reservation; or ''   4 and 5 see lib/guard.lua
+-- ARGV  1 token  2 TTL in ms   3 'overtake' to pass waiting writers; or the token of the reader's wait,
+--       which does so if it has a reservation; or 'none'   4 and 5 see lib/guard.lua
 --
 -- Returns what acquire.lua does without fencing, or {'deferred', PTTL} if a writer waits. A second run
 -- with the same token changes nothing.
@@ -22,7 +22,7 @@ if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
 end
 
 local again = endOf(KEYS[1], ARGV[1]) > now
-if not again and KEYS[3] and ARGV[3] ~= '1' then
+if not again and KEYS[3] and ARGV[3] ~= 'overtake' then
   local writersNow, writersLast = readLeases(KEYS[3])
   if writersNow and writersLast > writersNow and endOf(KEYS[1], ARGV[3]) <= now then
     return {'deferred', writersLast - writersNow}

@@ -34,7 +34,8 @@ func announce(key, token string) call {
 }
 
 func withdraw(key, token string) call {
-	return call{scripts.Withdraw, token, []string{key, lock, queue}, []any{token, key == waitingWriters}}
+	as := map[string]string{waitingWriters: scripts.AsWriter, waitingReaders: scripts.AsReader}[key]
+	return call{scripts.Withdraw, token, []string{key, lock, queue}, []any{token, as}}
 }
 
 // onEachEmptyServer runs test, and requires that it leaves no key without an expiry.
@@ -49,18 +50,18 @@ func onEachEmptyServer(t *testing.T, test func(r *runner)) {
 func TestTheKeyOfReadersEndsWithTheirLastLease(t *testing.T) {
 	onEachEmptyServer(t, func(r *runner) {
 		const round = 900000000 * time.Millisecond // some servers print it with an exponent
-		r.expect(0, share(reader, round, ""))
-		r.expect([]any{"again", 0}, share(reader, short, ""))
-		r.expect(0, share(otherReader, short, ""))
+		r.expect(0, share(reader, round, scripts.None))
+		r.expect([]any{"again", 0}, share(reader, short, scripts.None))
+		r.expect(0, share(otherReader, short, scripts.None))
 		r.expect(1, extendShare(reader, 0))
 		r.expect(refused(round, reader), acquire(own, short, 0))
 		r.expect(1, unshare(reader))
 		r.expect(refused(short, otherReader), acquire(own, short, 0))
 		r.expect(0, extendShare(reader, long))
 		r.expect(0, unshare(reader))
-		r.expect([]any{"released"}, share(reader, short, ""))
+		r.expect([]any{"released"}, share(reader, short, scripts.None))
 		r.expect(1, extendShare(otherReader, long))
-		r.expect(refused(long, otherReader), release(own, 0))
+		r.expect(refused(long, otherReader), release(own, scripts.BuryIfMissing))
 		r.expect(1, unshare(otherReader))
 		r.match(0, r.do("EXISTS", lock), "the key")
 	})
@@ -68,8 +69,8 @@ func TestTheKeyOfReadersEndsWithTheirLastLease(t *testing.T) {
 
 func TestTheLeaseOfAReaderEndsWhileOthersKeepTheKey(t *testing.T) {
 	onEachEmptyServer(t, func(r *runner) {
-		r.expect(0, share(reader, short, ""))
-		r.expect(0, share(otherReader, long, ""))
+		r.expect(0, share(reader, short, scripts.None))
+		r.expect(0, share(otherReader, long, scripts.None))
 		r.do("PEXPIRE", lock, (long - 2*short).Milliseconds()) // time passes
 		r.expect(0, extendShare(reader, long))
 		r.expect(0, unshare(reader))
@@ -80,7 +81,7 @@ func TestTheLeaseOfAReaderEndsWhileOthersKeepTheKey(t *testing.T) {
 
 func TestAClockThatIsSetBackCreatesNoReader(t *testing.T) {
 	onEachEmptyServer(t, func(r *runner) {
-		r.expect(0, share(reader, short, ""))
+		r.expect(0, share(reader, short, scripts.None))
 		r.do("PEXPIRE", lock, week.Milliseconds())
 		r.expect(0, extendShare(otherReader, long))
 	})
@@ -92,7 +93,7 @@ func TestReadersAndWritersTakeTurns(t *testing.T) {
 		r.expect([]any{"deferred", within(short)}, share(reader, short, waitingReader))
 		r.expect(1, announce(waitingReaders, waitingReader))
 		r.expect(0, alone(acquire(own, short, 0)))
-		r.expect(refused(short, own), share(reader, short, "1"))
+		r.expect(refused(short, own), share(reader, short, scripts.Overtake))
 		r.expect(refused(short, own), extendShare(reader, short))
 		r.expect(refused(short, own), unshare(otherReader))
 		r.expect(1, withdraw(waitingWriters, waitingWriter))
@@ -103,7 +104,7 @@ func TestReadersAndWritersTakeTurns(t *testing.T) {
 		r.match(0, r.do("EXISTS", waitingReaders), "the waiting readers")
 		if !r.isRedis { // on Redis the reservation ends in real time
 			r.expect(refused(time.Second, waitingReader), acquire(other, short, 0))
-			r.expect([]any{"deferred", within(short)}, share(reader, short, ""))
+			r.expect([]any{"deferred", within(short)}, share(reader, short, scripts.None))
 			r.expect(0, share(reader, short, waitingReader))
 			r.expect(1, unshare(reader))
 		}
@@ -113,7 +114,7 @@ func TestReadersAndWritersTakeTurns(t *testing.T) {
 }
 
 func TestNoScriptOfReadersChangesAForeignLock(t *testing.T) {
-	calls := []call{share(reader, long, "1"), extendShare(reader, long), unshare(reader), withdraw(waitingReaders, waitingReader)}
+	calls := []call{share(reader, long, scripts.Overtake), extendShare(reader, long), unshare(reader), withdraw(waitingReaders, waitingReader)}
 	onEachServer(t, func(t *testing.T, s server) {
 		r := &runner{T: t, server: s}
 		all := foreignData(lock)
@@ -135,8 +136,8 @@ func TestNoScriptOfReadersChangesAForeignLock(t *testing.T) {
 func TestSurveyReadsEachPermit(t *testing.T) {
 	onEachEmptyServer(t, func(r *runner) {
 		keys := []string{lock, scripts.PermitKey(lock, 1), scripts.PermitKey(lock, 2)}
-		r.expect(0, share(reader, short, ""))
+		r.expect(0, share(reader, short, scripts.None))
 		r.do(set(keys[2], other, long)...)
-		r.expect([]any{reader, within(short), "", -2, other, within(long)}, call{scripts.Survey, "", keys, []any{""}})
+		r.expect([]any{reader, within(short), "", -2, other, within(long)}, call{scripts.Survey, "", keys, nil})
 	})
 }

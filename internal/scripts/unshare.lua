@@ -17,7 +17,7 @@ local mine, freed = false, false
 if now then
   mine, freed = dropLease(KEYS[1], now, ARGV[1])
 end
-if KEYS[2] and (not mine or ARGV[3] == '1') then
+if KEYS[2] and (not mine or ARGV[3] == 'always') then
   bury(KEYS[2], ARGV[2])
 end
 if not now then

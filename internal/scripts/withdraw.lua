@@ -2,7 +2,7 @@
 --
 -- KEYS  1 waiting readers, or waiting writers   2 lock   3 queue of waiters (left out to notify none);
 --       while a Cluster moves the slot, it runs with 1 alone, and then with the lock in its place
--- ARGV  1 token of the wait   2 '1' for a writer
+-- ARGV  1 token of the wait   2 'writer' or 'reader'
 --
 -- Returns 1. It notifies all waiters if this wait was the last thing in their way.
 
@@ -22,7 +22,7 @@ end
 local _, wasLast = drop(KEYS[1])
 if KEYS[2] then
   local admitsReaders, freed = drop(KEYS[2])
-  if KEYS[3] and (freed or admitsReaders and wasLast and ARGV[2] == '1') then
+  if KEYS[3] and (freed or admitsReaders and wasLast and ARGV[2] == 'writer') then
     notifyAll(KEYS[3], KEYS[2], ARGV[1])
   end
 end

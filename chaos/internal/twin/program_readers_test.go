@@ -28,25 +28,25 @@ func (g *generator) nextWithReaders() step {
 	}
 	switch g.below(20) {
 	case 0, 1, 2, 3:
-		pass := pick(g, "", "1", waiterTokens[0])
+		pass := pick(g, scripts.None, scripts.Overtake, waiterTokens[0])
 		return g.script(scripts.Share, []any{lock, tombstone, writers}[:pick(g, 3, 3, 1)], g.guard(reader, ttl, pass)...)
 	case 4, 5:
 		return g.script(scripts.ExtendShare, []any{lock}, reader, pick(g, ttl, ttl, 0))
 	case 6, 7:
-		args := []any{reader, ttl, pick(g, "0", "1"), pick(g, entries...)}
+		args := []any{reader, ttl, g.bury(), pick(g, entries...)}
 		return g.script(scripts.Unshare, []any{lock, tombstone, queue}[:1+g.below(3)], args[:2+g.below(3)]...)
 	case 8, 9:
 		waiter, ttl := g.lease(waiterTokens)
 		return g.script(scripts.Announce, []any{waiting}, waiter, ttl)
 	case 10:
 		keys := []any{waiting, lock, queue}[:pick(g, 3, 3, 2, 1)]
-		return g.script(scripts.Withdraw, keys, pick(g, waiterTokens...), pick(g, "0", "1"))
+		return g.script(scripts.Withdraw, keys, pick(g, waiterTokens...), pick(g, scripts.AsReader, scripts.AsWriter))
 	case 11:
-		return g.script(scripts.Survey, []any{lock, permit, scripts.PermitKey(lock, 2)}[:1+g.below(3)], "")
+		return g.script(scripts.Survey, []any{lock, permit, scripts.PermitKey(lock, 2)}[:1+g.below(3)], scripts.None)
 	case 12:
-		return g.script(scripts.Recognize, []any{pick(g, lock, lock, permit, waiting, scripts.FenceKey(lock))}, "")
+		return g.script(scripts.Recognize, []any{pick(g, lock, lock, permit, waiting, scripts.FenceKey(lock))}, scripts.None)
 	case 13:
-		return g.script(scripts.Inspect, []any{lock, scripts.FenceKey(lock), scripts.SuccessKey(lock)}, "0", "1")
+		return g.script(scripts.Inspect, []any{lock, scripts.FenceKey(lock), scripts.SuccessKey(lock)}, scripts.None, scripts.ListReaders)
 	case 14:
 		return g.acquire(pick(g, lock, lock, permit), writer)
 	case 15, 16:

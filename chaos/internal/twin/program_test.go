@@ -171,21 +171,25 @@ func (g *generator) acquire(lock, token string) step {
 // guard adds the arguments of a restart guard, or none.
 func (g *generator) guard(args ...any) []any {
 	if g.isRedis && g.below(2) == 1 {
-		args = append(args, pick(g, g.runID, "", "c0ffee"), pick(g, "", "0", "-3", "100000"))
+		args = append(args, pick(g, g.runID, scripts.None, "c0ffee"), pick(g, scripts.None, "0", "-3", "100000"))
 	}
 	return args
 }
 
+func (g *generator) bury() string {
+	return pick(g, scripts.BuryIfMissing, scripts.BuryAlways, scripts.BuryResumed)
+}
+
 func (g *generator) release(lock, token string) step {
 	keys := []any{lock, scripts.TombstoneKey(lock, token), scripts.ReadersKey(lock), scripts.QueueKey(lock)}
-	args := []any{token, g.ttl(), pick(g, "0", "1"), pick(g, entries...)}
+	args := []any{token, g.ttl(), g.bury(), pick(g, entries...)}
 	return g.script(scripts.Release, keys[:pick(g, 1, 3, 4)], args[:2+g.below(3)]...)
 }
 
 // complete is mostly a success of the token, and sometimes a copy of another's.
 func (g *generator) complete(lock, token string) step {
 	keys := []any{lock, scripts.TombstoneKey(lock, token), scripts.SuccessKey(lock), scripts.QueueKey(lock)}
-	args := []any{token, g.ttl(), pick(g, token, token, tokens[0]) + "/completed", pick(g, g.ttl(), "0"), pick(g, "0", "1"), pick(g, entries...)}
+	args := []any{token, g.ttl(), pick(g, token, token, tokens[0]) + "/completed", pick(g, g.ttl(), "0"), g.bury(), pick(g, entries...)}
 	return g.script(scripts.Complete, keys[:1+g.below(4)], args[:4+g.below(3)]...)
 }
 
@@ -195,7 +199,7 @@ func (g *generator) handOver(lock, token string) step {
 		lock, scripts.TombstoneKey(lock, token), scripts.TombstoneKey(lock, successor),
 		scripts.ReadersKey(lock), scripts.QueueKey(lock), scripts.FenceKey(lock),
 	}
-	args := g.guard(token, g.ttl(), pick(g, "0", "1"), successor, g.ttl(), g.hint())
+	args := g.guard(token, g.ttl(), g.bury(), successor, g.ttl(), g.hint())
 	return g.script(scripts.HandOver, keys[:5+min(1, g.below(4))], args...)
 }
 
@@ -204,7 +208,7 @@ func (g *generator) handOver(lock, token string) step {
 func (g *generator) enqueue(lock string) step {
 	keys := []any{lock, scripts.QueueKey(lock)}
 	if g.below(3) == 0 {
-		return g.script(scripts.Enqueue, keys, []any{"", "0", "0", pick(g, tokens...)}[:3+g.below(2)]...)
+		return g.script(scripts.Enqueue, keys, []any{scripts.PassOn, pick(g, tokens...)}[:1+g.below(2)]...)
 	}
 	return g.script(scripts.Enqueue, keys, pick(g, entries...), pick[any](g, 0, "0", int64(1e10), "100000000000"), g.ttl())
 }

@@ -1,0 +1,24 @@
+package scripts
+
+// The modes are the arguments that choose what a script does. The head of the script explains them.
+const (
+	None = "none" // in place of a value that there is not
+
+	// When release.lua, unshare.lua and complete.lua leave a tombstone.
+	BuryIfMissing = "if-missing"
+	BuryAlways    = "always"
+	BuryResumed   = "resumed"
+
+	// When enqueue.lua tells a process to try.
+	TryIfFree       = "if-free"
+	TryIfFreeOrDone = "if-free-or-done"
+	TryIfNew        = "if-new"
+
+	PassOn       = "pass-on"       // enqueue.lua
+	OnlyExpiring = "only-expiring" // extend.lua
+	NeedSuccess  = "need-success"  // inspect.lua
+	ListReaders  = "list-readers"  // inspect.lua
+	Overtake     = "overtake"      // share.lua
+	AsWriter     = "writer"        // withdraw.lua
+	AsReader     = "reader"        // withdraw.lua
+)
