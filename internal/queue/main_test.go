@@ -37,9 +37,7 @@ func withTable(t *testing.T, test func(t *testing.T, tb *table)) {
 		tb := &table{t: t, close: cancel}
 		tb.Backoff, tb.Open = retry.Backoff{First: 100 * ms, Max: 10 * time.Second}, open
 		test(t, tb)
-		require.Zero(t, queue.Count(&tb.Table).Waiting)
-		_, hasQueue := tb.Head("k")
-		require.False(t, hasQueue)
+		require.Zero(t, tb.Queues())
 		require.Zero(t, tb.subscriptions)
 	})
 }

@@ -69,10 +69,10 @@ func TestTimeInWhichTheLockWasFreePostponesThePause(t *testing.T) {
 func TestOnlyKeysThatOthersWaitForHaveStreaksAndTheirNumberIsBounded(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
 		tb.Released("k", false, 0)
-		require.Zero(t, queue.Count(&tb.Table).Streaks)
+		require.Zero(t, tb.Streaks())
 		for i := range 5000 {
 			tb.Released(strconv.Itoa(i), true, 0)
-			require.Equal(t, i%1024+1, queue.Count(&tb.Table).Streaks)
+			require.Equal(t, i%1024+1, tb.Streaks())
 		}
 	})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
@@ -59,8 +58,11 @@ func (f fixture) locker(t *testing.T, cfg distlock.Config) *distlock.Locker {
 	return l
 }
 
-// waiters returns how many callers wait in l and have no request in flight.
-func waiters(l *distlock.Locker) int { return queue.Count(l).Waiting }
+// requireWaiters waits until so many callers sleep in l. Each must have called redistest.MarkCaller.
+func requireWaiters(t *testing.T, l *distlock.Locker, count int) {
+	t.Helper()
+	require.Eventually(t, func() bool { return redistest.Waiters(l) == count }, 10*time.Second, 3*time.Millisecond)
+}
 
 // values returns the value of key on each node, or "".
 func (f fixture) values(t *testing.T, key string) []string {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func allKeysOrNone(t *testing.T, f fixture) {
@@ -49,11 +50,12 @@ func aKeyDeletedDuringTheWait(t *testing.T, f fixture) {
 	var g *distlock.Group
 	acquired := make(chan error, 1)
 	go func() {
+		redistest.MarkCaller(l)
 		var err error
 		g, err = l.AcquireAll(background, []string{"a", "b"}, distlock.WithWait(time.Minute))
 		acquired <- err
 	}()
-	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, l, 1)
 	for _, n := range f.nodes {
 		require.Eventually(t, func() bool { return n.get(t, "a") != "" }, 10*time.Second, time.Millisecond)
 		n.delete(t, "a")

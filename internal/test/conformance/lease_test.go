@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func acquireHoldRelease(t *testing.T, f fixture) {
@@ -94,13 +95,14 @@ func waiterGetsIt(t *testing.T, f fixture) {
 	require.NoError(t, err)
 	got := make(chan error, 1)
 	go func() {
+		redistest.MarkCaller(l)
 		other, err := l.WaitForLock(background, "k", time.Minute)
 		if err == nil {
 			err = other.Release(background)
 		}
 		got <- err
 	}()
-	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, l, 1)
 	require.NoError(t, h.Release(background))
 	require.NoError(t, <-got)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func succeed(context.Context) error { return nil }
@@ -88,14 +89,15 @@ func waitingCallersReturnAfterASuccess(t *testing.T, f fixture) {
 		f.requireEverywhere(t, key, <-running)
 		for _, l := range []*distlock.Locker{runner, same, same, other} {
 			calls.Go(func() {
+				redistest.MarkCaller(l)
 				ran, err := l.Once(ctx, key, time.Hour, func(context.Context) error { t.Error("it ran twice"); return nil })
 				require.NoError(t, err)
 				require.False(t, ran)
 			})
 		}
-		require.Eventually(t, func() bool {
-			return waiters(runner)+waiters(same)+waiters(other) == 4
-		}, 10*time.Second, time.Millisecond)
+		requireWaiters(t, runner, 1)
+		requireWaiters(t, same, 2)
+		requireWaiters(t, other, 1)
 		if !cfg.NoWakeups {
 			for _, c := range f.clients {
 				require.Eventually(t, func() bool {
@@ -183,12 +185,14 @@ func aRunLongerThanItsPeriod(t *testing.T, f fixture) {
 	<-running
 	for _, l := range []*distlock.Locker{a, b, b} {
 		calls.Go(func() {
+			redistest.MarkCaller(l)
 			ran, err := l.Once(background, "k", time.Millisecond, func(context.Context) error { t.Error("it ran again"); return nil })
 			require.NoError(t, err)
 			require.False(t, ran)
 		})
 	}
-	require.Eventually(t, func() bool { return waiters(a) == 1 && waiters(b) == 2 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, a, 1)
+	requireWaiters(t, b, 2)
 	time.Sleep(10 * time.Millisecond) // a success within a millisecond of the call may be taken for an earlier one
 	close(finish)
 	calls.Wait()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // takePermit gets one of n permits of "k", and waits until every node has it.
@@ -68,12 +69,13 @@ func aPermitNotifiesAnotherProcess(t *testing.T, f fixture) {
 	got := make(chan *distlock.Handle)
 	for range 3 {
 		go func() {
+			redistest.MarkCaller(there)
 			h, err := there.Acquire(background, "k", distlock.WithPermits(3))
 			assert.NoError(t, err)
 			got <- h
 		}()
 	}
-	require.Eventually(t, func() bool { return waiters(there) == 3 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, there, 3)
 	require.NoError(t, held[2].Release(background))
 	require.Equal(t, 2, (<-got).Permit())
 	require.NoError(t, held[1].Release(background))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 var shared = distlock.WithShared()
@@ -38,7 +39,7 @@ func (f fixture) requireReader(t *testing.T, h *distlock.Handle, want bool) {
 // requireAnnounced waits until l has one waiter, of which every Redis has a record in key.
 func (f fixture) requireAnnounced(t *testing.T, l *distlock.Locker, key string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, l, 1)
 	for _, c := range f.clients {
 		require.Eventually(t, func() bool { return c.Exists(background, key).Val() == 1 }, 10*time.Second, time.Millisecond)
 	}
@@ -118,6 +119,7 @@ func readerWithDeletedKeys(t *testing.T, f fixture) {
 func start(t *testing.T, l *distlock.Locker, opts ...distlock.Option) <-chan *distlock.Handle {
 	got := make(chan *distlock.Handle, 1)
 	go func() {
+		redistest.MarkCaller(l)
 		h, err := l.Acquire(background, "k", opts...)
 		assert.NoError(t, err)
 		got <- h
@@ -150,7 +152,7 @@ func readersAndWritersTakeTurns(polls bool) func(*testing.T, fixture) {
 			require.NoError(t, err)
 		}
 		nextWriter := start(t, writers)
-		require.Eventually(t, func() bool { return waiters(writers) == 1 }, 10*time.Second, time.Millisecond)
+		requireWaiters(t, writers, 1)
 		require.NoError(t, w.Release(background))
 		select {
 		case reading = <-nextReader:
@@ -228,7 +230,7 @@ func waitersDoNotWakeEachOther(t *testing.T, f fixture) {
 	for range 3 { // one after the other, so that they hardly split a vote
 		l := f.locker(t, cfg)
 		calls = append(calls, startWaiting(ctx, t, l))
-		require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+		requireWaiters(t, l, 1)
 	}
 	time.AfterFunc(400*time.Millisecond, cancel)
 	for _, got := range calls {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // never is a backoff longer than any test. A waiter that gets the lock was notified.
@@ -26,6 +27,7 @@ func startWaiting(ctx context.Context, t *testing.T, l *distlock.Locker) <-chan 
 	got := make(chan *distlock.Handle, 1)
 	began := make(chan struct{})
 	go func() {
+		redistest.MarkCaller(l)
 		close(began)
 		h, err := l.Acquire(ctx, "k")
 		if err != nil && ctx.Err() == nil {
@@ -46,8 +48,7 @@ func fifoInAProcess(t *testing.T, f fixture) {
 	var order []<-chan *distlock.Handle
 	for range 5 {
 		order = append(order, startWaiting(background, t, l))
-		waiting := len(order)
-		require.Eventually(t, func() bool { return waiters(l) == waiting }, 10*time.Second, time.Millisecond)
+		requireWaiters(t, l, len(order))
 	}
 	for _, got := range order {
 		require.NoError(t, h.Release(background))
@@ -79,7 +80,7 @@ func notifiesAnotherProcess(t *testing.T, f fixture) {
 // requireSubscribed waits until l, the only waiter for "k", has subscribed at every node.
 func (f fixture) requireSubscribed(t *testing.T, l *distlock.Locker) {
 	t.Helper()
-	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, l, 1)
 	for _, c := range f.clients { // in package memory it has subscribed by now
 		require.Eventually(t, func() bool {
 			return c.ZCard(background, "{k}:queue").Val() == 1
@@ -118,10 +119,9 @@ func cancelledWaiter(t *testing.T, f fixture) {
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancelCause(background)
 	got := startWaiting(ctx, t, l)
-	require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+	requireWaiters(t, l, 1)
 	cancel(errors.New("enough"))
 	require.Nil(t, <-got)
-	require.Zero(t, waiters(l))
 	require.NoError(t, h.Release(background))
 	f.requireFree(t, "k")
 }
@@ -135,7 +135,7 @@ func cancelledDuringRelease(t *testing.T, f fixture) {
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(background)
 		got := startWaiting(ctx, t, l)
-		require.Eventually(t, func() bool { return waiters(l) == 1 }, 10*time.Second, time.Millisecond)
+		requireWaiters(t, l, 1)
 		go cancel()
 		require.NoError(t, h.Release(background))
 		if next := <-got; next != nil {

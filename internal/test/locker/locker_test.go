@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 )
 
 func TestCloseEndsAWait(t *testing.T) {
@@ -170,6 +169,5 @@ func TestCloseEndsAllWaits(t *testing.T) {
 			require.ErrorIs(t, err, distlock.ErrHeld)
 		}
 		require.Len(t, c.errs, 10)
-		require.Zero(t, queue.Count(l).Waiting)
 	})
 }

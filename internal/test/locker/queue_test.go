@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 )
 
 // waiters are callers that wait for "k", and their results.
@@ -184,7 +183,7 @@ func TestTheNextWaiterTakesOverWhenTheHeadLeaves(t *testing.T) {
 		}
 		c.done.Wait()
 		require.Equal(t, []int{1}, c.served)
-		require.Zero(t, queue.Count(l).Waiting)
+		requireNoQueue(t, l)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 )
 
 // holdRepeatedly acquires the lock n times and holds it for 20 ms each time. It returns the waits in
@@ -89,19 +88,6 @@ func TestACallerWithADeadlineDoesNotPausePastIt(t *testing.T) {
 		h, err := l.Acquire(ctx, "k")
 		require.NoError(t, err)
 		require.NoError(t, h.Release(background))
-	})
-}
-
-func TestTheNumberOfStreaksIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, forever)
-		store.woken = true
-		for i := range 5000 {
-			h, err := l.Acquire(background, string(rune(i+1)))
-			require.NoError(t, err)
-			require.NoError(t, h.Release(background))
-		}
-		require.LessOrEqual(t, queue.Count(l).Streaks, 1024)
 	})
 }
 

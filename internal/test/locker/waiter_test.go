@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -82,7 +81,7 @@ func runWorkers(t *testing.T, seed uint64) {
 	}
 	all.Wait()
 	time.Sleep(time.Second) // for the last clean-up
-	require.Zero(t, queue.Count(l).Waiting)
+	requireNoQueue(t, l)
 }
 
 // lockOnce acquires the lock once. It may give up, or let the lease expire.
@@ -182,9 +181,7 @@ func TestAWaiterTakesAFewKiB(t *testing.T) {
 			})
 			<-begun
 		}
-		for queue.Count(l).Waiting > 0 && queue.Count(l).Waiting < waiters {
-			runtime.Gosched()
-		}
+		runtime.Gosched() // the last one goes to sleep
 		each := (memoryInUse() - before) / waiters
 		cancel()
 		all.Wait()

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 )
 
 // hookedStore is a fakeStore that calls during at the end of each Acquire.
@@ -280,7 +279,7 @@ func TestAWaiterThatJoinsDuringAReleaseGetsTheLock(t *testing.T) {
 		}
 		all.Wait()
 		require.Zero(t, time.Since(began), "a waiter slept while the lock was free")
-		require.Zero(t, queue.Count(l).Waiting)
+		requireNoQueue(t, l)
 	})
 }
 

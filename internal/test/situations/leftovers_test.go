@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -189,8 +188,11 @@ func TestALateAcquisitionDoesNotBringBackAMovedLock(t *testing.T) {
 		},
 		"hand-over": func(t *testing.T, l *distlock.Locker, h *distlock.Handle) {
 			next := make(chan error, 1)
-			go func() { next <- lockOnce(l, h.Key()) }()
-			await(t, "the next caller waits", func() bool { return queue.Count(l).Waiting == 1 })
+			go func() {
+				redistest.MarkCaller(l)
+				next <- lockOnce(l, h.Key())
+			}()
+			await(t, "the next caller waits", func() bool { return redistest.Waiters(l) == 1 })
 			require.NoError(t, h.Release(background))
 			require.NoError(t, <-next)
 		},
