@@ -73,11 +73,12 @@ func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition, h
 }
 
 // deliver gives the sleeping call a the hand-over ho with its result, and wakes the call. If the call
-// has left, deliver releases the grant.
+// has left, deliver releases the grant. Only one of deliver and receive can take ho, so the grant is never
+// both used and released, whatever the queue reports.
 func (a *acquisition) deliver(ho *handOver, res Result) {
 	ho.result = res
-	a.handedOver = ho
-	if a.waiter.FinishHandOver() {
+	a.handedOver.Store(ho)
+	if a.waiter.FinishHandOver() || !a.handedOver.CompareAndSwap(ho, nil) {
 		return
 	}
 	if res.Verdict == Agreed {
@@ -88,8 +89,7 @@ func (a *acquisition) deliver(ho *handOver, res Result) {
 
 // receive judges the delivered hand-over as if the call had made that attempt itself.
 func (a *acquisition) receive() *Handle {
-	ho := a.handedOver
-	a.handedOver = nil
+	ho := a.handedOver.Swap(nil)
 	a.attempts++
 	a.current = ho.attempt
 	return a.finish(ho.result)

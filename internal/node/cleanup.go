@@ -117,7 +117,7 @@ func (c *cleanup) take(final bool) []leftover {
 
 // release returns the leftovers that the node did not release.
 func (c *cleanup) release(batch []leftover) (left []leftover) {
-	replies := doAll(context.Background(), len(batch), func(i int, answer func(Reply)) *Exchange {
+	replies := doAll(context.Background(), len(batch), nil, func(i int, answer func(Reply)) *Exchange {
 		l := batch[i]
 		op := newRelease(&distlock.Request{
 			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: l.notifies,

@@ -42,17 +42,11 @@ const (
 // Start makes the call and returns at once. answer gets the reply exactly once, however late it
 // comes, and must not block. It runs on another goroutine, or on this one if the queue is full.
 func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange {
-	x := n.newExchange(ctx, c)
-	x.answer = answer
-	n.sender.Send(&x.first)
-	return x
-}
-
-func (n *Node) newExchange(ctx context.Context, c *Call) *Exchange {
-	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now()}
+	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
 	x.prepare(&x.first, c.op.eval(n), x)
 	x.first.Direct = c.direct
 	x.current.Store(&x.first)
+	n.sender.Send(&x.first)
 	return x
 }
 
@@ -143,7 +137,7 @@ func (x *Exchange) GiveUp(reason error) Reply {
 	step := x.current.Load()
 	res := step.GiveUp(reason)
 	if errors.Is(reason, transport.ErrTimeout) {
-		res.Err = x.failed(res.Err).Err
+		res.Err = x.node.explain(res.Err, x.first.Key())
 	}
 	return x.finish(Reply{Err: res.Err, MaySet: step != &x.first}, res.Delivery)
 }

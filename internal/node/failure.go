@@ -13,15 +13,16 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// failed returns the reply to a request for key that ended with err.
-func (n *Node) failed(err error, key string) Reply {
-	reply := Reply{Rejected: n.isPermanent(err), Err: remedy.Explain(err, n.client, key)}
-	if isLoginError(err) {
-		reply.Err = loginError{reply.Err}
-	} else if errors.Is(err, redis.ErrClosed) {
-		reply.Err = closedError{reply.Err}
+// explain adds the remedy to err, and marks it if the root package must recognize it.
+func (n *Node) explain(err error, key string) error {
+	explained := remedy.Explain(err, n.client, key)
+	switch {
+	case isLoginError(err):
+		return loginError{explained}
+	case errors.Is(err, redis.ErrClosed):
+		return closedError{explained}
 	}
-	return reply
+	return explained
 }
 
 func isLoginError(err error) bool {

@@ -89,6 +89,11 @@ func refusal(token string, pttl int64) Reply {
 	return reply
 }
 
+// failed returns the reply to a request for key that ended with err.
+func (n *Node) failed(err error, key string) Reply {
+	return Reply{Rejected: n.isPermanent(err), Err: n.explain(err, key)}
+}
+
 func unexpected(value any) Reply {
 	return Reply{Err: fmt.Errorf("unexpected answer of a script: %v", value)}
 }

@@ -121,7 +121,7 @@ func (s *scan) ownNames(stored []string) (keys []string) {
 // keepLocks adds the keys that have the form of a lock to s.found. Each key has a script of its own,
 // because the keys are in different slots, also behind the proxy of a hosted service.
 func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
-	replies := doAll(ctx, len(keys), func(i int, answer func(Reply)) *Exchange {
+	replies := doAll(ctx, len(keys), nil, func(i int, answer func(Reply)) *Exchange {
 		return s.node.Start(ctx, &Call{op: recognize{keys[i]}, limits: s.limits}, answer)
 	})
 	for i, reply := range replies {

@@ -20,14 +20,6 @@ type Direct struct {
 	Key    string // what errors name in place of a script's key
 }
 
-// Key returns the first key of the script, or that of the Direct.
-func (r *Request) Key() string {
-	if r.Direct != nil {
-		return r.Direct.Key
-	}
-	return r.Eval.Key()
-}
-
 // execDirect sends Direct commands. Outer would choose a server of its own if it has several.
 func (q *queue) execDirect(ctx context.Context, commands []command, asPipeline bool) {
 	client := q.sender.client.Outer

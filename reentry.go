@@ -1,0 +1,116 @@
+package distlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
+// on the same key that is still held, however many other locks lie between. The inner call then neither
+// extends nor releases the lease, and its options do not change the TTL or the grace. Otherwise Do
+// acquires the lock as usual.
+//
+// The context of the inner function ends with the lease. If the lease ends before that function has
+// returned, as when the outer call returns first, the inner Do fails with [ErrLost] or [ErrReleased].
+// It does not if the function itself has ended the lease, by Release, Complete or Detach. A goroutine
+// that the function has started counts only if it passes a context that comes from the function's.
+//
+// A shared lease does not admit an exclusive call, and a permit admits only a call that could have got
+// the same permit. All goroutines that have the context count as one caller, and do not exclude each
+// other. With Config.NoPipelining the inner call costs one request, because a hook of the client may
+// give the key another name for its context.
+// That request may fail with [ErrUnavailable].
+func WithReentry() Option {
+	return func(o *acquireOptions) { o.given |= withReentry }
+}
+
+// leaseToReenter returns the lease under which a call of Do may run, or nil if it needs its own.
+func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptions) (*Handle, error) {
+	if o.given&withReentry == 0 || ctx == nil || ctx.Err() != nil {
+		return nil, nil
+	}
+	called := clock.Now()
+	for h := range l.ownLeases(ctx, key) {
+		if h.permit >= o.mode.Permits || h.mode.Shared && !o.mode.Shared {
+			continue
+		}
+		switch res := h.findFor(ctx, l.cfg.Patience(h.ttl)); res.Verdict {
+		case Agreed:
+			return h, nil
+		case Denied: // the key is another one for ctx
+		default:
+			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
+			return nil, &AcquisitionError{
+				Key: key, Attempts: 1, Elapsed: clock.Since(called), Votes: res.Votes,
+				verdict: res.Verdict.err(), context: contextErrors(ctx),
+			}
+		}
+	}
+	return nil, nil
+}
+
+// findFor returns Agreed if the key of h is the same in Redis for a call with ctx. With NoPipelining
+// a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
+// extension by the shortest time changes nothing, and finds the token in every kind of lock.
+func (h *Handle) findFor(ctx context.Context, patience time.Duration) Result {
+	if !h.l.cfg.NoPipelining {
+		return Result{Verdict: Agreed}
+	}
+	return h.l.store.Extend(ctx, Request{
+		Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
+		Patience: patience, Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
+	})
+}
+
+// noteEnder records who is about to end h, for the results of nested calls of Do. The context alone
+// cannot tell: Detach has none, and a release often gets that of the holder or context.Background.
+func (h *Handle) noteEnder(ctx context.Context) {
+	if !h.isReentered.Load() || !h.lease.IsHeld() {
+		return
+	}
+	h.ender.CompareAndSwap(nil, new(goroutineID()))
+	for s := scopeOf(ctx); s != nil; s = s.outer {
+		if s.h == h {
+			s.endedLease.Store(true)
+		}
+	}
+}
+
+// wasEndedByCaller reports whether this goroutine has ended h, or another one with a context that comes
+// from held.
+func (h *Handle) wasEndedByCaller(held context.Context) bool {
+	ender := h.ender.Load()
+	return scopeOf(held).endedLease.Load() || ender != nil && *ender == goroutineID()
+}
+
+// goroutineID returns the number in "goroutine 18 [running]:", with which the caller's stack trace begins.
+// Go has no other identity of a goroutine. It only chooses an error, and never decides who holds a lock.
+func goroutineID() string {
+	trace := make([]byte, 64)
+	id, _, _ := strings.Cut(strings.TrimPrefix(string(trace[:runtime.Stack(trace, false)]), "goroutine "), " ")
+	return id
+}
+
+// reenter calls fn under a lease that belongs to an outer call. It reports a lease that has ended
+// meanwhile, unless fn has ended it itself.
+func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) error {
+	held, cancel := h.Context(ctx)
+	defer cancel()
+	h.isReentered.Store(true)
+	err := fn(held)
+	ended := h.Err()
+	if ended == nil || errors.Is(ended, ErrReleased) && h.wasEndedByCaller(held) {
+		return err
+	}
+	if errors.Is(ended, ErrReleased) {
+		ended = fmt.Errorf("%w: another goroutine has ended the lease on %q while a nested Do was running; let it wait for that call",
+			ErrReleased, shortKey(h.key))
+	}
+	return errors.Join(err, ended)
+}

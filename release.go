@@ -1,0 +1,173 @@
+package distlock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// Release ends the lease and deletes the key. The lease is over as soon as Release is called,
+// whatever it returns. It takes one request: see [Config].NodeTimeout. It also works if ctx has
+// ended, but then waits for a node that hangs only as an automatic renewal does.
+//
+// If the lease had ended before, Release returns [ErrLost], and does not touch the key of
+// another owner. If too few nodes answered, it returns [ErrUnavailable]: the library deletes
+// the key when they answer again, or it expires. The key of a resumed lease only expires. Calling
+// Release again then tries again. After a success or ErrLost, it returns nil.
+//
+// If the request had to be resent and finds the key gone, Release returns nil, because the first
+// copy may have deleted it.
+func (h *Handle) Release(ctx context.Context) error { return h.end(ctx, 0, true) }
+
+// discard releases a lease that no caller has seen. It has no patience and returns no error, because
+// the Store deletes the key when the nodes answer again.
+func (h *Handle) discard(ctx context.Context) { _ = h.end(ctx, 0, false) }
+
+// Complete ends the lease like Release, but keeps the key until period after the lock was
+// acquired. Until then the lock cannot be acquired: TryAcquire fails with an error that matches
+// both [ErrHeld] and [ErrCompleted], and [Locker.Once] finds its work done. If the period is over
+// already, Complete deletes the key.
+//
+// If too few nodes answered, Complete returns [ErrUnavailable], and calling it or Release again
+// repeats it. After a success, both return nil and keep the key. If the lease was lost, Complete fails
+// with [ErrLost], and after Release with [ErrReleased]. A shared lease cannot be completed, nor can
+// another library's lease that was resumed: that is [errors.ErrUnsupported], and the lease goes on.
+func (h *Handle) Complete(ctx context.Context, period time.Duration) error {
+	if h == nil {
+		return errNilHandle
+	}
+	if err := h.l.checkPeriod(period); err != nil {
+		return err
+	}
+	if h.mode.Shared {
+		return fmt.Errorf("distlock: complete %q: %w: the lease is shared", shortKey(h.key), errors.ErrUnsupported)
+	}
+	if h.resumed && !owner.IsValue(h.token) {
+		// Once recognizes only records of success that have one of this library's tokens.
+		return fmt.Errorf("distlock: complete %q: %w: the token is another library's; release the lease instead",
+			shortKey(h.key), errors.ErrUnsupported)
+	}
+	return h.end(ctx, period, true)
+}
+
+// end ends the lease and then tells the nodes: as Complete does, or as Release if period is 0.
+func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) error {
+	if h == nil {
+		return errNilHandle
+	}
+	if ctx == nil {
+		return errNilContext
+	}
+	h.noteEnder(ctx)
+	if h.lease.End(ErrReleased, period) {
+		// Call the hook before the nodes free the key, so that it precedes the next owner's
+		// Acquired. Call it before BeginRelease, because the hook may call Release itself.
+		h.traceEnded(ctx, "", nil)
+	}
+	op := "release"
+	if period > 0 {
+		op = "complete"
+		if h.lease.EndedWithoutPeriod() {
+			return h.invalid(op, ErrReleased, nil)
+		}
+	}
+	r := h.lease.BeginRelease()
+	if !r.Needed {
+		if r.Lost && period > 0 {
+			return h.invalid(op, ErrLost, nil)
+		}
+		return nil
+	}
+	sent := time.Now()
+	err := h.sendRelease(ctx, op, r, patient)
+
+	// These hooks come after the request, because a Release within them would wait for it.
+	if r.JustLost {
+		h.traceExpired()
+	}
+	h.traceReleased(ctx, sent, err)
+	return err
+}
+
+// sendRelease sends the request r and records its outcome, also if a hook panics.
+func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, patient bool) error {
+	outcome := lease.Failed
+	defer func() { h.lease.FinishRelease(outcome) }()
+	req := Request{
+		Key:         h.leaseKey,
+		Token:       h.token,
+		TTL:         r.MaxTTL, // of the tombstone, which must outlast any request in flight
+		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
+		Shared:      h.mode.Shared,
+		Repeated:    r.Repeated,
+		Wake:        !h.l.cfg.NoWakeups,
+		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
+	}
+	if h.permit > 0 {
+		req.PermitOf = h.redisKey
+	}
+	switch {
+	case !patient || r.Lost: // after a loss, the caller must not wait for an answer that changes nothing
+	case r.Period > 0:
+		req.Patience, req.Context = h.patienceWithinLease(h.ttl), ctx
+	default:
+		req.Patience, req.Context = h.l.cfg.Patience(h.ttl), ctx
+	}
+	if h.resumed {
+		// Only the earlier holder knows whether a request of its own that sets the key is still in
+		// flight. Assume that one is.
+		req.Resume, req.TTL = true, max(req.TTL, h.priorTTL)
+	}
+	if ctx.Done() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	res := h.askRelease(ctx, req, r)
+	switch {
+	case r.Lost, res.Verdict == Denied:
+		outcome = lease.TooLate
+		return h.invalid(op, ErrLost, res.Votes)
+	case res.Verdict != Agreed:
+		return &OperationError{Key: h.key, Op: op, Votes: res.Votes, verdict: res.Verdict.err()}
+	}
+	outcome = lease.Succeeded
+	return nil
+}
+
+// askRelease sends req as a record of success, as a hand-over to the next caller in this process, or
+// as a plain release. It then wakes the callers that wait for the key.
+func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) Result {
+	if r.Period > 0 {
+		req.Completed = owner.Completed(h.token)
+		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
+		req.Keep = max(0, lease.WholeMillis(r.Period-clock.Since(h.granted)))
+		res := h.l.store.(Completer).Complete(ctx, req)
+		h.l.queues.Released(h.redisKey, false, 0)
+		return res
+	}
+	if h.mode.Shared {
+		defer h.l.queues.Wake(h.redisKey)
+		return h.l.store.Release(ctx, req)
+	}
+	if !r.Lost && !r.Repeated {
+		if next, ho := h.successor(); next != nil {
+			began := clock.Now()
+			if res := h.handOver(ctx, req, next, ho); res.cause() != retry.Unanswered || req.Patience == 0 || req.Context.Err() != nil {
+				return res
+			}
+			req.Repeated, req.Waited = true, clock.Since(began) // only the hand-over had no patience
+		}
+	}
+	kept := h.keptFor()
+	res := h.l.store.Release(ctx, req)
+	if kept < maxKept {
+		kept = 0
+	}
+	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || h.l.polls), kept)
+	return res
+}
