@@ -157,12 +157,11 @@ func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
 // The first copy is held up until the lock has been released and its tombstone has expired.
 func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 	t.Parallel()
-	t.Run("release", func(t *testing.T) { testLateCopy(t, node.Release, (*node.Node).NoteRelease) })
-	t.Run("complete", func(t *testing.T) { testLateCopy(t, node.Complete, func(*node.Node, *distlock.Request) {}) })
+	t.Run("release", func(t *testing.T) { testLateCopy(t, node.Release) })
+	t.Run("complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
 }
 
-// after is what the Store does when end has returned.
-func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call, after func(*node.Node, *distlock.Request)) {
+func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
 	t.Parallel()
 	server := redistest.Start(t)
 	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
@@ -179,7 +178,6 @@ func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call, after fu
 	req.TTL, req.NodeTimeout, req.Completed = 3*time.Second, 2*time.Second, "done"
 	requireGranted(t, n.Do(background, node.Acquire(req)))
 	require.NoError(t, n.Do(background, end(req)).Err)
-	after(n, req)
 	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, "mine")) == int64(0) })
 	close(proceed)
 	awaitTombstone(server, key, "mine")

@@ -82,8 +82,12 @@ func (s *Store) newRelease(req *distlock.Request) *election {
 
 // released returns the result of a release that has a verdict.
 func (s *Store) released(e *election, req *distlock.Request) distlock.Result {
-	for _, n := range s.nodes {
-		n.NoteRelease(req)
+	for i, n := range s.nodes {
+		// The release may still be in flight. A failover may also undo it, which blocks the lock if there
+		// is no other node.
+		if isMissing(e.replies[i]) || len(s.nodes) == 1 {
+			n.NoteRelease(req)
+		}
 	}
 	res := e.result()
 	if s.sameServer.Load() && res.Verdict == distlock.Denied && e.tally.got[yes] > 0 {
