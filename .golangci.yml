@@ -29,6 +29,10 @@ linters:
         - name: unreachable-code
         - name: unused-parameter
         - name: var-declaration
+  exclusions:
+    paths: [internal/test/released/a012ded] # a list of names, which stays as it was released
 formatters:
   enable:
     - gofumpt
+  exclusions:
+    paths: [internal/test/released/a012ded]

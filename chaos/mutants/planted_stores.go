@@ -20,19 +20,19 @@ var inStores = []Mutant{
 	{
 		Name: "silence-counts-as-a-refusal", Breaks: "I12",
 		File: "internal/quorum/tally.go", Old: "final.got[unreachable] +=", New: "final.got[no] +=",
-		Test: "./internal/quorum TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey/three_nodes",
+		Test: "./internal/quorum TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey/three_nodes",
 	},
 	{
 		Name: "error-counts-as-a-refusal", Breaks: "I12",
 		File: "internal/quorum/tally.go", Old: "return unreachable", New: "return no",
-		Test: "./internal/quorum TestS27ErrorsOfNodesAreNamedAndAreNotOwners/OOM",
+		Test: "./internal/quorum TestErrorsOfNodesAreNamedAndAreNotOwners/OOM",
 	},
 	{
 		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
 		File: "internal/quorum/election.go",
 		Old:  "case e.tally.pending() == 0, certain && !e.allNodes:",
 		New:  "case e.tally.pending() == 0, certain && false:",
-		Test: "./internal/quorum TestS17AHungMinorityIsNotWaitedFor/one_of_three",
+		Test: "./internal/quorum TestAHungMinorityIsNotWaitedFor/one_of_three",
 	},
 	{
 		Name: "failed-acquisition-keeps-its-grants", Breaks: "I4",
@@ -95,7 +95,7 @@ var inStores = []Mutant{
 		File: "internal/node/guard.go",
 		Old:  "time.Since(g.since) >= length {",
 		New:  "time.Since(g.since) >= length/8 {",
-		Test: "./internal/quorum TestS4ARestartedNodeAbstainsUntilTheGuardHasPassed",
+		Test: "./internal/quorum TestARestartedNodeAbstainsUntilTheGuardHasPassed",
 	},
 	{
 		Name: "unconfirmed-write-counts", Breaks: "I1, one owner", Needs: "replicas",

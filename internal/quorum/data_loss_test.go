@@ -19,8 +19,8 @@ func guarded(guard time.Duration) distlock.Config {
 	}
 }
 
-// S4: Two of three nodes restart without their data while a lock is held.
-func TestS4WithoutAGuardRestartsCanCauseTwoHolders(t *testing.T) {
+// Two of three nodes restart without their data while a lock is held.
+func TestWithoutAGuardRestartsCanCauseTwoHolders(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, 3)
 	first, err := r.locker(guarded(0)).Acquire(background, "k", distlock.WithTTL(time.Minute))
@@ -36,7 +36,7 @@ func TestS4WithoutAGuardRestartsCanCauseTwoHolders(t *testing.T) {
 	require.Greater(t, second.FencingToken(), first.FencingToken(), "fencing tokens distinguish them")
 }
 
-func TestS4ARestartedNodeAbstainsUntilTheGuardHasPassed(t *testing.T) {
+func TestARestartedNodeAbstainsUntilTheGuardHasPassed(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	const guard = 3 * time.Second

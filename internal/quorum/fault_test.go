@@ -14,7 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func TestS20ATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
+func TestATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 4} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestS20ATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
 	}
 }
 
-func TestS21AnExtensionNeverRestoresALostLease(t *testing.T) {
+func TestAnExtensionNeverRestoresALostLease(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		h, err := r.locker(busyMachine).Acquire(background, "k")
@@ -79,7 +79,7 @@ func TestS21AnExtensionNeverRestoresALostLease(t *testing.T) {
 	})
 }
 
-func TestS22AReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
+func TestAReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
@@ -117,7 +117,7 @@ func TestS22AReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
 	})
 }
 
-func TestS23AWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
+func TestAWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
@@ -148,7 +148,7 @@ func TestS23AWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
 	})
 }
 
-func TestS24ABadDurationIsRefusedAndNothingIsWritten(t *testing.T) {
+func TestABadDurationIsRefusedAndNothingIsWritten(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: time.Minute, RestartGuard: time.Minute})
@@ -162,7 +162,7 @@ func TestS24ABadDurationIsRefusedAndNothingIsWritten(t *testing.T) {
 	})
 }
 
-func TestS25TokensAreComparedInFull(t *testing.T) {
+func TestTokensAreComparedInFull(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		for _, alter := range []func(string) string{
@@ -185,7 +185,7 @@ func TestS25TokensAreComparedInFull(t *testing.T) {
 	})
 }
 
-func TestS26AKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
+func TestAKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		cfg := distlock.Config{TTL: 12 * time.Second, NodeTimeout: 4 * time.Second}
@@ -207,7 +207,7 @@ func TestS26AKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
 	})
 }
 
-func TestS26FlushedScriptsAreSentAgainAndFlushedKeysEndTheLease(t *testing.T) {
+func TestFlushedScriptsAreSentAgainAndFlushedKeysEndTheLease(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 6 * time.Second, NodeTimeout: 2 * time.Second})

@@ -15,7 +15,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func TestS17AHungMinorityIsNotWaitedFor(t *testing.T) {
+func TestAHungMinorityIsNotWaitedFor(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ nodes, hung int }{
@@ -49,7 +49,7 @@ func TestS17AHungMinorityIsNotWaitedFor(t *testing.T) {
 }
 
 // There are more locks than the clean-up of a node can remember.
-func TestS17ThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
+func TestThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	r := newFixture(t, 3)
@@ -79,7 +79,7 @@ func TestS17ThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "k*").([]any)) == 0 })
 }
 
-func TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
+func TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: time.Hour, NodeTimeout: 200 * time.Millisecond, MaxRetries: distlock.NoRetries}) // no key expires
@@ -104,7 +104,7 @@ func TestS18AHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 	})
 }
 
-func TestS18TheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
+func TestTheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 3 * time.Second})
@@ -144,7 +144,7 @@ func TestALeaseEndsBeforeItsKeys(t *testing.T) {
 	})
 }
 
-func TestS19ACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
+func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	for name, n := range map[string]int{"three nodes": 3, "five nodes": 5} {
@@ -186,7 +186,7 @@ func TestS19ACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
 	})
 }
 
-func TestS28CancelledWaitsOnHungNodesLeaveNothingBehind(t *testing.T) {
+func TestCancelledWaitsOnHungNodesLeaveNothingBehind(t *testing.T) {
 	r := newFixture(t, 5) // not parallel: it counts the process's goroutines
 	l := newLocker(r.t, r.newClients(), distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 10 * time.Millisecond})
 	r.warmUp(l)

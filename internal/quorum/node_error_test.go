@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func TestS27ErrorsOfNodesAreNamedAndAreNotOwners(t *testing.T) {
+func TestErrorsOfNodesAreNamedAndAreNotOwners(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -100,7 +100,7 @@ func TestS27ErrorsOfNodesAreNamedAndAreNotOwners(t *testing.T) {
 	}
 }
 
-func TestS27AHalfOpenConnectionIsAHungNode(t *testing.T) {
+func TestAHalfOpenConnectionIsAHungNode(t *testing.T) {
 	r := newFixture(t, 3)
 	l := r.locker(longTimeout)
 	r.warmUp(l)

@@ -49,7 +49,7 @@ func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 	}
 }
 
-func TestS6LateGrantsAreNoLease(t *testing.T) {
+func TestLateGrantsAreNoLease(t *testing.T) {
 	redistest.Slow(t)
 	// Not parallel, because it changes the clock of the process.
 	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
@@ -91,7 +91,7 @@ func TestS6LateGrantsAreNoLease(t *testing.T) {
 	}
 }
 
-func TestS8AnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
+func TestAnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 300 * time.Millisecond, NodeTimeout: 299 * time.Millisecond, MaxRetries: distlock.NoRetries})
@@ -107,7 +107,7 @@ func TestS8AnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
 	})
 }
 
-func TestS11ALateReleaseLeavesTheNextOwnersKey(t *testing.T) {
+func TestALateReleaseLeavesTheNextOwnersKey(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		first, err := r.locker(busyMachine).Acquire(background, "k")
@@ -122,7 +122,7 @@ func TestS11ALateReleaseLeavesTheNextOwnersKey(t *testing.T) {
 	})
 }
 
-func TestS12AGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
+func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(longTimeout)
@@ -140,7 +140,7 @@ func TestS12AGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 	})
 }
 
-func TestS12AnIncompleteReplyIsNoAnswer(t *testing.T) {
+func TestAnIncompleteReplyIsNoAnswer(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(longTimeout)
@@ -155,7 +155,7 @@ func TestS12AnIncompleteReplyIsNoAnswer(t *testing.T) {
 	})
 }
 
-func TestS13AResumedNodeKeepsNoKey(t *testing.T) {
+func TestAResumedNodeKeepsNoKey(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{NodeTimeout: time.Second, MaxRetries: distlock.NoRetries})
@@ -178,7 +178,7 @@ func TestS13AResumedNodeKeepsNoKey(t *testing.T) {
 	})
 }
 
-func TestS14ASuspendPastTheLeaseLosesIt(t *testing.T) {
+func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
 	r := newFixture(t, 3) // not parallel, because it changes the clock of the process
 	h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithAutoExtend())
 	require.NoError(t, err)
@@ -190,7 +190,7 @@ func TestS14ASuspendPastTheLeaseLosesIt(t *testing.T) {
 	r.requireGone()
 }
 
-func TestS15ALeaseCountsFromTheSuccessfulAttempt(t *testing.T) {
+func TestALeaseCountsFromTheSuccessfulAttempt(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 3 * time.Second, NodeTimeout: time.Second})
@@ -233,7 +233,7 @@ func (g *register) write(token int64, value string) bool {
 	return true
 }
 
-func TestS16ALateWriteIsRefused(t *testing.T) {
+func TestALateWriteIsRefused(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		var resource register

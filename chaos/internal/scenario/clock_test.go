@@ -36,15 +36,15 @@ func (s *fixture) requireTwoHoldersAfter(jump func(node int, by time.Duration) e
 	requireOutcomes(s.t, setup, map[string]report.Outcome{"clock-jump": report.NeedsFencing})
 }
 
-// S3: N=5, C1 on A, B, C; C's clock jumps forward; C2 on C, D, E.
-func TestS3AClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
+// Of five nodes, the first holder has A, B and C. C's clock jumps forward, and the second gets C, D and E.
+func TestAClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
 	t.Parallel()
 	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 5, longLease), map[string]report.Outcome{"clock-jump": report.NeedsFencing})
 }
 
-// S3 on servers whose own clocks jump, not only the TTLs of their keys. TIME jumps too, which
+// The same on servers whose own clocks jump, not only the TTLs of their keys. TIME jumps too, which
 // limits the fencing counter.
-func TestS3AServersOwnClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
+func TestAServersOwnClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
 	s := ownClocks(t, 3)
 	s.requireTwoHoldersAfter(func(node int, by time.Duration) error {
 		s.jump(node, by)
@@ -52,8 +52,8 @@ func TestS3AServersOwnClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
 	})
 }
 
-// S10: a node's clock runs faster than DriftFactor allows for.
-func TestS10AClockFasterThanDriftFactorMakesTwoHolders(t *testing.T) {
+// A node's clock runs faster than DriftFactor allows for.
+func TestAClockFasterThanDriftFactorMakesTwoHolders(t *testing.T) {
 	redistest.Slow(t)
 	onEachCluster(t, func(t *testing.T, s *fixture) {
 		s.requireTwoHoldersAfter(func(node int, _ time.Duration) error {

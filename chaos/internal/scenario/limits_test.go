@@ -16,15 +16,15 @@ import (
 // paused, or because its message was delayed. Each test has two holders in the critical section at
 // once, and the resource refuses the late one.
 
-// S1: C1 holds, pauses longer than its TTL between check and write; C2 acquires and
-// writes; C1 resumes.
-func TestS1AHolderPausedBetweenCheckAndWriteIsRefusedByTheFence(t *testing.T) {
+// The first holder pauses for longer than its TTL between check and write. The second acquires and
+// writes, and then the first goes on.
+func TestAHolderPausedBetweenCheckAndWriteIsRefusedByTheFence(t *testing.T) {
 	t.Parallel()
 	requireOutcomes(t, setupOf(t, chaos.StartEmbedded, 3, roomy), map[string]report.Outcome{"holder-paused": report.NeedsFencing})
 }
 
-// S2: as S1, but C1 checks its lease, and its write is delayed on the network.
-func TestS2AWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
+// The first holder checks its lease, and its write is delayed on the network.
+func TestAWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
 	redistest.Slow(t)
 	onEachCluster(t, func(t *testing.T, s *fixture) {
 		var fenced chaos.Register
@@ -37,7 +37,7 @@ func TestS2AWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
 			unfenced.Put("k", append(page, 1))
 			return writeFor(&fenced, first, 1)
 		}
-		<-first.Done() // C1 stops as soon as its lease ends
+		<-first.Done() // the first holder stops as soon as its lease ends
 		require.ErrorIs(t, first.Release(context.Background()), distlock.ErrLost)
 
 		second := obtain(t, s.locker(longLease))
@@ -45,44 +45,44 @@ func TestS2AWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
 		require.True(t, writeFor(&fenced, second, 2))
 		unfenced.Put("k", append(unfenced.Read("k"), 2))
 
-		require.True(t, second.IsHeld(), "the message arrives during C2's critical section")
+		require.True(t, second.IsHeld(), "the message arrives during the second holder's critical section")
 		requireOrdered(t, first, second)
 		require.False(t, (<-network)(), "the resource refuses the delayed write")
 		require.Equal(t, int64(2), openFor(t, &fenced, second))
-		require.Equal(t, []int64{2}, unfenced.Lost("k"), "without fencing, C2's update is lost")
+		require.Equal(t, []int64{2}, unfenced.Lost("k"), "without fencing, the second holder's update is lost")
 		require.NoError(t, second.Release(context.Background()))
 	}, 3)
 }
 
-// S7: C1 is paused after its validity check. The library makes that check at the end of an
-// acquisition, so C1 is paused in the hook that runs right after it.
-func TestS7AHolderPausedAfterTheValidityCheckIsRefusedByTheFence(t *testing.T) {
+// The holder is paused after its validity check. The library makes that check at the end of an
+// acquisition, so it is paused in the hook that runs right after it.
+func TestAHolderPausedAfterTheValidityCheckIsRefusedByTheFence(t *testing.T) {
 	onEachCluster(t, func(t *testing.T, s *fixture) {
 		var fenced chaos.Register
 		var second *distlock.Handle
 		other := s.locker(longLease)
 		cfg := shortLease
 		cfg.Trace = &distlock.Trace{Acquired: func(distlock.Event) {
-			second = obtain(t, other) // takes as long as C1's lease: this is the pause
+			second = obtain(t, other) // takes as long as the first holder's lease: this is the pause
 			openFor(t, &fenced, second)
 			require.True(t, writeFor(&fenced, second, 2))
 		}}
-		first := obtain(t, s.locker(cfg)) // no error: C1 considers itself the holder
-		require.True(t, second.IsHeld(), "C2 holds the lock at the same time")
+		first := obtain(t, s.locker(cfg)) // no error: the first holder considers itself the holder
+		require.True(t, second.IsHeld(), "the second holder holds the lock at the same time")
 		requireOrdered(t, first, second)
 		require.False(t, writeFor(&fenced, first, 1), "the resource refuses the stale write")
 		require.Equal(t, int64(2), openFor(t, &fenced, second))
 
-		require.False(t, first.IsHeld(), "another check shows C1 that its lease is over")
+		require.False(t, first.IsHeld(), "another check shows the first holder that its lease is over")
 		require.ErrorIs(t, first.Release(context.Background()), distlock.ErrLost)
 		require.NoError(t, second.Release(context.Background()))
 	}, 1, 3)
 }
 
-// S16: the next holder acquires the lock and reads; the previous holder writes late; the next
+// The next holder acquires the lock and reads; the previous holder writes late; the next
 // holder writes a result based on what it read. A resource that checks tokens only at writes has
 // not seen a newer token when the late write arrives. So the token must be shown before reading.
-func TestS16ALateWriteIsRefusedOnceTheNextHolderHasOpenedTheResource(t *testing.T) {
+func TestALateWriteIsRefusedOnceTheNextHolderHasOpenedTheResource(t *testing.T) {
 	t.Parallel()
 	const before, increment = 10, 1
 	for name, opens := range map[string]bool{"opened before reading": true, "read without opening": false} {

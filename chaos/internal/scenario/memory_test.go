@@ -26,10 +26,10 @@ var guardedLease = func() distlock.Config {
 	return cfg
 }()
 
-// S5: a client holds a lock on all of three nodes. Two crash and restart without data, and their
+// A client holds a lock on all of three nodes. Two crash and restart without data, and their
 // clocks jump, so that they seem older than the guard. A client that knew them before detects the
 // restart. A new client cannot.
-func TestS5FencingProtectsAfterAClockJumpDefeatsTheGuard(t *testing.T) {
+func TestFencingProtectsAfterAClockJumpDefeatsTheGuard(t *testing.T) {
 	t.Run("embedded", func(t *testing.T) {
 		t.Parallel()
 		runS5(t, newFixture(t, chaos.Embedded(t, 3)))
@@ -159,8 +159,8 @@ func replicatedFailover(t *testing.T) *failover {
 	}
 }
 
-// S9: a master dies before replicating; its replica is promoted.
-func TestS9APromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
+// A master dies before replicating; its replica is promoted.
+func TestAPromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
 	onEachFailover(t, func(t *testing.T, f *failover) {
 		second := f.locker(t, longLease)
 		f.lag(t)
@@ -176,7 +176,7 @@ func TestS9APromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
 
 // With the guard, a client that knew the master sees another run_id. It waits until all leases of
 // the master have ended.
-func TestS9TheGuardOutlastsALeaseThatWasNotReplicated(t *testing.T) {
+func TestTheGuardOutlastsALeaseThatWasNotReplicated(t *testing.T) {
 	onEachFailover(t, func(t *testing.T, f *failover) {
 		cfg := shortLease
 		cfg.TTL, cfg.NodeTimeout = time.Second, 900*time.Millisecond
@@ -209,7 +209,7 @@ func TestS9TheGuardOutlastsALeaseThatWasNotReplicated(t *testing.T) {
 
 // A client that never talked to the master cannot detect that the replica is new. This runs on
 // embedded nodes only, because a real replica would have to get older than the guard.
-func TestS9TheGuardDoesNotProtectANewClient(t *testing.T) {
+func TestTheGuardDoesNotProtectANewClient(t *testing.T) {
 	t.Parallel()
 	f := embeddedFailover(t)
 	f.age(2 * longLease.TTL)
