@@ -40,6 +40,11 @@ var inStores = []Mutant{
 		Test: simulation,
 	},
 	{
+		Name: "rollback-skips-a-broken-connection", Breaks: "I4",
+		File: "internal/quorum/rollback.go", Old: " || r.MaySet || ", New: " || ",
+		Test: "./internal/quorum TestNoLostOrLateMessageLeavesALease/an_attempt",
+	},
+	{
 		Name: "different-counters-not-settled", Breaks: "I2, rising tokens",
 		File: "internal/quorum/acquire.go",
 		Old:  "if res.Verdict == distlock.Agreed && !same {",

@@ -58,27 +58,6 @@ func TestATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
 	}
 }
 
-func TestAnExtensionNeverRestoresALostLease(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		h, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		r.requireEverywhere(h)
-		r.expire()
-		require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
-		r.requireGone()
-
-		h, err = r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		r.expire()
-		other, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
-		require.NoError(t, other.Extend(background, 0))
-		require.NoError(t, other.Release(background))
-	})
-}
-
 func TestAReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()

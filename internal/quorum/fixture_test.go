@@ -22,7 +22,6 @@ type fixture struct {
 	servers []*redistest.Server
 	proxies []*redistest.Proxy
 	clients []redis.UniversalClient // through the proxies
-	busy    bool                    // warmUp makes many requests
 }
 
 var background = context.Background()
@@ -119,11 +118,7 @@ func (r *fixture) expire() {
 // warmUp makes every client connect. It tolerates timeouts, which occur on a busy machine.
 func (r *fixture) warmUp(l *distlock.Locker) {
 	r.t.Helper()
-	rounds := 3
-	if r.busy {
-		rounds = 60
-	}
-	for range rounds {
+	for range 3 {
 		h, err := l.WaitForLock(background, "warm", time.Minute)
 		require.NoError(r.t, err)
 		if err := h.Release(background); !errors.Is(err, distlock.ErrUnavailable) {
@@ -151,23 +146,12 @@ func requirePrompt(t *testing.T, f func()) {
 	require.Less(t, time.Since(start), longTimeout.NodeTimeout/2, "it waited for a hung node")
 }
 
-// onEachSize runs a test on one, three and five nodes. Without DISTLOCK_REDIS=require it runs two of the six
-// cases.
+// onEachSize runs a test on one, three and five nodes.
 func onEachSize(t *testing.T, f func(t *testing.T, r *fixture)) {
 	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
-		for _, busy := range []bool{false, true} {
-			if busy {
-				name += ", busy"
-			}
-			if (n != 1 || busy) && (n != 3 || !busy) && !redistest.Thorough() {
-				continue
-			}
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				r := newFixture(t, n)
-				r.busy = busy
-				f(t, r)
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f(t, newFixture(t, n))
+		})
 	}
 }

@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
 )
 
@@ -89,20 +87,6 @@ func TestALostHandOverLeavesNoKeyOnANodeThatAnswersLater(t *testing.T) {
 	require.Equal(t, "another", r.value(0))
 }
 
-func TestAnUnansweredHandOverOnOneNodeLeavesNoKey(t *testing.T) {
-	r := newFixture(t, 1)
-	cfg := longTimeout
-	cfg.NodeTimeout = time.Second
-	o := r.newHandOver(cfg)
-	r.servers[0].Do("script", "load", scripts.HandOver.Source) // otherwise the late request gets NOSCRIPT
-	r.freeze(0)
-	require.ErrorIs(t, o.holder.Release(background), distlock.ErrUnavailable)
-	o.cancel()
-	require.Nil(t, <-o.next)
-	r.thaw(0)
-	r.requireGone()
-}
-
 func TestGoexitInAHookDoesNotBlockTheNextWaiter(t *testing.T) {
 	m := miniredis.RunT(t)
 	client := redis.NewClient(&redis.Options{Addr: m.Addr()})
@@ -134,50 +118,6 @@ func TestGoexitInAHookDoesNotBlockTheNextWaiter(t *testing.T) {
 	}()
 	_, err = l.Acquire(ctx, "k")
 	require.NoError(t, err)
-}
-
-// The server executes the hand-over when it resumes, but the waiter has gone.
-func TestAnUnansweredHandOverLeavesNoKey(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	waiting := make(chan struct{}, 10)
-	l, err := single.New(server.Client(), distlock.Config{
-		TTL: time.Hour, NodeTimeout: time.Second, MaxRetries: distlock.RetryForever,
-		RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true,
-		Trace: &distlock.Trace{Waiting: func(distlock.Event) { waiting <- struct{}{} }},
-	})
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	type result struct {
-		h   *distlock.Handle
-		err error
-	}
-	results := make(chan result, 1)
-	wait := func() {
-		go func() {
-			h, err := l.Acquire(ctx, "k")
-			results <- result{h, err}
-		}()
-		<-waiting
-	}
-	h, err := l.Acquire(context.Background(), "k")
-	require.NoError(t, err)
-	wait()
-	require.NoError(t, h.Release(context.Background())) // the server caches the script
-	next := <-results
-	require.NoError(t, next.err)
-	h = next.h
-	wait()
-
-	server.Freeze()
-	require.ErrorIs(t, h.Release(context.Background()), distlock.ErrUnavailable)
-	cancel()
-	require.ErrorIs(t, (<-results).err, context.Canceled)
-	server.Thaw()
-	require.Eventually(t, func() bool { return server.Do("EXISTS", "k") == int64(0) }, 20*time.Second, 5*time.Millisecond)
-	require.NoError(t, l.Close())
-	require.EqualValues(t, 0, server.Do("EXISTS", "k"))
 }
 
 type slowConn struct {

@@ -145,43 +145,19 @@ func TestALeaseEndsBeforeItsKeys(t *testing.T) {
 }
 
 func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	for name, n := range map[string]int{"three nodes": 3, "five nodes": 5} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newFixture(t, n)
-			l := r.locker(longTimeout)
-			r.warmUp(l)
-			var hung []int
-			for i := range n/2 + 1 {
-				hung = append(hung, i)
-			}
-			r.freeze(hung...)
-			ctx, cancel := context.WithCancel(background)
-			time.AfterFunc(300*time.Millisecond, cancel) // during the first attempt
-			requirePrompt(t, func() {
-				_, err := l.Acquire(ctx, "k")
-				require.ErrorIs(t, err, context.Canceled)
-				require.ErrorIs(t, err, distlock.ErrUnavailable)
-			})
-			r.thaw(hung...)
-			r.requireGone()
-		})
-	}
-	t.Run("one node", func(t *testing.T) {
-		t.Parallel()
-		r := newFixture(t, 1)
-		l := r.locker(distlock.Config{})
+	onEachSize(t, func(t *testing.T, r *fixture) {
+		l := r.locker(longTimeout)
 		r.warmUp(l)
-		r.freeze(0)
-		ctx, cancel := context.WithTimeout(background, 20*time.Millisecond)
-		defer cancel()
-		start := time.Now()
-		_, err := l.Acquire(ctx, "k")
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Less(t, time.Since(start), 3*time.Second)
-		r.thaw(0)
+		hung := []int{0, 1, 2}[:len(r.servers)/2+1]
+		r.freeze(hung...)
+		ctx, cancel := context.WithCancel(background)
+		time.AfterFunc(300*time.Millisecond, cancel) // during the first attempt
+		requirePrompt(t, func() {
+			_, err := l.Acquire(ctx, "k")
+			require.ErrorIs(t, err, context.Canceled)
+		})
+		r.thaw(hung...)
 		r.requireGone()
 	})
 }

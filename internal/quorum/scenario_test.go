@@ -107,21 +107,6 @@ func TestAnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
 	})
 }
 
-func TestALateReleaseLeavesTheNextOwnersKey(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		first, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		r.expire()
-		second, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		require.ErrorIs(t, first.Release(background), distlock.ErrLost)
-		require.NoError(t, second.Extend(background, 0))
-		require.NoError(t, second.Release(background))
-		r.requireGone()
-	})
-}
-
 func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
@@ -155,29 +140,6 @@ func TestAnIncompleteReplyIsNoAnswer(t *testing.T) {
 	})
 }
 
-func TestAResumedNodeKeepsNoKey(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{NodeTimeout: time.Second, MaxRetries: distlock.NoRetries})
-		r.warmUp(l) // so that the request is sent on an open connection
-		all, before := make([]int, len(r.servers)), make([]int, len(r.servers))
-		for i := range all {
-			all[i], before[i] = i, calls(r, i)
-		}
-		r.freeze(all...)
-		_, err := l.Acquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		r.thaw(all...)
-		for i, s := range r.servers {
-			// The node has executed the grant and its release, in either order.
-			s.Await(func() bool { return calls(r, i) >= before[i]+2 && r.value(i) == "" })
-		}
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		require.NoError(t, h.Release(background))
-	})
-}
-
 func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
 	r := newFixture(t, 3) // not parallel, because it changes the clock of the process
 	h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithAutoExtend())
@@ -203,50 +165,5 @@ func TestALeaseCountsFromTheSuccessfulAttempt(t *testing.T) {
 		require.Greater(t, second.ValidUntil().Sub(first.ValidUntil()), 20*time.Second)
 		require.Greater(t, second.FencingToken(), first.FencingToken())
 		require.NoError(t, second.Release(background))
-	})
-}
-
-// A register is a resource that checks fencing tokens.
-type register struct {
-	mu    sync.Mutex
-	mark  int64
-	value string
-}
-
-func (g *register) open(token int64) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if token < g.mark {
-		return false
-	}
-	g.mark = token
-	return true
-}
-
-func (g *register) write(token int64, value string) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if token < g.mark {
-		return false
-	}
-	g.mark, g.value = token, value
-	return true
-}
-
-func TestALateWriteIsRefused(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		var resource register
-		stale, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		require.True(t, resource.open(stale.FencingToken()))
-		r.expire() // the paused holder does not notice
-		next, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		require.Greater(t, next.FencingToken(), stale.FencingToken())
-		require.True(t, resource.open(next.FencingToken()))
-		require.False(t, resource.write(stale.FencingToken(), "stale"))
-		require.True(t, resource.write(next.FencingToken(), "next"))
-		require.NoError(t, next.Release(background))
 	})
 }

@@ -20,6 +20,9 @@ import (
 // filter and returns its reply.
 type Answer func(request []string, forward func(request []string) string) string
 
+// Break is the reply with which a filter closes the connection instead of answering.
+const Break = "break"
+
 // NewMock starts a server without data that answers each request with the result of answer.
 // It ends with the test.
 func NewMock(tb testing.TB, answer func(request []string) string) (addr string) {
@@ -65,7 +68,11 @@ func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 				tcp.Join(client, server, func() { copyValues(server, requests) }, func() { copyValues(client, replies) })
 				return
 			}
-			if _, err := io.WriteString(client, answer(request, forward)); err != nil {
+			reply := answer(request, forward)
+			if reply == Break {
+				return
+			}
+			if _, err := io.WriteString(client, reply); err != nil {
 				return
 			}
 		}
