@@ -6,22 +6,63 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// review returns the section of DESIGN.md with the reading path.
-func review(t *testing.T) string {
+// filesOf returns the files and folders that a subsection of the review in DESIGN.md names, by the table
+// that has them. In a list, a bare name is in the folder of the file before it.
+func filesOf(t *testing.T, heading string) (tables [][]string) {
 	t.Helper()
-	_, section, found := strings.Cut(read(t, "../DESIGN.md"), "\n## A review of safety\n")
+	_, section, found := strings.Cut(read(t, "../DESIGN.md"), "\n### "+heading+"\n")
 	require.True(t, found)
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	section, _, _ = strings.Cut(section, "\n#")
+	const name = "`([^`]+\\.go|[^`]+/)`"
+	for _, table := range regexp.MustCompile(`(?m)(^\|.*\n)+`).FindAllString(section, -1) {
+		var named []string
+		for _, list := range regexp.MustCompile(name+"(, "+name+")*").FindAllString(table, -1) {
+			dir := "."
+			for _, m := range regexp.MustCompile(name).FindAllStringSubmatch(list, -1) {
+				if strings.Contains(m[1], "/") {
+					dir = path.Dir(m[1])
+					named = append(named, m[1])
+				} else {
+					named = append(named, path.Join(dir, m[1]))
+				}
+				_, err := os.Stat(filepath.Join("..", named[len(named)-1]))
+				require.NoError(t, err)
+			}
+		}
+		tables = append(tables, named)
+	}
+	return tables
+}
+
+// The first two tables of the review.
+const (
+	mainPath = iota
+	featurePath
+)
+
+// tableOf returns which table has a file, or -1. A folder stands for its files that no table names.
+func tableOf(tables [][]string, file string) int {
+	if i := slices.IndexFunc(tables, func(named []string) bool { return slices.Contains(named, file) }); i >= 0 {
+		return i
+	}
+	isFolder := func(name string) bool { return strings.HasPrefix(file, name) }
+	return slices.IndexFunc(tables, func(named []string) bool { return slices.ContainsFunc(named, isFolder) })
+}
+
+func reviewTables(t *testing.T) [][]string {
+	return slices.Concat(filesOf(t, "The path"), filesOf(t, "Outside the path"))
 }
 
 // rootFiles returns the source files of the root package.
@@ -32,33 +73,36 @@ func rootFiles(t *testing.T) []string {
 	return root.GoFiles
 }
 
-func TestTheReviewAccountsForEachFileOfTheRoot(t *testing.T) {
-	const name = "`([^`]+\\.[a-z]+|[^`]+/)`"
-	var named []string
-	for _, list := range regexp.MustCompile(name+"(, "+name+")*").FindAllString(review(t), -1) {
-		dir := "." // in a list, a bare name is in the folder of the file before it
-		for _, m := range regexp.MustCompile(name).FindAllStringSubmatch(list, -1) {
-			file := m[1]
-			if !strings.Contains(file, "/") {
-				file = path.Join(dir, file)
-			} else if !strings.HasSuffix(file, "/") {
-				dir = path.Dir(file)
-			}
-			_, err := os.Stat(filepath.Join("..", file))
-			require.NoError(t, err)
-			named = append(named, file)
-		}
+func TestTheReviewAccountsForEachFileOfTheLibraryAndStatesTheLengthOfItsPath(t *testing.T) {
+	const format = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.ImportPath}}/{{.}} {{end}}` +
+		`{{range .EmbedFiles}}{{$.ImportPath}}/{{.}} {{end}}{{end}}`
+	compiled, err := exec.Command("go", "-C", "..", "list", "-deps", "-f", format, "./single", "./redlock").Output()
+	require.NoError(t, err)
+	tables, lines := reviewTables(t), make(map[int]int)
+	for file := range strings.FieldsSeq(string(compiled)) {
+		file = strings.TrimPrefix(file, "github.com/lilith/distlock/")
+		table := tableOf(tables, file)
+		require.NotEqual(t, -1, table, "the review does not say whether %s is in the path", file)
+		lines[table] += strings.Count(read(t, "../"+file), "\n")
 	}
-	require.Subset(t, named, rootFiles(t))
+	stated := regexp.MustCompile(`about (\d),(\d+) lines`).FindAllStringSubmatch(read(t, "../DESIGN.md"), 2)
+	require.Len(t, stated, 2)
+	for table, figure := range stated {
+		want, err := strconv.Atoi(figure[1] + figure[2])
+		require.NoError(t, err)
+		require.InEpsilon(t, want, lines[table], 0.1, "table %d has %d lines", table, lines[table])
+	}
 }
 
-func TestTheFunctionsOfTheReviewAreInTheirFiles(t *testing.T) {
-	lists := regexp.MustCompile("((?:`\\w+`(?:, | and | to )?)+) in `([^`]+\\.go)`").FindAllStringSubmatch(review(t), -1)
-	require.NotEmpty(t, lists)
-	for _, list := range lists {
-		source := read(t, "../"+list[2])
-		for _, m := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(list[1], -1) {
-			require.Regexp(t, `(?m)^func (\(.*?\) )?`+m[1]+`\(`, source, list[0])
+func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
+	planted, err := filepath.Glob("../chaos/mutants/planted_*.go")
+	require.NoError(t, err)
+	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
+	for _, list := range planted {
+		bugs := unsafe.FindAllStringSubmatch(read(t, list), -1)
+		require.NotEmpty(t, bugs, list)
+		for _, bug := range bugs {
+			require.Contains(t, []int{mainPath, featurePath}, tableOf(tables, bug[1]), bug[1])
 		}
 	}
 }
