@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -215,4 +216,34 @@ func TestANodeThatRestartedAnswersTheNextRequest(t *testing.T) {
 	server.Kill()
 	server.Restart()
 	requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
+}
+
+// A hiddenClient may be a Cluster, as far as the library can tell.
+type hiddenClient struct {
+	redis.UniversalClient
+	inner *redis.Client
+}
+
+// Process implements redis.UniversalClient.
+func (c hiddenClient) Process(ctx context.Context, cmd redis.Cmder) error {
+	return c.inner.Process(ctx, cmd)
+}
+
+// While a slot moves, one script sets the lock and another raises its counter.
+func TestAnAcquisitionWhoseSecondScriptFailsMayHaveSetTheKey(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, hiddenClient{inner: redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
+		switch {
+		case !redistest.IsScript(request):
+			return "-ERR unknown command\r\n"
+		case request[1] == scripts.Raise.SHA:
+			return "-OOM command not allowed\r\n"
+		case request[2] != "1":
+			return "-TRYAGAIN Multiple keys request during rehashing of slot\r\n"
+		}
+		return ":0\r\n"
+	}))})
+	r := n.Do(background, node.Acquire(request("mine")))
+	requireNoVote(t, r, "OOM")
+	require.True(t, r.MaySet)
 }

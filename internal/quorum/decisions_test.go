@@ -1,0 +1,301 @@
+package quorum_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/quorum"
+)
+
+// request returns a request with the token "own", after the changes.
+func request(changes ...func(*distlock.Request)) distlock.Request {
+	req := distlock.Request{
+		Key: "k", Token: "own", TTL: 10 * hour, NodeTimeout: 200 * ms, Wake: true, Permits: 1, FencingToken: 1,
+		Completed: "done", Keep: hour, RepairTTL: hour, Held: func() bool { return true },
+	}
+	for _, change := range changes {
+		change(&req)
+	}
+	return req
+}
+
+func forPermit(r *distlock.Request) { r.Permits = 2 }
+func forReader(r *distlock.Request) { r.Shared, r.Token = true, owner.Shared(someID) }
+func resumed(r *distlock.Request)   { r.Resume = true }
+func repeated(r *distlock.Request)  { r.Repeated = true }
+func patient(r *distlock.Request)   { r.Patience = 2 * time.Second }
+func asAnother(r *distlock.Request) { r.Token = "next" }
+
+type method func(*quorum.Store, context.Context, distlock.Request) distlock.Result
+
+var acquire, extend, release, complete method = (*quorum.Store).Acquire, (*quorum.Store).Extend, (*quorum.Store).Release, (*quorum.Store).Complete
+
+func handOverToNext(s *quorum.Store, ctx context.Context, req distlock.Request) distlock.Result {
+	req.Successor = new(request(asAnother))
+	return s.HandOver(ctx, req, func(distlock.Result) {})
+}
+
+func acquireNext(s *quorum.Store, ctx context.Context, _ distlock.Request) distlock.Result {
+	return s.Acquire(ctx, request(asAnother))
+}
+
+// inTurn calls the methods a second apart, and returns the result of the last one.
+func inTurn(methods ...method) method {
+	return func(s *quorum.Store, ctx context.Context, req distlock.Request) distlock.Result {
+		for _, m := range methods[:len(methods)-1] {
+			m(s, ctx, req)
+			time.Sleep(time.Second)
+		}
+		return methods[len(methods)-1](s, ctx, req)
+	}
+}
+
+var (
+	other, third = heldBy("other", hour), heldBy("third", hour)
+	success      = heldBy(owner.Completed(someID), hour)
+	leftover     = heldBy("own", hour)
+	handedOver   = answer{[]any{int64(1), int64(1)}, ms}
+)
+
+func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
+	type nodes = [][]answer
+	for name, c := range map[string]struct {
+		call    method
+		req     distlock.Request
+		answers nodes
+		verdict distlock.Verdict
+		last    string // what the last node is asked
+	}{
+		"a refusal needs no rollback": {
+			acquire, request(), nodes{{other}}, distlock.Denied, "acquire own",
+		},
+		"a refusal after the verdict needs no rollback": {
+			acquire, request(), nodes{{other}, {other}, {other.at(50 * ms)}}, distlock.Denied, "acquire own",
+		},
+		"a grant beside another owner is rolled back in silence": {
+			acquire, request(), nodes{{other}, {other}, {agrees}}, distlock.Denied, "acquire own, release own buries",
+		},
+		"a grant in a split vote is rolled back with a notification": {
+			acquire, request(), nodes{{other}, {third}, {agrees}}, distlock.Denied, "acquire own, release own buries notifies",
+		},
+		"the grant of a permit in a split vote is rolled back in silence": {
+			acquire, request(forPermit), nodes{{other}, {third}, {agrees}}, distlock.Denied, "acquire own, release own buries",
+		},
+		"on the only node, the rollback of a permit notifies": {
+			acquire, request(forPermit), nodes{{breaks, breaks}}, distlock.Unanswered, "acquire own, acquire own, release own buries notifies",
+		},
+		"a copy that is refused may follow one that is granted later": {
+			acquire, request(), nodes{{breaks, other}}, distlock.Denied, "acquire own, acquire own, release own buries",
+		},
+		"an acquisition whose answer does not come is rolled back after the verdict": {
+			acquire, request(), nodes{{other}, {other}, {other.at(time.Minute)}}, distlock.Denied, "acquire own, release own buries",
+		},
+		"a failed second phase is rolled back": {
+			acquire, request(),
+			nodes{{other}, {agrees.at(3 * ms), lacksKey}, {{int64(2), 3 * ms}}},
+			distlock.Denied, "acquire own, accept own, release own buries notifies",
+		},
+		"an acquisition is not copied after the verdict": {
+			acquire, request(), nodes{{agrees}, {agrees}, {breaks.at(50 * ms)}}, distlock.Agreed, "acquire own",
+		},
+		"a hand-over is not copied after the verdict": {
+			handOverToNext, request(), nodes{{handedOver}, {handedOver}, {breaks.at(50 * ms)}}, distlock.Agreed,
+			"handover own, release own buries notifies",
+		},
+		"a success replaces a grant": {
+			acquire, request(), nodes{{success}, {success}, {agrees}}, distlock.Denied, "acquire own, complete own buries",
+		},
+		"a success waits for a slower node": {
+			acquire, request(), nodes{{success}, {success}, {agrees.at(50 * ms)}}, distlock.Denied, "acquire own, complete own buries",
+		},
+		"a success is copied to a node that abstains": {
+			acquire, request(), nodes{{success}, {success}, {abstains}}, distlock.Denied, "acquire own, acquire completed",
+		},
+		"a success replaces what a node that abstains may have granted": {
+			acquire, request(), nodes{{success}, {success}, {breaks, abstains}}, distlock.Denied,
+			"acquire own, acquire own, complete own buries",
+		},
+		"a success is not copied near the end of its period": {
+			acquire, request(), nodes{{success}, {heldBy(owner.Completed(someID), 150*ms)}, {agrees}}, distlock.Denied,
+			"acquire own, release own buries",
+		},
+		"a reader copies no success": {
+			acquire, request(forReader), nodes{{success}, {success}, {agrees}}, distlock.Denied, "share shared, unshare shared buries",
+		},
+		"the token of a failed attempt is a leftover": {
+			inTurn(acquire, acquireNext), request(), nodes{{other, other}, {other}, {agrees, agrees, leftover}}, distlock.Agreed,
+			"acquire own, release own buries, acquire next, release own buries, acquire next",
+		},
+		"a released token is a leftover on the only node": {
+			inTurn(release, acquireNext), request(), nodes{{agrees, leftover}}, distlock.Agreed,
+			"release own notifies, acquire next, release own buries, acquire next",
+		},
+		"a released token is a leftover where its release was not awaited": {
+			inTurn(release, acquireNext), request(), nodes{{agrees, other}, {agrees}, {agrees.at(50 * ms), leftover}}, distlock.Agreed,
+			"release own notifies, acquire next, release own buries, acquire next",
+		},
+		"an attempt that has failed removes no leftover": {
+			inTurn(release, acquireNext), request(), nodes{{agrees, other}, {agrees, other}, {agrees.at(50 * ms), leftover.at(50 * ms)}},
+			distlock.Denied, "release own notifies, acquire next",
+		},
+		"an attempt that fails after it has removed a leftover is rolled back": {
+			inTurn(release, acquireNext), request(), nodes{{agrees, leftover, agrees, breaks, breaks}}, distlock.Unanswered,
+			"release own notifies, acquire next, release own buries, acquire next, acquire next, release next buries notifies",
+		},
+		"a repair needs a tombstone": {
+			inTurn(extend, release), request(), nodes{{}, {}, {lacksKey}}, distlock.Agreed,
+			"extend own, acquire own, release own buries notifies",
+		},
+		"a repair does not make a resumed token a leftover after its release": {
+			inTurn(extend, release, acquireNext), request(resumed), nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
+			distlock.Denied, "extend own, acquire own, release own buries notifies, acquire next",
+		},
+		"a repair does not make a resumed token a leftover after its success": {
+			inTurn(extend, complete, acquireNext), request(resumed), nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
+			distlock.Denied, "extend own, acquire own, complete own buries notifies, acquire next",
+		},
+		"a grant is released if the copy of a success fails": {
+			acquire, request(), nodes{{success}, {success}, {agrees, breaks, breaks}}, distlock.Denied,
+			"acquire own, complete own buries, complete own buries, release own buries notifies",
+		},
+		"a resumed token is no leftover": {
+			inTurn(release, acquireNext), request(resumed), nodes{{agrees, leftover}}, distlock.Denied, "release own notifies, acquire next",
+		},
+		"the release of a resumed token is neither copied nor repeated": {
+			release, request(resumed), nodes{{breaks}}, distlock.Unanswered, "release own notifies",
+		},
+		"a copy of an acquisition needs a tombstone at the end of a run": {
+			inTurn(acquire, complete), request(), nodes{{breaks, agrees}}, distlock.Agreed, "acquire own, acquire own, complete own buries notifies",
+		},
+		"a node that was never reached needs no clean-up": {
+			acquire, request(), nodes{{unreached}}, distlock.Unanswered, "acquire own",
+		},
+		"a node that a lease never reached needs no clean-up after its release": {
+			inTurn(acquire, release), request(), nodes{{agrees}, {agrees}, {unreached, unreached}}, distlock.Agreed, "acquire own, release own notifies",
+		},
+		"a copy of a release may find the key gone": {
+			release, request(), nodes{{breaks, lacksKey}}, distlock.Agreed, "release own notifies, release own notifies",
+		},
+		"a repeated release may find the key gone": {
+			release, request(repeated), nodes{{lacksKey}}, distlock.Agreed, "release own notifies",
+		},
+		"a first release must find the key": {
+			release, request(), nodes{{lacksKey}}, distlock.Denied, "release own notifies",
+		},
+		"a late node is repaired after an extension": {
+			extend, request(), nodes{{agrees}, {agrees}, {lacksKey.at(50 * ms)}}, distlock.Agreed, "extend own, acquire own",
+		},
+		"a late node is not repaired after an extension that is denied": {
+			extend, request(), nodes{{lacksKey}, {lacksKey}, {lacksKey.at(50 * ms)}}, distlock.Denied, "extend own",
+		},
+		"a node that misses a success loses the lock": {
+			complete, request(), nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks}}, distlock.Agreed,
+			"complete own notifies, complete own notifies, release own buries notifies",
+		},
+		"a node that misses the success of a resumed lease gets one release": {
+			complete, request(resumed), nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks, breaks}}, distlock.Agreed,
+			"complete own buries notifies, complete own buries notifies, release own buries notifies",
+		},
+		"a minority keeps neither lock nor success of a lease that was lost": {
+			complete, request(), nodes{{other}, {other}, {agrees}}, distlock.Denied,
+			"complete own notifies, release own buries notifies, release done buries notifies",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			asked := withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
+				require.Equal(t, c.verdict, c.call(s, background, c.req).Verdict)
+			})
+			require.Equal(t, c.last, asked[len(asked)-1])
+		})
+	}
+}
+
+func TestHowLongTheStoreWaits(t *testing.T) {
+	type nodes = [][]answer
+	const withoutPatience = 700 * ms // three and a half node timeouts
+	slowly := []answer{agrees.at(time.Second), agrees.at(time.Second)}
+	hung := []answer{hangs, hangs}
+	for name, c := range map[string]struct {
+		call    method
+		answers nodes
+		took    time.Duration
+	}{
+		"for a majority, with patience":                            {acquire, nodes{slowly, slowly, hung}, time.Second},
+		"for the node that decides a split vote, without patience": {acquire, nodes{{other}, {agrees}, hung}, withoutPatience + ms},
+		"for the node on which a lease depends, with patience":     {extend, nodes{{lacksKey}, {agrees}, slowly}, time.Second},
+		"for a silent node on which a lease depends, with patience": {
+			inTurn(extend, extend), nodes{{agrees, lacksKey}, {}, append([]answer{breaks, breaks}, slowly...)}, 2*time.Second + ms,
+		},
+		"for the rollback of a grant":                          {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
+		"for a rollback that hangs, only briefly":              {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
+		"for both phases of an acquisition, with one patience": {acquire, nodes{append(slowly, hung...), {{int64(2), time.Second}, {int64(2), time.Second}, hangs, hangs}}, 2*time.Second + ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
+				began := time.Now()
+				c.call(s, background, request(patient))
+				require.Equal(t, c.took, time.Since(began))
+			})
+		})
+	}
+}
+
+func TestNothingIsSentForAContextThatHasEnded(t *testing.T) {
+	ended, cancel := context.WithCancel(background)
+	cancel()
+	asked := withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
+		for _, v := range s.Acquire(ended, request()).Votes {
+			require.EqualError(t, v.Err, "not sent: context canceled")
+		}
+	})
+	require.Equal(t, []string{"", "", ""}, asked)
+}
+
+func TestTheHookGetsOneVoteOfEachNode(t *testing.T) {
+	late := []answer{agrees.at(time.Second), agrees.at(time.Second)}
+	for name, c := range map[string]struct {
+		answers       [][]answer
+		wait          time.Duration // of the caller's context
+		before, after string        // the outcomes until the call has returned, and the later ones
+	}{
+		"a node that is given up":          {[][]answer{late}, hour, "unreachable", ""},
+		"nodes that are given up":          {[][]answer{late, late}, hour, "unreachable unreachable", ""},
+		"the only node, when ctx ends":     {[][]answer{late}, ms, "unreachable", ""},
+		"several nodes, when ctx ends":     {[][]answer{late, late}, ms, "", "granted granted"},
+		"a node that the others have left": {[][]answer{{agrees}, {agrees}, late}, hour, "granted granted", "granted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
+				votes := make(chan string, 10)
+				soFar := func() (outcomes string) {
+					for synctest.Wait(); len(votes) > 0; {
+						outcomes += " " + <-votes
+					}
+					return strings.TrimSpace(outcomes)
+				}
+				ctx, cancel := context.WithTimeout(background, c.wait)
+				defer cancel()
+				s.Acquire(ctx, request(func(r *distlock.Request) { r.OnVote = func(v distlock.Vote) { votes <- v.Outcome.String() } }))
+				require.Equal(t, c.before, soFar())
+				time.Sleep(time.Minute)
+				require.Equal(t, c.after, soFar())
+			})
+		})
+	}
+}
+
+// The caller can recover from a panic in a hook only on its own goroutine.
+func TestOnOneNodeAFailedHandOverEndsBeforeItReturns(t *testing.T) {
+	withScripted(t, [][]answer{{breaks, breaks}}, func(t *testing.T, s *quorum.Store) {
+		req := request()
+		req.Successor = new(request(asAnother))
+		require.PanicsWithValue(t, "hook", func() { s.HandOver(background, req, func(distlock.Result) { panic("hook") }) })
+	})
+}
