@@ -9,8 +9,7 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// This file keeps a call from waiting for a lease of its own caller. It decides only when a call asks, and
-// its error.
+// This file keeps a call from waiting for a lease of its own caller.
 
 // waitsForItself reports whether the caller's own leases block the lock and its context ends with
 // them. No wait can succeed then, so waitsForItself records a refusal for the call's error.

@@ -1,7 +1,6 @@
 package distlock
 
 import (
-	"context"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -9,17 +8,6 @@ import (
 )
 
 // This file decides when a call asks again, and when it gives up. Only attempt can give it a Handle.
-
-// limitOvertime cuts the last attempt of WaitForLock short, because that call promises a time. The rest
-// of the node timeout is for the clean-up.
-func (a *acquisition) limitOvertime() (cancel context.CancelFunc) {
-	const maxOvertime = 150 * time.Millisecond
-	if !a.hasStrictLimit() {
-		return func() {}
-	}
-	a.ctx, cancel = context.WithTimeout(a.ctx, a.waitUntil.Sub(clock.Now())+min(a.nodeTimeout*3/4, maxOvertime))
-	return cancel
-}
 
 // try asks for the lock without joining the queue. It stops at the first attempt that counts as a
 // failure, so it retries only after split votes.

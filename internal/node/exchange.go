@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -163,6 +167,16 @@ func (x *Exchange) finish(reply Reply, d transport.Delivery) Reply {
 func (x *Exchange) mustSplit(op operation, err error) bool {
 	_, can := op.(splitter)
 	return err != nil && can && x.node.mayBeCluster() && isSlotMoving(err)
+}
+
+func (n *Node) mayBeCluster() bool {
+	return n.client.Kind == topology.Cluster || n.client.Kind == topology.Unknown
+}
+
+// isSlotMoving reports whether a script was refused because a Cluster moves its slot. A key is "non
+// local" if it expires after the node has admitted the script.
+func isSlotMoving(err error) bool {
+	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "access a non local key")
 }
 
 // interpret returns the reply to op, whose script had the result res. It blocks if op must be split.

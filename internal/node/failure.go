@@ -9,7 +9,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -94,14 +93,4 @@ func (n *Node) isPermanent(err error) bool {
 		return !n.mayBeCluster() // a Cluster client gives up while the masters disagree about the slot
 	}
 	return !IsTransient(err)
-}
-
-func (n *Node) mayBeCluster() bool {
-	return n.client.Kind == topology.Cluster || n.client.Kind == topology.Unknown
-}
-
-// isSlotMoving reports whether a script was refused because a Cluster moves its slot. A key is "non
-// local" if it expires after the node has admitted the script.
-func isSlotMoving(err error) bool {
-	return redis.IsTryAgainError(err) || strings.Contains(err.Error(), "access a non local key")
 }

@@ -21,10 +21,10 @@ import (
 //     ends the abstention of a node that looks young because its clock jumped back.
 type guard struct {
 	mu      sync.Mutex
-	run     string    // the run_id seen last
-	since   time.Time // when its first answer came
-	first   bool      // no other run_id was seen before it
-	trusted bool      // it may vote
+	run     string        // the run_id seen last
+	since   time.Time     // when its first answer came
+	first   bool          // no other run_id was seen before it
+	trusted time.Duration // the longest guard under which it may vote
 }
 
 // args returns the acquire script's two arguments for the guard.
@@ -32,10 +32,10 @@ func (g *guard) args(length time.Duration) (known, uptime string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != "" && time.Since(g.since) >= length {
-		g.trusted = true
+		g.trusted = max(g.trusted, length)
 	}
 	known, uptime = scripts.None, scripts.None
-	if g.trusted {
+	if g.trusted >= length {
 		known = g.run
 	} else if g.run == "" || g.first {
 		uptime = strconv.FormatInt(uptimeFor(length), 10)
@@ -63,13 +63,14 @@ func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if run == g.run {
-		g.trusted = g.trusted || granted && g.first
-	} else {
+	if run != g.run {
 		g.first = g.run == ""
-		g.run, g.since, g.trusted = run, time.Now(), g.first && granted
+		g.run, g.since, g.trusted = run, time.Now(), 0
 	}
-	if g.trusted {
+	if granted && g.first {
+		g.trusted = max(g.trusted, length)
+	}
+	if g.trusted >= length {
 		return
 	}
 	if granted {

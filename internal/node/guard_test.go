@@ -133,3 +133,12 @@ func TestAHandOverHasTwoReplies(t *testing.T) {
 	require.ErrorContains(t, acquired.Err, "holds no fencing counter")
 	require.Nil(t, server.Do("GET", key))
 }
+
+func TestAShortGuardEarnsNoTrustUnderALongerOne(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, redistest.Start(t).Client())
+	eventually(t, func() bool {
+		return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == distlock.Granted
+	})
+	require.Equal(t, distlock.Abstained, n.Do(background, node.Acquire(guarded("mine", time.Hour))).Outcome)
+}

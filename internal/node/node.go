@@ -64,8 +64,8 @@ func Validate(client redis.UniversalClient, what string, cfg distlock.Config) er
 		return fmt.Errorf("%w: %s is a %T: it moves keys to another database on its own, so two processes could hold "+
 			"one lock; give a client of each database to redlock.New", invalid, what, c.Inner)
 	case c.IsSharded() && cfg.RestartGuard > 0:
-		return wording.Errorf(invalid, "%s is %v, but %s is a %T: the guard watches one server process; "+
-			"leave it 0, or give plain clients", wording.RestartGuard, cfg.RestartGuard, what, c.Inner)
+		return &wording.Error{Kind: invalid, Message: wording.Messagef("%s is %v, but %s is a %T: the guard watches one server process; "+
+			"leave it 0, or give plain clients", wording.RestartGuard, cfg.RestartGuard, what, c.Inner)}
 	case c.Kind == topology.Unknown && cfg.MinReplicas > 0:
 		return fmt.Errorf("%w: Config.MinReplicas is %d, but %s is a %T: WAIT might go to another server than the "+
 			"lock; give a go-redis client, or a struct that embeds one", invalid, cfg.MinReplicas, what, client)
