@@ -48,7 +48,7 @@ func (c *cleanup) add(left ...leftover) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, l := range left {
-		c.n.Disown(l.token) // on each attempt, or the record would be forgotten before the leftover
+		c.n.NoteFailure(l.token) // on each attempt, or the record would be forgotten before the leftover
 		if l.until == 0 {
 			l.until = clock.Now().Add(max(2*l.ttl, minKept))
 		}

@@ -210,7 +210,7 @@ func TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp(t *testing.T) {
 	n := newNode(t, server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("old"))))
 	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("new"))).Outcome)
-	n.Disown("old")
+	n.NoteFailure("old")
 	requireGranted(t, n.Do(background, node.Acquire(request("new"))))
 	require.Equal(t, "new", server.Do("GET", key))
 }

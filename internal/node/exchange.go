@@ -133,8 +133,8 @@ func (x *Exchange) decideUndo() {
 	}
 }
 
-// Forget says that the call was decided without x. It is still sent, unless the node is too slow.
-func (x *Exchange) Forget() { x.current.Load().Forget() }
+// Unawaited says that the call was decided without x. It is still sent, unless the node is too slow.
+func (x *Exchange) Unawaited() { x.current.Load().Unawaited() }
 
 // GiveUp returns the reply for a caller that waits no longer. reason is the error of Wait.
 func (x *Exchange) GiveUp(reason error) Reply {

@@ -24,9 +24,9 @@ type record struct {
 type requests uint8
 
 const (
-	sentOnce requests = iota
-	unsent            // none has left, so the node needs no clean-up
-	copied            // a copy or a repair may still arrive, so the release must leave a tombstone
+	sentOnce requests = iota // as far as is known
+	unsent                   // none has left, so the node needs no clean-up
+	copied                   // a copy or a repair may still arrive, so the release must leave a tombstone
 )
 
 // A use says whether a token is still wanted. A key whose token is not inUse is a leftover, which this
@@ -40,8 +40,8 @@ const (
 	abandoned     // its attempt or its release has failed
 )
 
-// Disown notes that the attempt of token has failed. The Locker must have made the token.
-func (n *Node) Disown(token string) { n.records.note(token, record{use: abandoned}) }
+// NoteFailure notes that the attempt of token has failed, and sends nothing. The Locker must have made the token.
+func (n *Node) NoteFailure(token string) { n.records.note(token, record{use: abandoned}) }
 
 // NoteRelease notes that the release of req has returned.
 func (n *Node) NoteRelease(req *distlock.Request) {

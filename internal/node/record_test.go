@@ -12,7 +12,7 @@ func TestTheStatesOfARecordOnlyMoveOn(t *testing.T) {
 	require.True(t, n.mayHave("token"))
 	require.False(t, n.hasGivenUp("token"))
 
-	n.Disown("token")
+	n.NoteFailure("token")
 	n.records.note("token", record{requests: unsent})
 	require.False(t, n.mayHave("token"))
 	require.True(t, n.hasGivenUp("token"))

@@ -202,7 +202,7 @@ func (e *election) wait(ctx context.Context) distlock.Verdict {
 		if missing && gaveUp {
 			e.replies[i] = x.GiveUp(reason)
 		} else if missing {
-			x.Forget()
+			x.Unawaited()
 		}
 		if e.waitReports && e.onVote != nil && (missing || len(e.nodes) == 1) {
 			e.onVote(e.nodes[i].Vote(e.replies[i]))

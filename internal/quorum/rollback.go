@@ -34,14 +34,14 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 		if !mayHaveKey(r) {
 			continue
 		}
-		n.Disown(req.Token)
+		n.NoteFailure(req.Token)
 		switch {
 		case slices.Contains(done, n):
 		case r.Outcome == distlock.Granted:
 			granted = append(granted, n)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
-			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), func() { n.Start(ctx, release, func(node.Reply) {}).Forget() })
+			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() })
 		default:
 			n.Abandon(ctx, &undo)
 		}

@@ -18,7 +18,7 @@ var ErrTimeout = errors.New("no answer in time")
 // and a half, that Config.NodeTimeout promises. Patience only lengthens the wait.
 func (r *Request) deadline() instant {
 	health := &r.queue.health
-	if r.state == queued && !r.forgotten {
+	if r.state == queued && !r.unawaited {
 		r.since = max(r.since, health.latest().answeredAt) // a queue that advances costs no time
 	}
 	wait := longestWait(r.Timeout)
@@ -62,13 +62,13 @@ func (r *Request) Poll() time.Duration {
 	return max(next-now, 0)
 }
 
-// Forget says that no caller waits for r. From now on its time in the queue counts, so that a slow
+// Unawaited says that no caller waits for r. From now on its time in the queue counts, so that a slow
 // node of a quorum builds no backlog.
-func (r *Request) Forget() {
+func (r *Request) Unawaited() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.deadline() // brings since up to date
-	r.forgotten, r.Patience = true, 0
+	r.unawaited, r.Patience = true, 0
 }
 
 // A TimeoutError says that the time for a request is over, and what was missing then.

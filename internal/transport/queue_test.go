@@ -62,7 +62,7 @@ func TestForgottenRequestsBuildNoBacklog(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, timeout/2)
 		for range 60_000 {
-			s.start(t).Forget()
+			s.start(t).Unawaited()
 		}
 		res, took := s.start(t).wait()
 		require.NoError(t, res.Err)
