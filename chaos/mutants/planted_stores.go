@@ -42,7 +42,7 @@ var inStores = []Mutant{
 	{
 		Name: "rollback-skips-a-broken-connection", Breaks: "I4",
 		File: "internal/quorum/rollback.go", Old: " || r.MaySet || ", New: " || ",
-		Test: "./internal/quorum TestNoLostOrLateMessageLeavesALease/an_attempt",
+		Test: "./internal/quorum TestNoLostOrLateMessageLeavesALease",
 	},
 	{
 		Name: "different-counters-not-settled", Breaks: "I2, rising tokens",

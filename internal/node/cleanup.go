@@ -16,7 +16,7 @@ import (
 const (
 	minKept        = time.Minute            // a leftover is kept this long, or two TTLs
 	cleanupTimeout = 500 * time.Millisecond // of one attempt
-	cleanupDelay   = 20 * time.Millisecond  // after the first attempt; it doubles
+	cleanupDelay   = 20 * time.Millisecond  // before the first attempt; it doubles
 	maxDelay       = 500 * time.Millisecond // between two attempts
 	cleanupBatch   = 64                     // leftovers that are released together
 	maxLeftovers   = 1 << 14                // beyond, the oldest is forgotten: its key expires
@@ -28,7 +28,6 @@ type leftover struct {
 	ctx        context.Context // of its caller; only the values count
 	key, token string
 	ttl        time.Duration
-	notifies   bool          // a waiter, if the release deletes the key
 	until      clock.Instant // then it is dropped, because its key has expired
 }
 
@@ -65,7 +64,7 @@ func (c *cleanup) add(left ...leftover) {
 
 // run makes attempts until nothing is left.
 func (c *cleanup) run() {
-	var delay time.Duration
+	delay := cleanupDelay
 	for final := false; ; {
 		select {
 		case <-time.After(delay):
@@ -120,7 +119,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	replies := doAll(context.Background(), len(batch), nil, func(i int, answer func(Reply)) *Exchange {
 		l := batch[i]
 		op := newRelease(&distlock.Request{
-			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: l.notifies,
+			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: true,
 		})
 		op.isCleanup = true
 		return c.n.Start(l.ctx, &op.call, answer)

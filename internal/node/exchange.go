@@ -90,7 +90,7 @@ func (x *Exchange) CopyRan() {
 // have expired while the request waited for a connection.
 func (x *Exchange) cleanUpLateGrant() {
 	if a := x.call.sets; a != nil && time.Since(x.began) > x.call.timeout && x.node.hasGivenUp(a.token) {
-		x.node.abandon(leftover{ctx: x.ctx, key: a.key, token: a.token, ttl: a.ttl, notifies: true})
+		x.node.abandon(leftover{ctx: x.ctx, key: a.key, token: a.token, ttl: a.ttl})
 	}
 }
 

@@ -34,23 +34,17 @@ type Node struct {
 func New(clients []redis.UniversalClient, cfg distlock.Config) []*Node {
 	nodes := make([]*Node, len(clients))
 	for i, client := range clients {
-		nodes[i] = newNode(client, i, cfg, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: len(clients) == 1})
+		n := &Node{name: fmt.Sprintf("node %d", i+1), client: topology.Of(client), minReplicas: cfg.MinReplicas}
+		if n.client.Kind == topology.Plain {
+			n.name = n.client.Inner.(*redis.Client).Options().Addr
+		}
+		n.sender = transport.New(n.client, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: len(clients) == 1})
+		n.records.byToken = make(map[string]record)
+		n.cleanup.init(n)
+		n.subs.init(n)
+		nodes[i] = n
 	}
 	return nodes
-}
-
-func newNode(client redis.UniversalClient, index int, cfg distlock.Config, o transport.Options) *Node {
-	n := &Node{
-		name: fmt.Sprintf("node %d", index+1), client: topology.Of(client), minReplicas: cfg.MinReplicas,
-		records: records{byToken: make(map[string]record)},
-	}
-	if n.client.Kind == topology.Plain {
-		n.name = n.client.Inner.(*redis.Client).Options().Addr
-	}
-	n.sender = transport.New(n.client, o)
-	n.cleanup.init(n)
-	n.subs.init(n)
-	return n
 }
 
 // Validate returns an error if client, which the caller calls what, cannot serve for locks.

@@ -30,8 +30,8 @@ const (
 )
 
 // A use says whether a token is still wanted. A key whose token is not inUse is a leftover, which this
-// process deletes wherever it meets it. So only a token that this Locker has made may leave inUse:
-// another owner may hold a resumed one again.
+// process deletes wherever it meets it. So only a value that this Locker has made may leave inUse:
+// another owner may hold a resumed token again.
 type use uint8
 
 const (
@@ -50,11 +50,19 @@ func (n *Node) NoteRelease(req *distlock.Request) {
 	}
 }
 
+// noteEndOfCopied is NoteRelease for a token that this Locker has made, if a copy of its acquisition may
+// still come.
+func (n *Node) noteEndOfCopied(token string) {
+	if n.isCopied(token) {
+		n.records.note(token, record{use: released})
+	}
+}
+
 // Abandon deletes the lock of req, also if a request that sets it is still in flight. It does not wait.
 // The clean-up tries until the node answers or the key has expired. A resumed token gets only one try.
 func (n *Node) Abandon(ctx context.Context, req *distlock.Request) {
 	if !req.Resume {
-		n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL, notifies: req.Wake})
+		n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL})
 		return
 	}
 	once := *req
@@ -93,13 +101,16 @@ type records struct {
 const (
 	plainRelease = iota
 	neverSent    // to a node that hangs
+	copiedLease
 	inDoubt
 )
 
-var keptWrites = [...]uint64{plainRelease: 512, neverSent: 4096, inDoubt: 2 * maxLeftovers}
+var keptWrites = [...]uint64{plainRelease: 512, neverSent: 4096, copiedLease: maxLeftovers, inDoubt: 2 * maxLeftovers}
 
 func (r record) class() int {
 	switch {
+	case r.requests == copied && r.use == inUse:
+		return copiedLease
 	case r.requests == copied || r.use == abandoned:
 		return inDoubt
 	case r.requests == unsent:

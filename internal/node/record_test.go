@@ -25,7 +25,7 @@ func TestTheStatesOfARecordOnlyMoveOn(t *testing.T) {
 }
 
 func TestAFloodOfRecordsIsBoundedAndDisplacesNoOtherClass(t *testing.T) {
-	classes := []record{{use: released}, {requests: unsent}, {use: abandoned}}
+	classes := []record{{use: released}, {requests: unsent}, {requests: copied}, {use: abandoned}}
 	for _, flood := range classes {
 		rs := records{byToken: make(map[string]record)}
 		for i, r := range classes {

@@ -39,7 +39,7 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	}
 	res.Remaining = freeIn(grant.replies)
 	value, held := majorityOwner(grant.replies)
-	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held
+	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held && len(s.nodes) > 1
 	res.Shared = anyReaders(grant.replies)
 	replaced := s.copySuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)

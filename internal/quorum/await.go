@@ -40,6 +40,10 @@ func (w *wakeQuorum) onNotify(token string) {
 	if w.stopped {
 		return
 	}
+	if w.needed == 1 { // nothing to count
+		w.wake(token != "")
+		return
+	}
 	if token == "" {
 		if w.free++; w.free == w.needed {
 			w.wake(false)

@@ -91,8 +91,16 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 		"on the only node, the rollback of a permit notifies": {
 			acquire, request(forPermit), nodes{{breaks, breaks}}, distlock.Unanswered, "acquire own, acquire own, release own buries notifies",
 		},
+		"a node whose connection breaks is rolled back": {
+			acquire, request(), nodes{{other.at(5 * ms)}, {other.at(5 * ms)}, {breaks, breaks}}, distlock.Denied,
+			"acquire own, acquire own, release own buries",
+		},
+		"on the only node, a rollback that hangs is sent again": {
+			acquire, request(), nodes{{breaks, breaks, {int64(1), hour}}}, distlock.Unanswered,
+			"acquire own, acquire own, release own buries notifies, release own buries notifies",
+		},
 		"a copy that is refused may follow one that is granted later": {
-			acquire, request(), nodes{{breaks, other}}, distlock.Denied, "acquire own, acquire own, release own buries",
+			acquire, request(), nodes{{breaks, other}}, distlock.Denied, "acquire own, acquire own, release own buries notifies",
 		},
 		"an acquisition whose answer does not come is rolled back after the verdict": {
 			acquire, request(), nodes{{other}, {other}, {other.at(time.Minute)}}, distlock.Denied, "acquire own, release own buries",
@@ -212,7 +220,8 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 			asked := withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
 				require.Equal(t, c.verdict, c.call(s, background, c.req).Verdict)
 			})
-			require.Equal(t, c.last, asked[len(asked)-1])
+			// Two requests of the clean-up may overtake each other.
+			require.ElementsMatch(t, strings.Split(c.last, ", "), strings.Split(asked[len(asked)-1], ", "))
 		})
 	}
 }
@@ -251,7 +260,8 @@ func TestNothingIsSentForAContextThatHasEnded(t *testing.T) {
 	ended, cancel := context.WithCancel(background)
 	cancel()
 	asked := withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
-		for _, v := range s.Acquire(ended, request()).Votes {
+		req := request(func(r *distlock.Request) { r.OnVote = func(distlock.Vote) { t.Error("the hook blames a node") } })
+		for _, v := range s.Acquire(ended, req).Votes {
 			require.EqualError(t, v.Err, "not sent: context canceled")
 		}
 	})

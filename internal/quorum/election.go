@@ -14,8 +14,8 @@ import (
 )
 
 // An election asks every node the same thing, in parallel, and counts the replies. It is open until
-// they make the verdict certain or its caller gives up. Then it is closed, and its verdict and replies
-// never change: later replies go to onLateReply and onLateVerdict.
+// they make the verdict certain or its caller gives up. Then it is closed: its verdict never
+// changes, and later replies go to onLateReply and onLateVerdict.
 type election struct {
 	nodes     []*node.Node
 	exchanges []*node.Exchange // nil where a node is not asked
@@ -63,7 +63,9 @@ func (s *Store) newElection(req *distlock.Request, on subject) *election {
 // ctx ends. It sends nothing if ctx has ended already.
 func (e *election) ask(ctx context.Context, call *node.Call) distlock.Verdict {
 	ended := ctx.Err() != nil
-	e.allNodes = e.allNodes || ended
+	if ended {
+		e.allNodes, e.waitReports = true, true // each node gets a reply, and none is at fault
+	}
 	for i, n := range e.nodes {
 		if ended {
 			e.add(i, n.Skip(ctx, call))

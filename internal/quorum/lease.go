@@ -63,10 +63,10 @@ func (s *Store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 	e := s.askHolders(ctx, &req, node.Complete(&req), mend)
 	res := e.result()
 	if res.Verdict == distlock.Denied { // the lease was lost: a minority must not keep the key for the period
-		success := &distlock.Request{Key: req.Key, Token: req.Completed, TTL: req.TTL, Wake: req.Wake}
+		success := &distlock.Request{Key: req.Key, Token: req.Completed, TTL: req.TTL}
 		for i, r := range e.replies {
 			if r.Outcome != distlock.Refused {
-				s.nodes[i].Abandon(ctx, &req) // first, so that a late request finds no lock to complete
+				s.nodes[i].Abandon(ctx, &req) // so that a late request finds no lock to complete
 				s.nodes[i].Abandon(ctx, success)
 			}
 		}
@@ -109,14 +109,17 @@ func (s *Store) HandOver(ctx context.Context, req distlock.Request, granted func
 		})
 		release.exchanges[i], grant.exchanges[i] = x, x
 	}
-	verdict := release.wait(ctx)
 	conclude := func() {
 		grant.wait(ctx)
 		granted(s.finishAcquire(ctx, req.Successor, grant))
 	}
-	if len(s.nodes) == 1 || verdict == distlock.Agreed && grant.isWon() {
-		conclude() // nothing is left to wait for
-	} else {
+	switch {
+	case len(s.nodes) == 1: // one reply decides both, so the successor need not wait for the hooks of the release
+		conclude()
+		release.wait(ctx)
+	case release.wait(ctx) == distlock.Agreed && grant.isWon():
+		conclude()
+	default:
 		go conclude() // a release does not wait for the rest of an acquisition
 	}
 	return s.released(release, &req)

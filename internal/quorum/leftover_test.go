@@ -30,7 +30,7 @@ type faultyNode struct {
 	*miniredis.Miniredis
 	run     *faultyRun
 	strikes atomic.Int64
-	held    atomic.Int64 // requests that wait for the end of the run
+	held    atomic.Int64 // requests that the fault is handling
 
 	mu   sync.Mutex
 	late [][]string // requests that arrive at the end of the run
@@ -62,8 +62,6 @@ func breakAndRunLate(n *faultyNode, request []string, _ func() string) string {
 }
 
 func answerLate(n *faultyNode, _ []string, forward func() string) string {
-	n.held.Add(1)
-	defer n.held.Add(-1)
 	<-n.run.ended.Done()
 	return forward()
 }
@@ -107,6 +105,8 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 			if !n.isStruck(request, fault) {
 				return forward(request)
 			}
+			n.held.Add(1)
+			defer n.held.Add(-1)
 			r.noteStrike()
 			return fault.handle(n, request, func() string { return forward(request) })
 		}))
@@ -190,12 +190,14 @@ func (r *faultyRun) lock(ctx context.Context, opts ...distlock.Option) {
 	_ = h.Release(background)
 }
 
-// awaitStrike skips the test if the request was given up before it left, as it may be on a busy machine.
-func (r *faultyRun) awaitStrike() {
+// isStruck reports whether the fault strikes soon. On a busy machine a request may be given up before it
+// leaves, and a lease may be too old for a hand-over.
+func (r *faultyRun) isStruck() bool {
 	select {
 	case <-r.struck.Done():
-	case <-time.After(5 * time.Second):
-		r.t.Skip("the fault did not strike")
+		return true
+	case <-time.After(time.Second):
+		return false
 	}
 }
 
@@ -287,9 +289,12 @@ func TestNoLostOrLateMessageLeavesALease(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s/%s/%d of %d", name, faultName, size.faulty, size.nodes), func(t *testing.T) {
 					t.Parallel()
-					r := newFaultyRun(t, size.nodes, size.faulty, fault)
-					op.run(r)
-					r.awaitStrike()
+					var r *faultyRun
+					for tries := 0; r == nil || !r.isStruck(); tries++ {
+						require.Less(t, tries, 30, "the fault never strikes")
+						r = newFaultyRun(t, size.nodes, size.faulty, fault)
+						op.run(r)
+					}
 					r.heal()
 					_ = r.l.Close() // waits for the clean-up, so that the late requests come after it
 					r.end()
@@ -305,6 +310,7 @@ func TestNoLostOrLateMessageLeavesALease(t *testing.T) {
 // requireNoLease lets the late requests arrive, the newest first, and waits until the node has no key of the
 // run's Locker.
 func (n *faultyNode) requireNoLease() {
+	require.Eventually(n.run.t, func() bool { return n.held.Load() == 0 }, time.Minute, time.Millisecond)
 	n.mu.Lock()
 	late := n.late
 	n.mu.Unlock()
@@ -312,7 +318,6 @@ func (n *faultyNode) requireNoLease() {
 		_ = n.do(request...)
 	}
 	require.EventuallyWithT(n.run.t, func(c *assert.CollectT) {
-		require.Zero(c, n.held.Load())
 		require.Contains(c, []string{"", anotherOwner, anotherSuccess}, n.value())
 	}, 20*time.Second, 2*time.Millisecond)
 }

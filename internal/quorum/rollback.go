@@ -35,15 +35,18 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 			continue
 		}
 		n.NoteFailure(req.Token)
+		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() } // if it fails, the clean-up repeats it
 		switch {
 		case slices.Contains(done, n):
 		case r.Outcome == distlock.Granted:
 			granted = append(granted, n)
+		case len(s.nodes) == 1: // its key blocks the lock, and only the clean-up gets past a connection that hangs
+			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
-			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() })
+			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), send)
 		default:
-			n.Abandon(ctx, &undo)
+			send()
 		}
 	}
 	tell(ctx, granted, release, rollbackTime(req))
@@ -55,12 +58,11 @@ func mayHaveKey(r node.Reply) bool { return r.Outcome == distlock.Granted || r.M
 // rollbackWakes reports whether the rollback of req notifies a waiter.
 //
 // It does not if another owner has a majority: the lock is still held, and that owner's release will
-// notify. Nor does it for permits and readers on several nodes, because their waiters act on the
-// notification of a single node. Each would be granted the same minority, and wake the next.
+// notify. Nor does it for permits and readers, because their waiters act on the notification of a
+// single node. Each would be granted the same minority, and wake the next.
 func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
 	holder, _ := majorityOwner(replies)
-	admitsSeveral := req.Permits > 1 || req.Shared || anyReaders(replies)
-	return req.Wake && holder == "" && (!admitsSeveral || len(replies) == 1)
+	return req.Wake && holder == "" && req.Permits <= 1 && !req.Shared && !anyReaders(replies)
 }
 
 // copySuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success
