@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -78,13 +79,18 @@ func parseRefusal(answer any) Reply {
 	return refusal(token, pttl)
 }
 
+// errNeverExpires comes with a refusal by a key that has no TTL. It keeps Resume from deleting that key.
+var errNeverExpires = &remedy.Error{
+	Err: errors.New("the key never expires, so another program has set it"), Remedy: remedy.ForForeignKey,
+}
+
 func refusal(token string, pttl int64) Reply {
 	reply := Reply{
 		Outcome: distlock.Refused, Owner: owner.OfValue(token), token: token, Remaining: remaining(pttl), Absent: pttl == noKey,
 	}
 	reply.Poll = !reply.Absent && !owner.Notifies(token)
 	if pttl == noExpiry {
-		reply.Err = remedy.ErrNeverExpires
+		reply.Err = errNeverExpires
 	}
 	return reply
 }

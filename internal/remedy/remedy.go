@@ -17,11 +17,8 @@ import (
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// ErrNeverExpires comes with a refusal by a key that has no TTL.
-var ErrNeverExpires error = &explained{
-	errors.New("the key never expires, so another program has set it"),
-	say("%s, or delete it if that program does not need it", wording.UseAnotherKey),
-}
+// ForForeignKey is the remedy for a key that another program has set.
+var ForForeignKey = say("%s, or delete it if that program does not need it", wording.UseAnotherKey)
 
 // A Remedy says what to do about an error. The zero Remedy says nothing.
 type Remedy struct {
@@ -33,14 +30,16 @@ func say(format string, args ...any) Remedy {
 	return Remedy{Message: wording.Messagef(format, args...)}
 }
 
-// explained is an error with what to do about it.
-type explained struct {
-	error
-	remedy Remedy
+// An Error is an error with what to do about it.
+type Error struct {
+	Err    error
+	Remedy Remedy
 }
 
-func (e *explained) Error() string { return e.remedy.After(e.error, nil) }
-func (e *explained) Unwrap() error { return e.error }
+func (e *Error) Error() string { return e.Remedy.After(e.Err, nil) }
+
+// Unwrap returns e.Err.
+func (e *Error) Unwrap() error { return e.Err }
 
 // After returns the text of err, followed by r in the words of g.
 func (r Remedy) After(err error, g wording.Glossary) string {
@@ -53,7 +52,7 @@ func Explain(err error, c *topology.Client, key string) error {
 		err = censored{err}
 	}
 	if remedy := For(err, c, key); !remedy.IsZero() {
-		return &explained{err, remedy}
+		return &Error{err, remedy}
 	}
 	return err
 }
@@ -71,8 +70,8 @@ func (e censored) Unwrap() error { return e.error }
 
 // Split returns the remedy that an error has, if any, and the error without it.
 func Split(err error) (remedy Remedy, bare error) {
-	if known, ok := errors.AsType[*explained](err); ok {
-		return known.remedy, known.error
+	if known, ok := errors.AsType[*Error](err); ok {
+		return known.Remedy, known.Err
 	}
 	return Remedy{}, err
 }
