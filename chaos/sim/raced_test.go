@@ -5,4 +5,4 @@ package sim_test
 const raceEnabled = true
 
 // usualSeeds is lower than without the race detector, because each seed takes ten times as long.
-const usualSeeds = 20
+const usualSeeds = 6

@@ -39,7 +39,7 @@ func TestEveryFormOfAnAddressNamesTheSameServer(t *testing.T) {
 	addr := startNodes(t, 1)[0].Addr()
 	for _, clean := range []string{
 		"redis://" + addr, "valkey://" + addr + "/0", "REDIS://" + addr, addr, addr + "/0?protocol=2",
-	} {
+	}[:redistest.Rounds(5)] {
 		for _, address := range append(spoilt(clean), clean) {
 			t.Setenv(connect.NodesEnv, address)
 			for _, flags := range [][]string{nil, {"--node", address}, {"--node=" + address}} {

@@ -81,7 +81,7 @@ func TestAnUnusablePasswordFileIsRefused(t *testing.T) {
 // cases is how many random cases a property has.
 func cases() int {
 	if redistest.Thorough() {
-		return 3000
+		return redistest.Rounds(3000)
 	}
 	return 500
 }

@@ -80,8 +80,12 @@ func TestNoScriptFailsHalfwayWhileItsSlotMoves(t *testing.T) {
 	}
 	moving := &runner{T: t, server: server{client: connect(0)}, target: connect(1)}
 	var all []placement
-	for _, name := range slices.Sorted(maps.Keys(everyCall)) {
-		c := everyCall[name]
+	calls := maps.Clone(everyCall)
+	if redistest.Race { // it cannot see into Redis, and each further key triples the placements
+		maps.DeleteFunc(calls, func(_ string, c call) bool { return len(c.keys) > 4 })
+	}
+	for _, name := range slices.Sorted(maps.Keys(calls)) {
+		c := calls[name]
 		all = append(all, placements(name, c)...)
 		if slices.Contains([]string{"acquire", "extend", "release", "complete", "inspect"}, c.script.Name) {
 			all = append(all, placements(name+" alone", alone(c))...)
@@ -106,7 +110,7 @@ func TestNoScriptFailsHalfwayWhileItsSlotMoves(t *testing.T) {
 			require.Equal(t, plain.describe(key), moving.describe(key), "%s: given %v, moved %q", key, p.given, p.moved)
 		}
 	}
-	for name := range everyCall {
+	for name := range calls {
 		require.True(t, ran[name], "%s was always refused", name)
 	}
 }

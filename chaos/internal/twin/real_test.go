@@ -217,7 +217,7 @@ func (p *redisPair) sameKeys() {
 func TestTwinAgreesWithRedis(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	for seed := range uint64(300) {
+	for seed := range uint64(redistest.Rounds(300)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { newRedisPair(t, server).run(randomBytes(seed)) })
 	}
 }

@@ -17,3 +17,12 @@ func Seed(tb testing.TB) uint64 {
 	tb.Logf("DISTLOCK_SEED=%d", seed)
 	return seed
 }
+
+// Rounds returns how many of n random cases a test runs. The race detector makes each several times
+// slower, and finds a data race in the first few.
+func Rounds(n int) int {
+	if Race {
+		return max(n/6, 1)
+	}
+	return n
+}

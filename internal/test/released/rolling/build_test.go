@@ -68,8 +68,7 @@ func buildReleased(commit string) error {
 	return errors.Join(
 		os.CopyFS(filepath.Join(source, "worker"), os.DirFS("worker")),
 		run(source, "tar", "-xf", source+".tar"),
-		// With -trimpath, the build cache serves the next run, which has another directory.
-		run(source, "go", "build", "-trimpath", "-tags", tags, "-o", workerPath(commit), "./worker"),
+		run(source, "go", "build", "-tags", tags, "-o", workerPath(commit), "./worker"),
 	)
 }
 
