@@ -33,27 +33,36 @@ func repeated(r *distlock.Request)  { r.Repeated = true }
 func patient(r *distlock.Request)   { r.Patience = 2 * time.Second }
 func asAnother(r *distlock.Request) { r.Token = "next" }
 
-type method func(*quorum.Store, context.Context, distlock.Request) distlock.Result
+type method func(*quorum.Store, distlock.Request) distlock.Result
 
-var acquire, extend, release, complete method = (*quorum.Store).Acquire, (*quorum.Store).Extend, (*quorum.Store).Release, (*quorum.Store).Complete
-
-func handOverToNext(s *quorum.Store, ctx context.Context, req distlock.Request) distlock.Result {
-	req.Successor = new(request(asAnother))
-	return s.HandOver(ctx, req, func(distlock.Result) {})
+func acquire(s *quorum.Store, req distlock.Request) distlock.Result {
+	return s.Acquire(background, req)
+}
+func extend(s *quorum.Store, req distlock.Request) distlock.Result { return s.Extend(background, req) }
+func release(s *quorum.Store, req distlock.Request) distlock.Result {
+	return s.Release(background, req)
+}
+func complete(s *quorum.Store, req distlock.Request) distlock.Result {
+	return s.Complete(background, req)
 }
 
-func acquireNext(s *quorum.Store, ctx context.Context, _ distlock.Request) distlock.Result {
-	return s.Acquire(ctx, request(asAnother))
+func handOverToNext(s *quorum.Store, req distlock.Request) distlock.Result {
+	req.Successor = new(request(asAnother))
+	return s.HandOver(background, req, func(distlock.Result) {})
+}
+
+func acquireNext(s *quorum.Store, _ distlock.Request) distlock.Result {
+	return acquire(s, request(asAnother))
 }
 
 // inTurn calls the methods a second apart, and returns the result of the last one.
 func inTurn(methods ...method) method {
-	return func(s *quorum.Store, ctx context.Context, req distlock.Request) distlock.Result {
+	return func(s *quorum.Store, req distlock.Request) distlock.Result {
 		for _, m := range methods[:len(methods)-1] {
-			m(s, ctx, req)
+			m(s, req)
 			time.Sleep(time.Second)
 		}
-		return methods[len(methods)-1](s, ctx, req)
+		return methods[len(methods)-1](s, req)
 	}
 }
 
@@ -92,11 +101,15 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 			acquire, request(forPermit), nodes{{breaks, breaks}}, distlock.Unanswered, "acquire own, acquire own, release own buries notifies",
 		},
 		"a node whose connection breaks is rolled back": {
-			acquire, request(), nodes{{other.at(5 * ms)}, {other.at(5 * ms)}, {breaks, breaks}}, distlock.Denied,
+			acquire, request(),
+			nodes{{other.at(5 * ms)}, {other.at(5 * ms)}, {breaks, breaks}},
+			distlock.Denied,
 			"acquire own, acquire own, release own buries",
 		},
 		"on the only node, a rollback that hangs is sent again": {
-			acquire, request(), nodes{{breaks, breaks, {int64(1), hour}}}, distlock.Unanswered,
+			acquire, request(),
+			nodes{{breaks, breaks, {int64(1), hour}}},
+			distlock.Unanswered,
 			"acquire own, acquire own, release own buries notifies, release own buries notifies",
 		},
 		"a copy that is refused may follow one that is granted later": {
@@ -114,7 +127,9 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 			acquire, request(), nodes{{agrees}, {agrees}, {breaks.at(50 * ms)}}, distlock.Agreed, "acquire own",
 		},
 		"a hand-over is not copied after the verdict": {
-			handOverToNext, request(), nodes{{handedOver}, {handedOver}, {breaks.at(50 * ms)}}, distlock.Agreed,
+			handOverToNext, request(),
+			nodes{{handedOver}, {handedOver}, {breaks.at(50 * ms)}},
+			distlock.Agreed,
 			"handover own, release own buries notifies",
 		},
 		"a success replaces a grant": {
@@ -127,50 +142,69 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 			acquire, request(), nodes{{success}, {success}, {abstains}}, distlock.Denied, "acquire own, acquire completed",
 		},
 		"a success replaces what a node that abstains may have granted": {
-			acquire, request(), nodes{{success}, {success}, {breaks, abstains}}, distlock.Denied,
+			acquire, request(),
+			nodes{{success}, {success}, {breaks, abstains}},
+			distlock.Denied,
 			"acquire own, acquire own, complete own buries",
 		},
 		"a success is not copied near the end of its period": {
-			acquire, request(), nodes{{success}, {heldBy(owner.Completed(someID), 150*ms)}, {agrees}}, distlock.Denied,
+			acquire, request(),
+			nodes{{success}, {heldBy(owner.Completed(someID), 150*ms)}, {agrees}},
+			distlock.Denied,
 			"acquire own, release own buries",
 		},
 		"a reader copies no success": {
 			acquire, request(forReader), nodes{{success}, {success}, {agrees}}, distlock.Denied, "share shared, unshare shared buries",
 		},
 		"the token of a failed attempt is a leftover": {
-			inTurn(acquire, acquireNext), request(), nodes{{other, other}, {other}, {agrees, agrees, leftover}}, distlock.Agreed,
+			inTurn(acquire, acquireNext), request(),
+			nodes{{other, other}, {other}, {agrees, agrees, leftover}},
+			distlock.Agreed,
 			"acquire own, release own buries, acquire next, release own buries, acquire next",
 		},
 		"a released token is a leftover on the only node": {
-			inTurn(release, acquireNext), request(), nodes{{agrees, leftover}}, distlock.Agreed,
+			inTurn(release, acquireNext), request(),
+			nodes{{agrees, leftover}},
+			distlock.Agreed,
 			"release own notifies, acquire next, release own buries, acquire next",
 		},
 		"a released token is a leftover where its release was not awaited": {
-			inTurn(release, acquireNext), request(), nodes{{agrees, other}, {agrees}, {agrees.at(50 * ms), leftover}}, distlock.Agreed,
+			inTurn(release, acquireNext), request(),
+			nodes{{agrees, other}, {agrees}, {agrees.at(50 * ms), leftover}},
+			distlock.Agreed,
 			"release own notifies, acquire next, release own buries, acquire next",
 		},
 		"an attempt that has failed removes no leftover": {
-			inTurn(release, acquireNext), request(), nodes{{agrees, other}, {agrees, other}, {agrees.at(50 * ms), leftover.at(50 * ms)}},
+			inTurn(release, acquireNext), request(),
+			nodes{{agrees, other}, {agrees, other}, {agrees.at(50 * ms), leftover.at(50 * ms)}},
 			distlock.Denied, "release own notifies, acquire next",
 		},
 		"an attempt that fails after it has removed a leftover is rolled back": {
-			inTurn(release, acquireNext), request(), nodes{{agrees, leftover, agrees, breaks, breaks}}, distlock.Unanswered,
+			inTurn(release, acquireNext), request(),
+			nodes{{agrees, leftover, agrees, breaks, breaks}},
+			distlock.Unanswered,
 			"release own notifies, acquire next, release own buries, acquire next, acquire next, release next buries notifies",
 		},
 		"a repair needs a tombstone": {
-			inTurn(extend, release), request(), nodes{{}, {}, {lacksKey}}, distlock.Agreed,
+			inTurn(extend, release), request(),
+			nodes{{}, {}, {lacksKey}},
+			distlock.Agreed,
 			"extend own, acquire own, release own buries notifies",
 		},
 		"a repair does not make a resumed token a leftover after its release": {
-			inTurn(extend, release, acquireNext), request(resumed), nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
+			inTurn(extend, release, acquireNext), request(resumed),
+			nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
 			distlock.Denied, "extend own, acquire own, release own buries notifies, acquire next",
 		},
 		"a repair does not make a resumed token a leftover after its success": {
-			inTurn(extend, complete, acquireNext), request(resumed), nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
+			inTurn(extend, complete, acquireNext), request(resumed),
+			nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
 			distlock.Denied, "extend own, acquire own, complete own buries notifies, acquire next",
 		},
 		"a grant is released if the copy of a success fails": {
-			acquire, request(), nodes{{success}, {success}, {agrees, breaks, breaks}}, distlock.Denied,
+			acquire, request(),
+			nodes{{success}, {success}, {agrees, breaks, breaks}},
+			distlock.Denied,
 			"acquire own, complete own buries, complete own buries, release own buries notifies",
 		},
 		"a resumed token is no leftover": {
@@ -204,21 +238,27 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 			extend, request(), nodes{{lacksKey}, {lacksKey}, {lacksKey.at(50 * ms)}}, distlock.Denied, "extend own",
 		},
 		"a node that misses a success loses the lock": {
-			complete, request(), nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks}}, distlock.Agreed,
+			complete, request(),
+			nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks}},
+			distlock.Agreed,
 			"complete own notifies, complete own notifies, release own buries notifies",
 		},
 		"a node that misses the success of a resumed lease gets one release": {
-			complete, request(resumed), nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks, breaks}}, distlock.Agreed,
+			complete, request(resumed),
+			nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks, breaks}},
+			distlock.Agreed,
 			"complete own buries notifies, complete own buries notifies, release own buries notifies",
 		},
 		"a minority keeps neither lock nor success of a lease that was lost": {
-			complete, request(), nodes{{other}, {other}, {agrees}}, distlock.Denied,
+			complete, request(),
+			nodes{{other}, {other}, {agrees}},
+			distlock.Denied,
 			"complete own notifies, release own buries notifies, release done buries notifies",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			asked := withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
-				require.Equal(t, c.verdict, c.call(s, background, c.req).Verdict)
+				require.Equal(t, c.verdict, c.call(s, c.req).Verdict)
 			})
 			// Two requests of the clean-up may overtake each other.
 			require.ElementsMatch(t, strings.Split(c.last, ", "), strings.Split(asked[len(asked)-1], ", "))
@@ -240,7 +280,9 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 		"for the node that decides a split vote, without patience": {acquire, nodes{{other}, {agrees}, hung}, withoutPatience + ms},
 		"for the node on which a lease depends, with patience":     {extend, nodes{{lacksKey}, {agrees}, slowly}, time.Second},
 		"for a silent node on which a lease depends, with patience": {
-			inTurn(extend, extend), nodes{{agrees, lacksKey}, {}, append([]answer{breaks, breaks}, slowly...)}, 2*time.Second + ms,
+			inTurn(extend, extend),
+			nodes{{agrees, lacksKey}, {}, append([]answer{breaks, breaks}, slowly...)},
+			2*time.Second + ms,
 		},
 		"for the rollback of a grant":                          {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
 		"for a rollback that hangs, only briefly":              {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
@@ -249,7 +291,7 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
 				began := time.Now()
-				c.call(s, background, request(patient))
+				c.call(s, request(patient))
 				require.Equal(t, c.took, time.Since(began))
 			})
 		})
