@@ -3,12 +3,15 @@ package node_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -71,5 +74,46 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 		reply := r.GiveUp(context.Canceled)
 		requireNoVote(t, reply, "not sent: context canceled")
 		require.False(t, reply.MaySet)
+	}
+}
+
+// A worker has the request, and sends it as soon as it knows the master.
+func TestAnAcquisitionThatWaitsForTheSlotsOfAClusterMaySetTheKey(t *testing.T) {
+	t.Parallel()
+	asked, noteQuestion := context.WithCancel(t.Context())
+	n := newNode(t, closing(t, redis.NewClusterClient(&redis.ClusterOptions{
+		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+			noteQuestion()
+			<-t.Context().Done()
+			return nil, errors.New("gave up")
+		},
+	})))
+	require.True(t, n.Do(asked, node.Acquire(request("mine"))).MaySet)
+}
+
+// There are more grants than workers, so some requests for their confirmation have not left.
+func TestAGrantThatIsGivenUpBeforeItsConfirmationHasSetTheKey(t *testing.T) {
+	t.Parallel()
+	const grants = 100
+	var granted atomic.Int64
+	client := redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
+		switch {
+		case !redistest.IsScript(request) && request[0] != "wait":
+			return "-ERR unknown command\r\n"
+		case request[1] != scripts.Acquire.SHA:
+			<-t.Context().Done()
+		}
+		granted.Add(1)
+		return ":1\r\n"
+	}))
+	n := node.New([]redis.UniversalClient{client}, distlock.Config{MinReplicas: 1, NoPipelining: true})[0]
+	t.Cleanup(func() { _ = n.Close() })
+	var exchanges []*node.Exchange
+	for range grants {
+		exchanges = append(exchanges, n.Start(background, node.Acquire(request("mine")), func(node.Reply) {}))
+	}
+	eventually(t, func() bool { return granted.Load() == grants })
+	for _, x := range exchanges {
+		require.True(t, x.GiveUp(context.Canceled).MaySet)
 	}
 }

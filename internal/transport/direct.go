@@ -47,7 +47,8 @@ func (s *Sender) Masters(ctx context.Context, timeout, patience time.Duration) (
 	case res := <-s.masters.DoChan("", func() (any, error) { return s.client.Masters(detach(ctx)) }):
 		return res.Val.([]*redis.Client), res.Err
 	case <-timer.C:
-		return nil, fmt.Errorf("%w to the request for the Cluster's masters", &TimeoutError{Missing: NoAnswer, Limit: max(timeout, patience)})
+		late := &TimeoutError{Missing: NoAnswer, Limit: max(timeout, patience)}
+		return nil, fmt.Errorf("%w to the request for the Cluster's masters", late)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
