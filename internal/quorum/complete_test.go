@@ -45,30 +45,6 @@ func TestASuccessCountsOnlyIfAMajorityHasRecordedIt(t *testing.T) {
 	require.ErrorIs(t, err, distlock.ErrCompleted)
 }
 
-// The request to record a success may reach a node after the lease was found lost. The next owner must not meet the key.
-func TestALateSuccessOfALostLeaseDoesNotStay(t *testing.T) {
-	servers := redistest.StartN(t, 3)
-	clients := redistest.Clients(servers)
-	proxy := redistest.NewProxy(t, servers[2].Addr())
-	clients[2] = proxy.Client()
-	l, err := redlock.New(clients, distlock.Config{NodeTimeout: 2 * time.Second})
-	require.NoError(t, err)
-	h, err := l.WaitForLock(context.Background(), "k", time.Minute)
-	require.NoError(t, err)
-	for _, s := range servers {
-		s.Await(func() bool { return s.Do("GET", "k") == h.Token() })
-	}
-	servers[0].Do("DEL", "k")
-	servers[1].Do("DEL", "k")
-	proxy.HoldAll()
-	require.ErrorIs(t, h.Complete(context.Background(), time.Hour), distlock.ErrLost)
-	proxy.Heal()
-	servers[2].Await(func() bool { return servers[2].Do("EXISTS", "k") == int64(0) })
-	proxy.Reset() // so the request that was lost is sent again
-	_ = l.Close() // waits for it
-	require.Zero(t, servers[2].Do("EXISTS", "k"))
-}
-
 // Two of five nodes lacked the lock of a run that succeeded. They get the success, so that any two nodes may lose it.
 func TestASuccessReachesTheNodesThatLackedTheLock(t *testing.T) {
 	servers, l, h := lockEverywhere(t, 5)

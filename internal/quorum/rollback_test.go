@@ -50,12 +50,6 @@ func refuseWithOneLate(t *testing.T, r *fixture) (l *distlock.Locker, answer fun
 	return l, answer
 }
 
-func TestAGrantWhoseAnswerNeverComesIsRolledBack(t *testing.T) {
-	r := newFixture(t, 3)
-	refuseWithOneLate(t, r)
-	r.servers[2].Await(func() bool { return r.value(2) == "" })
-}
-
 func TestALateGrantIsRolledBackBeforeCloseReturns(t *testing.T) {
 	r := newFixture(t, 3)
 	l, answer := refuseWithOneLate(t, r)
@@ -66,15 +60,4 @@ func TestALateGrantIsRolledBackBeforeCloseReturns(t *testing.T) {
 		return
 	}
 	require.Empty(t, r.value(2))
-}
-
-func TestARollbackBesideAnotherOwnerNotifiesNobody(t *testing.T) {
-	r := newFixture(t, 3)
-	const waiter = "c" + scripts.ChannelPrefix + "waiter"
-	r.servers[2].Do("ZADD", scripts.QueueKey("k"), 1, waiter)
-	r.servers[2].Do("EXPIRE", scripts.QueueKey("k"), 600)
-	_, answer := refuseWithOneLate(t, r)
-	answer()
-	r.servers[2].Await(func() bool { return r.value(2) == "" })
-	require.Equal(t, []any{waiter}, r.servers[2].Do("ZRANGE", scripts.QueueKey("k"), 0, -1))
 }

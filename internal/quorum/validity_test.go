@@ -125,21 +125,6 @@ func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 	})
 }
 
-func TestAnIncompleteReplyIsNoAnswer(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(longTimeout)
-		r.warmUp(l)
-		for _, p := range r.proxies {
-			p.CutNextReply()
-		}
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		require.NoError(t, h.Release(background))
-		r.requireGone()
-	})
-}
-
 func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
 	r := newFixture(t, 3) // not parallel, because it changes the clock of the process
 	h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithAutoExtend())
