@@ -18,6 +18,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -80,16 +81,16 @@ var networkFaults = map[string]networkFault{
 type faultyRun struct {
 	t               *testing.T
 	l               *distlock.Locker
+	store           *quorum.Store // of l
 	faulty, healthy []*faultyNode
 	script          atomic.Pointer[scripts.Script] // that the fault strikes
-	waiting         chan struct{}                  // has a message once a caller waits
 
 	struck, healed, ended context.Context // each ends with that event
 	noteStrike, heal, end context.CancelFunc
 }
 
 func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRun {
-	r := &faultyRun{t: t, waiting: make(chan struct{}, 1)}
+	r := &faultyRun{t: t}
 	r.struck, r.noteStrike = context.WithCancel(t.Context())
 	r.healed, r.heal = context.WithCancel(t.Context())
 	r.ended, r.end = context.WithCancel(t.Context())
@@ -111,15 +112,12 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 			return fault.handle(n, request, func() string { return forward(request) })
 		}))
 	}
-	r.l = newLocker(t, clients, distlock.Config{
-		TTL: time.Hour, NodeTimeout: 50 * time.Millisecond, RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true,
-		Trace: &distlock.Trace{Waiting: func(distlock.Event) {
-			select {
-			case r.waiting <- struct{}{}:
-			default:
-			}
-		}},
-	})
+	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
+	r.store = quorum.New(clients, cfg)
+	var err error
+	r.l, err = distlock.New(r.store, cfg)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = r.l.Close() })
 	return r
 }
 
@@ -191,7 +189,7 @@ func (r *faultyRun) lock(ctx context.Context, opts ...distlock.Option) {
 }
 
 // isStruck reports whether the fault strikes soon. On a busy machine a request may be given up before it
-// leaves, and a lease may be too old for a hand-over.
+// leaves.
 func (r *faultyRun) isStruck() bool {
 	select {
 	case <-r.struck.Done():
@@ -242,17 +240,15 @@ var operations = map[string]operation{
 		_ = h.Release(background)
 	}},
 	"a hand-over": {run: func(r *faultyRun) {
-		ctx, cancel := context.WithCancel(background)
-		h, next := r.hold(), make(chan *distlock.Handle)
-		go func() {
-			h, _ := r.l.Acquire(ctx, "k")
-			next <- h
-		}()
-		<-r.waiting
+		// Ask the Store, because a Locker hands over only a young lease, and the machine may be busy.
+		next := distlock.Request{Key: "k", Token: "next", TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
+		req, granted := next, make(chan distlock.Result, 1)
+		req.Token, req.Successor = r.hold().Token(), new(next)
 		r.strike(scripts.HandOver)
-		_ = h.Release(background)
-		cancel()
-		_ = (<-next).Release(background)
+		r.store.HandOver(background, req, func(res distlock.Result) { granted <- res })
+		if (<-granted).Verdict == distlock.Agreed {
+			r.store.Release(background, next)
+		}
 	}},
 	"a repair": {minorityOnly: true, run: func(r *faultyRun) {
 		h := r.hold()
