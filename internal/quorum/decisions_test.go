@@ -42,6 +42,7 @@ func extend(s *quorum.Store, req distlock.Request) distlock.Result { return s.Ex
 func release(s *quorum.Store, req distlock.Request) distlock.Result {
 	return s.Release(background, req)
 }
+
 func complete(s *quorum.Store, req distlock.Request) distlock.Result {
 	return s.Complete(background, req)
 }
