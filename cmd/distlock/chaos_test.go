@@ -199,7 +199,10 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 		sum := 0
 		for _, row := range chaos.Rows() {
 			count := report.Counts["fault "+row.String()]
-			faults, sum = append(faults, count), sum+count
+			sum += count
+			if row != chaos.WrongType { // it needs a key that is free at that moment, so it depends on the operations
+				faults = append(faults, count)
+			}
 		}
 		require.Equal(t, report.Counts["faults"], sum)
 		require.Positive(t, sum)
