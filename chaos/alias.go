@@ -7,64 +7,146 @@ import (
 	"github.com/lilith/distlock/chaos/report"
 )
 
-// OpKind is [history.OpKind].
+// Earlier versions defined these names here. "go fix" replaces them in a program.
+
+// OpKind is an alias.
+//
+// Deprecated: Use [history.OpKind].
+//
+//go:fix inline
 type OpKind = history.OpKind
 
-// Outcome is [history.Outcome].
+// Outcome is an alias.
+//
+// Deprecated: Use [history.Outcome].
+//
+//go:fix inline
 type Outcome = history.Outcome
 
-// Op is [history.Op].
+// Op is an alias.
+//
+// Deprecated: Use [history.Op].
+//
+//go:fix inline
 type Op = history.Op
 
-// Injection is [history.Injection].
+// Injection is an alias.
+//
+// Deprecated: Use [history.Injection].
+//
+//go:fix inline
 type Injection = history.Injection
 
-// Assumption is [history.Assumption].
+// Assumption is an alias.
+//
+// Deprecated: Use [history.Assumption].
+//
+//go:fix inline
 type Assumption = history.Assumption
 
-// Sighting is [history.Sighting].
+// Sighting is an alias.
+//
+// Deprecated: Use [history.Sighting].
+//
+//go:fix inline
 type Sighting = history.Sighting
 
-// Level is [history.Level].
+// Level is an alias.
+//
+// Deprecated: Use [history.Level].
+//
+//go:fix inline
 type Level = history.Level
 
-// Erasure is [history.Erasure].
+// Erasure is an alias.
+//
+// Deprecated: Use [history.Erasure].
+//
+//go:fix inline
 type Erasure = history.Erasure
 
-// History is [history.History].
+// History is an alias.
+//
+// Deprecated: Use [history.History].
+//
+//go:fix inline
 type History = history.History
 
-// Limits is [history.Limits].
+// Limits is an alias.
+//
+// Deprecated: Use [history.Limits].
+//
+//go:fix inline
 type Limits = history.Limits
 
-// Row is [history.Row].
+// Row is an alias.
+//
+// Deprecated: Use [history.Row].
+//
+//go:fix inline
 type Row = history.Row
 
-// Column is [history.Column].
+// Column is an alias.
+//
+// Deprecated: Use [history.Column].
+//
+//go:fix inline
 type Column = history.Column
 
-// Matrix is [history.Matrix].
+// Matrix is an alias.
+//
+// Deprecated: Use [history.Matrix].
+//
+//go:fix inline
 type Matrix = history.Matrix
 
-// Register is [history.Register].
+// Register is an alias.
+//
+// Deprecated: Use [history.Register].
+//
+//go:fix inline
 type Register = history.Register
 
-// Ledger is [history.Ledger].
+// Ledger is an alias.
+//
+// Deprecated: Use [history.Ledger].
+//
+//go:fix inline
 type Ledger = history.Ledger
 
-// Violation is [history.Violation].
+// Violation is an alias.
+//
+// Deprecated: Use [history.Violation].
+//
+//go:fix inline
 type Violation = history.Violation
 
-// Demonstration is [history.Demonstration].
+// Demonstration is an alias.
+//
+// Deprecated: Use [history.Demonstration].
+//
+//go:fix inline
 type Demonstration = history.Demonstration
 
-// Verdict is [history.Verdict].
+// Verdict is an alias.
+//
+// Deprecated: Use [history.Verdict].
+//
+//go:fix inline
 type Verdict = history.Verdict
 
-// Latency is [history.Latency].
+// Latency is an alias.
+//
+// Deprecated: Use [history.Latency].
+//
+//go:fix inline
 type Latency = history.Latency
 
 // The values of [history.OpKind].
+//
+// Deprecated: Use those of package history.
+//
+//go:fix inline
 const (
 	OpAcquire = history.OpAcquire
 	OpExtend  = history.OpExtend
@@ -80,6 +162,10 @@ const (
 )
 
 // The values of [history.Outcome].
+//
+// Deprecated: Use those of package history.
+//
+//go:fix inline
 const (
 	Done        = history.Done
 	Held        = history.Held
@@ -93,12 +179,20 @@ const (
 )
 
 // The values of [history.Assumption].
+//
+// Deprecated: Use those of package history.
+//
+//go:fix inline
 const (
 	SoundClocks = history.SoundClocks
 	KeptMemory  = history.KeptMemory
 )
 
 // The values of [history.Row].
+//
+// Deprecated: Use those of package history.
+//
+//go:fix inline
 const (
 	NodeCrash       = history.NodeCrash
 	CrashMemoryLost = history.CrashMemoryLost
@@ -127,6 +221,10 @@ const (
 )
 
 // The values of [history.Column].
+//
+// Deprecated: Use those of package history.
+//
+//go:fix inline
 const (
 	AcquireColumn = history.AcquireColumn
 	ExtendColumn  = history.ExtendColumn
@@ -137,27 +235,59 @@ const (
 )
 
 // Rows returns all rows of the fault matrix in their order.
-func Rows() []Row { return history.Rows() }
+//
+// Deprecated: Use [history.Rows].
+//
+//go:fix inline
+func Rows() []history.Row { return history.Rows() }
 
 // Columns returns all columns of the fault matrix in their order.
-func Columns() []Column { return history.Columns() }
+//
+// Deprecated: Use [history.Columns].
+//
+//go:fix inline
+func Columns() []history.Column { return history.Columns() }
 
 // OutcomeOf returns the outcome for an error of the library.
-func OutcomeOf(err error) Outcome { return history.OutcomeOf(err) }
+//
+// Deprecated: Use [history.OutcomeOf].
+//
+//go:fix inline
+func OutcomeOf(err error) history.Outcome { return history.OutcomeOf(err) }
 
-// Report is [report.Report].
+// Report is an alias.
+//
+// Deprecated: Use [report.Report].
+//
+//go:fix inline
 type Report = report.Report
 
-// Conclusion is [report.Conclusion].
+// Conclusion is an alias.
+//
+// Deprecated: Use [report.Conclusion].
+//
+//go:fix inline
 type Conclusion = report.Conclusion
 
-// Finding is [report.Finding].
+// Finding is an alias.
+//
+// Deprecated: Use [report.Finding].
+//
+//go:fix inline
 type Finding = report.Finding
 
-// Scenario is [report.Scenario].
+// Scenario is an alias.
+//
+// Deprecated: Use [report.Scenario].
+//
+//go:fix inline
 type Scenario = report.Scenario
 
-// The outcomes of a [Scenario]: see [report.Outcome].
+// The values of [report.Outcome].
+//
+// Deprecated: Use those of package report.
+//
+//go:fix inline
 const (
 	ScenarioPassed       = report.Passed
 	ScenarioNeedsSetting = report.NeedsSetting
@@ -167,6 +297,10 @@ const (
 )
 
 // The values of [report.Conclusion].
+//
+// Deprecated: Use those of package report.
+//
+//go:fix inline
 const (
 	Safe         = report.Safe
 	Violated     = report.Violated
@@ -174,4 +308,8 @@ const (
 )
 
 // ReadReport calls [report.Read].
-func ReadReport(from io.Reader) (*Report, error) { return report.Read(from) }
+//
+// Deprecated: Use [report.Read].
+//
+//go:fix inline
+func ReadReport(from io.Reader) (*report.Report, error) { return report.Read(from) }

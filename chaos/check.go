@@ -1,5 +1,7 @@
 package chaos
 
+import "github.com/lilith/distlock/chaos/history"
+
 import "github.com/lilith/distlock/chaos/internal/check"
 
 // Check checks a history against the invariants I1 to I15 of docs/testing.md. It does not change its
@@ -33,7 +35,7 @@ import "github.com/lilith/distlock/chaos/internal/check"
 // An invariant is checked only as far as the history has the records for it. Those of [Recorder.Trace]
 // serve I1, I2, I5 to I7, I10, I12 and I15; [Run] records more. Check does not look at sections:
 // use [Verify].
-func Check(h *History, l Limits) Verdict { return check.Invariants(h, l) }
+func Check(h *history.History, l history.Limits) history.Verdict { return check.Invariants(h, l) }
 
 // Counts returns the number of events of each kind, under the names of the report. It omits zeros.
 //
@@ -43,7 +45,7 @@ func Check(h *History, l Limits) Verdict { return check.Invariants(h, l) }
 //   - "extended", "renewed", "released", "detached", "signals", "lost" (leases)
 //   - "opens", "writes", "stale opens refused", "stale writes refused", "adds", "lost updates"
 //   - "faults", "faults failed" (could not be injected), and "fault " with the name of each row
-func Counts(h *History) map[string]int { return check.Counts(h) }
+func Counts(h *history.History) map[string]int { return check.Counts(h) }
 
 // Latencies returns the durations of operations by kind, separately for operations during a fault
 // of a node, the network or the client. Percentiles use the nearest-rank method.
@@ -51,7 +53,7 @@ func Counts(h *History) map[string]int { return check.Counts(h) }
 // Of acquisitions it takes only those that did not wait: they made one attempt, are no resumption, and
 // Op.Waited is not set. It omits signals, detachments, calls of Once, runs, and operations whose client
 // was killed.
-func Latencies(h *History) []Latency { return check.Latencies(h) }
+func Latencies(h *history.History) []history.Latency { return check.Latencies(h) }
 
 // Reached returns the matrix of h.
-func Reached(h *History) *Matrix { return check.Reached(h) }
+func Reached(h *history.History) *history.Matrix { return check.Reached(h) }

@@ -9,14 +9,15 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/owner"
 )
 
 // Sightings returns the keys with the given prefix on each node that is up, including those that
 // the library keeps for them. It bypasses the proxies. at becomes the time of each Sighting.
-func (c *Cluster) Sightings(ctx context.Context, prefix string, at time.Duration) ([]Sighting, error) {
-	var all []Sighting
+func (c *Cluster) Sightings(ctx context.Context, prefix string, at time.Duration) ([]history.Sighting, error) {
+	var all []history.Sighting
 	for _, n := range c.nodes {
 		found, err := n.sightings(ctx, prefix, at)
 		if err != nil {
@@ -27,7 +28,7 @@ func (c *Cluster) Sightings(ctx context.Context, prefix string, at time.Duration
 	return all, nil
 }
 
-func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) ([]Sighting, error) {
+func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) ([]history.Sighting, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.upLocked() != nil {
@@ -38,7 +39,7 @@ func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) (
 	if err != nil {
 		return nil, err
 	}
-	var all []Sighting
+	var all []history.Sighting
 	for _, key := range keys {
 		s, err := sight(ctx, client, key)
 		if err != nil {
@@ -53,12 +54,12 @@ func (n *node) sightings(ctx context.Context, prefix string, at time.Duration) (
 }
 
 // sight reads one key. It returns nil if the key does not exist any more.
-func sight(ctx context.Context, client *redis.Client, key string) (*Sighting, error) {
+func sight(ctx context.Context, client *redis.Client, key string) (*history.Sighting, error) {
 	ms, err := client.Do(ctx, "PTTL", key).Int64()
 	if err != nil || ms == -2 {
 		return nil, err
 	}
-	s := &Sighting{Key: key, TTL: time.Duration(ms) * time.Millisecond}
+	s := &history.Sighting{Key: key, TTL: time.Duration(ms) * time.Millisecond}
 	s.Value, err = client.Get(ctx, key).Result()
 	switch {
 	case errors.Is(err, redis.Nil):

@@ -38,16 +38,16 @@
 //   - Keys: [DeleteLock], [Evict], [FlushAll], [Usurp]
 //   - Clients, if the [World] has any: [Pause], [Kill]
 //
-// [Check] judges a [History] with [Limits] of your choice, and returns a [Verdict].
+// [Check] judges a [history.History] with limits of your choice, and returns a [history.Verdict].
 //
 // # A test of a deployment
 //
 // [Run] brings clients of its own, as the command "distlock chaos" does. It plays the [Scenarios], injects
-// random faults, and returns a [Report]. A run proves nothing about what it did not reach: see
+// random faults, and returns a [report.Report]. A run proves nothing about what it did not reach: see
 // [report.Report.Conclusion]. Package sim injects random faults in virtual time, and repeats a run exactly
 // from its seed.
 //
-// Packages [history] and [report] define the records and the report. This package has their names as aliases.
+// Packages [history] and [report] define the records and the report.
 package chaos
 
 // The first word of a file's name is its topic:

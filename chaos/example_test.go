@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -39,7 +40,7 @@ func Example() {
 	fmt.Println("locked while a node was frozen:", err == nil)
 	fmt.Println("healed:", heal() == nil)
 
-	verdict := chaos.Check(recorder.History(), chaos.Limits{Slack: time.Second})
+	verdict := chaos.Check(recorder.History(), history.Limits{Slack: time.Second})
 	fmt.Println("violations:", len(verdict.Violations))
 	// Output:
 	// locked while a node was frozen: true

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/server"
 )
 
@@ -12,7 +13,7 @@ import (
 // compared and printed. Programs can define faults of their own.
 type Fault interface {
 	// Row returns the fault's row in the matrix.
-	Row() Row
+	Row() history.Row
 
 	// String describes the fault, such as "slow (50ms) on node 2".
 	String() string
@@ -21,7 +22,7 @@ type Fault interface {
 	Target(w World) (node, client string)
 
 	// Breaks returns the assumption of the protocol that the fault breaks, or "".
-	Breaks() Assumption
+	Breaks() history.Assumption
 
 	// Inject injects the fault. heal, which is not nil if err is nil, ends the fault. It may be
 	// retried until it succeeds, and then not be called again. If w does not support the fault, the
@@ -32,9 +33,9 @@ type Fault interface {
 // ErrUnsupported is returned for a fault that a World does not support.
 var ErrUnsupported = server.ErrUnsupported
 
-// A Kind makes random faults of one [Row]. A nemesis chooses among kinds.
+// A Kind makes random faults of one [history.Row]. A nemesis chooses among kinds.
 type Kind struct {
-	Row Row
+	Row history.Row
 
 	// Weight is the relative frequency of the kind; 0 means 1.
 	Weight int

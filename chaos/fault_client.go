@@ -3,16 +3,18 @@ package chaos
 import (
 	"context"
 	"fmt"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Pause pauses a client and resumes it later.
 type Pause struct {
 	Client int
-	In     OpKind // operation during which to pause the client; "": at any time
+	In     history.OpKind // operation during which to pause the client; "": at any time
 }
 
 // Row implements [Fault].
-func (Pause) Row() Row { return ClientPause }
+func (Pause) Row() history.Row { return history.ClientPause }
 
 func (f Pause) String() string { return fmt.Sprintf("pause%s of client %d", inside(f.In), f.Client) }
 
@@ -20,7 +22,7 @@ func (f Pause) String() string { return fmt.Sprintf("pause%s of client %d", insi
 func (f Pause) Target(w World) (node, client string) { return "", clientName(w, f.Client) }
 
 // Breaks implements [Fault]. Leases allow for paused holders.
-func (Pause) Breaks() Assumption { return "" }
+func (Pause) Breaks() history.Assumption { return "" }
 
 // Aim implements [Aimed].
 func (f Pause) Aim(ctx context.Context, w World) error { return awaitOp(ctx, w, f.Client, f.In) }
@@ -37,11 +39,11 @@ func (f Pause) Inject(ctx context.Context, w World) (func(context.Context) error
 // Kill kills a client, which releases nothing. Another client replaces it.
 type Kill struct {
 	Client int
-	In     OpKind // operation during which to kill the client; "": at any time
+	In     history.OpKind // operation during which to kill the client; "": at any time
 }
 
 // Row implements [Fault].
-func (Kill) Row() Row { return HolderCrash }
+func (Kill) Row() history.Row { return history.HolderCrash }
 
 func (f Kill) String() string { return fmt.Sprintf("crash%s of client %d", inside(f.In), f.Client) }
 
@@ -49,7 +51,7 @@ func (f Kill) String() string { return fmt.Sprintf("crash%s of client %d", insid
 func (f Kill) Target(w World) (node, client string) { return "", clientName(w, f.Client) }
 
 // Breaks implements [Fault].
-func (Kill) Breaks() Assumption { return "" }
+func (Kill) Breaks() history.Assumption { return "" }
 
 // Aim implements [Aimed].
 func (f Kill) Aim(ctx context.Context, w World) error { return awaitOp(ctx, w, f.Client, f.In) }
@@ -63,7 +65,7 @@ func (f Kill) Inject(ctx context.Context, w World) (func(context.Context) error,
 	return c.Start, c.Crash(ctx)
 }
 
-func inside(op OpKind) string {
+func inside(op history.OpKind) string {
 	if op == "" {
 		return ""
 	}
@@ -73,11 +75,11 @@ func inside(op OpKind) string {
 // An awaitable client has a method Await that returns when the client begins an operation, or when
 // ctx ends.
 type awaitable interface {
-	Await(ctx context.Context, op OpKind) error
+	Await(ctx context.Context, op history.OpKind) error
 }
 
 // awaitOp waits until client i begins op, if the client supports that.
-func awaitOp(ctx context.Context, w World, i int, op OpKind) error {
+func awaitOp(ctx context.Context, w World, i int, op history.OpKind) error {
 	c, err := clientAt(w, i)
 	if err != nil || op == "" {
 		return err

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // JumpClock sets a node's clock forward, or back if By is negative. Healing does not undo it, as
@@ -14,11 +16,11 @@ type JumpClock struct {
 }
 
 // Row implements [Fault].
-func (f JumpClock) Row() Row {
+func (f JumpClock) Row() history.Row {
 	if f.By < 0 {
-		return ClockBackward
+		return history.ClockBackward
 	}
-	return ClockForward
+	return history.ClockForward
 }
 
 func (f JumpClock) String() string {
@@ -32,9 +34,9 @@ func (f JumpClock) String() string {
 func (f JumpClock) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault]. A jump back only makes keys live longer.
-func (f JumpClock) Breaks() Assumption {
+func (f JumpClock) Breaks() history.Assumption {
 	if f.By > 0 {
-		return SoundClocks
+		return history.SoundClocks
 	}
 	return ""
 }
@@ -56,7 +58,7 @@ type JumpClocks struct {
 }
 
 // Row implements [Fault].
-func (f JumpClocks) Row() Row { return JumpClock{By: f.By}.Row() }
+func (f JumpClocks) Row() history.Row { return JumpClock{By: f.By}.Row() }
 
 func (f JumpClocks) String() string {
 	if f.By < 0 {
@@ -69,7 +71,7 @@ func (f JumpClocks) String() string {
 func (JumpClocks) Target(World) (node, client string) { return "", "" }
 
 // Breaks implements [Fault].
-func (f JumpClocks) Breaks() Assumption { return JumpClock{By: f.By}.Breaks() }
+func (f JumpClocks) Breaks() history.Assumption { return JumpClock{By: f.By}.Breaks() }
 
 // On implements [Wide].
 func (f JumpClocks) On() NodeSet { return f.Nodes }
@@ -88,7 +90,7 @@ type SkewClock struct {
 }
 
 // Row implements [Fault].
-func (SkewClock) Row() Row { return ClockRate }
+func (SkewClock) Row() history.Row { return history.ClockRate }
 
 func (f SkewClock) String() string { return fmt.Sprintf("clock rate %g on node %d", f.Rate, f.Node) }
 
@@ -100,9 +102,9 @@ func (f SkewClock) Target(w World) (node, client string) { return nodeName(w, f.
 const withinDrift = 1.005
 
 // Breaks implements [Fault]. A slow clock only makes keys live longer.
-func (f SkewClock) Breaks() Assumption {
+func (f SkewClock) Breaks() history.Assumption {
 	if f.Rate > withinDrift {
-		return SoundClocks
+		return history.SoundClocks
 	}
 	return ""
 }

@@ -3,6 +3,8 @@ package chaos
 import (
 	"context"
 	"fmt"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Suffer makes a node answer with errors: see [Condition].
@@ -23,20 +25,20 @@ func (c Condition) String() string {
 }
 
 // Row implements [Fault].
-func (f Suffer) Row() Row {
+func (f Suffer) Row() history.Row {
 	switch f.From {
 	case IsLoading:
-		return Loading
+		return history.Loading
 	case IsFull:
-		return OutOfMemory
+		return history.OutOfMemory
 	case HasMisconf:
-		return Misconf
+		return history.Misconf
 	case WantsPassword, ForbidsScripts:
-		return AuthFailure
+		return history.AuthFailure
 	case BadCertificate:
-		return TLSFailure
+		return history.TLSFailure
 	default:
-		return ReadOnly
+		return history.ReadOnly
 	}
 }
 
@@ -46,7 +48,7 @@ func (f Suffer) String() string { return fmt.Sprintf("%v on node %d", f.From, f.
 func (f Suffer) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Suffer) Breaks() Assumption { return "" }
+func (Suffer) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Suffer) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -61,7 +63,7 @@ func (f Suffer) Inject(ctx context.Context, w World) (func(context.Context) erro
 type FlushScripts struct{ Node int }
 
 // Row implements [Fault].
-func (FlushScripts) Row() Row { return NoScript }
+func (FlushScripts) Row() history.Row { return history.NoScript }
 
 func (f FlushScripts) String() string { return fmt.Sprintf("SCRIPT FLUSH on node %d", f.Node) }
 
@@ -69,7 +71,7 @@ func (f FlushScripts) String() string { return fmt.Sprintf("SCRIPT FLUSH on node
 func (f FlushScripts) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (FlushScripts) Breaks() Assumption { return "" }
+func (FlushScripts) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f FlushScripts) Inject(ctx context.Context, w World) (func(context.Context) error, error) {

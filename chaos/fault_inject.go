@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
@@ -13,7 +14,7 @@ import (
 // It tries for half a minute, even if ctx has ended. A fault that w does not support is not
 // recorded. A fault that failed is recorded with its error.
 func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() error, err error) {
-	in := Injection{Row: f.Row(), Fault: f.String(), Breaks: f.Breaks(), Start: r.Now()}
+	in := history.Injection{Row: f.Row(), Fault: f.String(), Breaks: f.Breaks(), Start: r.Now()}
 	in.Node, in.Client = f.Target(w)
 	if f, ok := f.(Wide); ok {
 		for _, i := range f.On().List() {

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // FlushAll runs FLUSHALL on a node. It destroys all data on it.
 type FlushAll struct{ Node int }
 
 // Row implements [Fault].
-func (FlushAll) Row() Row { return KeysLost }
+func (FlushAll) Row() history.Row { return history.KeysLost }
 
 func (f FlushAll) String() string { return fmt.Sprintf("FLUSHALL on node %d", f.Node) }
 
@@ -19,7 +21,7 @@ func (f FlushAll) String() string { return fmt.Sprintf("FLUSHALL on node %d", f.
 func (f FlushAll) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (FlushAll) Breaks() Assumption { return KeptMemory }
+func (FlushAll) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f FlushAll) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -33,7 +35,7 @@ type DeleteLock struct {
 }
 
 // Row implements [Fault].
-func (DeleteLock) Row() Row { return KeysLost }
+func (DeleteLock) Row() history.Row { return history.KeysLost }
 
 func (f DeleteLock) String() string { return fmt.Sprintf("DEL of a lock on node %d", f.Node) }
 
@@ -41,7 +43,7 @@ func (f DeleteLock) String() string { return fmt.Sprintf("DEL of a lock on node 
 func (f DeleteLock) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (DeleteLock) Breaks() Assumption { return KeptMemory }
+func (DeleteLock) Breaks() history.Assumption { return history.KeptMemory }
 
 // Aim implements [Aimed]. It waits until the node has a lock.
 func (f DeleteLock) Aim(ctx context.Context, w World) error {
@@ -61,7 +63,7 @@ type Evict struct {
 }
 
 // Row implements [Fault].
-func (Evict) Row() Row { return KeysLost }
+func (Evict) Row() history.Row { return history.KeysLost }
 
 func (f Evict) String() string { return fmt.Sprintf("eviction of a key on node %d", f.Node) }
 
@@ -69,7 +71,7 @@ func (f Evict) String() string { return fmt.Sprintf("eviction of a key on node %
 func (f Evict) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Evict) Breaks() Assumption { return KeptMemory }
+func (Evict) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f Evict) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -86,7 +88,7 @@ type Usurp struct {
 }
 
 // Row implements [Fault].
-func (Usurp) Row() Row { return WrongType }
+func (Usurp) Row() history.Row { return history.WrongType }
 
 func (f Usurp) String() string {
 	if f.Overwrite {
@@ -99,9 +101,9 @@ func (f Usurp) String() string {
 func (f Usurp) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault]. The node loses a lock that is overwritten.
-func (f Usurp) Breaks() Assumption {
+func (f Usurp) Breaks() history.Assumption {
 	if f.Overwrite {
-		return KeptMemory
+		return history.KeptMemory
 	}
 	return ""
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Kinds returns the default faults of a nemesis: all rows of the matrix, some in several forms.
@@ -15,11 +17,11 @@ func Kinds() []Kind {
 }
 
 // KindsOf returns the kinds of the rows with the given names, such as "crash" and "slow": see
-// [Row.String]. For an unknown name it returns an error that lists all names.
+// [history.Row.String]. For an unknown name it returns an error that lists all names.
 func KindsOf(names ...string) ([]Kind, error) {
 	all := Kinds()
 	var rows []string
-	for _, r := range Rows() {
+	for _, r := range history.Rows() {
 		rows = append(rows, r.String())
 	}
 	var chosen []Kind
@@ -29,7 +31,7 @@ func KindsOf(names ...string) ([]Kind, error) {
 			return nil, fmt.Errorf("chaos: unknown fault %q; the faults are %s", name, strings.Join(rows, ", "))
 		}
 		for _, k := range all {
-			if k.Row == Row(i) {
+			if k.Row == history.Row(i) {
 				chosen = append(chosen, k)
 			}
 		}
@@ -43,7 +45,7 @@ func Harmless(kinds []Kind) []Kind {
 }
 
 // onNode returns a kind of faults that act on one node.
-func onNode(row Row, weight int, make func(r *rand.Rand, node int, lease time.Duration) Fault) Kind {
+func onNode(row history.Row, weight int, make func(r *rand.Rand, node int, lease time.Duration) Fault) Kind {
 	return Kind{Row: row, Weight: weight, New: func(r *rand.Rand, nodes, _ int, lease time.Duration) Fault {
 		if nodes == 0 {
 			return nil
@@ -53,7 +55,7 @@ func onNode(row Row, weight int, make func(r *rand.Rand, node int, lease time.Du
 }
 
 // onNodes returns a kind of faults that act on several nodes.
-func onNodes(row Row, weight int, make func(r *rand.Rand, nodes NodeSet, lease time.Duration) Fault) Kind {
+func onNodes(row history.Row, weight int, make func(r *rand.Rand, nodes NodeSet, lease time.Duration) Fault) Kind {
 	return Kind{Row: row, Weight: weight, New: func(r *rand.Rand, nodes, _ int, lease time.Duration) Fault {
 		if nodes < 2 {
 			return nil
@@ -69,53 +71,68 @@ func share(r *rand.Rand, lease time.Duration, low, high float64) time.Duration {
 
 func nodeKinds() []Kind {
 	return []Kind{
-		onNode(NodeCrash, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Crash{node} }),
-		onNodes(NodeCrash, 1, func(_ *rand.Rand, nodes NodeSet, _ time.Duration) Fault { return PowerCut{nodes, Kept} }),
-		onNode(CrashMemoryLost, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Forget{node} }),
-		onNodes(CrashMemoryLost, 1, func(_ *rand.Rand, nodes NodeSet, _ time.Duration) Fault { return PowerCut{nodes, Empty} }),
-		onNode(DelayedRestart, 2, func(r *rand.Rand, node int, lease time.Duration) Fault {
+		onNode(history.NodeCrash, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Crash{node} }),
+		onNodes(history.NodeCrash, 1, func(_ *rand.Rand, nodes NodeSet, _ time.Duration) Fault { return PowerCut{nodes, Kept} }),
+		onNode(history.CrashMemoryLost, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Forget{node} }),
+		onNodes(history.CrashMemoryLost, 1, func(_ *rand.Rand, nodes NodeSet,
+			_ time.Duration,
+		) Fault {
+			return PowerCut{nodes, Empty}
+		}),
+		onNode(history.DelayedRestart, 2, func(r *rand.Rand, node int, lease time.Duration) Fault {
 			return StayDown{node, share(r, lease, 1.3, 1.8), Memory(r.IntN(2))}
 		}),
-		onNode(OlderData, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return GoBack{node} }),
-		onNode(NodeFrozen, 6, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Freeze{node} }),
+		onNode(history.OlderData, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return GoBack{node} }),
+		onNode(history.NodeFrozen, 6, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Freeze{node} }),
 	}
 }
 
 func networkKinds() []Kind {
 	return []Kind{
-		onNode(SlowNode, 6, func(r *rand.Rand, node int, lease time.Duration) Fault {
+		onNode(history.SlowNode, 6, func(r *rand.Rand, node int, lease time.Duration) Fault {
 			return Slow{node, share(r, lease, 0.002, 0.4)}
 		}),
-		onNode(Partition, 6, func(r *rand.Rand, node int, _ time.Duration) Fault { return Cut{node, Way(r.IntN(4))} }),
-		onNodes(Partition, 2, func(r *rand.Rand, nodes NodeSet, _ time.Duration) Fault {
+		onNode(history.Partition, 6, func(r *rand.Rand, node int, _ time.Duration) Fault { return Cut{node, Way(r.IntN(4))} }),
+		onNodes(history.Partition, 2, func(r *rand.Rand, nodes NodeSet, _ time.Duration) Fault {
 			return Partitioned{nodes, Way(r.IntN(4))}
 		}),
-		onNode(ReplyLost, 6, func(r *rand.Rand, node int, _ time.Duration) Fault { return LoseReplies{node, 1 + r.IntN(4)} }),
-		onNode(ResetMidReply, 5, func(r *rand.Rand, node int, _ time.Duration) Fault { return CutReplies{node, 1 + r.IntN(4)} }),
-		onNode(HalfOpen, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Deaden{node} }),
+		onNode(history.ReplyLost, 6, func(r *rand.Rand, node int,
+			_ time.Duration,
+		) Fault {
+			return LoseReplies{node, 1 + r.IntN(4)}
+		}),
+		onNode(history.ResetMidReply, 5, func(r *rand.Rand, node int,
+			_ time.Duration,
+		) Fault {
+			return CutReplies{node, 1 + r.IntN(4)}
+		}),
+		onNode(history.HalfOpen, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return Deaden{node} }),
 	}
 }
 
 func clockKinds() []Kind {
 	return []Kind{
-		onNode(ClockForward, 4, func(r *rand.Rand, node int, lease time.Duration) Fault {
+		onNode(history.ClockForward, 4, func(r *rand.Rand, node int, lease time.Duration) Fault {
 			return JumpClock{node, share(r, lease, 0.1, 1.5)}
 		}),
-		onNodes(ClockForward, 4, func(r *rand.Rand, nodes NodeSet, lease time.Duration) Fault {
+		onNodes(history.ClockForward, 4, func(r *rand.Rand, nodes NodeSet, lease time.Duration) Fault {
 			return JumpClocks{nodes, share(r, lease, 0.5, 1.5)}
 		}),
-		onNode(ClockBackward, 4, func(r *rand.Rand, node int, lease time.Duration) Fault {
+		onNode(history.ClockBackward, 4, func(r *rand.Rand, node int, lease time.Duration) Fault {
 			return JumpClock{node, -share(r, lease, 0.1, 1.5)}
 		}),
-		onNode(ClockRate, 4, func(r *rand.Rand, node int, _ time.Duration) Fault {
+		onNode(history.ClockRate, 4, func(r *rand.Rand, node int, _ time.Duration) Fault {
 			return SkewClock{node, []float64{0.5, 0.9, 0.995, 1.004, 1.1, 2, 4}[r.IntN(7)]}
 		}),
 	}
 }
 
 func clientKinds() []Kind {
-	ops := []OpKind{"", OpAcquire, OpExtend, OpExtend, OpRenew, OpRelease, OpRelease, OpWrite, OpOpen}
-	onClient := func(row Row, weight int, make func(client int, in OpKind) Fault) Kind {
+	ops := []history.OpKind{
+		"", history.OpAcquire, history.OpExtend, history.OpExtend, history.OpRenew, history.OpRelease,
+		history.OpRelease, history.OpWrite, history.OpOpen,
+	}
+	onClient := func(row history.Row, weight int, make func(client int, in history.OpKind) Fault) Kind {
 		return Kind{Row: row, Weight: weight, New: func(r *rand.Rand, _, clients int, _ time.Duration) Fault {
 			if clients == 0 {
 				return nil
@@ -124,8 +141,8 @@ func clientKinds() []Kind {
 		}}
 	}
 	return []Kind{
-		onClient(ClientPause, 8, func(client int, in OpKind) Fault { return Pause{client, in} }),
-		onClient(HolderCrash, 6, func(client int, in OpKind) Fault { return Kill{client, in} }),
+		onClient(history.ClientPause, 8, func(client int, in history.OpKind) Fault { return Pause{client, in} }),
+		onClient(history.HolderCrash, 6, func(client int, in history.OpKind) Fault { return Kill{client, in} }),
 	}
 }
 
@@ -133,16 +150,20 @@ func clientKinds() []Kind {
 const choices = 1 << 16
 
 func keyKinds() []Kind {
-	flush := onNode(KeysLost, 1, func(_ *rand.Rand, node int, _ time.Duration) Fault { return FlushAll{node} })
+	flush := onNode(history.KeysLost, 1, func(_ *rand.Rand, node int, _ time.Duration) Fault { return FlushAll{node} })
 	flush.Destructive = true
 	return []Kind{
 		flush,
-		onNode(KeysLost, 3, func(r *rand.Rand, node int, _ time.Duration) Fault { return DeleteLock{node, r.IntN(choices)} }),
-		onNode(KeysLost, 2, func(r *rand.Rand, node int, _ time.Duration) Fault { return Evict{node, r.IntN(choices)} }),
-		onNode(WrongType, 3, func(r *rand.Rand, node int, _ time.Duration) Fault {
+		onNode(history.KeysLost, 3, func(r *rand.Rand, node int,
+			_ time.Duration,
+		) Fault {
+			return DeleteLock{node, r.IntN(choices)}
+		}),
+		onNode(history.KeysLost, 2, func(r *rand.Rand, node int, _ time.Duration) Fault { return Evict{node, r.IntN(choices)} }),
+		onNode(history.WrongType, 3, func(r *rand.Rand, node int, _ time.Duration) Fault {
 			return Usurp{Node: node, Pick: r.IntN(choices)}
 		}),
-		onNode(WrongType, 1, func(r *rand.Rand, node int, _ time.Duration) Fault {
+		onNode(history.WrongType, 1, func(r *rand.Rand, node int, _ time.Duration) Fault {
 			return Usurp{Node: node, Pick: r.IntN(choices), Overwrite: true}
 		}),
 	}
@@ -150,7 +171,7 @@ func keyKinds() []Kind {
 
 func stateKinds() []Kind {
 	kinds := []Kind{
-		onNode(NoScript, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return FlushScripts{node} }),
+		onNode(history.NoScript, 4, func(_ *rand.Rand, node int, _ time.Duration) Fault { return FlushScripts{node} }),
 	}
 	for _, c := range []Condition{
 		IsReadOnly, IsLoading, IsFull, HasMisconf, WantsPassword, ForbidsScripts, BadCertificate,

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Slow delays a node's replies.
@@ -13,7 +15,7 @@ type Slow struct {
 }
 
 // Row implements [Fault].
-func (Slow) Row() Row { return SlowNode }
+func (Slow) Row() history.Row { return history.SlowNode }
 
 func (f Slow) String() string { return fmt.Sprintf("slow (%v) on node %d", f.By, f.Node) }
 
@@ -21,7 +23,7 @@ func (f Slow) String() string { return fmt.Sprintf("slow (%v) on node %d", f.By,
 func (f Slow) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Slow) Breaks() Assumption { return "" }
+func (Slow) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Slow) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -68,7 +70,7 @@ type Cut struct {
 }
 
 // Row implements [Fault].
-func (Cut) Row() Row { return Partition }
+func (Cut) Row() history.Row { return history.Partition }
 
 func (f Cut) String() string { return fmt.Sprintf("partition (%v) of node %d", f.Way, f.Node) }
 
@@ -76,7 +78,7 @@ func (f Cut) String() string { return fmt.Sprintf("partition (%v) of node %d", f
 func (f Cut) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Cut) Breaks() Assumption { return "" }
+func (Cut) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Cut) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -90,7 +92,7 @@ type Partitioned struct {
 }
 
 // Row implements [Fault].
-func (Partitioned) Row() Row { return Partition }
+func (Partitioned) Row() history.Row { return history.Partition }
 
 func (f Partitioned) String() string {
 	return fmt.Sprintf("partition (%v) of nodes %v", f.Way, f.Nodes)
@@ -100,7 +102,7 @@ func (f Partitioned) String() string {
 func (Partitioned) Target(World) (node, client string) { return "", "" }
 
 // Breaks implements [Fault].
-func (Partitioned) Breaks() Assumption { return "" }
+func (Partitioned) Breaks() history.Assumption { return "" }
 
 // On implements [Wide].
 func (f Partitioned) On() NodeSet { return f.Nodes }
@@ -119,7 +121,7 @@ type LoseReplies struct {
 }
 
 // Row implements [Fault].
-func (LoseReplies) Row() Row { return ReplyLost }
+func (LoseReplies) Row() history.Row { return history.ReplyLost }
 
 func (f LoseReplies) String() string {
 	return fmt.Sprintf("%s lost on node %d", replyCount(f.Count), f.Node)
@@ -129,7 +131,7 @@ func (f LoseReplies) String() string {
 func (f LoseReplies) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (LoseReplies) Breaks() Assumption { return "" }
+func (LoseReplies) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f LoseReplies) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -150,7 +152,7 @@ type CutReplies struct {
 }
 
 // Row implements [Fault].
-func (CutReplies) Row() Row { return ResetMidReply }
+func (CutReplies) Row() history.Row { return history.ResetMidReply }
 
 func (f CutReplies) String() string {
 	return fmt.Sprintf("%s cut short on node %d", replyCount(f.Count), f.Node)
@@ -160,7 +162,7 @@ func (f CutReplies) String() string {
 func (f CutReplies) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (CutReplies) Breaks() Assumption { return "" }
+func (CutReplies) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f CutReplies) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -172,7 +174,7 @@ func (f CutReplies) Inject(ctx context.Context, w World) (func(context.Context) 
 type Deaden struct{ Node int }
 
 // Row implements [Fault].
-func (Deaden) Row() Row { return HalfOpen }
+func (Deaden) Row() history.Row { return history.HalfOpen }
 
 func (f Deaden) String() string { return fmt.Sprintf("half-open connections on node %d", f.Node) }
 
@@ -180,7 +182,7 @@ func (f Deaden) String() string { return fmt.Sprintf("half-open connections on n
 func (f Deaden) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Deaden) Breaks() Assumption { return "" }
+func (Deaden) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Deaden) Inject(ctx context.Context, w World) (func(context.Context) error, error) {

@@ -4,13 +4,15 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Crash kills a node's process. The node restarts with its data.
 type Crash struct{ Node int }
 
 // Row implements [Fault].
-func (Crash) Row() Row { return NodeCrash }
+func (Crash) Row() history.Row { return history.NodeCrash }
 
 func (f Crash) String() string { return fmt.Sprintf("crash of node %d", f.Node) }
 
@@ -18,7 +20,7 @@ func (f Crash) String() string { return fmt.Sprintf("crash of node %d", f.Node) 
 func (f Crash) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Crash) Breaks() Assumption { return "" }
+func (Crash) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Crash) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -29,7 +31,7 @@ func (f Crash) Inject(ctx context.Context, w World) (func(context.Context) error
 type Forget struct{ Node int }
 
 // Row implements [Fault].
-func (Forget) Row() Row { return CrashMemoryLost }
+func (Forget) Row() history.Row { return history.CrashMemoryLost }
 
 func (f Forget) String() string { return fmt.Sprintf("crash with memory lost of node %d", f.Node) }
 
@@ -37,7 +39,7 @@ func (f Forget) String() string { return fmt.Sprintf("crash with memory lost of 
 func (f Forget) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Forget) Breaks() Assumption { return KeptMemory }
+func (Forget) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f Forget) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -53,7 +55,7 @@ type StayDown struct {
 }
 
 // Row implements [Fault].
-func (StayDown) Row() Row { return DelayedRestart }
+func (StayDown) Row() history.Row { return history.DelayedRestart }
 
 func (f StayDown) String() string {
 	return fmt.Sprintf("delayed restart (%v, memory %v) of node %d", f.Down, f.With, f.Node)
@@ -64,7 +66,7 @@ func (f StayDown) Target(w World) (node, client string) { return nodeName(w, f.N
 
 // Breaks implements [Fault]. The longest TTL is unknown here, so a node that restarts with less
 // data always counts as one that lost leases.
-func (f StayDown) Breaks() Assumption { return f.With.breaks() }
+func (f StayDown) Breaks() history.Assumption { return f.With.breaks() }
 
 // Lasts implements [Lasting].
 func (f StayDown) Lasts() time.Duration { return f.Down }
@@ -79,7 +81,7 @@ func (f StayDown) Inject(ctx context.Context, w World) (func(context.Context) er
 type Remember struct{ Node int }
 
 // Row implements [Fault].
-func (Remember) Row() Row { return OlderData }
+func (Remember) Row() history.Row { return history.OlderData }
 
 func (f Remember) String() string { return fmt.Sprintf("snapshot of node %d", f.Node) }
 
@@ -87,7 +89,7 @@ func (f Remember) String() string { return fmt.Sprintf("snapshot of node %d", f.
 func (f Remember) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Remember) Breaks() Assumption { return "" }
+func (Remember) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Remember) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -103,7 +105,7 @@ func (f Remember) Inject(ctx context.Context, w World) (func(context.Context) er
 type GoBack struct{ Node int }
 
 // Row implements [Fault].
-func (GoBack) Row() Row { return OlderData }
+func (GoBack) Row() history.Row { return history.OlderData }
 
 func (f GoBack) String() string { return fmt.Sprintf("restart on older data of node %d", f.Node) }
 
@@ -111,7 +113,7 @@ func (f GoBack) String() string { return fmt.Sprintf("restart on older data of n
 func (f GoBack) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (GoBack) Breaks() Assumption { return KeptMemory }
+func (GoBack) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f GoBack) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -131,7 +133,7 @@ func (f GoBack) Inject(ctx context.Context, w World) (func(context.Context) erro
 type Freeze struct{ Node int }
 
 // Row implements [Fault].
-func (Freeze) Row() Row { return NodeFrozen }
+func (Freeze) Row() history.Row { return history.NodeFrozen }
 
 func (f Freeze) String() string { return fmt.Sprintf("freeze of node %d", f.Node) }
 
@@ -139,7 +141,7 @@ func (f Freeze) String() string { return fmt.Sprintf("freeze of node %d", f.Node
 func (f Freeze) Target(w World) (node, client string) { return nodeName(w, f.Node), "" }
 
 // Breaks implements [Fault].
-func (Freeze) Breaks() Assumption { return "" }
+func (Freeze) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f Freeze) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
@@ -157,11 +159,11 @@ type PowerCut struct {
 }
 
 // Row implements [Fault].
-func (f PowerCut) Row() Row {
+func (f PowerCut) Row() history.Row {
 	if f.With == Kept {
-		return NodeCrash
+		return history.NodeCrash
 	}
-	return CrashMemoryLost
+	return history.CrashMemoryLost
 }
 
 func (f PowerCut) String() string {
@@ -172,7 +174,7 @@ func (f PowerCut) String() string {
 func (PowerCut) Target(World) (node, client string) { return "", "" }
 
 // Breaks implements [Fault].
-func (f PowerCut) Breaks() Assumption { return f.With.breaks() }
+func (f PowerCut) Breaks() history.Assumption { return f.With.breaks() }
 
 // On implements [Wide].
 func (f PowerCut) On() NodeSet { return f.Nodes }
@@ -205,9 +207,9 @@ func (m Memory) String() string {
 	return fmt.Sprintf("memory(%d)", uint8(m))
 }
 
-func (m Memory) breaks() Assumption {
+func (m Memory) breaks() history.Assumption {
 	if m == Kept {
 		return ""
 	}
-	return KeptMemory
+	return history.KeptMemory
 }

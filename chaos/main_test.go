@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 func TestMain(m *testing.M) {
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) {
 const ms = time.Millisecond
 
 // pageOf returns the report as HTML.
-func pageOf(t *testing.T, r *chaos.Report) string {
+func pageOf(t *testing.T, r *report.Report) string {
 	t.Helper()
 	var page strings.Builder
 	require.NoError(t, r.WriteHTML(&page))

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
@@ -23,7 +24,7 @@ type Nemesis struct {
 	active      []string // in order of injection
 	injected    int
 	skipped     int
-	unsupported map[Row]string
+	unsupported map[history.Row]string
 	impossible  map[string]bool // forms of faults that the world does not support
 	last        map[string]chan struct{}
 }
@@ -51,10 +52,10 @@ func (n *Nemesis) Active() []string {
 }
 
 // Unsupported returns the rows with unsupported faults, each with the reason.
-func (n *Nemesis) Unsupported() map[Row]string {
+func (n *Nemesis) Unsupported() map[history.Row]string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	reasons := make(map[Row]string, len(n.unsupported))
+	reasons := make(map[history.Row]string, len(n.unsupported))
 	for row, reason := range n.unsupported {
 		reasons[row] = reason
 	}
@@ -69,7 +70,7 @@ func (n *Nemesis) Unsupported() map[Row]string {
 // usable. Failed injections are recorded in the history and are not an error.
 func (n *Nemesis) Run(ctx context.Context, plan []Planned, w World, r *Recorder) error {
 	n.mu.Lock()
-	n.unsupported, n.impossible, n.last = make(map[Row]string), make(map[string]bool), make(map[string]chan struct{})
+	n.unsupported, n.impossible, n.last = make(map[history.Row]string), make(map[string]bool), make(map[string]chan struct{})
 	n.mu.Unlock()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -90,7 +91,7 @@ func (n *Nemesis) Run(ctx context.Context, plan []Planned, w World, r *Recorder)
 		})
 	}
 	wg.Wait()
-	r.Amend(func(h *History) { h.Healed = r.Now() })
+	r.Amend(func(h *history.History) { h.Healed = r.Now() })
 	return errors.Join(errs...)
 }
 

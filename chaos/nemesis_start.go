@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
@@ -169,11 +170,11 @@ func awaitSection(ctx context.Context, r *Recorder, d time.Duration) {
 }
 
 // leasedAgain reports whether a key was acquired both before and after the given time.
-func leasedAgain(h *History, at time.Duration) bool {
+func leasedAgain(h *history.History, at time.Duration) bool {
 	before := make(map[string]bool)
 	for i := range h.Ops {
 		switch o := &h.Ops[i]; {
-		case o.Kind != OpAcquire || o.Outcome != Done:
+		case o.Kind != history.OpAcquire || o.Outcome != history.Done:
 		case o.End < at:
 			before[o.Key] = true
 		case before[o.Key]:
@@ -186,6 +187,9 @@ func leasedAgain(h *History, at time.Duration) bool {
 // transientKinds returns the faults that every program has to survive. They change no key, and cause
 // no permanent error.
 func transientKinds() []Kind {
-	rows := []Row{NodeCrash, NodeFrozen, SlowNode, Partition, ReplyLost, ResetMidReply, HalfOpen, Loading, ReadOnly, NoScript}
+	rows := []history.Row{
+		history.NodeCrash, history.NodeFrozen, history.SlowNode, history.Partition, history.ReplyLost,
+		history.ResetMidReply, history.HalfOpen, history.Loading, history.ReadOnly, history.NoScript,
+	}
 	return slices.DeleteFunc(Kinds(), func(k Kind) bool { return !slices.Contains(rows, k.Row) })
 }

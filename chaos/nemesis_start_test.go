@@ -18,6 +18,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
@@ -173,12 +174,12 @@ func (passiveNode) Suffer(context.Context, chaos.Condition) error { return nil }
 func (passiveNode) Do(context.Context, ...any) (any, error)       { return nil, nil }
 
 // faultsOf returns the faults of a minute in which work under a lease of a second begins at 10 s.
-func faultsOf(t *testing.T, o chaos.NemesisOptions) (faults []chaos.Injection) {
+func faultsOf(t *testing.T, o chaos.NemesisOptions) (faults []history.Injection) {
 	synctest.Test(t, func(t *testing.T) {
 		recorder := chaos.NewRecorder()
 		stop := chaos.StartNemesis(t, passiveWorld{}, recorder, o)
 		time.Sleep(9900 * ms)
-		recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
+		recorder.Op(history.Op{Kind: history.OpAcquire, Outcome: history.Done, TTL: time.Second})
 		time.Sleep(95 * ms)
 		recorder.Section("a", "k")
 		time.Sleep(50 * time.Second)
@@ -211,7 +212,7 @@ func TestTheOptionsOfANemesisChooseItsFaults(t *testing.T) {
 	kinds, err := chaos.KindsOf("slow")
 	require.NoError(t, err)
 	for _, in := range faultsOf(t, chaos.NemesisOptions{Kinds: kinds}) {
-		require.Equal(t, chaos.SlowNode, in.Row)
+		require.Equal(t, history.SlowNode, in.Row)
 	}
 }
 
@@ -257,10 +258,11 @@ func TestAClusterMayBeClosedBeforeItsNemesisStops(t *testing.T) {
 				cluster, recorder := start(t, 1), chaos.NewRecorder()
 				require.NoError(t, cluster.Dial()[0].Set(t.Context(), "{k}:fence", 1, time.Hour).Err()) // a target for wrongtype
 				stop := chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{Seed: 1, TTL: time.Second, Kinds: kinds})
-				recorder.Op(chaos.Op{Kind: chaos.OpAcquire, Outcome: chaos.Done, TTL: time.Second})
+				recorder.Op(history.Op{Kind: history.OpAcquire, Outcome: history.Done, TTL: time.Second})
 				require.Eventually(t, func() bool { // a fault is in effect
 					h := recorder.History()
-					return slices.ContainsFunc(h.Injections, func(in chaos.Injection) bool { return in.Err == "" && in.End == h.Elapsed })
+					return slices.ContainsFunc(h.Injections,
+						func(in history.Injection) bool { return in.Err == "" && in.End == h.Elapsed })
 				}, time.Minute, ms)
 				require.NoError(t, cluster.Close())
 				closed := time.Now()

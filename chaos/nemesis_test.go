@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 const second = time.Second
@@ -30,10 +31,13 @@ func TestNemesisRunsThePlan(t *testing.T) {
 		}, w.log()[:5])
 		require.ElementsMatch(t, []string{"c0 resume", "n0 trouble " + noFaults, "n2 trouble " + noFaults}, w.log()[5:])
 		h := r.History()
-		require.Equal(t, []chaos.Injection{
-			{Row: chaos.NodeFrozen, Fault: "freeze of node 1", Node: "n1", Start: second, End: 3 * second},
-			{Row: chaos.ClientPause, Fault: "pause of client 0", Client: "c0", Start: 2 * second, End: 5 * second},
-			{Row: chaos.Partition, Fault: "partition (refusing) of nodes 0, 2", Nodes: []string{"n0", "n2"}, Start: 4 * second, End: 5 * second},
+		require.Equal(t, []history.Injection{
+			{Row: history.NodeFrozen, Fault: "freeze of node 1", Node: "n1", Start: second, End: 3 * second},
+			{Row: history.ClientPause, Fault: "pause of client 0", Client: "c0", Start: 2 * second, End: 5 * second},
+			{
+				Row: history.Partition, Fault: "partition (refusing) of nodes 0, 2", Nodes: []string{"n0", "n2"},
+				Start: 4 * second, End: 5 * second,
+			},
 		}, h.Injections)
 		require.Equal(t, 5*second, h.Healed)
 		require.Equal(t, 3, n.Injected())
@@ -97,9 +101,9 @@ func TestUnsupportedFaultsAreTriedOnce(t *testing.T) {
 			{At: 4 * second, Fault: chaos.Pause{Client: 3}},
 		}, w, r))
 		require.Equal(t, []string{"n0 suffer OOM", "n1 suffer MISCONF"}, w.log())
-		require.Equal(t, chaos.ErrUnsupported.Error(), n.Unsupported()[chaos.OutOfMemory])
-		require.Contains(t, n.Unsupported()[chaos.ClientPause], "there is no client 3")
-		require.NotContains(t, n.Unsupported(), chaos.Misconf)
+		require.Equal(t, chaos.ErrUnsupported.Error(), n.Unsupported()[history.OutOfMemory])
+		require.Contains(t, n.Unsupported()[history.ClientPause], "there is no client 3")
+		require.NotContains(t, n.Unsupported(), history.Misconf)
 		require.Equal(t, 4, n.Skipped())
 		h := r.History()
 		require.Len(t, h.Injections, 1, "failed injections are recorded")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -48,7 +49,7 @@ func TestHooksRecordAHistory(t *testing.T) {
 	require.Subset(t, seen(), []string{
 		"a acquire ok", "b acquire held", "a extend ok", "a release ok", "b acquire ok", "b release lost",
 	})
-	require.Empty(t, chaos.Check(rec.History(), chaos.Limits{Slack: time.Minute}).Violations)
+	require.Empty(t, chaos.Check(rec.History(), history.Limits{Slack: time.Minute}).Violations)
 }
 
 func TestASlowHookDoesNotChangeTheRecordedReleaseTime(t *testing.T) {
@@ -70,7 +71,7 @@ func TestASlowHookDoesNotChangeTheRecordedReleaseTime(t *testing.T) {
 	require.NoError(t, h.Release(t.Context()))
 	ops := rec.History().Ops
 	last := ops[len(ops)-1]
-	require.Equal(t, chaos.OpRelease, last.Kind)
+	require.Equal(t, history.OpRelease, last.Kind)
 	require.Less(t, last.Start, hookStart)
 	require.Zero(t, last.Until)
 }
@@ -85,7 +86,7 @@ func TestCheckDetectsOverlappingLeasesRecordedByHooks(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { require.NoError(t, h.Release(context.Background())) }()
 	}
-	violations := chaos.Check(rec.History(), chaos.Limits{Unfenced: true}).Violations
+	violations := chaos.Check(rec.History(), history.Limits{Unfenced: true}).Violations
 	require.Len(t, violations, 1)
 	require.Equal(t, "I1", violations[0].Invariant)
 	require.Equal(t, []string{"a", "b"}, violations[0].Clients)

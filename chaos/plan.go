@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Planned is one fault of a plan. A plan is a list of them. It can be printed, repeated, and
@@ -112,11 +114,11 @@ func themeOf(f Fault) theme {
 	switch f.Breaks() {
 	case "":
 		return safeTheme
-	case SoundClocks:
+	case history.SoundClocks:
 		return clockTheme
 	}
 	switch f.Row() {
-	case CrashMemoryLost, DelayedRestart, OlderData:
+	case history.CrashMemoryLost, history.DelayedRestart, history.OlderData:
 		return dataLossTheme
 	default:
 		return keyTheme
@@ -136,10 +138,12 @@ func (p phase) allows(t theme) bool { return t == safeTheme || t == p.theme }
 
 // costsVotes reports whether a node may be unable to vote while it has a fault of row r. A clock
 // fault does not prevent votes, and a lost reply prevents only one.
-func costsVotes(r Row) bool {
+func costsVotes(r history.Row) bool {
 	switch r {
-	case NodeCrash, CrashMemoryLost, DelayedRestart, OlderData, NodeFrozen, SlowNode, Partition, HalfOpen,
-		ReadOnly, Loading, OutOfMemory, Misconf, WrongType, AuthFailure, TLSFailure:
+	case history.NodeCrash, history.CrashMemoryLost, history.DelayedRestart, history.OlderData, history.NodeFrozen,
+		history.SlowNode, history.Partition, history.HalfOpen,
+		history.ReadOnly, history.Loading, history.OutOfMemory, history.Misconf, history.WrongType, history.AuthFailure,
+		history.TLSFailure:
 		return true
 	default:
 		return false

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/stretchr/testify/require"
 )
 
@@ -40,11 +41,11 @@ func TestThePlanOfARunUsuallyLeavesAMajorityAndHasMostRows(t *testing.T) {
 		unavailable := withoutMajority(plan, defaultTTL, duration)
 		require.Less(t, unavailable, duration/3, "seed %d", seed)
 		total += unavailable
-		rows := make(map[Row]bool)
+		rows := make(map[history.Row]bool)
 		for _, p := range plan {
 			rows[p.Fault.Row()] = true
 		}
-		require.GreaterOrEqual(t, len(rows), len(Rows())-4, "seed %d", seed)
+		require.GreaterOrEqual(t, len(rows), len(history.Rows())-4, "seed %d", seed)
 	}
 	t.Logf("no majority for %v of %v", total/seeds, duration)
 	require.Positive(t, total, "a majority must sometimes be down")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 const planLease, planTime = 800 * time.Millisecond, 25 * time.Second
@@ -23,7 +24,7 @@ func TestPlanHasFaultsOfAllRowsInOrder(t *testing.T) {
 	for seed := range uint64(50) {
 		plan := chaos.Plan(seed, chaos.Kinds(), 5, 6, planLease, planTime)
 		require.Greater(t, len(plan), 200, "seed %d", seed)
-		seen := make(map[chaos.Row]bool)
+		seen := make(map[history.Row]bool)
 		last := time.Duration(0)
 		for _, p := range plan {
 			require.GreaterOrEqual(t, p.At, last, "seed %d: %v", seed, p)
@@ -35,7 +36,7 @@ func TestPlanHasFaultsOfAllRowsInOrder(t *testing.T) {
 				require.LessOrEqual(t, p.For, planLease*18/10, "seed %d: %v", seed, p)
 			}
 		}
-		require.Len(t, seen, len(chaos.Rows()), "seed %d", seed)
+		require.Len(t, seen, len(history.Rows()), "seed %d", seed)
 	}
 }
 
@@ -142,15 +143,15 @@ func TestKindsOf(t *testing.T) {
 	t.Parallel()
 	kinds, err := chaos.KindsOf("auth", " slow")
 	require.NoError(t, err)
-	rows := make(map[chaos.Row]int)
+	rows := make(map[history.Row]int)
 	for _, k := range kinds {
 		rows[k.Row]++
 	}
-	require.Equal(t, map[chaos.Row]int{chaos.AuthFailure: 2, chaos.SlowNode: 1}, rows)
+	require.Equal(t, map[history.Row]int{history.AuthFailure: 2, history.SlowNode: 1}, rows)
 
 	_, err = chaos.KindsOf("slow", "meteor")
 	require.ErrorContains(t, err, `"meteor"`)
-	for _, row := range chaos.Rows() {
+	for _, row := range history.Rows() {
 		require.ErrorContains(t, err, row.String())
 	}
 }

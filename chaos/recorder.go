@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 )
 
@@ -15,9 +16,9 @@ type Recorder struct {
 	now func() time.Duration
 
 	mu           sync.Mutex
-	h            History
-	releasing    map[string]Op   // releases that have not returned, by token
-	sections     []check.Section // in the order of their starts
+	h            history.History
+	releasing    map[string]history.Op // releases that have not returned, by token
+	sections     []check.Section       // in the order of their starts
 	openSections int
 	firstTTL     time.Duration // of the first lease; 0 before it
 	granted      chan struct{} // closed at the next lease; nil if nobody waits for one
@@ -33,22 +34,22 @@ func NewRecorder() *Recorder {
 // NewRecorderAt returns a Recorder that uses the caller's clock. now returns the time since the
 // start of the history.
 func NewRecorderAt(now func() time.Duration) *Recorder {
-	return &Recorder{now: now, releasing: make(map[string]Op)}
+	return &Recorder{now: now, releasing: make(map[string]history.Op)}
 }
 
 // Now returns the time since the start of the history.
 func (r *Recorder) Now() time.Duration { return r.now() }
 
 // Op records an operation that has ended.
-func (r *Recorder) Op(o Op) {
+func (r *Recorder) Op(o history.Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if begun, ok := r.releasing[o.Token]; ok && o.Kind == OpRelease {
+	if begun, ok := r.releasing[o.Token]; ok && o.Kind == history.OpRelease {
 		o.Start = min(o.Start, begun.Start)
 		delete(r.releasing, o.Token)
 	}
 	r.h.Ops = append(r.h.Ops, o)
-	if o.Kind == OpAcquire && o.Outcome == Done {
+	if o.Kind == history.OpAcquire && o.Outcome == history.Done {
 		setDefault(&r.firstTTL, o.TTL)
 		if r.granted != nil {
 			close(r.granted)
@@ -70,7 +71,7 @@ func (r *Recorder) nextLease() (granted <-chan struct{}, firstTTL time.Duration)
 
 // Injection records a fault that was injected. Call the returned function when the fault is healed;
 // until then its End is the end of the history.
-func (r *Recorder) Injection(in Injection) (healed func()) {
+func (r *Recorder) Injection(in history.Injection) (healed func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := len(r.h.Injections)
@@ -83,19 +84,19 @@ func (r *Recorder) Injection(in Injection) (healed func()) {
 	}
 }
 
-// History returns a copy of the history so far. A release in progress has the outcome [Unknown].
-func (r *Recorder) History() *History {
+// History returns a copy of the history so far. A release in progress has the outcome [history.Unknown].
+func (r *Recorder) History() *history.History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.historyLocked()
 }
 
-func (r *Recorder) historyLocked() *History {
+func (r *Recorder) historyLocked() *history.History {
 	h := r.h
 	h.Elapsed = r.now()
 	h.Ops = slices.Clone(h.Ops)
 	for _, o := range r.releasing {
-		o.End, o.Outcome = h.Elapsed, Unknown
+		o.End, o.Outcome = h.Elapsed, history.Unknown
 		h.Ops = append(h.Ops, o)
 	}
 	h.Injections = slices.Clone(h.Injections)
@@ -108,7 +109,7 @@ func (r *Recorder) historyLocked() *History {
 }
 
 // Amend calls change with the history, under the recorder's lock.
-func (r *Recorder) Amend(change func(*History)) {
+func (r *Recorder) Amend(change func(*history.History)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change(&r.h)

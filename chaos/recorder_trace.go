@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Trace returns hooks that record the operations of one Locker under the given client name:
@@ -21,26 +22,26 @@ import (
 // Lockers that share a key must have the same nodes. Verify says so if their leases conflict and their
 // addresses differ. Check reports such a conflict as a violation, because two addresses may lead to one server.
 func (r *Recorder) Trace(client string) *distlock.Trace {
-	r.Amend(func(h *History) { h.Partial = true })
-	record := func(kind OpKind) func(distlock.Event) {
+	r.Amend(func(h *history.History) { h.Partial = true })
+	record := func(kind history.OpKind) func(distlock.Event) {
 		return func(e distlock.Event) { r.Op(r.opOf(client, kind, e)) }
 	}
 	return &distlock.Trace{
 		Attempt: func(e distlock.Event) {
 			if e.Err != nil {
-				record(OpAcquire)(e)
+				record(history.OpAcquire)(e)
 			}
 		},
 		Vote:     func(e distlock.Event) { r.noteNode(client, e.Vote.Node) },
-		Acquired: record(OpAcquire),
-		Extended: record(OpExtend),
-		Lost:     record(OpSignal),
-		Released: record(OpRelease),
+		Acquired: record(history.OpAcquire),
+		Extended: record(history.OpExtend),
+		Lost:     record(history.OpSignal),
+		Released: record(history.OpRelease),
 		Ended: func(e distlock.Event) {
 			e.Elapsed = 0
 			switch {
 			case e.Op == "detach":
-				record(OpDetach)(e)
+				record(history.OpDetach)(e)
 			case e.Err == nil:
 				r.beginRelease(client, e)
 			}
@@ -50,7 +51,7 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 
 // noteNode adds a node to History.Nodes. It replaces the map, which copies of the history share.
 func (r *Recorder) noteNode(client, node string) {
-	r.Amend(func(h *History) {
+	r.Amend(func(h *history.History) {
 		i, known := slices.BinarySearch(h.Nodes[client], node)
 		if known {
 			return
@@ -67,16 +68,16 @@ func (r *Recorder) beginRelease(client string, e distlock.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, begun := r.releasing[e.Token]; !begun { // by another handle of a resumed lease
-		r.releasing[e.Token] = r.opOf(client, OpRelease, e)
+		r.releasing[e.Token] = r.opOf(client, history.OpRelease, e)
 	}
 }
 
 // opOf returns the operation that has just ended with the event e.
-func (r *Recorder) opOf(client string, kind OpKind, e distlock.Event) Op {
+func (r *Recorder) opOf(client string, kind history.OpKind, e distlock.Event) history.Op {
 	now := r.now() // read before time.Until, so that Until is never too late
-	o := Op{
+	o := history.Op{
 		Client: client, Kind: kind, Key: e.Key, Token: e.Token, Fencing: e.FencingToken, TTL: e.TTL,
-		Start: max(now-e.Elapsed, 0), End: now, Outcome: OutcomeOf(e.Err), Attempts: e.Attempt,
+		Start: max(now-e.Elapsed, 0), End: now, Outcome: history.OutcomeOf(e.Err), Attempts: e.Attempt,
 		Permit: e.Permit, Shared: e.Shared, Resumed: e.Op == "resume", KeyPrefix: e.KeyPrefix,
 	}
 	if !e.ValidUntil.IsZero() {
@@ -86,12 +87,12 @@ func (r *Recorder) opOf(client string, kind OpKind, e distlock.Event) Op {
 		o.Err = e.Err.Error()
 	}
 	switch {
-	case kind == OpAcquire:
+	case kind == history.OpAcquire:
 		o.Grace = e.Grace
-	case kind == OpExtend && errors.Is(e.Err, distlock.ErrReleased):
-		o.Outcome = Ended // a release cancels the extensions in flight
-	case kind == OpRelease:
-		if o.Outcome != Lost {
+	case kind == history.OpExtend && errors.Is(e.Err, distlock.ErrReleased):
+		o.Outcome = history.Ended // a release cancels the extensions in flight
+	case kind == history.OpRelease:
+		if o.Outcome != history.Lost {
 			o.Start = min(o.Start, o.Until) // the lease had not ended at the release, even if the hook ran late
 		}
 		o.Until = 0

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -24,19 +26,19 @@ import (
 // plus about fifteen TTLs, and waits for the restart guard of new nodes.
 //
 // On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
-// them, or a permission is missing, it injects no fault, and returns an error and an [Inconclusive] report.
+// them, or a permission is missing, it injects no fault, and returns an error and an inconclusive report.
 //
 // If ctx ends, Run stops injecting faults, heals those in effect, stops the clients and reports
 // what it has recorded, with Report.Stopped set. The error is not nil if the run could not be
 // started or completed; the report may then be nil. Violations are not an error: see
-// [Report.Conclusion].
+// [report.Report.Conclusion].
 //
 // Memory does not grow with the duration, except for about 200 bytes per fault. Every two minutes
 // the clients switch to new keys. The operations on the old keys are then checked and dropped,
 // except those near a violation. In such a run Report.History has the operations of at most the last
 // three minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above two
 // seconds, the parts last 60 TTLs.
-func Run(ctx context.Context, o Options) (*Report, error) {
+func Run(ctx context.Context, o Options) (*report.Report, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
@@ -55,7 +57,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		}
 	}
 	played, err := o.playScenarios(ctx, cfg, &checked)
-	var report *Report
+	var report *report.Report
 	switch {
 	case err != nil:
 		report = o.earlyReport(cfg, logins, checked.findings, err.Error())
@@ -79,7 +81,9 @@ func interruption(ctx context.Context) string {
 }
 
 // runRandomFaults is the part of a run after its scenarios, which have found the given number of violations.
-func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checked serverCheck, violations int) (*Report, error) {
+func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checked serverCheck,
+	violations int,
+) (*report.Report, error) {
 	r, err := newRun(o, cfg)
 	if err != nil {
 		return nil, err
@@ -187,9 +191,9 @@ func (r *run) warmUp(ctx context.Context) bool {
 // acquiredSince returns the keys that were acquired after the given time, or whose job was done.
 func (r *run) acquiredSince(since time.Duration) map[string]bool {
 	keys := make(map[string]bool)
-	r.recorder.Amend(func(h *History) {
+	r.recorder.Amend(func(h *history.History) {
 		for i := range h.Ops {
-			if o := &h.Ops[i]; (o.Kind == OpAcquire || o.Kind == OpOnce) && o.Outcome == Done && o.End >= since {
+			if o := &h.Ops[i]; (o.Kind == history.OpAcquire || o.Kind == history.OpOnce) && o.Outcome == history.Done && o.End >= since {
 				keys[o.Key] = true
 			}
 		}
@@ -227,7 +231,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 	r.stalls.Reset() // the faults themselves keep a machine busy
 	longest := max(limits.LiveWithin+check.UsualSlack, maxSettleTime)
 	var healed time.Duration
-	recorder.Amend(func(h *History) { healed = h.Healed })
+	recorder.Amend(func(h *history.History) { healed = h.Healed })
 	for ctx.Err() == nil {
 		r.observe("settling", r.violations())
 		acquired := r.acquiredSince(healed)
@@ -263,7 +267,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 	err := r.world.stopAll()
 	ctx = context.WithoutCancel(ctx)
 	r.observe("settling", r.violations())
-	r.recorder.Amend(func(h *History) { h.Erased = r.shared.Resources.Erased() })
+	r.recorder.Amend(func(h *history.History) { h.Erased = r.shared.Resources.Erased() })
 	if stopped != "" || err != nil {
 		return err
 	}
@@ -272,7 +276,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 		return err
 	}
 	leakCounts, err := r.leakCounts(ctx)
-	r.recorder.Amend(func(h *History) {
+	r.recorder.Amend(func(h *history.History) {
 		h.Sightings, h.Levels = sightings, leakCounts
 		if len(sightings) > 0 {
 			h.Settled = sightings[0].At
@@ -283,7 +287,7 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 
 // awaitExpiry waits until no lock is left, or until all locks must have expired. It returns the
 // keys that are left.
-func (r *run) awaitExpiry(ctx context.Context) ([]Sighting, error) {
+func (r *run) awaitExpiry(ctx context.Context) ([]history.Sighting, error) {
 	recorder := r.recorder
 	// A clock at half its rate, or one that was set back, makes keys live this long.
 	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + check.UsualSlack

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
 )
@@ -14,13 +15,13 @@ import (
 // the counts, and the operations near violations. Injections stay in the run's history: there are
 // few.
 type archive struct {
-	limits  Limits
-	verdict Verdict
-	matrix  Matrix
+	limits  history.Limits
+	verdict history.Verdict
+	matrix  history.Matrix
 	counts  map[string]int
-	latency []Latency
-	kept    []Op
-	shown   map[Assumption]int // number of demonstrations, including those not kept
+	latency []history.Latency
+	kept    []history.Op
+	shown   map[history.Assumption]int // number of demonstrations, including those not kept
 }
 
 const (
@@ -31,9 +32,9 @@ const (
 )
 
 // take moves the operations on the given keys from r's history to the archive.
-func (a *archive) take(r *Recorder, erased []Erasure, keys []string) {
-	epoch := &History{}
-	r.Amend(func(h *History) {
+func (a *archive) take(r *Recorder, erased []history.Erasure, keys []string) {
+	epoch := &history.History{}
+	r.Amend(func(h *history.History) {
 		rest := h.Ops[:0:0] // a new array, so that the old one is freed
 		for i := range h.Ops {
 			if slices.Contains(keys, h.Ops[i].Key) {
@@ -64,7 +65,7 @@ func (a *archive) take(r *Recorder, erased []Erasure, keys []string) {
 	v := a.add(epoch)
 	for i := range epoch.Ops {
 		o := &epoch.Ops[i]
-		if slices.ContainsFunc(v.Violations, func(x Violation) bool {
+		if slices.ContainsFunc(v.Violations, func(x history.Violation) bool {
 			return (x.Key == o.Key || strings.HasSuffix(x.Key, ":"+o.Key)) && o.Start <= x.At+keepAround && o.End >= x.At-keepAround
 		}) {
 			a.kept = append(a.kept, *o)
@@ -73,12 +74,12 @@ func (a *archive) take(r *Recorder, erased []Erasure, keys []string) {
 }
 
 // add checks a part of the history and adds its results, without the number of faults.
-func (a *archive) add(h *History) Verdict {
+func (a *archive) add(h *history.History) history.Verdict {
 	v := Check(h, a.limits)
 	a.verdict.Violations = append(a.verdict.Violations, v.Violations...)
 	for _, d := range v.Demonstrations {
 		if a.shown == nil {
-			a.shown = make(map[Assumption]int)
+			a.shown = make(map[history.Assumption]int)
 		}
 		if a.shown[d.Assumption]++; a.shown[d.Assumption] <= check.MaxDemonstrations {
 			a.verdict.Demonstrations = append(a.verdict.Demonstrations, d)
@@ -103,9 +104,9 @@ func (a *archive) add(h *History) Verdict {
 
 // mergeLatencies merges two lists. The percentiles of the union cannot be computed from those of
 // the parts, so it uses their weighted mean.
-func mergeLatencies(all, more []Latency) []Latency {
+func mergeLatencies(all, more []history.Latency) []history.Latency {
 	for _, l := range more {
-		i := slices.IndexFunc(all, func(x Latency) bool { return x.Kind == l.Kind && x.Faulty == l.Faulty })
+		i := slices.IndexFunc(all, func(x history.Latency) bool { return x.Kind == l.Kind && x.Faulty == l.Faulty })
 		if i < 0 {
 			all = append(all, l)
 			continue

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
@@ -52,7 +53,7 @@ func (r *run) doubts() []string {
 
 // missedRows returns the names of the rows of Options.Kinds without an injected fault.
 func (r *run) missedRows() (names []string) {
-	for _, row := range Rows() {
+	for _, row := range history.Rows() {
 		asked := slices.ContainsFunc(r.o.Kinds, func(k Kind) bool { return k.Row == row })
 		if asked && r.archive.counts["fault "+row.String()] == 0 {
 			names = append(names, row.String())

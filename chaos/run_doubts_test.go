@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 )
@@ -33,7 +34,7 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"too busy", func(r *run) { r.archive.limits.LiveWithin = 0 }},
 		{"no competitor", func(r *run) { r.o.Clients = 1 }},
 		{"never injected: crash$", func(r *run) {
-			r.o.Kinds, r.archive.counts = []Kind{{Row: NodeCrash}, {Row: SlowNode}}, map[string]int{"fault slow": 1}
+			r.o.Kinds, r.archive.counts = []Kind{{Row: history.NodeCrash}, {Row: history.SlowNode}}, map[string]int{"fault slow": 1}
 		}},
 		{"a user but no password", func(r *run) { r.world.login = []*redis.Options{{Username: "app"}} }},
 	} {

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/scenario"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -33,7 +35,7 @@ type Options struct {
 	KeyPrefix string
 
 	// Kinds are the faults to choose from; default all that the nodes support. If it is set, a run that
-	// does not inject a fault of each of its rows is [Inconclusive].
+	// does not inject a fault of each of its rows is inconclusive.
 	Kinds []Kind
 
 	// Scenarios, if not empty, are the only scenarios to play, and no random faults follow them. The
@@ -78,9 +80,9 @@ type Progress struct {
 	Phase       string // "starting", "faults", "settling", "checking", "done"
 	Faults      int    // injected so far
 	Active      []string
-	Acquired    int       // leases so far
-	Violations  int       // found so far
-	Findings    []Finding // as in the Report
+	Acquired    int              // leases so far
+	Violations  int              // found so far
+	Findings    []report.Finding // as in the Report
 
 	ScenariosLeft int // that have not ended; scenarios are part of the phase "starting"
 }
@@ -212,8 +214,8 @@ func (o *Options) lockerConfig() (distlock.Config, error) {
 }
 
 // limits returns the limits that the run's history is checked against.
-func (o *Options) limits(c distlock.Config) Limits {
-	l := Limits{
+func (o *Options) limits(c distlock.Config) history.Limits {
+	l := history.Limits{
 		Slack: check.UsualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
 		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing,
 	}

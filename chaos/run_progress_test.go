@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/stall"
@@ -41,27 +42,30 @@ func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 				shared.Config.Locker.NodeTimeout = 50 * time.Millisecond
 				r := &run{
 					o: Options{TTL: 200 * time.Millisecond, Keys: 1}, shared: shared, recorder: recorder, stalls: &stall.Meter{},
-					archive: archive{limits: Limits{Slack: check.UsualSlack, LiveWithin: within, Unfenced: true}},
+					archive: archive{limits: history.Limits{Slack: check.UsualSlack, LiveWithin: within, Unfenced: true}},
 				}
 				r.stalls.Note(tc.late)
 				time.Sleep(time.Second)
 				healed := recorder.Now()
-				recorder.Amend(func(h *History) { h.Healed = healed })
+				recorder.Amend(func(h *history.History) { h.Healed = healed })
 				if tc.old {
-					recorder.Op(Op{Client: "a", Kind: OpAcquire, Key: "old", Start: healed, End: healed, Outcome: Done, Token: "1"})
+					recorder.Op(history.Op{
+						Client: "a", Kind: history.OpAcquire, Key: "old", Start: healed, End: healed,
+						Outcome: history.Done, Token: "1",
+					})
 				}
 
 				ctx, cancel := context.WithCancel(t.Context())
 				var trying sync.WaitGroup
 				trying.Go(func() {
-					try := Op{Client: "a", Kind: OpAcquire, Key: "new", Outcome: Unavailable}
+					try := history.Op{Client: "a", Kind: history.OpAcquire, Key: "new", Outcome: history.Unavailable}
 					for try.End = healed; try.End < healed+tc.after && ctx.Err() == nil; try.End = recorder.Now() {
 						r.stalls.Note(tc.late)
 						recorder.Op(try)
 						try.Start = try.End
 						time.Sleep(10 * time.Millisecond)
 					}
-					try.Outcome, try.Token = Done, "2"
+					try.Outcome, try.Token = history.Done, "2"
 					recorder.Op(try)
 				})
 				r.awaitProgress(ctx)

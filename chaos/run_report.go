@@ -12,6 +12,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 // A liveCheck is the latest result of checking the history during the run.
@@ -31,16 +33,16 @@ func (r *run) violations() int {
 	r.live.checked = time.Now()
 	r.archive.limits.Slack = r.slack()
 	var ops int
-	r.recorder.Amend(func(h *History) { ops = len(h.Ops) })
+	r.recorder.Amend(func(h *history.History) { ops = len(h.Ops) })
 	if ops > most {
 		return r.live.violations
 	}
 	h := r.recorder.History()
 	h.Elapsed -= 5 * time.Second
-	h.Ops = slices.DeleteFunc(h.Ops, func(o Op) bool {
+	h.Ops = slices.DeleteFunc(h.Ops, func(o history.Op) bool {
 		// A release counts from its start, because the next holder may be recorded before it
 		// returns.
-		return o.End > h.Elapsed && (o.Kind != OpRelease || o.Start > h.Elapsed)
+		return o.End > h.Elapsed && (o.Kind != history.OpRelease || o.Start > h.Elapsed)
 	})
 	v := Check(h, r.archive.limits)
 	r.live.violations = len(slices.DeleteFunc(v.Violations, r.checked.excuses)) + len(r.archive.verdict.Violations)
@@ -70,9 +72,9 @@ func (r *run) observe(phase string, violations int) {
 // would count the last ones twice.
 func (r *run) acquired() int {
 	n := r.archive.counts["acquired"]
-	r.recorder.Amend(func(h *History) {
+	r.recorder.Amend(func(h *history.History) {
 		for i := range h.Ops {
-			if h.Ops[i].Kind == OpAcquire && h.Ops[i].Outcome == Done {
+			if h.Ops[i].Kind == history.OpAcquire && h.Ops[i].Outcome == history.Done {
 				n++
 			}
 		}
@@ -81,7 +83,7 @@ func (r *run) acquired() int {
 }
 
 // report checks the rest of the history and returns the report.
-func (r *run) report(stopped string) *Report {
+func (r *run) report(stopped string) *report.Report {
 	r.archive.limits.Slack = r.slack()
 	h := r.recorder.History()
 	if stopped != "" {
@@ -90,7 +92,7 @@ func (r *run) report(stopped string) *Report {
 	r.archive.add(h)
 	r.archive.verdict.Violations = slices.DeleteFunc(r.archive.verdict.Violations, r.checked.excuses)
 	r.live.violations = len(r.archive.verdict.Violations)
-	for what, n := range Counts(&History{Injections: h.Injections}) {
+	for what, n := range Counts(&history.History{Injections: h.Injections}) {
 		r.archive.counts[what] += n
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
@@ -115,16 +117,18 @@ func (r *run) report(stopped string) *Report {
 }
 
 // newReport returns the report of a run in which nothing has happened.
-func (o *Options) newReport(cfg distlock.Config, findings []Finding, stopped string) *Report {
-	return &Report{
+func (o *Options) newReport(cfg distlock.Config, findings []report.Finding, stopped string) *report.Report {
+	return &report.Report{
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped, Findings: findings,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: cfg.MinReplicas, KeyPrefix: o.KeyPrefix,
-		Matrix: new(Matrix), History: new(History), OnlyScenarios: len(o.Scenarios) > 0,
+		Matrix: new(history.Matrix), History: new(history.History), OnlyScenarios: len(o.Scenarios) > 0,
 	}
 }
 
 // earlyReport returns the report of a run that ends before its random faults.
-func (o *Options) earlyReport(cfg distlock.Config, logins []*redis.Options, findings []Finding, stopped string) *Report {
+func (o *Options) earlyReport(cfg distlock.Config, logins []*redis.Options, findings []report.Finding,
+	stopped string,
+) *report.Report {
 	report := o.newReport(cfg, findings, stopped)
 	for i := range o.Nodes {
 		name := "node " + strconv.Itoa(i)
@@ -137,7 +141,7 @@ func (o *Options) earlyReport(cfg distlock.Config, logins []*redis.Options, find
 }
 
 // clientNames returns the names of all clients, including those that replaced a killed one.
-func (r *run) clientNames(h *History) []string {
+func (r *run) clientNames(h *history.History) []string {
 	var names []string
 	seen := make(map[string]bool)
 	for i := range h.Ops {
@@ -151,7 +155,7 @@ func (r *run) clientNames(h *History) []string {
 }
 
 // unreached returns, for each empty row or cell of the matrix, the reason.
-func (r *run) unreached(result *Report) map[string]string {
+func (r *run) unreached(result *report.Report) map[string]string {
 	reasons := make(map[string]string)
 	unsupported := r.nemesis.Unsupported()
 	for _, in := range result.History.Injections {
@@ -160,7 +164,7 @@ func (r *run) unreached(result *Report) map[string]string {
 		}
 	}
 	kinds := r.o.kinds()
-	for _, row := range Rows() {
+	for _, row := range history.Rows() {
 		why, injected := "", result.Counts["fault "+row.String()]
 		switch {
 		case !slices.ContainsFunc(kinds, func(k Kind) bool { return k.Row == row }):
@@ -174,7 +178,7 @@ func (r *run) unreached(result *Report) map[string]string {
 			reasons[row.String()] = why
 			continue
 		}
-		for _, c := range Columns() {
+		for _, c := range history.Columns() {
 			if result.Matrix[row][c] == 0 {
 				reasons[row.String()+"/"+c.String()] = "injected, but no such operation was in progress"
 			}

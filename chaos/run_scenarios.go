@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/scenario"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 // Scenarios returns the names of the scenarios that [Run] plays before its random faults. docs/chaos.md
@@ -19,8 +21,8 @@ func Scenarios() []string { return scenario.Names() }
 
 // playedScenarios is what came of the scenarios of a run.
 type playedScenarios struct {
-	results    []Scenario
-	violations []Violation
+	results    []report.Scenario
+	violations []history.Violation
 }
 
 // playScenarios plays the scenarios that o asks for. The error says that their keys may be left on existing
@@ -52,7 +54,7 @@ func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, checke
 }
 
 // observeScenarios reports progress while the scenarios are played, and returns their results.
-func (o *Options) observeScenarios(ctx context.Context, findings []Finding, setup scenario.Setup) []scenario.Result {
+func (o *Options) observeScenarios(ctx context.Context, findings []report.Finding, setup scenario.Setup) []scenario.Result {
 	names := slices.Compact(slices.Sorted(slices.Values(o.Scenarios)))
 	if len(names) == 0 {
 		names = Scenarios()
@@ -116,7 +118,7 @@ func (c *Cluster) forScenario() *scenario.Cluster {
 }
 
 // addTo adds the results to the report of the run.
-func (p playedScenarios) addTo(r *Report) {
+func (p playedScenarios) addTo(r *report.Report) {
 	r.Scenarios = p.results
 	r.Verdict.Violations = append(p.violations, r.Verdict.Violations...)
 }

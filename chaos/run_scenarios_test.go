@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -24,14 +25,14 @@ func TestAViolatedScenarioViolatesTheRun(t *testing.T) {
 		cfg.RestartGuard = 0 // the bug
 		return redlock.New(clients, cfg)
 	})
-	report, err := chaos.Run(t.Context(), o)
+	result, err := chaos.Run(t.Context(), o)
 	require.NoError(t, err)
-	require.Equal(t, chaos.Violated, report.Conclusion())
-	require.Equal(t, chaos.ScenarioViolated, report.Scenarios[0].Outcome)
-	require.Equal(t, chaos.ScenarioNeedsFencing, report.Scenarios[1].Outcome)
-	require.Len(t, report.Verdict.Violations, 1)
-	require.Equal(t, "I1", report.Verdict.Violations[0].Invariant)
-	require.Equal(t, "restart-without-data", report.Verdict.Violations[0].Scenario)
+	require.Equal(t, report.Violated, result.Conclusion())
+	require.Equal(t, report.Broken, result.Scenarios[0].Outcome)
+	require.Equal(t, report.NeedsFencing, result.Scenarios[1].Outcome)
+	require.Len(t, result.Verdict.Violations, 1)
+	require.Equal(t, "I1", result.Verdict.Violations[0].Invariant)
+	require.Equal(t, "restart-without-data", result.Verdict.Violations[0].Scenario)
 }
 
 func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing.T) {
@@ -39,7 +40,7 @@ func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	all := len(chaos.Scenarios())
-	report, err := chaos.Run(ctx, chaos.Options{
+	result, err := chaos.Run(ctx, chaos.Options{
 		Nodes: 1, TTL: time.Hour, Config: distlock.Config{NodeTimeout: 10 * time.Second},
 		Observe: func(p chaos.Progress) {
 			if p.ScenariosLeft < all {
@@ -48,11 +49,11 @@ func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing
 		},
 	})
 	require.NoError(t, err)
-	require.Contains(t, report.Summary(), "Inconclusive: The run ended early")
-	require.Empty(t, report.Verdict.Violations)
-	require.Empty(t, report.History.Injections)
-	require.Len(t, report.Scenarios, all)
-	require.Equal(t, "the run was interrupted", report.Scenarios[1].Result, "majority-down waits for a lease to end")
+	require.Contains(t, result.Summary(), "Inconclusive: The run ended early")
+	require.Empty(t, result.Verdict.Violations)
+	require.Empty(t, result.History.Injections)
+	require.Len(t, result.Scenarios, all)
+	require.Equal(t, "the run was interrupted", result.Scenarios[1].Result, "majority-down waits for a lease to end")
 }
 
 func TestTheManualNamesEachScenario(t *testing.T) {

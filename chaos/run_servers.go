@@ -13,9 +13,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/diagnose"
 	redisnode "github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
@@ -26,7 +28,7 @@ import (
 
 // A serverCheck is what a run learns about existing servers before its faults.
 type serverCheck struct {
-	findings      []Finding
+	findings      []report.Finding
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 	timeless      []string // servers whose keys do not expire, as on a mock
 	noReaders     bool     // a server forbids a command that only shared leases need
@@ -50,7 +52,10 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 		return serverCheck{}, err
 	}
 	for _, f := range examined.Findings {
-		c.findings = append(c.findings, Finding{Severity: f.Severity.String(), Node: f.Node, Problem: f.Problem, Remedy: f.Remedy})
+		c.findings = append(c.findings, report.Finding{
+			Severity: f.Severity.String(), Node: f.Node, Problem: f.Problem,
+			Remedy: f.Remedy,
+		})
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		words := wording.FromContext(ctx)
@@ -94,7 +99,7 @@ func (c *serverCheck) timelessDoubt() string {
 }
 
 // excuses reports whether a violation may be the fault of servers whose keys do not expire.
-func (c *serverCheck) excuses(v Violation) bool {
+func (c *serverCheck) excuses(v history.Violation) bool {
 	return len(c.timeless) > 0 && slices.Contains([]string{"I4", "I9", "I12", "I14"}, v.Invariant)
 }
 
@@ -137,8 +142,8 @@ func lacksPassword(login *redis.Options) bool {
 var errNoLock = errors.New("chaos: no lock can be acquired")
 
 // stopReason returns Report.Stopped for an error of checkServers, without repeating the findings.
-func stopReason(findings []Finding, err error) string {
-	if errors.Is(err, errNoLock) && slices.ContainsFunc(findings, Finding.Unsafe) {
+func stopReason(findings []report.Finding, err error) string {
+	if errors.Is(err, errNoLock) && slices.ContainsFunc(findings, report.Finding.Unsafe) {
 		err = errNoLock
 	}
 	return strings.TrimPrefix(err.Error(), "chaos: ")

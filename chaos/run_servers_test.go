@@ -14,6 +14,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -56,15 +58,15 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 			if c.breakIt != nil {
 				s.Do(c.breakIt...)
 			}
-			report, err := chaos.Run(t.Context(), chaos.Options{
+			result, err := chaos.Run(t.Context(), chaos.Options{
 				URLs: []string{url}, Config: distlock.Config{MinReplicas: c.replicas},
 				Observe: func(chaos.Progress) { t.Error("the run has begun") },
 			})
 			require.ErrorContains(t, err, want)
 			require.ErrorContains(t, err, s.Addr())
-			require.Equal(t, chaos.Inconclusive, report.Conclusion())
-			require.Equal(t, []string{s.Addr()}, report.Nodes)
-			require.NotContains(t, pageOf(t, report), "secret")
+			require.Equal(t, report.Inconclusive, result.Conclusion())
+			require.Equal(t, []string{s.Addr()}, result.Nodes)
+			require.NotContains(t, pageOf(t, result), "secret")
 			for _, key := range s.Do("keys", "*").([]any) {
 				require.NotEqual(t, int64(-1), s.Do("pttl", key), "%v never expires", key)
 			}
@@ -86,11 +88,11 @@ func TestAPasswordInThePlaceOfTheUserIsNotReported(t *testing.T) {
 	t.Parallel()
 	s := miniredis.RunT(t)
 	s.RequireAuth("s3cret")
-	report, err := chaos.Run(t.Context(), chaos.Options{URLs: []string{"redis://s3cret@" + s.Addr()}})
+	result, err := chaos.Run(t.Context(), chaos.Options{URLs: []string{"redis://s3cret@" + s.Addr()}})
 	require.ErrorContains(t, err, "redis://:password@host")
 	var json strings.Builder
-	require.NoError(t, report.WriteJSON(&json))
-	require.NotContains(t, err.Error()+json.String()+pageOf(t, report), "s3cret")
+	require.NoError(t, result.WriteJSON(&json))
+	require.NotContains(t, err.Error()+json.String()+pageOf(t, result), "s3cret")
 }
 
 // briefRun returns the options of a run that has only slow nodes, for a second.
@@ -104,10 +106,10 @@ func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	s, url := serverWithUser(t, "~* &* +@all -info")
-	report, err := chaos.Run(t.Context(), briefRun(t, url))
+	result, err := chaos.Run(t.Context(), briefRun(t, url))
 	require.NoError(t, err)
-	require.Equal(t, chaos.Inconclusive, report.Conclusion())
-	require.Contains(t, report.Summary(), "INFO does not show the maxmemory-policy of "+s.Addr())
+	require.Equal(t, report.Inconclusive, result.Conclusion())
+	require.Contains(t, result.Summary(), "INFO does not show the maxmemory-policy of "+s.Addr())
 }
 
 func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
@@ -127,9 +129,9 @@ func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
 	var runs sync.WaitGroup
 	for range 2 {
 		runs.Go(func() {
-			report, err := chaos.Run(t.Context(), o)
+			result, err := chaos.Run(t.Context(), o)
 			if assert.NoError(t, err) {
-				assert.Empty(t, report.Verdict.Violations)
+				assert.Empty(t, result.Verdict.Violations)
 			}
 		})
 	}
@@ -148,37 +150,38 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			kinds, err := chaos.KindsOf("noscript", "wrongtype", "keys-lost", "clock-forward", "loading")
 			require.NoError(t, err)
 			const ttl = 300 * ms
-			report, err := chaos.Run(t.Context(), chaos.Options{
+			result, err := chaos.Run(t.Context(), chaos.Options{
 				Seed: 2, URLs: []string{url}, KeyPrefix: prefix, TTL: ttl, Guard: ttl, Duration: 6 * time.Second, Kinds: kinds,
 			})
 			require.NoError(t, err)
-			require.Empty(t, report.Verdict.Violations) // a busy machine may be too slow for Safe
-			require.Empty(t, report.Stopped)
-			require.False(t, slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe), "%v", report.Findings)
-			for _, doubt := range report.Doubts {
+			require.Empty(t, result.Verdict.Violations) // a busy machine may be too slow for Safe
+			require.Empty(t, result.Stopped)
+			require.False(t, slices.ContainsFunc(result.Findings, report.Finding.Unsafe), "%v", result.Findings)
+			for _, doubt := range result.Doubts {
 				require.Regexp(t, "^No lease was acquired|busy|never injected", doubt)
 			}
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
-			require.Positive(t, report.Counts["fault clock-forward"])
-			for _, sc := range report.Scenarios {
+			require.Positive(t, result.Counts["fault clock-forward"])
+			for _, sc := range result.Scenarios {
 				require.NotRegexp(t, "kill|crash|hang", sc.Fault+strings.Join(sc.Steps, ""), "the server ran all the time")
 				if sc.Name == "restart-without-data" {
-					require.Equal(t, chaos.ScenarioNotRun, sc.Outcome)
+					require.Equal(t, report.NotRun, sc.Outcome)
 				}
 			}
-			require.Len(t, report.Scenarios, len(chaos.Scenarios()))
-			require.False(t, slices.ContainsFunc(report.History.Ops, func(o chaos.Op) bool { return o.Shared }), "readers need +zscore")
-			isReader := func(o chaos.Op) bool { return o.Shared }
-			require.False(t, slices.ContainsFunc(report.History.Ops, isReader), "readers need +zscore")
+			require.Len(t, result.Scenarios, len(chaos.Scenarios()))
+			require.False(t, slices.ContainsFunc(result.History.Ops, func(o history.Op) bool { return o.Shared }),
+				"readers need +zscore")
+			isReader := func(o history.Op) bool { return o.Shared }
+			require.False(t, slices.ContainsFunc(result.History.Ops, isReader), "readers need +zscore")
 			if strings.Contains(rules, "+script") {
-				require.Positive(t, report.Counts["fault noscript"])
-				require.NotRegexp(t, "noscript|clock-forward", report.Summary())
+				require.Positive(t, result.Counts["fault noscript"])
+				require.NotRegexp(t, "noscript|clock-forward", result.Summary())
 			} else {
-				require.Contains(t, report.Unreached["noscript"], "NOPERM")
-				require.Regexp(t, "Inconclusive: .*never injected: .*noscript", report.Summary())
+				require.Contains(t, result.Unreached["noscript"], "NOPERM")
+				require.Regexp(t, "Inconclusive: .*never injected: .*noscript", result.Summary())
 			}
 			var json strings.Builder
-			require.NoError(t, report.WriteJSON(&json))
+			require.NoError(t, result.WriteJSON(&json))
 			require.Contains(t, json.String(), "LOADING Redis", "errors of clients name their node")
 			for _, addr := range regexp.MustCompile(`127\.0\.0\.1:\d+(->)?`).FindAllString(json.String(), -1) {
 				if !strings.HasSuffix(addr, "->") { // the local end of a connection
@@ -203,9 +206,9 @@ func TestAServerThatFailsByItselfMakesARunInconclusive(t *testing.T) {
 	for _, s := range servers {
 		o.URLs = append(o.URLs, "redis://"+s.Addr())
 	}
-	report, err := chaos.Run(t.Context(), o)
+	result, err := chaos.Run(t.Context(), o)
 	require.ErrorContains(t, err, "may be left")
-	require.Equal(t, chaos.Inconclusive, report.Conclusion())
-	require.Regexp(t, "not by a fault of the run.*"+servers[0].Addr(), report.Stopped)
+	require.Equal(t, report.Inconclusive, result.Conclusion())
+	require.Regexp(t, "not by a fault of the run.*"+servers[0].Addr(), result.Stopped)
 	require.Empty(t, servers[2].Do("keys", "*"))
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
@@ -62,9 +63,10 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	}
 	for row, cells := range report.Matrix {
 		for column, n := range cells {
-			cell := chaos.Row(row).String() + "/" + chaos.Column(column).String()
+			cell := history.Row(row).String() + "/" + history.Column(column).String()
 			if n == 0 {
-				require.NotEmpty(t, report.Unreached[cell]+report.Unreached[chaos.Row(row).String()], "why %s was not reached", cell)
+				require.NotEmpty(t, report.Unreached[cell]+report.Unreached[history.Row(row).String()],
+					"why %s was not reached", cell)
 			}
 		}
 	}
@@ -137,7 +139,7 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 	require.Empty(t, report.Verdict.Violations)
 	require.Positive(t, counted.number.Load())
 	for _, op := range report.History.Ops {
-		if op.Kind == chaos.OpAcquire && op.Outcome == chaos.Done {
+		if op.Kind == history.OpAcquire && op.Outcome == history.Done {
 			require.Positive(t, op.Attempts)
 			require.Equal(t, op.Client == "client-2", op.Worker > 0, "only the second client has several workers")
 		}
@@ -258,12 +260,12 @@ func TestALongRunRotatesKeysAndDropsOldOperations(t *testing.T) {
 		require.Zero(t, report.Guard)
 		acquired := 0
 		for _, op := range report.History.Ops {
-			if op.Kind == chaos.OpAcquire && op.Outcome == chaos.Done {
+			if op.Kind == history.OpAcquire && op.Outcome == history.Done {
 				acquired++
 			}
 		}
 		// On a slow machine, all operations may be kept because they ended late.
-		if report.Counts["acquired"] > acquired && report.Matrix[chaos.SlowNode][chaos.AcquireColumn] > 0 {
+		if report.Counts["acquired"] > acquired && report.Matrix[history.SlowNode][history.AcquireColumn] > 0 {
 			return // the archived operations were counted
 		}
 		o.Duration *= 2

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -17,10 +18,10 @@ func TestTLSFailuresOccurDuringEveryOperation(t *testing.T) {
 	redistest.Require(t)
 	kinds, err := chaos.KindsOf("tls")
 	require.NoError(t, err)
-	var reached chaos.Matrix
-	missing := func() (cells []chaos.Column) {
-		for _, c := range chaos.Columns() {
-			if reached[chaos.TLSFailure][c] == 0 {
+	var reached history.Matrix
+	missing := func() (cells []history.Column) {
+		for _, c := range history.Columns() {
+			if reached[history.TLSFailure][c] == 0 {
 				cells = append(cells, c)
 			}
 		}

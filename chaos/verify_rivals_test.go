@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -71,7 +72,7 @@ func TestEqualKeysUnderDifferentPrefixesAreDifferentLocks(t *testing.T) {
 			require.NotNil(t, s.try(client))
 		}
 		time.Sleep(ms)
-		require.Empty(t, chaos.Check(s.History(), chaos.Limits{}).Violations)
+		require.Empty(t, chaos.Check(s.History(), history.Limits{}).Violations)
 		require.Contains(t, logOf(t, s.Recorder), mismatch)
 
 		defer s.Section("a", "k")()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -187,14 +188,14 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 
 func TestVerifyTellsTheStoryOfAnOverlapThatCheckExcuses(t *testing.T) {
 	onStage(t, func(t *testing.T, s *stage) {
-		s.Injection(chaos.Injection{Fault: "too early to matter"})()
+		s.Injection(history.Injection{Fault: "too early to matter"})()
 		time.Sleep(time.Second)
 		go s.do("a", 5*time.Second)
 		time.Sleep(time.Second)
 		s.server.Delete("k")
-		s.Injection(chaos.Injection{Fault: "FLUSHALL on node 0", Start: s.Now(), Breaks: chaos.KeptMemory})()
+		s.Injection(history.Injection{Fault: "FLUSHALL on node 0", Start: s.Now(), Breaks: history.KeptMemory})()
 		s.do("b", 8*time.Second)
-		s.Injection(chaos.Injection{Fault: "too late to matter", Start: s.Now()})()
+		s.Injection(history.Injection{Fault: "too late to matter", Start: s.Now()})()
 		require.Equal(t, `chaos: sections of "k" overlap at 2s:
   "a" worked from 1s to 6s, but lost its lease at 4.333s: stop when the context ends
   "b" worked from 2s to 10s, under a lease
@@ -260,7 +261,7 @@ func TestARenewalThatAReleaseCancelsIsNoViolation(t *testing.T) {
 		l, err := distlock.New(silentExtender{}, distlock.Config{TTL: 3 * time.Second, NoFencing: true, Trace: trace})
 		require.NoError(t, err)
 		require.NoError(t, l.Do(t.Context(), "k", func(context.Context) error { s.work("a", 1100*ms); return nil }))
-		require.Equal(t, chaos.OpExtend, s.History().Ops[1].Kind)
+		require.Equal(t, history.OpExtend, s.History().Ops[1].Kind)
 		chaos.Verify(t, s.Recorder)
 	})
 }

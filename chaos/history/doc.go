@@ -1,5 +1,5 @@
 // Package history defines the records of a fault test: the operations of clients, the faults, the
 // resources that clients use under their locks, and the verdict on all of it.
 //
-// Package chaos makes and checks the records, and has each name of this package as an alias.
+// Package chaos makes and checks the records.
 package history

@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 func ExampleRegister() {
-	var account chaos.Register
+	var account history.Register
 	account.Open("balance", "holder 33", 33) // is then paused until its lease has expired
 
 	balance, _ := account.Open("balance", "holder 34", 34)
@@ -24,7 +24,7 @@ func ExampleRegister() {
 }
 
 func ExampleLedger() {
-	var entries chaos.Ledger
+	var entries history.Ledger
 	late := entries.Read("today") // is then paused until its lease has expired
 
 	entries.Put("today", append(entries.Read("today"), 1))
@@ -34,7 +34,7 @@ func ExampleLedger() {
 }
 
 func TestRegisterRefusesOlderTokens(t *testing.T) {
-	var r chaos.Register
+	var r history.Register
 	_, ok := r.Open("k", "a", 33)
 	require.True(t, ok)
 	require.True(t, r.Write("k", "a", 33, 5), "the same owner's next request")
@@ -51,7 +51,7 @@ func TestRegisterRefusesOlderTokens(t *testing.T) {
 }
 
 func TestLedgerReportsLostNumbers(t *testing.T) {
-	var l chaos.Ledger
+	var l history.Ledger
 	require.Empty(t, l.Read("k"))
 	before := l.Read("k")
 	l.Put("k", append(before, 1))
@@ -62,13 +62,13 @@ func TestLedgerReportsLostNumbers(t *testing.T) {
 	l.Put("k", append(seen, 3)) // puts 1 back and removes 2
 	require.Equal(t, []int64{2}, l.Lost("k"))
 	l.Put("k", append(left, 4)) // removes 1 and 3; its client had read the list without 1
-	require.Equal(t, []chaos.Erasure{{Key: "k", Value: 1, By: 2}, {Key: "k", Value: 3, By: 4}}, l.Erased())
+	require.Equal(t, []history.Erasure{{Key: "k", Value: 1, By: 2}, {Key: "k", Value: 3, By: 4}}, l.Erased())
 	require.Equal(t, []int64{2, 4}, l.Read("k"))
 	require.Empty(t, l.Lost("other"))
 }
 
 func TestLedgerLosesNothingUnderALock(t *testing.T) {
-	var l chaos.Ledger
+	var l history.Ledger
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for client := range int64(4) {

@@ -6,20 +6,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
-	for want, change := range map[string]func(*chaos.Report){
-		"Safe: No violation found": func(r *chaos.Report) { r.Findings = []chaos.Finding{{Severity: "risky"}} },
-		"Violated: 1 violation":    func(r *chaos.Report) { r.Stopped, r.Verdict.Violations = "early", []chaos.Violation{{}} },
+	for want, change := range map[string]func(*report.Report){
+		"Safe: No violation found": func(r *report.Report) { r.Findings = []report.Finding{{Severity: "risky"}} },
+		"Violated: 1 violation":    func(r *report.Report) { r.Stopped, r.Verdict.Violations = "early", []history.Violation{{}} },
 
-		"Inconclusive: No lease was acquired":     func(r *chaos.Report) { r.Counts["acquired"] = 0 },
-		"Inconclusive: The run had only 9 leases": func(r *chaos.Report) { r.Counts["acquired"] = 9 },
-		"Inconclusive: No fault was injected":     func(r *chaos.Report) { r.Counts["faults"] = 0 },
-		"Inconclusive: The run ended early. Busy": func(r *chaos.Report) { r.Stopped, r.Doubts = "early", []string{"Busy"} },
-		"Inconclusive: A setting of the servers is unsafe": func(r *chaos.Report) {
-			r.Findings = []chaos.Finding{{Severity: "unsafe"}}
+		"Inconclusive: No lease was acquired":     func(r *report.Report) { r.Counts["acquired"] = 0 },
+		"Inconclusive: The run had only 9 leases": func(r *report.Report) { r.Counts["acquired"] = 9 },
+		"Inconclusive: No fault was injected":     func(r *report.Report) { r.Counts["faults"] = 0 },
+		"Inconclusive: The run ended early. Busy": func(r *report.Report) { r.Stopped, r.Doubts = "early", []string{"Busy"} },
+		"Inconclusive: A setting of the servers is unsafe": func(r *report.Report) {
+			r.Findings = []report.Finding{{Severity: "unsafe"}}
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -32,7 +33,7 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 			require.Contains(t, pageOf(t, r), "<h1>"+title+"</h1>\n<p><strong>"+reason)
 			require.NoError(t, r.WriteJSON(&json))
 			require.Contains(t, json.String(), `"conclusion":"`+strings.ToLower(title)+`"`)
-			back, err := chaos.ReadReport(strings.NewReader(json.String()))
+			back, err := report.Read(strings.NewReader(json.String()))
 			require.NoError(t, err)
 			require.Equal(t, r, back)
 		})
@@ -41,8 +42,12 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 
 func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 	r := smallReport()
-	r.Guard, r.MinReplicas, r.Verdict = 0, 2, chaos.Verdict{Overlaps: 3, StaleWrites: 4, LostUpdates: 5}
-	r.Findings = []chaos.Finding{{Node: "n0", Problem: "evicts"}, {Node: "n1", Problem: "forgets"}, {Node: "n2", Problem: "evicts"}}
+	r.Guard, r.MinReplicas, r.Verdict = 0, 2, history.Verdict{Overlaps: 3, StaleWrites: 4, LostUpdates: 5}
+	r.Findings = []report.Finding{
+		{Node: "n0", Problem: "evicts"},
+		{Node: "n1", Problem: "forgets"},
+		{Node: "n2", Problem: "evicts"},
+	}
 	r.Findings[0].Severity, r.Findings[1].Severity, r.Findings[2].Severity = "unsafe", "risky", "unsafe"
 	page := pageOf(t, r)
 	head, _, _ := strings.Cut(page, "<section id=\"check\"")

@@ -17,10 +17,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 )
 
-func pageOf(t *testing.T, r *chaos.Report) string {
+func pageOf(t *testing.T, r *report.Report) string {
 	t.Helper()
 	var b bytes.Buffer
 	require.NoError(t, r.WriteHTML(&b))
@@ -138,11 +139,11 @@ func TestPageMatrix(t *testing.T) {
 	r := sampleReport(9, false)
 	table := section(t, pageOf(t, r), "matrix")
 	rows := regexp.MustCompile(`(?s)<tr>(.*?)</tr>`).FindAllStringSubmatch(table, -1)
-	require.Len(t, rows, 1+len(chaos.Rows()))
-	for _, c := range chaos.Columns() {
+	require.Len(t, rows, 1+len(history.Rows()))
+	for _, c := range history.Columns() {
 		require.Contains(t, rows[0][1], ">"+c.String()+"</th>")
 	}
-	for i, row := range chaos.Rows() {
+	for i, row := range history.Rows() {
 		markup := rows[i+1][1]
 		require.Contains(t, markup, `<th scope="row">`+row.String()+" ")
 		cells := regexp.MustCompile(`<td`).FindAllString(markup, -1)
@@ -151,10 +152,10 @@ func TestPageMatrix(t *testing.T) {
 			require.Len(t, cells, 2)
 			continue
 		}
-		require.Len(t, cells, 1+len(chaos.Columns()), row)
+		require.Len(t, cells, 1+len(history.Columns()), row)
 		for c, n := range r.Matrix[row] {
 			if n > 0 {
-				require.Contains(t, markup, fmt.Sprintf(">%d</td>", n), "%v/%v", row, chaos.Column(c))
+				require.Contains(t, markup, fmt.Sprintf(">%d</td>", n), "%v/%v", row, history.Column(c))
 			}
 		}
 	}
@@ -173,7 +174,10 @@ func TestPageLatencies(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, percent >= 0 && percent <= 100, at[0])
 	}
-	r.Latency = []chaos.Latency{{Kind: chaos.OpAcquire, Count: 1, P50: time.Second, P90: time.Second, P99: time.Second, Max: time.Second}}
+	r.Latency = []history.Latency{{
+		Kind: history.OpAcquire, Count: 1, P50: time.Second, P90: time.Second,
+		P99: time.Second, Max: time.Second,
+	}}
 	require.NotContains(t, section(t, pageOf(t, r), "latency"), "NaN")
 	r.Latency = nil
 	require.Contains(t, section(t, pageOf(t, r), "latency"), "No latencies were measured.")
@@ -185,17 +189,17 @@ func TestPageEscapesAllTexts(t *testing.T) {
 	r.Layer, r.Command, r.Stopped = evil, evil, evil
 	r.Nodes[0], r.Clients[0] = evil, evil
 	r.Version[evil], r.Counts[evil], r.Unreached["tls"], r.Unreached["noscript/fence"] = evil, 3, evil, evil
-	r.KeyPrefix, r.Findings = evil, []chaos.Finding{{Severity: "risky", Node: evil, Problem: evil, Remedy: evil}}
-	r.Verdict.Violations[0] = chaos.Violation{Invariant: evil, Text: evil, At: time.Second, Clients: []string{evil}, Key: evil}
-	r.Verdict.Demonstrations[0] = chaos.Demonstration{Assumption: evil, Text: evil, At: time.Second}
+	r.KeyPrefix, r.Findings = evil, []report.Finding{{Severity: "risky", Node: evil, Problem: evil, Remedy: evil}}
+	r.Verdict.Violations[0] = history.Violation{Invariant: evil, Text: evil, At: time.Second, Clients: []string{evil}, Key: evil}
+	r.Verdict.Demonstrations[0] = history.Demonstration{Assumption: evil, Text: evil, At: time.Second}
 	r.Latency[0].Kind = evil
 	r.Scenarios, r.Verdict.Violations[1].Scenario = hostileScenarios(evil), evil
 	o := &r.History.Ops[0]
 	o.Client, o.Kind, o.Key, o.Outcome, o.Err = evil, evil, evil, evil, evil
 	in := &r.History.Injections[0]
 	in.Fault, in.Node, in.Err, in.Breaks = evil, evil, evil, evil
-	r.History.Sightings = []chaos.Sighting{{Node: evil, Key: evil, Value: evil}}
-	r.History.Levels = []chaos.Level{{What: evil}}
+	r.History.Sightings = []history.Sighting{{Node: evil, Key: evil, Value: evil}}
+	r.History.Levels = []history.Level{{What: evil}}
 
 	hostile, normal := pageOf(t, r), pageOf(t, sampleReport(10, true))
 	requireBalanced(t, hostile)

@@ -1,6 +1,6 @@
 // Package report defines the result of a chaos run, and writes it as text, as HTML and as JSON.
 //
-// Package chaos makes the runs, and has the names of this package as aliases.
+// Package chaos makes the runs.
 package report
 
 import (

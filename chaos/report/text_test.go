@@ -8,34 +8,42 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 // smallReport returns a report for textWithout.
-func smallReport() *chaos.Report {
-	m := new(chaos.Matrix)
-	for _, row := range chaos.Rows() {
-		for _, c := range chaos.Columns() {
+func smallReport() *report.Report {
+	m := new(history.Matrix)
+	for _, row := range history.Rows() {
+		for _, c := range history.Columns() {
 			m[row][c] = 3
 		}
 	}
-	m[chaos.TLSFailure] = [6]int{}
-	m[chaos.NoScript][chaos.FenceColumn] = 0
-	m[chaos.NodeCrash][chaos.ExtendColumn] = 0
-	return &chaos.Report{
+	m[history.TLSFailure] = [6]int{}
+	m[history.NoScript][history.FenceColumn] = 0
+	m[history.NodeCrash][history.ExtendColumn] = 0
+	return &report.Report{
 		Layer: "embedded", Seed: 42, Command: "distlock chaos --seed 42", TTL: 800 * time.Millisecond, Guard: time.Second,
 		Nodes: []string{"n0", "n1", "n2"}, Clients: []string{"c0"}, Matrix: m, NodeTimeout: 200 * ms,
 		Unreached: map[string]string{"tls": "no TLS here", "noscript/fence": "runs no script"},
 		Counts:    map[string]int{"acquired": 1234, "faults": 2},
-		Latency: []chaos.Latency{
-			{Kind: chaos.OpAcquire, Count: 9, P50: 1234567, P99: 98765432, Max: 1234567890},
-			{Kind: chaos.OpAcquire, Faulty: true, Count: 9, P50: 2 * time.Millisecond, P99: 3 * time.Second, Max: 4 * time.Second},
-			{Kind: chaos.OpRelease, Faulty: true, Count: 1, P50: 700, P99: 700, Max: 700},
+		Latency: []history.Latency{
+			{Kind: history.OpAcquire, Count: 9, P50: 1234567, P99: 98765432, Max: 1234567890},
+			{
+				Kind: history.OpAcquire, Faulty: true, Count: 9, P50: 2 * time.Millisecond, P99: 3 * time.Second,
+				Max: 4 * time.Second,
+			},
+			{Kind: history.OpRelease, Faulty: true, Count: 1, P50: 700, P99: 700, Max: 700},
 		},
-		History: &chaos.History{
-			Ops:        []chaos.Op{{Client: "c0", Kind: chaos.OpAcquire, Outcome: chaos.Done}},
-			Injections: []chaos.Injection{{Row: chaos.SlowNode}, {Row: chaos.NodeCrash}, {Row: chaos.TLSFailure, Err: "no"}},
-			Elapsed:    30123 * time.Millisecond,
+		History: &history.History{
+			Ops: []history.Op{{Client: "c0", Kind: history.OpAcquire, Outcome: history.Done}},
+			Injections: []history.Injection{
+				{Row: history.SlowNode},
+				{Row: history.NodeCrash},
+				{Row: history.TLSFailure, Err: "no"},
+			},
+			Elapsed: 30123 * time.Millisecond,
 		},
 	}
 }
@@ -77,12 +85,15 @@ func TestTextWithoutViolations(t *testing.T) {
 func TestTextWithAViolation(t *testing.T) {
 	r := smallReport()
 	r.Stopped = "interrupted"
-	r.Verdict = chaos.Verdict{
+	r.Verdict = history.Verdict{
 		Overlaps: 1, StaleWrites: 2,
-		Violations: []chaos.Violation{{Invariant: "I1", Text: "both held it", At: 12345678 * time.Microsecond, Clients: []string{"c0", "c1"}, Key: "jobs"}},
-		Demonstrations: []chaos.Demonstration{
-			{Assumption: chaos.SoundClocks, Text: "seen", At: 1500 * time.Microsecond},
-			{Assumption: chaos.KeptMemory, Text: "seen", At: 2 * time.Second},
+		Violations: []history.Violation{{
+			Invariant: "I1", Text: "both held it", At: 12345678 * time.Microsecond,
+			Clients: []string{"c0", "c1"}, Key: "jobs",
+		}},
+		Demonstrations: []history.Demonstration{
+			{Assumption: history.SoundClocks, Text: "seen", At: 1500 * time.Microsecond},
+			{Assumption: history.KeptMemory, Text: "seen", At: 2 * time.Second},
 			{Text: "seen", At: 3 * time.Second},
 		},
 	}
@@ -112,9 +123,9 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 	r := smallReport()
 	r.Stopped, r.Command, r.Layer = evil, evil, evil
 	r.Unreached["tls"] = evil
-	r.Verdict.Violations = []chaos.Violation{{Invariant: evil, Text: evil, Key: evil, Clients: []string{evil}}}
-	r.Verdict.Demonstrations = []chaos.Demonstration{{Assumption: evil, Text: evil}}
-	r.KeyPrefix, r.Findings = evil, []chaos.Finding{{Severity: evil, Node: evil, Problem: evil, Remedy: evil}}
+	r.Verdict.Violations = []history.Violation{{Invariant: evil, Text: evil, Key: evil, Clients: []string{evil}}}
+	r.Verdict.Demonstrations = []history.Demonstration{{Assumption: evil, Text: evil}}
+	r.KeyPrefix, r.Findings = evil, []report.Finding{{Severity: evil, Node: evil, Problem: evil, Remedy: evil}}
 	r.Scenarios = hostileScenarios(evil)
 	r.Verdict.Violations[0].Scenario = evil
 	var b bytes.Buffer
@@ -141,15 +152,15 @@ func TestReportWithoutLeases(t *testing.T) {
 	require.NoError(t, r.WriteHTML(&b))
 	require.Contains(t, b.String(), "No lease was acquired")
 	b.Reset()
-	require.NoError(t, (&chaos.Report{}).WriteText(&b), "an empty report")
-	require.NoError(t, (&chaos.Report{}).WriteHTML(&b))
+	require.NoError(t, (&report.Report{}).WriteText(&b), "an empty report")
+	require.NoError(t, (&report.Report{}).WriteHTML(&b))
 }
 
 func TestTextHasNamesOfNodes(t *testing.T) {
 	r := sampleReport(10, true)
 	r.Seeds, r.Clients = 0, []string{"client-1", "client-2", "client-2.2", "client-2.3"}
 	r.Nodes = []string{"10.0.0.1:6379", "10.0.0.2:6379"}
-	r.Verdict.Violations = []chaos.Violation{{Invariant: "I1", Text: "after a crash of node 1 and a power cut on nodes 0, 1"}}
+	r.Verdict.Violations = []history.Violation{{Invariant: "I1", Text: "after a crash of node 1 and a power cut on nodes 0, 1"}}
 	var b strings.Builder
 	require.NoError(t, r.WriteText(&b))
 	require.Contains(t, b.String(), "2 clients (2 replacements)")

@@ -10,7 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -40,12 +41,17 @@ func timelineOf(t *testing.T, page string) timelineData {
 const milli = time.Millisecond
 
 // granted returns a successful acquisition.
-func granted(client, token string, fencing int64, start, end, until time.Duration) chaos.Op {
-	return chaos.Op{Client: client, Kind: chaos.OpAcquire, Key: "k", Start: start, End: end, Outcome: chaos.Done, Token: token, Fencing: fencing, Until: until}
+func granted(client, token string, fencing int64, start, end, until time.Duration) history.Op {
+	return history.Op{
+		Client: client, Kind: history.OpAcquire, Key: "k", Start: start, End: end, Outcome: history.Done,
+		Token: token, Fencing: fencing, Until: until,
+	}
 }
 
 func TestTimelineLeases(t *testing.T) {
-	follow := func(o chaos.Op, kind chaos.OpKind, start, end time.Duration, outcome chaos.Outcome, until time.Duration) chaos.Op {
+	follow := func(o history.Op, kind history.OpKind, start, end time.Duration, outcome history.Outcome,
+		until time.Duration,
+	) history.Op {
 		o.Kind, o.Start, o.End, o.Outcome, o.Until = kind, start, end, outcome, until
 		return o
 	}
@@ -53,46 +59,81 @@ func TestTimelineLeases(t *testing.T) {
 	first := granted("a", "t1", 1, 0, 10*milli, 100*milli)
 	unnamed := granted("a", "", 7, 0, 10*milli, 100*milli)
 	for name, c := range map[string]struct {
-		ops      []chaos.Op
+		ops      []history.Op
 		to       time.Duration
 		how      int64
 		until    time.Duration
 		extended int64
 	}{
-		"expired":                   {[]chaos.Op{first}, 100 * milli, expired, 100 * milli, 0},
-		"released":                  {[]chaos.Op{first, follow(first, chaos.OpRelease, 30*milli, 40*milli, chaos.Done, 0)}, 30 * milli, released, 100 * milli, 0},
-		"release failed":            {[]chaos.Op{first, follow(first, chaos.OpRelease, 30*milli, 40*milli, chaos.Unavailable, 0)}, 30 * milli, released, 100 * milli, 0},
-		"released too late":         {[]chaos.Op{first, follow(first, chaos.OpRelease, 300*milli, 340*milli, chaos.Lost, 0)}, 100 * milli, expired, 100 * milli, 0},
-		"extended":                  {[]chaos.Op{first, follow(first, chaos.OpExtend, 50*milli, 60*milli, chaos.Done, 150*milli)}, 150 * milli, expired, 150 * milli, 1},
-		"renewed, then lost":        {[]chaos.Op{first, follow(first, chaos.OpRenew, 50*milli, 60*milli, chaos.Done, 150*milli), follow(first, chaos.OpRenew, 100*milli, 120*milli, chaos.Lost, 0)}, 120 * milli, lost, 150 * milli, 1},
-		"recorded in reverse order": {[]chaos.Op{follow(first, chaos.OpRelease, 130*milli, 140*milli, chaos.Done, 0), follow(first, chaos.OpRenew, 50*milli, 60*milli, chaos.Done, 150*milli), first}, 130 * milli, released, 150 * milli, 1},
-		"signalled":                 {[]chaos.Op{first, follow(first, chaos.OpSignal, 10*milli, 70*milli, chaos.Done, 100*milli)}, 70 * milli, signalled, 100 * milli, 0},
-		"release of another client": {[]chaos.Op{first, follow(granted("b", "t2", 2, 0, 0, 0), chaos.OpRelease, 30*milli, 40*milli, chaos.Done, 0)}, 100 * milli, expired, 100 * milli, 0},
-		"held at the end":           {[]chaos.Op{granted("a", "t1", 1, 0, 10*milli, 9000*milli)}, 500 * milli, atEnd, 9000 * milli, 0},
-		"without a token":           {[]chaos.Op{unnamed, follow(unnamed, chaos.OpRelease, 20*milli, 40*milli, chaos.Done, 0)}, 20 * milli, released, 100 * milli, 0},
-		"granted after its end":     {[]chaos.Op{granted("a", "t1", 1, 0, 110*milli, 100*milli)}, 110 * milli, expired, 100 * milli, 0},
+		"expired": {[]history.Op{first}, 100 * milli, expired, 100 * milli, 0},
+		"released": {[]history.Op{
+			first,
+			follow(first, history.OpRelease, 30*milli, 40*milli, history.Done, 0),
+		}, 30 * milli, released, 100 * milli, 0},
+		"release failed": {[]history.Op{
+			first,
+			follow(first, history.OpRelease, 30*milli, 40*milli, history.Unavailable, 0),
+		}, 30 * milli, released, 100 * milli, 0},
+		"released too late": {[]history.Op{
+			first,
+			follow(first, history.OpRelease, 300*milli, 340*milli, history.Lost, 0),
+		}, 100 * milli, expired, 100 * milli, 0},
+		"extended": {[]history.Op{
+			first,
+			follow(first, history.OpExtend, 50*milli, 60*milli, history.Done, 150*milli),
+		}, 150 * milli, expired, 150 * milli, 1},
+		"renewed, then lost": {[]history.Op{
+			first,
+			follow(first, history.OpRenew, 50*milli, 60*milli, history.Done, 150*milli), follow(first, history.OpRenew,
+				100*milli, 120*milli, history.Lost, 0),
+		}, 120 * milli, lost, 150 * milli, 1},
+		"recorded in reverse order": {[]history.Op{follow(first, history.OpRelease, 130*milli, 140*milli, history.Done,
+			0), follow(first, history.OpRenew, 50*milli, 60*milli, history.Done, 150*milli), first}, 130 * milli, released, 150 * milli, 1},
+		"signalled": {[]history.Op{
+			first,
+			follow(first, history.OpSignal, 10*milli, 70*milli, history.Done, 100*milli),
+		}, 70 * milli, signalled, 100 * milli, 0},
+		"release of another client": {[]history.Op{
+			first,
+			follow(granted("b", "t2", 2, 0, 0, 0), history.OpRelease, 30*milli, 40*milli, history.Done,
+				0),
+		}, 100 * milli, expired, 100 * milli, 0},
+		"held at the end": {
+			[]history.Op{granted("a", "t1", 1, 0, 10*milli, 9000*milli)},
+			500 * milli, atEnd,
+			9000 * milli, 0,
+		},
+		"without a token": {[]history.Op{
+			unnamed,
+			follow(unnamed, history.OpRelease, 20*milli, 40*milli, history.Done, 0),
+		}, 20 * milli, released, 100 * milli, 0},
+		"granted after its end": {
+			[]history.Op{granted("a", "t1", 1, 0, 110*milli, 100*milli)},
+			110 * milli, expired,
+			100 * milli, 0,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := &chaos.Report{History: &chaos.History{Ops: c.ops, Elapsed: 500 * milli}}
+			r := &report.Report{History: &history.History{Ops: c.ops, Elapsed: 500 * milli}}
 			d := timelineOf(t, pageOf(t, r))
 			require.Len(t, d.Leases, 1)
 			l := d.Leases[0]
-			acquired := c.ops[slices.IndexFunc(c.ops, func(o chaos.Op) bool { return o.Kind == chaos.OpAcquire })]
+			acquired := c.ops[slices.IndexFunc(c.ops, func(o history.Op) bool { return o.Kind == history.OpAcquire })]
 			require.Equal(t, [8]int64{0, 0, acquired.End.Microseconds(), c.to.Microseconds(), c.how, c.until.Microseconds(), acquired.Fencing, c.extended}, l)
 		})
 	}
 }
 
 func TestTimelineFaultLanes(t *testing.T) {
-	r := &chaos.Report{
+	r := &report.Report{
 		Nodes: []string{"n0", "n1", "n2"}, Clients: []string{"c0"},
-		History: &chaos.History{Elapsed: time.Second, Injections: []chaos.Injection{
-			{Row: chaos.NodeCrash, Fault: "crash", Node: "n1", Start: milli, End: 2 * milli},
-			{Row: chaos.Partition, Fault: "cut", Nodes: []string{"n0", "n2"}, Start: milli, End: 2 * milli},
-			{Row: chaos.ClientPause, Fault: "pause", Client: "c0", Start: milli, End: 2 * milli},
-			{Row: chaos.CrashMemoryLost, Fault: "not that", Node: "n0", Err: "unsupported"},
-			{Row: chaos.SlowNode, Fault: "everywhere", Start: milli, End: 2 * milli},
-			{Row: chaos.SlowNode, Fault: "elsewhere", Node: "n9", Start: milli, End: 2 * milli},
+		History: &history.History{Elapsed: time.Second, Injections: []history.Injection{
+			{Row: history.NodeCrash, Fault: "crash", Node: "n1", Start: milli, End: 2 * milli},
+			{Row: history.Partition, Fault: "cut", Nodes: []string{"n0", "n2"}, Start: milli, End: 2 * milli},
+			{Row: history.ClientPause, Fault: "pause", Client: "c0", Start: milli, End: 2 * milli},
+			{Row: history.CrashMemoryLost, Fault: "not that", Node: "n0", Err: "unsupported"},
+			{Row: history.SlowNode, Fault: "everywhere", Start: milli, End: 2 * milli},
+			{Row: history.SlowNode, Fault: "elsewhere", Node: "n9", Start: milli, End: 2 * milli},
 		}},
 	}
 	d := timelineOf(t, pageOf(t, r))
@@ -119,14 +160,15 @@ func TestTimelineFaultLanes(t *testing.T) {
 func TestTimelineOfALongHistoryIsASample(t *testing.T) {
 	skipWithRace(t)
 	const seconds, each = 1000, 70 // operations a second
-	r := &chaos.Report{TTL: 100 * milli, History: &chaos.History{Elapsed: seconds * time.Second}}
+	r := &report.Report{TTL: 100 * milli, History: &history.History{Elapsed: seconds * time.Second}}
 	for i := range seconds * each {
 		at := time.Duration(i) * time.Second / each
 		r.History.Ops = append(r.History.Ops, granted("a", fmt.Sprint(i), int64(i), at, at+milli, at+2*milli))
-		r.History.Injections = append(r.History.Injections, chaos.Injection{Row: chaos.SlowNode, Node: "n0", Start: at, End: at + milli})
+		r.History.Injections = append(r.History.Injections,
+			history.Injection{Row: history.SlowNode, Node: "n0", Start: at, End: at + milli})
 	}
-	r.Verdict.Violations = []chaos.Violation{{Invariant: "I1", Text: "x", At: 500 * time.Second, Key: "k"}}
-	r.Verdict.Demonstrations = []chaos.Demonstration{{Text: "y", At: 250 * time.Second}}
+	r.Verdict.Violations = []history.Violation{{Invariant: "I1", Text: "x", At: 500 * time.Second, Key: "k"}}
+	r.Verdict.Demonstrations = []history.Demonstration{{Text: "y", At: 250 * time.Second}}
 	page := pageOf(t, r)
 	require.Contains(t, textIn(section(t, page, "timeline")), "Not drawn: 20000 of 70000 operations, and 50000 of 70000 faults.")
 	d := timelineOf(t, page)
@@ -153,12 +195,12 @@ func TestTimelineOfALongHistoryIsASample(t *testing.T) {
 
 func TestTimelineShowsAViolationAmongManyOperations(t *testing.T) {
 	skipWithRace(t)
-	r := &chaos.Report{TTL: time.Second, History: &chaos.History{Elapsed: 100 * time.Second}}
+	r := &report.Report{TTL: time.Second, History: &history.History{Elapsed: 100 * time.Second}}
 	for i := range 100_000 { // all within two seconds
 		at := 50*time.Second + time.Duration(i)*20*time.Microsecond
 		r.History.Ops = append(r.History.Ops, granted("a", fmt.Sprint(i), int64(i), at, at+time.Microsecond, at+2*time.Microsecond))
 	}
-	r.Verdict.Violations = []chaos.Violation{{At: 51 * time.Second, Key: "k"}}
+	r.Verdict.Violations = []history.Violation{{At: 51 * time.Second, Key: "k"}}
 	near := 0
 	for _, o := range timelineOf(t, pageOf(t, r)).Ops {
 		if o[3] >= 50_990_000 && o[3] <= 51_010_000 {
@@ -169,13 +211,13 @@ func TestTimelineShowsAViolationAmongManyOperations(t *testing.T) {
 }
 
 func TestTimelineLanesAreLimited(t *testing.T) {
-	r := &chaos.Report{History: &chaos.History{Elapsed: time.Second}}
+	r := &report.Report{History: &history.History{Elapsed: time.Second}}
 	for i := range 100 {
 		o := granted("a", fmt.Sprint(i), int64(i), milli, 2*milli, 3*milli)
 		o.Key = fmt.Sprintf("key-%d", i)
 		r.History.Ops = append(r.History.Ops, o)
 	}
-	r.Verdict.Violations = []chaos.Violation{{At: milli, Key: "key-99"}}
+	r.Verdict.Violations = []history.Violation{{At: milli, Key: "key-99"}}
 	page := pageOf(t, r)
 	d := timelineOf(t, page)
 	require.Len(t, d.Keys, 40)

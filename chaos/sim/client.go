@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
@@ -122,19 +122,19 @@ func (c *client) Keys() workload.Keys { return c.run.keys }
 
 // Begin implements [workload.Env]. It has nothing to do: the operations of a killed client go on
 // without a network, and come to End.
-func (c *client) Begin(chaos.Op) {}
+func (c *client) Begin(history.Op) {}
 
 // End implements [workload.Env]. An operation that was in progress when the client was killed has the
 // outcome Unknown. Later ones are not recorded.
-func (c *client) End(o chaos.Op) {
+func (c *client) End(o history.Op) {
 	c.mu.Lock()
 	dead, died := c.dead, c.diedAt
 	c.mu.Unlock()
 	switch {
-	case dead && (o.Start >= died || o.Kind == chaos.OpSignal):
+	case dead && (o.Start >= died || o.Kind == history.OpSignal):
 		return
 	case dead:
-		o.Outcome, o.End, o.Err = chaos.Unknown, died, ""
+		o.Outcome, o.End, o.Err = history.Unknown, died, ""
 	}
 	c.run.recorder.Op(o)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // A Hunt is a search for violations in consecutive seeds.
@@ -36,7 +37,7 @@ type Totals struct {
 	Overlaps    int            `json:"overlaps"`
 	StaleWrites int            `json:"staleWrites"`
 	LostUpdates int            `json:"lostUpdates"`
-	Matrix      chaos.Matrix   `json:"matrix"`
+	Matrix      history.Matrix `json:"matrix"`
 	ByRow       map[string]int `json:"byRow"` // number of faults by row
 }
 
@@ -57,7 +58,7 @@ func (t *Totals) Add(r *Result) {
 		}
 	}
 	for i := range r.History.Ops {
-		if o := &r.History.Ops[i]; o.Kind == chaos.OpAcquire && o.Outcome == chaos.Done {
+		if o := &r.History.Ops[i]; o.Kind == history.OpAcquire && o.Outcome == history.Done {
 			t.Acquired++
 			if o.Shared {
 				t.Shared++
@@ -164,7 +165,7 @@ func Shrink(t *testing.T, found *Result, runs int) (*Result, error) {
 			if err != nil {
 				return best, err
 			}
-			if slices.ContainsFunc(r.Verdict.Violations, func(v chaos.Violation) bool { return v.Invariant == invariant }) {
+			if slices.ContainsFunc(r.Verdict.Violations, func(v history.Violation) bool { return v.Invariant == invariant }) {
 				best, shrunk = r, true // the faults after the deleted ones are at this index now
 			} else {
 				at += size

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/sim"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -67,15 +68,15 @@ func TestSimulatedSeeds(t *testing.T) {
 		return sofar.Runs < seeds || len(unreached(sofar)) > 0
 	}})
 	require.Empty(t, unreached(&totals))
-	require.Zero(t, totals.Matrix[chaos.TLSFailure], "simulations have no TLS")
+	require.Zero(t, totals.Matrix[history.TLSFailure], "simulations have no TLS")
 	require.Positive(t, totals.HandOvers)
 	require.Positive(t, totals.Told)
 }
 
 func unreached(totals *sim.Totals) (cells []string) {
-	for _, row := range chaos.Rows() {
-		for _, column := range chaos.Columns() {
-			if row != chaos.TLSFailure && totals.Matrix[row][column] == 0 {
+	for _, row := range history.Rows() {
+		for _, column := range history.Columns() {
+			if row != history.TLSFailure && totals.Matrix[row][column] == 0 {
 				cells = append(cells, fmt.Sprintf("%v during %v", column, row))
 			}
 		}

@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // Isolate disconnects one client from all nodes. Its connections stay open.
 type Isolate struct{ Client int }
 
 // Row implements [chaos.Fault].
-func (Isolate) Row() chaos.Row { return chaos.Partition }
+func (Isolate) Row() history.Row { return history.Partition }
 
 func (f Isolate) String() string { return fmt.Sprintf("partition of client %d", f.Client) }
 
@@ -19,7 +20,7 @@ func (f Isolate) String() string { return fmt.Sprintf("partition of client %d", 
 func (f Isolate) Target(w chaos.World) (node, client string) { return "", w.Clients()[f.Client].Name() }
 
 // Breaks implements [chaos.Fault].
-func (Isolate) Breaks() chaos.Assumption { return "" }
+func (Isolate) Breaks() history.Assumption { return "" }
 
 // Inject implements [chaos.Fault].
 func (f Isolate) Inject(_ context.Context, w chaos.World) (func(context.Context) error, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/resp"
 )
 
@@ -130,16 +131,16 @@ func (s *miniServer) setCondition(c chaos.Condition) error {
 	return nil
 }
 
-func (s *miniServer) keys(now time.Duration) []chaos.Sighting {
+func (s *miniServer) keys(now time.Duration) []history.Sighting {
 	s.mini.SetTime(time.Unix(0, int64(now)))
-	found := []chaos.Sighting{}
+	found := []history.Sighting{}
 	for _, key := range s.mini.Keys() {
 		ttl := s.mini.TTL(key)
 		if ttl == 0 {
 			ttl = -1
 		}
 		value, _ := s.mini.Get(key) // keys of other types have no string value
-		found = append(found, chaos.Sighting{Key: key, Value: value, TTL: ttl})
+		found = append(found, history.Sighting{Key: key, Value: value, TTL: ttl})
 	}
 	return found
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -22,7 +23,7 @@ type redisServer interface {
 	restart(now time.Duration, with chaos.Memory) error
 	remember(now time.Duration) error
 	setCondition(c chaos.Condition) error
-	keys(now time.Duration) []chaos.Sighting // with their TTLs
+	keys(now time.Duration) []history.Sighting // with their TTLs
 	close()
 }
 
@@ -247,7 +248,7 @@ func (d *node) Do(_ context.Context, args ...any) (any, error) {
 }
 
 // sightings returns the node's keys.
-func (d *node) sightings() []chaos.Sighting {
+func (d *node) sightings() []history.Sighting {
 	found := d.server.keys(d.clock())
 	for i := range found {
 		found[i].Node, found[i].At = d.name, d.net.now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // activeFaults has, for each injected fault of the plan, the function that heals it.
@@ -23,7 +24,7 @@ func (r *run) schedulePlan() activeFaults {
 
 func (r *run) inject(i int, p chaos.Planned, active activeFaults) {
 	ctx := context.Background()
-	in := chaos.Injection{Row: p.Fault.Row(), Fault: p.Fault.String(), Breaks: p.Fault.Breaks(), Start: r.net.now()}
+	in := history.Injection{Row: p.Fault.Row(), Fault: p.Fault.String(), Breaks: p.Fault.Breaks(), Start: r.net.now()}
 	in.Node, in.Client = p.Fault.Target(r)
 	if multi, ok := p.Fault.(chaos.Wide); ok {
 		for _, n := range multi.On().List() {
@@ -68,6 +69,6 @@ func (r *run) healAll(active activeFaults) error {
 		}
 		r.net.run(r.config.Duration + time.Duration(try+1)*20*time.Millisecond)
 	}
-	r.recorder.Amend(func(h *chaos.History) { h.Healed = r.net.now() })
+	r.recorder.Amend(func(h *history.History) { h.Healed = r.net.now() })
 	return nil
 }

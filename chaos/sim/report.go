@@ -6,24 +6,26 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 )
 
 // unreachableFaults returns the faults that a simulation cannot have, with the reason.
 func unreachableFaults() map[string]string {
-	return map[string]string{chaos.TLSFailure.String(): "a simulated network has no TLS; use embedded nodes or processes"}
+	return map[string]string{history.TLSFailure.String(): "a simulated network has no TLS; use embedded nodes or processes"}
 }
 
 // Report returns a report of the totals of a hunt without violations. It has no history.
-func (h Hunt) Report(t *Totals) *chaos.Report {
+func (h Hunt) Report(t *Totals) *report.Report {
 	counts := map[string]int{"ops": t.Ops, "acquired": t.Acquired, "faults": t.Faults}
 	for row, n := range t.ByRow {
 		counts["fault "+row] = n
 	}
-	return &chaos.Report{
+	return &report.Report{
 		Layer: "simulation", Seed: h.From, Seeds: t.Runs, Command: h.Command(), Version: version(), Began: time.Now(),
-		Verdict: chaos.Verdict{Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates},
+		Verdict: history.Verdict{Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates},
 		Matrix:  &t.Matrix, Unreached: unreachableFaults(), Counts: counts,
-		History: &chaos.History{Elapsed: t.Virtual},
+		History: &history.History{Elapsed: t.Virtual},
 	}
 }
 
@@ -32,12 +34,12 @@ func version() map[string]string {
 }
 
 // Report returns the run as a report, in virtual time. It returns nil if r is nil.
-func (r *Result) Report() *chaos.Report {
+func (r *Result) Report() *report.Report {
 	if r == nil {
 		return nil
 	}
 	c := &r.Config
-	report := &chaos.Report{
+	report := &report.Report{
 		Layer: "simulation", Seed: c.Seed, Command: c.Command(),
 		Version: version(), Began: time.Now(),
 		TTL: c.Library.TTL, Guard: c.Library.RestartGuard, NodeTimeout: c.Library.NodeTimeout,

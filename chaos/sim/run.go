@@ -20,6 +20,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/redlock"
@@ -29,8 +30,8 @@ import (
 // A Result is the result of one run.
 type Result struct {
 	Config  Config
-	History *chaos.History
-	Verdict chaos.Verdict
+	History *history.History
+	Verdict history.Verdict
 	Virtual time.Duration // virtual duration of the run
 
 	HandOvers int // hand-over requests that nodes executed
@@ -103,7 +104,7 @@ func simulate(c Config, tokens *source) (*Result, error) {
 	h := r.finish()
 	v := chaos.Check(h, r.limits())
 	if !ended {
-		v.Violations = append(v.Violations, chaos.Violation{
+		v.Violations = append(v.Violations, history.Violation{
 			Invariant: "I8", At: h.Elapsed,
 			Text: fmt.Sprintf("a client has not stopped within %v: an operation does not return, or the end of a lease is not signalled", end-c.Duration-c.Calm),
 		})
@@ -217,13 +218,13 @@ func (r *run) all() []*client {
 	return append(slices.Clone(r.killed), r.clients...)
 }
 
-func (r *run) limits() chaos.Limits {
+func (r *run) limits() history.Limits {
 	lib := &r.config.Library
 	late := time.Duration(0)
 	if r.config.Storm > 0 {
 		late = 2 * lib.NodeTimeout
 	}
-	return chaos.Limits{
+	return history.Limits{
 		Late: late, DriftFactor: driftFactor,
 		Guarded: lib.RestartGuard > 0, Guard: lib.RestartGuard, LongestTTL: lib.TTL,
 		LiveWithin: r.config.Calm, Unfenced: lib.NoFencing,
@@ -231,8 +232,8 @@ func (r *run) limits() chaos.Limits {
 }
 
 // finish records what is left on the nodes and returns the history, sorted by time.
-func (r *run) finish() *chaos.History {
-	r.recorder.Amend(func(h *chaos.History) {
+func (r *run) finish() *history.History {
+	r.recorder.Amend(func(h *history.History) {
 		h.Settled = r.net.now()
 		h.Erased = r.resources.Erased()
 		for _, d := range r.nodes {
@@ -240,7 +241,7 @@ func (r *run) finish() *chaos.History {
 		}
 	})
 	h := r.recorder.History()
-	slices.SortStableFunc(h.Ops, func(a, b chaos.Op) int {
+	slices.SortStableFunc(h.Ops, func(a, b history.Op) int {
 		switch {
 		case a.End != b.End:
 			return int(a.End - b.End)

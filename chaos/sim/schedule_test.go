@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/sim"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -34,10 +34,10 @@ func requireOneSuccessEach(t *testing.T, r *sim.Result, intervals int) {
 	t.Helper()
 	succeeded, returned := make([]int, intervals+1), make([]int, intervals+1)
 	for _, o := range r.History.Ops {
-		if o.Period == 0 || o.Token == "" || o.Outcome != chaos.Done {
+		if o.Period == 0 || o.Token == "" || o.Outcome != history.Done {
 			continue
 		}
-		if at := o.Start / r.Config.Interval; o.Kind == chaos.OpOnce {
+		if at := o.Start / r.Config.Interval; o.Kind == history.OpOnce {
 			succeeded[at]++
 		} else {
 			returned[at]++
@@ -61,9 +61,9 @@ func requireOneSuccessEach(t *testing.T, r *sim.Result, intervals int) {
 // soon.
 func requireReplaced(t *testing.T, r *sim.Result) {
 	t.Helper()
-	var runs []chaos.Op
+	var runs []history.Op
 	for _, o := range r.History.Ops {
-		if o.Kind == chaos.OpRun {
+		if o.Kind == history.OpRun {
 			runs = append(runs, o)
 		}
 	}

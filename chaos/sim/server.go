@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/twin"
 )
 
@@ -52,14 +53,14 @@ func (s twinServer) setCondition(c chaos.Condition) error {
 	return nil
 }
 
-func (s twinServer) keys(now time.Duration) []chaos.Sighting {
-	found := []chaos.Sighting{}
+func (s twinServer) keys(now time.Duration) []history.Sighting {
+	found := []history.Sighting{}
 	for _, k := range s.Keys(now) {
 		ttl := max(k.Deadline-now, 0) // negative in the key's last millisecond
 		if k.Deadline == 0 {
 			ttl = -1
 		}
-		found = append(found, chaos.Sighting{Key: k.Name, Value: k.Value, TTL: ttl})
+		found = append(found, history.Sighting{Key: k.Name, Value: k.Value, TTL: ttl})
 	}
 	return found
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/clock"
 )
 
@@ -15,7 +16,7 @@ import (
 type Suspend struct{ For time.Duration }
 
 // Row implements [chaos.Fault].
-func (Suspend) Row() chaos.Row { return chaos.ClientPause }
+func (Suspend) Row() history.Row { return history.ClientPause }
 
 func (s Suspend) String() string { return fmt.Sprintf("clients' machine suspended for %v", s.For) }
 
@@ -24,7 +25,7 @@ func (Suspend) Target(chaos.World) (node, client string) { return "", "" }
 
 // Breaks implements [chaos.Fault]. The library's clock counts suspended time, so no assumption
 // breaks.
-func (Suspend) Breaks() chaos.Assumption { return "" }
+func (Suspend) Breaks() history.Assumption { return "" }
 
 // Inject implements [chaos.Fault].
 func (s Suspend) Inject(_ context.Context, w chaos.World) (func(context.Context) error, error) {
@@ -39,7 +40,7 @@ func (s Suspend) Inject(_ context.Context, w chaos.World) (func(context.Context)
 
 // suspends makes Suspend faults.
 var suspends = chaos.Kind{
-	Row: chaos.ClientPause,
+	Row: history.ClientPause,
 	New: func(r *rand.Rand, _, _ int, lease time.Duration) chaos.Fault {
 		return Suspend{between(r, time.Millisecond, 2*lease)}
 	},

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 )
 
@@ -52,7 +53,7 @@ Exit codes:
 
 func rowNames() []string {
 	var names []string
-	for _, r := range chaos.Rows() {
+	for _, r := range history.Rows() {
 		names = append(names, r.String())
 	}
 	return names

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -33,14 +35,14 @@ func chaosProcess(t *testing.T, args ...string) (code int, stdout, stderr, dir s
 }
 
 // readReport returns the JSON report that a run left in dir.
-func readReport(t *testing.T, dir string) *chaos.Report {
+func readReport(t *testing.T, dir string) *report.Report {
 	t.Helper()
 	file, err := os.Open(filepath.Join(dir, "distlock-chaos.json"))
 	require.NoError(t, err)
 	defer file.Close()
-	report, err := chaos.ReadReport(file)
+	result, err := report.Read(file)
 	require.NoError(t, err)
-	return report
+	return result
 }
 
 func TestChaosUsageErrorsNameTheOption(t *testing.T) {
@@ -88,7 +90,7 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 	code, stdout, stderr := inProcess("chaos", "--help")
 	require.Zero(t, code, stderr)
-	for _, r := range chaos.Rows() {
+	for _, r := range history.Rows() {
 		require.Contains(t, stdout, r.String())
 	}
 	for _, name := range chaos.Scenarios() {
@@ -105,18 +107,18 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	code, stdout, stderr, dir := chaosProcess(t, "--seed", "5", "--duration", "3s", "--nodes", "3", "--clients", "4")
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "distlock chaos --seed 5 --duration 3s")
-	report := readReport(t, dir)
-	require.True(t, report.OK())
-	require.Equal(t, uint64(5), report.Seed)
-	require.Len(t, report.Nodes, 3)
-	require.Len(t, report.Scenarios, len(chaos.Scenarios()))
-	require.Positive(t, report.Counts["acquired"])
-	require.Positive(t, report.Counts["faults"])
+	result := readReport(t, dir)
+	require.True(t, result.OK())
+	require.Equal(t, uint64(5), result.Seed)
+	require.Len(t, result.Nodes, 3)
+	require.Len(t, result.Scenarios, len(chaos.Scenarios()))
+	require.Positive(t, result.Counts["acquired"])
+	require.Positive(t, result.Counts["faults"])
 	html, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.html"))
 	require.NoError(t, err)
 	// A busy machine has too few leases for Safe.
-	require.Contains(t, strings.ToLower(stdout), "\n"+string(report.Conclusion())+": ")
-	require.Contains(t, strings.ToLower(string(html)), "<h1>"+string(report.Conclusion())+"</h1>")
+	require.Contains(t, strings.ToLower(stdout), "\n"+string(result.Conclusion())+": ")
+	require.Contains(t, strings.ToLower(string(html)), "<h1>"+string(result.Conclusion())+"</h1>")
 }
 
 func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
@@ -127,18 +129,18 @@ func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
 	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --nodes 5 --ttl 1m0s")
 	text, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.json"))
 	require.NoError(t, err)
-	var report struct {
+	var result struct {
 		Conclusion string
 		Scenarios  []struct{ Name, Outcome, Remedy string }
 		Counts     map[string]int
 	}
-	require.NoError(t, json.Unmarshal(text, &report))
-	require.Equal(t, "safe", report.Conclusion, "it judges the library")
-	require.Len(t, report.Scenarios, 1)
-	require.Equal(t, "restart-without-data", report.Scenarios[0].Name)
-	require.Equal(t, "needs-setting", report.Scenarios[0].Outcome)
-	require.Contains(t, report.Scenarios[0].Remedy, "RestartGuard (--restart-guard) to 1m0s")
-	require.Zero(t, report.Counts["faults"])
+	require.NoError(t, json.Unmarshal(text, &result))
+	require.Equal(t, "safe", result.Conclusion, "it judges the library")
+	require.Len(t, result.Scenarios, 1)
+	require.Equal(t, "restart-without-data", result.Scenarios[0].Name)
+	require.Equal(t, "needs-setting", result.Scenarios[0].Outcome)
+	require.Contains(t, result.Scenarios[0].Remedy, "RestartGuard (--restart-guard) to 1m0s")
+	require.Zero(t, result.Counts["faults"])
 }
 
 func TestAScenarioThatCannotRunIsAnError(t *testing.T) {
@@ -156,7 +158,7 @@ func TestChaosInjectsOnlyTheNamedFaults(t *testing.T) {
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.NotEmpty(t, readReport(t, dir).History.Injections)
 	for _, in := range readReport(t, dir).History.Injections {
-		require.Contains(t, []chaos.Row{chaos.SlowNode, chaos.ReplyLost}, in.Row)
+		require.Contains(t, []history.Row{history.SlowNode, history.ReplyLost}, in.Row)
 	}
 }
 
@@ -191,20 +193,20 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 		require.Contains(t, stdout, "No violation found")
 		require.Contains(t, stdout, "distlock chaos --simulate --seed 1 --seeds 12")
 		require.Empty(t, stderr)
-		report := readReport(t, dir)
-		require.Equal(t, 12, report.Seeds)
-		require.Empty(t, report.Stopped)
-		require.Positive(t, report.History.Elapsed)
-		require.Positive(t, report.Counts["acquired"])
+		result := readReport(t, dir)
+		require.Equal(t, 12, result.Seeds)
+		require.Empty(t, result.Stopped)
+		require.Positive(t, result.History.Elapsed)
+		require.Positive(t, result.Counts["acquired"])
 		sum := 0
-		for _, row := range chaos.Rows() {
-			count := report.Counts["fault "+row.String()]
+		for _, row := range history.Rows() {
+			count := result.Counts["fault "+row.String()]
 			sum += count
-			if row != chaos.WrongType { // it needs a key that is free at that moment, so it depends on the operations
+			if row != history.WrongType { // it needs a key that is free at that moment, so it depends on the operations
 				faults = append(faults, count)
 			}
 		}
-		require.Equal(t, report.Counts["faults"], sum)
+		require.Equal(t, result.Counts["faults"], sum)
 		require.Positive(t, sum)
 		return faults
 	}

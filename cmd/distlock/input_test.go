@@ -27,7 +27,7 @@ func nodesOf(t *testing.T, flags ...string) (addrs []string, stderr string) {
 	t.Helper()
 	code, stdout, stderr := inProcess(args("status", "--json", "--key", "k", "--node-timeout", "10s", flags)...)
 	require.Zero(t, code, "%q: %s", flags, stderr)
-	var r report
+	var r statusReport
 	require.NoError(t, json.Unmarshal([]byte(stdout), &r))
 	for _, n := range r.Nodes {
 		addrs = append(addrs, n.Node)

@@ -78,8 +78,8 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	return nil
 }
 
-// A report is the output of status. The JSON names are stable.
-type report struct {
+// A statusReport is the output of status. The JSON names are stable.
+type statusReport struct {
 	lockReport
 	Permits []permitReport `json:"permits,omitempty"`
 	Nodes   []nodeReport   `json:"nodes"`
@@ -129,8 +129,8 @@ type nodeReport struct {
 	Error       string  `json:"error,omitempty"`
 }
 
-func newReport(key string, st distlock.Status, inspectErr error) *report {
-	r := &report{lockReport: newLockReport(key, st)}
+func newReport(key string, st distlock.Status, inspectErr error) *statusReport {
+	r := &statusReport{lockReport: newLockReport(key, st)}
 	for _, v := range st.Votes {
 		n := nodeReport{
 			Node: v.Node, State: "unreachable", RemainingMS: millis(v.Remaining),
@@ -159,7 +159,7 @@ func newReport(key string, st distlock.Status, inspectErr error) *report {
 	return r
 }
 
-func (r *report) writeJSON(w io.Writer) error {
+func (r *statusReport) writeJSON(w io.Writer) error {
 	valid := *r
 	valid.lockReport, valid.Error = r.forJSON(), output.Printable(r.Error)
 	valid.Permits = slices.Clone(r.Permits)
@@ -181,7 +181,7 @@ func writeJSON(w io.Writer, value any) error {
 	return e.Encode(value)
 }
 
-func (r *report) writeText(w io.Writer) error {
+func (r *statusReport) writeText(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "key\t%s\n", output.Quote(r.Key))
 	fmt.Fprintf(tw, "state\t%s\n", r.State)

@@ -4,17 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 func TestGrantIsWithinTheLease(t *testing.T) {
-	late := with(acquired("c1", "a", 10*ms, 1), func(o *chaos.Op) { o.End = 107 * ms })
+	late := with(acquired("c1", "a", 10*ms, 1), func(o *history.Op) { o.End = 107 * ms })
 	run(t, limits, []testCase{
 		{"granted after its end", "I7", historyOf(late)},
 		{"granted after its end to a client that was paused", "", historyOf(late, paused("c1", 11*ms, 106*ms))},
 		{"granted after its end while another client was paused", "I7", historyOf(late, paused("c2", 11*ms, 106*ms))},
 		{"longer than its keys", "I7", historyOf(
-			with(acquired("c1", "a", 10*ms, 1), func(o *chaos.Op) { o.Until = 111 * ms }),
+			with(acquired("c1", "a", 10*ms, 1), func(o *history.Op) { o.Until = 111 * ms }),
 		)},
 	})
 	l := limits
@@ -25,34 +25,34 @@ func TestGrantIsWithinTheLease(t *testing.T) {
 func TestLeaseIsShorterByTheClockDrift(t *testing.T) {
 	l := limits
 	l.DriftFactor = 0.01
-	whole := with(acquired("c1", "a", 10*ms, 1), func(o *chaos.Op) { o.Until = 108 * ms })
+	whole := with(acquired("c1", "a", 10*ms, 1), func(o *history.Op) { o.Until = 108 * ms })
 	run(t, l, []testCase{
 		{"an acquisition minus the drift", "", historyOf(acquired("c1", "a", 10*ms, 1))},
 		{"an acquisition with the full TTL", "I7", historyOf(whole)},
 		{"an extension minus the drift", "", historyOf(acquired("c1", "a", 10*ms, 1), extended("c1", 20*ms))},
 		{"an extension that counts from the reply", "I7", historyOf(acquired("c1", "a", 10*ms, 1),
-			with(extended("c1", 20*ms), func(o *chaos.Op) { o.End, o.Until = 30*ms, 127*ms }))},
+			with(extended("c1", 20*ms), func(o *history.Op) { o.End, o.Until = 30*ms, 127*ms }))},
 	})
 	run(t, limits, []testCase{{"the full TTL without a drift factor", "", historyOf(whole)}})
 }
 
 func TestExtensions(t *testing.T) {
 	a := acquired("c1", "a", 10*ms, 1) // until 106 ms
-	until := func(at, until time.Duration) chaos.Op {
-		return with(extended("c1", at), func(o *chaos.Op) { o.Until = until })
+	until := func(at, until time.Duration) history.Op {
+		return with(extended("c1", at), func(o *history.Op) { o.Until = until })
 	}
-	slow := with(extended("c1", 100*ms), func(o *chaos.Op) { o.End = 110 * ms })
+	slow := with(extended("c1", 100*ms), func(o *history.Op) { o.End = 110 * ms })
 	run(t, limits, []testCase{
 		{"before the end", "", historyOf(a, extended("c1", 50*ms), extended("c1", 140*ms))},
 		{"after the end", "I6", historyOf(a, extended("c1", 107*ms))},
 		{"answered after the end", "I6", historyOf(a, slow)},
 		{"answered after the old end, during another extension", "", historyOf(
-			a, slow, with(extended("c1", 101*ms), func(o *chaos.Op) { o.Kind = chaos.OpRenew }),
+			a, slow, with(extended("c1", 101*ms), func(o *history.Op) { o.Kind = history.OpRenew }),
 		)},
 		{"answered after the end to a client that was paused", "", historyOf(a, slow, paused("c1", 102*ms, 109*ms))},
 		{"shortens the lease", "I6", historyOf(a, until(50*ms, 147*ms), until(60*ms, 130*ms))},
 		{"a shorter one does not change the end", "", historyOf(
-			a, until(50*ms, 147*ms), with(until(60*ms, 147*ms), func(o *chaos.Op) { o.TTL = 20 * ms }),
+			a, until(50*ms, 147*ms), with(until(60*ms, 147*ms), func(o *history.Op) { o.TTL = 20 * ms }),
 		)},
 		{"longer than its keys", "I7", historyOf(a, until(50*ms, 151*ms))},
 		{"after a release", "I6", historyOf(a, released(50*ms), extended("c1", 60*ms))},
@@ -64,10 +64,10 @@ func TestReleaseOfALostLeaseFails(t *testing.T) {
 	run(t, limits, []testCase{
 		{"before the end", "", historyOf(a, released(105*ms))},
 		{"after the end", "I5", historyOf(a, released(107*ms))},
-		{"after the end, with ErrLost", "", historyOf(a, op(chaos.OpRelease, "c1", "a", 107*ms, chaos.Lost))},
+		{"after the end, with ErrLost", "", historyOf(a, op(history.OpRelease, "c1", "a", 107*ms, history.Lost))},
 		{"a second release", "", historyOf(a, released(50*ms), released(200*ms))},
 		{"after the loss", "I5", historyOf(
-			a, op(chaos.OpRenew, "c1", "a", 40*ms, chaos.Lost), released(50*ms),
+			a, op(history.OpRenew, "c1", "a", 40*ms, history.Lost), released(50*ms),
 		)},
 		{"before the extended end", "", historyOf(
 			a, extended("c1", 60*ms), released(120*ms),
@@ -76,14 +76,14 @@ func TestReleaseOfALostLeaseFails(t *testing.T) {
 }
 
 func TestOperationsEndWithinTheirBounds(t *testing.T) {
-	bounded := func(took time.Duration) chaos.Op {
-		return chaos.Op{Client: "c1", Kind: chaos.OpAcquire, Key: "k", Outcome: chaos.Unavailable, End: took, Bound: 10 * ms}
+	bounded := func(took time.Duration) history.Op {
+		return history.Op{Client: "c1", Kind: history.OpAcquire, Key: "k", Outcome: history.Unavailable, End: took, Bound: 10 * ms}
 	}
 	run(t, limits, []testCase{
 		{"in time", "", historyOf(bounded(10 * ms))},
 		{"late", "I8", historyOf(bounded(11 * ms))},
 		{"late, by a paused client", "", historyOf(bounded(11*ms), paused("c1", 5*ms, 6*ms))},
-		{"ended before it began", "I8", historyOf(with(bounded(0), func(o *chaos.Op) { o.Start = ms }))},
+		{"ended before it began", "I8", historyOf(with(bounded(0), func(o *history.Op) { o.Start = ms }))},
 	})
 	l := limits
 	l.Slack = ms
@@ -92,22 +92,22 @@ func TestOperationsEndWithinTheirBounds(t *testing.T) {
 
 func TestEndOfALeaseIsSignalledInTime(t *testing.T) {
 	a := acquired("c1", "a", 10*ms, 1)
-	signal := func(at time.Duration) chaos.Op {
-		return with(op(chaos.OpSignal, "c1", "a", at-ms, chaos.Lost), func(o *chaos.Op) { o.Until = 106 * ms })
+	signal := func(at time.Duration) history.Op {
+		return with(op(history.OpSignal, "c1", "a", at-ms, history.Lost), func(o *history.Op) { o.Until = 106 * ms })
 	}
 	run(t, limits, []testCase{
 		{"in time", "", historyOf(a, signal(106*ms))},
 		{"late", "I10", historyOf(a, signal(107*ms))},
-		{"late, without a recorded end", "I10", historyOf(a, with(signal(107*ms), func(o *chaos.Op) { o.Until = 0 }))},
+		{"late, without a recorded end", "I10", historyOf(a, with(signal(107*ms), func(o *history.Op) { o.Until = 0 }))},
 		{"late, by a paused client", "", historyOf(a, signal(200*ms), paused("c1", 50*ms, 190*ms))},
 	})
 }
 
 func TestLocksAreAcquiredAgainAfterFaults(t *testing.T) {
-	refused := func(start, end time.Duration) chaos.Op {
-		return chaos.Op{Client: "c1", Kind: chaos.OpAcquire, Key: "k", Start: start, End: end, Outcome: chaos.Unavailable}
+	refused := func(start, end time.Duration) history.Op {
+		return history.Op{Client: "c1", Kind: history.OpAcquire, Key: "k", Start: start, End: end, Outcome: history.Unavailable}
 	}
-	live := func(parts ...any) *chaos.History {
+	live := func(parts ...any) *history.History {
 		h := historyOf(parts...)
 		h.Healed = time.Second
 		return h
@@ -130,53 +130,60 @@ func TestLocksAreAcquiredAgainAfterFaults(t *testing.T) {
 
 func TestGoroutinesDoNotLeak(t *testing.T) {
 	run(t, limits, []testCase{
-		{"the same number", "", historyOf(chaos.Level{What: "goroutines", Before: 5, After: 5})},
-		{"more", "I11", historyOf(chaos.Level{What: "goroutines", Before: 5, After: 6})},
-		{"fewer", "", historyOf(chaos.Level{What: "goroutines", Before: 5, After: 4})},
+		{"the same number", "", historyOf(history.Level{What: "goroutines", Before: 5, After: 5})},
+		{"more", "I11", historyOf(history.Level{What: "goroutines", Before: 5, After: 6})},
+		{"fewer", "", historyOf(history.Level{What: "goroutines", Before: 5, After: 4})},
 	})
 }
 
 func TestOutcomes(t *testing.T) {
-	failed := func(kind chaos.OpKind, text string) chaos.Op {
-		return with(op(kind, "c1", "a", 60*ms, chaos.Failed), func(o *chaos.Op) { o.Err = text })
+	failed := func(kind history.OpKind, text string) history.Op {
+		return with(op(kind, "c1", "a", 60*ms, history.Failed), func(o *history.Op) { o.Err = text })
 	}
 	a := acquired("c1", "a", 10*ms, 1)
-	held := chaos.Op{Client: "c2", Kind: chaos.OpAcquire, Key: "k", Start: 900 * ms, End: 901 * ms, Outcome: chaos.Held, Attempts: 1}
+	held := history.Op{
+		Client: "c2", Kind: history.OpAcquire, Key: "k", Start: 900 * ms, End: 901 * ms,
+		Outcome: history.Held, Attempts: 1,
+	}
 	run(t, limits, []testCase{
-		{"an undocumented error", "I12", historyOf(a, failed(chaos.OpRelease, "EOF"))},
-		{"the Locker was closed", "", historyOf(failed(chaos.OpAcquire, "distlock: locker closed"))},
+		{"an undocumented error", "I12", historyOf(a, failed(history.OpRelease, "EOF"))},
+		{"the Locker was closed", "", historyOf(failed(history.OpAcquire, "distlock: locker closed"))},
 		{"released during an extension", "", historyOf(
-			a, failed(chaos.OpRenew, `distlock: extend "k": lease released`), released(60*ms),
+			a, failed(history.OpRenew, `distlock: extend "k": lease released`), released(60*ms),
 		)},
-		{"ErrReleased without a release", "I12", historyOf(a, failed(chaos.OpRenew, `distlock: extend "k": lease released`))},
-		{"held by another client", "", historyOf(a, with(held, func(o *chaos.Op) { o.Start, o.End = 50*ms, 51*ms }))},
+		{"ErrReleased without a release", "I12", historyOf(a, failed(history.OpRenew, `distlock: extend "k": lease released`))},
+		{"held by another client", "", historyOf(a, with(held, func(o *history.Op) { o.Start, o.End = 50*ms, 51*ms }))},
 		{"not held", "I12", historyOf(a, held)},
-		{"not held, and a key had another type", "I12", historyOf(held, faultOf(chaos.WrongType, "", 850*ms, 950*ms))},
-		{"a frozen node may have kept the key", "", historyOf(held, faultOf(chaos.NodeFrozen, "", 750*ms, 850*ms))},
-		{"a slow clock may have kept the key", "", historyOf(held, faultOf(chaos.ClockBackward, "", ms, ms))},
-		{"a second attempt", "", historyOf(with(held, func(o *chaos.Op) { o.Attempts = 2 }))},
+		{"not held, and a key had another type", "I12", historyOf(held, faultOf(history.WrongType, "", 850*ms, 950*ms))},
+		{"a frozen node may have kept the key", "", historyOf(held, faultOf(history.NodeFrozen, "", 750*ms, 850*ms))},
+		{"a slow clock may have kept the key", "", historyOf(held, faultOf(history.ClockBackward, "", ms, ms))},
+		{"a second attempt", "", historyOf(with(held, func(o *history.Op) { o.Attempts = 2 }))},
 	})
 }
 
 func TestNoOwnerStartsDuringAGrace(t *testing.T) {
-	a := with(acquired("c1", "a", 10*ms, 1), func(o *chaos.Op) { o.Until, o.Grace = 66*ms, 40*ms })
-	next := func(at time.Duration) chaos.Op { return acquired("c2", "b", at, 2) }
-	shared := func(o chaos.Op) chaos.Op { return with(o, func(o *chaos.Op) { o.Shared, o.Fencing = true, 0 }) }
-	lost := with(released(70*ms), func(o *chaos.Op) { o.Outcome = chaos.Lost })
+	a := with(acquired("c1", "a", 10*ms, 1), func(o *history.Op) { o.Until, o.Grace = 66*ms, 40*ms })
+	next := func(at time.Duration) history.Op { return acquired("c2", "b", at, 2) }
+	shared := func(o history.Op) history.Op { return with(o, func(o *history.Op) { o.Shared, o.Fencing = true, 0 }) }
+	lost := with(released(70*ms), func(o *history.Op) { o.Outcome = history.Lost })
 	run(t, limits, []testCase{
 		{"after the grace", "", historyOf(a, next(107*ms))},
 		{"during the grace", "I7", historyOf(a, next(100*ms))},
 		{"after a release during the grace", "", historyOf(a, lost, next(100*ms))},
-		{"after a node lost the key", "", historyOf(a, faultOf(chaos.CrashMemoryLost, chaos.KeptMemory, 50*ms, 60*ms), next(100*ms))},
+		{"after a node lost the key", "", historyOf(a, faultOf(history.CrashMemoryLost, history.KeptMemory, 50*ms, 60*ms),
+			next(100*ms))},
 		{"a writer during the grace of a reader", "I7", historyOf(shared(a), next(100*ms))},
 		{"a reader during the grace of a reader", "", historyOf(shared(a), shared(next(100*ms)))},
-		{"a lease that leaves no grace", "I7", historyOf(with(a, func(o *chaos.Op) { o.Until = 106 * ms }))},
+		{"a lease that leaves no grace", "I7", historyOf(with(a, func(o *history.Op) { o.Until = 106 * ms }))},
 		{"an extension that leaves no grace", "I7", historyOf(a, extended("c1", 20*ms))},
 	})
 	lenient := limits
 	lenient.Slack = 50 * ms
 	run(t, lenient, []testCase{
 		{"during the grace, with slack", "I7", historyOf(a, next(100*ms))},
-		{"before a release that may be recorded late", "", historyOf(a, next(100*ms), op(chaos.OpRelease, "c1", "a", 140*ms, chaos.Lost))},
+		{
+			"before a release that may be recorded late", "",
+			historyOf(a, next(100*ms), op(history.OpRelease, "c1", "a", 140*ms, history.Lost)),
+		},
 	})
 }

@@ -4,35 +4,35 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // once returns the operations of a call that began at time 0. Its run gets the lock at the given time,
 // takes 10 ms and succeeds. The period is 100 ms.
 func once(client, token string, at time.Duration, fencing int64) []any {
-	fn := op(chaos.OpRun, client, token, at, chaos.Done)
+	fn := op(history.OpRun, client, token, at, history.Done)
 	fn.End, fn.Period = at+10*ms, 100*ms
 	call := fn
-	call.Kind, call.Start, call.End = chaos.OpOnce, 0, at+12*ms
-	release := op(chaos.OpRelease, client, token, at+10*ms, chaos.Done)
+	call.Kind, call.Start, call.End = history.OpOnce, 0, at+12*ms
+	release := op(history.OpRelease, client, token, at+10*ms, history.Done)
 	return []any{acquired(client, token, at, fencing), fn, release, call}
 }
 
 // skipped returns a call that returned without a run.
-func skipped(start, end time.Duration) chaos.Op {
-	return chaos.Op{Client: "c3", Kind: chaos.OpOnce, Key: "k", Start: start, End: end, Outcome: chaos.Done, Period: 100 * ms}
+func skipped(start, end time.Duration) history.Op {
+	return history.Op{Client: "c3", Kind: history.OpOnce, Key: "k", Start: start, End: end, Outcome: history.Done, Period: 100 * ms}
 }
 
 func TestJobSucceedsOncePerPeriod(t *testing.T) {
 	first := once("c1", "a", 10*ms, 1)
-	of := func(parts ...any) *chaos.History { return historyOf(append(parts, first...)...) }
+	of := func(parts ...any) *history.History { return historyOf(append(parts, first...)...) }
 	calledAt := func(at time.Duration, ops []any) []any {
-		call := ops[3].(chaos.Op)
+		call := ops[3].(history.Op)
 		call.Start = at
 		return append(ops[:3:3], call)
 	}
-	forgot := faultOf(chaos.CrashMemoryLost, chaos.KeptMemory, 50*ms, 60*ms)
-	setBack := func(at time.Duration) chaos.Injection { return faultOf(chaos.ClockBackward, "", at, at+ms) }
+	forgot := faultOf(history.CrashMemoryLost, history.KeptMemory, 50*ms, 60*ms)
+	setBack := func(at time.Duration) history.Injection { return faultOf(history.ClockBackward, "", at, at+ms) }
 	run(t, limits, []testCase{
 		{"one run", "", of()},
 		{"another run in the period", "I14", of(calledAt(50*ms, once("c2", "b", 60*ms, 2))...)},
@@ -48,7 +48,7 @@ func TestJobSucceedsOncePerPeriod(t *testing.T) {
 
 func TestSlackHidesNoRunWithinAShortPeriod(t *testing.T) {
 	again := once("c2", "b", 60*ms, 2)
-	call := again[3].(chaos.Op)
+	call := again[3].(history.Op)
 	call.Start = 50 * ms
 	lenient := limits
 	lenient.Slack = time.Second
@@ -58,11 +58,11 @@ func TestSlackHidesNoRunWithinAShortPeriod(t *testing.T) {
 func TestJobIsSkippedOnlyIfItIsDone(t *testing.T) {
 	failed := once("c1", "a", 10*ms, 1)
 	for _, i := range []int{1, 3} {
-		o := failed[i].(chaos.Op)
-		o.Outcome = chaos.Failed
+		o := failed[i].(history.Op)
+		o.Outcome = history.Failed
 		failed[i] = o
 	}
-	of := func(ops []any, call chaos.Op) *chaos.History { return historyOf(append(ops, call)...) }
+	of := func(ops []any, call history.Op) *history.History { return historyOf(append(ops, call)...) }
 	run(t, limits, []testCase{
 		{"after the run, within the period", "", of(once("c1", "a", 10*ms, 1), skipped(50*ms, 51*ms))},
 		{"the run succeeded during the call", "", of(once("c1", "a", 10*ms, 1), skipped(15*ms, 500*ms))},

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 func TestLeasesOfAKeyDoNotOverlap(t *testing.T) {
@@ -16,17 +17,17 @@ func TestLeasesOfAKeyDoNotOverlap(t *testing.T) {
 		{"after the end", "", historyOf(a, acquired("c2", "b", 106*ms, 2))},
 		{"after the release", "", historyOf(a, released(48*ms), b)},
 		{"before the end", "I1", historyOf(a, b)},
-		{"different keys", "", historyOf(a, with(b, func(o *chaos.Op) { o.Key = "other" }))},
+		{"different keys", "", historyOf(a, with(b, func(o *history.Op) { o.Key = "other" }))},
 		{"before the release", "I1", historyOf(a, b, released(60*ms))},
 		{"by a hand-over during the release", "", historyOf(
-			a, with(released(48*ms), func(o *chaos.Op) { o.End = 54 * ms }), handedOver(2),
+			a, with(released(48*ms), func(o *history.Op) { o.End = 54 * ms }), handedOver(2),
 		)},
 		{"by a hand-over before the release", "I1", historyOf(a, released(52*ms), handedOver(2))},
 		{"after an extension returned ErrLost", "", historyOf(
-			a, op(chaos.OpRenew, "c1", "a", 45*ms, chaos.Lost), b,
+			a, op(history.OpRenew, "c1", "a", 45*ms, history.Lost), b,
 		)},
 		{"after Done was closed", "", historyOf(
-			a, with(op(chaos.OpSignal, "c1", "a", 45*ms, chaos.Lost), func(o *chaos.Op) { o.Until = 106 * ms }), b,
+			a, with(op(history.OpSignal, "c1", "a", 45*ms, history.Lost), func(o *history.Op) { o.Until = 106 * ms }), b,
 		)},
 		{"after the extended end", "", historyOf(
 			a, extended("c1", 60*ms), acquired("c2", "b", 158*ms, 2),
@@ -35,22 +36,22 @@ func TestLeasesOfAKeyDoNotOverlap(t *testing.T) {
 			a, extended("c1", 60*ms), acquired("c2", "b", 150*ms, 2),
 		)},
 		{"after a failed extension", "", historyOf(
-			a, with(extended("c1", 60*ms), func(o *chaos.Op) { o.Outcome = chaos.Unavailable }), acquired("c2", "b", 120*ms, 2),
+			a, with(extended("c1", 60*ms), func(o *history.Op) { o.Outcome = history.Unavailable }), acquired("c2", "b", 120*ms, 2),
 		)},
 	})
 }
 
 func TestExtensionCountsFromItsReply(t *testing.T) {
 	// The reply arrived at 110 ms, so the lease was not held from 106 ms to 110 ms.
-	slow := with(extended("c1", 60*ms), func(o *chaos.Op) { o.End = 110 * ms })
-	short := with(acquired("c2", "b", 107*ms, 2), func(o *chaos.Op) { o.Until = 109 * ms })
+	slow := with(extended("c1", 60*ms), func(o *history.Op) { o.End = 110 * ms })
+	short := with(acquired("c2", "b", 107*ms, 2), func(o *history.Op) { o.Until = 109 * ms })
 	require.Equal(t, []string{"I6"}, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 1), slow, short), limits)))
 }
 
 func TestOverlapIsExcusedByFaultsThatCanCauseIt(t *testing.T) {
 	a, b := acquired("c1", "a", 100*ms, 1), acquired("c2", "b", 150*ms, 2)
-	jump := func(start, end time.Duration) chaos.Injection {
-		return faultOf(chaos.ClockForward, chaos.SoundClocks, start, end)
+	jump := func(start, end time.Duration) history.Injection {
+		return faultOf(history.ClockForward, history.SoundClocks, start, end)
 	}
 	run(t, limits, []testCase{
 		{"clock jump during the lease", "", historyOf(a, b, jump(120*ms, 120*ms))},
@@ -61,26 +62,26 @@ func TestOverlapIsExcusedByFaultsThatCanCauseIt(t *testing.T) {
 			a, extended("c1", 130*ms), b, jump(105*ms, 129*ms),
 		)},
 		{"clock jump before a successful extension that ends earlier than the lease", "", historyOf(
-			a, with(extended("c1", 130*ms), func(o *chaos.Op) { o.TTL, o.Until = 20*ms, a.Until }), b, jump(105*ms, 129*ms),
+			a, with(extended("c1", 130*ms), func(o *history.Op) { o.TTL, o.Until = 20*ms, a.Until }), b, jump(105*ms, 129*ms),
 		)},
 		{"clock jump during a successful extension", "", historyOf(
 			a, extended("c1", 130*ms), b, jump(130*ms, 130*ms),
 		)},
-		{"a fault that breaks no assumption", "I1", historyOf(a, b, faultOf(chaos.NodeFrozen, "", 0, 300*ms))},
+		{"a fault that breaks no assumption", "I1", historyOf(a, b, faultOf(history.NodeFrozen, "", 0, 300*ms))},
 		{"a pause of the client", "I1", historyOf(a, b, paused("c1", 0, 300*ms))},
 		{"clock jump before the second request, for the first of two late grants", "", historyOf(
-			acquired("c2", "b", 150*ms, 2), with(a, func(o *chaos.Op) { o.Start, o.End, o.Until = 105*ms, 160*ms, 203*ms }),
+			acquired("c2", "b", 150*ms, 2), with(a, func(o *history.Op) { o.Start, o.End, o.Until = 105*ms, 160*ms, 203*ms }),
 			jump(140*ms, 140*ms),
 		)},
-		{"deleted keys", "", historyOf(a, b, faultOf(chaos.KeysLost, chaos.KeptMemory, 120*ms, 120*ms))},
+		{"deleted keys", "", historyOf(a, b, faultOf(history.KeysLost, history.KeptMemory, 120*ms, 120*ms))},
 	})
 }
 
 func TestRestartGuardRemovesTheExcuseOfLostMemory(t *testing.T) {
 	a, b := acquired("c1", "a", 100*ms, 1), acquired("c2", "b", 150*ms, 2)
-	forgot := historyOf(a, b, faultOf(chaos.CrashMemoryLost, chaos.KeptMemory, 120*ms, 130*ms))
-	older := historyOf(a, b, faultOf(chaos.OlderData, chaos.KeptMemory, 120*ms, 130*ms))
-	flushed := historyOf(a, b, faultOf(chaos.KeysLost, chaos.KeptMemory, 120*ms, 130*ms))
+	forgot := historyOf(a, b, faultOf(history.CrashMemoryLost, history.KeptMemory, 120*ms, 130*ms))
+	older := historyOf(a, b, faultOf(history.OlderData, history.KeptMemory, 120*ms, 130*ms))
+	flushed := historyOf(a, b, faultOf(history.KeysLost, history.KeptMemory, 120*ms, 130*ms))
 
 	run(t, limits, []testCase{{"without a guard", "", forgot}})
 	guarded := limits
@@ -97,18 +98,18 @@ func TestRestartGuardRemovesTheExcuseOfLostMemory(t *testing.T) {
 func TestExcusedOverlapIsADemonstration(t *testing.T) {
 	v := chaos.Check(historyOf(
 		acquired("c1", "a", 100*ms, 1), acquired("c2", "b", 150*ms, 2),
-		faultOf(chaos.ClockForward, chaos.SoundClocks, 120*ms, 120*ms),
+		faultOf(history.ClockForward, history.SoundClocks, 120*ms, 120*ms),
 	), limits)
 	require.Equal(t, 1, v.Overlaps)
 	require.Len(t, v.Demonstrations, 1)
-	require.Equal(t, chaos.SoundClocks, v.Demonstrations[0].Assumption)
+	require.Equal(t, history.SoundClocks, v.Demonstrations[0].Assumption)
 	require.Equal(t, 150*ms, v.Demonstrations[0].At)
 }
 
 func TestKilledHolderMayHaveReleasedItsLease(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 60*ms, 2)
-	crash := chaos.Injection{Row: chaos.HolderCrash, Fault: "crash", Client: "c1", Start: 40 * ms, End: 50 * ms}
-	open := op(chaos.OpOpen, "c1", "a", 39*ms, chaos.Unknown)
+	crash := history.Injection{Row: history.HolderCrash, Fault: "crash", Client: "c1", Start: 40 * ms, End: 50 * ms}
+	open := op(history.OpOpen, "c1", "a", 39*ms, history.Unknown)
 	open.Fencing = 1
 	run(t, limits, []testCase{
 		{"its last operation is unknown", "", historyOf(a, b, crash)},
@@ -117,40 +118,40 @@ func TestKilledHolderMayHaveReleasedItsLease(t *testing.T) {
 	})
 }
 
-func withClient(in chaos.Injection, client string) chaos.Injection {
+func withClient(in history.Injection, client string) history.Injection {
 	in.Client = client
 	return in
 }
 
-func permit(n int, o chaos.Op) chaos.Op {
+func permit(n int, o history.Op) history.Op {
 	o.Permit = n
 	return o
 }
 
-func shared(o chaos.Op) chaos.Op {
+func shared(o history.Op) history.Op {
 	o.Shared, o.Fencing = true, 0
 	return o
 }
 
-func resumed(o chaos.Op) chaos.Op {
+func resumed(o history.Op) history.Op {
 	o.Resumed = true
 	return o
 }
 
 func TestEachPermitIsALockOfItsOwn(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
-	write := func(token string, at time.Duration, fencing int64) chaos.Op {
-		return with(op(chaos.OpWrite, "c", token, at, chaos.Done), func(o *chaos.Op) { o.Fencing = fencing })
+	write := func(token string, at time.Duration, fencing int64) history.Op {
+		return with(op(history.OpWrite, "c", token, at, history.Done), func(o *history.Op) { o.Fencing = fencing })
 	}
 	run(t, limits, []testCase{
 		{"different permits", "", historyOf(permit(1, a), permit(2, b))},
 		{"beside the key itself", "", historyOf(a, permit(1, b))},
 		{"the same permit", "I15", historyOf(permit(1, a), permit(1, b))},
 		{"the same permit after lost keys", "", historyOf(
-			permit(1, a), permit(1, b), faultOf(chaos.KeysLost, chaos.KeptMemory, 20*ms, 20*ms),
+			permit(1, a), permit(1, b), faultOf(history.KeysLost, history.KeptMemory, 20*ms, 20*ms),
 		)},
-		{"the last permit", "", historyOf(with(permit(1, a), func(o *chaos.Op) { o.Permits = 2 }))},
-		{"one permit too many", "I15", historyOf(with(permit(2, a), func(o *chaos.Op) { o.Permits = 2 }))},
+		{"the last permit", "", historyOf(with(permit(1, a), func(o *history.Op) { o.Permits = 2 }))},
+		{"one permit too many", "I15", historyOf(with(permit(2, a), func(o *history.Op) { o.Permits = 2 }))},
 		{"equal fencing tokens of two permits", "", historyOf(a, permit(1, acquired("c2", "b", 200*ms, 1)))},
 		{"equal fencing tokens of one permit", "I2", historyOf(permit(1, a), permit(1, acquired("c2", "b", 200*ms, 1)))},
 		{
@@ -162,8 +163,8 @@ func TestEachPermitIsALockOfItsOwn(t *testing.T) {
 
 func TestReadersOverlapOnlyEachOther(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
-	refused := func(at time.Duration) chaos.Op {
-		return with(op(chaos.OpAcquire, "c2", "", at, chaos.Held), func(o *chaos.Op) { o.Attempts, o.Shared = 1, true })
+	refused := func(at time.Duration) history.Op {
+		return with(op(history.OpAcquire, "c2", "", at, history.Held), func(o *history.Op) { o.Attempts, o.Shared = 1, true })
 	}
 	crowd := historyOf(acquired("c1", "a", 90*ms, 1))
 	for i := range 200 {
@@ -175,7 +176,7 @@ func TestReadersOverlapOnlyEachOther(t *testing.T) {
 		{"a writer during a reader", "I15", historyOf(shared(a), b)},
 		{"a reader during a writer", "I15", historyOf(a, shared(b))},
 		{"a writer after a reader", "", historyOf(shared(a), released(40*ms), b)},
-		{"a reader with a fencing token", "I2", historyOf(with(a, func(o *chaos.Op) { o.Shared = true }))},
+		{"a reader with a fencing token", "I2", historyOf(with(a, func(o *history.Op) { o.Shared = true }))},
 		{"a reader refused for a reader", "I12", historyOf(shared(a), refused(50*ms))},
 		{"a reader refused soon after a writer", "", historyOf(a, refused(2*time.Second))},
 		{"a reader refused long after a writer", "I12", historyOf(a, refused(4*time.Second))},
@@ -184,8 +185,8 @@ func TestReadersOverlapOnlyEachOther(t *testing.T) {
 
 func TestHandlesWithOneTokenAreOneLease(t *testing.T) {
 	a, again := acquired("c1", "a", 10*ms, 1), resumed(acquired("c2", "a", 50*ms, 1))
-	detached := op(chaos.OpDetach, "c1", "a", 20*ms, chaos.Done)
-	expired := with(op(chaos.OpSignal, "c1", "a", 104*ms, chaos.Lost), func(o *chaos.Op) { o.Until = a.Until })
+	detached := op(history.OpDetach, "c1", "a", 20*ms, history.Done)
+	expired := with(op(history.OpSignal, "c1", "a", 104*ms, history.Lost), func(o *history.Op) { o.Until = a.Until })
 	other := acquired("c3", "b", 120*ms, 2)
 	run(t, limits, []testCase{
 		{"resumed after a detachment", "", historyOf(a, detached, again)},

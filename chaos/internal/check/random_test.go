@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 func TestWorkingLockHasNoViolations(t *testing.T) {
@@ -29,11 +30,11 @@ func TestWorkingLockHasNoViolations(t *testing.T) {
 type mutation struct {
 	name  string
 	want  []string
-	apply func(h *chaos.History, i int) bool
+	apply func(h *history.History, i int) bool
 }
 
 // next returns the next operation of a kind on the key of operation i, or nil.
-func next(h *chaos.History, i int, kind chaos.OpKind) *chaos.Op {
+func next(h *history.History, i int, kind history.OpKind) *history.Op {
 	for j := i + 1; j < len(h.Ops); j++ {
 		if h.Ops[j].Kind == kind && h.Ops[j].Key == h.Ops[i].Key {
 			return &h.Ops[j]
@@ -43,78 +44,78 @@ func next(h *chaos.History, i int, kind chaos.OpKind) *chaos.Op {
 }
 
 var mutations = []mutation{
-	{"the next fencing token is not larger", []string{"I2"}, func(h *chaos.History, i int) bool {
-		o := next(h, i, chaos.OpAcquire)
-		if h.Ops[i].Kind != chaos.OpAcquire || o == nil {
+	{"the next fencing token is not larger", []string{"I2"}, func(h *history.History, i int) bool {
+		o := next(h, i, history.OpAcquire)
+		if h.Ops[i].Kind != history.OpAcquire || o == nil {
 			return false
 		}
 		o.Fencing = h.Ops[i].Fencing
 		return true
 	}},
-	{"the lease overlaps the next one", []string{"I1"}, func(h *chaos.History, i int) bool {
-		a, b := &h.Ops[i], next(h, i, chaos.OpAcquire)
-		if a.Kind != chaos.OpAcquire || b == nil {
+	{"the lease overlaps the next one", []string{"I1"}, func(h *history.History, i int) bool {
+		a, b := &h.Ops[i], next(h, i, history.OpAcquire)
+		if a.Kind != history.OpAcquire || b == nil {
 			return false
 		}
-		h.Ops = slices.DeleteFunc(h.Ops, func(o chaos.Op) bool {
-			return o.Token == a.Token && (o.Kind == chaos.OpRelease || o.Kind == chaos.OpSignal)
+		h.Ops = slices.DeleteFunc(h.Ops, func(o history.Op) bool {
+			return o.Token == a.Token && (o.Kind == history.OpRelease || o.Kind == history.OpSignal)
 		})
 		for j := range h.Ops {
-			if o := &h.Ops[j]; o.Kind == chaos.OpAcquire && o.Token == h.Ops[i].Token {
+			if o := &h.Ops[j]; o.Kind == history.OpAcquire && o.Token == h.Ops[i].Token {
 				o.TTL, o.Until = time.Hour, o.End+time.Hour-3*ms
 			}
 		}
 		return true
 	}},
-	{"a stale write is accepted", []string{"I3"}, func(h *chaos.History, i int) bool {
-		if h.Ops[i].Outcome != chaos.Stale {
+	{"a stale write is accepted", []string{"I3"}, func(h *history.History, i int) bool {
+		if h.Ops[i].Outcome != history.Stale {
 			return false
 		}
-		h.Ops[i].Outcome = chaos.Done
+		h.Ops[i].Outcome = history.Done
 		return true
 	}},
-	{"a valid write is refused", []string{"I3"}, func(h *chaos.History, i int) bool {
-		if h.Ops[i].Kind != chaos.OpWrite || h.Ops[i].Outcome != chaos.Done {
+	{"a valid write is refused", []string{"I3"}, func(h *history.History, i int) bool {
+		if h.Ops[i].Kind != history.OpWrite || h.Ops[i].Outcome != history.Done {
 			return false
 		}
-		h.Ops[i].Outcome = chaos.Stale
+		h.Ops[i].Outcome = history.Stale
 		return true
 	}},
-	{"another value is read", []string{"I3"}, func(h *chaos.History, i int) bool {
+	{"another value is read", []string{"I3"}, func(h *history.History, i int) bool {
 		h.Ops[i].Value += 1000
-		return h.Ops[i].Kind == chaos.OpOpen
+		return h.Ops[i].Kind == history.OpOpen
 	}},
-	{"a release is late", []string{"I5", "I8"}, func(h *chaos.History, i int) bool {
+	{"a release is late", []string{"I5", "I8"}, func(h *history.History, i int) bool {
 		h.Ops[i].Start += time.Second
 		h.Ops[i].End += time.Second
-		return h.Ops[i].Kind == chaos.OpRelease
+		return h.Ops[i].Kind == history.OpRelease
 	}},
-	{"an extension begins after the end", []string{"I6"}, func(h *chaos.History, i int) bool {
+	{"an extension begins after the end", []string{"I6"}, func(h *history.History, i int) bool {
 		o := &h.Ops[i]
 		o.Start, o.End, o.Until = o.Start+time.Hour, o.End+time.Hour, o.Until+time.Hour
-		return o.Kind == chaos.OpExtend
+		return o.Kind == history.OpExtend
 	}},
-	{"an extension lasts too long", []string{"I7"}, func(h *chaos.History, i int) bool {
+	{"an extension lasts too long", []string{"I7"}, func(h *history.History, i int) bool {
 		h.Ops[i].Until += 4 * ms
-		return h.Ops[i].Kind == chaos.OpExtend
+		return h.Ops[i].Kind == history.OpExtend
 	}},
-	{"an operation takes too long", []string{"I8"}, func(h *chaos.History, i int) bool {
+	{"an operation takes too long", []string{"I8"}, func(h *history.History, i int) bool {
 		o := &h.Ops[i]
 		o.End += o.Bound
 		return o.Bound > 0
 	}},
-	{"a signal is late", []string{"I10"}, func(h *chaos.History, i int) bool {
+	{"a signal is late", []string{"I10"}, func(h *history.History, i int) bool {
 		o := &h.Ops[i]
 		o.End = o.Until + 1
-		return o.Kind == chaos.OpSignal
+		return o.Kind == history.OpSignal
 	}},
-	{"an undocumented error", []string{"I12"}, func(h *chaos.History, i int) bool {
-		h.Ops[i].Outcome, h.Ops[i].Err = chaos.Failed, "EOF"
-		return h.Ops[i].Kind == chaos.OpRelease
+	{"an undocumented error", []string{"I12"}, func(h *history.History, i int) bool {
+		h.Ops[i].Outcome, h.Ops[i].Err = history.Failed, "EOF"
+		return h.Ops[i].Kind == history.OpRelease
 	}},
-	{"a duplicate owner token", []string{"I2"}, func(h *chaos.History, i int) bool {
-		o := next(h, i, chaos.OpAcquire)
-		if h.Ops[i].Kind != chaos.OpAcquire || o == nil {
+	{"a duplicate owner token", []string{"I2"}, func(h *history.History, i int) bool {
+		o := next(h, i, history.OpAcquire)
+		if h.Ops[i].Kind != history.OpAcquire || o == nil {
 			return false
 		}
 		o.Token = h.Ops[i].Token
@@ -151,7 +152,7 @@ func TestOrderOfRecordsDoesNotMatter(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 3))
 	h := workingHistory(r, 2, 60)
 	for i := range h.Ops {
-		if h.Ops[i].Kind == chaos.OpAcquire && i%3 == 0 {
+		if h.Ops[i].Kind == history.OpAcquire && i%3 == 0 {
 			h.Ops[i].Until += 50 * ms
 		}
 	}

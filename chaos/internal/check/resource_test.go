@@ -7,26 +7,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
-func openedBy(token string, fencing int64, at time.Duration, value int64) chaos.Op {
-	o := op(chaos.OpOpen, "client of "+token, token, at, chaos.Done)
+func openedBy(token string, fencing int64, at time.Duration, value int64) history.Op {
+	o := op(history.OpOpen, "client of "+token, token, at, history.Done)
 	o.Fencing, o.Value = fencing, value
 	return o
 }
 
-func wroteBy(token string, fencing int64, at time.Duration, value int64) chaos.Op {
+func wroteBy(token string, fencing int64, at time.Duration, value int64) history.Op {
 	o := openedBy(token, fencing, at, value)
-	o.Kind = chaos.OpWrite
+	o.Kind = history.OpWrite
 	return o
 }
 
-func withOutcome(o chaos.Op, outcome chaos.Outcome) chaos.Op {
+func withOutcome(o history.Op, outcome history.Outcome) history.Op {
 	o.Outcome = outcome
 	return o
 }
 
-func withDuration(o chaos.Op, took time.Duration) chaos.Op {
+func withDuration(o history.Op, took time.Duration) history.Op {
 	o.End = o.Start + took
 	return o
 }
@@ -36,18 +37,21 @@ func TestFencedResource(t *testing.T) {
 		{"in order", "", historyOf(openedBy("a", 1, 10*ms, 0), wroteBy("a", 1, 20*ms, 7), openedBy("b", 2, 30*ms, 7), wroteBy("b", 2, 40*ms, 8))},
 		{"two writes of one owner", "", historyOf(wroteBy("a", 1, 10*ms, 7), wroteBy("a", 1, 20*ms, 8), openedBy("b", 2, 30*ms, 8))},
 		{"a refused stale write", "", historyOf(openedBy("a", 1, 10*ms, 0), openedBy("b", 2, 20*ms, 0),
-			withOutcome(wroteBy("a", 1, 30*ms, 7), chaos.Stale), wroteBy("b", 2, 40*ms, 8))},
+			withOutcome(wroteBy("a", 1, 30*ms, 7), history.Stale), wroteBy("b", 2, 40*ms, 8))},
 		{"a write refused without a newer token", "I3", historyOf(openedBy("a", 1, 10*ms, 0),
-			withOutcome(wroteBy("a", 1, 30*ms, 7), chaos.Stale))},
+			withOutcome(wroteBy("a", 1, 30*ms, 7), history.Stale))},
 		{"a read of a value that was overwritten", "I3", historyOf(openedBy("a", 1, 10*ms, 0), wroteBy("a", 1, 20*ms, 7), openedBy("b", 2, 30*ms, 0))},
 		{"a write refused while a newer owner opens", "", historyOf(openedBy("a", 1, 10*ms, 0),
-			withOutcome(withDuration(wroteBy("a", 1, 20*ms, 7), 20*ms), chaos.Stale), openedBy("b", 2, 30*ms, 0))},
-		{"a refused equal token of another owner", "", historyOf(openedBy("a", 1, 10*ms, 0), withOutcome(openedBy("b", 1, 20*ms, 0), chaos.Stale))},
+			withOutcome(withDuration(wroteBy("a", 1, 20*ms, 7), 20*ms), history.Stale), openedBy("b", 2, 30*ms, 0))},
+		{
+			"a refused equal token of another owner", "",
+			historyOf(openedBy("a", 1, 10*ms, 0), withOutcome(openedBy("b", 1, 20*ms, 0), history.Stale)),
+		},
 	})
 }
 
 func TestAcceptedStaleWriteIsFound(t *testing.T) {
-	for name, h := range map[string]*chaos.History{
+	for name, h := range map[string]*history.History{
 		"an older token":              historyOf(openedBy("a", 1, 10*ms, 0), openedBy("b", 2, 20*ms, 0), wroteBy("a", 1, 30*ms, 7)),
 		"an equal token":              historyOf(openedBy("a", 1, 10*ms, 0), wroteBy("b", 1, 30*ms, 7)),
 		"an open with an older token": historyOf(openedBy("b", 2, 10*ms, 0), openedBy("a", 1, 20*ms, 0)),
@@ -57,7 +61,7 @@ func TestAcceptedStaleWriteIsFound(t *testing.T) {
 }
 
 func TestUnknownOperationMayHaveTakenEffect(t *testing.T) {
-	lost := withOutcome(wroteBy("a", 1, 20*ms, 7), chaos.Unknown)
+	lost := withOutcome(wroteBy("a", 1, 20*ms, 7), history.Unknown)
 	run(t, limits, []testCase{
 		{"it took effect", "", historyOf(openedBy("a", 1, 10*ms, 0), lost, openedBy("b", 2, 30*ms, 7))},
 		{"it had no effect", "", historyOf(openedBy("a", 1, 10*ms, 0), lost, openedBy("b", 2, 30*ms, 0))},
@@ -66,13 +70,13 @@ func TestUnknownOperationMayHaveTakenEffect(t *testing.T) {
 			openedBy("a", 1, 10*ms, 0), lost, openedBy("b", 2, 30*ms, 0), openedBy("c", 3, 40*ms, 7),
 		)},
 		{"it was an open that made a write stale", "", historyOf(
-			withOutcome(openedBy("b", 2, 10*ms, 0), chaos.Unknown), withOutcome(wroteBy("a", 1, 20*ms, 7), chaos.Stale),
+			withOutcome(openedBy("b", 2, 10*ms, 0), history.Unknown), withOutcome(wroteBy("a", 1, 20*ms, 7), history.Stale),
 		)},
 	})
 }
 
 func TestLongHistoryIsCheckedInPieces(t *testing.T) {
-	long := func(holders int) *chaos.History {
+	long := func(holders int) *history.History {
 		h := historyOf()
 		for i := range holders {
 			token, at := string(rune('a'+i%26)), time.Duration(i)*100*ms
@@ -93,7 +97,7 @@ func TestLongHistoryIsCheckedInPieces(t *testing.T) {
 }
 
 func TestHistoryThatCannotBeCutIsUndecided(t *testing.T) {
-	h := historyOf(withOutcome(wroteBy("z", 1<<40, 0, 1), chaos.Unknown)) // it may take effect at any time, so there is no cut
+	h := historyOf(withOutcome(wroteBy("z", 1<<40, 0, 1), history.Unknown)) // it may take effect at any time, so there is no cut
 	for i := range 5000 {
 		h.Ops = append(h.Ops, openedBy("a", 1, time.Duration(i+1)*10*ms, 0))
 	}
@@ -106,7 +110,7 @@ func TestHistoryThatCannotBeCutIsUndecided(t *testing.T) {
 
 func TestRefusedWriteIsADemonstration(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 200*ms, 2)
-	v := chaos.Check(historyOf(a, b, openedBy("b", 2, 201*ms, 0), withOutcome(wroteBy("a", 1, 210*ms, 7), chaos.Stale)), limits)
+	v := chaos.Check(historyOf(a, b, openedBy("b", 2, 201*ms, 0), withOutcome(wroteBy("a", 1, 210*ms, 7), history.Stale)), limits)
 	require.Empty(t, v.Violations)
 	require.Equal(t, 1, v.StaleWrites)
 	require.Len(t, v.Demonstrations, 1)
@@ -115,10 +119,10 @@ func TestRefusedWriteIsADemonstration(t *testing.T) {
 }
 
 func TestUpdateLostDuringTwoLeasesIsAViolation(t *testing.T) {
-	add := func(client, token string, at time.Duration, value int64) chaos.Op {
-		return with(op(chaos.OpAdd, client, token, at, chaos.Done), func(o *chaos.Op) { o.Value = value })
+	add := func(client, token string, at time.Duration, value int64) history.Op {
+		return with(op(history.OpAdd, client, token, at, history.Done), func(o *history.Op) { o.Value = value })
 	}
-	lost := chaos.Erasure{Key: "k", Value: 1, By: 2}
+	lost := history.Erasure{Key: "k", Value: 1, By: 2}
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
 	within := historyOf(a, b, add("c1", "a", 60*ms, 1), add("c2", "b", 70*ms, 2), lost)
 	v := chaos.Check(within, limits)
@@ -127,7 +131,7 @@ func TestUpdateLostDuringTwoLeasesIsAViolation(t *testing.T) {
 	require.Len(t, v.Violations, 2, "the overlap and the lost update")
 
 	excused := chaos.Check(historyOf(a, b, add("c1", "a", 60*ms, 1), add("c2", "b", 70*ms, 2), lost,
-		faultOf(chaos.KeysLost, chaos.KeptMemory, 20*ms, 20*ms)), limits)
+		faultOf(history.KeysLost, history.KeptMemory, 20*ms, 20*ms)), limits)
 	require.Empty(t, excused.Violations)
 	require.Equal(t, 1, excused.LostUpdates)
 	require.Len(t, excused.Demonstrations, 2)

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 func TestFencingTokensIncrease(t *testing.T) {
@@ -15,9 +16,10 @@ func TestFencingTokensIncrease(t *testing.T) {
 		{"smaller", "I2", historyOf(a, acquired("c2", "b", 200*ms, 4))},
 		{"equal", "I2", historyOf(a, acquired("c2", "b", 200*ms, 5))},
 		{"smaller after two", "I2", historyOf(a, acquired("c2", "b", 200*ms, 7), acquired("c3", "c", 400*ms, 6))},
-		{"smaller, of another key", "", historyOf(a, with(acquired("c2", "b", 200*ms, 4), func(o *chaos.Op) { o.Key = "other" }))},
+		{"smaller, of another key", "", historyOf(a,
+			with(acquired("c2", "b", 200*ms, 4), func(o *history.Op) { o.Key = "other" }))},
 		{"smaller, during a fault", "I2", historyOf(
-			a, acquired("c2", "b", 200*ms, 4), faultOf(chaos.KeysLost, chaos.KeptMemory, 0, 500*ms),
+			a, acquired("c2", "b", 200*ms, 4), faultOf(history.KeysLost, history.KeptMemory, 0, 500*ms),
 		)},
 		{"larger, after a hand-over", "", historyOf(a, released(48*ms), handedOver(6))},
 		{"smaller, after a hand-over", "I2", historyOf(a, released(48*ms), handedOver(4))},
@@ -31,7 +33,7 @@ func TestFencingTokensIncrease(t *testing.T) {
 
 func TestFencingTokensOfConcurrentAcquisitionsHaveAnyOrder(t *testing.T) {
 	// After a pause, the start of the second attempt is uncertain.
-	late := with(acquired("c2", "b", 200*ms, 4), func(o *chaos.Op) { o.Start = 5 * ms })
+	late := with(acquired("c2", "b", 200*ms, 4), func(o *history.Op) { o.Start = 5 * ms })
 	require.Equal(t, []string{"I2"}, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late), limits)),
 		"its lease shows that its attempt began after the first grant")
 	require.Empty(t, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late, paused("c2", 6*ms, 7*ms)), limits)))

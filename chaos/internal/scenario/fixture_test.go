@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 )
 
 // A fixture has the nodes of a scenario. Its clients share nothing but the nodes, and all use the
@@ -166,7 +167,7 @@ func requireOrdered(t *testing.T, first, second *distlock.Handle) {
 // the second.
 func requireFenced(t *testing.T, first, second *distlock.Handle) {
 	t.Helper()
-	var resource chaos.Register
+	var resource history.Register
 	openFor(t, &resource, first)
 	openFor(t, &resource, second)
 	require.False(t, writeFor(&resource, first, 1), "the resource refuses the stale write")
@@ -175,14 +176,14 @@ func requireFenced(t *testing.T, first, second *distlock.Handle) {
 }
 
 // openFor opens the resource for h and returns its value.
-func openFor(t *testing.T, r *chaos.Register, h *distlock.Handle) int64 {
+func openFor(t *testing.T, r *history.Register, h *distlock.Handle) int64 {
 	t.Helper()
 	value, ok := r.Open("k", h.Token(), h.FencingToken())
 	require.True(t, ok)
 	return value
 }
 
-func writeFor(r *chaos.Register, h *distlock.Handle, value int64) bool {
+func writeFor(r *history.Register, h *distlock.Handle, value int64) bool {
 	return r.Write("k", h.Token(), h.FencingToken(), value)
 }
 

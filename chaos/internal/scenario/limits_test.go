@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -27,8 +28,8 @@ func TestAHolderPausedBetweenCheckAndWriteIsRefusedByTheFence(t *testing.T) {
 func TestAWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
 	redistest.Slow(t)
 	onEachCluster(t, func(t *testing.T, s *fixture) {
-		var fenced chaos.Register
-		var unfenced chaos.Ledger
+		var fenced history.Register
+		var unfenced history.Ledger
 		network := make(chan func() bool, 1) // has room for one message
 		first := obtainAndCheck(t, s.locker(shortLease))
 		openFor(t, &fenced, first)
@@ -58,7 +59,7 @@ func TestAWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
 // acquisition, so it is paused in the hook that runs right after it.
 func TestAHolderPausedAfterTheValidityCheckIsRefusedByTheFence(t *testing.T) {
 	onEachCluster(t, func(t *testing.T, s *fixture) {
-		var fenced chaos.Register
+		var fenced history.Register
 		var second *distlock.Handle
 		other := s.locker(longLease)
 		cfg := shortLease
@@ -88,7 +89,7 @@ func TestALateWriteIsRefusedOnceTheNextHolderHasOpenedTheResource(t *testing.T) 
 	for name, opens := range map[string]bool{"opened before reading": true, "read without opening": false} {
 		t.Run(name, func(t *testing.T) {
 			onEachCluster(t, func(t *testing.T, s *fixture) {
-				var fenced chaos.Register
+				var fenced history.Register
 				late := obtainAndCheck(t, s.locker(shortLease))
 				openFor(t, &fenced, late)
 				require.True(t, writeFor(&fenced, late, before))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -86,11 +87,11 @@ func TestSightings(t *testing.T) {
 		trouble(t, n, chaos.Trouble{DropRequests: true})
 		found, err := c.Sightings(t.Context(), "lock:", time.Minute)
 		require.NoError(t, err)
-		slices.SortFunc(found, func(a, b chaos.Sighting) int { return len(a.Key) - len(b.Key) })
+		slices.SortFunc(found, func(a, b history.Sighting) int { return len(a.Key) - len(b.Key) })
 		require.Len(t, found, 3)
 		ttl := found[0].TTL
 		require.Greater(t, ttl, 30*time.Second)
-		require.Equal(t, chaos.Sighting{Node: n.Name(), Key: "lock:a", Value: "token", TTL: ttl, At: time.Minute}, found[0])
+		require.Equal(t, history.Sighting{Node: n.Name(), Key: "lock:a", Value: "token", TTL: ttl, At: time.Minute}, found[0])
 		require.Equal(t, "lock:hash", found[1].Key)
 		require.Empty(t, found[1].Value)
 		require.Equal(t, "7", found[2].Value)

@@ -10,31 +10,31 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 // finish prints and writes the report, and returns an error with its exit code.
-func finish(cmd *cli.Command, report *chaos.Report) error {
+func finish(cmd *cli.Command, result *report.Report) error {
 	out := cmd.Root().Writer
-	if err := report.WriteText(out); err != nil {
+	if err := result.WriteText(out); err != nil {
 		return NoRun(err)
 	}
-	if err := writeReport(out, cmd.String("report"), report); err != nil {
+	if err := writeReport(out, cmd.String("report"), result); err != nil {
 		return NoRun(err)
 	}
-	if !report.OK() {
+	if !result.OK() {
 		return &exit.Error{Code: ExitViolation} // the report has described it
 	}
-	played := slices.ContainsFunc(report.Scenarios, func(s chaos.Scenario) bool { return s.Outcome != chaos.ScenarioNotRun })
+	played := slices.ContainsFunc(result.Scenarios, func(s report.Scenario) bool { return s.Outcome != report.NotRun })
 	switch {
-	case played && (report.OnlyScenarios || report.Stopped != ""): // the scenarios have checked locks under faults
-	case report.OnlyScenarios:
+	case played && (result.OnlyScenarios || result.Stopped != ""): // the scenarios have checked locks under faults
+	case result.OnlyScenarios:
 		return NoRun(errors.New("no scenario was run: the report says why"))
-	case report.Counts["acquired"] == 0:
+	case result.Counts["acquired"] == 0:
 		return NoRun(errors.New("the run ended before a lock was acquired: nothing was checked under faults"))
 	}
-	if slices.ContainsFunc(report.Findings, chaos.Finding.Unsafe) {
+	if slices.ContainsFunc(result.Findings, report.Finding.Unsafe) {
 		return NoRun(errors.New("a setting of the servers is unsafe: correct it, and repeat the run"))
 	}
 	return nil
@@ -63,7 +63,7 @@ func checkReport(name string) error {
 }
 
 // writeReport writes the report as HTML, and as JSON next to it.
-func writeReport(out io.Writer, name string, report *chaos.Report) error {
+func writeReport(out io.Writer, name string, result *report.Report) error {
 	if name == "" {
 		return nil
 	}
@@ -71,7 +71,7 @@ func writeReport(out io.Writer, name string, report *chaos.Report) error {
 	for _, f := range []struct {
 		name  string
 		write func(io.Writer) error
-	}{{name, report.WriteHTML}, {jsonFile, report.WriteJSON}} {
+	}{{name, result.WriteHTML}, {jsonFile, result.WriteJSON}} {
 		file, err := os.Create(f.name)
 		if err != nil {
 			return fmt.Errorf("the report: %w", err)

@@ -18,7 +18,7 @@ import (
 	"github.com/urfave/cli/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/chaos/sim"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -226,7 +226,7 @@ func simulateOne(cmd *cli.Command, h sim.Hunt) error {
 
 // runReduced runs a seed and returns its report. If there is a violation, it first reduces the
 // faults to as few as necessary.
-func runReduced(t *testing.T, out io.Writer, h sim.Hunt) (*chaos.Report, error) {
+func runReduced(t *testing.T, out io.Writer, h sim.Hunt) (*report.Report, error) {
 	r, err := sim.Run(t, h.Draw(h.From))
 	if err != nil || r.OK() {
 		return r.Report(), err
