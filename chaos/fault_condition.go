@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // Suffer makes a node answer with errors: see [Condition].
@@ -59,7 +60,8 @@ func (f Suffer) Inject(ctx context.Context, w World) (func(context.Context) erro
 	return func(ctx context.Context) error { return n.Suffer(ctx, Healthy) }, n.Suffer(ctx, f.From)
 }
 
-// FlushScripts runs SCRIPT FLUSH on a node, which empties its script cache.
+// FlushScripts runs SCRIPT FLUSH on a node, which empties its script cache. Other programs may need
+// the scripts of an existing server, so without AllowDestructive its proxy imitates the fault.
 type FlushScripts struct{ Node int }
 
 // Row implements [Fault].
@@ -75,6 +77,11 @@ func (FlushScripts) Breaks() history.Assumption { return "" }
 
 // Inject implements [Fault].
 func (f FlushScripts) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
+	n, _ := nodeAt(w, f.Node) // do reports the error
+	if n, ok := n.(*node); ok && n.s.Permits([]any{"script", "flush"}) != nil {
+		n.p.SetReplies(server.WithoutScripts())
+		return func(context.Context) error { n.p.SetReplies(nil); return nil }, nil
+	}
 	return do(ctx, w, f.Node, "script", "flush")
 }
 

@@ -23,6 +23,9 @@ type Existing struct {
 
 // Dial implements [Server].
 func (f *Existing) Dial(ctx context.Context) (net.Conn, error) {
+	if f.Login.Dialer != nil {
+		return f.Login.Dialer(ctx, f.Login.Network, f.Login.Addr)
+	}
 	if f.Login.TLSConfig != nil {
 		d := tls.Dialer{Config: f.Login.TLSConfig}
 		return d.DialContext(ctx, f.Login.Network, f.Login.Addr)
@@ -91,6 +94,10 @@ func (f *Existing) Permits(args []any) error {
 	case "FLUSHALL", "FLUSHDB", "SWAPDB", "CONFIG", "ACL", "DEBUG", "SHUTDOWN", "REPLICAOF", "SLAVEOF",
 		"FAILOVER", "CLUSTER", "MODULE", "MIGRATE":
 		return fmt.Errorf("%w: %s needs AllowDestructive", ErrUnsupported, name)
+	case "SCRIPT":
+		if len(args) > 1 && strings.EqualFold(fmt.Sprint(args[1]), "flush") {
+			return fmt.Errorf("%w: SCRIPT FLUSH needs AllowDestructive", ErrUnsupported)
+		}
 	case "DEL", "UNLINK":
 		for _, key := range args[1:] {
 			if !IsOf(f.Prefix, fmt.Sprint(key)) {

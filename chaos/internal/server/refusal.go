@@ -2,6 +2,7 @@ package server
 
 import (
 	"strings"
+	"sync/atomic"
 
 	"github.com/lilith/distlock/chaos/internal/proxy"
 )
@@ -32,6 +33,7 @@ const (
 	noAuthText    = "NOAUTH Authentication required."
 	noAuthHello   = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
 	wrongPassText = "WRONGPASS invalid username-password pair or user is disabled."
+	noScriptText  = "NOSCRIPT No matching script. Please use EVAL."
 	noPermText    = "NOPERM this user has no permissions to run the '%s' command"
 )
 
@@ -119,4 +121,19 @@ func answer(c Refusal, name string) string {
 	case None:
 	}
 	return ""
+}
+
+// WithoutScripts returns the function with which a proxy imitates a server whose script cache was
+// flushed: it refuses each script by its hash until a client sends one in full.
+func WithoutScripts() func(command string) string {
+	var loaded atomic.Bool
+	return func(name string) string {
+		if name == "EVAL" || name == "SCRIPT" {
+			loaded.Store(true)
+		}
+		if name != "EVALSHA" || loaded.Load() {
+			return ""
+		}
+		return "-" + noScriptText + "\r\n"
+	}
 }
