@@ -1,8 +1,9 @@
 package chaos
 
-import "github.com/lilith/distlock/chaos/history"
-
-import "github.com/lilith/distlock/chaos/internal/check"
+import (
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
+)
 
 // Check checks a history against the invariants I1 to I15 of docs/testing.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
@@ -30,7 +31,8 @@ import "github.com/lilith/distlock/chaos/internal/check"
 //	I15  a permit has one holder, and no reader overlaps a writer
 //
 // Each permit is a lock of its own for I1 to I3. Permit 0 is the key itself, which readers share. All
-// handles with one token, as after Locker.Resume, count as one lease; I5 to I7 are not checked for it.
+// handles with one token, as after Locker.Resume, count as one lease. I5 to I7 are checked for each of them,
+// unless two were in use at once.
 //
 // An invariant is checked only as far as the history has the records for it. Those of [Recorder.Trace]
 // serve I1, I2, I5 to I7, I10, I12 and I15; [Run] records more. Check does not look at sections:

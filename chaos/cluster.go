@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -25,7 +26,7 @@ type ClusterOptions struct {
 	Dir string
 
 	// AllowDestructive permits faults that may destroy other data than that of locks on existing
-	// servers: FLUSHALL, CONFIG, ACL, DEBUG, and clock jumps of all keys.
+	// servers: FLUSHALL, SCRIPT FLUSH, CONFIG, ACL, DEBUG, and clock jumps of all keys.
 	AllowDestructive bool
 
 	// Prefix is the prefix of the keys that clock jumps may change on existing servers without
@@ -37,7 +38,8 @@ type ClusterOptions struct {
 	// reaches servers whose URLs begin with rediss://.
 	TLSConfig *tls.Config
 
-	serverNames bool // nodes have the names of existing servers instead of those of their proxies
+	maxAhead    time.Duration // of embedded nodes: see server.Embedded
+	serverNames bool          // nodes have the names of existing servers instead of those of their proxies
 }
 
 // A Cluster is a [World] of Redis nodes. Each node is behind a proxy that injects network faults.

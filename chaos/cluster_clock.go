@@ -15,12 +15,21 @@ const rateTick = 20 * time.Millisecond
 type rate struct {
 	n *node
 
-	mu   sync.Mutex // held while the goroutine is started or stopped
-	stop context.CancelFunc
-	done sync.WaitGroup
+	mu    sync.Mutex // held while the goroutine is started or stopped
+	usual float64    // the rate without a fault; 0: the correct one
+	stop  context.CancelFunc
+	done  sync.WaitGroup
 }
 
-// set changes the rate. 1 stops the adjustments.
+// drift sets the rate that the clock has without a fault, and ends a fault. 0 is the correct rate.
+func (r *rate) drift(usual float64) {
+	r.mu.Lock()
+	r.usual = usual
+	r.mu.Unlock()
+	r.set(1)
+}
+
+// set changes the rate. 1 restores the usual one.
 func (r *rate) set(times float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -29,15 +38,21 @@ func (r *rate) set(times float64) {
 		r.done.Wait()
 		r.stop = nil
 	}
+	longest := time.Duration(math.MaxInt64)
 	if times == 1 {
+		// A late tick must not make a jump: for a new key, that would be more than the drift.
+		times, longest = r.usual, rateTick
+	}
+	if times == 0 {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stop = cancel
-	r.done.Go(func() { r.run(ctx, times) })
+	r.done.Go(func() { r.run(ctx, times, longest) })
 }
 
-func (r *rate) run(ctx context.Context, times float64) {
+// run adjusts the clock until ctx ends. The time between two ticks counts up to longest.
+func (r *rate) run(ctx context.Context, times float64, longest time.Duration) {
 	ticker := time.NewTicker(rateTick)
 	defer ticker.Stop()
 	last, pending := time.Now(), 0.0 // the next jump in milliseconds; TTLs are whole milliseconds
@@ -46,7 +61,7 @@ func (r *rate) run(ctx context.Context, times float64) {
 		case <-ctx.Done():
 			return
 		case now := <-ticker.C:
-			pending += float64(now.Sub(last)) / float64(time.Millisecond) * (times - 1)
+			pending += float64(min(now.Sub(last), longest)) / float64(time.Millisecond) * (times - 1)
 			last = now
 		}
 		whole := math.Trunc(pending)

@@ -22,7 +22,7 @@ type node struct {
 	s    server.Server
 	tls  *server.Identity // nil: no TLS
 
-	mu        sync.Mutex // held while the server's state changes
+	mu        sync.RWMutex // held while the server's state changes
 	dead      bool
 	frozen    bool
 	closed    bool
@@ -214,8 +214,8 @@ func (n *node) JumpClock(ctx context.Context, by time.Duration) error {
 
 // Do runs a command, bypassing the proxy. For a missing key it returns nil.
 func (n *node) Do(ctx context.Context, args ...any) (any, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.mu.RLock()
+	defer n.mu.RUnlock()
 	err := n.upLocked()
 	if err == nil {
 		err = n.s.Permits(args)
@@ -234,7 +234,7 @@ func (n *node) Do(ctx context.Context, args ...any) (any, error) {
 }
 
 func (n *node) close(ctx context.Context) error {
-	n.rate.set(1)
+	n.rate.drift(0)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.closed {

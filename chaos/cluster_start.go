@@ -22,7 +22,7 @@ import (
 // The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
 // has its own clock. A clock jump changes TIME and the uptime in INFO, as well as the keys.
 func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
-	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{}, nil }, nil)
+	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{MaxAhead: o.maxAhead}, nil }, nil)
 }
 
 // Embedded calls StartEmbedded for a test, and closes the cluster when the test ends.
@@ -76,7 +76,11 @@ func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := startCluster(len(urls), o, func(i int) (server.Server, error) {
+	return connect(logins, o)
+}
+
+func connect(logins []*redis.Options, o ClusterOptions) (*Cluster, error) {
+	c, err := startCluster(len(logins), o, func(i int) (server.Server, error) {
 		return &server.Existing{Login: logins[i], Prefix: o.Prefix, AllowDestructive: o.AllowDestructive}, nil
 	}, nil)
 	if err != nil {

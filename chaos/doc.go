@@ -58,4 +58,4 @@ package chaos
 //	recorder         recording
 //	check, verify    the verdicts on the library and on a user's program
 //	run              Run; its clients are in internal/client, and their program in internal/workload
-//	alias            the names of packages history and report
+//	alias            deprecated names

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +24,9 @@ import (
 // Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one
 // fault at the moment that matters. Then it injects random faults while clients compete for locks, heals
 // them, lets the clients continue for a few seconds, and checks the history. It takes Options.Duration
-// plus about fifteen TTLs, and waits for the restart guard of new nodes.
+// plus about fifteen TTLs and fifteen seconds, and waits for the restart guard of new nodes.
+//
+// Unless o names nodes, scenarios or faults, it tests three deployments: see Report.Others.
 //
 // On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
 // them, or a permission is missing, it injects no fault, and returns an error and an inconclusive report.
@@ -39,37 +42,34 @@ import (
 // three minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above two
 // seconds, the parts last 60 TTLs.
 func Run(ctx context.Context, o Options) (*report.Report, error) {
-	if err := o.setDefaults(); err != nil {
-		return nil, err
-	}
-	cfg, err := o.lockerConfig()
+	all, err := deploymentsOf(o)
 	if err != nil {
 		return nil, err
 	}
-	logins, err := parseURLs(o.URLs, o.TLSConfig)
-	if err != nil {
-		return nil, err
-	}
-	var checked serverCheck
-	if len(logins) > 0 {
-		if checked, err = o.checkServers(ctx, logins, cfg); err != nil {
-			return o.earlyReport(cfg, logins, checked.findings, stopReason(checked.findings, err)), err
+	first := all[0]
+	if first.o.hasServers() {
+		if first.checked, err = first.o.checkServers(ctx, first.cfg); err != nil {
+			return first.earlyReport(stopReason(first.checked.findings, err)), err
 		}
 	}
-	played, err := o.playScenarios(ctx, cfg, &checked)
-	var report *report.Report
+	violations, err := playScenarios(ctx, all)
 	switch {
 	case err != nil:
-		report = o.earlyReport(cfg, logins, checked.findings, err.Error())
+		first.report = first.earlyReport(err.Error())
 	case len(o.Scenarios) > 0 || !o.NoScenarios && ctx.Err() != nil:
-		report = o.earlyReport(cfg, logins, checked.findings, interruption(ctx))
+		for _, d := range all {
+			d.report = d.earlyReport(interruption(ctx))
+		}
 	default:
-		report, err = runRandomFaults(ctx, o, cfg, checked, len(played.violations))
+		errs := make([]error, len(all))
+		var running sync.WaitGroup
+		for i, d := range all {
+			running.Go(func() { d.report, errs[i] = d.runRandomFaults(ctx, violations) })
+		}
+		running.Wait()
+		err = errors.Join(errs...)
 	}
-	if report != nil {
-		played.addTo(report)
-	}
-	return report, err
+	return combine(all), err
 }
 
 // interruption returns Report.Stopped for a run whose context has ended, or "".
@@ -81,14 +81,12 @@ func interruption(ctx context.Context) string {
 }
 
 // runRandomFaults is the part of a run after its scenarios, which have found the given number of violations.
-func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checked serverCheck,
-	violations int,
-) (*report.Report, error) {
-	r, err := newRun(o, cfg)
+func (d *deployment) runRandomFaults(ctx context.Context, violations int) (*report.Report, error) {
+	r, err := newRun(d.o, d.cfg)
 	if err != nil {
 		return nil, err
 	}
-	r.checked, r.earlier = checked, violations
+	r.checked, r.earlier = d.checked, violations
 	r.observe("starting", 0)
 	stopped, err := r.runFaults(ctx)
 	err = errors.Join(err, r.stopClients(ctx, stopped))
@@ -104,7 +102,7 @@ func runRandomFaults(ctx context.Context, o Options, cfg distlock.Config, checke
 	return report, err
 }
 
-// A run is one call of Run.
+// A run is the random faults on one deployment.
 type run struct {
 	o       Options
 	began   time.Time
@@ -120,6 +118,7 @@ type run struct {
 	checked serverCheck
 	earlier int // violations that the scenarios have found
 	gaps    leaseGaps
+	auditor auditor
 
 	recorder    *Recorder
 	lastFailure atomic.Pointer[error] // see lastError; client processes do not set it
@@ -138,10 +137,12 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	r := &run{
 		o: o, began: time.Now(), shared: shared, recorder: recorder,
 		world:   &runWorld{Cluster: c, prefix: o.prefix(), clients: newClients(&o, c, shared)},
+		auditor: auditor{cluster: c, recorder: recorder, cfg: lockerConfig},
 		archive: archive{limits: o.limits(lockerConfig)},
 		plan:    lightPace.plan(o.Seed, o.kinds(), o.Nodes, o.Clients, o.TTL, o.Duration),
 	}
 	shared.Config.OnError = func(err error) { r.lastFailure.Store(&err) }
+	shared.Resources.Auditor, shared.ClocksDiffer = r.auditor.audit, o.clocksDiffer
 	r.version = r.versions()
 	r.stalls = stall.Start()
 	return r, nil
@@ -156,12 +157,13 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	if err := r.startClients(ctx); err != nil {
 		return err.Error(), err
 	}
-	if !r.warmUp(ctx) && len(r.o.URLs) > 0 && ctx.Err() == nil && r.slack() == check.UsualSlack {
+	if !r.warmUp(ctx) && r.o.hasServers() && ctx.Err() == nil && r.slack() == check.UsualSlack {
 		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s",
 			r.archive.limits.LiveWithin, r.lastError(wording.FromContext(ctx)))
 		return err.Error(), err
 	}
 	r.gaps.leases = r.acquired()
+	defer r.letClocksDrift()()
 	done := make(chan error, 1)
 	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.recorder) }() // observeFaults waits for it
 	if err = r.observeFaults(done); err == nil {
@@ -172,6 +174,25 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 		return err.Error(), err
 	}
 	return interruption(ctx), nil
+}
+
+// letClocksDrift makes the clocks of the run's own nodes fast by nearly as much as Config.DriftFactor allows,
+// the first one least. That is no fault, and excuses nothing.
+func (r *run) letClocksDrift() (stop func()) {
+	const ofJobs = 0.01 // the drift that the checks of Once allow
+	most := 0.9 * min(r.shared.Config.Locker.DriftFactor, ofJobs)
+	nodes := r.world.nodes
+	if r.o.hasServers() {
+		nodes = nil // each adjustment would scan their keys
+	}
+	for i, n := range nodes {
+		n.rate.drift(1 + most*float64(i+1)/float64(len(nodes)))
+	}
+	return func() {
+		for _, n := range nodes {
+			n.rate.drift(0)
+		}
+	}
 }
 
 // warmUp waits for the first lease, and reports whether it came. With a restart guard, new nodes do
@@ -224,8 +245,7 @@ const observeEvery = 200 * time.Millisecond
 // awaitProgress waits until each key has been acquired after the last fault was healed, or until
 // LiveWithin has passed. If threads run so late that healthy nodes may miss their timeouts, it
 // extends LiveWithin, usually up to maxSettleTime. On such a machine it also continues, for at most
-// another Options.Duration, until wantedLeases leases have been recorded: with fewer, a broken lock may
-// go unnoticed.
+// another Options.Duration, until Options.wantedLeases have been recorded.
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.recorder, &r.archive.limits
 	r.stalls.Reset() // the faults themselves keep a machine busy
@@ -241,7 +261,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 			limits.LiveWithin = max(limits.LiveWithin, since)
 		}
 		switch {
-		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= min(int(4*r.o.Duration.Seconds()), wantedLeases)):
+		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= r.o.wantedLeases()):
 			return
 		case live:
 		case since > longest && r.slack() > check.UsualSlack:
@@ -253,9 +273,6 @@ func (r *run) awaitProgress(ctx context.Context) {
 		wait.For(ctx, observeEvery)
 	}
 }
-
-// wantedLeases is the number of leases for which a run on a busy machine is prolonged.
-const wantedLeases = 100
 
 // maxSettleTime bounds how long a run waits for progress. On an overloaded machine, a lack of it is
 // then no violation.

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/internal/shell"
 )
 
-// command returns the command line that repeats the run. It has no passwords.
+// command returns the command line that repeats the run. It has no passwords, and does not name Options.Client.
 func (o *Options) command() string {
 	line := fmt.Sprintf("%s --seed %d --duration %v --clients %d", o.Command, o.Seed, o.Duration, o.Clients)
 	if len(o.Scenarios) > 0 {
@@ -20,17 +21,18 @@ func (o *Options) command() string {
 			line += " " + fmt.Sprintf(format, args...)
 		}
 	}
+	addIf(slices.Contains(o.Scenarios, scenario.Aimed), "--seed %d", o.Seed)
 	addIf(o.NoScenarios, "--no-scenarios")
 	addIf(o.Processes, "--processes")
-	addIf(len(o.URLs) == 0, "--nodes %d", o.Nodes)
+	addIf(!o.hasServers() && o.given.nodes, "--nodes %d", o.Nodes)
 	addIf(o.Plain, "--plain")
 	for _, u := range o.URLs {
 		line += " --node " + shell.Quote(withoutPassword(u))
 	}
 	addIf(o.AllowDestructive, "--allow-destructive")
-	addIf(o.TTL != defaultTTL, "--ttl %v", o.TTL)
+	addIf(o.given.ttl, "--ttl %v", o.TTL)
 	addIf(o.Config.NodeTimeout != 0, "--node-timeout %v", o.Config.NodeTimeout)
-	addIf(o.Guard != maxTTL(o.TTL, 0), "--restart-guard %v", max(o.Guard, 0))
+	addIf(o.given.guard, "--restart-guard %v", max(o.Guard, 0))
 	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
 	addIf(o.KeyPrefix != "", "--prefix %s", shell.Quote(o.KeyPrefix))
 	var names []string

@@ -23,6 +23,10 @@ func (r *run) doubts() []string {
 		}
 		all = append(all, text)
 	}
+	if leases, wanted := r.archive.counts["acquired"], r.o.wantedLeases(); leases < wanted {
+		all = append(all, fmt.Sprintf("The run needs %d leases, and had %d: use a longer duration or an idle machine",
+			wanted, leases))
+	}
 	late := r.nemesis.late.Load()
 	overran := r.gaps.total > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs
 	if late > int64(r.nemesis.Injected())/2 || late > 0 && overran {

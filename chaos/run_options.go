@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
@@ -16,7 +19,7 @@ import (
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// Options configures [Run]. The zero value is a run of half a minute on five embedded nodes.
+// Options configures [Run]. The zero value is a run of less than a minute on embedded nodes.
 type Options struct {
 	// Seed determines the planned faults and the decisions of the clients; 0 means a random seed.
 	// The timing of threads and networks still differs between runs of one seed. Package sim
@@ -24,11 +27,14 @@ type Options struct {
 	Seed uint64
 
 	Duration time.Duration // how long faults are injected; default 25 s
-	Nodes    int           // default 5; ignored if URLs is set
+	Nodes    int           // default 5, and also 1 and 4 in runs of their own; ignored with existing servers
 	Clients  int           // default 6; in half of them several workers share a Locker
 	Keys     int           // of plain locks, default 12; permits, readers, Once and Lead have one more each
 	TTL      time.Duration // of most leases, default 800 ms
-	Guard    time.Duration // Config.RestartGuard; at least TTL; default 5/4 of it; negative: none
+
+	// Guard is Config.RestartGuard: at least TTL, or negative for none. The default is 5/4 of TTL, but none on
+	// a Cluster and in Report.Others.
+	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
 	// of one program. That program's keys are not changed. It has at most 1,024 bytes.
@@ -44,7 +50,8 @@ type Options struct {
 	NoScenarios bool
 
 	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
-	// and Trace.
+	// and Trace, and shortens RetryDelay and MaxRetryDelay if they are 0. On nodes that the run starts,
+	// MinReplicas is for the scenario failover alone, and at most 8.
 	Config distlock.Config
 
 	// Processes starts redis-server processes, and runs each client in a process of its own. The
@@ -59,6 +66,11 @@ type Options struct {
 	URLs             []string
 	AllowDestructive bool
 
+	// Client, instead of URLs, is a client of Sentinels or of a Cluster. The run calls Locker.Check with it,
+	// and then connects through a proxy to one master: that of the Sentinels, or the one with the slot that
+	// it chooses for all its keys. It does not close the client.
+	Client redis.UniversalClient
+
 	// TLSConfig, if not nil, has the authorities and the client certificate for URLs with rediss://.
 	TLSConfig *tls.Config
 
@@ -67,6 +79,11 @@ type Options struct {
 
 	// Command is the program's name in the command line that repeats the run.
 	Command string
+
+	given        struct{ nodes, ttl, guard bool } // which fields were not 0
+	logins       []*redis.Options                 // of the existing servers; that of Client is set by checkServers
+	isOther      bool                             // the deployment is one of Report.Others
+	clocksDiffer bool                             // those of the clients; no fault may then take a fencing counter
 
 	id     uint32            // random: see prefix
 	locker client.LockerFunc // makes the clients' Lockers; nil: client.NewLocker
@@ -93,6 +110,7 @@ const ServerPrefix = "distlock-chaos:"
 const (
 	defaultTTL   = 800 * time.Millisecond
 	maxKeyPrefix = 1024
+	maxReplicas  = 8
 )
 
 // setDefaults sets the fields that are zero, and returns an error if o is invalid.
@@ -100,24 +118,21 @@ func (o *Options) setDefaults() error {
 	if client.IsChild() {
 		return errors.New("chaos: this process is a client of a run: call chaos.Worker at the start of main or TestMain")
 	}
-	if o.Processes && len(o.URLs) > 0 {
-		return errors.New("chaos: Options.Processes and Options.URLs exclude each other: set one of them")
-	}
 	if o.NoScenarios && len(o.Scenarios) > 0 {
 		return errors.New("chaos: Options.Scenarios and Options.NoScenarios exclude each other: set one of them")
 	}
 	if err := scenario.Validate(o.Scenarios); err != nil {
 		return err
 	}
-	if len(o.URLs) > 0 {
-		o.Nodes = len(o.URLs)
+	if err := o.setServers(); err != nil {
+		return err
 	}
+	o.given.nodes, o.given.ttl, o.given.guard = o.Nodes != 0, o.TTL != 0, o.Guard != 0
 	if len(o.KeyPrefix) > maxKeyPrefix {
 		return wording.Errorf(nil, "chaos: %s has %d bytes: it may have at most %d",
 			wording.ChaosKeyPrefix, len(o.KeyPrefix), maxKeyPrefix)
 	}
 	o.id = rand.Uint32()
-	setDefault(&o.Seed, randomSeed())
 	setDefault(&o.Duration, 25*time.Second)
 	setDefault(&o.Nodes, 5)
 	setDefault(&o.Clients, 6)
@@ -134,7 +149,9 @@ func (o *Options) setDefaults() error {
 	if o.TTL < 100*time.Millisecond || o.Duration < 0 {
 		return fmt.Errorf("chaos: Options.TTL is %v and Options.Duration is %v: leases must last 100ms at least, and the duration may not be negative", o.TTL, o.Duration)
 	}
-	switch {
+	switch _, isCluster := o.Client.(*redis.ClusterClient); {
+	case o.Guard == 0 && isCluster: // the library has no guard for one
+		o.Guard = -1
 	case o.Guard == 0:
 		o.Guard = maxTTL(o.TTL, 0)
 	case o.Guard > 0 && o.Guard < o.TTL:
@@ -144,6 +161,36 @@ func (o *Options) setDefaults() error {
 		o.locker = client.NewLocker
 	}
 	return nil
+}
+
+// setServers checks the fields that choose the servers, and derives others from them.
+func (o *Options) setServers() (err error) {
+	switch {
+	case o.Processes && o.hasServers() || o.Client != nil && len(o.URLs) > 0:
+		return errors.New("chaos: Options.Processes, Options.URLs and Options.Client exclude each other: set one of them")
+	case o.hasServers():
+		o.Nodes = max(len(o.URLs), 1)
+		o.logins, err = parseURLs(o.URLs, o.TLSConfig)
+	case o.Config.MinReplicas > maxReplicas:
+		return wording.Errorf(nil, "chaos: %s is %d: a run starts at most %d replicas",
+			wording.MinReplicas, o.Config.MinReplicas, maxReplicas)
+	}
+	return err
+}
+
+// hasServers reports whether the run uses existing servers.
+func (o *Options) hasServers() bool { return len(o.URLs) > 0 || o.Client != nil }
+
+// choosesNothing reports whether the run is left to choose nodes, scenarios and faults. Call it before setDefaults.
+func (o *Options) choosesNothing() bool {
+	return o.Nodes == 0 && !o.hasServers() && len(o.Scenarios) == 0 && o.Kinds == nil
+}
+
+// wantedLeases returns how many leases a run needs to be conclusive. That is a quarter of what a quiet machine
+// gets, within bounds.
+func (o *Options) wantedLeases() int {
+	const perClientAndTTL, least, most = 2.5, 100, 500
+	return min(max(int(perClientAndTTL*float64(o.Clients)*float64(o.Duration)/float64(o.TTL)), least), most)
 }
 
 func setDefault[T comparable](value *T, fallback T) {
@@ -158,7 +205,7 @@ func (o *Options) layer() string {
 	switch {
 	case o.Processes:
 		return "processes"
-	case len(o.URLs) > 0:
+	case o.hasServers():
 		return "servers"
 	default:
 		return "embedded"
@@ -168,7 +215,10 @@ func (o *Options) layer() string {
 // prefix returns the prefix of the run's keys. On existing servers it is unique to the run: another run
 // with the same seed may be under way, or may have left keys.
 func (o *Options) prefix() string {
-	if len(o.URLs) > 0 {
+	if _, isCluster := o.Client.(*redis.ClusterClient); isCluster { // a hash tag puts all keys on one master
+		return fmt.Sprintf("%s%s{%d-%08x}:", o.KeyPrefix, ServerPrefix, o.Seed, o.id)
+	}
+	if o.hasServers() {
 		return fmt.Sprintf("%s%s%d-%08x:", o.KeyPrefix, ServerPrefix, o.Seed, o.id)
 	}
 	return o.KeyPrefix + "chaos:"
@@ -180,12 +230,13 @@ func (o *Options) cluster(prefix string, random bool) (*Cluster, error) {
 	switch {
 	case o.Processes:
 		return StartProcesses(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
-	case len(o.URLs) > 0:
-		return Connect(o.URLs, ClusterOptions{
-			Prefix: prefix, AllowDestructive: random && o.AllowDestructive, TLSConfig: o.TLSConfig, serverNames: true,
-		})
+	case o.hasServers():
+		return connect(o.logins, ClusterOptions{Prefix: prefix, AllowDestructive: random && o.AllowDestructive, serverNames: true})
+	case random:
+		// Jumps add up. After a loss of data, tokens rise only if the nodes' clocks are within a minute.
+		return StartEmbedded(o.Nodes, ClusterOptions{TLS: !o.Plain, maxAhead: 50 * time.Second})
 	default:
-		return StartEmbedded(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
+		return StartEmbedded(o.Nodes, ClusterOptions{})
 	}
 }
 
@@ -195,8 +246,16 @@ func (o *Options) kinds() []Kind {
 	if kinds == nil {
 		kinds = Kinds()
 	}
-	if len(o.URLs) > 0 && !o.AllowDestructive {
+	if o.hasServers() && !o.AllowDestructive {
 		kinds = Harmless(kinds)
+	}
+	if o.clocksDiffer { // without its counter, a token is only as high as its client's clock
+		kinds = slices.DeleteFunc(kinds, func(k Kind) bool {
+			return slices.Contains([]history.Row{
+				history.CrashMemoryLost, history.DelayedRestart, history.OlderData, history.KeysLost, history.WrongType,
+				history.ClockForward,
+			}, k.Row)
+		})
 	}
 	return kinds
 }
@@ -206,11 +265,33 @@ func (o *Options) kinds() []Kind {
 func (o *Options) lockerConfig() (distlock.Config, error) {
 	c := o.Config
 	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), nil
-	setDefault(&c.NodeTimeout, min(250*time.Millisecond, o.TTL/4))
+	if !o.hasServers() {
+		c.MinReplicas = min(c.MinReplicas, 0) // the nodes have none; Validate refuses a negative number
+	}
 	setDefault(&c.RetryDelay, o.TTL/80)
 	setDefault(&c.MaxRetryDelay, o.TTL/10)
-	setDefault(&c.MaxRetries, 5)
 	return c.Validate()
+}
+
+// departures returns the settings of c that are not the library's defaults, except those with a field in a report.
+func departures(c distlock.Config) []string {
+	defaults, _ := distlock.Config{TTL: c.TTL}.Validate() // c has a valid TTL
+	var all []string
+	add := func(departs bool, format string, args ...any) {
+		if departs {
+			all = append(all, fmt.Sprintf(format, args...))
+		}
+	}
+	add(c.Patience(c.TTL) == 0, "NodeTimeout %v", c.NodeTimeout)
+	add(c.RetryDelay != defaults.RetryDelay, "RetryDelay %v", c.RetryDelay)
+	add(true, "MaxRetryDelay %v", c.MaxRetryDelay) // setting it changes how a waiter polls, whatever the value
+	add(c.MaxRetries != defaults.MaxRetries, "MaxRetries %d", c.MaxRetries)
+	add(c.DriftFactor != defaults.DriftFactor, "DriftFactor %v", c.DriftFactor)
+	add(c.Owner != "", "Owner %q", c.Owner)
+	add(c.NoPipelining, "NoPipelining")
+	add(c.NoFencing, "NoFencing")
+	add(c.NoWakeups, "NoWakeups")
+	return all
 }
 
 // limits returns the limits that the run's history is checked against.

@@ -46,6 +46,8 @@ func (r *run) violations() int {
 	})
 	v := Check(h, r.archive.limits)
 	r.live.violations = len(slices.DeleteFunc(v.Violations, r.checked.excuses)) + len(r.archive.verdict.Violations)
+	shortfalls, _ := r.auditor.violations(h.Injections, h.Elapsed)
+	r.live.violations += len(shortfalls)
 	return r.live.violations
 }
 
@@ -90,6 +92,8 @@ func (r *run) report(stopped string) *report.Report {
 		h.Healed = 0 // the run did not wait for progress, so do not check it
 	}
 	r.archive.add(h)
+	shortfalls, audits := r.auditor.violations(h.Injections, h.Elapsed)
+	r.archive.verdict.Violations, r.archive.counts["audits"] = append(r.archive.verdict.Violations, shortfalls...), audits
 	r.archive.verdict.Violations = slices.DeleteFunc(r.archive.verdict.Violations, r.checked.excuses)
 	r.live.violations = len(r.archive.verdict.Violations)
 	for what, n := range Counts(&history.History{Injections: h.Injections}) {
@@ -97,11 +101,11 @@ func (r *run) report(stopped string) *report.Report {
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
 	h.Ops = append(r.archive.kept, h.Ops...)
-	report := r.o.newReport(r.shared.Config.Locker, r.checked.findings, stopped)
+	report := r.o.newReport(r.shared.Config.Locker, &r.checked, stopped)
 	report.Version, report.Began, report.Clients, report.Doubts = r.version, r.began, r.clientNames(h), r.doubts()
 	report.Verdict, report.Matrix, report.Counts = r.archive.verdict, &r.archive.matrix, r.archive.counts
 	report.Latency, report.History = r.archive.latency, h
-	if len(r.o.URLs) > 0 {
+	if r.o.hasServers() {
 		for i := range h.Ops {
 			h.Ops[i].Err = r.world.withServerNames(h.Ops[i].Err)
 		}
@@ -117,27 +121,14 @@ func (r *run) report(stopped string) *report.Report {
 }
 
 // newReport returns the report of a run in which nothing has happened.
-func (o *Options) newReport(cfg distlock.Config, findings []report.Finding, stopped string) *report.Report {
+func (o *Options) newReport(cfg distlock.Config, checked *serverCheck, stopped string) *report.Report {
 	return &report.Report{
-		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped, Findings: findings,
-		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: cfg.MinReplicas, KeyPrefix: o.KeyPrefix,
+		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped,
+		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas,
+		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: o.Config.MinReplicas, KeyPrefix: o.KeyPrefix,
+		UsersTTL: o.given.ttl, Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,
 		Matrix: new(history.Matrix), History: new(history.History), OnlyScenarios: len(o.Scenarios) > 0,
 	}
-}
-
-// earlyReport returns the report of a run that ends before its random faults.
-func (o *Options) earlyReport(cfg distlock.Config, logins []*redis.Options, findings []report.Finding,
-	stopped string,
-) *report.Report {
-	report := o.newReport(cfg, findings, stopped)
-	for i := range o.Nodes {
-		name := "node " + strconv.Itoa(i)
-		if len(logins) > 0 {
-			name = logins[i].Addr
-		}
-		report.Nodes = append(report.Nodes, name)
-	}
-	return report
 }
 
 // clientNames returns the names of all clients, including those that replaced a killed one.

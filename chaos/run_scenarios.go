@@ -4,95 +4,105 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // Scenarios returns the names of the scenarios that [Run] plays before its random faults. docs/chaos.md
 // describes them.
 func Scenarios() []string { return scenario.Names() }
 
-// playedScenarios is what came of the scenarios of a run.
-type playedScenarios struct {
-	results    []report.Scenario
-	violations []history.Violation
-}
-
-// playScenarios plays the scenarios that o asks for. The error says that their keys may be left on existing
-// servers.
-func (o *Options) playScenarios(ctx context.Context, cfg distlock.Config, checked *serverCheck) (playedScenarios, error) {
-	var played playedScenarios
+// playScenarios plays the scenarios of the deployments, and returns the number of violations. The error says
+// that their keys may be left on existing servers.
+func playScenarios(ctx context.Context, all []*deployment) (violations int, err error) {
+	o := &all[0].o
 	if o.NoScenarios {
-		return played, nil
+		return 0, nil
 	}
-	// Not below the prefix of the random faults, whose checks look at all keys there.
-	cfg.KeyPrefix = strings.TrimSuffix(cfg.KeyPrefix, ":") + "-scenario:"
-	for _, r := range o.observeScenarios(ctx, checked.findings, scenario.Setup{
-		Nodes: o.Nodes, Existing: len(o.URLs) > 0, Config: cfg, Parallel: o.parallelScenarios(),
-		Start: o.scenarioCluster, NewLocker: o.locker, Obstacle: checked.timelessDoubt(),
-	}) {
-		played.results = append(played.results, r.Scenario)
-		if r.Violation != nil {
-			played.violations = append(played.violations, *r.Violation)
+	var left, found atomic.Int64
+	var setups []scenario.Setup
+	for _, d := range all {
+		setup := d.scenarioSetup()
+		setup.Ended = func(r scenario.Result) {
+			if left.Add(-1); r.Violation != nil {
+				found.Add(1)
+			}
 		}
+		left.Add(int64(len(setup.Names)))
+		setups = append(setups, setup)
 	}
-	if len(o.URLs) == 0 {
-		return played, nil
-	}
-	c, err := o.cluster(cfg.KeyPrefix, false)
-	if err != nil {
-		return played, fmt.Errorf("keys named %s* may be left: %w", cfg.KeyPrefix, err)
-	}
-	return played, errors.Join(c.deleteKeys(ctx), c.Close())
-}
-
-// observeScenarios reports progress while the scenarios are played, and returns their results.
-func (o *Options) observeScenarios(ctx context.Context, findings []report.Finding, setup scenario.Setup) []scenario.Result {
-	names := slices.Compact(slices.Sorted(slices.Values(o.Scenarios)))
-	if len(names) == 0 {
-		names = Scenarios()
-	}
-	var ended, violations atomic.Int64
-	setup.Ended = func(r scenario.Result) {
-		if ended.Add(1); r.Violation != nil {
-			violations.Add(1)
-		}
-	}
-	done := make(chan []scenario.Result, 1)
-	go func() { done <- scenario.Run(ctx, setup, names) }() // the loop waits for it
-	for began := time.Now(); ; {
+	done := make(chan [][]scenario.Result, 1)
+	go func() { done <- scenario.Run(ctx, o.nodesAtOnce(), setups...) }() // the loop waits for it
+	var results [][]scenario.Result
+	for began := time.Now(); results == nil; {
 		if o.Observe != nil {
 			o.Observe(Progress{
-				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: findings,
-				Violations: int(violations.Load()), ScenariosLeft: len(names) - int(ended.Load()),
+				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: all[0].checked.findings,
+				Violations: int(found.Load()), ScenariosLeft: int(left.Load()),
 			})
 		}
 		select {
-		case results := <-done:
-			return results
+		case results = <-done:
 		case <-time.After(observeEvery):
 		}
 	}
+	for i, d := range all {
+		d.played = results[i]
+	}
+	if !o.hasServers() {
+		return int(found.Load()), nil
+	}
+	prefix := setups[0].Config.KeyPrefix
+	c, err := o.cluster(prefix, false)
+	if err != nil {
+		return 0, fmt.Errorf("keys named %s* may be left: %w", prefix, err)
+	}
+	return int(found.Load()), errors.Join(c.deleteKeys(ctx), c.Close())
 }
 
-// parallelScenarios returns how many scenarios are played at once. Each has nodes of its own, or about ten
-// connections to each existing server.
-func (o *Options) parallelScenarios() int {
-	const maxNodes = 45
+func (d *deployment) scenarioSetup() scenario.Setup {
+	o := &d.o
+	setup := scenario.Setup{
+		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
+		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
+		NoReaders: d.checked.noReaders, Obstacle: d.checked.timelessDoubt(),
+		MinReplicas: o.Config.MinReplicas, Start: o.scenarioCluster, NewLocker: o.locker,
+	}
+	// Not below the prefix of the random faults, whose checks look at all keys there.
+	setup.Config.KeyPrefix = strings.TrimSuffix(d.cfg.KeyPrefix, ":") + "-scenario:"
+	if o.given.ttl {
+		setup.UsersTTL = o.TTL
+	}
+	if !o.given.nodes && !o.hasServers() {
+		fewer := *o
+		fewer.Nodes, setup.StartFewer = 3, fewer.scenarioCluster
+	}
+	// Whoever asks for a quorum means independent masters.
+	if !o.given.nodes || o.Nodes == 1 || o.Config.MinReplicas > 0 || len(setup.Names) > 0 {
+		setup.StartReplicated = func(n int) (*scenario.Cluster, error) { return startReplicated(n, o.Processes) }
+	}
+	if len(setup.Names) == 0 {
+		setup.Names = slices.DeleteFunc(Scenarios(), func(name string) bool { return o.isOther && name == scenario.Failover })
+	}
+	return setup
+}
+
+// nodesAtOnce returns how many nodes the scenarios that are under way may have. Each has nodes of its own, or
+// about ten connections to each existing server.
+func (o *Options) nodesAtOnce() int {
 	switch {
-	case len(o.URLs) > 0:
-		return 4
+	case o.hasServers():
+		return 4 * o.Nodes
 	case o.TTL >= 2*time.Second: // long leases leave the machine more time
-		return max(2*maxNodes/o.Nodes, 1)
+		return 90
 	default:
-		return max(maxNodes/o.Nodes, 1)
+		return 50
 	}
 }
 
@@ -109,16 +119,16 @@ func (o *Options) scenarioCluster(prefix string) (*scenario.Cluster, error) {
 func (c *Cluster) forScenario() *scenario.Cluster {
 	sc := &scenario.Cluster{
 		Restart: func(ctx context.Context, i int) error { return c.nodes[i].Start(ctx, Empty) },
-		Close:   c.Close,
+		Direct: func(ctx context.Context, i int) (net.Conn, error) {
+			if e, ok := c.nodes[i].s.(*server.Embedded); ok {
+				return e.Pipe()
+			}
+			return c.nodes[i].s.Dial(ctx)
+		},
+		Close: c.Close,
 	}
 	for i, n := range c.nodes {
 		sc.Nodes, sc.Logins = append(sc.Nodes, n), append(sc.Logins, c.options(i))
 	}
 	return sc
-}
-
-// addTo adds the results to the report of the run.
-func (p playedScenarios) addTo(r *report.Report) {
-	r.Scenarios = p.results
-	r.Verdict.Violations = append(p.violations, r.Verdict.Violations...)
 }

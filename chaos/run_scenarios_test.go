@@ -2,6 +2,7 @@ package chaos_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 func TestAViolatedScenarioViolatesTheRun(t *testing.T) {
@@ -61,5 +64,47 @@ func TestTheManualNamesEachScenario(t *testing.T) {
 	require.NoError(t, err)
 	for _, name := range chaos.Scenarios() {
 		require.Contains(t, string(page), "| `"+name+"` |")
+	}
+}
+
+// failoverOutcome plays the scenario failover, again if a busy machine has derailed it.
+func failoverOutcome(t *testing.T, o chaos.Options) report.Scenario {
+	t.Helper()
+	o.Scenarios, o.TTL = []string{"failover"}, 10*time.Second
+	for try := 1; ; try++ {
+		result, err := chaos.Run(t.Context(), o)
+		require.NoError(t, err)
+		if s := result.Scenarios[0]; !s.Derailed || try == 5 {
+			return s
+		}
+	}
+}
+
+func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
+	t.Parallel()
+	for _, processes := range []bool{false, true} {
+		t.Run(fmt.Sprint("processes=", processes), func(t *testing.T) {
+			t.Parallel()
+			if processes {
+				redistest.Require(t)
+			}
+			o := chaos.Options{Processes: processes}
+			s := failoverOutcome(t, o)
+			require.Equal(t, report.NeedsSetting, s.Outcome, "%+v", s)
+			require.Equal(t, "two holders at once; one holder with the setting", s.Result)
+			require.Contains(t, s.Remedy, "MinReplicas")
+
+			o.Config.MinReplicas = 2
+			s = failoverOutcome(t, o)
+			require.Equal(t, report.Passed, s.Outcome, "%+v", s)
+
+			o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+				cfg.MinReplicas = 0 // the bug
+				return single.New(clients[0], cfg)
+			})
+			o.Config.MinReplicas = 0 // the run finds it when it tries its own remedy
+			s = failoverOutcome(t, o)
+			require.Equal(t, report.Broken, s.Outcome, "%+v", s)
+		})
 	}
 }

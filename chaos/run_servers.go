@@ -29,6 +29,8 @@ import (
 // A serverCheck is what a run learns about existing servers before its faults.
 type serverCheck struct {
 	findings      []report.Finding
+	topology      string   // as in a report
+	replicas      int      // the most that a master has
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 	timeless      []string // servers whose keys do not expire, as on a mock
 	noReaders     bool     // a server forbids a command that only shared leases need
@@ -36,13 +38,14 @@ type serverCheck struct {
 
 // checkServers makes the checks of Locker.Check on the existing servers, without proxies. It returns
 // an error if a run on them is pointless or impossible.
-func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg distlock.Config) (c serverCheck, err error) {
-	clients := make([]redis.UniversalClient, len(logins))
-	for i, login := range logins {
-		// A server that refuses a connection is down. By default, go-redis dials it five times.
-		login.DialerRetries, login.DialerRetryTimeout, login.ContextTimeoutEnabled = 1, time.Millisecond, true
-		clients[i] = redis.NewClient(login)
-		defer clients[i].Close()
+func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serverCheck, err error) {
+	var clients []redis.UniversalClient
+	for _, login := range o.logins {
+		clients = append(clients, dialOnce(login))
+		defer clients[len(clients)-1].Close()
+	}
+	if o.Client != nil {
+		clients = append(clients, o.Client)
 	}
 	anyRun := cfg
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
@@ -59,26 +62,56 @@ func (o *Options) checkServers(ctx context.Context, logins []*redis.Options, cfg
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		words := wording.FromContext(ctx)
-		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(logins, err, words))
+		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(err, words))
 	}
 	// The check has also extended and released a lock, on each server.
 	if f := examined.Forbidden; f != nil {
 		return c, fmt.Errorf("chaos: %s: a permission that locks need is missing: %s", f.Node, f.Remedy)
 	}
+	if o.Client != nil {
+		var master *redis.Options
+		if master, c.topology, err = masterOf(ctx, o.Client, cfg.KeyPrefix); err != nil {
+			return c, fmt.Errorf("chaos: finding the master: %w", err)
+		}
+		if cluster, is := o.Client.(*redis.ClusterClient); is {
+			c.countReplicasOf(ctx, cluster)
+		}
+		o.logins, clients[0] = []*redis.Options{master}, dialOnce(master)
+		defer clients[0].Close()
+	}
 	for i, node := range clients {
-		info, err := probeServer(ctx, node)
-		if err != nil {
-			return c, fmt.Errorf("chaos: %s: %w", logins[i].Addr, err)
+		if err := c.learn(ctx, node, o.logins[i].Addr, cfg.KeyPrefix+"probe"); err != nil {
+			return c, fmt.Errorf("chaos: %s: %w", o.logins[i].Addr, err)
 		}
-		if !strings.Contains(info, "maxmemory_policy:") {
-			c.unknownPolicy = append(c.unknownPolicy, logins[i].Addr)
-		}
-		if keepsKeys(ctx, node, cfg.KeyPrefix+"probe") {
-			c.timeless = append(c.timeless, logins[i].Addr)
-		}
-		c.noReaders = c.noReaders || forbidsReaders(ctx, node, cfg.KeyPrefix+"probe")
 	}
 	return c, nil
+}
+
+// dialOnce returns a client for which a server that refuses a connection is down. By default, go-redis dials
+// it five times.
+func dialOnce(login *redis.Options) *redis.Client {
+	login.DialerRetries, login.DialerRetryTimeout, login.ContextTimeoutEnabled = 1, time.Millisecond, true
+	return redis.NewClient(login)
+}
+
+// learn adds what a run has to know about one server. probe is a key that it may use.
+func (c *serverCheck) learn(ctx context.Context, node redis.UniversalClient, addr, probe string) error {
+	info, err := probeServer(ctx, node)
+	if err != nil {
+		return err
+	}
+	if strings.Contains(info, "cluster_enabled:1") && c.topology != report.Cluster {
+		return fmt.Errorf("it belongs to a Cluster: %s", wording.FromContext(ctx).Sprintf("%s", wording.UseCluster))
+	}
+	c.countReplicas(info)
+	if !strings.Contains(info, "maxmemory_policy:") {
+		c.unknownPolicy = append(c.unknownPolicy, addr)
+	}
+	if keepsKeys(ctx, node, probe) {
+		c.timeless = append(c.timeless, addr)
+	}
+	c.noReaders = c.noReaders || forbidsReaders(ctx, node, probe)
+	return nil
 }
 
 // keepsKeys reports whether a key outlives its expiry on a server.
@@ -113,7 +146,7 @@ func forbidsReaders(ctx context.Context, node redis.UniversalClient, key string)
 }
 
 // loginHints returns lines that supplement the remedy in err, which is meant for locks alone.
-func (o *Options) loginHints(logins []*redis.Options, err error, words wording.Glossary) (hints string) {
+func (o *Options) loginHints(err error, words wording.Glossary) (hints string) {
 	lacksPermission, lacksKeys := false, false
 	if failure, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
 		for _, v := range failure.Votes {
@@ -128,7 +161,7 @@ func (o *Options) loginHints(logins []*redis.Options, err error, words wording.G
 	if lacksKeys && o.KeyPrefix == "" {
 		hints += words.Sprintf("\nif the user may touch only the keys of one program, give their prefix as %s", wording.ChaosKeyPrefix)
 	}
-	if slices.ContainsFunc(logins, lacksPassword) {
+	if slices.ContainsFunc(o.logins, lacksPassword) {
 		hints += "\na URL has a user but no password; a password follows a colon, as in redis://:password@host"
 	}
 	return hints
@@ -201,10 +234,7 @@ func probeServer(ctx context.Context, client redis.UniversalClient) (info string
 			return "", fmt.Errorf("a run needs all its servers: %w", err)
 		}
 	}
-	if info = client.Info(ctx).Val(); strings.Contains(info, "cluster_enabled:1") {
-		return "", errors.New("it belongs to a Cluster, and a run needs independent masters")
-	}
-	return info, nil
+	return client.Info(ctx).Val(), nil
 }
 
 var loopbackAddress = regexp.MustCompile(`\b127\.0\.0\.1:\d+`)

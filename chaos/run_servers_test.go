@@ -142,7 +142,7 @@ func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
 func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
-	for prefix, rules := range map[string]string{"myapp:": "~myapp:* ~{myapp:*", "{myapp}:": "~{myapp}:* +hset +script|flush"} {
+	for prefix, rules := range map[string]string{"myapp:": "~myapp:* ~{myapp:*", "{myapp}:": "~{myapp}:* +hset"} {
 		t.Run(prefix, func(t *testing.T) {
 			t.Parallel()
 			s, url := serverWithUser(t, rules+" +scan "+lockRules)
@@ -158,7 +158,7 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 			require.Empty(t, result.Stopped)
 			require.False(t, slices.ContainsFunc(result.Findings, report.Finding.Unsafe), "%v", result.Findings)
 			for _, doubt := range result.Doubts {
-				require.Regexp(t, "^No lease was acquired|busy|never injected", doubt)
+				require.Regexp(t, "^No lease was acquired|busy|never injected|idle machine", doubt)
 			}
 			require.Equal(t, []any{prefix + "key-1"}, s.Do("keys", "*"))
 			require.Positive(t, result.Counts["fault clock-forward"])
@@ -169,17 +169,9 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 				}
 			}
 			require.Len(t, result.Scenarios, len(chaos.Scenarios()))
-			require.False(t, slices.ContainsFunc(result.History.Ops, func(o history.Op) bool { return o.Shared }),
-				"readers need +zscore")
 			isReader := func(o history.Op) bool { return o.Shared }
 			require.False(t, slices.ContainsFunc(result.History.Ops, isReader), "readers need +zscore")
-			if strings.Contains(rules, "+script") {
-				require.Positive(t, result.Counts["fault noscript"])
-				require.NotRegexp(t, "noscript|clock-forward", result.Summary())
-			} else {
-				require.Contains(t, result.Unreached["noscript"], "NOPERM")
-				require.Regexp(t, "Inconclusive: .*never injected: .*noscript", result.Summary())
-			}
+			require.Positive(t, result.Counts["fault noscript"], "a proxy imitates it")
 			var json strings.Builder
 			require.NoError(t, result.WriteJSON(&json))
 			require.Contains(t, json.String(), "LOADING Redis", "errors of clients name their node")
@@ -211,4 +203,23 @@ func TestAServerThatFailsByItselfMakesARunInconclusive(t *testing.T) {
 	require.Equal(t, report.Inconclusive, result.Conclusion())
 	require.Regexp(t, "not by a fault of the run.*"+servers[0].Addr(), result.Stopped)
 	require.Empty(t, servers[2].Do("keys", "*"))
+}
+
+func TestOnlyADestructiveRunFlushesTheScriptsOfOthers(t *testing.T) {
+	t.Parallel()
+	for _, destructive := range []bool{false, true} {
+		s := miniredis.RunT(t)
+		direct := redistest.NewClient(t, s.Addr())
+		sha := direct.ScriptLoad(t.Context(), "return 1").Val()
+		c, err := chaos.Connect([]string{"redis://" + s.Addr()}, chaos.ClusterOptions{AllowDestructive: destructive})
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = chaos.Inject(t.Context(), chaos.FlushScripts{}, c, chaos.NewRecorder())
+		require.NoError(t, err)
+		require.Equal(t, destructive, direct.EvalSha(t.Context(), sha, nil).Err() != nil)
+		proxied := c.Dial()[0]
+		require.ErrorContains(t, proxied.EvalSha(t.Context(), sha, nil).Err(), "NOSCRIPT")
+		require.NoError(t, proxied.Eval(t.Context(), "return 1", nil).Err())
+		require.NoError(t, proxied.EvalSha(t.Context(), sha, nil).Err())
+	}
 }

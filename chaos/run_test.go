@@ -77,7 +77,7 @@ func TestARunHasEachKindOfLease(t *testing.T) {
 	t.Parallel()
 	missing := map[string]bool{
 		"shared leases": true, "permits": true, "group leases": true, "resumed": true, "leases with grace": true,
-		"jobs done": true, "runs": true, "extended": true, "writes": true,
+		"jobs done": true, "runs": true, "extended": true, "writes": true, "audits": true,
 	}
 	for seed := uint64(1); seed <= 20 && len(missing) > 0; seed++ { // one run is enough, except on a busy machine
 		report, err := chaos.Run(t.Context(), chaos.Options{
@@ -215,7 +215,7 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	for _, v := range report.Verdict.Violations {
 		broken[v.Invariant] = true
 	}
-	require.True(t, broken["I1"], "%v", report.Verdict.Violations)
+	require.True(t, broken["I1"] && broken["I7"], "%v", report.Verdict.Violations)
 	require.Contains(t, report.Command, "--faults noscript")
 	require.Equal(t, "not among the faults to choose from", report.Unreached["crash"])
 }
@@ -303,6 +303,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"Options.NoScenarios":                 {Scenarios: []string{"once"}, NoScenarios: true},
 		"Options.Clients is -1":               {Clients: -1},
 		"Options.Guard is 500ms":              {Guard: 500 * time.Millisecond},
+		"at most 8 replicas":                  {Config: distlock.Config{MinReplicas: 9}},
 		"leases must last 100ms":              {TTL: time.Millisecond},
 		"exclude each other":                  {Processes: true, URLs: []string{"redis://" + redistest.ClosedAddr(t)}},
 		"not that of a Redis server":          {URLs: []string{"http://127.0.0.1"}},

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -24,7 +25,7 @@ func (o *Options) workload(locker distlock.Config) workload.Config {
 	return workload.Config{
 		Seed: o.Seed, Locker: locker, LongestTTL: maxTTL(o.TTL, o.Guard), Margin: margin, AnnounceRenewals: true,
 		Think: max(o.TTL/10, 25*time.Millisecond), LongOneIn: 32, Grace: 0.25, GraceOneIn: 4,
-		JobOneIn: 24, Period: o.TTL,
+		JobOneIn: 16, Period: o.TTL, Varied: true,
 	}
 }
 
@@ -48,11 +49,12 @@ func (r *run) keys(epoch int) workload.Keys {
 	if epoch > 0 {
 		suffix = fmt.Sprintf(".%d", epoch+1)
 	}
-	keys := workload.Keys{Job: "job" + suffix, Leader: workload.Key{Name: "leader" + suffix}}
+	draw := rand.New(rand.NewPCG(r.o.Seed, uint64(r.o.Nodes)))
+	keys := workload.Keys{Job: "job" + suffix, Leader: workload.Key{Name: "leader" + suffix, Permits: 2 * draw.IntN(2)}}
 	for i := range r.o.Keys {
 		keys.Locks = append(keys.Locks, workload.Key{Name: fmt.Sprintf("key-%d%s", i+1, suffix)})
 	}
-	keys.Locks = append(keys.Locks, workload.Key{Name: "permits" + suffix, Permits: 2})
+	keys.Locks = append(keys.Locks, workload.Key{Name: "permits" + suffix, Permits: 2 + draw.IntN(2)})
 	if !r.checked.noReaders {
 		keys.Locks = append(keys.Locks, workload.Key{Name: "shared" + suffix, Readers: true})
 	}

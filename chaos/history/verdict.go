@@ -1,8 +1,6 @@
 package history
 
-import (
-	"time"
-)
+import "time"
 
 // A Violation is an invariant that did not hold.
 type Violation struct {
@@ -15,6 +13,9 @@ type Violation struct {
 	// Scenario is the name of the scenario that found it, or "" for the random faults. At then counts
 	// from the start of that scenario, and the history does not show it.
 	Scenario string `json:"scenario,omitempty"`
+
+	// Deployment is not "" if it was found on one of a report's other deployments. The history does not show it.
+	Deployment string `json:"deployment,omitempty"`
 }
 
 // A Demonstration is an anomaly that leases cannot prevent. It occurred while an assumption was

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bufio"
+	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -22,9 +24,22 @@ func (m Mutant) isForDefaultRun() bool {
 	return m.Needs == "" && slices.ContainsFunc(strings.Split(m.Breaks, ", "), isSafety)
 }
 
+// blindJSON has bugs by a model that had read the library, but neither package chaos nor the catalogue. They
+// measure the default run only as long as nobody tunes it on them.
+//
+//go:embed blind.json
+var blindJSON []byte
+
+func blindBugs() (all []Mutant) {
+	if err := json.Unmarshal(blindJSON, &all); err != nil {
+		panic(err) // a test reads the file
+	}
+	return all
+}
+
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
-// reports four of five at least.
-func measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
+// reports the given share of them at least.
+func measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) {
 	r := newRunner(".")
 	found := 0
 	for _, m := range mutants {
@@ -40,7 +55,7 @@ func measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
 		}
 	}
 	fmt.Printf("the default run reported %d of %d planted bugs\n", found, len(mutants))
-	if 5*found < 4*len(mutants) {
+	if float64(found) < share*float64(len(mutants)) {
 		exit = max(exit, 1)
 	}
 	return exit

@@ -5,12 +5,13 @@
 //	go run ./chaos/mutants --list
 //	go run ./chaos/mutants --only extend-shortens
 //	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
+//	go run ./chaos/mutants --blind       # the same for the bugs in blind.json
 //
 // The files in the tree stay as they are: "go test -overlay" gives an edited copy to the compiler.
 // Some of the tests need redis-server.
 //
 // The exit code is 0 if every bug was found, 1 if one survived, and 2 if one could not be tried.
-// With --default-run, it is enough that four of five are found.
+// With --default-run, it is enough that four of five are found, and with --blind three of four.
 package main
 
 import (
@@ -26,7 +27,8 @@ func main() {
 	all := catalogue()
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
 	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default run of distlock chaos")
-	seed := flag.Uint64("seed", 1, "with --default-run: the seed `N` of the runs")
+	blind := flag.Bool("blind", false, "try the bugs that were written without a look at package chaos on its default run")
+	seed := flag.Uint64("seed", 1, "with --default-run or --blind: the seed `N` of the runs")
 	flag.Func("only", "plant only the bug `NAME`; may be repeated", func(name string) error {
 		i := slices.IndexFunc(all, func(m Mutant) bool { return m.Name == name })
 		if i < 0 {
@@ -44,8 +46,10 @@ func main() {
 		for _, m := range chosen {
 			fmt.Printf("%-46s %-36s %s\n", m.Name, m.File, m.Breaks)
 		}
+	case *blind:
+		os.Exit(measureDefaultRun(blindBugs(), *seed, 0.75))
 	case *defaultRun:
-		os.Exit(measureDefaultRun(chosen, *seed))
+		os.Exit(measureDefaultRun(chosen, *seed, 0.8))
 	default:
 		os.Exit(tryAll(chosen))
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {
-	for _, m := range catalogue() {
+	for _, m := range append(catalogue(), blindBugs()...) {
 		_, err := m.plant("../..")
 		require.NoError(t, err, m.Name)
 	}

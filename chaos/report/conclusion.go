@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/phrase"
@@ -18,7 +19,8 @@ const (
 )
 
 // Conclusion judges the library. A run without violations is [Inconclusive] if it ended early, if it
-// had fewer than ten leases or no fault, if a setting of the servers is unsafe, or if it has Doubts.
+// had fewer than ten leases or no fault, if a scenario derailed, if a setting of the servers is unsafe, or if
+// it has Doubts, as it does with too few leases for its duration. The same goes for each of Others.
 // With OnlyScenarios, leases and faults are not counted; instead, each scenario must have run.
 //
 // Safe does not mean that leases never overlapped: Verdict and Scenarios have the harm that only a
@@ -50,6 +52,19 @@ const conclusiveLeases = 10
 
 // whyInconclusive returns the reasons why a lack of violations shows too little, as sentences.
 func (r *Report) whyInconclusive() []string {
+	all := r.ownDoubts()
+	for i := range r.Others {
+		for _, doubt := range r.Others[i].ownDoubts() {
+			if !slices.Contains(all, doubt) {
+				all = append(all, doubt+" (on "+r.Others[i].Deployment()+")")
+			}
+		}
+	}
+	return all
+}
+
+// ownDoubts is whyInconclusive without Others.
+func (r *Report) ownDoubts() []string {
 	leases := r.count("acquired")
 	if leases == 0 && !r.OnlyScenarios {
 		switch {
@@ -68,8 +83,9 @@ func (r *Report) whyInconclusive() []string {
 	if r.Stopped != "" && r.Seeds == 0 { // a sum over seeds has whole runs only
 		all = append(all, "The run ended early")
 	}
+	all = append(all, r.missedScenarios()...)
 	if r.OnlyScenarios {
-		return slices.Concat(all, r.missedScenarios(), r.Doubts)
+		return append(all, r.Doubts...)
 	}
 	if r.count("faults") == 0 {
 		all = append(all, "No fault was injected")
@@ -80,18 +96,28 @@ func (r *Report) whyInconclusive() []string {
 	return append(all, r.Doubts...)
 }
 
-// missedScenarios returns a sentence for each scenario that was not run.
+// missedScenarios returns sentences about the scenarios that derailed, or that were asked for and not run.
 func (r *Report) missedScenarios() []string {
-	if len(r.Scenarios) == 0 {
+	if r.OnlyScenarios && len(r.Scenarios) == 0 {
 		return []string{"No scenario was run"}
 	}
-	var all []string
+	var names []string
 	for _, s := range r.Scenarios {
-		if s.Outcome == NotRun {
-			all = append(all, "The scenario "+s.Name+" was not run")
+		if s.Derailed || r.OnlyScenarios && s.Outcome == NotRun {
+			names = append(names, s.Name)
 		}
 	}
-	return all
+	subject, verb := "The scenario ", " was not run"
+	if len(names) > 1 {
+		subject, verb = "The scenarios ", " were not run"
+	}
+	if !r.OnlyScenarios {
+		verb = " derailed"
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{subject + strings.Join(names, ", ") + verb}
 }
 
 // groupedFindings returns the findings, with one entry for those that differ only in their node.

@@ -29,7 +29,7 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 			title, reason, _ := strings.Cut(want, ": ")
 			var text, json strings.Builder
 			require.NoError(t, r.WriteText(&text))
-			require.True(t, strings.HasPrefix(text.String(), want), text.String())
+			require.Contains(t, text.String(), "\n\n"+want)
 			require.Contains(t, pageOf(t, r), "<h1>"+title+"</h1>\n<p><strong>"+reason)
 			require.NoError(t, r.WriteJSON(&json))
 			require.Contains(t, json.String(), `"conclusion":"`+strings.ToLower(title)+`"`)

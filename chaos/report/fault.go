@@ -49,6 +49,7 @@ var imitations = map[history.Row]struct{ layers, how string }{
 	history.Loading:        {"servers embedded processes", "a proxy answers LOADING"},
 	history.OutOfMemory:    {"servers embedded", "writes get the error OOM; the server is not full"},
 	history.Misconf:        {"servers embedded", "writes get the error MISCONF; no snapshot fails"},
+	history.NoScript:       {"servers", "a proxy answers NOSCRIPT; only --allow-destructive flushes the scripts"},
 	history.AuthFailure:    {"servers embedded", "a proxy answers NOAUTH or NOPERM"},
 }
 

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,52 +9,49 @@ import (
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
-// A headline is the top of a printed report. The Conclusion judges the library alone; the headline also
-// speaks for the settings.
+// A headline is the verdict of a printed report. The Conclusion judges the library alone; the headline also
+// speaks for the deployments and the settings.
 type headline struct {
 	Title     string
 	Class     string   // CSS class; only "safe" is green
 	Sentences []string // printable, each with its full stop
+	Answers   []answer
 }
 
 // Text returns the sentences as one text.
 func (h headline) Text() string { return strings.Join(h.Sentences, " ") }
 
 func (r *Report) headline() headline {
-	conclusion, rows := r.Conclusion(), r.rows()
-	h := headline{Title: "Safe", Class: string(conclusion)}
-	var say []string
-	setting := slices.IndexFunc(rows, func(s row) bool { return s.Outcome == NeedsSetting })
+	conclusion := r.Conclusion()
+	h := headline{Title: "Safe", Class: string(conclusion), Answers: r.answers()}
+	var tested []string
+	for _, a := range h.Answers {
+		if a.Deployment != anyDeployment {
+			tested = append(tested, a.Deployment)
+		}
+	}
+	say := []string{"No violation found on " + strings.Join(tested, ", ") + ", with " + r.settings()}
 	switch {
 	case conclusion == Violated:
 		h.Title, say = "Violated", []string{phrase.Plural(len(r.Verdict.Violations), "violation") + " of the library's promises"}
 	case conclusion == Inconclusive:
 		h.Title, say = "Inconclusive", r.whyInconclusive()
-	case setting >= 0:
+	case slices.ContainsFunc(r.rows(), func(s row) bool { return s.Outcome == NeedsSetting }):
 		h.Title, h.Class = "Unsafe with these settings", "needs-setting"
-	case r.restartIsOpen():
-		h.Title, h.Class, say = "Safe only if no node loses its data", "inconclusive", []string{"No violation found"}
-	default:
-		say = []string{"No violation found"}
+		say = []string{"The library kept its promises, but a fault did harm that a setting prevents"}
+	case r.failoverIsOpen():
+		h.Title, h.Class = "Unsafe in a failover", "needs-setting"
+		say = slices.Insert(say, 0, "Redis does not wait for its replicas, so a promoted one may lack a lock")
+		say[1] = strings.Replace(say[1], "No violation found", "Without a failover, no violation was found", 1)
+	case r.restartIsOpen() || slices.ContainsFunc(r.Others, func(o Report) bool { return o.restartIsOpen() }):
+		h.Title, h.Class = "Safe only if no node loses its data", "inconclusive"
 	}
-	if setting >= 0 {
-		say = append(say, "The library works as documented, but a fault did harm that a setting prevents",
-			"To do: "+cmp.Or(rows[setting].Remedy, "see "+rows[setting].Name))
-		if conclusion == Violated {
-			say[1] = "A fault also did harm that a setting prevents"
-		}
-	} else if advice := r.guardAdvice(); advice != "" && conclusion != Violated && len(rows) > 0 {
-		say = append(say, advice)
-	}
-	if slices.ContainsFunc(rows, func(s row) bool { return s.Outcome == NeedsFencing }) {
-		say = append(say, "Some faults defeat any lease: your data needs fencing tokens")
+	if r.Layer == "servers" && conclusion == Safe {
+		say = append(say, fmt.Sprintf("No failover was tried, and MinReplicas is %d", r.MinReplicas))
 	}
 	played := len(slices.DeleteFunc(slices.Clone(r.Scenarios), func(s Scenario) bool { return s.Outcome == NotRun }))
-	switch {
-	case r.OnlyScenarios && played > 0:
+	if r.OnlyScenarios && played > 0 {
 		say = append(say, "Only "+phrase.Plural(played, "scenario")+" ran, and no random faults")
-	case !r.OnlyScenarios && played < len(r.Scenarios):
-		say = append(say, fmt.Sprintf("%d of %d scenarios ran", played, len(r.Scenarios)))
 	}
 	for _, sentence := range say {
 		h.Sentences = append(h.Sentences, phrase.Printable(sentence)+".")
@@ -63,18 +59,9 @@ func (r *Report) headline() headline {
 	return h
 }
 
-// guardAdvice says how the result depends on RestartGuard, or returns "" if it does not.
-func (r *Report) guardAdvice() string {
-	switch {
-	case r.Seeds > 0:
-		return "Set RestartGuard, which is off by default: without it, a node that restarts empty can give a lock two holders"
-	case r.Guard > 0:
-		return "This result depends on RestartGuard, which is off by default: set it, as this run did"
-	case r.restartIsOpen():
-		return "A restart without data can give two holders, and is untested and unguarded: set RestartGuard to your longest TTL"
-	default:
-		return ""
-	}
+// failoverIsOpen reports whether existing servers can fail over to a replica that lacks a lock.
+func (r *Report) failoverIsOpen() bool {
+	return r.MinReplicas < r.Replicas || r.Topology == Sentinel && r.MinReplicas == 0
 }
 
 // restartIsOpen reports whether neither RestartGuard nor a scenario covers a restart without data.
@@ -97,7 +84,11 @@ func (r *Report) overlappedAfterRestart() bool {
 
 // conditions returns what a reader has to know beside the headline.
 func (r *Report) conditions() []fact {
-	all := []fact{{"settings", r.settings()}}
+	settings := r.settings()
+	if r.Seeds == 0 && r.Layer != "simulation" {
+		settings += "; all others are the library's defaults"
+	}
+	all := []fact{{"settings", settings}}
 	if len(r.Nodes)+r.Seeds > 0 { // otherwise the run did not start
 		all = append(all, fact{phrase.Printable(r.Layer), r.stage()})
 	}
@@ -105,7 +96,13 @@ func (r *Report) conditions() []fact {
 		all = append(all, fact{"ended early", phrase.Printable(r.Stopped)})
 	}
 	if r.Layer == "servers" && len(r.rows()) > 0 {
-		const gap = "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were imitated"
+		gap := "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were imitated"
+		switch r.Topology {
+		case Sentinel:
+			gap += ". Only the connections to the master had faults, not those to the Sentinels"
+		case Cluster:
+			gap += ". Only the connections to one master had faults, and no slot moved"
+		}
 		all = append(all, fact{"not tested", gap})
 	}
 	return all
@@ -120,25 +117,41 @@ func (r *Report) stage() string {
 	if r.Layer == "servers" {
 		text += " (" + phrase.Printable(strings.Join(r.Nodes, ", ")) + ")"
 	}
+	if r.OnlyScenarios && r.Layer != "servers" && len(r.Scenarios) == 1 && r.Scenarios[0].Name == failover {
+		return "a master with replicas"
+	}
 	if r.OnlyScenarios {
 		return text
 	}
-	return text + ", " + r.clients() + ", " + r.duration()
+	text += ", " + r.clients() + ", " + r.duration()
+	for _, other := range r.Others {
+		text += "; also " + phrase.Plural(len(other.Nodes), "node")
+		if other.ClocksDiffer {
+			text += ", with clients whose clocks differ"
+		}
+	}
+	return text
 }
 
 // settings describes the Config of the run's clients.
 func (r *Report) settings() string {
 	if r.Seeds > 0 {
-		return "drawn from each seed, with and without RestartGuard"
+		return "settings that each seed draws"
 	}
 	all := []string{fmt.Sprintf("TTL %v", r.TTL)}
-	if r.NodeTimeout > 0 {
+	if r.NodeTimeout > 0 && r.Layer == "simulation" {
 		all = append(all, fmt.Sprintf("NodeTimeout %v", r.NodeTimeout))
 	}
-	if r.Guard > 0 {
-		all = append(all, fmt.Sprintf("RestartGuard %v (off by default in the library)", r.Guard))
-	} else {
-		all = append(all, "RestartGuard off (the library's default)")
+	for _, setting := range r.Departures {
+		all = append(all, phrase.Printable(setting))
+	}
+	switch {
+	case r.Guard == 0:
+		all = append(all, "RestartGuard off")
+	case len(r.Others) > 0 && r.Others[0].Guard == 0:
+		all = append(all, fmt.Sprintf("RestartGuard %v on %s only", r.Guard, phrase.Plural(len(r.Nodes), "node")))
+	default:
+		all = append(all, fmt.Sprintf("RestartGuard %v", r.Guard))
 	}
 	if r.MinReplicas > 0 {
 		all = append(all, fmt.Sprintf("MinReplicas %d", r.MinReplicas))

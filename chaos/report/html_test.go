@@ -112,7 +112,7 @@ func TestPagePolicyPermitsOnlyItsStyleAndScript(t *testing.T) {
 func TestPageShowsVerdictSeedAndCommand(t *testing.T) {
 	good, bad := sampleReport(8, false), sampleReport(8, true)
 	page := pageOf(t, good)
-	require.Contains(t, page, "<h1>Safe</h1>\n<p><strong>No violation found.")
+	require.Contains(t, page, "<h1>Safe</h1>\n<p><strong>No violation found on a quorum of 5")
 	require.NotContains(t, page, `<section id="violations"`)
 	require.NotContains(t, page, `<section id="demonstrations"`)
 

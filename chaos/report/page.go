@@ -115,13 +115,13 @@ func newPage(r *Report, t *timeline) *pageContent {
 	retell := r.retelling()
 	var violations, demonstrations []pageFinding
 	for _, v := range firstN(r.Verdict.Violations, pageRows) {
-		if v.Scenario == "" {
+		if isInHistory(v) {
 			v.Text = retell(v.Text)
 		}
 		violations = append(violations, pageFinding{
 			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: v.Text, Key: v.Key,
 			Clients: strings.Join(v.Clients, ", "), When: when(v),
-			InTimeline: p.HasHistory && v.Scenario == "", Micros: micros(v.At),
+			InTimeline: p.HasHistory && isInHistory(v), Micros: micros(v.At),
 		})
 	}
 	p.Violations = fold("bad", violations, len(r.Verdict.Violations))
@@ -206,7 +206,8 @@ func (r *Report) pageLimits() (can, cannot []string) {
 	cannot = []string{"That the library has no errors. A run without violations proves nothing about what it did not reach."}
 	switch r.Layer {
 	case "embedded":
-		cannot = append(cannot, "How real servers, disks and networks behave. The nodes were miniredis servers in the clients' process.")
+		cannot = append(cannot, "How real servers, disks and networks behave. "+
+			"The nodes were miniredis servers in the clients' process, and replication was imitated.")
 	case "processes":
 		cannot = append(cannot, "How separate machines behave. "+
 			"All processes ran on one machine, and clock faults changed the expiry of keys.")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
 // A Report is the result of one run.
@@ -37,6 +38,18 @@ type Report struct {
 	NodeTimeout time.Duration `json:"nodeTimeout,omitempty"`
 	MinReplicas int           `json:"minReplicas,omitempty"`
 	KeyPrefix   string        `json:"keyPrefix,omitempty"`
+	Departures  []string      `json:"departures,omitempty"` // the other settings that are not the library's defaults
+	UsersTTL    bool          `json:"usersTTL,omitempty"`   // the user has chosen TTL, so that a remedy may name it
+
+	// Of existing servers: [Sentinel], [Cluster] or "", and the most replicas that a master has.
+	Topology string `json:"topology,omitempty"`
+	Replicas int    `json:"replicas,omitempty"`
+
+	ClocksDiffer bool `json:"clocksDiffer,omitempty"` // those of the clients, during the random faults
+
+	// Others are the further deployments that the run has tested. Their histories have only the faults. Their
+	// violations are also in Verdict, and their doubts count for Conclusion.
+	Others []Report `json:"others,omitempty"`
 
 	// Scenarios ran before the random faults, on keys and proxies of their own. Their violations are in
 	// Verdict; History, Matrix, Counts and Latency are those of the random faults alone.
@@ -45,6 +58,35 @@ type Report struct {
 
 	Findings []Finding `json:"findings,omitempty"` // of Locker.Check on existing servers, the worst first
 	Doubts   []string  `json:"doubts,omitempty"`   // reasons for Inconclusive that the other fields do not show
+}
+
+// Values of Report.Topology.
+const (
+	Sentinel = "sentinel"
+	Cluster  = "cluster"
+)
+
+// Deployment names the report's own nodes, as in "a quorum of 5".
+func (r *Report) Deployment() string {
+	name := "one Redis"
+	switch {
+	case r.Seeds > 0:
+		return "one Redis and quorums"
+	case r.Topology == Sentinel:
+		name = "one master with Sentinel"
+	case r.Topology == Cluster:
+		name = "a Cluster"
+	case len(r.Nodes) > 1:
+		name = fmt.Sprintf("a quorum of %d", len(r.Nodes))
+	}
+	switch {
+	case r.Replicas == 0:
+		return name
+	case r.Topology == Cluster || len(r.Nodes) > 1:
+		return name + " with replicas"
+	default:
+		return name + " and " + phrase.Plural(r.Replicas, "replica")
+	}
 }
 
 // OK reports whether no invariant was violated. That is also true of a run that tested nothing: see

@@ -7,6 +7,10 @@ type Scenario struct {
 	Outcome Outcome `json:"outcome"`
 	Remedy  string  `json:"remedy"` // what to do; "" if nothing
 
+	// Derailed is set if the deployment allows the scenario, but no play reached the moment that matters. The run
+	// is then [Inconclusive].
+	Derailed bool `json:"derailed,omitempty"`
+
 	Fault  string   `json:"fault"`           // what was done, or for NotRun what would have been
 	Result string   `json:"result"`          // what came of it, or for NotRun why it was not run
 	Steps  []string `json:"steps,omitempty"` // what happened in order, each with its time

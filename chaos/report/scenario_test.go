@@ -2,6 +2,8 @@ package report_test
 
 import (
 	"fmt"
+	"html"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,12 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
 )
 
 const (
 	fence = "make the resource check Handle.FencingToken"
-	guard = "set RestartGuard (--restart-guard) to 800ms, or to your longest TTL if that is longer"
+	guard = "set RestartGuard (--restart-guard) to your longest TTL; with an empty Config, to 30s"
 )
 
 // sampleScenarios returns the scenarios of a default run.
@@ -37,7 +40,7 @@ func sampleScenarios() []report.Scenario {
 			"it wrote after the next holder; the token stopped it", fence,
 		},
 		{
-			"restart-without-data", "a node that the holder needs restarts empty",
+			"restart-without-data", "one of the holder's nodes restarts empty",
 			"the node did not vote until the lease had ended",
 		},
 		{"clock-jump", "the clock of a node that the holder needs jumps ahead", "two holders at once for 640ms", fence},
@@ -112,19 +115,39 @@ func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
 		conclusion  report.Conclusion
 		title, says string
 	}{
-		"default": {func(*report.Report) {}, report.Safe, "Safe", "depends on RestartGuard, which is off by default"},
+		"default": {func(*report.Report) {}, report.Safe, "Safe", "RestartGuard, which is off by default"},
 		"fencing": {
 			func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, "Safe", "needs fencing tokens",
 		},
 		"one not run": {
 			func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "Safe", "No violation",
 		},
+		"one derailed": {
+			func(r *report.Report) { r.Scenarios[0].Outcome, r.Scenarios[0].Derailed = report.NotRun, true },
+			report.Inconclusive, "Inconclusive", "The scenario minority-down derailed",
+		},
+		"another deployment has doubts": {
+			func(r *report.Report) {
+				r.Others = []report.Report{*fullReport()}
+				r.Others[0].Nodes, r.Others[0].Doubts = []string{"n0"}, []string{"Busy"}
+			},
+			report.Inconclusive, "Inconclusive", "Busy (on one Redis)",
+		},
+		"the user's TTL": {func(r *report.Report) { r.UsersTTL = true }, report.Safe, "Safe", "(--restart-guard) to 800ms"},
+		"servers with replicas": {
+			func(r *report.Report) { r.Layer, r.Replicas, r.MinReplicas = "servers", 2, 1 },
+			report.Safe, "Unsafe in a failover", "set MinReplicas (--min-replicas) to 2",
+		},
+		"servers whose replicas confirm": {
+			func(r *report.Report) { r.Layer, r.Replicas, r.MinReplicas = "servers", 2, 2 },
+			report.Safe, "Safe", "No failover was tried, and MinReplicas is 2",
+		},
 		"needs a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, unsafe, guard},
 		"restart not run": {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, open, "untested and unguarded"},
 		"random restart":  {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, unsafe, guard},
 		"random deletion": {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open, "fencing"},
 		"many seeds": {
-			func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "Set RestartGuard",
+			func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "set RestartGuard",
 		},
 		"alone": {func(r *report.Report) { only(r, paused) }, report.Safe, "Safe", "Only 1 scenario ran"},
 		"alone, a setting": {
@@ -149,30 +172,90 @@ func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
 			r := fullReport()
 			c.change(r)
 			require.Equal(t, c.conclusion, r.Conclusion())
-			text, _, _ := strings.Cut(textOf(t, r), "  settings:")
+			text := strings.Join(strings.Fields(verdictOf(t, r)), " ")
 			for _, head := range []string{text, r.Summary()} {
 				require.True(t, strings.HasPrefix(head, c.title+": "), head)
 				require.Contains(t, head, c.says)
 			}
 			page, _, _ := strings.Cut(pageOf(t, r), "</header>")
 			require.Contains(t, page, "<h1>"+c.title+"</h1>")
-			require.Contains(t, page, c.says)
+			require.Contains(t, page, html.EscapeString(c.says))
 			require.Equal(t, c.title == "Safe", strings.Contains(page, `class="verdict safe"`))
 		})
 	}
 }
 
-func TestTheTableFitsOneScreenAndHasActionsFirst(t *testing.T) {
+// verdictOf returns the last paragraph of the text, which must fit on a screen.
+func verdictOf(t *testing.T, r *report.Report) string {
+	t.Helper()
+	text := textOf(t, r)
+	for line := range strings.Lines(text) {
+		require.LessOrEqual(t, utf8.RuneCountInString(line), 81, line)
+	}
+	verdict := text[strings.LastIndex(text, "\n\n")+2:]
+	require.Less(t, strings.Count(verdict, "\n"), 24, verdict)
+	return verdict
+}
+
+// defaultReport returns the report of a default run, with the outcomes of a failover and of a restart on one
+// node and on four.
+func defaultReport(failover, restarted report.Outcome) *report.Report {
+	r := fullReport()
+	r.Nodes, r.Departures = strings.Fields("a b c d e"), []string{"RetryDelay 10ms", "MaxRetryDelay 80ms"}
+	for _, nodes := range []int{1, 4} {
+		other := *fullReport()
+		if other.Nodes = r.Nodes[:nodes]; restarted != report.Passed {
+			unguard(&other, restarted)
+		}
+		r.Others = append(r.Others, other)
+	}
+	r.Scenarios = append(r.Scenarios, report.Scenario{
+		Name: "failover", Outcome: failover, Fault: "a replica takes over from its master", Remedy: phrase.SetMinReplicas,
+	})
+	return r
+}
+
+func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
+	require.Equal(t, `Unsafe with these settings: The library kept its promises, but a fault did harm
+  that a setting prevents.
+One Redis: UNSAFE
+  - two holders if one of the holder's nodes restarts empty: set RestartGuard
+    (--restart-guard) to your longest TTL; with an empty Config, to 30s
+One master with replicas (Sentinel, Cluster, most services): UNSAFE
+  - two holders if a replica takes over from its master: set MinReplicas
+    (--min-replicas) to the number of replicas; locks then stop while one is
+    down
+  - two holders if one of the holder's nodes restarts empty: set RestartGuard
+    (--restart-guard) to your longest TTL; with an empty Config, to 30s; also
+    set appendonly yes and appendfsync always, the only remedy on a Cluster
+A quorum of 4: UNSAFE
+  - two holders if one of the holder's nodes restarts empty: set RestartGuard
+    (--restart-guard) to your longest TTL; with an empty Config, to 30s
+A quorum of 5: safe with RestartGuard, which is off by default
+  - without a guard, a restart can give two holders: set RestartGuard
+    (--restart-guard) to your longest TTL; with an empty Config, to 30s
+Any deployment: needs fencing tokens
+  - a long pause, a clock jump or a deleted key defeats any lease: make your
+    data check Handle.FencingToken
+`, verdictOf(t, defaultReport(report.NeedsSetting, report.NeedsSetting)))
+
+	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
+	r.Doubts = slices.Repeat([]string{strings.Repeat("busy ", 15)}, 6)
+	require.Regexp(t, `(?s)^Inconclusive: .*set MinReplicas.*A quorum of 5`, verdictOf(t, r))
+	r = defaultReport(report.Passed, report.NeedsSetting)
+	r.MinReplicas = 1
+	require.Contains(t, verdictOf(t, r), "services): UNSAFE", "MinReplicas does not cover a restart")
+	r = defaultReport(report.Passed, report.Passed)
+	r.MinReplicas = 1
+	require.Regexp(t, `(?s)^Safe: .*MinReplicas 1.*services\): safe with\s+MinReplicas 1`, verdictOf(t, r))
+}
+
+func TestTheTableHasActionsFirstOnThePageAndLastOnATerminal(t *testing.T) {
 	r := fullReport()
 	unguard(r, report.NeedsSetting)
 	r.Scenarios[replies].Outcome = report.NotRun
-	text := textOf(t, r)
-	require.LessOrEqual(t, strings.Count(text, "\n"), 28, text)
-	for line := range strings.SplitSeq(text, "\n") {
-		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
-	}
+	text, page := textOf(t, r), pageOf(t, r)
 	require.NotContains(t, text, "last step")
-	page := pageOf(t, r)
 	requireBalanced(t, page)
 	table := textIn(section(t, page, "results"))
 	for _, s := range r.Scenarios {
@@ -180,10 +263,9 @@ func TestTheTableFitsOneScreenAndHasActionsFirst(t *testing.T) {
 		require.Contains(t, table, s.Result)
 		require.Contains(t, table, "last step of "+s.Name)
 	}
-	for _, shown := range []string{text, table} {
-		require.Regexp(t, `(?is)needs a setting.*needs fencing.*1234 leases met 2 faults.*not run.*passed`, shown)
-		require.NotRegexp(t, `cells|only fencing|anomal|demonstration`, shown)
-	}
+	require.Regexp(t, `(?is)needs a setting.*needs fencing.*1234 leases met 2 faults.*not run.*passed`, table)
+	require.Regexp(t, `(?is)passed.*not run.*1234 leases met 2 faults.*needs fencing.*needs a setting`, text)
+	require.NotRegexp(t, `cells|only fencing|anomal|demonstration`, text+table)
 	require.NotRegexp(t, `<details[^>]* open`, page)
 }
 
@@ -194,7 +276,7 @@ func TestAViolatedScenarioHasItsStepsAndNoMark(t *testing.T) {
 		{Invariant: "I4", Text: "left on node 1", At: time.Second, Scenario: "replies-lost"},
 	}
 	text := textOf(t, r)
-	require.Regexp(t, `(?s)^Violated: .*VIOLATED  replies-lost.*last step of replies-lost.*NEEDS FENCING  random faults`, text)
+	require.Regexp(t, `(?s)NEEDS FENCING  random faults.*VIOLATED  replies-lost.*last step of replies-lost.*\nViolated: `, text)
 	require.Contains(t, text, "in the scenario replies-lost:\n    left on node 1\n")
 	page := pageOf(t, r)
 	require.Contains(t, section(t, page, "violations"), "in the scenario replies-lost")

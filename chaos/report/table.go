@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -23,17 +22,28 @@ func (s row) Verdict() string {
 	return strings.ReplaceAll(string(s.Outcome), "-", " ")
 }
 
-// rows returns the table, with the rows that need action first.
-func (r *Report) rows() []row {
+// ownRows returns the rows for the report's own nodes.
+func (r *Report) ownRows() []row {
 	var all []row
 	for _, s := range r.Scenarios {
 		all = append(all, row(s))
 	}
 	if !r.OnlyScenarios && len(all)+r.count("acquired") > 0 {
-		if random := r.randomRow(); random.Outcome == Passed {
-			all = slices.Insert(all, 0, random) // the terminal abbreviates the last rows
-		} else {
-			all = append(all, random)
+		all = append(all, r.randomRow())
+	}
+	return all
+}
+
+// rows returns the table, with the rows that need action first. Of other deployments it has the random faults,
+// and the scenarios that did not end as usual.
+func (r *Report) rows() []row {
+	all := r.ownRows()
+	for i := range r.Others {
+		for _, s := range r.Others[i].ownRows() {
+			if s.Name == randomFaults || s.Outcome == Broken || s.Outcome == NeedsSetting || s.Derailed {
+				s.Name += " on " + r.Others[i].Deployment()
+				all = append(all, s)
+			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b row) int {
@@ -42,10 +52,12 @@ func (r *Report) rows() []row {
 	return all
 }
 
+const randomFaults = "random faults"
+
 // randomRow sums up the random faults.
 func (r *Report) randomRow() row {
 	leases, faults := r.leases(), r.count("faults")
-	s := row{Name: "random faults", Outcome: Passed, Result: r.harm()}
+	s := row{Name: randomFaults, Outcome: Passed, Result: r.harm()}
 	s.Fault = phrase.Plural(leases, "lease") + " met " + phrase.Plural(faults, "fault")
 	if kinds := r.injectedKinds(); kinds > 0 {
 		s.Fault += " of " + phrase.Plural(kinds, "kind")
@@ -57,7 +69,7 @@ func (r *Report) randomRow() row {
 		s.Remedy = "report this as a bug, with the report's JSON file"
 	case r.overlappedAfterRestart():
 		s.Outcome = NeedsSetting
-		s.Remedy = fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", r.TTL)
+		s.Remedy = r.setGuard()
 	case s.Result != "":
 		s.Outcome, s.Remedy = NeedsFencing, "make the resource check Handle.FencingToken"
 	case leases == 0 || faults == 0:
@@ -68,10 +80,12 @@ func (r *Report) randomRow() row {
 	return s
 }
 
-// randomViolations returns the violations that the history shows: all but those of scenarios.
+// randomViolations returns the violations that the history shows.
 func (r *Report) randomViolations() []history.Violation {
-	return slices.DeleteFunc(slices.Clone(r.Verdict.Violations), func(v history.Violation) bool { return v.Scenario != "" })
+	return slices.DeleteFunc(slices.Clone(r.Verdict.Violations), func(v history.Violation) bool { return !isInHistory(v) })
 }
+
+func isInHistory(v history.Violation) bool { return v.Scenario == "" && v.Deployment == "" }
 
 // harm describes what the random faults did that is no violation, or returns "".
 func (r *Report) harm() string {

@@ -15,10 +15,10 @@ import (
 
 // Limits of the text for a terminal. The page and the JSON have more.
 const (
-	textWidth      = 120
-	textLines      = 28 // so that the headline stays on the screen; only passed scenarios give way
+	textWidth      = 80
+	textLines      = 24
 	textViolations = 5
-	textViolation  = 2 * textWidth // runes
+	textViolation  = 3 * textWidth // runes
 )
 
 // Summary returns the headline and the size of the run in one line, without a newline.
@@ -34,6 +34,9 @@ func (r *Report) Summary() string {
 	size = append(size, r.seeds())
 	if r.Stopped != "" {
 		size = append(size, "ended early: "+phrase.Printable(r.Stopped))
+	}
+	for _, a := range h.Answers {
+		h.Sentences = append(h.Sentences, strings.Join(append([]string{a.Heading()}, a.ToDo...), "; ")+".")
 	}
 	return fmt.Sprintf("%s: %s (%s)", h.Title, h.Text(), strings.Join(size, ", "))
 }
@@ -61,31 +64,56 @@ func (r *Report) duration() string {
 	}
 }
 
-// WriteText writes a summary for a terminal of 120 columns and 30 lines: the headline, a table of what
-// happened, what came of it and what to do, and the command that repeats the run. Violations, findings and
-// the steps of scenarios can make it longer. Control characters in texts from the run are replaced.
+// WriteText writes a summary for a terminal of 80 columns: what happened and what came of it, and the command
+// that repeats the run. The verdict and what to set come last, and fit into 24 lines. Control characters in
+// texts from the run are replaced.
 func (r *Report) WriteText(w io.Writer) error {
-	h := r.headline()
-	lines := fill(h.Title+": ", "  ", h.Sentences)
-	for _, f := range r.conditions() {
-		lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
-	}
-	lines = append(lines, "")
-	var passed []row
-	for _, s := range r.rows() {
+	lines := []string{""}
+	for _, s := range slices.Backward(r.rows()) { // the most urgent stay on the screen
 		if s.Outcome == Passed && !r.OnlyScenarios {
-			passed = append(passed, s)
+			if strings.HasPrefix(s.Name, randomFaults) { // the name of a scenario stands for its fault
+				s.Result = s.Fault + "; " + s.Result
+			}
+			lines = append(lines, wrap("passed  ", s.Name+": "+s.Result)...)
 		} else {
 			lines = append(lines, s.text(r.OnlyScenarios || s.Outcome == Broken)...)
 		}
 	}
 	seeds := r.seeds()
-	repeat := fmt.Sprintf("%s. To repeat: %s", strings.ToUpper(seeds[:1])+seeds[1:], phrase.Printable(r.Command))
-	last := slices.Concat(r.violationsText(), r.findingsText(), []string{"", repeat})
-	lines = slices.Concat(lines, passedText(passed, textLines-len(lines)-len(last)), last)
+	repeat := fmt.Sprintf("%s. To repeat: %s", capitalize(seeds), phrase.Printable(r.Command))
+	lines = slices.Concat(lines, r.violationsText(), r.findingsText(), []string{"", repeat})
+	for _, f := range slices.Backward(r.conditions()) {
+		lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
+	}
+	lines = slices.Concat(lines, []string{""}, r.headline().lines())
 	_, err := io.WriteString(w, strings.Join(slices.CompactFunc(lines, func(a, b string) bool { return a+b == "" }), "\n")+"\n")
 	return err
 }
+
+// lines returns the verdict for a terminal. If it is too long for the screen, the last answers lose their
+// details: they are those of quorums, and repeat the first.
+func (h headline) lines() []string {
+	for detailed := len(h.Answers); ; detailed-- {
+		lines := fill(h.Title+": ", "  ", h.Text())
+		for i, a := range h.Answers {
+			lines = append(lines, fill("", "  ", a.Heading())...)
+			for _, toDo := range a.ToDo {
+				if i < detailed || a.Deployment == anyDeployment {
+					lines = append(lines, wrap("  - ", toDo)...)
+				}
+			}
+		}
+		if len(lines) < textLines || detailed <= 2 {
+			return lines
+		}
+	}
+}
+
+// Heading returns the deployment with its verdict.
+func (a answer) Heading() string { return capitalize(a.Deployment) + ": " + a.Verdict }
+
+// capitalize is for texts that begin with a letter of ASCII.
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // text returns the lines of a row in full.
 func (s row) text(withSteps bool) []string {
@@ -106,28 +134,6 @@ func (s row) text(withSteps bool) []string {
 	return lines
 }
 
-// passedText returns a line for each row. If that takes more than room lines, it only names the last rows.
-func passedText(rows []row, room int) []string {
-	var full, names []string
-	width := 0
-	for _, s := range rows {
-		names = append(names, s.Name)
-		width = max(width, len(s.Name))
-	}
-	for _, s := range rows {
-		line := fmt.Sprintf("passed  %-*s  %s → %s", width, s.Name, s.Fault, s.Result)
-		if utf8.RuneCountInString(line) > textWidth { // the name stands for the fault
-			line = fmt.Sprintf("passed  %-*s  %s", width, s.Name, s.Result)
-		}
-		full = append(full, phrase.Truncate(phrase.Printable(line), textWidth))
-	}
-	lines := full
-	for n := len(rows) - 2; n > 0 && len(lines) > room; n-- {
-		lines = slices.Concat(full[:n], wrap("passed  ", "also "+strings.Join(names[n:], ", ")))
-	}
-	return lines
-}
-
 func (r *Report) violationsText() []string {
 	if r.OK() {
 		return nil
@@ -144,7 +150,7 @@ func (r *Report) violationsText() []string {
 		if len(v.Clients) > 0 {
 			head += ", by " + strings.Join(v.Clients, " and ")
 		}
-		if v.Scenario == "" {
+		if isInHistory(v) {
 			text = retell(text)
 		}
 		lines = slices.Concat(lines, wrap("  ", head+":"), wrap("    ", phrase.Truncate(text, textViolation)))
@@ -157,10 +163,14 @@ func (r *Report) violationsText() []string {
 
 // when says where to look for a violation.
 func when(v history.Violation) string {
+	text := "at " + phrase.Time(v.At).String()
 	if v.Scenario != "" {
-		return "in the scenario " + v.Scenario
+		text = "in the scenario " + v.Scenario
 	}
-	return "at " + phrase.Time(v.At).String()
+	if v.Deployment != "" {
+		text += " on " + v.Deployment
+	}
+	return text
 }
 
 // findingsText returns the findings of Locker.Check.
@@ -179,13 +189,13 @@ func (r *Report) findingsText() []string {
 
 // wrap returns the printable form of text after a label, in lines that are indented to the end of the label.
 func wrap(label, text string) []string {
-	return fill(label, strings.Repeat(" ", utf8.RuneCountInString(label)), strings.Split(phrase.Printable(text), " "))
+	return fill(label, strings.Repeat(" ", utf8.RuneCountInString(label)), phrase.Printable(text))
 }
 
-// fill joins pieces with spaces, and starts a new line before a piece that would exceed textWidth.
-func fill(label, indent string, pieces []string) []string {
+// fill breaks text before each word that would exceed textWidth.
+func fill(label, indent, text string) []string {
 	lines := []string{label}
-	for i, piece := range pieces {
+	for i, piece := range strings.Split(text, " ") {
 		switch line := &lines[len(lines)-1]; {
 		case i == 0:
 			*line += piece

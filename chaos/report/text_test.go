@@ -48,21 +48,21 @@ func smallReport() *report.Report {
 	}
 }
 
-const textWithout = "Safe: No violation found. " +
-	`This result depends on RestartGuard, which is off by default: set it, as this run did.
-  settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  embedded: 3 nodes, 1 client, 30.1s
-
-passed  random faults  1234 leases met 2 faults of 2 kinds → no lock had two holders, and no update was lost
+const textWithout = `
+passed  random faults: 1234 leases met 2 faults of 2 kinds; no lock had two
+        holders, and no update was lost
 
 Seed 42. To repeat: distlock chaos --seed 42
+  embedded: 3 nodes, 1 client, 30.1s
+  settings: TTL 800ms, RestartGuard 1s; all others are the library's defaults
+
+Safe: No violation found on a quorum of 3, with TTL 800ms, RestartGuard 1s.
+A quorum of 3: safe with RestartGuard, which is off by default
+  - without a guard, a restart can give two holders: set RestartGuard
+    (--restart-guard) to your longest TTL; with an empty Config, to 30s
 `
 
-const textWith = `Violated: 1 violation of the library's promises.
-  settings: TTL 800ms, NodeTimeout 200ms, RestartGuard 1s (off by default in the library)
-  embedded: 3 nodes, 1 client, 30.1s
-  ended early: interrupted
-
+const textWith = `
 VIOLATED  random faults: 1234 leases met 2 faults of 2 kinds
     result: 1 violation of the library's promises
     to do:  report this as a bug, with the report's JSON file
@@ -72,14 +72,20 @@ Violations:
     both held it
 
 Seed 42. To repeat: distlock chaos --seed 42
+  ended early: interrupted
+  embedded: 3 nodes, 1 client, 30.1s
+  settings: TTL 800ms, RestartGuard 1s; all others are the library's defaults
+
+Violated: 1 violation of the library's promises.
+A quorum of 3: VIOLATED
 `
 
 func TestTextWithoutViolations(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, smallReport().WriteText(&b))
 	require.Equal(t, textWithout, b.String())
-	headline, _, _ := strings.Cut(textWithout, "\n")
-	require.Equal(t, headline+" (1234 leases, 2 faults, 30.1s, seed 42)", smallReport().Summary())
+	require.Regexp(t, `^Safe: No violation found on a quorum of 3.*RestartGuard.* \(1234 leases, 2 faults, 30.1s, seed 42\)$`,
+		smallReport().Summary())
 }
 
 func TestTextWithAViolation(t *testing.T) {
@@ -100,7 +106,7 @@ func TestTextWithAViolation(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	require.Equal(t, textWith, b.String())
-	require.Equal(t, "Violated: 1 violation of the library's promises. "+
+	require.Equal(t, "Violated: 1 violation of the library's promises. A quorum of 3: VIOLATED. "+
 		"(1234 leases, 2 faults, 30.1s, seed 42, ended early: interrupted)", r.Summary())
 }
 
@@ -112,7 +118,7 @@ func TestTextIsLimited(t *testing.T) {
 	}
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
-	require.LessOrEqual(t, strings.Count(b.String(), "\n"), 28)
+	require.LessOrEqual(t, strings.Count(b.String(), "\n"), 48)
 	require.Contains(t, b.String(), "1002 violations")
 	require.Contains(t, b.String(), "… and 997 more\n")
 	require.Contains(t, b.String(), r.Command)
@@ -127,7 +133,8 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 	r.Verdict.Demonstrations = []history.Demonstration{{Assumption: evil, Text: evil}}
 	r.KeyPrefix, r.Findings = evil, []report.Finding{{Severity: evil, Node: evil, Problem: evil, Remedy: evil}}
 	r.Scenarios = hostileScenarios(evil)
-	r.Verdict.Violations[0].Scenario = evil
+	r.Verdict.Violations[0].Scenario, r.Departures, r.Topology = evil, []string{evil}, evil
+	r.Others, r.Verdict.Violations = []report.Report{*r}, append(r.Verdict.Violations, history.Violation{Deployment: evil})
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	for _, text := range []string{b.String(), r.Summary()} {
@@ -139,7 +146,7 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 		require.NotContains(t, text, "\nNo violation found")
 		require.Equal(t, strings.ToValidUTF8(text, ""), text)
 	}
-	require.True(t, strings.HasPrefix(b.String(), "Violated: 1 violation"))
+	require.Contains(t, b.String(), "\nViolated: 2 violations")
 }
 
 func TestReportWithoutLeases(t *testing.T) {
@@ -164,5 +171,6 @@ func TestTextHasNamesOfNodes(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, r.WriteText(&b))
 	require.Contains(t, b.String(), "2 clients (2 replacements)")
-	require.Contains(t, b.String(), "crash of 10.0.0.2:6379 and a power cut on 10.0.0.1:6379, 10.0.0.2:6379")
+	require.Contains(t, strings.Join(strings.Fields(b.String()), " "),
+		"crash of 10.0.0.2:6379 and a power cut on 10.0.0.1:6379, 10.0.0.2:6379")
 }

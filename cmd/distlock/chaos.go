@@ -19,21 +19,23 @@ func newChaos() *cli.Command {
 			"distlock chaos --scenario NAME[,NAME...] [options]\n" +
 			"distlock chaos --processes [options]\n" +
 			"distlock chaos --node URL [--node URL ...] [--allow-destructive] [options]\n" +
+			"distlock chaos (--sentinel URL | --cluster URL) [options]\n" +
 			"distlock chaos --simulate [--seeds N] [options]",
 		Description: `First, each scenario aims one fault at the moment that matters, such as the restart of a
 node that the holder needs. Then clients contend for locks while servers, networks, clocks
-and clients fail at random, and every lease is checked. Without options a run takes half
-a minute and needs no server: five are embedded.
+and clients fail at random, and every lease is checked. Without options a run takes less
+than a minute and needs no server. It answers for one Redis, for a master with a replica,
+and for quorums of four and five.
 
-   --processes  use five redis-server processes, and clients in processes of their own
+   --processes  use redis-server processes, and clients in processes of their own
    --node       check your own servers, then use them behind proxies. Only keys named
-                distlock-chaos:*, after --prefix, are changed. FLUSHALL needs
-                --allow-destructive
+                distlock-chaos:*, after --prefix, are changed. FLUSHALL and SCRIPT FLUSH
+                need --allow-destructive. --sentinel and --cluster work alike
    --simulate   run the library on virtual time, hundreds of runs a minute for each
                 processor. The same seed gives the same run, and chooses the settings
 
-The report says what happened, what came of it, and what to do. It holds for the run's
-settings: give yours with --ttl, --node-timeout, --restart-guard and --prefix.
+The last lines say what is safe, and what to set. They hold for the run's settings: give
+yours with --ttl, --node-timeout, --restart-guard, --min-replicas and --prefix.
 
 Scenarios: ` + strings.Join(chaos.Scenarios(), " ") + `
 

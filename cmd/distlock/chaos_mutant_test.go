@@ -72,7 +72,7 @@ func TestEverySeedFindsAReleaseThatIgnoresTheOwner(t *testing.T) {
 }
 
 // findsOverlap interrupts the run at its first violation and reads the output to its end. It reports
-// whether leases overlapped and the exit code says so. It may be called from any goroutine.
+// whether leases overlapped or lost their keys, and the exit code says so. It may be called from any goroutine.
 func (s *session) findsOverlap() (found bool, output string) {
 	killTimer := time.AfterFunc(testTimeout+time.Minute, func() { _ = s.cmd.Process.Kill() })
 	defer killTimer.Stop()
@@ -82,7 +82,7 @@ func (s *session) findsOverlap() (found bool, output string) {
 			interrupted = true
 			_ = s.cmd.Process.Signal(syscall.SIGINT) // fails if the run has just ended
 		}
-		overlap = overlap || strings.HasPrefix(line, "  I1 (")
+		overlap = overlap || strings.HasPrefix(line, "  I1 (") || strings.HasPrefix(line, "  I7 (")
 		output += line + "\n"
 	}
 	output += s.wait()

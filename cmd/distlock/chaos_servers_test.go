@@ -24,13 +24,13 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain", "--no-scenarios")...)
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Zero(t, server.TotalConnectionCount())
-	require.Contains(t, stdout, "Faults were injected for less than two TTLs")
+	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Faults were injected for less than two TTLs")
 
 	code, stdout, stderr, _ = chaosProcess(t, append(brief, "--nodes-from-env")...)
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Keys do not expire on "+server.Addr())
 	require.Contains(t, stdout, "servers: 1 node ("+server.Addr()+")")
-	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --node-timeout 100ms --restart-guard 0s\n")
+	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --restart-guard 0s\n")
 
 	t.Setenv(connect.NodesEnv, " ")
 	code, _, stderr, _ = chaosProcess(t, "--nodes-from-env")
@@ -52,7 +52,7 @@ func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
 		"--no-scenarios")
 	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
 	require.Regexp(t, `(?s)unsafe: .*\nstarting.*Inconclusive: A setting of the servers is unsafe.*noeviction`, stdout)
-	require.Contains(t, stdout, "TTL 500ms, NodeTimeout 150ms, RestartGuard 500ms")
+	require.Regexp(t, `TTL 500ms, NodeTimeout 150ms, RetryDelay 6.25ms, MaxRetryDelay 50ms,\s+RestartGuard 500ms`, stdout)
 	report := readReport(t, dir)
 	require.Equal(t, "distlock chaos --seed 3 --duration 1s --clients 6 --no-scenarios --node redis://app@"+s.Addr()+
 		` --ttl 500ms --node-timeout 150ms --restart-guard 500ms --prefix 'it'\''s:' --password-file `+file, report.Command)
@@ -62,18 +62,19 @@ func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
 	require.NotContains(t, stdout+stderr+json.String(), "s3cret")
 }
 
-func TestChaosSuggestsNoFlagThatItLacks(t *testing.T) {
+func TestChaosAdvisesInItsOwnFlags(t *testing.T) {
 	redistest.Slow(t)
 	t.Parallel()
 	replica := redistest.Start(t)
 	replica.Follow(redistest.Start(t))
-	for want, addr := range map[string]string{
-		"does not support a Cluster":    redistest.StartCluster(t, 1, 0).Nodes[0].Addr(),
-		"use the address of its master": replica.Addr(),
+	cluster := redistest.StartCluster(t, 2, 0)
+	for want, nodes := range map[string]string{
+		"use --cluster instead of --node": cluster.Nodes[0].Addr() + "," + cluster.Nodes[1].Addr(),
+		"use the address of its master":   replica.Addr(),
 	} {
-		code, stdout, stderr, _ := chaosProcess(t, "--node", "redis://"+addr)
+		code, stdout, stderr, _ := chaosProcess(t, "--node", nodes)
 		require.Equal(t, chaoscmd.ExitNoRun, code)
-		require.Contains(t, stdout, want)
-		require.NotRegexp(t, "--cluster|--sentinel|redis.New", stdout+stderr)
+		require.Contains(t, stdout+stderr, want)
+		require.NotContains(t, stdout+stderr, "redis.New")
 	}
 }

@@ -74,6 +74,8 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"a timeout above the TTL":  {[]string{"--node-timeout", "1s"}, "--node-timeout is 1s"},
 		"a huge prefix":            {[]string{"--prefix", strings.Repeat("p", 1025)}, "--prefix has 1025 bytes"},
 		"settings in simulation":   {[]string{"--simulate", "--ttl", "1s"}, "--ttl cannot"},
+		"Sentinels without a name": {[]string{"--sentinel", "redis://" + addr}, "master_name"},
+		"an empty Cluster":         {[]string{"--cluster", ""}, "--node is missing"},
 		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},
 		"an invalid URL":           {[]string{"--node", "cache"}, "--node: it is not host:port"},
 		"an unreachable server":    {[]string{"--node", "redis://" + addr}, addr},
@@ -126,7 +128,7 @@ func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
 	code, stdout, stderr, dir := chaosProcess(t, "--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m")
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "\nUnsafe with these settings: ")
-	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --nodes 5 --ttl 1m0s")
+	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --ttl 1m0s")
 	text, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.json"))
 	require.NoError(t, err)
 	var result struct {
@@ -221,5 +223,35 @@ func TestChaosChecksTheReportFileBeforeTheRun(t *testing.T) {
 		require.Contains(t, stderr, "--report")
 		require.Empty(t, stdout, "the run has not started")
 		require.Less(t, time.Since(began), testTimeout)
+	}
+}
+
+func TestChaosTestsTheMasterOfSentinelsAndOfACluster(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	master := redistest.Start(t, "--repl-diskless-sync-delay", "0")
+	host, port, _ := strings.Cut(master.Addr(), ":")
+	redistest.Start(t, "--replicaof", host, port)
+	master.Await(func() bool { return master.Reports("replication", "state=online") })
+	sentinel := "redis://" + redistest.StartSentinels(t, 1, master, time.Minute)[0].Addr() + "?master_name=" + redistest.MasterName
+	cluster := redistest.StartCluster(t, 2, 0)
+	seed := "redis://" + cluster.Nodes[0].Addr()
+	for _, c := range []struct{ flag, url, repeated, says string }{
+		{"--sentinel", sentinel + "&password=", "--sentinel", "One master with Sentinel and 1 replica: UNSAFE in a failover"},
+		{"--node", sentinel, "--sentinel", "set MinReplicas (--min-replicas) to 1"},
+		{"--cluster", seed, "--cluster", "no slot moved"},
+		{"--node", seed, "--cluster", "unguarded: set appendonly to yes"},
+	} {
+		code, stdout, stderr, dir := chaosProcess(t, c.flag, c.url, "--scenario", "permits,failover", "--ttl", "2s")
+		require.Zero(t, code, "%s%s", stdout, stderr)
+		require.Contains(t, strings.Join(strings.Fields(stdout), " "), c.says)
+		result := readReport(t, dir)
+		require.Equal(t, report.NotRun, result.Scenarios[0].Outcome, "failover")
+		require.Contains(t, result.Command, " "+c.repeated+" ")
+		require.NotContains(t, result.Command, "password")
+	}
+	for _, s := range append(cluster.Nodes, master) {
+		require.Empty(t, s.Do("keys", "*{distlock-chaos:*scenario*"))
+		require.Empty(t, s.Do("keys", "distlock-chaos:*scenario*"))
 	}
 }

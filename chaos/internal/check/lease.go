@@ -2,6 +2,7 @@ package check
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -13,14 +14,44 @@ import (
 func (c *checker) checkLeases() {
 	for _, k := range c.keys {
 		for _, l := range k.leases {
-			// The records do not say to which handle of a resumed lease an operation belongs.
-			if l.acquire.Until != 0 && !l.acquire.Resumed && l.resumed == 0 {
-				c.checkGrant(l)
-				c.checkExtensions(l)
-				c.checkReleases(l)
+			for _, h := range l.handles() {
+				if h.acquire.Until != 0 {
+					c.checkGrant(h)
+					c.checkExtensions(h)
+					c.checkReleases(h)
+				}
 			}
 		}
 	}
+}
+
+// handles returns a lease for each handle of l. The records do not say to which handle an operation belongs.
+// So it returns none unless each was detached before the next was resumed.
+func (l *lease) handles() []*lease {
+	all := []*lease{{acquire: l.acquire}}
+	for _, o := range l.extensions {
+		if o.Kind == history.OpAcquire && o.Outcome == history.Done {
+			all = append(all, &lease{acquire: o})
+		}
+	}
+	if len(all) == 1 && !l.acquire.Resumed {
+		return []*lease{l}
+	}
+	for i, h := range all {
+		next := Forever
+		if i+1 < len(all) {
+			next = all[i+1].acquire.Start
+		}
+		for _, o := range slices.Concat(l.extensions, l.releases, l.handleEnds) {
+			if o.Kind != history.OpAcquire && actorName(o) == actorName(h.acquire) && h.acquire.Start <= o.Start && o.Start < next {
+				h.add(o)
+			}
+		}
+		if h.finish(); next != Forever && !h.detached() {
+			return nil
+		}
+	}
+	return all
 }
 
 // checkGrant checks that a lease has not expired when it is granted, and that it does not exceed

@@ -187,3 +187,18 @@ func TestNoOwnerStartsDuringAGrace(t *testing.T) {
 		},
 	})
 }
+
+func TestEachHandleOfAResumedLeaseIsChecked(t *testing.T) {
+	a, detached := acquired("c1", "a", 10*ms, 1), op(history.OpDetach, "c1", "a", 20*ms, history.Done) // until 106 ms
+	resumed := func(ttl, until time.Duration) history.Op {
+		return with(acquired("c2", "a", 30*ms, 1), func(o *history.Op) { o.Resumed, o.TTL, o.Until = true, ttl, until })
+	}
+	brief := resumed(20*ms, 48*ms)
+	run(t, limits, []testCase{
+		{"with a shorter TTL", "", historyOf(a, detached, brief, extended("c2", 40*ms))},
+		{"longer than its keys", "I7", historyOf(a, detached, resumed(20*ms, 106*ms))},
+		{"extended after its end", "I6", historyOf(a, detached, brief, extended("c2", 60*ms))},
+		{"released after its end", "I5", historyOf(a, detached, brief, op(history.OpRelease, "c2", "a", 60*ms, history.Done))},
+		{"beside the first handle", "", historyOf(a, brief, extended("c2", 60*ms))},
+	})
+}

@@ -59,6 +59,9 @@ type lockerSettings struct {
 }
 
 func lockerSettingsOf(c distlock.Config) lockerSettings {
+	if c.Patience(c.TTL) > 0 {
+		c.NodeTimeout = 0 // Validate has filled it in, and must do so again
+	}
 	return lockerSettings{
 		KeyPrefix: c.KeyPrefix, Owner: c.Owner, TTL: c.TTL, RetryDelay: c.RetryDelay, MaxRetryDelay: c.MaxRetryDelay,
 		NodeTimeout: c.NodeTimeout, RestartGuard: c.RestartGuard, MaxRetries: c.MaxRetries,
@@ -124,7 +127,7 @@ func runWorkerProcess(in io.Reader, out io.Writer) error {
 		e.replies = append(e.replies, make(chan workload.Reply))
 	}
 	wl, err := workload.New(config.Workload, e, func(cfg distlock.Config) (*distlock.Locker, error) {
-		return NewLocker(clients, cfg)
+		return LockerFunc(NewLocker).withClock(config.Workload.ClockOffset)(clients, cfg)
 	})
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/skew"
 	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
@@ -52,6 +54,8 @@ type Shared struct {
 	Label     string // distinguishes the goroutines of this run from those of others
 	Resources workload.Resources
 
+	ClocksDiffer bool // the clients get wall clocks of their own
+
 	mu   sync.Mutex
 	keys workload.Keys
 }
@@ -75,7 +79,11 @@ func (s *Shared) SetKeys(keys workload.Keys) {
 func (s *Shared) configFor(index, life int) workload.Config {
 	c := s.Config
 	c.Index, c.Life, c.Name = index, life, fmt.Sprintf("client-%d", index+1)
-	c.Workers = []int{1, 3, 1, 2}[index%4]
+	draw := rand.New(rand.NewPCG(c.Seed, uint64(index)))
+	c.Workers = 1 + index%2*(1+draw.IntN(3))
+	if s.ClocksDiffer && index > 0 {
+		c.ClockOffset = time.Duration(draw.Int64N(int64(time.Minute)))
+	}
 	if life > 0 {
 		c.Name += fmt.Sprintf(".%d", life+1)
 	}
@@ -93,6 +101,16 @@ func (s *Shared) recordKilled(ops *pendingOps) {
 
 // A LockerFunc makes the Locker of a client.
 type LockerFunc func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error)
+
+// withClock returns f, or a function for Lockers whose wall clock is ahead by offset.
+func (f LockerFunc) withClock(offset time.Duration) LockerFunc {
+	if offset == 0 {
+		return f
+	}
+	return func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+		return skew.NewLocker(clients, cfg, offset)
+	}
+}
 
 // NewLocker returns a Locker of package single for one node, and of package redlock for several.
 func NewLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {

@@ -54,7 +54,9 @@ func (c *localClient) Start(context.Context) error {
 	l := &localInstance{
 		shared: c.shared, config: c.shared.configFor(c.index, c.instances), dialed: c.dial(), disconnected: make(chan struct{}),
 	}
-	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (*distlock.Locker, error) { return c.locker(l.dialed, cfg) })
+	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (*distlock.Locker, error) {
+		return c.locker.withClock(l.config.ClockOffset)(l.dialed, cfg)
+	})
 	if err != nil {
 		l.close()
 		return err
@@ -211,6 +213,9 @@ func (l *localInstance) End(o history.Op) {
 
 // Ask implements [workload.Env].
 func (l *localInstance) Ask(r workload.Request) workload.Reply {
+	if r.Kind == workload.Audit { // it changes nothing, and must not delay a crash
+		return l.shared.Resources.Answer(r)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.dead {

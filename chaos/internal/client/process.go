@@ -43,6 +43,7 @@ type processInstance struct {
 	config workload.Config
 	child  *child.Process // done when all its messages are recorded
 	ops    pendingOps
+	audits sync.WaitGroup
 
 	mu     sync.Mutex
 	in     io.WriteCloser // standard input of the process
@@ -116,6 +117,7 @@ func (p *processInstance) serve(out io.Reader, wait func() error) {
 		}
 	}
 	err := wait()
+	defer p.audits.Wait()
 	p.shared.recordKilled(&p.ops)
 	now := p.shared.Recorder.Now()
 	p.mu.Lock()
@@ -142,9 +144,16 @@ func (p *processInstance) handle(message processMessage) {
 	case message.End != nil:
 		p.ops.end(*message.End)
 		p.shared.Recorder.Op(*message.End)
-	case message.Ask != nil:
-		p.send(processReply{Worker: message.Ask.Worker, Reply: p.shared.Resources.Answer(*message.Ask)})
+	case message.Ask == nil:
+	case message.Ask.Kind == workload.Audit: // it must not delay the messages of other workers
+		p.audits.Go(func() { p.answer(*message.Ask) })
+	default:
+		p.answer(*message.Ask)
 	}
+}
+
+func (p *processInstance) answer(r workload.Request) {
+	p.send(processReply{Worker: r.Worker, Reply: p.shared.Resources.Answer(r)})
 }
 
 // send writes a message to the process. It ignores errors: serve notices that a process has ended.

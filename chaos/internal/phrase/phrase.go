@@ -93,6 +93,16 @@ var Invariants = map[string]string{
 	"I13": "all keys expire, and tokens are exact",
 	"I14": "a job succeeds at most once a period, and is skipped only if it has succeeded",
 	"I15": "no two holders of a permit, and no reader beside a writer",
+	"I16": "data that is no lock stays as it is",
 }
 
-// newPage returns the data for the template, without the parts that WriteHTML adds.
+// SetGuard returns the remedy for a restart without data. ttl is the user's TTL, or 0 if it is not known.
+func SetGuard(ttl time.Duration) string {
+	if ttl == 0 {
+		return "set RestartGuard (--restart-guard) to your longest TTL; with an empty Config, to 30s"
+	}
+	return fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", ttl)
+}
+
+// SetMinReplicas is the remedy for a failover.
+const SetMinReplicas = "set MinReplicas (--min-replicas) to the number of replicas; locks then stop while one is down"

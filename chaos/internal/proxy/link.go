@@ -32,6 +32,7 @@ type link struct {
 // An awaited reply. They are in the order of the requests.
 type awaited struct {
 	handshake bool
+	lost      bool   // see LoseReply
 	ownReply  string // reply of the proxy instead of the server's
 }
 
@@ -127,8 +128,7 @@ func (l *link) requests(b []byte) []byte {
 		if n == 0 {
 			break
 		}
-		l.p.passGate(words)
-		if !l.request(commandName(words), b[:n]) {
+		if !l.request(commandName(words), b[:n], l.p.passGate(words)) {
 			return nil
 		}
 		b = b[n:]
@@ -142,8 +142,12 @@ func (l *link) stopMatching() {
 	l.oneWay, l.awaited = true, nil
 }
 
-func (l *link) request(name string, b []byte) bool {
-	if !l.expectReply(name) {
+func (l *link) request(name string, b []byte, fate Fate) bool {
+	if fate == LoseRequest {
+		l.end(true)
+		return false
+	}
+	if !l.expectReply(name, fate) {
 		return true
 	}
 	_, err := l.server.Write(b)
@@ -152,7 +156,7 @@ func (l *link) request(name string, b []byte) bool {
 
 // expectReply reports whether to forward a request to the server. It registers the reply before it can
 // arrive.
-func (l *link) expectReply(name string) bool {
+func (l *link) expectReply(name string, fate Fate) bool {
 	trouble, ownReplyTo := l.p.current()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -160,7 +164,7 @@ func (l *link) expectReply(name string) bool {
 	if l.requestsDropped || l.oneWay {
 		return !l.requestsDropped
 	}
-	a := awaited{handshake: IsHandshake(name)}
+	a := awaited{handshake: IsHandshake(name), lost: fate == LoseReply}
 	if ownReplyTo != nil {
 		a.ownReply = ownReplyTo(name)
 	}

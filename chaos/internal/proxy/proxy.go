@@ -33,7 +33,7 @@ type Proxy struct {
 	down       bool                        // no server behind the proxy
 	stalled    bool                        // data is held back, not lost
 	ownReplyTo func(command string) string // returns the proxy's own reply to a command, or "" for the server's; may be nil
-	gate       func(request []string)      // sees each request before it is forwarded; may be nil
+	gate       func(request []string) Fate // sees each request before it is forwarded; may be nil
 	changed    chan struct{}               // closed when stalled ends
 	links      map[*link]struct{}
 }
@@ -184,22 +184,33 @@ func (p *Proxy) SetReplies(ownReplyTo func(command string) string) {
 	p.ownReplyTo = ownReplyTo
 }
 
-// SetGate sets a function that is called with each request, before the proxy forwards it. While gate
-// blocks, the request and the later ones of its connection wait, and so does Close.
-func (p *Proxy) SetGate(gate func(request []string)) {
+// A Fate is what becomes of one request.
+type Fate uint8
+
+// The fates.
+const (
+	Forward     Fate = iota
+	LoseRequest      // the connection is reset before the server gets the request
+	LoseReply        // the server executes the request, and the connection is reset instead of the reply
+)
+
+// SetGate sets a function that decides the fate of each request. While gate blocks, the request and the
+// later ones of its connection wait, and so does Close.
+func (p *Proxy) SetGate(gate func(request []string) Fate) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gate = gate
 }
 
 // passGate calls the gate, if there is one.
-func (p *Proxy) passGate(request []string) {
+func (p *Proxy) passGate(request []string) Fate {
 	p.mu.Lock()
 	gate := p.gate
 	p.mu.Unlock()
-	if gate != nil {
-		gate(request)
+	if gate == nil {
+		return Forward
 	}
+	return gate(request)
 }
 
 // ResetAll resets all connections.

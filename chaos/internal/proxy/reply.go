@@ -76,6 +76,9 @@ func (l *link) reply(b []byte) replyAction {
 	defer l.mu.Unlock()
 	counted := l.oneWay
 	if !l.oneWay && b[0] != '>' && len(l.awaited) > 0 {
+		if l.awaited[0].lost {
+			return replyLost
+		}
 		counted = !l.awaited[0].handshake
 		l.awaited = l.awaited[1:]
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/chaos/internal/skew"
 )
 
 // An actor is a Locker that shares nothing but the nodes with other actors, as if it ran in another
@@ -26,7 +27,7 @@ type actor struct {
 
 	mu   sync.Mutex
 	sent []request
-	held func(request) <-chan struct{} // returns a channel for which the request waits, or nil; may be nil
+	fate func(request) proxy.Fate // may delay the request; nil: all are forwarded
 }
 
 // A request is a command that has arrived at a link.
@@ -40,27 +41,38 @@ type request struct {
 func (s *stage) actor(name string) *actor { return s.newcomer(name, s.n).warmUp() }
 
 // newcomer returns a new actor for the first n nodes that has not sent a request yet.
-func (s *stage) newcomer(name string, n int) *actor {
+func (s *stage) newcomer(name string, n int) *actor { return s.enter(name, span{0, n}, 0) }
+
+// enter returns a new actor for some of the nodes, whose clock is ahead by offset.
+func (s *stage) enter(name string, nodes span, offset time.Duration) *actor {
 	if s.cluster == nil {
 		s.start()
 	}
-	a := &actor{s: s, name: name, reaches: span{0, n}}
+	a := &actor{s: s, name: name, reaches: nodes}
 	s.actors = append(s.actors, a)
-	for i, login := range s.cluster.Logins[:n] {
+	for i := range nodes.all {
+		login := s.cluster.Logins[i]
 		link, err := proxy.New(func(ctx context.Context) (net.Conn, error) {
+			if s.cluster.isLent {
+				return s.cluster.Direct(ctx, i)
+			}
 			return new(net.Dialer).DialContext(ctx, "tcp", login.Addr)
 		}, nil)
 		if err != nil {
 			s.miss("a proxy did not start: %v", err)
 		}
 		link.SetDown(false)
-		link.SetGate(func(words []string) { a.gate(request{time.Now(), i, words}) })
+		link.SetGate(func(words []string) proxy.Fate { return a.gate(request{time.Now(), i, words}) })
 		options := *login
-		options.Addr = link.Addr()
+		options.Addr, options.DisableIdentity = link.Addr(), true // faults make many connections
 		a.links, a.clients = append(a.links, link), append(a.clients, redis.NewClient(&options))
 	}
 	var err error
-	a.Locker, err = s.setup.NewLocker(a.clients, s.cfg)
+	if offset == 0 {
+		a.Locker, err = s.setup.NewLocker(a.clients, s.cfg)
+	} else {
+		a.Locker, err = skew.NewLocker(a.clients, s.cfg, offset)
+	}
 	s.must(err, "creating a Locker")
 	return a
 }
@@ -100,35 +112,34 @@ func (a *actor) close() {
 	}
 }
 
-// gate records a request, and delays it if the schedule says so.
-func (a *actor) gate(r request) {
+// gate records a request, and returns the fate that the schedule has for it.
+func (a *actor) gate(r request) proxy.Fate {
 	a.mu.Lock()
 	a.sent = append(a.sent, r)
-	held := a.held
+	fate := a.fate
 	a.mu.Unlock()
-	if held == nil {
-		return
+	if fate == nil {
+		return proxy.Forward
 	}
-	if until := held(r); until != nil {
-		select {
-		case <-until:
-		case <-a.s.ctx.Done():
-		}
-	}
+	return fate(r)
+}
+
+func (a *actor) setFate(fate func(request) proxy.Fate) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.fate = fate
 }
 
 // hold delays the requests for which match returns true, until letGo is called.
 func (a *actor) hold(match func(request) bool) (letGo func()) {
-	open := make(chan struct{})
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.held = func(r request) <-chan struct{} {
+	held, letGo := context.WithCancel(a.s.ctx)
+	a.setFate(func(r request) proxy.Fate {
 		if match(r) {
-			return open
+			<-held.Done()
 		}
-		return nil
-	}
-	return func() { close(open) }
+		return proxy.Forward
+	})
+	return letGo
 }
 
 // requests returns the requests with the given word that have arrived since a time, in order.

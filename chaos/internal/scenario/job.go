@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -49,7 +50,8 @@ type job struct {
 	a      *actor
 	key    string
 	called time.Time
-	result chan error // makes the function return
+	result chan error         // makes the function return
+	cancel context.CancelFunc // of the call
 
 	started   chan struct{}
 	startedAt time.Time
@@ -57,10 +59,14 @@ type job struct {
 
 	told   chan struct{} // the function's context has ended
 	toldAt time.Time
+	cause  error
 
 	returned chan struct{}
 	err      error
 }
+
+// errPanic makes the function of a job panic. It is then also the error of the call.
+var errPanic = errors.New("the job panicked")
 
 // begin calls a recipe in the background.
 func (a *actor) begin(run recipe, key string, opts ...distlock.Option) *job {
@@ -68,9 +74,18 @@ func (a *actor) begin(run recipe, key string, opts ...distlock.Option) *job {
 		a: a, key: key, called: time.Now(), result: make(chan error, 1),
 		started: make(chan struct{}), told: make(chan struct{}), returned: make(chan struct{}),
 	}
+	ctx, cancel := context.WithCancel(a.s.ctx)
+	j.cancel = cancel
 	a.s.background.Go(func() {
 		defer close(j.returned)
-		j.err = run(a.s.ctx, a.Locker, key, j.work, opts...)
+		defer func() {
+			if value := recover(); value == any(errPanic) {
+				j.err = errPanic
+			} else if value != nil {
+				panic(value)
+			}
+		}()
+		j.err = run(ctx, a.Locker, key, j.work, opts...)
 	})
 	return j
 }
@@ -80,9 +95,12 @@ func (j *job) work(ctx context.Context) error {
 	close(j.started)
 	select {
 	case err := <-j.result:
+		if errors.Is(err, errPanic) {
+			panic(err)
+		}
 		return err
 	case <-ctx.Done():
-		j.toldAt = time.Now()
+		j.toldAt, j.cause = time.Now(), context.Cause(ctx)
 		close(j.told)
 		return nil // so that only the library reports a loss
 	}
@@ -107,9 +125,11 @@ func (a *actor) queue(run recipe, key string) *job {
 	return j
 }
 
+func (j *job) isPastItsWait() bool { return isClosed(j.started) || isClosed(j.returned) }
+
 // awaitStart reports whether the function starts within d.
 func (j *job) awaitStart(d time.Duration) bool {
-	j.a.s.await(d, func() bool { return isClosed(j.started) || isClosed(j.returned) })
+	j.a.s.await(d, j.isPastItsWait)
 	if !isClosed(j.started) {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 // This file has the steps of a schedule that concern one lease. Each checks what the library promises
@@ -41,7 +42,7 @@ func (a *actor) takeEverywhere(key string, opts ...distlock.Option) *distlock.Ha
 
 func (a *actor) awaitKeys(h *distlock.Handle) {
 	for i := range a.reaches.all {
-		if !a.s.await(a.s.patience(), func() bool { return a.s.has(i, h.Key(), h.Token()) }) {
+		if !a.s.await(a.s.patience(), func() bool { return a.s.has(i, h) }) {
 			a.s.miss("node %d did not grant %q", i, h.Key())
 		}
 	}
@@ -60,9 +61,12 @@ func (a *actor) try(key string, opts ...distlock.Option) (*distlock.Handle, erro
 // granted records a lease, and checks that its fencing token is larger than the earlier ones.
 func (a *actor) granted(h *distlock.Handle) {
 	s, token := a.s, h.FencingToken()
-	if token == 0 {
+	if s.cfg.NoFencing || owner.IsShared(h.Token()) {
 		s.step("%s acquires %q", a.name, h.Key())
 		return
+	}
+	if token <= 0 {
+		s.violated("I2", "%s got %q without a fencing token", a.name, h.Key())
 	}
 	s.step("%s acquires %q with fencing token %d", a.name, h.Key(), token)
 	p := permit{h.Key(), h.Permit()}
@@ -141,7 +145,7 @@ func (a *actor) checkTerm(h *distlock.Handle, since time.Time, ttl, grace time.D
 func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Duration, nodes span, atLeast int) {
 	needed, lasting := h.ValidUntil().Add(grace), 0
 	for i := range nodes.all {
-		if !s.expiry(i, h.Key(), h.Token()).Before(needed) {
+		if left := s.left(i, s.keyOf(h), h.Token()); !time.Now().Add(left).Before(needed) {
 			lasting++
 		}
 	}

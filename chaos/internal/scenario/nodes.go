@@ -8,6 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/truth"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A span is the nodes with the numbers in [from, to).
@@ -126,16 +130,26 @@ func (s *stage) delete(key string, nodes span) {
 	}
 }
 
-// has reports whether a node has the lock with the given token.
-func (s *stage) has(node int, key, token string) bool {
-	return s.do(node, "get", s.cfg.KeyPrefix+key) == token
+// keyOf returns the key in which the nodes store a lease.
+func (s *stage) keyOf(h *distlock.Handle) string {
+	return scripts.PermitKey(s.cfg.KeyPrefix+h.Key(), h.Permit())
 }
 
-// expiry returns a time that is not before the lock with the given token expires on a node.
-func (s *stage) expiry(node int, key, token string) time.Time {
-	left, _ := s.do(node, "pttl", s.cfg.KeyPrefix+key).(int64)
-	if !s.has(node, key, token) {
-		left = 0
-	}
-	return time.Now().Add(time.Duration(max(left, 0)+1) * time.Millisecond)
+// has reports whether a node has a lease.
+func (s *stage) has(node int, h *distlock.Handle) bool {
+	return s.left(node, s.keyOf(h), h.Token()) > 0
+}
+
+// left is [truth.Left].
+func (s *stage) left(node int, key, value string) time.Duration {
+	left, err := truth.Left(s.ctx, s.cluster.Nodes[node], key, value)
+	s.must(err, fmt.Sprintf("reading a key on node %d", node))
+	return left
+}
+
+// value is [truth.Value].
+func (s *stage) value(node int, key string) string {
+	value, err := truth.Value(s.ctx, s.cluster.Nodes[node], key)
+	s.must(err, fmt.Sprintf("reading a key on node %d", node))
+	return value
 }

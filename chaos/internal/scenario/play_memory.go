@@ -25,18 +25,24 @@ func (s *stage) bareMajority() (h *distlock.Handle, rival *actor) {
 // restartWithoutData restarts the pivot. The restart guard has two ways to notice that, so there are two
 // rivals: one that knew the node before, and one that has only the node's uptime.
 func restartWithoutData(s *stage) {
-	s.describe("a node that the holder needs restarts empty")
-	if s.pivot().len() > 1 {
-		s.describe("two nodes that the holder needs restart empty")
+	switch {
+	case s.n == 1:
+		s.describe("the node restarts empty")
+	case s.pivot().len() == 1:
+		s.describe("one of the holder's nodes restarts empty")
+	default:
+		s.describe("two of the holder's nodes restart empty")
 	}
-	given := s.setup.Config // a play may have longer times
-	remedy := fmt.Sprintf("set RestartGuard (--restart-guard) to %v, or to your longest TTL if that is longer", given.TTL)
 	if s.setup.Existing {
 		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
 	}
-	h, rival := s.bareMajority()
-	rivals := []*actor{rival, s.newcomer("newcomer", s.n)}
+	rivals := []*actor{s.actor("rival"), s.newcomer("newcomer", s.n)}
+	holder := s.actor("holder").reachOnly(s.low())
+	// The uptime counts whole seconds of the clock. Just before one ends, it is furthest ahead.
+	s.sleep(time.Until(time.Now().Add(time.Second / 4).Truncate(time.Second).Add(time.Second * 3 / 4)))
+	h := holder.takeEverywhere("lock")
 	s.kill(s.pivot())
+	restarted := time.Now()
 	for i := range s.pivot().all {
 		s.must(s.cluster.Restart(s.ctx, i), "the restart")
 	}
@@ -44,26 +50,57 @@ func restartWithoutData(s *stage) {
 	abstentions := make(map[*actor]int)
 	for ; h.IsHeld(); s.sleep(s.ttl / 20) {
 		for _, a := range rivals {
-			second, err := a.try("lock")
-			left := time.Until(h.ValidUntil())
-			switch {
+			second, err := a.TryAcquire(s.ctx, "lock")
+			switch left := time.Until(h.ValidUntil()); {
 			case !h.IsHeld():
 			case err == nil && s.cfg.RestartGuard > 0:
 				s.violated("I1", "two holders at once: the restarted node voted in spite of the restart guard")
 			case err == nil:
 				s.fence(h, second)
-				s.conclude(report.NeedsSetting, fmt.Sprintf("two holders at once, for %v", phrase.Duration(left)), remedy)
+				s.needsGuard(left)
 			case abstained(err, s.pivot().from):
 				if abstentions[a]++; abstentions[a] == 1 {
 					s.step("%s does not get %q: the restarted node abstains", a.name, "lock")
 				}
 			}
 		}
+		if s.cfg.RestartGuard > 0 {
+			rivals[0].getsNoVote(restarted.Add(s.cfg.RestartGuard))
+		}
 	}
 	if len(abstentions) < len(rivals) {
 		s.miss("the lease ended before the rivals had asked the restarted node")
 	}
-	s.pass("one holder: with RestartGuard %v, the node did not vote during the lease", given.RestartGuard)
+	s.pass("one holder: with RestartGuard, the node did not vote during the lease")
+}
+
+// needsGuard ends a play in which a restart has given a lock two holders.
+func (s *stage) needsGuard(overlap time.Duration) {
+	guarded := *s.setup
+	guarded.Config.TTL = min(guarded.Config.TTL, time.Second) // the play lasts for a lease
+	guarded.Config.NodeTimeout = min(guarded.Config.NodeTimeout, guarded.Config.TTL/2)
+	guarded.Config.RestartGuard = guarded.Config.TTL
+	s.result.remedied = &guarded
+	s.conclude(report.NeedsSetting, fmt.Sprintf("two holders at once, for %v", phrase.Duration(overlap)),
+		phrase.SetGuard(s.setup.UsersTTL))
+}
+
+// getsNoVote checks that the pivot stores no lease of any kind before its restart guard ends: neither a new
+// one, nor one whose key an extension restores.
+func (a *actor) getsNoVote(guardEnds time.Time) {
+	s := a.s
+	for key, kind := range map[string]distlock.Option{"writer": distlock.WithPermits(1), "reader": distlock.WithShared()} {
+		h, err := a.TryAcquire(s.ctx, key, kind)
+		if err != nil {
+			continue // the other nodes may be too few
+		}
+		_ = h.Extend(s.ctx, 0) // only its effect on the pivot matters
+		s.sleep(s.ttl / 100)
+		if s.has(s.pivot().from, h) && time.Now().Before(guardEnds) {
+			s.violated("I1", "the restarted node stored the lease of a %s in spite of the restart guard", key)
+		}
+		_ = h.Release(s.ctx) // otherwise the key expires
+	}
 }
 
 // abstained reports whether a node abstained in the attempt that failed with err.
@@ -126,7 +163,7 @@ func (a *actor) cannotExtend(h *distlock.Handle, lost span) {
 	}
 	for range 4 { // a request that sets the key would follow the answer
 		for i := range lost.all {
-			if s.has(i, h.Key(), h.Token()) {
+			if s.has(i, h) {
 				a.sentOneGrant(h)
 				s.violated("I6", "an extension without a majority set %q again on node %d", h.Key(), i)
 			}

@@ -85,6 +85,10 @@ func repliesLate(s *stage) {
 
 // replyAfterTheEnd delays the replies to an acquisition, an extension and a success until the lease has ended.
 func (s *stage) replyAfterTheEnd() {
+	if s.cfg.Patience(s.ttl) > 0 { // an extension would give up halfway through the rest of its lease
+		s.cfg.NodeTimeout += time.Millisecond
+		s.step("the next clients set a NodeTimeout of %v", s.cfg.NodeTimeout)
+	}
 	// A client gives up after a few NodeTimeouts, so only a short lease ends while it waits for a reply.
 	// It waits less for a node that has been silent, so each call has an actor of its own.
 	half := max(min(s.ttl/2, 2*s.cfg.NodeTimeout), 10*time.Millisecond).Truncate(time.Millisecond)

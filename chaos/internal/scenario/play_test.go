@@ -35,6 +35,7 @@ func TestWhatABusyMachineCanCauseIsNoViolation(t *testing.T) {
 			require.Len(t, c.plays, played, name)
 			require.Equal(t, c.outcome, r.Outcome, name)
 			require.Contains(t, r.Result, c.result, name)
+			require.Equal(t, c.outcome == report.NotRun, r.Derailed, name)
 			require.Equal(t, c.outcome == report.Broken, r.Violation != nil, name)
 		})
 	}
@@ -43,11 +44,13 @@ func TestWhatABusyMachineCanCauseIsNoViolation(t *testing.T) {
 func TestAnInterruptedScenarioIsNotRunAndStartsNoNodes(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	results := Run(ctx, Setup{Nodes: 3}, Names()) // Start is nil
+	never := func(int) (*Cluster, error) { panic("started") }
+	results := Run(ctx, 3, Setup{Names: Names(), Nodes: 3, StartReplicated: never})[0] // Start is nil
 	require.Len(t, results, len(catalogue))
 	for _, r := range results {
 		require.Equal(t, report.NotRun, r.Outcome)
 		require.Equal(t, "the run was interrupted", r.Result)
+		require.False(t, r.Derailed)
 		require.NotEmpty(t, r.Fault, r.Name)
 	}
 }

@@ -1,11 +1,13 @@
 package scenario
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -107,4 +109,40 @@ func (a *actor) copyGrant(key string, since time.Time, proposal string) {
 		s.do(i, args...)
 	}
 	s.step("a copy of the request of %s arrives at %v", a.name, s.pivot())
+}
+
+// clientClock passes a lock among clients whose clocks differ, on different majorities. Then the nodes lose
+// the counter, as when it expires, and only clocks are left to order the tokens.
+func clientClock(s *stage) {
+	s.describe("the clients' clocks differ by seconds, and by hours")
+	if s.cfg.NoFencing {
+		s.skip("NoFencing is set")
+	}
+	s.cfg.RestartGuard = 0 // to outlast it, embedded nodes would set their clocks ahead
+	var clients []*actor
+	for i, offset := range []time.Duration{-30 * time.Second, 0, -2 * time.Hour, 2 * time.Hour, 30 * time.Second, 50 * time.Minute} {
+		a := s.enter(fmt.Sprintf("the client whose clock is off by %v", offset), s.everyNode(), offset)
+		clients = append(clients, a.reachOnly([]span{s.low(), s.high()}[i%2]))
+	}
+	pass := func(key string, order ...int) {
+		for _, i := range order {
+			clients[i].release(clients[i].take(key))
+		}
+	}
+	pass("lock", 1, 0, 2, 3)
+	// The nodes have replaced the hint that was hours ahead by their own clocks, which may be anywhere on
+	// existing servers.
+	if !s.setup.Existing {
+		for _, next := range []int{1, 2} { // a correct clock, and one so far behind that the nodes replace it
+			s.sleep(time.Millisecond)
+			for i := range s.everyNode().all {
+				s.do(i, "del", scripts.FenceKey(s.cfg.KeyPrefix+"lock"))
+			}
+			s.step("all nodes lose the fencing counter")
+			pass("lock", next)
+		}
+	}
+	pass("lock", 4, 1, 0, 5, 2, 1, 4, 3, 0)
+	s.conclude(report.Passed, "each holder got a larger token than the one before",
+		"keep clocks in sync all the same: after a loss of data, only they order the tokens")
 }

@@ -15,12 +15,14 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
@@ -40,7 +42,9 @@ var catalogue = []scenario{
 	{"holder-cut-off", holderCutOff},
 	{"holder-paused", holderPaused},
 	{"restart-without-data", restartWithoutData},
+	{Failover, failover},
 	{"clock-jump", clockJump},
+	{"client-clock", clientClock},
 	{"replies-lost", repliesLost},
 	{"replies-late", repliesLate},
 	{"network-split", networkSplit},
@@ -51,7 +55,14 @@ var catalogue = []scenario{
 	{"once", once},
 	{"tokens", tokens},
 	{"lease-moved", leaseMoved},
+	{Aimed, aimedFaults},
 }
+
+// Failover is the only scenario whose node has replicas.
+const Failover = "failover"
+
+// Aimed is the only scenario that Setup.Seed draws. It keeps the processors busy, so no other is played beside it.
+const Aimed = "aimed-faults"
 
 // Names returns the names of all scenarios, in the order of a report.
 func Names() []string {
@@ -88,18 +99,38 @@ type Cluster struct {
 	Logins  []*redis.Options                          // of each node: its address, without TLS, and credentials
 	Restart func(ctx context.Context, node int) error // starts a node that has crashed, without its data
 	Close   func() error
+
+	// Direct connects to a server past its node's proxy, so that the faults of Node miss the connection.
+	Direct func(ctx context.Context, node int) (net.Conn, error)
+	isLent bool // to a trial, whose actors connect so
+
+	// Follow makes a node a replica of master and waits for its data. A node that follows itself is a master.
+	// Only the nodes of Setup.StartReplicated have it.
+	Follow func(ctx context.Context, replica, master int) error
 }
 
-// A Setup says where and how scenarios are played.
+// A Setup says which scenarios are played, where and how.
 type Setup struct {
-	Nodes    int
-	Existing bool            // the servers are the user's, so proxies imitate their faults
-	Config   distlock.Config // with its defaults
-	Obstacle string          // if not "", why no scenario can be played
-	Parallel int             // how many scenarios are played at once
+	Names     []string
+	Seed      uint64
+	Nodes     int
+	Existing  bool            // the servers are the user's, so proxies imitate their faults
+	Embedded  bool            // the servers are miniredis, and the play's own
+	NoReaders bool            // the servers forbid shared leases
+	Config    distlock.Config // with its defaults
+	UsersTTL  time.Duration   // Config.TTL if the user has chosen it, otherwise 0
+	Obstacle  string          // if not "", why no scenario can be played
 
 	// Start returns the nodes for a play, whose keys have the given prefix.
 	Start func(prefix string) (*Cluster, error)
+
+	// StartFewer, if not nil, returns three nodes for [Aimed], which then plays more trials in its time.
+	StartFewer func(prefix string) (*Cluster, error)
+
+	// StartReplicated returns n nodes for [Failover], whose actors have MinReplicas. It is nil if the nodes
+	// have no replicas.
+	StartReplicated func(n int) (*Cluster, error)
+	MinReplicas     int
 
 	NewLocker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
 
@@ -111,26 +142,62 @@ type Setup struct {
 type Result struct {
 	report.Scenario
 	Violation *history.Violation // nil unless the outcome is report.Broken
+
+	remedied *Setup // has the setting that Remedy names; nil if there is none to try
 }
 
-// Run plays the scenarios with the given names, and returns their results in the order of [Names].
-// Those that have not ended when ctx does are not run.
-func Run(ctx context.Context, setup Setup, names []string) []Result {
-	chosen := slices.DeleteFunc(slices.Clone(catalogue), func(sc scenario) bool { return !slices.Contains(names, sc.name) })
-	results := make([]Result, len(chosen))
-	var all errgroup.Group
-	all.SetLimit(max(setup.Parallel, 1))
-	for i, sc := range chosen {
-		all.Go(func() error {
-			results[i] = sc.run(ctx, &setup)
-			if setup.Ended != nil {
-				setup.Ended(results[i])
+// Run plays the scenarios of the setups, and returns the results of each in the order of [Names]. Those that
+// have not ended when ctx does are not run. The plays that are under way have at most maxNodes nodes.
+func Run(ctx context.Context, maxNodes int, setups ...Setup) [][]Result {
+	results := make([][]Result, len(setups))
+	room := semaphore.NewWeighted(int64(maxNodes))
+	var all sync.WaitGroup
+	var last []func()
+	for i := range setups {
+		setup := &setups[i]
+		isLeftOut := func(sc scenario) bool { return !slices.Contains(setup.Names, sc.name) }
+		chosen := slices.DeleteFunc(slices.Clone(catalogue), isLeftOut)
+		results[i] = make([]Result, len(chosen))
+		for j, sc := range chosen {
+			play := func() {
+				if results[i][j] = sc.answer(ctx, setup); setup.Ended != nil {
+					setup.Ended(results[i][j])
+				}
 			}
-			return nil
-		})
+			if sc.name == Aimed {
+				last = append(last, play)
+				continue
+			}
+			weight := int64(min(max(setup.Nodes, 1), maxNodes))
+			_ = room.Acquire(context.WithoutCancel(ctx), weight) // the other plays end with ctx
+			all.Go(func() {
+				defer room.Release(weight)
+				play()
+			})
+		}
 	}
-	_ = all.Wait() // none fails
+	all.Wait()
+	for _, play := range last {
+		play()
+	}
 	return results
+}
+
+// answer plays the scenario. If that asks for a setting, it also shows that the setting helps.
+func (sc scenario) answer(ctx context.Context, setup *Setup) Result {
+	r := sc.run(ctx, setup)
+	if r.remedied == nil {
+		return r
+	}
+	switch second := sc.run(ctx, r.remedied); second.Outcome {
+	case report.Broken:
+		return second
+	case report.Passed:
+		r.Result += "; one holder with the setting"
+	default:
+		r.Result, r.Derailed = r.Result+"; the setting was not tested: "+second.Result, second.Derailed
+	}
+	return r
 }
 
 // maxPlays bounds the plays of a scenario whose moment is missed.
@@ -163,7 +230,8 @@ func (sc scenario) run(ctx context.Context, setup *Setup) Result {
 		wasLate = wasLate || late
 	}
 	r := s.result.Scenario
-	r.Outcome, r.Remedy = report.NotRun, "repeat it on an idle machine, or with a longer TTL and NodeTimeout"
+	r.Outcome, r.Derailed = report.NotRun, ctx.Err() == nil
+	r.Remedy = "repeat it on an idle machine, or with a longer TTL and NodeTimeout"
 	switch {
 	case ctx.Err() != nil:
 		r.Result, r.Remedy = "the run was interrupted", ""

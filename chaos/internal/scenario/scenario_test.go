@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -51,7 +52,7 @@ func setupOf(t *testing.T, start starter, n int, cfg distlock.Config) scenario.S
 	cfg, err := cfg.Validate()
 	require.NoError(t, err)
 	return scenario.Setup{
-		Nodes: n, Config: cfg, Parallel: 9, NewLocker: newLocker,
+		Nodes: n, Config: cfg, NewLocker: newLocker,
 		Start: func(string) (*scenario.Cluster, error) {
 			c, err := start(n, chaos.ClusterOptions{})
 			if err != nil {
@@ -67,6 +68,9 @@ func clusterOf(c *chaos.Cluster) *scenario.Cluster {
 		Restart: func(ctx context.Context, i int) error { return c.Nodes()[i].Start(ctx, chaos.Empty) },
 		Close:   c.Close,
 	}
+	sc.Direct = func(ctx context.Context, i int) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", sc.Logins[i].Addr)
+	}
 	for i, client := range c.Dial() {
 		sc.Nodes = append(sc.Nodes, c.Nodes()[i])
 		sc.Logins = append(sc.Logins, &redis.Options{Addr: client.(*redis.Client).Options().Addr})
@@ -80,7 +84,8 @@ func requireOutcomes(t *testing.T, setup scenario.Setup, want map[string]report.
 	got := make(map[string]scenario.Result)
 	names := slices.Collect(maps.Keys(want))
 	for try := 0; try < 5 && len(names) > 0; try++ {
-		for _, r := range scenario.Run(t.Context(), setup, names) {
+		setup.Names = names
+		for _, r := range scenario.Run(t.Context(), 9*setup.Nodes, setup)[0] {
 			got[r.Name] = r
 		}
 		names = slices.DeleteFunc(names, func(name string) bool {
@@ -106,6 +111,7 @@ func usualOutcomes(n int) map[string]report.Outcome {
 	for _, name := range []string{"holder-paused", "clock-jump", "key-deleted"} {
 		want[name] = report.NeedsFencing
 	}
+	want[scenario.Failover] = report.NotRun // package chaos has the nodes for it, and its tests
 	if n <= 2 {
 		want["minority-down"] = report.NotRun
 	}
@@ -163,7 +169,7 @@ func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {
 		"restart-without-data": report.NeedsSetting, "clock-jump": report.NeedsSetting, "tokens": report.NotRun,
 	})
 	require.Contains(t, got["restart-without-data"].Result, "two holders")
-	require.Contains(t, got["restart-without-data"].Remedy, "RestartGuard (--restart-guard) to 2m0s")
+	require.Contains(t, got["restart-without-data"].Remedy, "RestartGuard (--restart-guard) to your longest TTL")
 	require.Contains(t, got["clock-jump"].Remedy, "NoFencing")
 }
 
@@ -181,6 +187,8 @@ func TestALibraryThatBreaksAPromiseIsReported(t *testing.T) {
 		locker    locker
 	}{
 		"restart-without-data": {"I1", with(func(c *distlock.Config) { c.RestartGuard = 0 })},
+		"aimed-faults":         {"I7", with(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
+		"client-clock":         {"I2", with(func(c *distlock.Config) { c.NoFencing = true })},
 		"extension":            {"I7", with(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func (s *stage) perform(play func(*stage)) {
 	}
 	closing.Wait()
 	s.background.Wait()
-	if s.cluster != nil {
+	if s.cluster != nil && !s.cluster.isLent {
 		_ = s.cluster.Close() // the result stands
 	}
 }
@@ -136,6 +136,9 @@ func (s *stage) late(invariant string, allowance time.Duration, format string, a
 }
 
 func (s *stage) accuse(end ending, invariant, text string) {
+	if s.ctx.Err() != nil { // its end has cancelled the calls
+		s.miss("the play was cut short")
+	}
 	s.step("%s", text)
 	s.end, s.result.Outcome, s.result.Result = end, report.Broken, text
 	s.result.Remedy = "report it as a bug of the library, with this report"

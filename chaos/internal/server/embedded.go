@@ -21,6 +21,11 @@ import (
 // An Embedded server is a miniredis server. It adds what the library needs: run_id and uptime in
 // INFO, also for scripts, and its own clock.
 type Embedded struct {
+	// MaxAhead, if not 0, bounds how far TIME is ahead after jumps of the clock. They move the keys in full.
+	MaxAhead time.Duration
+
+	replication replication
+
 	mu     sync.Mutex // guards the following fields; held briefly
 	m      *miniredis.Miniredis
 	addr   string
@@ -42,6 +47,14 @@ func (e *Embedded) Dial(ctx context.Context) (net.Conn, error) {
 	e.mu.Unlock()
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", addr)
+}
+
+// Pipe is Dial without a socket, which costs less. A write blocks until the other end reads.
+func (e *Embedded) Pipe() (net.Conn, error) {
+	e.mu.Lock()
+	m := e.m
+	e.mu.Unlock()
+	return m.Dial()
 }
 
 // Admin implements [Server].
@@ -129,6 +142,9 @@ func (e *Embedded) nowLocked() time.Time { return time.Now().Add(e.skew) }
 
 // hook handles some commands instead of miniredis, including those from scripts.
 func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
+	if name == "WAIT" && len(args) == 2 {
+		return e.wait(c, args[1])
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
@@ -136,6 +152,9 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 		c.WriteBulk(e.infoLocked())
 	case name == "TIME":
 		now := e.nowLocked()
+		if e.MaxAhead > 0 {
+			now = now.Add(-max(e.skew-e.MaxAhead, 0))
+		}
 		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})
 	default:
 		text := refusesWrites(e.condition, name)

@@ -110,7 +110,7 @@ func onAcquired(e distlock.Event) {
 	o := c.op
 	l := &lease{
 		call: c, key: e.Key, token: e.Token, fencing: e.FencingToken, permit: e.Permit, permits: o.Permits,
-		shared: o.Shared, ttl: o.TTL, grace: o.Grace, renewed: c.w.env.Now(),
+		shared: o.Shared, ttl: o.TTL, grace: o.Grace, called: o.Start, renewed: c.w.env.Now(),
 	}
 	c.leases[e.Token] = l
 	c.attempts, c.op.Waited = 0, true // a further acquisition of the call has waited for this lease

@@ -28,11 +28,17 @@ func (w *worker) followSchedule() {
 // once calls Once with the given timeout.
 func (w *worker) once(timeout time.Duration, long bool) {
 	key, o := w.env.Keys().Job, history.Op{TTL: w.config.Locker.TTL}
-	opts := w.drawGrace(&o)
+	period, opts := w.config.Period, []distlock.Option(nil)
+	if w.config.Varied {
+		period = w.between(period/16, []time.Duration{period / 4, period / 4, 2 * period}[w.rand.IntN(3)])
+		o, opts = w.drawTerms()
+	} else {
+		opts = w.drawGrace(&o)
+	}
 	if !long {
 		opts = append(opts, distlock.WithWait(w.patience(0, timeout, long)))
 	}
-	once := w.begin(history.Op{Kind: history.OpOnce, Key: key, Period: w.config.Period})
+	once := w.begin(history.Op{Kind: history.OpOnce, Key: key, Period: period})
 	c := w.newCall(o, key)
 	defer c.close()
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)

@@ -21,6 +21,7 @@ type lease struct {
 	permit, permits int
 	shared          bool
 	ttl, grace      time.Duration
+	called          time.Duration    // when its call began
 	handle          *distlock.Handle // nil until the worker receives it
 
 	// call.mu guards these fields.

@@ -50,10 +50,14 @@ func (w *worker) acquire(long bool) {
 // resume continues a lease that another worker has detached, usually one of another client.
 func (w *worker) resume(moved *Moved) {
 	info := moved.Info
-	opts := append(w.drawRenewal(info.TTL), distlock.WithGrace(moved.Grace))
-	c := w.beginCall(history.Op{
-		Token: info.Token, TTL: info.TTL, Grace: moved.Grace, Resumed: true, Bound: w.config.callBound(),
-	}, info.Key)
+	o, opts := history.Op{TTL: info.TTL, Grace: moved.Grace}, []distlock.Option{distlock.WithGrace(moved.Grace)}
+	if w.config.Varied && w.oneIn(2) {
+		o, opts = w.drawTerms()
+		opts = append(opts, distlock.WithTTL(o.TTL))
+	}
+	o.Token, o.Resumed, o.Bound = info.Token, true, w.config.callBound()
+	opts = append(opts, w.drawRenewal(o.TTL)...)
+	c := w.beginCall(o, info.Key)
 	h, err := w.locker.Resume(c.ctx, info, opts...)
 	if err == nil {
 		w.useLease(c.receive(h, nil), w.oneIn(w.config.LongOneIn))
@@ -152,6 +156,11 @@ func (w *worker) lockGroup(long bool) {
 
 // drawKey draws one of keys. It prefers those with permits or readers, which need several callers at once.
 func (w *worker) drawKey(keys []Key) Key {
+	if w.config.Varied && w.oneIn(3) {
+		if used := w.keysInUse(keys); len(used) > 0 {
+			keys = used
+		}
+	}
 	isPlain := func(k Key) bool { return k.Permits == 0 && !k.Readers }
 	if others := slices.DeleteFunc(slices.Clone(keys), isPlain); len(others) > 0 && len(others) < len(keys) && w.oneIn(5) {
 		keys = others
@@ -177,6 +186,9 @@ func (w *worker) drawGrace(o *history.Op) []distlock.Option {
 		return nil
 	}
 	o.Grace = time.Duration(float64(o.TTL) * w.config.Grace)
+	if w.config.Varied {
+		o.Grace = w.between(o.Grace/4, o.Grace*3/2)
+	}
 	return []distlock.Option{distlock.WithGrace(o.Grace)}
 }
 

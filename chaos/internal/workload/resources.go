@@ -20,7 +20,14 @@ type Request struct {
 	Permit         int    `json:",omitempty"`
 	Fencing, Value int64  `json:",omitempty"`
 	Lease          *Moved `json:",omitempty"`
+
+	// Audit: the client's name, when it asked for the lease, and until when it counts on the keys.
+	Name         string        `json:",omitempty"`
+	Since, Until time.Duration `json:",omitempty"`
 }
+
+// Audit is the kind of a request for Resources.Auditor. The answer may take as long as one from a node.
+const Audit = "audit"
 
 // The kinds of requests that are not operations of the history.
 const (
@@ -45,6 +52,8 @@ type Moved struct {
 // Resources are what the clients of a run share apart from the nodes. Each permit of a key protects
 // a fenced and an unfenced resource. The zero value is ready to use, and safe for concurrent use.
 type Resources struct {
+	Auditor func(Request) // needed with Config.Varied
+
 	mu    sync.Mutex
 	byKey map[string]*resource
 	moved []*Moved // oldest first
@@ -59,6 +68,10 @@ type resource struct {
 
 // Answer executes a request.
 func (rs *Resources) Answer(r Request) Reply {
+	if r.Kind == Audit {
+		rs.Auditor(r)
+		return Reply{}
+	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	reply := Reply{OK: true}

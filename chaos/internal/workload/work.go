@@ -43,11 +43,27 @@ func (w *worker) work(l *lease, hold time.Duration, long bool) {
 
 // hold keeps the lease for d, and may extend it halfway.
 func (w *worker) hold(l *lease, d time.Duration, long bool) {
+	w.audit(l)
 	w.sleep(d / 2)
-	if long && w.oneIn(3) || !long && w.oneIn(8) {
+	extends := long && w.oneIn(3) || !long && w.oneIn(8)
+	if extends {
 		l.extend(w.between(l.ttl/2, w.config.LongestTTL).Truncate(time.Millisecond))
 	}
 	w.sleep(d / 2)
+	if extends || d > l.ttl/4 { // a renewal may have moved the end
+		w.audit(l)
+	}
+}
+
+// audit has the end of a lease compared with the expiry of its keys. The worker does not release it meanwhile.
+func (w *worker) audit(l *lease) {
+	if w.config.Varied {
+		until := l.handle.ValidUntil()
+		w.ask(Request{
+			Kind: Audit, Name: w.config.Name, Key: l.key, Permit: l.permit, Owner: l.token,
+			Since: l.called, Until: w.env.At(until, until) + l.grace,
+		})
+	}
 }
 
 // access opens or writes a resource, and reports whether the resource accepted that. The request of a

@@ -15,6 +15,7 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -120,6 +121,13 @@ func (wl *Workload) countCalls(keys []string, n int) (wasUsed bool) {
 		}
 	}
 	return wasUsed
+}
+
+// keysInUse returns those of keys that a worker requests or holds.
+func (wl *Workload) keysInUse(keys []Key) []Key {
+	wl.mu.Lock()
+	defer wl.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(keys), func(k Key) bool { return wl.calls[k.Name] == 0 })
 }
 
 // end records that the operation o has ended now.

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/reword"
@@ -65,7 +66,15 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 		return NoRun(err)
 	}
 	out := cmd.Root().Writer
-	if len(o.URLs) > 0 {
+	servers := ""
+	if usesServers(cmd) {
+		d, err := connect.ForChaos(ctx, cmd)
+		if err != nil {
+			return NoRun(err)
+		}
+		if o.URLs, o.TLSConfig, o.Client, servers = d.URLs, d.TLSConfig, d.Client, d.Flag; d.Client != nil {
+			defer d.Client.Close()
+		}
 		warn(out, &o)
 	}
 	display := newProgressDisplay(out, time.Now)
@@ -79,7 +88,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	if report == nil {
 		return err
 	}
-	report.Command = withSecretFlags(cmd, report.Command)
+	report.Command = withSecretFlags(cmd, report.Command+servers)
 	finished := finish(cmd, report)
 	if err == nil || finished == nil {
 		return cmp.Or(err, finished)
@@ -93,8 +102,8 @@ func warn(out io.Writer, o *chaos.Options) {
 		output.Quote(o.KeyPrefix+chaos.ServerPrefix+"*"))
 	if o.AllowDestructive {
 		_, _ = fmt.Fprintln(out, "Destructive faults are allowed: FLUSHALL destroys ALL data on them, "+
-			"and clock faults change the expiry of all keys.")
+			"SCRIPT FLUSH all scripts, and clock faults change the expiry of all keys.")
 	} else {
-		_, _ = fmt.Fprintln(out, "No other key and no setting is touched; the script cache is flushed.")
+		_, _ = fmt.Fprintln(out, "No other key, script or setting is touched.")
 	}
 }

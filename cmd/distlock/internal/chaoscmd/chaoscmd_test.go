@@ -17,7 +17,7 @@ func TestChaosWarnsBeforeItUsesExistingServers(t *testing.T) {
 	var out strings.Builder
 	warn(&out, &o)
 	require.Contains(t, out.String(), "keys named distlock-chaos:*")
-	require.Contains(t, out.String(), "No other key and no setting is touched")
+	require.Contains(t, out.String(), "No other key, script or setting is touched")
 	out.Reset()
 	o.AllowDestructive = true
 	warn(&out, &o)

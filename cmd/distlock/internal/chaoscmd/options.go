@@ -33,21 +33,27 @@ func Flags() []cli.Flag {
 			Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
 			DefaultText: "25s, or 20 TTLs if that is longer",
 		},
-		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "5"},
+		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "1, 4 and 5 side by side"},
 		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
 		&cli.StringFlag{Name: "faults", Usage: "choose the random faults from `NAMES`, separated by commas"},
 		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
-		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "200ms, at most TTL/2"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
 		&cli.DurationFlag{
-			Name: "restart-guard", DefaultText: "5/4 of the TTL",
+			Name: "restart-guard", DefaultText: "5/4 of the TTL; off on the 1 and 4 servers of the default run",
 			Usage: "your Config.RestartGuard, a `TIME`; 0 turns it off, which is the library's default",
 		},
 		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix: all keys begin with `PREFIX`"},
 		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
 		&cli.BoolFlag{Name: "plain", Usage: "start the servers without TLS"},
 		&cli.StringSliceFlag{Name: "node", Usage: "use the server at `URL` (redis://, rediss://); repeat it for more servers"},
-		&cli.BoolFlag{Name: "nodes-from-env", Usage: "like --node, with the URLs in $" + connect.NodesEnv + ", which is ignored otherwise"},
-		&cli.IntFlag{Name: "min-replicas", Usage: "with --node: your Config.MinReplicas, `N`"},
+		&cli.StringFlag{Name: "sentinel", Usage: "like --node, for the master of the Sentinel at `URL`, with ?master_name=NAME"},
+		&cli.StringFlag{Name: "cluster", Usage: "like --node, for the Redis Cluster with a server at `URL`"},
+		&cli.BoolFlag{
+			Name: "nodes-from-env",
+			Usage: "use the servers in $" + connect.NodesEnv + ", $DISTLOCK_SENTINEL or $DISTLOCK_CLUSTER, " +
+				"which are ignored otherwise",
+		},
+		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`"},
 		&cli.BoolFlag{Name: "allow-destructive", Usage: "with --node: allow faults that destroy other data on those servers"},
 		&cli.BoolFlag{Name: "simulate", Usage: "run on virtual time"},
 		&cli.IntFlag{Name: "seeds", Usage: "with --simulate: run `N` seeds, beginning with --seed", DefaultText: "2000"},
@@ -61,14 +67,18 @@ func Flags() []cli.Flag {
 // checkConflicts returns an error for options that cannot be combined.
 func checkConflicts(cmd *cli.Command) error {
 	modes := 0
-	for _, chosen := range []bool{cmd.IsSet("processes"), cmd.IsSet("node"), cmd.Bool("nodes-from-env"), cmd.IsSet("simulate")} {
+	for _, chosen := range []bool{
+		cmd.IsSet("processes"), cmd.IsSet("node"), cmd.IsSet("sentinel"), cmd.IsSet("cluster"), cmd.Bool("nodes-from-env"),
+		cmd.IsSet("simulate"),
+	} {
 		if chosen {
 			modes++
 		}
 	}
 	switch {
 	case modes > 1:
-		return exit.Usagef("--processes, --node, --nodes-from-env and --simulate exclude one another: choose one")
+		return exit.Usagef("--processes, --node, --sentinel, --cluster, --nodes-from-env and --simulate " +
+			"exclude one another: choose one")
 	case usesServers(cmd) && cmd.IsSet("nodes"):
 		return exit.Usagef("--nodes cannot be combined with --node: the number of URLs is the number of servers")
 	case cmd.Bool("plain") && (usesServers(cmd) || cmd.IsSet("simulate")):
@@ -76,7 +86,7 @@ func checkConflicts(cmd *cli.Command) error {
 	case cmd.Bool("allow-destructive") && !usesServers(cmd):
 		return exit.Usagef("--allow-destructive is for servers given by --node: leave it out")
 	}
-	for _, name := range append(credentialNames(), "min-replicas") {
+	for _, name := range credentialNames() {
 		if cmd.IsSet(name) && !usesServers(cmd) {
 			return exit.Usagef("--%s is for servers given by --node: leave it out", name)
 		}
@@ -94,7 +104,7 @@ func checkConflicts(cmd *cli.Command) error {
 	if cmd.IsSet("scenario") && cmd.Bool("simulate") {
 		return exit.Usagef("--scenario cannot be combined with --simulate, which has only random faults")
 	}
-	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "prefix"} {
+	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "min-replicas", "prefix"} {
 		if cmd.IsSet(name) && cmd.Bool("simulate") {
 			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
 		}
@@ -136,10 +146,6 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 	case o.Guard == 0 && cmd.IsSet("restart-guard"):
 		o.Guard = -1
 	}
-	if cmd.IsSet("ttl") && o.Config.NodeTimeout == 0 {
-		defaults, _ := distlock.Config{TTL: o.TTL}.Validate() // the TTL is within bounds
-		o.Config.NodeTimeout = defaults.NodeTimeout
-	}
 	if o.Duration == 0 {
 		o.Duration = max(defaultTTLs*o.TTL, minDuration)
 	}
@@ -153,15 +159,14 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 			o.Scenarios = append(o.Scenarios, strings.TrimSpace(name))
 		}
 	}
-	if usesServers(cmd) {
-		o.URLs, o.TLSConfig, err = connect.Nodes(cmd)
-	}
-	return o, err
+	return o, nil
 }
 
 // usesServers reports whether a flag asks for existing servers. The environment alone never does: it
 // may name the servers of production.
-func usesServers(cmd *cli.Command) bool { return cmd.IsSet("node") || cmd.Bool("nodes-from-env") }
+func usesServers(cmd *cli.Command) bool {
+	return cmd.IsSet("node") || cmd.IsSet("sentinel") || cmd.IsSet("cluster") || cmd.Bool("nodes-from-env")
+}
 
 func credentialNames() (names []string) {
 	for _, flag := range connect.CredentialFlags() {
@@ -170,7 +175,7 @@ func credentialNames() (names []string) {
 	return names
 }
 
-var nodeArguments = regexp.MustCompile(`( --node \S+)+`)
+var nodeArguments = regexp.MustCompile(`( --(node|sentinel|cluster) \S+)+`)
 
 // withSecretFlags adds the flags that provide secrets to the command line that repeats a run.
 func withSecretFlags(cmd *cli.Command, line string) string {
@@ -185,14 +190,11 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 	return line
 }
 
-// glossary returns the operator's words for distlock chaos, whose flags for servers and keys differ
-// from those of the other subcommands.
+// glossary returns the operator's words for distlock chaos, whose flag for keys differs
+// from that of the other subcommands.
 func glossary() wording.Glossary {
 	g := output.Glossary()
 	g[wording.KeyPrefix] = "--prefix"
 	g[wording.UseAnotherKey] = "use another --prefix"
-	g[wording.UseCluster] = "give independent masters: distlock chaos does not support a Cluster"
-	g[wording.UseSentinel] = "distlock chaos does not support Sentinels"
-	g[wording.OrSentinel] = ""
 	return g
 }

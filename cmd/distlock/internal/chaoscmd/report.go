@@ -17,10 +17,8 @@ import (
 // finish prints and writes the report, and returns an error with its exit code.
 func finish(cmd *cli.Command, result *report.Report) error {
 	out := cmd.Root().Writer
-	if err := result.WriteText(out); err != nil {
-		return NoRun(err)
-	}
-	if err := writeReport(out, cmd.String("report"), result); err != nil {
+	// The files come first, so that the verdict ends the output.
+	if err := errors.Join(writeReport(out, cmd.String("report"), result), result.WriteText(out)); err != nil {
 		return NoRun(err)
 	}
 	if !result.OK() {

@@ -1,7 +1,6 @@
 package connect
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/url"
@@ -9,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
@@ -139,26 +137,6 @@ func (s servers) place(i int) string {
 		return s.name
 	}
 	return fmt.Sprintf("%s, number %d of %d", s.name, i+1, len(s.urls))
-}
-
-// Nodes returns the URLs in --node, or in NodesEnv without that flag, for a caller that makes its own
-// clients. They have their passwords. config has the certificates of [CredentialFlags], or is nil.
-func Nodes(cmd *cli.Command) (urls []string, config *tls.Config, err error) {
-	from := source{nodes, NodesEnv, []string{os.Getenv(NodesEnv)}}
-	if cmd.IsSet("node") {
-		from = source{nodes, nodes.flag, cmd.StringSlice("node")}
-	}
-	s, err := readServers(cmd, from)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i, u := range s.urls {
-		if _, err := redis.ParseURL(u.String()); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", s.place(i), withoutValues(u, err))
-		}
-		urls = append(urls, u.String())
-	}
-	return urls, s.tls, nil
 }
 
 func warn(cmd *cli.Command, format string, args ...any) {
