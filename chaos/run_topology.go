@@ -43,7 +43,7 @@ func masterOf(ctx context.Context, client redis.UniversalClient, prefix string) 
 	defer conn.Close()
 	login := &redis.Options{Network: o.Network, Addr: o.Addr, Dialer: o.Dialer, Username: o.Username, Password: o.Password, DB: o.DB}
 	if name == report.Sentinel {
-		// The dialer follows a failover, whose lost locks would look like violations. The run fails instead.
+		// The dialer follows a failover, whose lost locks would look like violations. The run is inconclusive instead.
 		login.Addr = conn.RemoteAddr().String()
 		login.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			conn, err := o.Dialer(ctx, o.Network, o.Addr)

@@ -46,6 +46,9 @@ func aimedFaults(s *stage) {
 		lanes.Go(func() { s.playLane(&t) })
 	}
 	lanes.Wait()
+	if s.ctx.Err() != nil {
+		t.missed = nil
+	}
 	for _, i := range slices.Concat(t.suspects, t.missed) { // one at a time, so that the machine is calm
 		if t.final != nil {
 			break
@@ -113,6 +116,9 @@ func (s *stage) playLane(t *tally) {
 		sc := s.trial(i)
 		play := newStage(s.ctx, setup, sc.name, 0)
 		play.perform(sc.play)
+		if s.ctx.Err() != nil {
+			return // distant servers can use up the time; the trials so far count
+		}
 		t.add(i, play)
 		if s.setup.Embedded {
 			for _, node := range c.Nodes {

@@ -33,7 +33,7 @@ func failover(s *stage) {
 		s.miss("the run has ended")
 	}
 	// No lease expires during this play. A restart guard is no help: to a new client, the replica is old.
-	s.cfg.TTL, s.cfg.RestartGuard, s.cfg.MinReplicas = max(s.ttl, time.Minute), 0, s.setup.MinReplicas
+	s.cfg.TTL, s.cfg.RestartGuard, s.cfg.MinReplicas = max(s.ttl, time.Minute, 10*s.cfg.NodeTimeout), 0, s.setup.MinReplicas
 	nodes := 1 + max(s.cfg.MinReplicas, 1)
 	var err error
 	if s.cluster, err = s.setup.StartReplicated(nodes); err != nil {

@@ -50,7 +50,7 @@ const settling = 4 * time.Second
 
 func playTrial(s *stage, r *rand.Rand) {
 	t := &trial{stage: s, rand: r, keys: []string{"a"}}
-	t.brief = t.oneIn(6) && s.roundTrip < 20*time.Millisecond
+	t.brief = t.oneIn(6) && s.roundTrip < 3*time.Millisecond && s.n < 10 // or requests take too long
 	t.willRob = !t.brief && t.oneIn(3)
 	switch r.IntN(9) / 2 { // a third of the trials have plain leases
 	case 0:

@@ -133,7 +133,9 @@ func (t *trial) checkSuccess(l *holding) {
 func (t *trial) callOnceAgain() {
 	a, isDue := pick(t, t.clients[:]...), t.call.period < time.Second
 	pause := 30*time.Millisecond + 4*t.roundTrip // a call may count a success that is as old as its own duration
+	var before []time.Duration
 	if t.removeForeign(); isDue {
+		before = t.recordsLeft()
 		t.sleep(pause)
 	}
 	began := time.Now()
@@ -143,10 +145,25 @@ func (t *trial) callOnceAgain() {
 	case ran && !isDue:
 		t.violated("I14", "the job ran again within the period of a success")
 	case err == nil && isDue && time.Since(began) < pause*9/10:
+		for i, left := range t.recordsLeft() {
+			if left > 0 && left > before[i]-pause*9/10 { // a late request has made the success seem new
+				return
+			}
+		}
 		t.late("I14", time.Second/4, "Once skipped a run that was due")
 	case errors.Is(err, distlock.ErrHeld):
 		t.late("I14", settling, "Once neither ran the job nor found it done")
 	}
+}
+
+// recordsLeft returns for how long each node keeps the record of the last success, which tells its age.
+func (t *trial) recordsLeft() []time.Duration {
+	all := make([]time.Duration, t.n)
+	for i := range all {
+		ms, _ := t.do(i, "pttl", scripts.SuccessKey(t.cfg.KeyPrefix+"a")).(int64)
+		all[i] = time.Duration(ms) * time.Millisecond
+	}
+	return all
 }
 
 // leavesNothing releases the other leases, and delivers the requests that were cut off. Then it checks that

@@ -229,19 +229,20 @@ func (t *trial) meetData() {
 	if t.setup.Existing { // the data does not expire, and needs further permissions
 		return
 	}
-	a, key, value := pick(t, t.clients[:]...), t.cfg.KeyPrefix+"data", uuid.NewString()
+	a, value := pick(t, t.clients[:]...), uuid.NewString()
+	name := "data-" + value
+	key := t.cfg.KeyPrefix + name
 	kind := pick(t,
 		[2][]any{{"set", key, value}, {"get", key}},
 		[2][]any{{"hset", key, value, 1}, {"hget", key, value}},
 		[2][]any{{"zadd", key, 1, value}, {"zrange", key, 0, -1}})
 	read := func(node int) string { return fmt.Sprint(t.do(node, "pttl", key), t.do(node, kind[1]...)) }
 	for i := range t.n {
-		t.do(i, "del", key)
 		t.do(i, kind[0]...)
 	}
 	before := read(0)
-	_, err := a.TryAcquire(t.ctx, "data", pick(t, distlock.WithShared(), distlock.WithPermits(1)))
-	_, resumed := a.Resume(t.ctx, distlock.Info{Key: "data", Token: value})
+	_, err := a.TryAcquire(t.ctx, name, pick(t, distlock.WithShared(), distlock.WithPermits(1)))
+	_, resumed := a.Resume(t.ctx, distlock.Info{Key: name, Token: value})
 	t.step("%s asks for a key with data of %s: %s", a.name, kind[0][0], history.OutcomeOf(err))
 	if err == nil || resumed == nil {
 		t.violated("I16", "%s got a lease on a key that has the program's data", a.name)
