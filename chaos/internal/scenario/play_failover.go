@@ -66,6 +66,7 @@ func failover(s *stage) {
 	}
 	second := rival.take("late")
 	s.stillHeld(held["kept"])
+	s.step("both hold %q now", second.Key())
 	s.fence(held["kept"], second)
 	remedied := *s.setup
 	remedied.MinReplicas = 1
