@@ -50,8 +50,14 @@ func failover(s *stage) {
 	held["shared"] = holder.take("shared", distlock.WithShared())
 	if s.cfg.MinReplicas > 0 {
 		holder.losesKeyBeforeConfirmation()
+		const brief = time.Second
+		renewed, _ := holder.try("renewed", distlock.WithTTL(brief), distlock.WithAutoExtend()) // nil on a busy machine
 		holder.getsNoHandOver(s.promote)
+		latest := time.Now().Add(brief)
 		holder.getsNothingConfirmed(held)
+		if renewed.ValidUntil().After(latest) {
+			s.violated("I1", "a renewal counted although no replica had confirmed it")
+		}
 	} else {
 		s.promote()
 		held["kept"] = holder.take("late")

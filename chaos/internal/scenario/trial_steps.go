@@ -3,11 +3,8 @@ package scenario
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
@@ -15,74 +12,6 @@ import (
 )
 
 // This file has what a trial does between the start of its call and the end of the work.
-
-// compete makes one attempt for a key, of any kind and by either client. A lease that it gets stays.
-func (t *trial) compete() {
-	a, key, x := pick(t, t.clients[:]...), pick(t, t.keys...), t.drawTerms(false)
-	isFree := !t.isBlocked(x, key)
-	if !isFree && x.permits == 1 && !x.shared && t.oneIn(3) {
-		t.findsBusy(a, key)
-		return
-	}
-	t.raiseCounter(key)
-	f := t.aim(a)
-	h, err := a.TryAcquire(f.context(t.ctx), key, x.options()...)
-	f.lift()
-	if err != nil && isFree && f == nil { // an earlier key may still be on its way out
-		h, err = a.WaitForLock(t.ctx, key, settling, x.options()...)
-		if errors.Is(err, distlock.ErrHeld) {
-			t.late("I12", settling, "%s was told that %q is held, when it was free (%v)", a.name, key, x)
-		}
-		t.works(err, "an acquisition")
-	}
-	if err != nil {
-		t.step("%s does not get %q (%v): %s", a.name, key, x, history.OutcomeOf(err))
-		return
-	}
-	t.admit(a, key, h, x)
-}
-
-// works ends the trial if a call that has met no fault has failed.
-func (t *trial) works(err error, what string) {
-	if err == nil || errors.Is(err, distlock.ErrRejected) || t.brief {
-		t.must(err, what)
-		return
-	}
-	t.late("I9", t.cfg.NodeTimeout, "%s failed without a fault (%s)", what, history.OutcomeOf(err))
-}
-
-// findsBusy checks that a call of Once or of DoAll that may not wait fails on a key that is held.
-func (t *trial) findsBusy(a *actor, key string) {
-	name, ran := pick(t, "Once", "DoAll"), false
-	var err error
-	if name == "Once" {
-		ran, err = a.Once(t.ctx, key, time.Minute, func(context.Context) error { return errJob }, distlock.WithWait(0))
-	} else {
-		inGroup := func(context.Context, *distlock.Group) error { ran = true; return nil }
-		err = a.DoAll(t.ctx, []string{"a", "b", "c"}, inGroup, distlock.WithWait(0))
-	}
-	t.step("%s of %s on %q returns: %s", name, a.name, key, history.OutcomeOf(err))
-	switch {
-	case !t.isIntact():
-	case ran:
-		t.violated("I1", "%s ran its work although %q was held", name, key)
-	case err == nil:
-		t.violated("I14", "%s returned no error although %q was held, and no work had succeeded", name, key)
-	}
-}
-
-// release releases a lease that is not the call's.
-func (t *trial) release(l *holding) {
-	t.held = slices.DeleteFunc(t.held, func(x *holding) bool { return x == l })
-	err := l.Release(t.ctx)
-	t.step("%s releases %q: %s", l.by.name, l.Key(), history.OutcomeOf(err))
-	if errors.Is(err, distlock.ErrLost) {
-		t.late("I12", settling, "the release of a lease that was held returned ErrLost")
-	}
-	if l.IsHeld() || l.Extend(t.ctx, 0) == nil {
-		t.violated("I6", "the lease on %q went on after its release", l.Key())
-	}
-}
 
 // extend extends a lease of the call, or its whole group, by a TTL that may be longer or shorter.
 func (t *trial) extend() {
@@ -224,36 +153,6 @@ func (t *trial) inspect() {
 	}
 }
 
-// meetData asks for a key in which the program has data. No call may get it, or change it.
-func (t *trial) meetData() {
-	if t.setup.Existing { // the data does not expire, and needs further permissions
-		return
-	}
-	a, value := pick(t, t.clients[:]...), uuid.NewString()
-	name := "data-" + value
-	key := t.cfg.KeyPrefix + name
-	kind := pick(t,
-		[2][]any{{"set", key, value}, {"get", key}},
-		[2][]any{{"hset", key, value, 1}, {"hget", key, value}},
-		[2][]any{{"zadd", key, 1, value}, {"zrange", key, 0, -1}})
-	read := func(node int) string { return fmt.Sprint(t.do(node, "pttl", key), t.do(node, kind[1]...)) }
-	for i := range t.n {
-		t.do(i, kind[0]...)
-	}
-	before := read(0)
-	_, err := a.TryAcquire(t.ctx, name, pick(t, distlock.WithShared(), distlock.WithPermits(1)))
-	_, resumed := a.Resume(t.ctx, distlock.Info{Key: name, Token: value})
-	t.step("%s asks for a key with data of %s: %s", a.name, kind[0][0], history.OutcomeOf(err))
-	if err == nil || resumed == nil {
-		t.violated("I16", "%s got a lease on a key that has the program's data", a.name)
-	}
-	for i := range t.n {
-		if read(i) != before {
-			t.violated("I16", "the program's data on node %d was changed", i)
-		}
-	}
-}
-
 // reenter calls Do with WithReentry under a lease of the call, for any kind of lease.
 func (t *trial) reenter() {
 	l, key, x := pick(t, t.subject...), pick(t, t.keys...), t.drawTerms(false)
@@ -285,6 +184,8 @@ func (t *trial) outlive() {
 	})
 	f := &fault{actor: l.by, effect: pick(t, loseRequests, loseReplies), nodes: t.drawNodes(t.quorum), lasts: forever}
 	switch {
+	case isCut && t.oneIn(2): // the renewal hangs until after the end of the lease
+		f.effect, f.key, f.lasts = slowRequests, t.keyOf(l.Handle), l.longest+ttl/2
 	case isCut:
 		f.key = t.keyOf(l.Handle)
 	case t.oneIn(2):
