@@ -50,11 +50,12 @@ func (e *Embedded) Dial(ctx context.Context) (net.Conn, error) {
 }
 
 // Pipe is Dial without a socket, which costs less. A write blocks until the other end reads.
-func (e *Embedded) Pipe() (net.Conn, error) {
+func (e *Embedded) Pipe() (conn net.Conn, err error) {
 	e.mu.Lock()
 	m := e.m
 	e.mu.Unlock()
-	return m.Dial()
+	fips140.WithoutEnforcement(func() { conn, err = m.Dial() }) // as in Start
+	return conn, err
 }
 
 // Admin implements [Server].
