@@ -111,7 +111,7 @@ for arg; do # tests and tools of this repository: their packages must exist
 done`,
 	"distlock": `case "$*" in
 *--simulate*) exec "$0.real" "$@" --seeds 2 ;;
-*--scenario*) ;;
+*--scenario*) PATH=${PATH#*:} ;;
 chaos*) PATH=${PATH#*:} exec "$0.real" "$@" --duration 300ms ;; # kills the servers that it starts itself
 esac
 exec "$0.real" "$@"`,
