@@ -51,10 +51,12 @@ func failover(s *stage) {
 	if s.cfg.MinReplicas > 0 {
 		holder.losesKeyBeforeConfirmation()
 		const brief = time.Second
-		renewed, _ := holder.try("renewed", distlock.WithTTL(brief), distlock.WithAutoExtend()) // nil on a busy machine
+		renewed := holder.take("renewed", distlock.WithTTL(brief), distlock.WithAutoExtend())
 		holder.getsNoHandOver(s.promote)
 		latest := time.Now().Add(brief)
 		holder.getsNothingConfirmed(held)
+		// With a short node timeout, the calls above end before the first renewal is due.
+		s.await(2*brief, func() bool { return !renewed.IsHeld() || renewed.ValidUntil().After(latest) })
 		if renewed.ValidUntil().After(latest) {
 			s.violated("I1", "a renewal counted although no replica had confirmed it")
 		}

@@ -87,6 +87,9 @@ func (t *trial) leavesTheQueue(key string) {
 	if !t.await(settling, func() bool { return isClosed(j.returned) }) {
 		t.late("I8", settling, "a waiter did not return when its context had ended")
 	}
+	if isClosed(j.started) && t.isIntact() {
+		t.violated("I1", "Do ran its work although %q was held", key)
+	}
 }
 
 // release releases a lease that is not the call's.
