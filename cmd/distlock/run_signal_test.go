@@ -4,6 +4,7 @@ package main
 
 import (
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestSignalsAreForwardedToTheCommand(t *testing.T) {
@@ -72,4 +74,16 @@ func TestAnIgnoredSignalStaysIgnored(t *testing.T) {
 	s.signal(syscall.SIGHUP)
 	s.signal(syscall.SIGUSR1) // shows that SIGHUP was ignored
 	s.endsWith(exit.Signal + int(syscall.SIGUSR1))
+}
+
+func TestACommandThatHasContinuedRunsOnUntilItStaysStopped(t *testing.T) {
+	redistest.Slow(t)
+	t.Parallel()
+	const script = `(while [ ! -e "$0" ]; do kill -CONT $$; sleep 0.05; done; echo quiet) &
+kill -STOP $$; touch "$0"; wait; sleep 5; echo outlasted; kill -STOP $$`
+	continued := filepath.Join(t.TempDir(), "continued")
+	s := startSession(t, binary, args("run", shortLease(startNodes(t, 1)), "--", "sh", "-c", script, continued)...)
+	stdout, stderr := s.endsWith(exit.Signal + int(syscall.SIGTERM))
+	require.Equal(t, []string{"quiet", "outlasted"}, stdout)
+	require.Contains(t, stderr, "stopped for 3s")
 }

@@ -62,17 +62,18 @@ func (p *process) wait() {
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED|syscall.WCONTINUED, nil)
+		change, stopSignal := changeOf(uint32(status), syscall.SIGCONT)
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil: // no child is left
 			return
-		case status.Stopped(), status.Continued():
+		case change != hasEnded:
 			if pid != p.cmd.Process.Pid {
 				break
 			}
-			p.halted.Store(status.Stopped())
-			if status.Stopped() {
-				p.stopped <- status.StopSignal()
+			p.halted.Store(change == hasStopped)
+			if change == hasStopped {
+				p.stopped <- stopSignal
 			}
 		case pid == p.cmd.Process.Pid:
 			p.code = status.ExitStatus()

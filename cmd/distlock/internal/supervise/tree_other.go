@@ -14,9 +14,8 @@ const checkInterval = 20 * time.Millisecond
 
 // Limits is the part of the help that says what this system cannot do.
 const Limits = `
-On this system, distlock knows the command's processes by their process group: it does
-not signal or wait for those that leave it, as under timeout or setsid. If distlock itself
-is killed by SIGKILL, the command keeps running.`
+  On this system, distlock knows only the command's process group, not processes
+  that leave it. If distlock gets SIGKILL, the command keeps running.`
 
 // adoptOrphans does nothing, because the system cannot do it.
 func adoptOrphans() {}
@@ -38,7 +37,7 @@ func (p *process) hasProcesses() bool { return syscall.Kill(-p.group, 0) == nil 
 func (p *process) remaining() []string { return p.remainingGroup() }
 
 // idle reports whether the command itself is stopped.
-func (p *process) idle() bool { return p.halted.Load() }
+func (p *process) idle() bool { return p.halted.Load() && isStillStopped(p.cmd.Process.Pid) }
 
 const orderReports = 0
 
