@@ -9,7 +9,7 @@ before:
 builds:
   - main: ./cmd/distlock
     env: [CGO_ENABLED=0]
-    goos: [linux, darwin, windows]
+    goos: [linux, darwin] # only systems on which a workflow runs the command's tests
     goarch: [amd64, arm64]
     flags: [-trimpath, -buildvcs=true] # "distlock version" prints the tag that Go records
     ldflags: [-s -w]
@@ -17,9 +17,6 @@ builds:
 
 archives:
   - formats: [tar.gz]
-    format_overrides:
-      - goos: windows
-        formats: [zip]
     files:
       - LICENSE
       - CHANGELOG.md

@@ -10,18 +10,20 @@ on:
 permissions:
   contents: read
 
+# Each job takes the newest patch release of Go. That of go.mod lacks later security fixes.
 jobs:
   gate:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests build the released versions too
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2
+          go-version: 1.26.x
+          check-latest: true
+      - uses: mamba-org/setup-micromamba@v3
       - run: bash .ci/run
 
   servers:
@@ -32,39 +34,54 @@ jobs:
       matrix:
         image: ["redis:5", "redis:6.2", "redis:7.2", "redis:8", "valkey/valkey:7.2", "valkey/valkey:8", "valkey/valkey:9"]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: CGO_ENABLED=0 go test -c -o conformance ./internal/test/conformance
       - run: |
           docker run --rm -v "$PWD:/work:ro" -w /work -e DISTLOCK_REDIS=require --entrypoint sh ${{ matrix.image }} -c '
             command -v redis-server || ln -s "$(command -v valkey-server)" /usr/local/bin/redis-server
             ./conformance -test.run Conformance -test.timeout 10m'
 
-  systems:
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 40
+    env:
+      DISTLOCK_REDIS: require
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: brew install redis
+      - run: go vet ./... && go -C bench vet ./...
+      # The usual temporary directory is too long for the path of a Unix socket.
+      - run: TMPDIR=/tmp go test -race -timeout 25m ./cmd/...
+
+  windows: # it only has to compile
     runs-on: ubuntu-latest
     timeout-minutes: 20
-    strategy:
-      matrix:
-        system: [windows, darwin]
     env:
-      GOOS: ${{ matrix.system }}
+      GOOS: windows
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
-      - run: go vet ./...
-      - run: go -C bench vet ./...
+          go-version: 1.26.x
+          check-latest: true
+      - run: go vet ./... && go -C bench vet ./...
 
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: go install golang.org/x/vuln/cmd/govulncheck@latest
       - run: for module in . bench docs extra/*; do govulncheck -C "$module" ./... || exit; done

@@ -12,13 +12,14 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
-      - uses: mamba-org/setup-micromamba@v2
+          check-latest: true
+      - uses: mamba-org/setup-micromamba@v3
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq redis-server zsh fish
       - run: bash .ci/release
 
@@ -29,14 +30,15 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: stable # go.mod names the oldest version, which lacks later security fixes
+          check-latest: true
           cache: false
-      - uses: goreleaser/goreleaser-action@v6
+      - uses: goreleaser/goreleaser-action@v7
         with:
           version: v2.11.2 # as in .ci/release
           args: release --clean
