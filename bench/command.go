@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/peer"
 	"github.com/lilith/distlock/bench/internal/report"
+	"github.com/lilith/distlock/internal/help"
 )
 
 // committedDir has the summary, two figures and the results of one complete run. --update writes it.
@@ -30,19 +31,24 @@ const (
 	renderedDir = "report-committed" // of the results in committedDir
 )
 
+func init() { help.Install() }
+
 func newCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "bench",
 		Usage: "compare the library with its peers on real redis-server processes",
-		UsageText: "bench [--quick] [--only NAMES] [--contestants REGEXP] [--rounds N] [--seed N]\n" +
-			"      [--out DIR] [--cpuprofile FILE]\n" +
-			"bench --update [--seed N] [--out DIR]\n" +
-			"bench --from results.json [--update] [--out DIR]\n" +
-			"bench --list",
-		Description: `Starts redis-servers, measures each lock implementation on them, and writes REPORT.md
-with figures, a short SUMMARY.md, and the results as JSON. Ratios are computed within a
-round, so they are stable even if the machine's speed changes. Still, avoid other load
-during a run. Ctrl-C ends the run and writes the report so far.`,
+		UsageText: `Example:
+  go -C bench run . --quick --only uncontended,hung
+
+Usage:
+  bench [--quick] [--only NAMES] [--contestants REGEXP] [options]
+  bench --update [--seed N] [--out DIR]
+  bench --from results.json [--update] [--out DIR]
+  bench --list`,
+		Description: `It starts redis-servers, measures each lock implementation on them, and writes
+REPORT.md with figures, a short SUMMARY.md, and the results as JSON. Ratios are
+computed within a round, so they are stable even if the machine's speed changes.
+Still, avoid other load. Ctrl-C ends the run and writes the report so far.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "only", Usage: "measure only workloads that match one of `NAMES`, regular expressions separated by commas"},
 			&cli.StringFlag{Name: "contestants", Usage: "measure only contestants whose whole name matches `REGEXP`"},

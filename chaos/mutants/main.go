@@ -26,8 +26,8 @@ func main() {
 	var chosen []Mutant
 	all := catalogue()
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
-	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default run of distlock chaos")
-	blind := flag.Bool("blind", false, "try the bugs that were written without a look at package chaos on its default run")
+	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default chaos run")
+	blind := flag.Bool("blind", false, "try the bugs of blind.json on the default chaos run")
 	seed := flag.Uint64("seed", 1, "with --default-run or --blind: the seed `N` of the runs")
 	flag.Func("only", "plant only the bug `NAME`; may be repeated", func(name string) error {
 		i := slices.IndexFunc(all, func(m Mutant) bool { return m.Name == name })

@@ -9,42 +9,37 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
+	"github.com/lilith/distlock/internal/help"
 )
 
 func newChaos() *cli.Command {
 	return &cli.Command{
 		Name:  "chaos",
-		Usage: "inject faults while clients use locks, and check the guarantees",
-		UsageText: "distlock chaos [options]\n" +
-			"distlock chaos --scenario NAME[,NAME...] [options]\n" +
-			"distlock chaos --processes [options]\n" +
-			"distlock chaos --node URL [--node URL ...] [--allow-destructive] [options]\n" +
-			"distlock chaos (--sentinel URL | --cluster URL) [options]\n" +
-			"distlock chaos --simulate [--seeds N] [options]",
-		Description: `First, each scenario aims one fault at the moment that matters, such as the restart of a
-node that the holder needs. Then clients contend for locks while servers, networks, clocks
-and clients fail at random, and every lease is checked. Without options a run takes less
-than a minute and needs no server. It answers for one Redis, for a master with a replica,
-and for quorums of four and five.
+		Usage: "test locks while servers, networks and clocks fail",
+		UsageText: `Examples:
+  distlock chaos                # needs no Redis, and takes less than a minute
+  distlock chaos --node staging.example.com:6379 --restart-guard 0
 
-   --processes  use redis-server processes, and clients in processes of their own
-   --node       check your own servers, then use them behind proxies. Only keys named
-                distlock-chaos:*, after --prefix, are changed. FLUSHALL and SCRIPT FLUSH
-                need --allow-destructive. --sentinel and --cluster work alike
-   --simulate   run the library on virtual time, hundreds of runs a minute for each
-                processor. The same seed gives the same run, and chooses the settings
+Usage:
+  distlock chaos [--processes | --node URL | --simulate] [options]`,
+		Description: `First, each scenario aims one fault at the moment that matters. Then clients
+contend for locks under random faults, and every lease is checked. The last
+lines say what is safe and what to set. Without options, a run answers for one
+Redis, for a master with a replica, and for quorums of four and five.
 
-The last lines say what is safe, and what to set. They hold for the run's settings: give
-yours with --ttl, --node-timeout, --restart-guard, --min-replicas and --prefix.
+Use staging servers, because a run adds load and scans all keys. Without
+--allow-destructive, it changes only keys named PREFIXdistlock-chaos:*.
 
-Scenarios: ` + strings.Join(chaos.Scenarios(), " ") + `
+Scenarios:
+` + help.Wrap("  ", strings.Join(chaos.Scenarios(), " ")) + `
 
-Random faults: ` + strings.Join(rowNames(), " ") + `
+Random faults:
+` + help.Wrap("  ", strings.Join(rowNames(), " ")) + `
 
 Exit codes:
-   0  nothing was violated; the run may still be inconclusive, or ask for a setting
-   1  something was violated: the report describes it and has the command that repeats it
-   2  it could not run, no lock was acquired, or a setting of the servers is unsafe`,
+  0  nothing was violated; the run may be inconclusive, or ask for a setting
+  1  something was violated: the report has the command that repeats it
+  2  it could not run, no lock was acquired, or a server setting is unsafe`,
 		Flags:  chaoscmd.Flags(),
 		Action: chaoscmd.Run,
 		OnUsageError: func(ctx context.Context, cmd *cli.Command, err error, sub bool) error {

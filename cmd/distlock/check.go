@@ -20,30 +20,37 @@ import (
 
 func newCheck() *cli.Command {
 	return &cli.Command{
-		Name:      "check",
-		Usage:     "look for settings of the servers that make locks unsafe or unavailable",
-		UsageText: "distlock check --node URL [--node URL ...] [--prefix PREFIX] [--json]",
-		Description: `It lists each fault with its remedy. The severity is one of
-   unsafe  two processes can hold one lock, or a setting keeps locks from working
-   risky   one more event, such as a restart, makes locks fail; or a server is
-           down or failing, even if no lock can be acquired right now
-   advice  locks work; look at it when there is time
+		Name:  "check",
+		Usage: "find server settings that make locks unsafe",
+		UsageText: `Example:
+  distlock check --node redis.example.com:6379 --prefix myapp: --ttl 5m
 
-It locks a key of its own for a moment, whose name begins with --prefix. Give the prefix
-of your locks if the user has permissions for some keys only, and the --ttl and
---restart-guard that your locks use.
+Usage:
+  distlock check --node URL [options]`,
+		Description: `The command takes a trial lock for a moment, and lists each problem with its
+remedy. Give the --prefix, --ttl, --restart-guard and --min-replicas that your
+locks use.
+
+Severities:
+  unsafe  two processes can hold one lock, or a setting prevents locking
+  risky   one more event, such as a restart, makes locks fail; or a server is
+          down or failing, even if no lock can be acquired right now
+  advice  locks work; look at it when there is time
 
 Exit codes:
-   0    nothing is unsafe; there may still be an outage
-   1    something is unsafe
-   64   usage: a flag is missing or wrong
-   69   unavailable: no server answered`,
+  0   nothing is unsafe; there may still be a risk or an outage
+  1   something is unsafe
+  64  usage: a flag is missing or wrong
+  69  unavailable: no server answered`,
 		Flags: append(
 			connect.ServerFlags(),
-			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of the key of the trial lock: that of your locks"},
+			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of your keys, for the trial lock"},
 			&cli.StringFlag{Name: "key", OnlyOnce: true, Usage: "another name for --prefix `PREFIX`"},
-			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "length of the longest lease"},
-			&cli.DurationFlag{Name: "restart-guard", HideDefault: true, Usage: "as for run (default: off)"},
+			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, DefaultText: "30s", Usage: "the `TIME` of your longest lease"},
+			&cli.DurationFlag{
+				Category: connect.Faults, Name: "restart-guard", DefaultText: "off",
+				Usage: "the `TIME` for which your locks ignore a restarted server",
+			},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,

@@ -12,13 +12,15 @@ import (
 
 func newCompletion() *cli.Command {
 	return &cli.Command{
-		Name:      "completion",
-		Usage:     "print a script that completes commands and flags in a shell",
-		UsageText: "distlock completion bash|zsh|fish",
-		Description: `Add the line for your shell to its start-up file:
-   ~/.bashrc                   eval "$(distlock completion bash)"
-   ~/.zshrc, after compinit    eval "$(distlock completion zsh)"
-   ~/.config/fish/config.fish  distlock completion fish | source`,
+		Name:  "completion",
+		Usage: "print a shell script that completes commands and flags",
+		UsageText: `Example: add the line for your shell to its start-up file.
+  ~/.bashrc                   eval "$(distlock completion bash)"
+  ~/.zshrc, after compinit    eval "$(distlock completion zsh)"
+  ~/.config/fish/config.fish  distlock completion fish | source
+
+Usage:
+  distlock completion bash|zsh|fish`,
 		Action: func(_ context.Context, cmd *cli.Command) error {
 			shell := cmd.Args().First()
 			if cmd.NArg() != 1 || !slices.Contains(completion.Shells, shell) {

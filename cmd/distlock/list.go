@@ -20,21 +20,25 @@ import (
 
 func newList() *cli.Command {
 	return &cli.Command{
-		Name:      "list",
-		Usage:     "show the held locks whose keys begin with a prefix",
-		UsageText: "distlock list --node URL [--node URL ...] --prefix PREFIX [--json]",
-		Description: `The state is one of
-   held       one owner has the key on most of the servers
-   shared     readers have the key; see run --shared
-   completed  a job of run --once has succeeded, and its period is not over
+		Name:  "list",
+		Usage: "show the held locks whose keys begin with a prefix",
+		UsageText: `Example:
+  distlock list --node redis.example.com:6379 --prefix myapp:
 
-A key with permits has one line, with the held permits and the owner of the lowest; distlock
-status shows all owners. list scans all keys of the servers, so its time grows with their number.
+Usage:
+  distlock list --node URL --prefix PREFIX [options]`,
+		Description: `States:
+  held       one owner has the key on most of the servers
+  shared     readers have the key; see run --shared
+  completed  a job of run --once has succeeded, and its period is not over
+
+A key with permits has one line, with the owner of its lowest held permit.
+The command scans all keys of the servers, so its time grows with their number.
 
 Exit codes:
-   0    the list is complete, also if it is empty
-   64   usage: a flag is missing or wrong
-   69   unavailable: too few servers answered, or they rejected the request`,
+  0   the list is complete, also if it is empty
+  64  usage: a flag is missing or wrong
+  69  unavailable: too few servers answered, or they rejected the request`,
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of the keys: text, not a pattern"},

@@ -16,10 +16,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,6 +30,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
+	"github.com/lilith/distlock/internal/help"
 )
 
 func main() {
@@ -53,6 +52,9 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	err := unknownCommand(root, args)
 	if err == nil {
 		args, err = cleanArgs(root, args)
+	}
+	if err == nil && len(command) > 0 && len(args) > 1 && args[1] != "run" {
+		output.Message(stderr, "warning: what follows -- is ignored: only distlock run runs a command")
 	}
 	if err == nil {
 		err = root.Run(context.Background(), args)
@@ -77,26 +79,21 @@ func splitCommand(args []string) (own, command []string) {
 	return args[:i], slices.Clip(args[i+1:])
 }
 
-// subcommandHelp is the flag parser's help with the options before the description, which is longer
-// than a screen for some subcommands.
-const subcommandHelp = `NAME:
-   {{template "helpNameTemplate" .}}
+const rootUsage = `Example: run a backup, unless another machine is running it.
+  distlock run --node redis.example.com:6379 --key backup -- ./backup.sh
 
-USAGE:
-   {{template "usageTemplate" .}}
+Usage:
+  distlock run --node URL --key KEY [options] -- PROGRAM [ARG ...]
+  distlock COMMAND [options]
+  distlock COMMAND --help`
 
-OPTIONS:{{template "visibleFlagTemplate" .}}{{if .Description}}
-
-DESCRIPTION:
-   {{template "descriptionTemplate" .}}{{end}}
-`
+func init() { help.Install() }
 
 func newRoot(command []string) *cli.Command {
 	subcommands := []*cli.Command{
 		newRun(command), newStatus(), newList(), newCheck(), newRelease(), newDemo(), newChaos(), newCompletion(), newVersion(),
 	}
 	for _, sub := range subcommands {
-		sub.CustomHelpTemplate = subcommandHelp
 		sub.HideHelpCommand = true
 		sub.DisableSliceFlagSeparator = true // the parser would split a password with a comma in it
 		if sub.OnUsageError == nil {
@@ -104,15 +101,9 @@ func newRoot(command []string) *cli.Command {
 		}
 	}
 	return &cli.Command{
-		Name:  "distlock",
-		Usage: "run a command on one machine at a time, by a lock on Redis",
-		UsageText: "distlock run --node URL [--node URL ...] --key KEY [options] -- COMMAND [ARG ...]\n" +
-			"distlock status --node URL [--node URL ...] --key KEY [--json]\n" +
-			"distlock list --node URL [--node URL ...] --prefix PREFIX [--json]\n" +
-			"distlock check --node URL [--node URL ...] [--prefix PREFIX]\n" +
-			"distlock release --node URL [--node URL ...] --key KEY --token TOKEN\n" +
-			"distlock demo\n" +
-			"distlock chaos [options]",
+		Name:            "distlock",
+		Usage:           "run a command on one machine at a time, by a lock on Redis",
+		UsageText:       rootUsage,
 		Version:         version(),
 		Commands:        subcommands,
 		Action:          noCommand,
@@ -120,23 +111,6 @@ func newRoot(command []string) *cli.Command {
 		ExitErrHandler:  func(context.Context, *cli.Command, error) {}, // execute exits
 		HideHelpCommand: true,
 	}
-}
-
-// unknownCommand returns an error for a misspelt command. Otherwise the parser would complain about
-// its flags. An argument that may have a secret is left to noCommand.
-func unknownCommand(root *cli.Command, args []string) error {
-	if len(args) < 2 {
-		return nil
-	}
-	name := args[1]
-	if name == "" || strings.HasPrefix(name, "-") || strings.ContainsAny(name, ":@=") || root.Command(name) != nil {
-		return nil
-	}
-	text := fmt.Sprintf("there is no command %q", name)
-	if similar := cli.SuggestCommand(root.Commands, name); root.Command(similar) != nil {
-		text += fmt.Sprintf("; did you mean %q?", similar)
-	}
-	return exit.Usagef("%s; see distlock --help", text)
 }
 
 // cleanArgs applies [input.Clean] to the arguments of the subcommand.
@@ -153,46 +127,4 @@ func cleanArgs(root *cli.Command, args []string) ([]string, error) {
 		return nil, exit.Usagef("%v", err)
 	}
 	return append(args[:2:2], clean...), nil
-}
-
-// noCommand runs if the arguments name no command of distlock.
-func noCommand(_ context.Context, cmd *cli.Command) error {
-	if cmd.Args().Present() { // not repeated: it may be a URL with a password
-		return exit.Usagef("the first argument must name a command of distlock, such as run; see distlock --help")
-	}
-	cmd.Writer = cmd.ErrWriter
-	if err := cli.ShowRootCommandHelp(cmd); err != nil {
-		return err
-	}
-	return exit.Usagef("the command is missing: name a command of distlock, such as run")
-}
-
-// invalidValue matches the flag parser's error for an invalid value. The value may be a URL with a
-// password, so it is not repeated.
-var invalidValue = regexp.MustCompile(`(?s)^invalid value .* for flag -([\w-]+): .*$`)
-
-// unknownFlag matches the flag parser's error for an unknown flag. The second group is what cannot be a
-// part of a flag's name.
-var unknownFlag = regexp.MustCompile(`(?s)^flag provided but not defined: -([a-z-]*)(.*)$`)
-
-// onUsageError converts an error of the flag parser.
-func onUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error {
-	replacement := "the value of --$1 cannot be read"
-	switch text := err.Error(); {
-	case strings.HasSuffix(text, "can't duplicate this flag"):
-		replacement = "--$1 is given twice: it takes one value"
-	case strings.Contains(text, "duration"):
-		replacement += " (a duration has a unit, as in 500ms, 30s, 15m, 1h30m or 7d)"
-	}
-	text := invalidValue.ReplaceAllString(err.Error(), replacement)
-	switch match := unknownFlag.FindStringSubmatch(text); {
-	case match == nil:
-	case match[2] == "":
-		text = "there is no flag --" + match[1]
-	case strings.HasPrefix(match[2], " "):
-		text = "a flag and its value are one argument: look for quotation marks around both"
-	default:
-		text = "an argument begins with a dash, but is no flag"
-	}
-	return exit.Usagef("%s; see %s --help", text, cmd.FullName())
 }

@@ -9,7 +9,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -19,7 +18,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
-	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
 // testTimeout bounds each wait. It is long, because only a failing test reaches it.
@@ -126,48 +124,6 @@ func args(parts ...any) []string {
 		}
 	}
 	return all
-}
-
-func TestHelpAndVersion(t *testing.T) {
-	code, stdout, stderr := inProcess("--help")
-	require.Zero(t, code, stderr)
-	for _, command := range []string{"run", "status", "demo"} {
-		require.Regexp(t, `(?m)^ +`+command+` {2,}\w`, stdout)
-	}
-	for _, help := range [][]string{{"help"}, {"help", "run"}} {
-		code, stdout, stderr = inProcess(help...)
-		require.Zero(t, code, stderr)
-		require.Contains(t, stdout, "distlock run --node URL")
-	}
-	code, stdout, _ = inProcess("--version")
-	require.Zero(t, code)
-	require.Regexp(t, `^distlock version \S+`, stdout)
-	code, same, _ := inProcess("version")
-	require.Zero(t, code)
-	require.Equal(t, stdout, same)
-}
-
-func TestHelpReachesTheFirstOptionWithinAScreen(t *testing.T) {
-	for _, sub := range newRoot(nil).Commands {
-		code, stdout, stderr := inProcess(sub.Name, "--help")
-		require.Zero(t, code, stderr)
-		before, _, found := strings.Cut(stdout, "\nOPTIONS:\n   --")
-		require.True(t, found, stdout)
-		require.Less(t, strings.Count(before, "\n"), 12, sub.Name)
-	}
-}
-
-func TestHelpOfRunListsEveryExitCode(t *testing.T) {
-	code, stdout, stderr := inProcess("run", "--help")
-	require.Zero(t, code, stderr)
-	for _, code := range []int{
-		exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost, exit.TimedOut, exit.CannotRun, exit.NotFound,
-	} {
-		require.Regexp(t, fmt.Sprintf(`(?m)^ +%d  `, code), stdout)
-	}
-	for _, flag := range []string{"--node", "--key", "--ttl", "--wait", "--grace", connect.NodesEnv, "DISTLOCK_FENCING_TOKEN"} {
-		require.Contains(t, stdout, flag)
-	}
 }
 
 func TestArgumentsAfterTheSeparatorAreNotParsed(t *testing.T) {

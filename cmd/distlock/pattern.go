@@ -29,7 +29,7 @@ func warnOfPattern(cmd *cli.Command, flag string) {
 	case prefix == "" || output.Quote(prefix) != prefix:
 		advice = "give distlock list the text that the keys begin with, as in --prefix myapp:"
 	default:
-		advice = "to see the locks that begin alike, use distlock list --prefix " + shell.Quote(prefix)
+		advice = "to see the locks that begin alike, name the same servers in distlock list --prefix " + shell.Quote(prefix)
 	}
 	output.Message(cmd.Root().ErrWriter,
 		fmt.Sprintf("warning: --%s is text, not a pattern, and no lock matches %s\n%s", flag, output.QuoteAlways(value), advice))

@@ -19,20 +19,26 @@ import (
 
 func newRelease() *cli.Command {
 	return &cli.Command{
-		Name:      "release",
-		Usage:     "free a lock whose owner is known to be dead",
-		UsageText: "distlock release --node URL [--node URL ...] --key KEY --token TOKEN",
-		Description: `It deletes the key on each server where it has the token, which distlock status shows.
-The lock of another token stays as it is. Stop the owner first: this does not stop it,
-and two processes would do the work. After a success of run --once, it lets the job run
-again before the period ends. The token of a permit or of a reader ends only that lease.
+		Name:  "release",
+		Usage: "free a lock whose owner is known to be dead",
+		UsageText: `Example:
+  distlock release --node redis.example.com:6379 --key nightly-report \
+      --token web-7/22a0bd00-d15c-4bd1-a50e-989b2375f64d
+
+Usage:
+  distlock release --node URL --key KEY --token TOKEN [options]
+
+Stop the owner first. This does not stop it, so two processes would do the work.`,
+		Description: `The key is deleted on each server where it has the token. After a success of
+run --once, that lets the job run again before the period ends. The token of a
+permit or of a reader ends only that lease.
 
 Exit codes:
-   0    the token does not hold the lock any more
-   64   usage: a flag is missing or wrong
-   69   unavailable: too few servers answered, or they rejected the request
-   75   held: another token holds the lock; nothing was released`,
-		Flags:  append(connect.Flags(), &cli.StringFlag{Name: "token", Usage: "the `TOKEN` of the lease to end"}),
+  0   the token does not hold the lock any more
+  64  usage: a flag is missing or wrong
+  69  unavailable: too few servers answered, or they rejected the request
+  75  held: another token holds the lock; nothing was released`,
+		Flags:  append(connect.Flags(), &cli.StringFlag{Name: "token", Usage: "the owner's `TOKEN`, which distlock status shows"}),
 		Action: release,
 	}
 }
@@ -47,7 +53,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	}
 	token := cmd.String("token")
 	if token == "" {
-		return exit.Usagef("--token is missing: see the token in distlock status")
+		return exit.Usagef("--token is missing: stop the lock's owner first, then give the token that distlock status shows")
 	}
 	conn, err := t.Open()
 	if err != nil {

@@ -14,64 +14,6 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 )
 
-const runDescription = `The lease is extended while the command runs. When the command ends, the lock is
-released; see --keep for the exception. The command inherits distlock's environment, and
-   DISTLOCK_KEY            the key
-   DISTLOCK_TOKEN          the token of this lease
-   DISTLOCK_FENCING_TOKEN  a number that is larger than that of every earlier owner;
-                           a resource that the command writes to should refuse
-                           smaller numbers than it has seen; 0 with --shared
-   DISTLOCK_PERMIT         with --permits N, a number from 0 to N-1 that no other
-                           holder has; otherwise 0
-   DISTLOCK_LEASES         the leases of this run and those around it, for inner runs
-
-If the lease cannot be renewed, the command gets SIGTERM before another owner can get the lock:
---grace earlier, but at most a third of --ttl. So a run outlasts an outage of about two thirds
-of the rest of the TTL, 13s with the defaults. A longer --ttl lengthens that. For a command that
-needs more than 10s to stop, raise --grace, and --ttl to three times as much.
-
-A run never waits for a lease of a run around it. Unless it gets the lock at once, as a further
-reader or with a free permit, it fails with 64, whatever --wait, --quiet and --held-code say.
-
-With --once, all machines may start the same job at the same time, as by cron: one runs it,
-and the others wait for the result. If the command fails, or its machine dies, another one
-runs it. If it succeeds, the others exit with 0. A success counts for the period, from the
-moment at which the command got the lock. Choose half of the time between two runs, such as
-30m for an hourly job. A late run may otherwise prevent the next one. A run that has waited for
-longer than the period, and than 10 seconds, says who holds the key, unless --quiet is given.
-Use --timeout, so that a job that hangs does not stop all later runs.
-
-Only one command runs under the lock. In "distlock run --once ... -- a && b", your shell runs b
-without the lock, and on every machine. Write -- sh -c 'a && b' instead, and the same for a
-pipe or a redirection. PATH is searched as by a shell, and a script without #! is run by /bin/sh.
-
-distlock writes only to standard error, and only if something is wrong, or to say on a
-terminal for whom it waits.
-
-A first SIGINT, SIGTERM, SIGHUP or SIGQUIT goes to every process that the command started. The
-lock is held until all of them have ended; distlock names those that take long. After a second
-signal, after --timeout, or if the lease is lost, they get SIGTERM, and SIGKILL after the
-grace period. A Ctrl-C typed in the command's terminal counts as a second one within 5
-seconds, and SIGHUP never. Processes that a command leaves behind when it ends by itself do
-not hold the lock. SIGUSR1 and SIGUSR2 go to the command alone. Ctrl-Z is ignored. A command
-that is stopped for a whole TTL is ended.
-Exit code 0 is a success also after a signal, so an interrupted job must exit with another.
-` + supervise.Limits + `
-`
-
-// exitCodes is the part of the help that lists them.
-const exitCodes = `Exit codes:
-   the command's own, or 128+N if signal N ended it
-   64   usage: a flag is missing or wrong, or an outer run holds the key
-   69   unavailable: too few servers answered, or they rejected the request
-   70   internal error
-   75   held: another owner has the key; --held-code changes it
-   79   lost: the lease was lost while the command ran; replaces the command's own code
-   124  timeout: the command ran for longer than --timeout; replaces the command's own code
-   126  the command cannot be run, or needs a terminal that another job has
-   127  the command was not found
-   128+N  signal N arrived before the command was started`
-
 // maxPermits is the limit of [distlock.WithPermits].
 const maxPermits = 1024
 
@@ -82,8 +24,8 @@ func newRun(command []string) *cli.Command {
 	return &cli.Command{
 		Name:        "run",
 		Usage:       "run a command while holding a lock",
-		UsageText:   "distlock run --node URL [--node URL ...] --key KEY [options] -- COMMAND [ARG ...]",
-		Description: runDescription + exitCodes,
+		UsageText:   runUsage,
+		Description: runDescription,
 		Flags:       append(connect.Flags(), runFlags()...),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			j, err := jobOf(cmd, command)
@@ -93,49 +35,58 @@ func newRun(command []string) *cli.Command {
 			return j.run(ctx)
 		},
 		OnUsageError: func(ctx context.Context, cmd *cli.Command, err error, isSubcommand bool) error {
-			err = onUsageError(ctx, cmd, err, isSubcommand)
-			if command == nil { // its flags may have been parsed as those of run
-				err = exit.Usagef("%v; the command goes after --, as in -- ./report --full", err)
-			}
-			return err
+			return withoutSeparator(onUsageError(ctx, cmd, err, isSubcommand), command)
 		},
 	}
 }
 
+// withoutSeparator adds to an error about the arguments that "--" is missing, if it is. The command and
+// its flags have then been parsed as arguments of run. With a command, the advice would make a stray
+// word the program, as "true" in "--quiet true -- job".
+func withoutSeparator(err error, command []string) error {
+	if command != nil {
+		return err
+	}
+	return exit.Usagef("%v\nthe command goes after --, as in -- ./report --full", err)
+}
+
 func runFlags() []cli.Flag {
-	duration := func(name string, value time.Duration, usage string) cli.Flag {
-		return &cli.DurationFlag{Name: name, Value: value, HideDefault: value == 0, Usage: usage}
+	const common, sharing, results = "", "Several holders", "Other options"
+	duration := func(group, name string, value time.Duration, usage string) cli.Flag {
+		flag := &cli.DurationFlag{Category: group, Name: name, Value: value, Usage: usage}
+		if value != 0 {
+			flag.DefaultText = value.String()
+		}
+		return flag
 	}
 	return []cli.Flag{
-		&cli.StringFlag{
-			Name: "owner", HideDefault: true,
-			Usage: "the `NAME` that others see while this machine holds the lock (default: the host's name)",
-		},
-		duration("ttl", 30*time.Second, "how long the key outlives its last renewal; raise it to outlast a longer outage of Redis"),
-		duration("once", 0, "run the command only if it has not succeeded within the last `PERIOD`, "+
-			"here or on another machine"),
-		duration("timeout", 0, "end the command once it has run for `TIME`, and exit with 124 (default: no limit)"),
-		duration("wait", 0, "how long to wait for a lock that is held "+
-			"(default: no wait; with --keep half a second; with --once without limit)"),
+		duration(common, "once", 0, "skip the command if it has succeeded within `PERIOD` on any machine; "+
+			"give half of the time between two runs"),
+		duration(common, "wait", 0, "wait up to `TIME` for the lock, or for a Redis that is down "+
+			"(default: no wait; with --once no limit)"),
+		duration(common, "timeout", 0, "end the command once it has run for `TIME`"),
+		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
+		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+
+			"give at least the longest --ttl (default: off)"),
+		duration(connect.Faults, "grace", 10*time.Second, "give the command `TIME` between SIGTERM and SIGKILL"),
 		&cli.IntFlag{
-			Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
-			Usage: "admit up to `N` runs of the key at a time",
+			Category: sharing, Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
+			Usage: "admit up to `N` runs at a time", DefaultText: "1",
 		},
-		&cli.BoolFlag{Name: "shared", Usage: "lock for reading: runs with --shared admit each other and exclude all others"},
-		duration("restart-guard", 0, "ignore the votes of servers that restarted less than `TIME` ago, "+
-			"because they may have lost a lock; use at least the longest TTL of the key (default: off)"),
 		&cli.BoolFlag{
-			Name: "keep",
-			Usage: "if the command succeeds, keep the lock for one more TTL, " +
-				"so that no other machine runs the command again before that",
+			Category: sharing, Name: "shared",
+			Usage: "lock for reading: runs with --shared admit each other and exclude all others",
 		},
-		duration("grace", 10*time.Second, "time between SIGTERM and SIGKILL, "+
-			"after a second signal, --timeout or the loss of the lease; see below for its effect on the lease"),
+		&cli.BoolFlag{Category: results, Name: "quiet", Usage: "write nothing if the key is held or the job is done"},
 		&cli.IntFlag{
-			Name: "held-code", Value: exit.Held,
-			Usage: "exit with code `N` if another owner has the key; with this flag, the command's own N becomes 1",
+			Category: results, Name: "held-code", Value: exit.Held, DefaultText: "75",
+			Usage: "exit with `N` if the key is held; the command's own N then becomes 1, unless N is 0",
 		},
-		&cli.BoolFlag{Name: "quiet", Usage: "write nothing if another owner has the key, so that cron sends no mail"},
+		&cli.StringFlag{Category: results, Name: "owner", Usage: "the `NAME` that others see", DefaultText: "the host's name"},
+		&cli.BoolFlag{
+			Category: results, Name: "keep",
+			Usage: "keep the lock for one more --ttl after a success; for a scheduled job, prefer --once",
+		},
 	}
 }
 
@@ -143,7 +94,10 @@ func runFlags() []cli.Flag {
 // not exist.
 func jobOf(cmd *cli.Command, command []string) (*job, error) {
 	t, err := connect.ParseWithKey(cmd)
-	if err != nil {
+	switch {
+	case err != nil && cmd.Args().Present():
+		return nil, withoutSeparator(err, command)
+	case err != nil:
 		return nil, err
 	}
 	t.Config.Owner = ownerOf(cmd)
@@ -185,15 +139,15 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 	}
 	switch {
 	case j.Config.TTL <= 0:
-		return exit.Usagef("--ttl is %v: it must be at least 10ms; leave it out for the default", j.Config.TTL)
+		return exit.Usagef("--ttl is %v: it must be at least 10ms; leave it out for 30s", j.Config.TTL)
 	case j.wait < 0:
-		return exit.Usagef("--wait is %v: it must not be negative; leave it out for one attempt", j.wait)
+		return exit.Usagef("--wait is %v: it must not be negative; give the longest wait, or 0 for none", j.wait)
 	case j.grace < 0:
 		return exit.Usagef("--grace is %v: it must not be negative; 0 kills at once", j.grace)
 	case cmd.IsSet("once") && j.once <= 0:
 		return exit.Usagef("--once is %v: it must be positive; give half of the time between two runs", j.once)
 	case cmd.IsSet("timeout") && j.timeout <= 0:
-		return exit.Usagef("--timeout is %v: it must be positive; leave it out for no limit", j.timeout)
+		return exit.Usagef("--timeout is %v: it must be positive; leave it out for no limit\n%s", j.timeout, timeoutIsNoWait)
 	case j.keep && j.once > 0:
 		return exit.Usagef("--once and --keep do not go together: --once is enough")
 	case j.permits < 1 || j.permits > maxPermits:

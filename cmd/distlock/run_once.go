@@ -36,6 +36,9 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	if signaled := stopSignals(); signaled != nil {
 		return signaled
 	}
+	if !ran && err == nil && j.interactive() {
+		j.say(output.Skipped(ctx, j.Key, j.conn.Inspect))
+	}
 	if !ran {
 		return j.refused(j.acquireError(err))
 	}

@@ -175,3 +175,17 @@ func TestAWaitIsSilentWithQuietOrWithoutATerminal(t *testing.T) {
 		require.NoError(t, term.cmd.Wait())
 	}
 }
+
+func TestASkippedRunOnATerminalSaysWhoRanTheJob(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 3)
+	once := args(flags(nodes), "--once", "7h")
+	runUnderLock(t, args(once, "--owner", "web-7"), "true").endsWith(0)
+
+	term := onTerminal(t, binary, args("run", once, "--", "echo", "ran")...)
+	require.Regexp(t, `^distlock: skipped: (job was done by web-7; its period ends in [67]h|another run)`, <-term.lines)
+	require.NoError(t, term.cmd.Wait())
+	term = onTerminal(t, "sh", args("-c", `"$@" --quiet -- echo ran; echo code $?`, "sh", binary, "run", once)...)
+	require.Equal(t, "code 0", <-term.lines)
+	require.NoError(t, term.cmd.Wait())
+}

@@ -10,10 +10,15 @@ import (
 // trace returns the hooks that observe the wait for the lock, and its release. They run on the goroutine
 // that waits, after j.conn is set.
 func (j *job) trace() *distlock.Trace {
-	trace := output.ReportOutage(j.say)
+	trace := output.ReportOutage(func(text string) {
+		if j.once > 0 && !j.waitSet {
+			text += "\nthis wait has no limit; --wait TIME sets one"
+		}
+		j.say(text)
+	})
 	hooks := []func(distlock.Event){trace.Attempt, j.refuseNested}
 	inspect := func(ctx context.Context, key string) (distlock.Status, error) { return j.conn.Inspect(ctx, key) }
-	if (j.wait > 0 || j.once > 0) && !j.quiet && output.IsTerminal(j.stderr) {
+	if (j.wait > 0 || j.once > 0) && j.interactive() {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)
 	}
 	if j.once > 0 && !j.quiet {
@@ -27,3 +32,6 @@ func (j *job) trace() *distlock.Trace {
 	trace.Released = func(e distlock.Event) { j.releaseErr = e.Err }
 	return trace
 }
+
+// interactive reports whether a person watches the run, and wants to know more than its failures.
+func (j *job) interactive() bool { return !j.quiet && output.IsTerminal(j.stderr) }

@@ -24,23 +24,27 @@ import (
 
 func newStatus() *cli.Command {
 	return &cli.Command{
-		Name:      "status",
-		Usage:     "show whether a key is locked, and what each server answers",
-		UsageText: "distlock status --node URL [--node URL ...] --key KEY [--json]",
-		Description: `The state is one of
-   held     one owner has the key on most of the servers, or readers have it, or a job of
-            run --once has succeeded and its period is not over
-   free     the key can be locked
-   split    some servers have the key, but no owner has a majority
-   unknown  too few servers answered
+		Name:  "status",
+		Usage: "show who holds a key, and what each server answers",
+		UsageText: `Example:
+  distlock status --node redis.example.com:6379 --key nightly-report
 
-With run --permits, the state is that of permit 0, and a table has the other held permits.
-The servers remember the last success of run --once for 1h45m.
+Usage:
+  distlock status --node URL --key KEY [options]`,
+		Description: `States:
+  held     one owner has the key on most of the servers, or readers have it, or
+           a job of run --once has succeeded and its period is not over
+  free     the key can be locked
+  split    some servers have the key, but no owner has a majority
+  unknown  too few servers answered
+
+With run --permits, the state is that of permit 0, and a table has the others.
+A success counts for its whole period; the line "last success" stays for 1h45m.
 
 Exit codes:
-   0    the state is known
-   64   usage: a flag is missing or wrong
-   69   unavailable: too few servers answered, or they rejected the request`,
+  0   the state is known
+  64  usage: a flag is missing or wrong
+  69  unavailable: too few servers answered, or they rejected the request`,
 		Flags:  append(connect.Flags(), &cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}),
 		Action: status,
 	}

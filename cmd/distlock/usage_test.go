@@ -77,6 +77,49 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 	}
 }
 
+func TestOnlyTheCommandThatWasMeantIsSuggested(t *testing.T) {
+	for typed, meant := range map[string]string{
+		"relase": "release", "relaese": "release", "rn": "run", "runn": "run", "chack": "check", "Status": "status",
+		"lock": "run", "acquire": "run", "unlock": "release", "ls": "list",
+		"lease": "", "renew": "", "rerun": "", "test": "", "stop": "", "clear": "", "wait": "", "x": "",
+	} {
+		code, _, stderr := inProcess(typed, "--key", "k")
+		require.Equal(t, exit.Usage, code)
+		if meant == "" {
+			require.NotContains(t, stderr, "did you mean", typed)
+		} else {
+			require.Contains(t, stderr, `did you mean "`+meant+`"?`, typed)
+		}
+	}
+}
+
+func TestAdviceLeadsToWhatWasMeant(t *testing.T) {
+	node := " --node redis://" + redistest.ClosedAddr(t) + " "
+	for _, c := range []struct{ line, want, misleading string }{
+		{"run" + node + "--key k --timeout 5 -- job", "use --wait", ""},
+		{"run" + node + "--key k --timeout 0 -- job", "use --wait", ""},
+		{"run" + node + "--key k --once 1h --wait -1s -- job", "0 for none", "leave it out"},
+		{"run" + node + "--key k --quiet true -- job", `unexpected argument "true"`, "after"},
+		{"run" + node + "backup -- job", `unexpected argument "backup"`, "after"},
+		{"run" + node + "--key k job", "the command goes after --", ""},
+		{"status" + node + "order:42", "a key after --key", "put --node"},
+		{"status" + node + "-- job", "only distlock run runs a command", ""},
+		{"release" + node + "--key k", "stop the lock's owner first", ""},
+		{"run --key k -- job", "that all machines share", "localhost"},
+		{"chaos --allow-destructive", "leave it out", "name them"},
+		{"chaos --seeds 42", "use --seed", ""},
+		{"chaos --node 3", "only a number", "scheme"},
+		{"chaos --cacert ca.pem", "name them with --node", "leave it out"},
+	} {
+		code, _, stderr := inProcess(strings.Fields(c.line)...)
+		require.NotZero(t, code, c.line)
+		require.Contains(t, stderr, c.want, c.line)
+		if c.misleading != "" {
+			require.NotContains(t, stderr, c.misleading, c.line)
+		}
+	}
+}
+
 func TestErrorsNameTheEnvironmentVariable(t *testing.T) {
 	t.Setenv(connect.NodesEnv, "redis://"+redistest.ClosedAddr(t)+", ftp://"+redistest.ClosedAddr(t))
 	code, _, stderr := inProcess("status", "--key", "k")

@@ -13,7 +13,7 @@ func newVersion() *cli.Command {
 	return &cli.Command{
 		Name:      "version",
 		Usage:     "print the version",
-		UsageText: "distlock version",
+		UsageText: "Example:\n  distlock version",
 		Action: func(_ context.Context, cmd *cli.Command) error {
 			if cmd.Args().Present() {
 				return exit.Usagef("version takes no arguments")

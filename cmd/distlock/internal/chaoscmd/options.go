@@ -23,47 +23,6 @@ const minTTL, maxTTL = 100 * time.Millisecond, 24 * time.Hour
 // of phases.
 const defaultTTLs, minDuration = 20, 25 * time.Second
 
-// Flags returns the flags that [Run] reads.
-func Flags() []cli.Flag {
-	return append([]cli.Flag{
-		&cli.Uint64Flag{Name: "seed", Usage: "plan the run from seed `N`; 0 chooses one and prints it"},
-		&cli.StringSliceFlag{Name: "scenario", Usage: "play only the scenarios `NAMES`, separated by commas, and no random faults"},
-		&cli.BoolFlag{Name: "no-scenarios", Usage: "inject only the random faults"},
-		&cli.DurationFlag{
-			Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
-			DefaultText: "25s, or 20 TTLs if that is longer",
-		},
-		&cli.IntFlag{Name: "nodes", Usage: "use `N` servers", DefaultText: "1, 4 and 5 side by side"},
-		&cli.IntFlag{Name: "clients", Usage: "use `N` clients; some have several workers that share a Locker", DefaultText: "6"},
-		&cli.StringFlag{Name: "faults", Usage: "choose the random faults from `NAMES`, separated by commas"},
-		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL: leases last for about `TIME`", DefaultText: "800ms"},
-		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
-		&cli.DurationFlag{
-			Name: "restart-guard", DefaultText: "5/4 of the TTL; off on the 1 and 4 servers of the default run",
-			Usage: "your Config.RestartGuard, a `TIME`; 0 turns it off, which is the library's default",
-		},
-		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix: all keys begin with `PREFIX`"},
-		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
-		&cli.BoolFlag{Name: "plain", Usage: "start the servers without TLS"},
-		&cli.StringSliceFlag{Name: "node", Usage: "use the server at `URL` (redis://, rediss://); repeat it for more servers"},
-		&cli.StringFlag{Name: "sentinel", Usage: "like --node, for the master of the Sentinel at `URL`, with ?master_name=NAME"},
-		&cli.StringFlag{Name: "cluster", Usage: "like --node, for the Redis Cluster with a server at `URL`"},
-		&cli.BoolFlag{
-			Name: "nodes-from-env",
-			Usage: "use the servers in $" + connect.NodesEnv + ", $DISTLOCK_SENTINEL or $DISTLOCK_CLUSTER, " +
-				"which are ignored otherwise",
-		},
-		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`"},
-		&cli.BoolFlag{Name: "allow-destructive", Usage: "with --node: allow faults that destroy other data on those servers"},
-		&cli.BoolFlag{Name: "simulate", Usage: "run on virtual time"},
-		&cli.IntFlag{Name: "seeds", Usage: "with --simulate: run `N` seeds, beginning with --seed", DefaultText: "2000"},
-		&cli.IntFlag{Name: "jobs", Usage: "with --simulate: use `N` processes", DefaultText: "one for each processor"},
-		&cli.BoolFlag{Name: "miniredis", Usage: "with --simulate: use miniredis for the nodes, which is slower"},
-		&cli.BoolFlag{Name: "months", Usage: "with --simulate: each seed is a month of jobs that lock about once an hour"},
-		&cli.StringFlag{Name: "report", Value: "distlock-chaos.html", Usage: "write the report to `FILE`, and as JSON to a file next to it; \"\" writes none"},
-	}, connect.CredentialFlags()...)
-}
-
 // checkConflicts returns an error for options that cannot be combined.
 func checkConflicts(cmd *cli.Command) error {
 	modes := 0
@@ -84,14 +43,17 @@ func checkConflicts(cmd *cli.Command) error {
 	case cmd.Bool("plain") && (usesServers(cmd) || cmd.IsSet("simulate")):
 		return exit.Usagef("--plain is for servers that the run starts: leave it out with --node and with --simulate")
 	case cmd.Bool("allow-destructive") && !usesServers(cmd):
-		return exit.Usagef("--allow-destructive is for servers given by --node: leave it out")
+		return exit.Usagef("--allow-destructive is not needed without --node: servers that the run starts get all faults; leave it out")
 	}
 	for _, name := range credentialNames() {
 		if cmd.IsSet(name) && !usesServers(cmd) {
-			return exit.Usagef("--%s is for servers given by --node: leave it out", name)
+			return exit.Usagef("--%s is for your own servers: name them with --node, or the run starts others", name)
 		}
 	}
-	for _, name := range []string{"seeds", "jobs", "miniredis", "months"} {
+	if cmd.IsSet("seeds") && !cmd.Bool("simulate") {
+		return exit.Usagef("--seeds needs --simulate; to repeat a run, use --seed")
+	}
+	for _, name := range []string{"jobs", "miniredis", "months"} {
 		if cmd.IsSet(name) && !cmd.Bool("simulate") {
 			return exit.Usagef("--%s needs --simulate", name)
 		}

@@ -21,7 +21,9 @@ const PasswordEnv = "DISTLOCK_PASSWORD"
 
 // CredentialFlags returns the flags that name files with a password or certificates.
 func CredentialFlags() []cli.Flag {
-	file := func(name, usage string) cli.Flag { return &cli.StringFlag{Name: name, Usage: usage, TakesFile: true} }
+	file := func(name, usage string) cli.Flag {
+		return &cli.StringFlag{Category: Connection, Name: name, Usage: usage, TakesFile: true}
+	}
 	return []cli.Flag{
 		file("password-file", "`FILE` with the password for URLs without one [$"+PasswordEnv+" has the password itself]"),
 		file("cacert", "trust the authorities in the PEM `FILE` instead of those of this machine"),

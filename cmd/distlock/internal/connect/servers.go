@@ -72,7 +72,7 @@ func findSource(cmd *cli.Command) (source, error) {
 	case len(variables) == 1:
 		return variables[0], nil
 	}
-	return source{}, fmt.Errorf("--node is missing: name a Redis, as in --node redis://localhost:6379, or set %s; "+
+	return source{}, fmt.Errorf("--node is missing: name the Redis that all machines share, as in --node HOST:6379, or set %s; "+
 		"a Cluster needs --cluster, Sentinels --sentinel%s", NodesEnv, empty)
 }
 

@@ -17,37 +17,45 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
+// The groups of flags in the help. The common flags have none.
+const (
+	Connection = "Connection"
+	Faults     = "Failovers, restarts and outages"
+)
+
 // ServerFlags returns the flags that say how to reach the servers.
 func ServerFlags() []cli.Flag {
-	return append([]cli.Flag{
+	return slices.Concat([]cli.Flag{
 		&cli.StringSliceFlag{
 			Name: "node",
-			Usage: "`URL` of a Redis server: host:port, redis://[user:password@]host:port[/db], " +
-				"rediss://... for TLS, or unix://...; repeat it for a quorum of independent servers " +
-				"[$" + NodesEnv + ", separated by commas or spaces]",
+			Usage: "the `URL` of a Redis: host:port, redis://, rediss:// or unix://; " +
+				"repeat it for a quorum [$" + NodesEnv + "]",
 		},
 		&cli.StringFlag{
-			Name:  "cluster",
-			Usage: "`URL` of a server of a Redis Cluster; more servers as ?addr=host:port&addr=... [$" + cluster.env + "]",
-		},
-		&cli.StringFlag{
-			Name: "sentinel",
-			Usage: "`URL` of a Sentinel, with ?master_name=NAME; more Sentinels as &addr=host:port, " +
+			Category: Connection, Name: "sentinel",
+			Usage: "the `URL` of a Sentinel, with ?master_name=NAME; more Sentinels as &addr=host:port, " +
 				"the master's password as &password=... [$" + sentinels.env + "]",
 		},
-		&cli.DurationFlag{
-			Name: "node-timeout", HideDefault: true,
-			Usage: "how long a server may take to answer (default: the URL's read_timeout, at most half of the TTL)",
+		&cli.StringFlag{
+			Category: Connection, Name: "cluster",
+			Usage: "the `URL` of a server of a Redis Cluster; more servers as ?addr=host:port&addr=... [$" + cluster.env + "]",
 		},
-		&cli.IntFlag{Name: "min-replicas", Usage: "count a lock only once `N` replicas have it, so that a failover keeps it"},
-	}, CredentialFlags()...)
+	}, CredentialFlags(), []cli.Flag{
+		&cli.DurationFlag{
+			Category: Connection, Name: "node-timeout", Usage: "give up on a server after `TIME`",
+			DefaultText: "the URL's read_timeout, at most half of the TTL",
+		},
+		&cli.IntFlag{
+			Category: Faults, Name: "min-replicas", DefaultText: "0",
+			Usage: "count a lock only once `N` replicas have it, so that a failover keeps it",
+		},
+	})
 }
 
 // Flags returns [ServerFlags] and --key.
 func Flags() []cli.Flag {
 	return append(ServerFlags(), &cli.StringFlag{
-		Name: "key", OnlyOnce: true,
-		Usage: "the `KEY` of the lock, as it is in Redis: for a lock of a Go program, KeyPrefix and name",
+		Name: "key", OnlyOnce: true, Usage: "the lock's `KEY` in Redis, with a Go program's KeyPrefix",
 	})
 }
 
@@ -99,12 +107,13 @@ func strayArgument(cmd *cli.Command) error {
 	// The shell splits an unquoted URL at the spaces of its password.
 	maybeSecret := strings.Contains(cmd.String("sentinel"), "password=") || slices.ContainsFunc(args, mayHavePassword)
 	switch {
-	case strings.Contains(args[0], "://") || isHostPort(args[0]):
-		return errors.New("a URL without a flag: put --node before it, as in --node redis://localhost:6379")
+	case strings.Contains(args[0], "://"):
+		return errors.New("a URL without a flag: put --node before it")
+	case isHostPort(args[0]): // or a key, such as order:42
+		return errors.New("an argument belongs to no flag: a server goes after --node, a key after --key, " +
+			"and the start of keys after --prefix")
 	case maybeSecret:
 		return errors.New("an argument belongs to no flag: put quotation marks around a URL with a space, and a command after --")
-	case cmd.Name == "run":
-		return fmt.Errorf("%q is before --: put the command after it, as in -- ./report --full", args[0])
 	}
 	return fmt.Errorf("unexpected argument %q; see %s --help", args[0], cmd.FullName())
 }

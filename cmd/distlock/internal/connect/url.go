@@ -69,6 +69,8 @@ func whyNoURL(k kind, raw string) error {
 			"remove it, and any comment after the address")
 	case strings.HasPrefix(raw, ":") && server == raw:
 		return errors.New("the host is missing: look for a variable that is not set")
+	case strings.Trim(raw, "0123456789") == "": // with a scheme, the number would be a host
+		return errors.New("it is only a number, but an address is host:port or a URL")
 	case !hasScheme(raw):
 		return fmt.Errorf("it is not host:port, so it must begin with a scheme: %s", k.schemes)
 	case strings.Contains(raw, "@"):

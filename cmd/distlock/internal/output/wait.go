@@ -14,6 +14,10 @@ import (
 // minLongWait is the shortest wait that is reported, however short the period is.
 const minLongWait = 10 * time.Second
 
+// inspectTimeout limits an inspection that only serves a message. An inspection waits for every server,
+// and one that hangs must not hold up the run.
+const inspectTimeout = 500 * time.Millisecond
+
 // ReportLongWait returns a hook for Trace.Attempt that says once who holds the key, when a run has
 // waited for longer than its period. Otherwise a job that hangs would stop all later runs in silence.
 func ReportLongWait(
@@ -48,8 +52,7 @@ func ReportWait(
 		if said || !errors.Is(e.Err, distlock.ErrHeld) {
 			return
 		}
-		// An inspection waits for every server, and one that hangs must not hold up the wait.
-		ctx, cancel := context.WithTimeout(e.Context, 500*time.Millisecond)
+		ctx, cancel := context.WithTimeout(e.Context, inspectTimeout)
 		defer cancel()
 		st, err := inspect(ctx, e.Key)
 		holder := heldBy(st)
@@ -68,6 +71,18 @@ func ReportWait(
 			say(fmt.Sprintf("waiting for %s, which is held %s", Quote(e.Key), holder))
 		}
 	}
+}
+
+// Skipped returns the message for a run whose job has already succeeded. It is for a terminal, where
+// silence and exit code 0 look as if the job had run.
+func Skipped(ctx context.Context, key string, inspect func(context.Context, string) (distlock.Status, error)) string {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	st, _ := inspect(ctx, key) // without an answer, st is not Completed
+	if !st.Completed {         // also if the job has outlasted its period
+		return fmt.Sprintf("skipped: another run of %s has succeeded", Quote(key))
+	}
+	return fmt.Sprintf("skipped: %s was done %s; its period ends in %v", Quote(key), heldBy(st), st.Remaining.Round(time.Second))
 }
 
 // looksFree reports whether no server that has answered has the key.

@@ -65,3 +65,15 @@ func TestALongWaitIsReportedIfNoOwnerHasAMajority(t *testing.T) {
 	require.Len(t, said, 1)
 	require.Contains(t, said[0], "no owner has a majority")
 }
+
+func TestASkippedRunNamesTheOwnerAndTheEndOfThePeriodIfTheyAreKnown(t *testing.T) {
+	for want, st := range map[string]distlock.Status{
+		"skipped: job was done by web-7; its period ends in 7h0m0s": {
+			Locked: true, Completed: true, Owner: "web-7", Remaining: 7*time.Hour - time.Millisecond,
+		},
+		"skipped: another run of job has succeeded": {Locked: true, Owner: "a-later-owner"},
+	} {
+		inspect := func(context.Context, string) (distlock.Status, error) { return st, nil }
+		require.Equal(t, want, output.Skipped(t.Context(), "job", inspect))
+	}
+}

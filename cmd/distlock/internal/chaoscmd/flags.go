@@ -1,0 +1,84 @@
+package chaoscmd
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+)
+
+// Flags returns the flags that [Run] reads, the common ones first.
+func Flags() []cli.Flag {
+	return slices.Concat(commonFlags(), serverFlags(), faultFlags(), simulationFlags())
+}
+
+func commonFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "node", Usage: "test your server at `URL`; repeat it for a quorum"},
+		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
+		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL, a `TIME`", DefaultText: "800ms"},
+		&cli.DurationFlag{
+			Name: "restart-guard", DefaultText: "5/4 of the TTL; off on the 1 and 4 servers of a run without options",
+			Usage: "your Config.RestartGuard, a `TIME`; 0 for off, as in the library",
+		},
+		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`", DefaultText: "0"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
+		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},
+		&cli.StringFlag{
+			Name: "report", Value: "distlock-chaos.html", DefaultText: "distlock-chaos.html",
+			Usage: "write the report to `FILE`, and as JSON beside it; \"\" writes none",
+		},
+	}
+}
+
+func serverFlags() []cli.Flag {
+	const group = connect.Connection
+	return append([]cli.Flag{
+		&cli.StringFlag{
+			Category: group, Name: "sentinel", Usage: "test the master of the Sentinel at `URL`, with ?master_name=NAME",
+		},
+		&cli.StringFlag{Category: group, Name: "cluster", Usage: "test the Redis Cluster with a server at `URL`"},
+		&cli.BoolFlag{
+			Category: group, Name: "nodes-from-env",
+			Usage: "test the servers in $" + connect.NodesEnv + ", $DISTLOCK_SENTINEL or $DISTLOCK_CLUSTER, " +
+				"which are ignored otherwise",
+		},
+		&cli.BoolFlag{
+			Category: group, Name: "allow-destructive", Usage: "allow faults that delete ALL data and scripts on your servers",
+		},
+	}, connect.CredentialFlags()...)
+}
+
+func faultFlags() []cli.Flag {
+	const group = "Faults and load"
+	return []cli.Flag{
+		&cli.Uint64Flag{Category: group, Name: "seed", Usage: "plan the run from seed `N`", DefaultText: "random"},
+		&cli.StringSliceFlag{
+			Category: group, Name: "scenario", Usage: "play only the scenarios `NAMES`, separated by commas, and no random faults",
+		},
+		&cli.BoolFlag{Category: group, Name: "no-scenarios", Usage: "inject only the random faults"},
+		&cli.StringFlag{Category: group, Name: "faults", Usage: "choose the random faults from `NAMES`, separated by commas"},
+		&cli.DurationFlag{
+			Category: group, Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
+			DefaultText: "25s, or 20 TTLs if that is longer",
+		},
+		&cli.IntFlag{Category: group, Name: "nodes", Usage: "start `N` servers", DefaultText: "1, 4 and 5 side by side"},
+		&cli.IntFlag{Category: group, Name: "clients", Usage: "run `N` clients", DefaultText: "6"},
+		&cli.BoolFlag{Category: group, Name: "plain", Usage: "start the servers without TLS"},
+	}
+}
+
+func simulationFlags() []cli.Flag {
+	const group = "Simulation"
+	return []cli.Flag{
+		&cli.BoolFlag{
+			Category: group, Name: "simulate",
+			Usage: "run the library on virtual time; the seed chooses the settings, and the same seed gives the same run",
+		},
+		&cli.IntFlag{Category: group, Name: "seeds", Usage: "simulate `N` seeds, from --seed on", DefaultText: "2000"},
+		&cli.IntFlag{Category: group, Name: "jobs", Usage: "simulate in `N` processes", DefaultText: "one for each CPU"},
+		&cli.BoolFlag{Category: group, Name: "miniredis", Usage: "simulate with miniredis for the nodes, which is slower"},
+		&cli.BoolFlag{Category: group, Name: "months", Usage: "simulate a month of hourly jobs for each seed"},
+	}
+}

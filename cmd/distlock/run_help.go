@@ -1,0 +1,52 @@
+package main
+
+import "github.com/lilith/distlock/cmd/distlock/internal/supervise"
+
+const runUsage = `Example: several machines start a nightly job, and one of them runs it.
+  distlock run --node redis.example.com:6379 --key nightly-report \
+      --once 12h --wait 1h --timeout 30m -- /usr/local/bin/report --full
+
+Usage:
+  distlock run --node URL --key KEY [options] -- COMMAND [ARG ...]`
+
+const runDescription = `Several commands:
+  Write -- sh -c 'a && b', and the same for a pipe or a redirection. After
+  -- a && b, your shell runs b without the lock; with --once, on every machine.
+
+Scheduled jobs:
+  With --once, one machine runs the command, and the others wait for its result.
+  If it fails or its machine dies, one of them runs it. If it succeeds, they
+  exit with 0. Exit code 0 is a success also after a signal.
+  Give --timeout, or a job that hangs stops all later runs. Give a --wait that
+  is longer than --timeout and over before the next run, or runs pile up while
+  Redis is down, and cron sends no mail.
+
+Outages:
+  The lease is renewed while the command runs. If Redis is down for too long,
+  13s with the defaults, the command gets SIGTERM. That comes --grace before
+  another owner can start, but at most a third of --ttl. Raise --ttl to outlast
+  a longer outage.
+
+Signals:
+  SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
+  the lock is held until they have ended. After a second signal, --timeout or a
+  lost lease, they get SIGTERM, and SIGKILL after --grace.` + supervise.Limits + `
+
+The command gets the environment of distlock, and:
+  DISTLOCK_KEY            the key
+  DISTLOCK_TOKEN          the token of this lease
+  DISTLOCK_FENCING_TOKEN  a number above that of every earlier owner, with which
+                          a database can refuse stale writes; 0 with --shared
+  DISTLOCK_PERMIT         with --permits N, its permit from 0 to N-1; else 0
+  DISTLOCK_LEASES         internal, for a distlock run inside this one
+
+Exit codes: the command's own, or
+  64     usage: a flag is missing or wrong, or an outer run holds the key
+  69     unavailable: too few servers answered, or they rejected the request
+  70     internal error
+  75     held: another owner has the key; --held-code changes it
+  79     lost: the lease was lost while the command ran
+  124    timeout: the command ran for longer than --timeout
+  126    the command cannot be run, or needs a terminal that another job has
+  127    the command was not found
+  128+N  signal N ended the command, or arrived before its start`

@@ -1,0 +1,105 @@
+// Package help writes the --help of the project's commands, for a terminal of 80 columns.
+//
+// A page has these parts of a [cli.Command], the most needed one first:
+//
+//	Usage        the title
+//	UsageText    an example, then the synopsis, with their headings
+//	Commands     the subcommands
+//	Flags        grouped by Category, in the order of their first flags
+//	Description  details and exit codes
+//
+// UsageText and Description are written as they are, so their authors keep them within [Width].
+package help
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+)
+
+// Width is the most columns that a line may have.
+const Width = 80
+
+// Install replaces the flag parser's help for all commands of the program.
+func Install() {
+	cli.HelpPrinter = func(w io.Writer, _ string, cmd any) {
+		_, _ = io.WriteString(w, page(cmd.(*cli.Command)))
+	}
+}
+
+func page(cmd *cli.Command) string {
+	parts := []string{Wrap(cmd.FullName()+": ", cmd.Usage), cmd.UsageText}
+	for _, g := range groups(cmd) {
+		parts = append(parts, g.heading+":\n"+strings.Join(g.entries, "\n"))
+	}
+	if cmd.Description != "" {
+		parts = append(parts, cmd.Description)
+	}
+	return strings.Join(parts, "\n\n") + "\n"
+}
+
+// A group is a list of subcommands or of flags.
+type group struct {
+	heading string
+	entries []string
+}
+
+func groups(cmd *cli.Command) []group {
+	var all []group
+	add := func(heading, name, text string) {
+		i := slices.IndexFunc(all, func(g group) bool { return g.heading == heading })
+		if i < 0 {
+			i, all = len(all), append(all, group{heading: heading})
+		}
+		all[i].entries = append(all[i].entries, Wrap(fmt.Sprintf("  %-20s  ", name), text))
+	}
+	for _, sub := range cmd.VisibleCommands() {
+		add("Commands", sub.Name, sub.Usage)
+	}
+	for _, f := range cmd.VisibleFlags() {
+		if f.Names()[0] != "help" { // the reader has just used it
+			name, text := describe(f)
+			add(cmp.Or(f.(cli.CategorizableFlag).GetCategory(), "Options"), name, text)
+		}
+	}
+	return all
+}
+
+// describe returns the name of a flag with that of its value, and its text. The value's name is the
+// word between backquotes in the text. The text ends with the flag's DefaultText and its aliases.
+func describe(f cli.Flag) (name, text string) {
+	doc := f.(cli.DocGenerationFlag)
+	name, text = "--"+f.Names()[0], doc.GetUsage()
+	if parts := strings.Split(text, "`"); len(parts) > 1 {
+		name, text = name+" "+parts[1], strings.Join(parts, "")
+	}
+	if value := doc.GetDefaultText(); value != "" {
+		text += " (default: " + value + ")"
+	}
+	for _, alias := range f.Names()[1:] {
+		text += "; also " + strings.Repeat("-", min(len(alias), 2)) + alias
+	}
+	return name, text
+}
+
+// Wrap returns head and the words of text in lines of at most [Width] columns. Further lines are
+// indented to the end of head.
+func Wrap(head, text string) string {
+	var lines []string
+	line := head
+	for word := range strings.FieldsSeq(text) {
+		switch {
+		case len(line) == len(head):
+			line += word
+		case len(line)+1+len(word) <= Width:
+			line += " " + word
+		default:
+			lines, line = append(lines, line), strings.Repeat(" ", len(head))+word
+		}
+	}
+	return strings.Join(append(lines, line), "\n")
+}
