@@ -91,7 +91,8 @@ type InvalidLockError struct {
 	Votes []Vote // of the request that found the loss, or of a failed extension before the lease expired
 
 	verdict error
-	expiry  lease.Expiry // of "hold" without Votes
+	expiry  lease.Expiry      // of "hold" without Votes
+	earlier *InvalidLockError // of "release" and "complete": what had ended the lease before, or nil
 }
 
 // expiryTexts say why a lease has run out.
@@ -104,12 +105,12 @@ var expiryTexts = [...]string{
 
 func (e *InvalidLockError) Error() string {
 	what := withoutPackage(e.verdict)
-	switch {
-	case e.Op != "hold":
-	case len(e.Votes) > 0:
+	switch end := cmp.Or(e.earlier, e); {
+	case end.Op != "hold":
+	case len(end.Votes) > 0:
 		what += ": it expired because it could not be extended"
 	default:
-		what += ": " + expiryTexts[e.expiry]
+		what += ": " + expiryTexts[end.expiry]
 	}
 	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, shortKey(e.Key), what, shorten(e.Token, maxTokenText), failedVotes(e.Votes))
 }

@@ -80,7 +80,7 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 	r := h.lease.BeginRelease()
 	if !r.Needed {
 		if r.Lost && period > 0 {
-			return h.invalid(op, ErrLost, nil)
+			return h.tooLate(op, nil)
 		}
 		return nil
 	}
@@ -131,12 +131,20 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	switch {
 	case r.Lost, res.Verdict == Denied:
 		outcome = lease.TooLate
-		return h.invalid(op, ErrLost, res.Votes)
+		return h.tooLate(op, res.Votes)
 	case res.Verdict != Agreed:
 		return &OperationError{Key: h.key, Op: op, Votes: res.Votes, verdict: res.Verdict.err()}
 	}
 	outcome = lease.Succeeded
 	return nil
+}
+
+// tooLate returns the error of a release or a completion that finds the lease lost. It is all that the
+// caller of Do learns of the loss, so its text also says why the lease had expired.
+func (h *Handle) tooLate(op string, votes []Vote) error {
+	err := h.invalid(op, ErrLost, votes)
+	err.earlier, _ = errors.AsType[*InvalidLockError](h.Err())
+	return err
 }
 
 // askRelease sends req as a record of success, as a hand-over to the next caller in this process, or
