@@ -1,35 +1,49 @@
-// Package distlock provides distributed locks on Redis. A lock is a lease: one owner
-// holds a key for a limited time, on one Redis server or on a majority of independent
-// ones, and can extend it.
+// Package distlock provides distributed locks on Redis, for work that must not run twice.
 //
-// # Usage
+// Create one [Locker] for the process: with package single for one Redis (also behind Sentinel, or a
+// Cluster), or with package redlock for a majority of independent masters.
 //
-// Package single locks on one Redis server, package redlock on several. Both return a
-// [Locker], so a program changes one line to move from one to the other. [Locker.Do]
-// runs a function while it holds the lock:
-//
-//	err := locker.Do(ctx, "export", func(ctx context.Context) error {
-//		return export(ctx) // ctx is cancelled when the lease is lost
+//	locker, err := single.New(client, distlock.Config{}) // client is your go-redis v9 client
+//	if err != nil {
+//		return err
+//	}
+//	return locker.Do(ctx, "export", func(ctx context.Context) error {
+//		return export(ctx) // ctx ends if the lock is lost
 //	})
 //
-// [WithPermits] makes a key a semaphore, and [WithShared] a read-write lock. [Locker.DoAll]
-// locks several keys. [Handle.Detach] and [Locker.Resume] move a lease to another process.
+// # Which method
+//
+//   - [Locker.Do] runs a function in one process at a time. Start with it.
+//   - [Locker.Once] runs a scheduled job in one process, and not again within a period. With Do, a
+//     machine that starts a little later would repeat the job.
+//   - [Locker.Lead] runs a function in one process for as long as that lives. The others stand by.
+//   - [Locker.Acquire] returns a [Handle], for a lock that one function cannot enclose. Pass
+//     [WithAutoExtend], give the work [Handle.Context], and call [Handle.Release].
+//
+// A lock is a lease, which expires after a TTL of 30 s unless it is renewed. Do, Once and Lead renew
+// it, cancel the function's context if it is lost, and release it.
+//
+// If another process holds the lock, Do and Acquire fail with [ErrHeld] after about half a second;
+// [WithWait] sets that time. Once and Lead wait until their context ends. Compare errors with
+// [errors.Is].
+//
+// [WithPermits] makes a key a semaphore, and [WithShared] a read-write lock. [Locker.DoAll] locks
+// several keys. [Locker.Inspect] tells who holds a key. Package memory has a Locker for unit tests.
 //
 // # Guarantees
 //
-// At most one owner holds a key at a time, under two assumptions: clocks drift by less
-// than [Config].DriftFactor, and no node forgets a lease that still runs.
-// [Config].RestartGuard covers nodes that lose their data in a restart.
-// The clocks of a master and its replicas, and those within a Cluster, must also agree.
-// With permits, this holds for each permit. Shared leases overlap only each other.
+// At most one lease of a key is valid at a time. With permits that holds for each permit, and shared
+// leases overlap only each other. The conditions are:
 //
-// A lease cannot stop an owner that is paused until after the lease has ended and then
-// writes. A fencing token can: [Handle.FencingToken] is larger for each new owner, and the
-// protected resource rejects a write whose token is smaller than one it has seen.
+//   - Redis forgets no lease. [Config].RestartGuard covers restarts, and [Config].MinReplicas
+//     failovers; both are off by default. Eviction must be off. [Locker.Check] finds what is missing.
+//   - Clocks do not jump, and drift by less than [Config].DriftFactor.
+//   - The clocks of a master and its replicas agree, and so do those of a Cluster.
 //
-// # Limits
+// Work must stop when its context ends; [WithGrace] gives it time for that. No lease can stop a process
+// that is paused until after its lease and then writes. A database that checks [Handle.FencingToken]
+// rejects that write.
 //
-// Code that holds a lock must stop when [Handle.Done] is closed; [WithGrace] gives it time
-// for that. Waiters are served in FIFO order within a process, and in approximate order
-// between processes. Locks are not reentrant, unless a call asks for it with [WithReentry].
+// Locks are not reentrant, except in Do with [WithReentry]. Waiters are served in FIFO order within a
+// process, and in approximate order between processes.
 package distlock

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func ExampleLocker_Acquire_retries() {
 	defer locker.Close()
 
 	ctx := context.Background()
-	if _, err := locker.Acquire(ctx, "invoice:42"); err != nil {
+	if _, err := locker.Acquire(ctx, "invoice:42"); err != nil { // stands for another process
 		fmt.Println(err)
 		return
 	}
@@ -51,73 +52,55 @@ func ExampleLocker_Acquire_retries() {
 
 // Skip a job that another worker is running.
 func ExampleLocker_TryAcquire() {
-	mr, _ := miniredis.Run()
-	defer mr.Close()
-	client := redis.NewClient(&redis.Options{Addr: mr.Addr()})
-	defer client.Close()
-	locker, err := single.New(client, distlock.Config{NodeTimeout: 10 * time.Second})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer locker.Close()
-
-	backup := func(worker string, work func()) {
-		lock, err := locker.TryAcquire(context.Background(), "backup")
-		switch {
-		case errors.Is(err, distlock.ErrHeld):
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
+	backup := func(ctx context.Context, worker string, work func(context.Context) error) error {
+		handle, err := locker.TryAcquire(ctx, "backup", distlock.WithAutoExtend())
+		if errors.Is(err, distlock.ErrHeld) {
 			fmt.Println(worker, "skips the backup: another worker makes it")
-			return
-		case err != nil:
-			fmt.Println(err)
-			return
+			return nil
 		}
-		defer lock.Release(context.Background())
+		if err != nil {
+			return err
+		}
+		defer handle.Release(ctx)           // in case of a panic
+		held, cancel := handle.Context(ctx) // ends if the lease is lost
+		defer cancel()
 		fmt.Println(worker, "makes the backup")
-		work()
+		return errors.Join(work(held), handle.Release(ctx))
 	}
-	backup("a", func() {
-		backup("b", func() {}) // meanwhile, on another machine
+
+	err := backup(context.Background(), "a", func(context.Context) error {
+		return backup(context.Background(), "b", nil) // meanwhile, on another machine
 	})
-	backup("b", func() {}) // the next night
+	fmt.Println(err)
 	// Output:
 	// a makes the backup
 	// b skips the backup: another worker makes it
-	// b makes the backup
+	// <nil>
 }
 
 // Wait for a lock for a limited time.
 func ExampleLocker_WaitForLock() {
-	mr, _ := miniredis.Run()
-	defer mr.Close()
-	client := redis.NewClient(&redis.Options{Addr: mr.Addr()})
-	defer client.Close()
-	locker, err := single.New(client, distlock.Config{RetryDelay: 10 * time.Millisecond})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer locker.Close()
-
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
 	ctx := context.Background()
-	first, err := locker.Acquire(ctx, "printer")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	_, err = locker.WaitForLock(ctx, "printer", 50*time.Millisecond)
-	fmt.Println("given up:", errors.Is(err, context.DeadlineExceeded))
+	other, _ := locker.Acquire(ctx, "printer") // stands for another process
 
-	time.AfterFunc(50*time.Millisecond, func() { _ = first.Release(ctx) })
-	second, err := locker.WaitForLock(ctx, "printer", time.Minute)
+	_, err := locker.WaitForLock(ctx, "printer", 50*time.Millisecond)
+	fmt.Println("given up:", errors.Is(err, distlock.ErrHeld))
+
+	time.AfterFunc(50*time.Millisecond, func() { _ = other.Release(ctx) })
+	handle, err := locker.WaitForLock(ctx, "printer", time.Minute, distlock.WithAutoExtend())
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println("held:", second.IsHeld())
+	defer handle.Release(ctx)
+	held, cancel := handle.Context(ctx) // for the work: it ends if the lease is lost
+	defer cancel()
+	fmt.Println("printing:", held.Err() == nil)
 	// Output:
 	// given up: true
-	// held: true
+	// printing: true
 }
 
 // The context of the function is cancelled when the lease is lost.
@@ -147,6 +130,61 @@ func ExampleLocker_Do() {
 	// because the lease was lost: true
 }
 
+// Three machines start the nightly report, and one of them writes it.
+func ExampleLocker_Once() {
+	var server memory.Server // stands for the Redis
+	report := func(ctx context.Context) error {
+		fmt.Println("writing the report")
+		return ctx.Err() // real work stops when ctx ends
+	}
+
+	for range 3 {
+		locker, _ := server.Locker(distlock.Config{}) // or single.New, or redlock.New
+		// The period is half of the time between two runs. The wait ends even if Redis stays down.
+		ran, err := locker.Once(context.Background(), "report", 12*time.Hour, report, distlock.WithWait(time.Hour))
+		fmt.Println(ran, err)
+	}
+	// Output:
+	// writing the report
+	// true <nil>
+	// false <nil>
+	// false <nil>
+}
+
+// One of several processes runs the scheduler. When it shuts down, another one takes over.
+func ExampleLocker_Lead() {
+	var server memory.Server // stands for the Redis
+	leading := make(chan context.CancelFunc)
+	var processes sync.WaitGroup
+	for range 2 {
+		locker, _ := server.Locker(distlock.Config{}) // or single.New, or redlock.New
+		ctx, shutDown := context.WithCancel(context.Background())
+		processes.Go(func() {
+			err := locker.Lead(ctx, "scheduler", func(ctx context.Context) error {
+				fmt.Println("leading")
+				leading <- shutDown
+				<-ctx.Done() // work until the shutdown, or until the lease is lost
+				fmt.Println("stepping down")
+				return nil
+			}, distlock.WithGrace(10*time.Second)) // the time to stop if Redis is cut off
+			if ctx.Err() == nil {
+				fmt.Println(err)
+			}
+		})
+	}
+
+	for range 2 {
+		shutDown := <-leading
+		shutDown()
+	}
+	processes.Wait()
+	// Output:
+	// leading
+	// stepping down
+	// leading
+	// stepping down
+}
+
 // Inspect returns the owner of a key.
 func ExampleLocker_Inspect() {
 	mr, _ := miniredis.Run()
@@ -161,7 +199,7 @@ func ExampleLocker_Inspect() {
 	defer locker.Close()
 
 	ctx := context.Background()
-	lock, err := locker.Acquire(ctx, "invoice:42")
+	lock, err := locker.Acquire(ctx, "invoice:42") // stands for another process
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -185,46 +223,36 @@ func ExampleLocker_Inspect() {
 	// the node's vote: refused
 }
 
-// A long export extends its lease after each batch. It stops if the lease is lost.
+// An export extends its lease after each batch, so it loses the lock if a batch hangs.
 func ExampleHandle_Extend() {
-	mr, _ := miniredis.Run() // a Redis for this example
-	defer mr.Close()
-	client := redis.NewClient(&redis.Options{Addr: mr.Addr()})
-	defer client.Close()
-	locker, err := single.New(client, distlock.Config{})
-	if err != nil {
-		fmt.Println(err)
-		return
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
+	write := func(ctx context.Context, batch int) error {
+		fmt.Println("writing batch", batch)
+		return ctx.Err()
 	}
-	defer locker.Close()
-
-	ctx := context.Background()
-	lock, err := locker.Acquire(ctx, "export", distlock.WithTTL(30*time.Second))
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	for batch := 1; batch <= 5; batch++ {
-		mr.FastForward(20 * time.Second) // duration of a batch
-		if batch == 4 {
-			mr.FastForward(time.Minute) // the database is slow
-		}
-		err := lock.Extend(ctx, 30*time.Second)
-		if errors.Is(err, distlock.ErrLost) {
-			fmt.Println("stop: batch", batch, "outlasted the lease")
-			return
-		}
+	export := func(ctx context.Context) error {
+		handle, err := locker.Acquire(ctx, "export", distlock.WithTTL(time.Minute))
 		if err != nil {
-			fmt.Println(err)
-			return
+			return err
 		}
-		fmt.Println("batch", batch, "exported")
+		defer handle.Release(ctx)
+		held, cancel := handle.Context(ctx) // ends if a batch outlasts the lease
+		defer cancel()
+		for batch := range 2 {
+			if err := write(held, batch); err != nil {
+				return err
+			}
+			if err := handle.Extend(ctx, 0); err != nil { // by the TTL of the acquisition
+				return err
+			}
+		}
+		return nil
 	}
+	fmt.Println(export(context.Background()))
 	// Output:
-	// batch 1 exported
-	// batch 2 exported
-	// batch 3 exported
-	// stop: batch 4 outlasted the lease
+	// writing batch 0
+	// writing batch 1
+	// <nil>
 }
 
 // A resource that stores the largest fencing token rejects writes of a holder whose lease has expired.
@@ -251,6 +279,7 @@ func ExampleHandle_FencingToken() {
 		fmt.Println(name, "has written")
 	}
 
+	// The leases are neither renewed nor watched, to show that the token alone stops a stale write.
 	ctx := context.Background()
 	first, err := locker.Acquire(ctx, "account:7")
 	if err != nil {
@@ -300,15 +329,11 @@ func ExampleTrace() {
 	defer locker.Close()
 
 	ctx := context.Background()
-	lock, err := locker.Acquire(ctx, "invoice:42")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	if _, err := locker.Acquire(ctx, "invoice:42"); err != nil {
+	_ = locker.Do(ctx, "invoice:42", func(context.Context) error {
+		_, err := locker.Acquire(ctx, "invoice:42") // stands for another process
 		fmt.Println("held by another:", errors.Is(err, distlock.ErrHeld))
-	}
-	_ = lock.Release(ctx)
+		return nil
+	})
 	// Output:
 	// vote on acquire invoice:42 granted
 	// acquired invoice:42 in attempt 1
@@ -324,7 +349,7 @@ func ExampleTrace() {
 func ExampleWithWait() {
 	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
 	ctx := context.Background()
-	_, _ = locker.Acquire(ctx, "export")
+	_, _ = locker.Acquire(ctx, "export") // stands for another process
 
 	err := locker.Do(ctx, "export", func(context.Context) error {
 		fmt.Println("exporting")
@@ -369,7 +394,10 @@ func ExampleLocker_Resume() {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println("same lease:", resumed.FencingToken() == handle.FencingToken())
+	defer resumed.Release(ctx)           // in case of a panic
+	held, cancel := resumed.Context(ctx) // for the work: it ends if the lease is lost
+	defer cancel()
+	fmt.Println("same lease:", distlock.FromContext(held).FencingToken() == handle.FencingToken())
 	fmt.Println(resumed.Release(ctx))
 	// Output:
 	// same lease: true
@@ -379,17 +407,14 @@ func ExampleLocker_Resume() {
 // At most two exports run at a time.
 func ExampleWithPermits() {
 	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
-	ctx := context.Background()
-
-	for range 3 {
-		handle, err := locker.TryAcquire(ctx, "export", distlock.WithPermits(2))
-		if err != nil {
-			fmt.Println("busy:", errors.Is(err, distlock.ErrHeld))
-			return
-		}
-		defer handle.Release(ctx)
-		fmt.Println("permit", handle.Permit())
+	var export func() error
+	export = func() error {
+		return locker.Do(context.Background(), "export", func(ctx context.Context) error {
+			fmt.Println("permit", distlock.FromContext(ctx).Permit())
+			return export() // meanwhile, in another process
+		}, distlock.WithPermits(2), distlock.WithWait(0))
 	}
+	fmt.Println("busy:", errors.Is(export(), distlock.ErrHeld))
 	// Output:
 	// permit 0
 	// permit 1
@@ -400,18 +425,19 @@ func ExampleWithPermits() {
 func ExampleWithShared() {
 	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
 	ctx := context.Background()
+	other, _ := locker.Acquire(ctx, "catalog", distlock.WithShared()) // stands for another process
+	defer other.Release(ctx)
 
-	first, _ := locker.Acquire(ctx, "catalog", distlock.WithShared())
-	defer first.Release(ctx)
-	second, _ := locker.Acquire(ctx, "catalog", distlock.WithShared())
-	defer second.Release(ctx)
-
-	status, _ := locker.Inspect(ctx, "catalog")
-	fmt.Println("readers:", status.Readers)
-	_, err := locker.TryAcquire(ctx, "catalog")
+	work := func(context.Context) error {
+		fmt.Println("admitted")
+		return nil
+	}
+	fmt.Println("reader:", locker.Do(ctx, "catalog", work, distlock.WithShared()))
+	err := locker.Do(ctx, "catalog", work, distlock.WithWait(0))
 	fmt.Println("writer refused:", errors.Is(err, distlock.ErrHeld))
 	// Output:
-	// readers: 2
+	// admitted
+	// reader: <nil>
 	// writer refused: true
 }
 
@@ -434,7 +460,7 @@ func ExampleLocker_DoAll() {
 func ExampleLocker_AcquireAll() {
 	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
 	ctx := context.Background()
-	_, _ = locker.Acquire(ctx, "seat:13")
+	_, _ = locker.Acquire(ctx, "seat:13") // stands for another process
 
 	_, err := locker.AcquireAll(ctx, []string{"seat:12", "seat:13"}, distlock.WithWait(0))
 	var failed *distlock.AcquisitionError
@@ -442,16 +468,18 @@ func ExampleLocker_AcquireAll() {
 		fmt.Println("taken:", failed.Key)
 	}
 
-	seats, err := locker.AcquireAll(ctx, []string{"seat:11", "seat:12"}, distlock.WithWait(0))
+	seats, err := locker.AcquireAll(ctx, []string{"seat:11", "seat:12"}, distlock.WithAutoExtend())
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	defer seats.Release(ctx)
-	fmt.Println("reserved")
+	held, cancel := seats.Context(ctx) // for the work: it ends if a lease is lost
+	defer cancel()
+	fmt.Println("reserving:", held.Err() == nil)
 	// Output:
 	// taken: seat:13
-	// reserved
+	// reserving: true
 }
 
 func TestMain(m *testing.M) { redistest.VerifyNoLeaks(m) }

@@ -35,17 +35,14 @@ func Example() {
 
 	masters[0].Close() // one is down
 
-	ctx := context.Background()
-	lock, err := locker.Acquire(ctx, "invoice:42")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	fmt.Println("held:", lock.IsHeld())
-	fmt.Println("released:", lock.Release(ctx) == nil)
+	err = locker.Do(context.Background(), "invoice:42", func(ctx context.Context) error {
+		fmt.Println("sending the invoice")
+		return ctx.Err() // the lease is renewed meanwhile; real work stops when ctx ends
+	})
+	fmt.Println(err)
 	// Output:
-	// held: true
-	// released: true
+	// sending the invoice
+	// <nil>
 }
 
 // The same program runs on one node and on a quorum, because both constructors return a Locker.

@@ -13,7 +13,7 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// Acquire a lock, work, and release it.
+// Run a function under a lock.
 func Example() {
 	mr, _ := miniredis.Run() // a Redis for this example
 	defer mr.Close()
@@ -27,21 +27,14 @@ func Example() {
 	}
 	defer locker.Close()
 
-	ctx := context.Background()
-	lock, err := locker.Acquire(ctx, "invoice:42")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	fmt.Println("held:", lock.IsHeld())
-
-	if err := lock.Release(ctx); err != nil {
-		fmt.Println(err)
-	}
-	fmt.Println("held:", lock.IsHeld())
+	err = locker.Do(context.Background(), "invoice:42", func(ctx context.Context) error {
+		fmt.Println("sending the invoice")
+		return ctx.Err() // the lease is renewed meanwhile; real work stops when ctx ends
+	})
+	fmt.Println(err)
 	// Output:
-	// held: true
-	// held: false
+	// sending the invoice
+	// <nil>
 }
 
 // Fields of Config have defaults. The error for an invalid value names the field.
@@ -58,21 +51,15 @@ func ExampleNew() {
 	}
 	defer locker.Close()
 
-	lock, err := locker.Acquire(context.Background(), "invoice:42")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	fmt.Println("key:", lock.Key())
-	fmt.Println("on Redis, shop:invoice:42 is the token:", mr.Exists("shop:invoice:42"))
-	fmt.Println("it expires in", mr.TTL("shop:invoice:42"))
+	_ = locker.Do(context.Background(), "invoice:42", func(context.Context) error {
+		fmt.Println("on Redis, shop:invoice:42 expires in", mr.TTL("shop:invoice:42"))
+		return nil
+	})
 
 	_, err = single.New(client, distlock.Config{TTL: -time.Second})
 	fmt.Println(err)
 	// Output:
-	// key: invoice:42
-	// on Redis, shop:invoice:42 is the token: true
-	// it expires in 1m0s
+	// on Redis, shop:invoice:42 expires in 1m0s
 	// distlock: invalid argument: Config.TTL is -1s: a lease lasts at least 10ms; lengthen it, or leave it out for the default
 }
 
