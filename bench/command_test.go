@@ -26,6 +26,13 @@ func run(ctx context.Context, args ...string) (code int, stdout, stderr string) 
 	return code, out.String(), errOut.String()
 }
 
+func TestHelpFits80Columns(t *testing.T) {
+	code, out, stderr := run(t.Context(), "--help")
+	require.Zero(t, code, stderr)
+	require.Contains(t, out, "\n  --only NAMES ")
+	require.NotRegexp(t, `.{81}`, out)
+}
+
 func TestListHasEveryWorkload(t *testing.T) {
 	code, out, stderr := run(t.Context(), "--list")
 	require.Zero(t, code, stderr)
@@ -126,18 +133,20 @@ func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
 	}
 }
 
-// The manual's table is copied from the report, so it would otherwise go stale after --update.
+// The tables of the manual and the README are copied from the report, so they would otherwise go stale after --update.
 func TestTheManualHasTheCommittedValues(t *testing.T) {
 	dir := t.TempDir()
 	code, _, stderr := run(t.Context(), "--from", "report/results.json", "--out", dir)
 	require.Zero(t, code, stderr)
 	full := readFile(t, dir, report.MarkdownFile)
-	_, table, _ := strings.Cut(readFile(t, "../docs/performance.md"), "<!-- figures -->")
-	table, _, _ = strings.Cut(table, "<!-- /figures -->")
-	values := regexp.MustCompile(`\| \**([0-9][0-9.,]*(?: [µm]?s| KiB| B|/s)?)\** `).FindAllStringSubmatch(table, -1)
-	require.NotEmpty(t, values)
-	for _, value := range values {
-		require.True(t, strings.Contains(full, " "+value[1]+" "), "%s is not in the report", value[1])
+	for _, page := range []string{"../README.md", "../docs/performance.md"} {
+		_, table, _ := strings.Cut(readFile(t, page), "<!-- figures -->")
+		table, _, _ = strings.Cut(table, "<!-- /figures -->")
+		values := regexp.MustCompile(`\| \**([0-9][0-9.,]*(?: [µm]?s| KiB| B|/s)?)\** `).FindAllStringSubmatch(table, -1)
+		require.NotEmpty(t, values, page)
+		for _, value := range values {
+			require.True(t, strings.Contains(full, " "+value[1]+" "), "%s: %s is not in the report", page, value[1])
+		}
 	}
 }
 

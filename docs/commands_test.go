@@ -152,7 +152,8 @@ func (sh *shell) startServers(t *testing.T) {
 		ports = append(ports, fmt.Sprint(7001+i), port)
 		sh.servers = append(sh.servers, redistest.NewClient(t, addr))
 	}
-	sh.ports = strings.NewReplacer(append(ports, "redis.example.com:6379", "127.0.0.1:"+ports[1])...)
+	first := "127.0.0.1:" + ports[1]
+	sh.ports = strings.NewReplacer(append(ports, "redis.example.com:6379", first, "staging.example.com:6379", first)...)
 	sh.env = append(sh.env, "PORT="+ports[1], "DISTLOCK_NODES=redis://127.0.0.1:"+ports[1])
 	dir, err := filepath.EvalSymlinks(t.TempDir()) // as the servers report it
 	require.NoError(t, err)

@@ -63,7 +63,7 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	text := all[slices.IndexFunc(all, func(b block) bool { return b.language == "yaml" })].text
 	require.NoError(t, yaml.Unmarshal([]byte(text), &manifest))
 	container := manifest.Spec.JobTemplate.Spec.Template.Spec.Containers[0]
-	local := strings.NewReplacer(container.Mounts[0].Path, dir, "redis.example.com:6379", server.Addr(), "--wait=8h", "--wait=1m")
+	local := strings.NewReplacer(container.Mounts[0].Path, dir, "redis.example.com:6379", server.Addr(), "--wait=1h", "--wait=1m")
 	command := strings.Split(local.Replace(strings.Join(container.Command, "\n")), "\n")
 	require.Contains(t, command, "--node=rediss://"+server.Addr())
 	for _, want := range []string{"the report\n", ""} {

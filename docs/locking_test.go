@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -20,25 +21,25 @@ import (
 )
 
 func workIfFree(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	handle, err := locker.TryAcquire(ctx, "job")
+	err := locker.Do(ctx, "job", func(ctx context.Context) error {
+		return work(ctx) // must stop when this ctx ends
+	})
 	if errors.Is(err, distlock.ErrHeld) {
 		return nil // another process is doing the job
 	}
-	if err != nil {
-		return err
-	}
-	defer handle.Release(ctx)
-	return work(ctx)
+	return err
 }
 
-func extendAfterEachBatch(ctx context.Context, locker *distlock.Locker, batches []int, write func(int) error) error {
+func extendAfterEachBatch(ctx context.Context, locker *distlock.Locker, batches []int, write func(context.Context, int) error) error {
 	handle, err := locker.Acquire(ctx, "export", distlock.WithTTL(time.Minute))
 	if err != nil {
 		return err
 	}
 	defer handle.Release(ctx)
+	held, cancel := handle.Context(ctx) // ends if a batch outlasts the lease
+	defer cancel()
 	for _, batch := range batches {
-		if err := write(batch); err != nil {
+		if err := write(held, batch); err != nil {
 			return err
 		}
 		if err := handle.Extend(ctx, 0); err != nil {
@@ -53,9 +54,10 @@ func workUntilLost(ctx context.Context, locker *distlock.Locker, work func(conte
 	if err != nil {
 		return err
 	}
+	defer handle.Release(ctx)           // in case of a panic
 	held, cancel := handle.Context(ctx) // ends with ctx and with the lease
 	defer cancel()
-	return errors.Join(work(held), handle.Release(ctx))
+	return errors.Join(work(held), handle.Release(ctx)) // ErrLost if the lease did not last
 }
 
 func TestTheExamplesWithHandles(t *testing.T) {
@@ -75,13 +77,39 @@ func TestTheExamplesWithHandles(t *testing.T) {
 
 	ran := 0
 	work := func(ctx context.Context) error { ran++; return ctx.Err() }
-	require.NoError(t, workIfFree(ctx, locker, func(ctx context.Context) error {
+	require.NoError(t, workIfFree(ctx, locker, func(context.Context) error {
 		return workIfFree(ctx, locker, work) // another process, meanwhile
 	}))
 	require.Zero(t, ran)
-	require.NoError(t, extendAfterEachBatch(ctx, locker, []int{1, 2}, func(int) error { ran++; return nil }))
+	require.NoError(t, extendAfterEachBatch(ctx, locker, []int{1, 2}, func(ctx context.Context, _ int) error { return work(ctx) }))
 	require.NoError(t, workUntilLost(ctx, locker, work))
 	require.Equal(t, 3, ran)
+}
+
+func TestEachExampleRenewsItsLeaseAndStopsItsWorkWhenTheLeaseIsLost(t *testing.T) {
+	type work = func(context.Context) error
+	for key, example := range map[string]func(context.Context, *distlock.Locker, work) error{
+		"job": workIfFree, "import": workUntilLost,
+		"video": func(ctx context.Context, locker *distlock.Locker, w work) error {
+			handle, _ := locker.Acquire(ctx, "video")
+			message, err := detach(handle)
+			return errors.Join(err, resume(ctx, locker, message, w))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			locker, err := server.Locker(distlock.Config{})
+			require.NoError(t, err)
+			err = example(t.Context(), locker, func(ctx context.Context) error {
+				time.Sleep(time.Hour)
+				require.NoError(t, ctx.Err(), key)
+				server.Delete(key)
+				<-ctx.Done()
+				return nil
+			})
+			require.ErrorIs(t, err, distlock.ErrLost, key)
+		})
+	}
 }
 
 func work(ctx context.Context) error { return ctx.Err() }
@@ -119,7 +147,7 @@ func detach(handle *distlock.Handle) ([]byte, error) {
 	return json.Marshal(info)
 }
 
-func resume(ctx context.Context, locker *distlock.Locker, message []byte) error {
+func resume(ctx context.Context, locker *distlock.Locker, message []byte, work func(context.Context) error) error {
 	var info distlock.Info
 	if err := json.Unmarshal(message, &info); err != nil {
 		return err
@@ -128,7 +156,10 @@ func resume(ctx context.Context, locker *distlock.Locker, message []byte) error 
 	if err != nil {
 		return err
 	}
-	return errors.Join(work(ctx), handle.Release(ctx))
+	defer handle.Release(ctx)
+	held, cancel := handle.Context(ctx) // ends with ctx and with the lease
+	defer cancel()
+	return errors.Join(work(held), handle.Release(ctx))
 }
 
 func TestALeaseMovesInAMessage(t *testing.T) {
@@ -138,8 +169,8 @@ func TestALeaseMovesInAMessage(t *testing.T) {
 	require.NoError(t, err)
 	message, err := detach(handle)
 	require.NoError(t, err)
-	require.NoError(t, resume(t.Context(), locker, message))
-	require.ErrorIs(t, resume(t.Context(), locker, message), distlock.ErrLost)
+	require.NoError(t, resume(t.Context(), locker, message, work))
+	require.ErrorIs(t, resume(t.Context(), locker, message, work), distlock.ErrLost)
 }
 
 func transfer(
@@ -156,6 +187,58 @@ func TestATransferHoldsBothAccounts(t *testing.T) {
 	require.NoError(t, transfer(t.Context(), locker, "bob", "alice", func(ctx context.Context, from, to int64) error {
 		require.Positive(t, min(from, to))
 		return errors.Join(charge(ctx, locker, "alice"), charge(ctx, locker, "bob"))
+	}))
+}
+
+func describeExport(ctx context.Context, locker *distlock.Locker) (string, error) {
+	status, err := locker.Inspect(ctx, "export")
+	if err != nil || !status.Locked {
+		return "", err
+	}
+	return fmt.Sprintf("held by %q, free in %v unless it is renewed", status.Owner, status.Remaining), nil
+}
+
+// age returns for how long the key has had its present owner, or 0 if it has none or that is unknown.
+func age(ctx context.Context, locker *distlock.Locker, key string) (time.Duration, error) {
+	status, err := locker.Inspect(ctx, key)
+	if err != nil || status.Completed || status.FencingToken == 0 {
+		return 0, err
+	}
+	return max(0, time.Since(time.UnixMicro(status.FencingToken))), nil
+}
+
+func TestTheHolderOfALockAndItsAgeAreKnownAfterRenewals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := newLocker(t, distlock.Config{Owner: "web-7"})
+		require.NoError(t, locker.Do(t.Context(), "export", func(ctx context.Context) error {
+			time.Sleep(time.Hour + time.Second)
+			text, err := describeExport(ctx, locker)
+			require.Contains(t, text, `held by "web-7", free in 2`)
+			held, ageErr := age(ctx, locker, "export")
+			require.Equal(t, time.Hour+time.Second, held)
+			return errors.Join(err, ageErr)
+		}))
+		held, err := age(t.Context(), locker, "export")
+		require.NoError(t, err)
+		require.Zero(t, held)
+	})
+}
+
+func TestTheFencingTokenOfARealServerTellsTheAge(t *testing.T) {
+	locker, client, err := newSingle(redistest.Start(t).Addr())
+	require.NoError(t, err)
+	defer client.Close()
+	defer locker.Close()
+	before := time.Now().Truncate(time.Microsecond)
+	require.NoError(t, locker.Do(t.Context(), "export", func(ctx context.Context) error {
+		acquired := time.Now()
+		require.NoError(t, distlock.FromContext(ctx).Extend(ctx, 0))
+		least := time.Since(acquired).Truncate(time.Millisecond)
+		held, err := age(ctx, locker, "export")
+		require.Positive(t, held)
+		require.GreaterOrEqual(t, held, least)
+		require.LessOrEqual(t, held, time.Since(before))
+		return err
 	}))
 }
 

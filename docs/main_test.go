@@ -4,6 +4,7 @@
 //     which programs_test.go runs. The tutorial's program and its unit test are saved as main.go and
 //     main_test.go for the commands that follow them.
 //   - A shell block, marked sh, runs unchanged: see commands_test.go.
+//   - A crontab also runs against servers that are down: see crontab_test.go.
 //   - The command of the Kubernetes manifest runs: see kubernetes_test.go.
 //   - The SQL blocks run on SQLite: see fencing_test.go.
 //   - Links are followed: see pages_test.go.

@@ -113,6 +113,19 @@ func TestAPortedJobIsSkippedWhileItsLockIsHeldAndOutlastsAPause(t *testing.T) {
 	require.ErrorIs(t, portedJob(t.Context(), locker, func(context.Context) error { return errExport }), errExport)
 }
 
+func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Do(ctx, "job", work, distlock.WithWait(5*time.Second)) // work gets a context that ends with the lock
+}
+
+func TestAPortedMutexWaitsForFiveSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker, start := newLocker(t, distlock.Config{}), time.Now()
+		err := portedMutex(t.Context(), locker, func(context.Context) error { return portedMutex(t.Context(), locker, work) })
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.InDelta(t, 5, time.Since(start).Seconds(), 0.1)
+	})
+}
+
 func TestTheDifferencesAreAsThePageSays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tries = 1

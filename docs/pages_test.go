@@ -84,12 +84,20 @@ func TestPagesAreFewAndShort(t *testing.T) {
 	}
 }
 
+func TestUsersPagesDoNotSpeakOfTheLibrarysInsides(t *testing.T) {
+	for _, page := range pages(t) {
+		require.NotRegexp(t, `(?i)tombstone|\bcopies\b|hand-over|companion`, read(t, page), "%s: see design/", page)
+	}
+}
+
 // link matches a Markdown link or image, and its target.
 var link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 
 func TestLinksHaveTargets(t *testing.T) {
 	others := []string{"../DESIGN.md", "../CHANGELOG.md", "../.github/CONTRIBUTING.md", "../.github/SECURITY.md"}
-	for _, page := range append(pages(t), others...) {
+	design, err := filepath.Glob("../design/*.md")
+	require.NoError(t, err)
+	for _, page := range slices.Concat(pages(t), others, design) {
 		text := fenced.ReplaceAllString(read(t, page), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "://") {

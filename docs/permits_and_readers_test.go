@@ -2,12 +2,19 @@ package docs_test
 
 import (
 	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/memory"
 )
 
 func renderOnAFreeGPU(
@@ -31,6 +38,68 @@ func TestAPermitSelectsAFreeGPU(t *testing.T) {
 		})
 	}))
 	require.ElementsMatch(t, gpus, used)
+}
+
+// withGPUs runs work with need of the 8 permits. All callers use it, also for one permit.
+func withGPUs(ctx context.Context, locker *distlock.Locker, need int, work func(context.Context, []int) error) (err error) {
+	wait, renew := distlock.WithWait(time.Minute), distlock.WithAutoExtend()
+	gate, err := locker.Acquire(ctx, "gpu-gate", wait, renew) // only orders the callers, so its loss does no harm
+	if err != nil {
+		return err
+	}
+	defer gate.Release(ctx)
+	held, permits := ctx, []int{}
+	for range need {
+		handle, failed := locker.Acquire(ctx, "gpu", distlock.WithPermits(8), wait, renew)
+		if failed != nil {
+			return failed
+		}
+		defer func() { err = errors.Join(err, handle.Release(ctx)) }() // ErrLost if the permit did not last
+		next, cancel := handle.Context(held)                           // ends if any permit so far is lost
+		defer cancel()
+		held, permits = next, append(permits, handle.Permit())
+	}
+	_ = gate.Release(ctx) // the next caller may collect during the work
+	return work(held, permits)
+}
+
+func TestCallersThatNeedSeveralPermitsNeitherDeadlockNorShareOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		var inUse [8]atomic.Bool
+		var callers sync.WaitGroup
+		for _, need := range []int{5, 5, 8, 1, 3, 5, 2, 7} {
+			locker, err := server.Locker(distlock.Config{TTL: time.Second})
+			require.NoError(t, err)
+			callers.Go(func() {
+				assert.NoError(t, withGPUs(t.Context(), locker, need, func(_ context.Context, permits []int) error {
+					assert.Len(t, permits, need)
+					for _, permit := range permits {
+						assert.False(t, inUse[permit].Swap(true))
+					}
+					time.Sleep(3 * time.Second)
+					for _, permit := range permits {
+						inUse[permit].Store(false)
+					}
+					return nil
+				}))
+			})
+		}
+		callers.Wait()
+	})
+}
+
+func TestWorkWithSeveralPermitsStopsWhenOneIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		locker, err := server.Locker(distlock.Config{})
+		require.NoError(t, err)
+		require.ErrorIs(t, withGPUs(t.Context(), locker, 8, func(ctx context.Context, _ []int) error {
+			server.Delete("gpu") // permit 0
+			<-ctx.Done()
+			return nil
+		}), distlock.ErrLost)
+	})
 }
 
 func rebuildAndSearch(ctx context.Context, locker *distlock.Locker, rebuild, search func(context.Context) error) error {
@@ -63,4 +132,48 @@ func TestReadersOfTheCatalogAdmitOnlyEachOther(t *testing.T) {
 	}
 	require.NoError(t, rebuildAndSearch(t.Context(), locker, rebuild, search))
 	require.Equal(t, 2, readers)
+}
+
+func rebuildThenSearch(ctx context.Context, locker *distlock.Locker, rebuild, search func(context.Context) error) error {
+	wait := distlock.WithWait(time.Minute)
+	var reader *distlock.Handle
+	err := locker.Do(ctx, "catalog-gate", func(ctx context.Context) (err error) {
+		if err := locker.Do(ctx, "catalog", rebuild, wait); err != nil {
+			return err
+		}
+		reader, err = locker.Acquire(ctx, "catalog", distlock.WithShared(), distlock.WithAutoExtend(), wait)
+		return err
+	}, wait)
+	defer reader.Release(ctx)
+	if err != nil { // also if the gate was lost, so that another writer may have come between
+		return err
+	}
+	held, cancel := reader.Context(ctx)
+	defer cancel()
+	return errors.Join(search(held), reader.Release(ctx))
+}
+
+func TestAWriterThatBecomesAReaderReadsItsOwnWrite(t *testing.T) {
+	servers, _ := redistest.Minis(t, 1)
+	var catalog atomic.Int64
+	var writers sync.WaitGroup
+	for writer := range int64(4) {
+		locker, client, err := newSingle(servers[0].Addr())
+		require.NoError(t, err)
+		defer client.Close()
+		defer locker.Close()
+		rebuild := func(context.Context) error { catalog.Store(writer); return nil }
+		search := func(ctx context.Context) error {
+			status, err := locker.Inspect(ctx, "catalog")
+			assert.Positive(t, status.Readers)
+			assert.Equal(t, writer, catalog.Load())
+			return err
+		}
+		writers.Go(func() {
+			for range 3 {
+				assert.NoError(t, rebuildThenSearch(t.Context(), locker, rebuild, search))
+			}
+		})
+	}
+	writers.Wait()
 }

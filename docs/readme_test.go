@@ -14,18 +14,19 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-func readmeLock(ctx context.Context, client *redis.Client, export func(context.Context) error) error {
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:"})
+func readmeLock(ctx context.Context, addr string, export func(context.Context) error) error {
+	client := redis.NewClient(&redis.Options{Addr: addr}) // your go-redis v9 client
+	locker, err := single.New(client, distlock.Config{})
 	if err != nil {
 		return err
 	}
 	return locker.Do(ctx, "export", func(ctx context.Context) error {
-		return export(ctx) // the lease is renewed meanwhile; ctx ends if it is lost
+		return export(ctx) // the lock is renewed meanwhile; ctx ends if it is lost
 	})
 }
 
 func readmeQuorum(ctx context.Context, a, b, c *redis.Client, export func(context.Context) error) error {
-	locker, err := redlock.New([]redis.UniversalClient{a, b, c}, distlock.Config{KeyPrefix: "myapp:"})
+	locker, err := redlock.New([]redis.UniversalClient{a, b, c}, distlock.Config{})
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func readmeQuorum(ctx context.Context, a, b, c *redis.Client, export func(contex
 func exportOn(t *testing.T, servers ...*redistest.Server) func(context.Context) error {
 	return func(context.Context) error {
 		for _, s := range servers {
-			require.NotNil(t, s.Do("GET", "myapp:export"))
+			require.NotNil(t, s.Do("GET", "export"))
 		}
 		return errExport
 	}
@@ -47,8 +48,8 @@ var errExport = errors.New("the export has run")
 
 func TestTheReadmesLockOnOneRedis(t *testing.T) {
 	s := redistest.Start(t)
-	require.ErrorIs(t, readmeLock(t.Context(), s.Client(), exportOn(t, s)), errExport)
-	s.Await(func() bool { return s.Do("GET", "myapp:export") == nil })
+	require.ErrorIs(t, readmeLock(t.Context(), s.Addr(), exportOn(t, s)), errExport)
+	s.Await(func() bool { return s.Do("GET", "export") == nil })
 }
 
 func TestTheReadmesQuorumOutvotesAServer(t *testing.T) {

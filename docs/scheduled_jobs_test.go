@@ -16,11 +16,10 @@ import (
 	"github.com/lilith/distlock/memory"
 )
 
-func reportOnce(ctx context.Context, locker *distlock.Locker, report func(context.Context, int64) error) (bool, error) {
+func reportOnce(ctx context.Context, locker *distlock.Locker, report func(context.Context) error) (bool, error) {
 	ran, err := locker.Once(ctx, "report", 30*time.Minute, func(ctx context.Context) error {
-		token := distlock.FromContext(ctx).FencingToken()
-		return report(ctx, token)
-	})
+		return report(ctx) // must stop when this ctx ends
+	}, distlock.WithWait(20*time.Minute)) // or calls pile up while Redis is down
 	return ran, err
 }
 
@@ -31,8 +30,7 @@ func TestTheReportIsWrittenOnce(t *testing.T) {
 	defer client.Close()
 	defer locker.Close()
 	for _, want := range []bool{true, false} {
-		ran, err := reportOnce(t.Context(), locker, func(_ context.Context, token int64) error {
-			require.Positive(t, token)
+		ran, err := reportOnce(t.Context(), locker, func(context.Context) error {
 			require.True(t, servers[0].Exists("myapp:report"))
 			return nil
 		})

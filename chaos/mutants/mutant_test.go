@@ -27,7 +27,7 @@ func TestEveryInvariantAndGuaranteeHasABug(t *testing.T) {
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "\n## Guarantees\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	guarantees := regexp.MustCompile(`(?m)^\| \*\*(.+?)\.\*\*`).FindAllStringSubmatch(section, -1)
+	guarantees := regexp.MustCompile(`(?m)^\*\*(.+?)\.\*\*`).FindAllStringSubmatch(section, -1)
 	require.NotEmpty(t, guarantees)
 	for _, g := range guarantees {
 		require.Contains(t, broken, strings.ToLower(g[1]))
