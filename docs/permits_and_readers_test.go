@@ -162,7 +162,7 @@ func TestAWriterThatBecomesAReaderReadsItsOwnWrite(t *testing.T) {
 		require.NoError(t, err)
 		defer client.Close()
 		defer locker.Close()
-		rebuild := func(context.Context) error { catalog.Store(writer); return nil }
+		rebuild := func(ctx context.Context) error { catalog.Store(writer); return ctx.Err() }
 		search := func(ctx context.Context) error {
 			status, err := locker.Inspect(ctx, "catalog")
 			assert.Positive(t, status.Readers)
