@@ -49,6 +49,10 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	}
 	anyRun := cfg
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
+	if !o.given.ttl && cfg.RestartGuard == 0 {    // the advice for a guard names the TTL, which must not be the run's
+		defaults, _ := distlock.Config{}.Validate()
+		anyRun.TTL = max(cfg.TTL, defaults.TTL)
+	}
 	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
 	examined, err := examineClients(ctx, clients, anyRun)
 	if err != nil {

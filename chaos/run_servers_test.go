@@ -1,6 +1,7 @@
 package chaos_test
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -221,5 +222,16 @@ func TestOnlyADestructiveRunFlushesTheScriptsOfOthers(t *testing.T) {
 		require.ErrorContains(t, proxied.EvalSha(t.Context(), sha, nil).Err(), "NOSCRIPT")
 		require.NoError(t, proxied.Eval(t.Context(), "return 1", nil).Err())
 		require.NoError(t, proxied.EvalSha(t.Context(), sha, nil).Err())
+	}
+}
+
+func TestTheAdviceForAGuardNamesTheUsersTTLOrTheLibrarysDefault(t *testing.T) {
+	t.Parallel()
+	for ttl, want := range map[time.Duration]string{0: "at least 30s", 2 * time.Second: "at least 2s"} {
+		o := chaos.Options{URLs: []string{"redis://" + redistest.Start(t).Addr()}, TTL: ttl, Guard: -1}
+		o.Scenarios = []string{"failover"} // which is not played on existing servers
+		result, err := chaos.Run(t.Context(), o)
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(result.Findings), want)
 	}
 }
