@@ -15,6 +15,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -49,11 +50,11 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	}
 	root := newRoot(command)
 	root.Writer, root.ErrWriter = stdout, stderr
-	err := unknownCommand(root, args)
+	err := cmp.Or(unknownCommand(root, args), hostAfterH(root, args))
 	if err == nil {
 		args, err = cleanArgs(root, args)
 	}
-	if err == nil && len(command) > 0 && len(args) > 1 && args[1] != "run" {
+	if err == nil && len(command) > 0 && !slices.Contains(args, "run") {
 		output.Message(stderr, "warning: what follows -- is ignored: only distlock run runs a command")
 	}
 	if err == nil {

@@ -80,7 +80,7 @@ func runFlags() []cli.Flag {
 		&cli.BoolFlag{Category: results, Name: "quiet", Usage: "write nothing if the key is held or the job is done"},
 		&cli.IntFlag{
 			Category: results, Name: "held-code", Value: exit.Held, DefaultText: "75",
-			Usage: "exit with `N` if the key is held; the command's own N then becomes 1, unless N is 0",
+			Usage: "exit with `N` if the key is held; if the command itself fails with N, exit with 1",
 		},
 		&cli.StringFlag{Category: results, Name: "owner", Usage: "the `NAME` that others see", DefaultText: "the host's name"},
 		&cli.BoolFlag{

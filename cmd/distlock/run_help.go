@@ -23,9 +23,9 @@ Scheduled jobs:
 
 Outages:
   The lease is renewed while the command runs. If Redis is down for too long,
-  13s with the defaults, the command gets SIGTERM. That comes --grace before
-  another owner can start, but at most a third of --ttl. Raise --ttl to outlast
-  a longer outage.
+  13s with the defaults, the command gets SIGTERM. It then has --grace, but at
+  most a third of --ttl, to stop before another owner can start. Raise --ttl to
+  outlast a longer outage.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and

@@ -39,7 +39,7 @@ Usage:
   unknown  too few servers answered
 
 With run --permits, the state is that of permit 0, and a table has the others.
-A success counts for its whole period; the line "last success" stays for 1h45m.
+A success counts for its whole period, but its age is known only for 1h45m.
 
 Exit codes:
   0   the state is known

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -59,6 +60,16 @@ func isSlip(a, b string) bool {
 	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && b == a[1:]+a[:1]
 }
 
+// hostAfterH returns an error for the "-h HOST" of redis-cli. The parser would print the help and exit
+// with 0, as after a job that has run.
+func hostAfterH(root *cli.Command, args []string) error {
+	i := slices.Index(args, "-h")
+	if i < 0 || i+1 == len(args) || strings.HasPrefix(args[i+1], "-") || root.Command(args[i+1]) != nil {
+		return nil
+	}
+	return exit.Usagef("-h shows the help, and takes no value: name a server with --node HOST:PORT")
+}
+
 // noCommand runs if the arguments name no command of distlock.
 func noCommand(_ context.Context, cmd *cli.Command) error {
 	if cmd.Args().Present() { // not repeated: it may be a URL with a password
@@ -77,7 +88,7 @@ var invalidValue = regexp.MustCompile(`(?s)^invalid value .* for flag -([\w-]+):
 
 // unknownFlag matches the flag parser's error for an unknown flag. The second group is what cannot be a
 // part of a flag's name.
-var unknownFlag = regexp.MustCompile(`(?s)^flag provided but not defined: -([a-z-]*)(.*)$`)
+var unknownFlag = regexp.MustCompile(`(?s)^flag provided but not defined: -([A-Z]$|[a-z-]*)(.*)$`)
 
 // timeoutIsNoWait is for users of flock, whose --timeout limits the wait for the lock.
 const timeoutIsNoWait = "--timeout ends the command once it has run for that long; to limit the wait for the lock, use --wait"
@@ -90,8 +101,10 @@ func onUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error 
 	case invalid != nil:
 		text = whyInvalid(invalid[1], text)
 	case unknown == nil:
+	case unknown[2] == "" && cmd.Root() == cmd:
+		text = "there is no flag " + flagName(unknown[1]) + " before a command: name the command first, then its flags"
 	case unknown[2] == "":
-		text = "there is no flag --" + unknown[1]
+		text = "there is no flag " + flagName(unknown[1])
 	case strings.HasPrefix(unknown[2], " "):
 		text = "a flag and its value are one argument: look for quotation marks around both"
 	default:
@@ -102,6 +115,14 @@ func onUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error 
 		text += "\n" + timeoutIsNoWait
 	}
 	return exit.Usagef("%s", text)
+}
+
+// flagName returns name with the dashes that it was most likely typed with.
+func flagName(name string) string {
+	if len(name) == 1 {
+		return "-" + name
+	}
+	return "--" + name
 }
 
 // whyInvalid explains the parser's error about the value of a flag.

@@ -114,6 +114,8 @@ func strayArgument(cmd *cli.Command) error {
 			"and the start of keys after --prefix")
 	case maybeSecret:
 		return errors.New("an argument belongs to no flag: put quotation marks around a URL with a space, and a command after --")
+	case !cmd.IsSet("key") && cmd.Name != "list" && cmd.Name != "check":
+		return fmt.Errorf("unexpected argument %q; name the lock with --key", args[0])
 	}
 	return fmt.Errorf("unexpected argument %q; see %s --help", args[0], cmd.FullName())
 }
