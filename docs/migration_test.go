@@ -114,7 +114,9 @@ func TestAPortedJobIsSkippedWhileItsLockIsHeldAndOutlastsAPause(t *testing.T) {
 }
 
 func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	return locker.Do(ctx, "job", work, distlock.WithWait(5*time.Second)) // work gets a context that ends with the lock
+	return locker.Do(ctx, "job", work, // work gets a context that ends with the lock
+		distlock.WithTTL(8*time.Second),  // WithExpiry
+		distlock.WithWait(5*time.Second)) // WithTries: about 150 ms for each
 }
 
 func TestAPortedMutexWaitsForFiveSeconds(t *testing.T) {
