@@ -19,11 +19,12 @@ const (
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
 	format3 = "cb0c885" // adds permits, readers and leases that move
-	latest  = "a012ded" // still format 3
+	later   = "a012ded" // still format 3
+	latest  = "8107580" // the same, with fencing counters that expire after minutes
 )
 
 var (
-	released     = []string{format1, format2, format3, latest}
+	released     = []string{format1, format2, format3, later, latest}
 	sinceFormat2 = released[1:]
 	sinceFormat3 = released[2:]
 )

@@ -105,7 +105,7 @@ func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 // The versions keep a counter for different times, and replace different hints once it is gone.
 func TestTokensRiseAfterTheOtherVersionsCounterHasExpired(t *testing.T) {
 	t.Parallel()
-	onEach(t, []string{latest}, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
 		key, last := "expired:"+first+second, int64(0)
 		for _, version := range []string{first, second, first} {
 			w := s.start(t, version, often) // a new process has seen no token
