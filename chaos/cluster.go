@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -38,8 +37,7 @@ type ClusterOptions struct {
 	// reaches servers whose URLs begin with rediss://.
 	TLSConfig *tls.Config
 
-	maxAhead    time.Duration // of embedded nodes: see server.Embedded
-	serverNames bool          // nodes have the names of existing servers instead of those of their proxies
+	serverNames bool // nodes have the names of existing servers instead of those of their proxies
 }
 
 // A Cluster is a [World] of Redis nodes. Each node is behind a proxy that injects network faults.

@@ -22,7 +22,7 @@ import (
 // The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
 // has its own clock. A clock jump changes TIME and the uptime in INFO, as well as the keys.
 func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
-	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{MaxAhead: o.maxAhead}, nil }, nil)
+	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{}, nil }, nil)
 }
 
 // Embedded calls StartEmbedded for a test, and closes the cluster when the test ends.

@@ -232,11 +232,8 @@ func (o *Options) cluster(prefix string, random bool) (*Cluster, error) {
 		return StartProcesses(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	case o.hasServers():
 		return connect(o.logins, ClusterOptions{Prefix: prefix, AllowDestructive: random && o.AllowDestructive, serverNames: true})
-	case random:
-		// Jumps add up. After a loss of data, tokens rise only if the nodes' clocks are within a minute.
-		return StartEmbedded(o.Nodes, ClusterOptions{TLS: !o.Plain, maxAhead: 50 * time.Second})
 	default:
-		return StartEmbedded(o.Nodes, ClusterOptions{})
+		return StartEmbedded(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	}
 }
 

@@ -116,7 +116,7 @@ type Injection struct {
 	End    time.Duration `json:"end"`
 
 	// Breaks is the assumption that the fault breaks, or "". While an assumption is broken, leases
-	// may overlap, but fencing tokens still show which lease is newer.
+	// may overlap, but fencing tokens still show which lease is newer, unless both are broken.
 	Breaks Assumption `json:"breaks,omitempty"`
 	Err    string     `json:"err,omitempty"` // error of a failed injection
 }

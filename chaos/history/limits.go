@@ -31,5 +31,9 @@ type Limits struct {
 	// 0 if the network is reliable between faults.
 	Late time.Duration
 
+	// ClockError is how far the nodes' clocks may be off without a fault. After a loss of data, a fencing
+	// token may then fall by twice that and two seconds. It is 0 if all clocks are one machine's.
+	ClockError time.Duration
+
 	Unfenced bool // Config.NoFencing: fencing tokens are not checked
 }

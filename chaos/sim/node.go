@@ -50,20 +50,21 @@ type node struct {
 	subscriptions []*subscription
 }
 
-// newNode returns a node without a server. Its clock is off by up to two seconds, and drifts by
+const maxFirstOffset = 2 * time.Second
+
+// newNode returns a node without a server. Its clock is off by up to maxFirstOffset, and drifts by
 // less than half of what DriftFactor allows.
 func newNode(n *network, index int, r *rand.Rand) *node {
 	d := &node{
 		net: n, index: index, name: fmt.Sprintf("node-%d", index+1),
-		zero:  time.Duration(n.began.UnixNano()) + between(r, 0, 4*time.Second) - 2*time.Second,
+		zero:  time.Duration(n.began.UnixNano()) + between(r, 0, 2*maxFirstOffset) - maxFirstOffset,
 		drift: 1 + 0.004*(2*r.Float64()-1),
 	}
 	d.rate = d.drift
 	return d
 }
 
-// maxClockOffset bounds the error of a synced clock. A time server would ensure that. The library
-// considers a clock that is off by an hour broken.
+// maxClockOffset bounds the error of a synced clock. A time server would ensure that.
 const maxClockOffset = 25 * time.Minute
 
 // syncClock makes the clock behave as if a time server set it.

@@ -225,10 +225,17 @@ func (r *run) limits() history.Limits {
 		late = 2 * lib.NodeTimeout
 	}
 	return history.Limits{
-		Late: late, DriftFactor: driftFactor,
+		Late: late, DriftFactor: driftFactor, ClockError: maxFirstOffset + time.Duration(r.maxDrift()*float64(r.net.now())),
 		Guarded: lib.RestartGuard > 0, Guard: lib.RestartGuard, LongestTTL: lib.TTL,
 		LiveWithin: r.config.Calm, Unfenced: lib.NoFencing,
 	}
+}
+
+func (r *run) maxDrift() (drift float64) {
+	for _, d := range r.nodes {
+		drift = max(drift, d.drift-1, 1-d.drift)
+	}
+	return drift
 }
 
 // finish records what is left on the nodes and returns the history, sorted by time.

@@ -23,13 +23,8 @@ func DrawSchedule(seed uint64, nodes, intervals int) Config {
 			KeyPrefix: "sim:", TTL: ttl, MaxRetryDelay: ttl, NodeTimeout: 200 * time.Millisecond, RestartGuard: ttl,
 		},
 	}
-	const maxBehind = 10 * time.Minute
-	maxAhead := maxBehind
-	if nodes > 2 { // where nodes lose their counters, tokens rise only if no clock is more than a minute ahead
-		maxAhead = 50 * time.Second
-	}
 	for i := range nodes {
-		c.Plan = append(c.Plan, chaos.Planned{Fault: chaos.JumpClock{Node: i, By: between(r, 0, maxBehind+maxAhead) - maxBehind}})
+		c.Plan = append(c.Plan, chaos.Planned{Fault: chaos.JumpClock{Node: i, By: between(r, 0, 20*time.Minute) - 10*time.Minute}})
 	}
 	for i := range intervals {
 		start := time.Duration(i+1) * c.Interval

@@ -23,10 +23,28 @@ func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 			require.NoError(t, err)
 			// This includes writes of a deposed leader to the fenced resource.
 			require.Empty(t, r.Verdict.Violations)
+			requireRisingTokens(t, r)
 			requireOneSuccessEach(t, r, intervals)
 			requireReplaced(t, r)
 		})
 	}
+}
+
+// requireRisingTokens asks for more than the verdict does, which excuses a smaller token if several clocks
+// are wrong. Here all are, and only a minority of the nodes loses data.
+func requireRisingTokens(t *testing.T, r *sim.Result) {
+	t.Helper()
+	last := make(map[string]history.Op)
+	for _, o := range r.History.Ops {
+		if o.Kind != history.OpAcquire || o.Outcome != history.Done {
+			continue
+		}
+		if earlier := last[o.Key]; earlier.End < o.End {
+			require.Greater(t, o.Fencing, earlier.Fencing, "%s at %v, after %v", o.Key, o.End, earlier.End)
+			last[o.Key] = o
+		}
+	}
+	require.Contains(t, last, "leader")
 }
 
 // requireOneSuccessEach requires that the job succeeded exactly once in each interval.

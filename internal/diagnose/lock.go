@@ -3,7 +3,6 @@ package diagnose
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -43,7 +42,7 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	req := p.newRequest(p.key)
 	req.RestartGuard, req.Wake = p.cfg.RestartGuard, p.wantsWakeups()
 	if !p.cfg.NoFencing {
-		req.FencingToken = time.Now().UnixMicro()
+		req.FencingToken = node.NoHint
 	}
 	reply := do(node.Acquire(req))
 	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults

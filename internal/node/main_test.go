@@ -51,7 +51,7 @@ func shortRequest(token string) *distlock.Request {
 // calls has all kinds of calls except for hand-overs, which have two requests.
 var calls = map[string]func(*distlock.Request) *node.Call{
 	"acquire": node.Acquire, "extend": node.Extend, "release": node.Release, "inspect": node.Inspect,
-	"accept": func(req *distlock.Request) *node.Call { return node.Accept(req, 1000) },
+	"accept": func(req *distlock.Request) *node.Call { return node.Accept(req, 1000, 999) },
 }
 
 // open returns the node behind client.

@@ -33,6 +33,7 @@ type Reply struct {
 
 	Succeeded time.Duration // of Inspect: since the last success, rounded down; 0 where unknown
 	Counter   int64         // the fencing counter, if the script returns it
+	Clock     int64         // Granted: the node's clock in µs if it doubts the hint, and otherwise 0
 	Owner     string        // of a refusal and of Inspect: the present owner's token; may be "" for a key of another program
 	Remaining time.Duration // of the owner's lease; 0 where unknown
 	VotesIn   time.Duration // Abstained: until the node votes again, at most

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -12,9 +11,10 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// Acquire implements [distlock.Store]. It has a second phase if the nodes granted different fencing
-// counters.
+// Acquire implements [distlock.Store]. It has a second phase unless the nodes have all stored the fencing
+// token with their grants.
 func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	s.dropHintIfAlone(&req)
 	grant := s.newElection(&req, onLock)
 	call := node.Acquire(&req)
 	call.Wanted = grant.isOpen
@@ -23,14 +23,14 @@ func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Resu
 }
 
 // finishAcquire returns the result of an acquisition whose first phase, grant, has a verdict. It runs
-// the second phase if the counters differ, and rolls a failed attempt back.
+// the second phase if the token needs one, and rolls a failed attempt back.
 func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant *election) distlock.Result {
 	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
 		s.sameServer.Store(true)
 	}
 	res := grant.result()
-	token, same := highest(grant.replies)
-	if res.Verdict == distlock.Agreed && !same {
+	token, isStored := grant.fencingToken(req.FencingToken)
+	if res.Verdict == distlock.Agreed && !isStored {
 		res = s.propose(ctx, req, grant, token)
 	}
 	if res.Verdict == distlock.Agreed {
@@ -46,51 +46,12 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	return res
 }
 
-// isWon reports whether the nodes granted the lock with one counter, so that no second phase is needed.
-func (e *election) isWon() bool {
+// isWon reports whether the nodes have granted the lock, and no second phase is needed.
+func (e *election) isWon(hint int64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_, same := highest(e.replies)
-	return e.closed && e.verdict == distlock.Agreed && same
-}
-
-// highest returns the largest counter granted, and whether all are the same.
-func highest(replies []node.Reply) (token int64, same bool) {
-	same = true
-	granted := false
-	for _, r := range replies {
-		if r.Outcome == distlock.Granted {
-			same = same && (!granted || r.Counter == token)
-			token, granted = max(token, r.Counter), true
-		}
-	}
-	return token, same
-}
-
-// propose runs the second phase: token becomes the fencing token if a quorum of nodes still has the lock
-// and no counter above token. DESIGN.md proves that two holders never share a token then.
-func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *election, token int64) distlock.Result {
-	accept := s.newElection(req, onLock)
-	accept.onVote = nil // the hook has had the votes of the first phase
-	for i, r := range grant.replies {
-		if isMissing(r) {
-			r.Err = errors.New("not awaited: a majority had granted the lock")
-		}
-		if r.Outcome != distlock.Granted {
-			accept.add(i, r)
-		}
-	}
-	accept.onVote = req.OnVote
-	second := *req
-	second.Waited += time.Since(grant.began) // both phases share one patience
-	call := node.Accept(&second, token)
-	for i, r := range grant.replies {
-		if r.Outcome == distlock.Granted {
-			accept.start(ctx, i, call)
-		}
-	}
-	accept.wait(ctx)
-	return accept.result()
+	_, isStored := e.fencingToken(hint)
+	return e.closed && e.verdict == distlock.Agreed && isStored
 }
 
 // majorityOwner returns the value with which a majority of the nodes refused the lock. For a run that succeeded,

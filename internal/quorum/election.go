@@ -99,6 +99,8 @@ func (e *election) add(i int, r node.Reply) {
 		verdict, certain := e.tally.verdict()
 		if e.certain != nil {
 			certain = e.certain(e.replies)
+		} else if verdict == distlock.Agreed && clocksDisagree(e.replies) {
+			certain = false
 		}
 		switch {
 		case e.tally.pending() == 0, certain && !e.allNodes:

@@ -99,6 +99,8 @@ func (s *Store) released(e *election, req *distlock.Request) distlock.Result {
 // HandOver implements [distlock.Store]. Each node's answer counts in two elections: for the release, and for
 // the acquisition.
 func (s *Store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+	req.Successor = new(*req.Successor)
+	s.dropHintIfAlone(req.Successor)
 	release, grant := s.newRelease(&req), s.newElection(req.Successor, onLock)
 	call := node.HandOver(&req)
 	call.Wanted = grant.isOpen
@@ -117,7 +119,7 @@ func (s *Store) HandOver(ctx context.Context, req distlock.Request, granted func
 	case len(s.nodes) == 1: // one reply decides both, so the successor need not wait for the hooks of the release
 		conclude()
 		release.wait(ctx)
-	case release.wait(ctx) == distlock.Agreed && grant.isWon():
+	case release.wait(ctx) == distlock.Agreed && grant.isWon(req.Successor.FencingToken):
 		conclude()
 	default:
 		go conclude() // a release does not wait for the rest of an acquisition

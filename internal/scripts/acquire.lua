@@ -11,7 +11,9 @@
 --   {'released'}                          this token was released before this request arrived
 --   {'abstained', run_id, uptime in s}    this node may have lost a lease in a restart
 -- With a restart guard, a grant is {'granted', counter, run_id, uptime in s}, and 'again' also has
--- the last two. A second run with the same token keeps the counter, and may lengthen the expiry.
+-- the last two. A node that doubts the hint wraps its answer: {'doubted', its clock in µs, answer}.
+-- The counter is then 0 if there was none. A second run with the same token keeps the counter, and may
+-- lengthen the expiry.
 
 --#include lib/guard.lua
 
@@ -30,17 +32,15 @@ end
 
 -- The counter is set first, so that no lock exists without it. A repeated request does not raise
 -- it, because no other token can have raised it since.
-local counter = 0
+local counter, clock = 0, nil
 if KEYS[3] then
   --#include lib/counter.lua
   counter, err = readCounter(KEYS[3])
   if err then
     return err
   end
-  if not owner or counter == 0 then
-    --#include lib/raise.lua
-    counter = raise(KEYS[3], counter, ARGV[3], ARGV[2])
-  end
+  --#include lib/raise.lua
+  counter, clock = raise(KEYS[3], counter, ARGV[3], ARGV[2], owner and counter > 0)
 end
 
 if not owner then
@@ -48,10 +48,8 @@ if not owner then
 elseif redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
   redis.call('PEXPIRE', KEYS[1], ARGV[2]) -- a late copy must not shorten an extended lease
 end
-if run then
-  return {owner and 'again' or 'granted', counter, run, uptime}
+local answer = counter
+if run or owner then
+  answer = {owner and 'again' or 'granted', counter, run, uptime}
 end
-if owner then
-  return {'again', counter}
-end
-return counter
+return clock and {'doubted', clock, answer} or answer

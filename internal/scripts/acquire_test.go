@@ -50,7 +50,7 @@ var acquireScenarios = []scenario{
 	{
 		name:  "acquire: a repeated token gets the same counter",
 		given: []command{set(lock, own, short), set(fence, 41, long)},
-		call:  acquire(own, short, 1000),
+		call:  acquire(own, short, scripts.None),
 		want:  outcome{reply: []any{"again", 41}, lock: text(own, short), fence: text(41, long)},
 	},
 	{
@@ -74,10 +74,10 @@ var acquireScenarios = []scenario{
 	{
 		name:  "acquire: a repeated token restores a missing counter",
 		given: []command{set(lock, own, short)},
-		call:  acquire(own, short, fromClock(0)),
+		call:  acquire(own, short, scripts.None),
 		want: outcome{
-			reply: []any{"again", fromClock(0)},
-			lock:  text(own, short), fence: text(fromClock(0), counterTTL(short)),
+			reply: []any{"again", now{}},
+			lock:  text(own, short), fence: text(now{}, counterTTL(short)),
 		},
 	},
 	{

@@ -1,15 +1,9 @@
 package scripts_test
 
 import (
-	"context"
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
-
-	"github.com/alicebob/miniredis/v2"
-	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -17,6 +11,10 @@ import (
 // raise is a call of the script that raises the counter alone.
 func raise(hint any, ttl time.Duration) call {
 	return call{script: scripts.Raise, keys: []string{fence}, args: []any{hint, ttl}}
+}
+
+func claim(proposal int) call {
+	return call{script: scripts.Claim, keys: []string{fence}, args: []any{proposal, short}}
 }
 
 // grantedAhead is like granted, for a counter that is ahead of the node's clock.
@@ -29,84 +27,21 @@ func ahead(counter any) content { return content{value: counter, ttl: counterTTL
 // counterScenarios are those of acquire that depend on the fencing counter.
 var counterScenarios = append([]scenario{
 	{
-		name:  "counter: a larger hint is taken",
-		given: []command{set(fence, 41, short)},
-		call:  acquire(own, short, 1000),
-		want:  granted(1000),
-	},
-	{
-		name:  "counter: a smaller hint raises it by one",
-		given: []command{set(fence, 5000, short)},
-		call:  acquire(own, short, 1000),
-		want:  granted(5001),
-	},
-	{
-		name:  "counter: an equal hint raises it by one",
-		given: []command{set(fence, 1000, short)},
-		call:  acquire(own, short, 1000),
-		want:  granted(1001),
-	},
-
-	// The node's clock.
-	{
-		name: "counter: without one and without a hint it starts at the node's clock",
-		call: acquire(own, short, 0),
+		name: "counter: without a hint it starts at the node's clock",
+		call: acquire(own, short, scripts.None),
 		want: granted(now{}),
 	},
 	{
-		name: "counter: without one a hint 2 minutes behind is replaced by the node's clock",
-		call: acquire(own, short, fromClock(-2*time.Minute)),
-		want: granted(now{}),
-	},
-	{
-		name: "counter: without one a hint 10 seconds behind is taken",
-		call: acquire(own, short, fromClock(-10*time.Second)),
-		want: granted(fromClock(-10 * time.Second)),
-	},
-	{
-		name: "counter: without one a hint 59 minutes ahead is taken",
-		call: acquire(own, short, fromClock(59*time.Minute)),
-		want: grantedAhead(fromClock(59 * time.Minute)),
-	},
-	{
-		name: "counter: without one a hint 62 minutes ahead is replaced by the node's clock",
-		call: acquire(own, short, fromClock(62*time.Minute)),
-		want: granted(now{}),
-	},
-	{
-		name: "counter: without one the largest 64-bit hint is replaced by the node's clock",
-		call: acquire(own, short, "9223372036854775807"),
-		want: granted(now{}),
-	},
-	{
-		name:  "counter: a hint 31 minutes behind is taken if it is larger",
+		name:  "counter: without a hint it catches up with the node's clock",
 		given: []command{set(fence, 41, short)},
-		call:  acquire(own, short, fromClock(-31*time.Minute)),
-		want:  granted(fromClock(-31 * time.Minute)),
-	},
-	{
-		name:  "counter: a hint 59 minutes ahead is taken if it is larger",
-		given: []command{set(fence, 41, short)},
-		call:  acquire(own, short, fromClock(59*time.Minute)),
-		want:  grantedAhead(fromClock(59 * time.Minute)),
-	},
-	{
-		name:  "counter: a hint 62 minutes ahead is replaced by the node's clock",
-		given: []command{set(fence, 41, short)},
-		call:  acquire(own, short, fromClock(62*time.Minute)),
+		call:  acquire(own, short, scripts.None),
 		want:  granted(now{}),
 	},
 	{
 		name:  "counter: the node's clock never lowers it",
 		given: []command{set(fence, 9000000000000000, short)},
-		call:  acquire(own, short, 9000000000000002),
+		call:  acquire(own, short, scripts.None),
 		want:  grantedAhead(9000000000000001),
-	},
-	{
-		name:  "counter: a hint beyond 2^53 is replaced by the node's clock, however close it is",
-		given: []command{set(fence, 9007199254740988, short)},
-		call:  acquire(own, short, 9007199254740993),
-		want:  grantedAhead(9007199254740989),
 	},
 
 	// The token of a lease whose key is set again.
@@ -157,7 +92,7 @@ var counterScenarios = append([]scenario{
 
 	{
 		name: "counter: after a lease of less than a minute it is kept as long as after a minute",
-		call: acquire(own, 20*time.Second, 0),
+		call: acquire(own, 20*time.Second, scripts.None),
 		want: outcome{reply: now{}, lock: text(own, 20*time.Second), fence: text(now{}, counterTTL(time.Minute))},
 	},
 
@@ -168,7 +103,14 @@ var counterScenarios = append([]scenario{
 		want:  outcome{reply: 1, lock: text(own, short), fence: ahead(9000000000000000)},
 	},
 
-	// The script alone.
+	// The scripts of the counter alone.
+	{
+		name:  "claim: it raises the counter to the proposal, once",
+		given: []command{set(fence, 41, short)},
+		call:  claim(50),
+		want:  outcome{reply: 1, fence: text(50, counterTTL(short))},
+		again: &outcome{reply: 0, fence: text(50, counterTTL(short))},
+	},
 	{
 		name:  "raise: it raises the counter and keeps it for longer than the lease",
 		given: []command{set(fence, 41, short)},
@@ -219,7 +161,7 @@ func longTTLScenarios() []scenario {
 		handedOverAgain.tombstone = text("", long)
 		all = append(all,
 			scenario{
-				name: "long TTL: acquire for " + ttl.String(), call: acquire(own, ttl, 0),
+				name: "long TTL: acquire for " + ttl.String(), call: acquire(own, ttl, scripts.None),
 				want: outcome{reply: now{}, lock: text(own, ttl), fence: text(now{}, counterTTL(ttl))},
 			},
 			scenario{name: "long TTL: extend by " + ttl.String(), given: given, call: extend(own, ttl), want: lease},
@@ -237,59 +179,35 @@ func longTTLScenarios() []scenario {
 	return all
 }
 
-// TestFencingTokensRiseAfterTheCounterIsForgotten moves the node's clock between acquisitions. The
-// clocks of the clients are up to three hours off: the script takes a hint that is up to a
-// minute behind or an hour ahead, and replaces others.
-func TestFencingTokensRiseAfterTheCounterIsForgotten(t *testing.T) {
-	node := miniredis.RunT(t)
-	node.ClockTTL(true)
-	client := redis.NewClient(&redis.Options{Addr: node.Addr()})
-	defer client.Close()
-	random := rand.New(rand.NewPCG(1, 2))
-	upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d) + 1)) }
-
-	clock := time.UnixMicro(1_790_000_000_000_000)
-	last, forgotten := int64(0), 0
-	for range 3000 {
-		offset := upTo(6*time.Hour) - 3*time.Hour
-		if random.IntN(2) == 0 {
-			offset = []time.Duration{-time.Minute, 0, time.Hour}[random.IntN(3)]
+func TestANodeTakesOnlyAHintWithinASecondOfItsClock(t *testing.T) {
+	const clock, second = 1790000000500000, 1000000
+	const stoppedClock = `local redis = (function(real)
+	  local function call(name, ...) return name == 'TIME' and {'1790000000', '500000'} or real.call(name, ...) end
+	  return {call = call, pcall = real.pcall, error_reply = real.error_reply}
+	end)(redis)
+	`
+	doubted := func(answer any) []any { return []any{"doubted", clock, answer} }
+	onEachServer(t, func(t *testing.T, s server) {
+		s.prelude += stoppedClock
+		r := &runner{T: t, server: s}
+		for _, c := range []struct {
+			counter     int
+			hint        any
+			want, again any
+		}{
+			{0, clock - second, clock - second, []any{"again", clock - second}},
+			{41, clock + second, clock + second, []any{"again", clock + second}},
+			{clock, clock, clock + 1, []any{"again", clock + 1}},
+			{0, clock - second - 1, doubted(0), doubted([]any{"again", 0})},
+			{41, clock + second + 1, doubted(42), doubted([]any{"again", 42})},
+			{41, "9223372036854775807", doubted(42), doubted([]any{"again", 42})},
+		} {
+			if r.do("FLUSHALL"); c.counter > 0 {
+				r.do(set(fence, c.counter, short)...)
+			}
+			r.expect(c.want, acquire(own, short, c.hint))
+			r.expect(c.again, acquire(own, short, c.hint))
 		}
-		hint, ttl := clock.Add(offset).UnixMicro(), time.Millisecond+upTo([]time.Duration{time.Minute, time.Hour}[random.IntN(2)])
-		node.SetTime(clock)
-		if !node.Exists(fence) {
-			forgotten++
-		}
-		token, err := client.Eval(context.Background(), scripts.Raise.Source, []string{fence}, hint, ttl.Milliseconds()).Int64()
-		require.NoError(t, err)
-		require.Greater(t, token, last, "at %v, with a hint from a clock that is %v ahead", clock, offset)
-		last = token
-		switch random.IntN(3) {
-		case 0:
-			clock = clock.Add(upTo(time.Minute))
-		case 1:
-			clock = clock.Add(upTo(4 * time.Hour))
-		case 2:
-			clock = clock.Add(node.TTL(fence) + time.Millisecond) // just after the counter has expired
-		}
-	}
-	require.Greater(t, forgotten, 1000)
-}
-
-// TestAFastClientClockDoesNotAdvanceTheCounter uses a client whose clock gains on the node's, in
-// steps that are too small to be noticed one at a time.
-func TestAFastClientClockDoesNotAdvanceTheCounter(t *testing.T) {
-	node := miniredis.RunT(t)
-	node.ClockTTL(true)
-	client := redis.NewClient(&redis.Options{Addr: node.Addr()})
-	defer client.Close()
-	clock := time.UnixMicro(1_790_000_000_000_000)
-	for gained := time.Duration(0); gained < 3*time.Hour; gained += 20 * time.Second {
-		node.SetTime(clock)
-		hint := clock.Add(gained)
-		token, err := client.Eval(context.Background(), scripts.Raise.Source, []string{fence}, hint.UnixMicro(), 1000).Int64()
-		require.NoError(t, err)
-		require.LessOrEqual(t, token, clock.Add(time.Hour).UnixMicro(), "with a clock that is %v ahead", gained)
-		clock = clock.Add(20 * time.Second)
-	}
+		r.expect(doubted(43), raise(1, short))
+	})
 }

@@ -32,6 +32,7 @@ var everyCall = map[string]call{
 	"inspect":                    inspect,
 	"recognize":                  recognize,
 	"raise":                      raise(-50, short),
+	"claim":                      claim(5000),
 	"record a success":           recordSuccess(own),
 	"share":                      share(reader, short, scripts.None),
 	"unshare":                    unshare(reader),
@@ -123,7 +124,7 @@ func (r *runner) tryForeignData(c call, key string) {
 			if failed {
 				require.ErrorContains(r, err, key, what)
 				require.Equal(r, held, r.describe(lock), "%s in %s: the script failed halfway", what, key)
-				require.Contains(r, []*scripts.Script{scripts.Acquire, scripts.Accept, scripts.Raise, scripts.Success}, c.script,
+				require.Contains(r, []*scripts.Script{scripts.Acquire, scripts.Accept, scripts.Raise, scripts.Claim, scripts.Success}, c.script,
 					"the script can do without %s", key)
 			}
 		}

@@ -40,7 +40,7 @@ var handOverScenarios = append([]scenario{
 	handOverScenario("the successor gets the lock with a larger counter and its own TTL",
 		handOver(own, successor, scripts.BuryIfMissing, 0), 42, set(lock, own, long), set(fence, 41, short)),
 	handOverScenario("the hint applies to the successor's counter",
-		handOver(own, successor, scripts.BuryIfMissing, 1000), 1000, set(lock, own, long), set(fence, 41, short)),
+		handOver(own, successor, scripts.BuryIfMissing, -1000), 1000, set(lock, own, long), set(fence, 41, short)),
 	handOverScenario("a lock without an expiry gets one",
 		handOver(own, successor, scripts.BuryIfMissing, 0), 42, command{"SET", lock, own}, set(fence, 41, short)),
 	handOverScenario("a token may have any bytes",

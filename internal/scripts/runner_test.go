@@ -3,6 +3,7 @@ package scripts_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -47,7 +48,7 @@ func (s *scenario) run(t *testing.T, on server) {
 	if again == nil {
 		same := s.want
 		switch answer := same.reply.(type) {
-		case int, now, fromClock:
+		case int, now:
 			if s.call.script == scripts.Acquire {
 				same.reply = []any{"again", answer}
 			}
@@ -110,7 +111,22 @@ func (r *runner) send(command, script string, c call) any {
 	if err != nil {
 		return err
 	}
+	if slices.Contains(c.args, 0) {
+		return withoutDoubt(v)
+	}
 	return v
+}
+
+// withoutDoubt unwraps the answer of a node that doubts its hint. Scenarios about other matters send the
+// hint 0, which every node doubts, so that it only counts.
+func withoutDoubt(answer any) any {
+	switch fields, _ := answer.([]any); {
+	case len(fields) == 3 && fields[0] == "doubted":
+		return fields[2]
+	case len(fields) == 2: // a hand-over
+		fields[1] = withoutDoubt(fields[1])
+	}
+	return answer
 }
 
 // expect makes a call and checks its reply.
@@ -130,8 +146,6 @@ func (r *runner) resolve(arg any) any {
 	switch a := arg.(type) {
 	case time.Duration:
 		return a.Milliseconds()
-	case fromClock:
-		return r.before + time.Duration(a).Microseconds()
 	case runID:
 		return r.runID
 	}
@@ -204,8 +218,6 @@ func (r *runner) match(want, got any, what string) {
 		least := time.Duration(w)
 		require.GreaterOrEqual(r, r.number(got), least.Milliseconds(), what)
 		require.Less(r, r.number(got), (least + slack).Milliseconds(), what)
-	case fromClock:
-		require.Equal(r, r.resolve(w), r.number(got), what)
 	case now:
 		require.GreaterOrEqual(r, r.number(got), r.before, what)
 		require.LessOrEqual(r, r.number(got), r.after, what)

@@ -46,6 +46,7 @@ var (
 	Inspect   = newScript("inspect")
 	Confirm   = newScript("confirm")
 	Raise     = newScript("raise")
+	Claim     = newScript("claim")
 	Success   = newScript("success")
 	Survey    = newScript("survey")
 	Recognize = newScript("recognize")

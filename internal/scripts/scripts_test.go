@@ -115,7 +115,7 @@ const (
 	noExpiry = time.Duration(-1)
 )
 
-// counterTTL returns how long a counter is kept after a lease of ttl began. The scripts round the
+// counterTTL returns how long a counter is kept after a lease of ttl began. Some scripts round the
 // node's clock down to seconds.
 func counterTTL(ttl time.Duration) time.Duration { return ttl + 4*time.Minute + time.Second }
 
@@ -174,14 +174,13 @@ func list(ttl time.Duration) content            { return content{ttl: ttl, kind:
 
 // Expected values that depend on the server or on the time.
 type (
-	within    time.Duration // a PTTL of this, less the time that the test has taken
-	after     time.Duration // this in ms, plus the time that the test has taken
-	fromClock time.Duration // the server's clock before the call, in µs, plus this
-	now       struct{}      // the server's clock during the call, in µs
-	runID     struct{}      // the server's run_id
-	uptime    struct{}      // any uptime in seconds
-	failed    string        // an error that begins with this
-	members   []string      // of a sorted set, in order
+	within  time.Duration // a PTTL of this, less the time that the test has taken
+	after   time.Duration // this in ms, plus the time that the test has taken
+	now     struct{}      // the server's clock during the call, in µs
+	runID   struct{}      // the server's run_id
+	uptime  struct{}      // any uptime in seconds
+	failed  string        // an error that begins with this
+	members []string      // of a sorted set, in order
 )
 
 func refused(ttl time.Duration, token string) []any { return []any{"refused", within(ttl), token} }

@@ -8,8 +8,8 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 )
 
-// This file checks I3 by linearizability. It searches for an order of the operations on a lock and
-// its fenced register that explains all results, where each operation takes effect at one moment
+// This file checks I3 by linearizability. It searches for an order of the operations on a
+// fenced register that explains all results, where each operation takes effect at one moment
 // between its call and its return. The search uses porcupine. It finds errors that checkStale does
 // not: a read of a value that was not the last one written, and a refused write although no newer
 // token had been shown.
@@ -20,7 +20,7 @@ import (
 // piece is, starting from the state after the pieces before it. That state does not depend on the
 // order:
 //
-//  - The newest granted token, and the newest token shown to the register, are maxima.
+//  - The newest token shown to the register is a maximum.
 //  - The value is that of the last accepted write with the largest token. Accepted tokens never
 //    decrease, and the operations of one owner do not overlap. Where they do, there is no cut.
 //
@@ -35,21 +35,15 @@ const (
 	maxSteps = 200_000
 )
 
-// A fenceState is the state of a lock and of the register that it guards.
+// A fenceState is the state of a fenced register.
 type fenceState struct {
-	granted int64 // the newest fencing token
-	mark    int64
-	owner   string // owner of the newest token shown
-	value   int64
+	mark  int64
+	owner string // owner of the newest token shown
+	value int64
 }
 
 // step reports whether o may have its result in state s, and returns the next state.
 func (s fenceState) step(o *history.Op) (bool, fenceState) {
-	if o.Kind == history.OpAcquire {
-		ok := o.Fencing > s.granted
-		s.granted = max(s.granted, o.Fencing)
-		return ok, s
-	}
 	passes := o.Fencing > s.mark || o.Fencing == s.mark && o.Fencing > 0 && ownerOf(o) == s.owner
 	switch {
 	case o.Outcome == history.Stale:
@@ -88,11 +82,7 @@ func (c *checker) checkOrders() {
 // after returns the state after the operation o. Call it for accepted operations in the order of
 // their returns.
 func (s fenceState) after(o *history.Op) fenceState {
-	switch {
-	case o.Outcome != history.Done:
-	case o.Kind == history.OpAcquire:
-		s.granted = max(s.granted, o.Fencing)
-	case o.Fencing >= s.mark:
+	if o.Outcome == history.Done && o.Fencing >= s.mark {
 		s.mark, s.owner, s.value = o.Fencing, ownerOf(o), o.Value
 	}
 	return s
@@ -129,7 +119,7 @@ func linearizable(piece []interval, from fenceState, by int64) (ok, decided bool
 		switch {
 		case x.call > by:
 			continue
-		case x.ret > by && x.op.Kind == history.OpAcquire, x.ret > by && x.op.Outcome == history.Stale:
+		case x.ret > by && x.op.Outcome == history.Stale:
 			continue // it may have taken effect later
 		case x.ret > by && x.op.Outcome == history.Done:
 			pending := *x.op

@@ -30,19 +30,13 @@ func (c *checker) intervals(k *lockHistory) []interval {
 	}
 	var all []*interval
 	var moments []moment
-	add := func(o *history.Op, called time.Duration) {
+	for _, o := range k.fenced {
 		x := &interval{op: o, ret: never}
 		all = append(all, x)
-		moments = append(moments, moment{called, false, x})
+		moments = append(moments, moment{o.Start, false, x})
 		if o.Outcome == history.Done || o.Outcome == history.Stale {
 			moments = append(moments, moment{o.End, true, x})
 		}
-	}
-	for _, l := range k.fencing {
-		add(l.acquire, l.called)
-	}
-	for _, o := range k.fenced {
-		add(o, o.Start)
 	}
 	slices.SortStableFunc(moments, func(a, b moment) int {
 		if a.at == b.at && a.ret != b.ret {
@@ -68,7 +62,7 @@ func (c *checker) intervals(k *lockHistory) []interval {
 func endUnknown(all []*interval) []interval {
 	var done []*interval
 	for _, x := range all {
-		if x.op.Outcome == history.Done && x.op.Kind != history.OpAcquire {
+		if x.op.Outcome == history.Done {
 			done = append(done, x)
 		}
 	}
@@ -108,7 +102,7 @@ func cut(all []interval) [][]interval {
 	var top, before *interval // the last two accepted with the largest token
 	for i := range all {
 		x := &all[i]
-		if x.op.Kind != history.OpAcquire && x.op.Outcome == history.Done {
+		if x.op.Outcome == history.Done {
 			switch {
 			case top == nil || x.op.Fencing > top.op.Fencing:
 				top, before = x, nil

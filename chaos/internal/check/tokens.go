@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/lilith/distlock/chaos/history"
 )
@@ -13,7 +14,8 @@ const maxToken = 1 << 53
 
 // checkTokens checks I2 and I13. Owner tokens are unique. The fencing tokens of one permit are
 // unique, and each is larger than those of all leases that were granted before its acquisition began.
-// A shared lease has none, and a resumed one gets no new tokens. No fault excuses a violation.
+// A shared lease has none, and a resumed one gets no new tokens. Only a loss of data together with wrong
+// clocks excuses a violation: see mayFall.
 func (c *checker) checkTokens() {
 	for i := range c.h.Ops {
 		o := &c.h.Ops[i]
@@ -63,15 +65,43 @@ func (c *checker) checkRise(k *lockHistory) {
 		if o.Fencing <= 0 {
 			continue
 		}
-		if other := byToken[o.Fencing]; other != nil {
+		if other := byToken[o.Fencing]; other != nil && !c.mayFall(other, o) {
 			c.violated("I2", k.key, max(o.End, other.End), []*history.Op{other, o}, "%s (token %s) and %s (token %s) both have fencing token %d",
 				actorName(other), other.Token, actorName(o), o.Token, o.Fencing)
 			continue
 		}
 		byToken[o.Fencing] = o
-		if largest != nil && largest.Fencing > o.Fencing {
+		if largest != nil && largest.Fencing > o.Fencing && !c.mayFall(largest, o) {
 			c.violated("I2", k.key, o.End, []*history.Op{largest, o}, "%s acquired by %v with fencing token %d; %s requested it after %v and got %d",
 				actorName(largest), formatTime(largest.End), largest.Fencing, actorName(o), formatTime(l.called), o.Fencing)
 		}
 	}
+}
+
+// mayFall reports whether faults have ended the guarantee that later has a larger token than earlier. That
+// takes a loss of data between them, and one of these:
+//
+//   - Several clocks are wrong.
+//   - A node's clock has gone back. It may be the only node, which a history does not tell.
+//   - Some clock is off, and the tokens are closer than a quorum can tell clocks apart.
+func (c *checker) mayFall(earlier, later *history.Op) bool {
+	const blindTime = 2 * time.Second
+	isLost, wentBack, wrong := false, false, make(map[string]bool)
+	for _, in := range c.h.Injections {
+		switch {
+		case in.Start > max(earlier.End, later.End):
+		case in.Breaks == history.KeptMemory:
+			isLost = isLost || in.End >= min(earlier.Start, later.Start)
+		case in.Row == history.ClientPause && in.Client == "": // a simulated suspend leaves the wall clock behind
+			wrong["the clients"] = true
+		case movesClock(in.Row):
+			wentBack = wentBack || in.Row != history.ClockForward
+			for _, node := range append([]string{in.Node}, in.Nodes...) {
+				wrong[node] = true
+			}
+		}
+	}
+	delete(wrong, "")
+	isClose := earlier.Fencing-later.Fencing < (blindTime + 2*c.l.ClockError).Microseconds()
+	return isLost && (len(wrong) > 1 || wentBack || isClose && (len(wrong) == 1 || c.l.ClockError > 0))
 }

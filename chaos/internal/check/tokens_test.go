@@ -31,6 +31,20 @@ func TestFencingTokensIncrease(t *testing.T) {
 	})
 }
 
+func TestOnlyALossOfDataWithWrongClocksExcusesASmallerToken(t *testing.T) {
+	a, b := acquired("c1", "a", 10*ms, 9_000_000), acquired("c2", "b", 200*ms, 4)
+	loss := faultOf(history.KeysLost, history.KeptMemory, 100*ms, 100*ms)
+	clock := func(row history.Row, nodes ...string) history.Injection {
+		return history.Injection{Row: row, Nodes: nodes}
+	}
+	run(t, limits, []testCase{
+		{"two clocks", "", historyOf(a, b, loss, clock(history.ClockForward, "n0", "n1"))},
+		{"a clock that went back", "", historyOf(a, b, loss, clock(history.ClockBackward, "n0"))},
+		{"one clock", "I2", historyOf(a, b, loss, clock(history.ClockForward, "n0"), clock(history.ClockForward, "n0"))},
+		{"no loss", "I2", historyOf(a, b, clock(history.ClockBackward, "n0", "n1"))},
+	})
+}
+
 func TestFencingTokensOfConcurrentAcquisitionsHaveAnyOrder(t *testing.T) {
 	// After a pause, the start of the second attempt is uncertain.
 	late := with(acquired("c2", "b", 200*ms, 4), func(o *history.Op) { o.Start = 5 * ms })

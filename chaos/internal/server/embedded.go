@@ -21,9 +21,6 @@ import (
 // An Embedded server is a miniredis server. It adds what the library needs: run_id and uptime in
 // INFO, also for scripts, and its own clock.
 type Embedded struct {
-	// MaxAhead, if not 0, bounds how far TIME is ahead after jumps of the clock. They move the keys in full.
-	MaxAhead time.Duration
-
 	replication replication
 
 	mu     sync.Mutex // guards the following fields; held briefly
@@ -153,9 +150,6 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 		c.WriteBulk(e.infoLocked())
 	case name == "TIME":
 		now := e.nowLocked()
-		if e.MaxAhead > 0 {
-			now = now.Add(-max(e.skew-e.MaxAhead, 0))
-		}
 		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})
 	default:
 		text := refusesWrites(e.condition, name)

@@ -45,7 +45,7 @@ var requests = []step{
 	evalSHA(scripts.Acquire, 3, "free", "free:dead", "free:fence", "me", "3600000", "0"),
 	evalSHA(scripts.Acquire, 2, "free", "free:dead", "me", "3600000", "0"),
 	evalSHA(scripts.Acquire, 3, "held", "held:dead", "held:fence", "other", "3600000", "0"),
-	evalSHA(scripts.Acquire, 3, "mine", "mine:dead", "mine:fence", "me", "60000", scripts.BuryIfMissing),
+	evalSHA(scripts.Acquire, 3, "mine", "mine:dead", "mine:fence", "me", "60000", "0"),
 	evalSHA(scripts.Acquire, 3, "mine", "mine:dead", "mine:fence", "me", "7200000", "0"),
 	evalSHA(scripts.Acquire, 3, "endless", "endless:dead", "endless:fence", "me", "7200000", "0"),
 	evalSHA(scripts.Acquire, 2, "endless", "endless:dead", "me", "7200000", "0"),
@@ -119,16 +119,17 @@ func TestFailuresAreThoseOfRedis(t *testing.T) {
 				p.step(s)
 			}
 			c.apply(server)
-			// Permissions are checked when a connection is made. go-redis repeats what a replica refuses.
-			p.client = redis.NewClient(&redis.Options{Addr: server.Addr(), MaxRetries: -1})
-			defer p.client.Close()
 			p.twin.Fail(c.failure)
 			if c.failure == nil {
 				_, _ = p.twin.Do(p.now(), []any{"del", "held:fence"})
 				_, _ = p.twin.Do(p.now(), []any{"hset", "held:fence", "f", "v"})
 			}
 			for _, s := range requests {
+				// Redis closes the connection after a protocol error, which go-redis may notice too late. Permissions
+				// are checked when a connection is made. go-redis repeats what a replica refuses.
+				p.client = redis.NewClient(&redis.Options{Addr: server.Addr(), MaxRetries: -1})
 				p.step(s)
+				require.NoError(t, p.client.Close())
 			}
 		})
 	}

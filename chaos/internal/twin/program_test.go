@@ -238,13 +238,15 @@ func (g *generator) ttl() any {
 	return pick[any](g, fmt.Sprint(ms), ms, int(ms))
 }
 
-// hint returns hints that differ from the limits in lib/raise.lua by more than a test takes.
+// hint returns hints that a node takes and hints that it doubts. A real server's clock goes on during a
+// test, so it gets none that is near that clock.
 func (g *generator) hint() any {
-	us := g.now().Microseconds()
-	hour := time.Hour.Microseconds()
-	return pick[any](g,
-		0, 1, 42, "1000", 6000, us-hour, us-hour/4, fmt.Sprint(us), us+hour/2, fmt.Sprint(us+2*hour), us+100*hour,
-		int64(1<<53-1), int64(1<<53), "9223372036854775807", -7, -us)
+	us, hour := g.now().Microseconds(), time.Hour.Microseconds()
+	hints := []any{scripts.None, scripts.None, 0, 42, "1000", us - hour, fmt.Sprint(us + hour), "9223372036854775807", -7, -us}
+	if !g.isRedis {
+		hints = append(hints, us, fmt.Sprint(us), us-999_000, us+999_000, us+1_001_000)
+	}
+	return pick(g, hints...)
 }
 
 func (g *generator) proposal() any {

@@ -83,8 +83,8 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 			accepted bool
 		}{
 			{-time.Hour, false},
-			{time.Hour - time.Minute, true},
-			{time.Hour + time.Minute, false},
+			{900 * time.Millisecond, true},
+			{1100 * time.Millisecond, false},
 			{1000 * time.Hour, false},
 		} {
 			counter := time.Now().Add(c.ahead).UnixMicro()
@@ -98,7 +98,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 			}
 			calls := store.requests("acquire")
 			hint := calls[len(calls)-1].req.FencingToken
-			require.Equal(t, c.accepted, hint > time.Now().Add(time.Minute).UnixMicro(), "%v", c.ahead)
+			require.Equal(t, c.accepted, hint > time.Now().Add(time.Millisecond).UnixMicro(), "%v", c.ahead)
 			require.True(t, !c.accepted || hint > tokens[0], "%v", c.ahead)
 			l, store = newLocker(t, distlock.Config{})
 		}
