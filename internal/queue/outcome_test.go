@@ -35,15 +35,17 @@ func TestAFailureEndsTheWaitsOfTheFollowersThatItStops(t *testing.T) {
 	})
 }
 
-func TestASuccessFromBeforeACallerJoinedIsNotItsResult(t *testing.T) {
+func TestASuccessThatWasAskedForBeforeACallerJoinedIsNotItsResult(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
 		head := tb.join("head")
 		head.gets(queue.Attempt, 0)
-		head.fails(retry.Completed, "done")
+		head.failed(retry.Completed, "done")
+		time.Sleep(ms) // the answer is on its way
 		late := tb.join("late")
+		head.Retry(head.progress, time.Hour, func() func() { return nil })
 		late.cancel()
 		late.gets(queue.Over, 0)
-		require.Zero(t, late.givesUp())
+		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, late.givesUp().Last)
 		cancelAll(head)
 	})
 }
