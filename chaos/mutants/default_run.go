@@ -21,7 +21,7 @@ var safety = []string{"I1", "I2", "I6", "I7", "I10", "I14", "I15"}
 // isForDefaultRun reports whether the mutant breaks one of safety in a way that embedded nodes can show.
 func (m Mutant) isForDefaultRun() bool {
 	isSafety := func(promise string) bool { return slices.Contains(safety, promise) }
-	return m.Needs == "" && slices.ContainsFunc(strings.Split(m.Breaks, ", "), isSafety)
+	return m.Needs == "" && !slices.Contains(forExplorer, m) && slices.ContainsFunc(strings.Split(m.Breaks, ", "), isSafety)
 }
 
 // blindJSON has bugs by a model that had read the library, but neither package chaos nor the catalogue. They

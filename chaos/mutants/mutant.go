@@ -25,10 +25,13 @@ const (
 	scriptTable = "./internal/scripts TestScripts/redis"
 )
 
-// locker is the package with the tests of the public API, for Mutant.Test.
-const locker = "./internal/test/locker "
+// Beginnings of a Mutant.Test.
+const (
+	locker   = "./internal/test/locker "                        // the tests of the public API
+	explorer = "./chaos/internal/explore TestEverySingleFault/" // the name of a program follows
+)
 
-func catalogue() []Mutant { return slices.Concat(inScripts, inLocker, inStores) }
+func catalogue() []Mutant { return slices.Concat(inScripts, inLocker, inStores, forExplorer) }
 
 // plant returns the text of the mutant's file with the bug.
 func (m Mutant) plant(root string) (string, error) {

@@ -3,16 +3,28 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {
 	for _, m := range append(catalogue(), blindBugs()...) {
 		_, err := m.plant("../..")
-		require.NoError(t, err, m.Name)
+		assert.NoError(t, err, m.Name)
+	}
+}
+
+func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
+	source, err := os.ReadFile("../internal/explore/programs_test.go")
+	require.NoError(t, err)
+	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source), -1)
+	require.NotEmpty(t, programs)
+	for _, p := range programs {
+		require.True(t, slices.ContainsFunc(catalogue(), func(m Mutant) bool { return m.Test == explorer+p[1] }), p[1])
 	}
 }
 

@@ -5,7 +5,7 @@ var inStores = []Mutant{
 	{
 		Name: "half-of-the-nodes-is-a-majority", Breaks: "I1, one owner",
 		File: "internal/majority/majority.go", Old: "return n/2 + 1", New: "return (n + 1) / 2",
-		Test: "./internal/quorum TestAQuorumIsTheSmallestMajority",
+		Test: explorer + "two-nodes",
 	},
 	{
 		Name: "abstention-counts-as-a-grant", Breaks: "I1, one owner",
@@ -15,7 +15,7 @@ var inStores = []Mutant{
 	{
 		Name: "silence-counts-as-a-grant", Breaks: "I1, I12",
 		File: "internal/quorum/tally.go", Old: "return unreachable", New: "return yes",
-		Test: simulation,
+		Test: explorer + "five-nodes",
 	},
 	{
 		Name: "silence-counts-as-a-refusal", Breaks: "I12",
@@ -42,28 +42,28 @@ var inStores = []Mutant{
 	{
 		Name: "rollback-skips-a-broken-connection", Breaks: "I4",
 		File: "internal/quorum/rollback.go", Old: " || r.MaySet || ", New: " || ",
-		Test: "./internal/quorum TestNoLostOrLateMessageLeavesALease",
+		Test: explorer + "two-nodes",
 	},
 	{
 		Name: "different-counters-not-settled", Breaks: "I2, rising tokens",
 		File: "internal/quorum/acquire.go",
-		Old:  "if res.Verdict == distlock.Agreed && !same {",
-		New:  "if res.Verdict == distlock.Agreed && !same && false {",
-		Test: "./internal/quorum TestDifferentCountersNeedASecondRoundTrip/2",
+		Old:  "if res.Verdict == distlock.Agreed && !isStored {",
+		New:  "if res.Verdict == distlock.Agreed && !isStored && false {",
+		Test: explorer + "counters-ahead",
 	},
 	{
 		Name: "repair-without-a-majority", Breaks: "I1, I6",
 		File: "internal/quorum/lease.go",
 		Old:  "if e.ask(ctx, call) == distlock.Agreed {",
 		New:  "if e.ask(ctx, call) != distlock.Denied {",
-		Test: "./internal/quorum TestARepairNeedsAMajorityOfReplies",
+		Test: explorer + "repair",
 	},
 	{
 		Name: "minority-records-a-success", Breaks: "I14, one success",
 		File: "internal/quorum/lease.go",
 		Old:  "e := s.askHolders(ctx, &req, node.Complete(&req), mend)",
 		New:  "_ = mend\n\te := s.newRelease(&req)\n\te.ask(ctx, node.Complete(&req))",
-		Test: "./internal/quorum TestASuccessCountsOnlyIfAMajorityHasRecordedIt",
+		Test: explorer + "once-quorum",
 	},
 	{
 		Name: "release-on-a-majority-wakes-no-process", Breaks: "notifications",
@@ -78,17 +78,17 @@ var inStores = []Mutant{
 	{
 		Name: "moving-slot-gives-no-fencing-token", Breaks: "I2, rising tokens", Needs: "a Cluster",
 		File: "internal/node/acquire.go", Old: "|| !fenced ||", New: "|| fenced ||",
-		Test: "./internal/node TestAClusterLocksWhileASlotMoves",
+		Test: explorer + "moving-slot",
 	},
 	{
 		Name: "moving-slot-hides-the-success", Breaks: "I14, one success", Needs: "a Cluster",
 		File: "internal/node/inspect.go", Old: "i.needsSuccess && ", New: "!i.needsSuccess && ",
-		Test: "./internal/test/situations TestAJobRunsOnceWhileItsSlotMoves",
+		Test: explorer + "moving-slot-once",
 	},
 	{
 		Name: "second-copy-without-a-tombstone", Breaks: "I4",
 		File: "internal/node/exchange.go", Old: "record{requests: copied}", New: "record{}",
-		Test: "./internal/node TestTheReleaseOfACopiedTokenLeavesATombstone",
+		Test: explorer + "race",
 	},
 	{
 		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner", Needs: "a Ring",
@@ -100,12 +100,12 @@ var inStores = []Mutant{
 		File: "internal/node/guard.go",
 		Old:  "time.Since(g.since) >= length {",
 		New:  "time.Since(g.since) >= length/8 {",
-		Test: "./internal/quorum TestARestartedNodeAbstainsUntilTheGuardHasPassed",
+		Test: explorer + "guard",
 	},
 	{
 		Name: "unconfirmed-write-counts", Breaks: "I1, one owner", Needs: "replicas",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
-		Test: "./internal/test/situations TestMinReplicasKeepsOneOwnerInFailovers/Sentinel_SIGKILL",
+		Test: explorer + "replicas",
 	},
 	{
 		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner", Needs: "a Ring",
@@ -120,7 +120,7 @@ var inStores = []Mutant{
 	{
 		Name: "resumed-value-is-a-leftover", Breaks: "I1, I5", Needs: "a library that reuses its value",
 		File: "internal/node/record.go", Old: "if !req.Resume {\n\t\tn.records", New: "if true {\n\t\tn.records",
-		Test: "./internal/test/situations TestAResumedValueIsNoLeftover",
+		Test: explorer + "resume-foreign",
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",

@@ -63,7 +63,7 @@ func (r *runner) goTest(pkg, name, overlay string) (string, error) {
 	cmd := exec.Command("go", "test", "-v", "-count=1", "-failfast", "-vet=off", "-timeout=3m", "-overlay="+overlay,
 		"-run=^"+strings.ReplaceAll(name, "/", "$/^")+"$", pkg)
 	cmd.Dir = r.root
-	cmd.Env = append(os.Environ(), "DISTLOCK_REDIS=require", "DISTLOCK_SEED=1", "DISTLOCK_SEEDS=200")
+	cmd.Env = append(os.Environ(), "DISTLOCK_REDIS=require", "DISTLOCK_SEED=1", "DISTLOCK_SEEDS=200", "DISTLOCK_PAIRS=1")
 	output, err := cmd.CombinedOutput()
 	return string(output), err
 }

@@ -1,0 +1,13 @@
+// Package explore checks the rules of the library on its real code. It has only tests.
+//
+// Each program in programs_test.go runs real Lockers, their transport and their scripts on virtual time,
+// with nodes of package twin. A step of a run is a request to one node, or a pause between two
+// processes. A plan gives some steps a fault from faults_test.go. The search tries every plan, the
+// shorter ones first, and checks the rules of rules_test.go after each event. It draws nothing at random.
+//
+//	go test ./chaos/internal/explore                                      # every single fault
+//	DISTLOCK_PAIRS=1 go test ./chaos/internal/explore -run Pairs -timeout 0 # every pair; 20 for every 20th
+//
+// A failure prints its plan, its events, and the command that repeats it. DESIGN.md says what the search
+// covers and what it does not.
+package explore

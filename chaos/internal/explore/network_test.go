@@ -1,0 +1,251 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"encoding"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/twin"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// A link is the way from one process to one node.
+type link struct {
+	downUntil    time.Duration // connections are refused
+	stalledUntil time.Duration // requests are held back
+	heldUntil    time.Duration // replies are held back
+}
+
+// A request is one script on its way to a node and back. Without a fault it runs at once, and is answered a
+// millisecond later.
+type request struct {
+	process    *process
+	node       *node
+	cmd        redis.Cmder
+	script     string // its name, or "wait"
+	source     string
+	keys, argv []string
+	mayChange  []string // the values among argv that are its process's own when it is sent, or successes
+	wait       *request // the WAIT behind it
+	answered   chan struct{}
+
+	// A fault sets these.
+	delay   time.Duration // until it runs; forever if it is lost
+	breaks  time.Duration // if not 0, its connection breaks after that time
+	refusal error         // the node answers this instead of running it
+
+	confirmed int // of a WAIT: how many replicas get the writes before it
+}
+
+func (r *request) String() string {
+	return fmt.Sprintf("%s %s of process %d on node %d", r.script, r.keys[0], r.process.index, r.node.index)
+}
+
+func (r *request) link() *link { return &r.process.links[r.node.index] }
+
+// isRelease reports whether r ends the lease of its first argument.
+func (r *request) isRelease() bool {
+	return r.script == "release" || r.script == "unshare" || r.script == "handover" || r.script == "complete"
+}
+
+// sources has the scripts by their hashes. It outlasts the runs, so that each script is sent once.
+var sources sync.Map
+
+// newClient returns the client of p for n.
+func (w *world) newClient(p *process, n *node) redis.UniversalClient {
+	handle := func(_ context.Context, cmd redis.Cmder) error {
+		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{})}
+		if r.script != "wait" && !r.readScript() {
+			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
+		}
+		w.post(func() { w.arrived = append(w.arrived, r) })
+		select {
+		case <-r.answered:
+			return cmd.Err()
+		case <-w.over:
+			return twin.Answer(cmd, nil, redis.ErrClosed)
+		}
+	}
+	subscribe := func(context.Context) (net.Conn, error) {
+		var wire *twin.Wire
+		wire = twin.NewWire(func(words []string) { w.post(func() { wire.Deliver(wire.Carry(words)) }) }, nil, nil)
+		w.post(func() { n.wires = append(n.wires, wire) })
+		return wire, nil
+	}
+	client := twin.Client(fmt.Sprint("node", n.index), handle, subscribe)
+	if w.program.faults&slotFaults != 0 {
+		return anyClient{UniversalClient: client}
+	}
+	return client
+}
+
+// anyClient seems to wrap two clients. The library cannot tell its kind, so it expects the errors of a Cluster.
+type anyClient struct {
+	redis.UniversalClient
+	otherClient //nolint:unused // the library finds it by reflection
+}
+
+type otherClient struct{ redis.UniversalClient } //nolint:unused // see anyClient
+
+// readScript fills in r from its EVAL or EVALSHA, and reports whether the script is known.
+func (r *request) readScript() bool {
+	args := r.cmd.Args()
+	if r.source = args[1].(string); r.cmd.Name() == "eval" {
+		sources.Store(scripts.Hash(r.source), r.source)
+	} else if source, isKnown := sources.Load(r.source); isKnown {
+		r.source = source.(string)
+	} else {
+		return false
+	}
+	r.script, _, _ = strings.Cut(strings.TrimPrefix(r.source, "-- "), ":")
+	var words []string
+	for _, arg := range args[scripts.FirstKey:] {
+		word, isString := arg.(string)
+		if !isString {
+			word = arg.(fmt.Stringer).String()
+		}
+		words = append(words, word)
+	}
+	r.keys, r.argv = words[:args[2].(int)], words[args[2].(int):]
+	return true
+}
+
+// sendArrived sends the requests of this moment, in an order that does not depend on the goroutines.
+func (w *world) sendArrived() {
+	slices.SortStableFunc(w.arrived, func(a, b *request) int {
+		return cmp.Or(a.process.index-b.process.index, a.node.index-b.node.index, cmp.Compare(a.script, b.script),
+			slices.Compare(a.keys, b.keys), slices.Compare(a.argv, b.argv))
+	})
+	for _, wait := range w.arrived {
+		if wait.script == "wait" { // it follows a script that only confirms, in one pipeline
+			i := slices.IndexFunc(w.arrived, func(r *request) bool {
+				return r.link() == wait.link() && r.wait == nil && (r.script == "confirm" || r.script == "extend_share")
+			})
+			if i < 0 { // the script was not known
+				wait.answer(int64(0), nil)
+			} else {
+				w.arrived[i].wait, wait.confirmed = wait, len(wait.node.replicas)
+			}
+		}
+	}
+	for _, r := range w.arrived {
+		if r.script != "wait" {
+			w.send(r)
+		}
+	}
+	w.arrived = nil
+}
+
+// send gives r the fault that the plan has for it, and schedules its events.
+func (w *world) send(r *request) {
+	sent, l := w.now(), r.link()
+	if r.isRelease() {
+		w.token(r.argv[0]).releasedOn |= 1 << r.node.index
+	}
+	switch r.script { // these name a new token
+	case "acquire", "share":
+		r.process.tokens[r.argv[0]] = true
+	case "handover":
+		r.process.tokens[r.argv[3]] = true
+	}
+	for _, value := range r.argv {
+		if r.process.tokens[value] || strings.HasSuffix(value, completed) {
+			r.mayChange = append(r.mayChange, value)
+		}
+	}
+	if sent < l.downUntil {
+		time.AfterFunc(ms, func() { r.answer(nil, syscall.ECONNREFUSED) }) // no event: a run may end meanwhile
+		return
+	}
+	args := r.cmd.Args()
+	if mark, is := args[len(args)-1].(encoding.BinaryMarshaler); is {
+		_, _ = mark.MarshalBinary() // tells the library that the request has left
+	}
+	w.takeStep(step{w, r.node, r})
+
+	runsAfter := max(r.delay, l.stalledUntil-sent)
+	answersAfter := cmp.Or(r.breaks, max(runsAfter+ms, l.heldUntil-sent))
+	for _, c := range w.calls {
+		if c.process == r.process {
+			c.requestTime += answersAfter
+		}
+	}
+	var value any
+	err := error(io.EOF)
+	if runsAfter < forever {
+		w.after(runsAfter, func() { value, err = w.execute(r) })
+	}
+	w.after(answersAfter, func() {
+		if r.breaks > 0 {
+			value, err = nil, io.EOF
+		}
+		r.answer(value, err)
+	})
+}
+
+func (r *request) answer(value any, err error) {
+	if isClosed(r.process.w.over) {
+		return
+	}
+	if r.wait != nil {
+		r.wait.answer(int64(r.wait.confirmed), cmp.Or(err, r.wait.refusal))
+	}
+	_ = twin.Answer(r.cmd, value, err)
+	close(r.answered)
+}
+
+// execute runs r on its node, notes what the node has seen, and checks the rules.
+func (w *world) execute(r *request) (value any, err error) {
+	n := r.node
+	if n.refusesKeys(r.keys) {
+		r.refusal = twin.Error("TRYAGAIN Multiple keys request during rehashing of slot")
+	}
+	if r.refusal != nil {
+		w.logf("%v: %v", r, r.refusal)
+		return nil, r.refusal
+	}
+	args := []any{"eval", r.source, len(r.keys)}
+	for _, word := range slices.Concat(r.keys, r.argv) {
+		args = append(args, word)
+	}
+	before := n.current()
+	value, err = n.do(args...)
+	w.logf("%v %.12s: %v", r, r.argv, cmp.Or[any](err, value))
+
+	n.beforeLastRequest = before
+	for _, e := range newLocks(before, n.stored) {
+		t := w.token(e.value)
+		if t.setOn |= 1 << n.index; t.granted == 0 && w.isMajority(t.setOn) {
+			t.granted = w.now()
+		}
+		n.beforeLastGrant = before
+	}
+	switch {
+	case r.script == "extend" && value == int64(1):
+		w.token(r.argv[0]).extendedOn |= 1 << n.index
+	case r.script == "complete" && value == int64(1), r.script == "success" && r.argv[0] != scripts.None:
+		w.token(strings.TrimSuffix(r.argv[0], completed)).recorded = w.now()
+	}
+	for i := range n.replicas {
+		if r.wait != nil && i < r.wait.confirmed {
+			n.replicas[i] = n.stored
+		}
+	}
+	w.checkOthersKeys(r, before)
+	w.checkCounters(r, before)
+	w.checkNothingComesBack(r, before)
+	if r.isRelease() && len(r.keys) > 1 { // with one key, it cannot leave a tombstone
+		n.released[r.argv[0]] = w.now()
+	}
+	return value, err
+}

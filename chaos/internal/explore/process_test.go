@@ -1,0 +1,260 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/skew"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+// This file has the calls that programs make. Each tells the rules what its caller relies on.
+
+const (
+	prefix    = "app:"
+	ttl       = 6 * time.Second
+	grace     = 600 * ms // so a lease is renewed every 1.8 s
+	callLimit = 15 * time.Second
+)
+
+// A process is a Locker with its links to the nodes.
+type process struct {
+	*distlock.Locker
+	w        *world
+	index    int
+	links    []link
+	tokens   map[string]bool // those that it has made or resumed
+	lockedAt sync.Map        // when each token was acquired
+}
+
+// process starts a process. It reaches the given nodes, or all if there are none.
+func (w *world) process(reaches ...int) *process {
+	p := &process{w: w, links: make([]link, w.program.nodes), tokens: make(map[string]bool)}
+	var clients []redis.UniversalClient
+	for i, n := range w.nodes {
+		clients = append(clients, w.newClient(p, n))
+		if reaches != nil && !slices.Contains(reaches, i) {
+			p.links[i].downUntil = forever
+		}
+	}
+	var offset time.Duration
+	w.apply(func() { offset = w.clientOffset })
+	cfg := w.program.cfg
+	cfg.KeyPrefix, cfg.TTL, cfg.NoWakeups = prefix, ttl, !w.program.notifies
+	cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = 1, 500*ms, 2*time.Second
+	cfg.Trace = &distlock.Trace{Acquired: func(e distlock.Event) { p.lockedAt.Store(e.Token, w.now()) }}
+	var err error
+	switch {
+	case offset != 0:
+		p.Locker, err = skew.NewLocker(clients, cfg, offset)
+	case len(clients) == 1:
+		p.Locker, err = single.New(clients[0], cfg)
+	default:
+		p.Locker, err = redlock.New(clients, cfg)
+	}
+	mustBeValid(err)
+	w.apply(func() { p.index, w.processes = len(w.processes), append(w.processes, p) })
+	return p
+}
+
+// mustBeValid ends the test if a call was refused for its arguments. Its program would test nothing.
+func mustBeValid(err error) {
+	if errors.Is(err, distlock.ErrInvalidArgument) || errors.Is(err, errors.ErrUnsupported) {
+		panic(err)
+	}
+}
+
+// pause lets time pass between two processes. Each node is a step.
+func (w *world) pause(d time.Duration) {
+	const idleTime = 6 * time.Minute // fencing counters expire
+	idles := false
+	w.apply(func() {
+		for _, n := range w.nodes {
+			w.takeStep(step{w: w, node: n})
+		}
+		idles, w.idles = w.idles, false
+	})
+	if time.Sleep(d); idles {
+		time.Sleep(idleTime)
+		w.apply(func() {
+			w.idled += idleTime
+			for _, n := range w.nodes {
+				n.read()
+			}
+		})
+	}
+}
+
+// A lock is what a call asks for.
+type lock struct {
+	name    string
+	permits int // 0 for a plain lock
+	shared  bool
+}
+
+func (l lock) options(more []distlock.Option) []distlock.Option {
+	opts := append([]distlock.Option{distlock.WithGrace(grace)}, more...)
+	if l.shared {
+		return append(opts, distlock.WithShared())
+	} else if l.permits > 0 {
+		return append(opts, distlock.WithPermits(l.permits))
+	}
+	return opts
+}
+
+// A holder is work under a lease.
+type holder struct {
+	*distlock.Handle
+	ctx    context.Context // of the work
+	key    string          // that the nodes must have, if the lease is what the call has asked for
+	shared bool
+	began  time.Duration
+
+	hasBegun bool // the rules have seen its beginning
+}
+
+// rely tells the rules that work with ctx begins under h, which a call for l has got.
+func (w *world) rely(ctx context.Context, h *distlock.Handle, l lock) {
+	w.apply(func() {
+		key := scripts.PermitKey(prefix+l.name, min(h.Permit(), max(l.permits-1, 0)))
+		begun := &holder{Handle: h, ctx: ctx, key: key, shared: l.shared, began: w.now()}
+		w.logf("work begins under %.12s, with the fencing token %d", h.Token(), h.FencingToken())
+		isNested := slices.ContainsFunc(w.holders, func(other *holder) bool { return other.Handle == h })
+		if !w.token(h.Token()).isDetached && !isNested && !l.shared && !w.program.cfg.NoFencing {
+			w.checkRisingTokens(begun)
+		}
+		w.holders = append(w.holders, begun)
+		w.checkOneOwner()
+		begun.hasBegun = true
+	})
+}
+
+// A job is the work under a lock.
+type job func(context.Context) error
+
+// works returns a job that takes the given time, unless its context ends.
+func works(d time.Duration) job {
+	return func(ctx context.Context) error {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
+		return nil
+	}
+}
+
+func (p *process) relying(l lock, work job) job {
+	return func(ctx context.Context) error {
+		p.w.rely(ctx, distlock.FromContext(ctx), l)
+		return work(ctx)
+	}
+}
+
+func (p *process) do(l lock, work job, opts ...distlock.Option) {
+	p.doWithin(context.Background(), l, work, opts...)
+}
+
+func (p *process) doWithin(ctx context.Context, l lock, work job, opts ...distlock.Option) {
+	mustBeValid(p.Do(ctx, l.name, p.relying(l, work), l.options(opts)...))
+}
+
+func (p *process) lead(l lock, work job) {
+	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	defer cancel()
+	mustBeValid(p.Lead(ctx, l.name, p.relying(l, work), l.options(nil)...))
+}
+
+// acquire returns a lease that is not renewed unless opts say so, or nil.
+func (p *process) acquire(l lock, opts ...distlock.Option) *distlock.Handle {
+	h, err := p.Acquire(context.Background(), l.name, l.options(opts)...)
+	return p.use(h, err, l)
+}
+
+// resume continues the lease of h, which may be nil, and returns its new handle or nil.
+func (p *process) resume(h *distlock.Handle, after time.Duration, opts ...distlock.Option) *distlock.Handle {
+	info, err := h.Detach()
+	if err != nil {
+		_ = h.Release(context.Background())
+		return nil
+	}
+	p.w.apply(func() { p.w.token(info.Token).isDetached = true })
+	time.Sleep(after)
+	return p.resumeInfo(info, opts...)
+}
+
+func (p *process) resumeInfo(info distlock.Info, opts ...distlock.Option) *distlock.Handle {
+	p.w.apply(func() { p.tokens[info.Token] = true })
+	l := lock{name: info.Key}
+	h, err := p.Resume(context.Background(), info, l.options(opts)...)
+	return p.use(h, err, l)
+}
+
+func (p *process) use(h *distlock.Handle, err error, l lock) *distlock.Handle {
+	if mustBeValid(err); err == nil {
+		ctx, _ := h.Context(context.Background())
+		p.w.rely(ctx, h, l)
+	}
+	return h
+}
+
+func (p *process) doAll(locks []lock, work job, opts ...distlock.Option) {
+	var keys []string
+	for _, l := range locks {
+		keys = append(keys, l.name)
+	}
+	mustBeValid(p.DoAll(context.Background(), keys, func(ctx context.Context, g *distlock.Group) error {
+		for _, l := range locks {
+			p.w.rely(ctx, g.Handle(l.name), l)
+		}
+		return work(ctx)
+	}, lock{}.options(opts)...))
+}
+
+// A call is one of Once.
+type call struct {
+	process     *process
+	began       time.Duration
+	requestTime time.Duration // of all requests that its process has sent since
+}
+
+// A run is one run of the job of Once.
+type run struct {
+	token                        string
+	period                       time.Duration
+	called, locked, began, ended time.Duration
+	hasSucceeded                 bool // the job has returned nil
+	isReported                   bool // so has Once
+}
+
+func (p *process) once(l lock, period time.Duration, work job, opts ...distlock.Option) {
+	w := p.w
+	c := &call{process: p, began: w.now()}
+	r := &run{period: period, called: w.now(), ended: forever}
+	w.apply(func() { w.calls = append(w.calls, c) })
+	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	defer cancel()
+	ran, err := p.Once(ctx, l.name, period, p.relying(l, func(ctx context.Context) error {
+		token := distlock.FromContext(ctx).Token()
+		locked, _ := p.lockedAt.Load(token)
+		w.apply(func() { r.token, r.locked, r.began, w.runs = token, locked.(time.Duration), w.now(), append(w.runs, r) })
+		err := errors.New("the job has not returned")
+		defer w.apply(func() { r.ended, r.hasSucceeded = w.now(), err == nil })
+		err = work(ctx)
+		return err
+	}), l.options(opts)...)
+	mustBeValid(err)
+	w.apply(func() {
+		w.logf("Once of process %d, called at %v, returns %v, %.60v", p.index, c.began, ran, err)
+		if r.isReported = ran && err == nil; !ran && err == nil {
+			w.checkSkip(c)
+		}
+	})
+}

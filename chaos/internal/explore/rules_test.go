@@ -1,0 +1,173 @@
+package explore
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// This file is the specification. It uses only what a program or a server can see: the results of calls,
+// the requests, and the stored keys.
+
+// Rule 1, one owner: while work relies on a lease, a majority of the nodes has its token, and keeps it for
+// the grace beyond both now and ValidUntil. Two such majorities would share a node, so no leases overlap.
+//
+// checkOneOwner returns when it must run again at the latest.
+func (w *world) checkOneOwner() (next time.Duration) {
+	next = forever
+	for _, h := range w.holders {
+		if !h.relies() {
+			continue
+		}
+		if slices.ContainsFunc(w.holders, func(o *holder) bool { return o.Handle != h.Handle && o.Token() == h.Token() && o.relies() }) {
+			w.violate("rule 1: two holders rely on %s", h.Token())
+		}
+		isLease := func(e entry) bool { return e.key == h.key && e.value == h.Token() && (h.shared || !e.isMember) }
+		safeUntil := w.majorityKeeps(isLease) - grace
+		if relied := max(w.now(), h.ValidUntil().Sub(w.began)); relied >= safeUntil {
+			w.violate("rule 1: work relies on %s until %v, but may only until %v", h.Token(), relied, safeUntil)
+		}
+		next = min(next, safeUntil)
+	}
+	return next
+}
+
+// relies reports whether the work is just beginning, or one of its signals still says that it may go on.
+func (h *holder) relies() bool {
+	return !h.hasBegun || h.ctx.Err() == nil || h.IsHeld() || !isClosed(h.Done())
+}
+
+// majorityKeeps returns until when more than half of the nodes, each with all its replicas, keep a matching
+// entry. What a fault outside the guarantees has taken from a node still counts.
+func (w *world) majorityKeeps(matches func(entry) bool) time.Duration {
+	ends := make([]time.Duration, len(w.nodes))
+	for i, n := range w.nodes {
+		ends[i] = lastEnd(n.stored, matches)
+		for _, replica := range n.replicas {
+			ends[i] = min(ends[i], lastEnd(replica, matches))
+		}
+		ends[i] = max(ends[i], lastEnd(n.taken, matches))
+	}
+	slices.Sort(ends)
+	return ends[(len(ends)-1)/2]
+}
+
+// Rule 2, no other owner's key: no request changes another owner's key or its fencing counter, or gets a key
+// from a node that its restart guard should exclude. before is what the node stored before r ran.
+func (w *world) checkOthersKeys(r *request, before []entry) {
+	n := r.node
+	for _, e := range before {
+		if !e.isLock() || slices.Contains(r.mayChange, e.value) {
+			continue
+		}
+		if (lastEnd(n.stored, e.isSame) - e.end).Abs() > ms {
+			w.violate("rule 2: %v has changed the key of %s", r, e.value)
+		}
+		if counter(before, e.key) != counter(n.stored, e.key) && slices.Contains(r.keys, e.key) { // not while a slot moves
+			w.violate("rule 2: %v has changed the fencing counter of %s", r, e.value)
+		}
+	}
+	if len(newLocks(before, n.stored)) > 0 && w.now() < n.excludedUntil {
+		w.violate("rule 2: %v has got a key from a node that may have forgotten a lease", r)
+	}
+}
+
+// Rule 3, rising tokens: each owner's fencing token is larger than all earlier ones, whatever is delayed or
+// lost, and if any one clock is wrong. A majority keeps the token at least until its clocks have reached it.
+func (w *world) checkRisingTokens(h *holder) {
+	token := h.FencingToken()
+	isStored := func(e entry) bool {
+		return e.key == scripts.FenceKey(h.key) && e.number() >= token && e.deadline > time.Duration(token)*time.Microsecond
+	}
+	if w.majorityKeeps(isStored) <= w.now() {
+		w.violate("rule 3: no majority keeps the fencing token %d of %s", token, h.Token())
+	}
+	granted := w.tokens[h.Token()].granted
+	for _, earlier := range w.holders {
+		if earlier.key != h.key || earlier.shared {
+			continue
+		}
+		// A quorum takes clocks within a second as right, or no lock could take one round trip. So it cannot order
+		// owners that are closer than two seconds by their clocks alone: see "Fencing tokens" in DESIGN.md.
+		fall := time.Duration(earlier.FencingToken()-token) * time.Microsecond
+		if len(w.nodes) > 1 && w.hasLostCounters && max(fall, granted-earlier.began) < blindTime {
+			continue
+		}
+		if fall == 0 || fall > 0 && earlier.began <= granted {
+			w.violate("rule 3: %s has the fencing token %d, after %d", h.Token(), token, earlier.FencingToken())
+		}
+	}
+}
+
+const blindTime = 2 * time.Second
+
+// checkCounters is the part of rule 3 for one request: it lowers no fencing counter.
+func (w *world) checkCounters(r *request, before []entry) {
+	for _, key := range lockKeys {
+		if counter(r.node.stored, key) < counter(before, key) {
+			w.violate("rule 3: %v has lowered the fencing counter", r)
+		}
+	}
+}
+
+// Rule 4, one success: once a call has reported a success, a majority keeps it until its period ends. No
+// run begins until then, nor in a call that has waited for that success.
+func (w *world) checkOneSuccess() {
+	for _, s := range w.runs {
+		if !s.isReported {
+			continue
+		}
+		periodEnd := s.locked + onFastClock(s.period)
+		isSuccess := func(e entry) bool { return e.isLock() && e.value == s.token+completed }
+		if kept := w.majorityKeeps(isSuccess); w.now() < periodEnd && kept < periodEnd {
+			w.violate("rule 4: the success of %s counts until %v, but is kept only until %v", s.token, periodEnd, kept)
+		}
+		for _, r := range w.runs {
+			if r != s && r.began >= s.began && (r.began < periodEnd || r.called < s.ended) && !w.hasLostKeys {
+				w.violate("rule 4: the job runs at %v, after the success of %s", r.began, s.token)
+			}
+		}
+	}
+}
+
+// Rule 4, no run skipped: a call skips the job only for a success that counted at some moment of that call,
+// or that came too shortly before it to tell. A success counts for longer by the time that it took to record.
+func (w *world) checkSkip(c *call) {
+	doubt := c.requestTime + time.Duration(drift*float64(w.now()-c.began)) + 2*ms // both ends are rounded
+	for _, s := range w.runs {
+		recorded := w.tokens[s.token].recorded
+		if s.hasSucceeded && (c.began <= s.locked+s.period+(recorded-s.ended)+2*ms || c.began <= recorded+doubt) {
+			return
+		}
+	}
+	w.violate("rule 4: a call that began at %v has skipped the job, although no success counted", c.began)
+}
+
+// Nothing comes back: a node does not set a key again soon after it has run its release, and a repair
+// follows only a majority's confirmation.
+func (w *world) checkNothingComesBack(r *request, before []entry) {
+	for _, e := range newLocks(before, r.node.stored) {
+		if at, is := r.node.released[e.value]; is && w.now() < at+ttl/2 {
+			w.violate("nothing comes back: %v has set a key that was released at %v", r, at)
+		}
+		if isRepair := r.script == "acquire" && strings.HasPrefix(r.argv[2], "-"); isRepair && !w.isMajority(w.tokens[e.value].extendedOn) {
+			w.violate("nothing comes back: %v has restored a lease that no majority had confirmed", r)
+		}
+	}
+}
+
+// Nothing is left: soon after the program and the faults have ended, each node that has set a key has been
+// sent its release. checkNothingIsLeft returns whether that is so, and is told for how long all was quiet.
+func (w *world) checkNothingIsLeft(quiet time.Duration) bool {
+	for value, t := range w.tokens {
+		if left := t.setOn &^ t.releasedOn; left != 0 && !t.isDetached && !strings.HasSuffix(value, completed) {
+			if quiet >= ttl/2 {
+				w.violate("nothing is left: a node has set %s, and was sent no release", value)
+			}
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,128 @@
+package explore
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+func TestMain(m *testing.M) {
+	clock.IgnoreSuspends()
+	runtime.GOMAXPROCS(1) // goroutines then run in the same order each time, with rare exceptions
+	debug.SetGCPercent(1600)
+	goleak.VerifyTestMain(m)
+}
+
+// A plan has the faults of one run, in the order of their steps.
+type plan []planned
+
+type planned struct {
+	step  int
+	fault *fault
+}
+
+func (p planned) String() string { return fmt.Sprint(p.step, ":", p.fault.name) }
+
+func (p plan) String() string {
+	words := []string{}
+	for _, f := range p {
+		words = append(words, f.String())
+	}
+	return strings.Join(words, ",")
+}
+
+// try runs the program under a plan, and ends the test if that breaks a rule.
+func (p *program) try(t *testing.T, faults plan) *world {
+	w := &world{program: p, plan: faults}
+	synctest.Test(t, func(*testing.T) { w.run() })
+	if w.violation != "" {
+		t.Fatalf("%s\n%s\nto repeat it: DISTLOCK_PLAN='%v' go test ./chaos/internal/explore -run 'OnePlan/^%s$'",
+			w.violation, w.history(), faults, p.name)
+	}
+	return w
+}
+
+func (w *world) history() string {
+	var lines []string
+	for _, line := range w.log {
+		lines = append(lines, line())
+	}
+	return strings.Join(lines, "\n")
+}
+
+// longerPlans returns the plans that add one later fault to that of w, which has run.
+func (w *world) longerPlans() (plans []plan) {
+	for number, fitting := range w.choices {
+		for _, f := range fitting {
+			if len(w.plan) == 0 || number > w.plan[len(w.plan)-1].step {
+				plans = append(plans, append(slices.Clip(w.plan), planned{number, f}))
+			}
+		}
+	}
+	return plans
+}
+
+func forEachProgram(t *testing.T, test func(*testing.T, *program)) {
+	for _, p := range programs {
+		t.Run(p.name, func(t *testing.T) { test(t, p) })
+	}
+}
+
+func TestEverySingleFault(t *testing.T) {
+	forEachProgram(t, func(t *testing.T, p *program) {
+		w := p.try(t, nil)
+		require.NotEmpty(t, w.holders, "no work has run")
+		plans := w.longerPlans()
+		for i, faults := range plans {
+			if !redistest.Race || i%23 == 0 { // the race detector is slow, and needs no more
+				p.try(t, faults)
+			}
+		}
+		t.Logf("%d steps, %d plans", len(w.choices), len(plans))
+	})
+}
+
+func TestPairsOfFaults(t *testing.T) {
+	every, _ := strconv.Atoi(os.Getenv("DISTLOCK_PAIRS"))
+	if every <= 0 {
+		t.Skip("takes long: DISTLOCK_PAIRS=1 tries every pair, and DISTLOCK_PAIRS=N every Nth")
+	}
+	forEachProgram(t, func(t *testing.T, p *program) {
+		var pairs []plan
+		for _, faults := range p.try(t, nil).longerPlans() { // all single faults first, as their plans are shorter
+			pairs = append(pairs, p.try(t, faults).longerPlans()...)
+		}
+		for i := int(redistest.Seed(t) % uint64(every)); i < len(pairs); i += every {
+			p.try(t, pairs[i])
+		}
+		t.Logf("%d of %d pairs", len(pairs)/every, len(pairs))
+	})
+}
+
+func TestOnePlan(t *testing.T) {
+	text, isSet := os.LookupEnv("DISTLOCK_PLAN")
+	if !isSet {
+		t.Skip("repeats a failure, which prints its DISTLOCK_PLAN")
+	}
+	var parsed plan
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
+		number, name, _ := strings.Cut(word, ":")
+		step, err := strconv.Atoi(number)
+		i := slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })
+		require.True(t, err == nil && i >= 0, "%q is not the number of a step, a colon and the name of a fault", word)
+		parsed = append(parsed, planned{step, faults[i]})
+	}
+	forEachProgram(t, func(t *testing.T, p *program) { t.Log("\n" + p.try(t, parsed).history()) })
+}

@@ -1,0 +1,225 @@
+package explore
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock/chaos/internal/twin"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// drift is by how much each node's clock is fast: as much as the guarantees allow.
+const drift = 0.01
+
+// onFastClock returns the true time in which a node's clock advances by d.
+func onFastClock(d time.Duration) time.Duration { return time.Duration(float64(d) * (1 - drift)) }
+
+// An entry is a string that a node stores, or a member of a sorted set.
+type entry struct {
+	key, value string
+	isMember   bool
+	score      float64
+	deadline   time.Duration // of the key, by the node's clock
+	end        time.Duration // of the entry, in the true time of the run
+}
+
+const completed = "/completed" // ends the value of a key that is kept for a success
+
+// lockKeys are the keys that the programs lock.
+var lockKeys = []string{prefix + "j", prefix + "k", scripts.PermitKey(prefix+"k", 1), scripts.PermitKey(prefix+"k", 2)}
+
+// isLock reports whether e is a lease or a success. A reservation for readers is only a hint.
+func (e entry) isLock() bool {
+	return slices.Contains(lockKeys, e.key) && !strings.HasSuffix(e.value, "/waiting")
+}
+
+func (e entry) isSame(other entry) bool { return e.key == other.key && e.value == other.value }
+
+func (e entry) number() int64 {
+	n, _ := strconv.ParseInt(e.value, 10, 64)
+	return n
+}
+
+// lastEnd returns when the last matching entry ends, or 0 if there is none.
+func lastEnd(entries []entry, matches func(entry) bool) (end time.Duration) {
+	for _, e := range entries {
+		if matches(e) {
+			end = max(end, e.end)
+		}
+	}
+	return end
+}
+
+var fenceKeys = func() map[string]string {
+	keys := make(map[string]string)
+	for _, key := range lockKeys {
+		keys[key] = scripts.FenceKey(key)
+	}
+	return keys
+}()
+
+// counter returns the fencing counter of a lock, or 0.
+func counter(entries []entry, lock string) int64 {
+	if i := slices.IndexFunc(entries, func(e entry) bool { return e.key == fenceKeys[lock] }); i >= 0 {
+		return entries[i].number()
+	}
+	return 0
+}
+
+// newLocks returns the locks of after that before lacks.
+func newLocks(before, after []entry) (locks []entry) {
+	for _, e := range after {
+		if e.isLock() && !slices.ContainsFunc(before, e.isSame) {
+			locks = append(locks, e)
+		}
+	}
+	return locks
+}
+
+// A node is a Redis master with its clock and its replicas.
+type node struct {
+	w      *world
+	index  int
+	server *twin.Node
+	wires  []*twin.Wire  // of subscriptions
+	offset time.Duration // of its clock
+
+	stored   []entry
+	replicas [][]entry // each has only what a WAIT has made sure of
+	taken    []entry   // by faults outside the guarantees
+
+	// The snapshots from which it may come back.
+	beforeLastGrant, beforeLastRequest []entry
+
+	released      map[string]time.Duration // when it ran the release of each token
+	excludedUntil time.Duration            // by the restart guard
+	slotMoves     bool                     // a Cluster moves the slot of the keys
+}
+
+func (w *world) newNode(index int) *node {
+	n := &node{w: w, index: index, replicas: make([][]entry, w.program.cfg.MinReplicas), released: make(map[string]time.Duration)}
+	n.server = twin.New(fmt.Sprint("run", index), n.clock()-time.Hour)
+	n.server.Published = func(channel, message string, sharded bool) (receivers int) {
+		for _, wire := range n.wires {
+			if wire.Hears(channel, sharded) {
+				w.after(ms, func() { wire.Deliver(twin.Message(channel, message, sharded)) })
+				receivers++
+			}
+		}
+		return receivers
+	}
+	return n
+}
+
+// clock returns what the node's clock shows. It does not gain during a long idle time.
+func (n *node) clock() time.Duration {
+	gain := float64(n.w.now()-n.w.idled) * drift / (1 - drift)
+	return time.Duration(time.Now().UnixNano()) + time.Duration(gain) + n.offset
+}
+
+// do runs a command, and reads all keys afterwards.
+func (n *node) do(args ...any) (any, error) {
+	defer n.read()
+	return n.server.Do(n.clock(), args)
+}
+
+func (n *node) read() {
+	now := n.clock()
+	n.stored = nil
+	for _, k := range n.server.Keys(now) {
+		e := entry{key: k.Name, value: k.Value, deadline: k.Deadline, end: n.w.now() + onFastClock(k.Deadline+ms-now)}
+		if k.Type != "zset" {
+			n.stored = append(n.stored, e)
+			continue
+		}
+		var last float64 // the score of the lease with which the set ends
+		for i, member := range slices.Backward(strings.Split(k.Value, "\n")) {
+			m := e
+			score, _ := n.server.Do(now, []any{"zscore", k.Name, member})
+			m.value, m.isMember = member, true
+			if m.score, _ = strconv.ParseFloat(score.(string), 64); i == strings.Count(k.Value, "\n") {
+				last = m.score
+			}
+			if m.isLock() {
+				m.end -= onFastClock(time.Duration(last-m.score) * ms)
+			}
+			if m.end > n.w.now()+ms || m.score == last {
+				n.stored = append(n.stored, m)
+			}
+		}
+	}
+}
+
+// current returns what the node stores, without what has expired since it was read.
+func (n *node) current() []entry {
+	if slices.ContainsFunc(n.stored, func(e entry) bool { return e.end <= n.w.now()+2*ms }) {
+		n.read()
+	}
+	return n.stored
+}
+
+// lose notes that a fault outside the guarantees is about to take keys from the node.
+func (n *node) lose() {
+	n.taken = append(n.taken, n.current()...)
+	n.w.hasLostKeys = true
+}
+
+// restart starts a new process of the node, which has only the given entries.
+func (n *node) restart(entries []entry) {
+	guard, earlier := n.w.program.cfg.RestartGuard, len(n.taken)
+	n.lose()
+	n.replace(entries)
+	n.excludedUntil = n.w.now() + onFastClock(guard)
+	for i := earlier; guard > 0 && i < len(n.taken); i++ {
+		if e := &n.taken[i]; e.isLock() { // the guarantees cover this restart, so only the guard protects the lease
+			e.end = min(e.end, n.excludedUntil+ms)
+		}
+	}
+}
+
+// failOver promotes a replica. The guarantees cover that, because the program waits for all replicas.
+func (n *node) failOver(replica int) {
+	n.replace(n.replicas[replica])
+	for i := range n.replicas {
+		n.replicas[i] = n.stored
+	}
+}
+
+func (n *node) replace(entries []entry) {
+	n.w.hasLostCounters = true
+	clear(n.released)
+	now := n.clock()
+	n.server.Restart(now, twin.Lost)
+	for _, e := range entries {
+		left := e.deadline.Milliseconds() - now.Milliseconds()
+		if e.isMember {
+			_, _ = n.do("zadd", e.key, strconv.FormatFloat(e.score, 'f', 0, 64), e.value)
+		} else {
+			_, _ = n.do("set", e.key, e.value)
+		}
+		_, _ = n.do("pexpire", e.key, left)
+	}
+	n.read()
+}
+
+// setClock makes the node's clock wrong by offset. A jump forward ends keys early, and makes a node that has
+// just restarted look old.
+func (n *node) setClock(offset time.Duration) {
+	if offset > n.offset {
+		n.lose()
+		n.excludedUntil, n.w.hasLostCounters = 0, true
+		clear(n.released)
+	}
+	n.offset = offset
+	n.server.Expire(n.clock())
+	n.read()
+}
+
+// refusesKeys reports whether a Cluster refuses a script because only some of its keys have moved.
+func (n *node) refusesKeys(keys []string) bool {
+	isMissing := func(key string) bool { return lastEnd(n.current(), func(e entry) bool { return e.key == key }) == 0 }
+	return n.slotMoves && len(keys) > 1 && slices.ContainsFunc(keys, isMissing)
+}
