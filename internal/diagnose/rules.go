@@ -239,8 +239,15 @@ func (s *settings) checkClock() *distlock.Finding {
 	if !s.differsFrom(local, clockMargin) {
 		return nil
 	}
-	return finding(distlock.Risky,
-		"its clock is "+s.relativeTo(local)+" this machine's: locks end early when a clock is corrected", advice)
+	effect := "locks end early when a clock is corrected"
+	switch {
+	case s.cfg.NoFencing:
+	case s.inQuorum:
+		effect += "; a lock may take a second round trip, and fencing tokens can fall if another clock is wrong, too"
+	default:
+		effect += "; fencing tokens follow the server's clock, and can fall if it is set back"
+	}
+	return finding(distlock.Risky, "its clock is "+s.relativeTo(local)+" this machine's: "+effect, advice)
 }
 
 func (s *settings) checkRoundTrip() *distlock.Finding {
