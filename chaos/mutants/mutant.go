@@ -29,6 +29,7 @@ const (
 const (
 	locker   = "./internal/test/locker "                        // the tests of the public API
 	explorer = "./chaos/internal/explore TestEverySingleFault/" // the name of a program follows
+	pairs    = "./chaos/internal/explore TestPairsOfFaults/"
 )
 
 func catalogue() []Mutant { return slices.Concat(inScripts, inLocker, inStores, forExplorer) }

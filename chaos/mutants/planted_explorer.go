@@ -10,7 +10,7 @@ var forExplorer = []Mutant{
 	{
 		Name: "repair-after-the-release", Breaks: "I4",
 		File: "internal/node/acquire.go", Old: "if req.Held() {", New: "if true {",
-		Test: explorer + "repair",
+		Test: pairs + "extend-quorum",
 	},
 	{
 		Name: "repair-without-the-guard", Breaks: "I1, one owner",
@@ -80,6 +80,18 @@ var forExplorer = []Mutant{
 		Name: "waiter-takes-an-outdated-success", Breaks: "I14",
 		File: "internal/queue/outcome.go", Old: " && !f.isLastOutdated()", New: "",
 		Test: explorer + "once",
+	},
+	{
+		Name: "period-counts-from-the-success", Breaks: "I14",
+		File: "release.go", Old: "r.Period-clock.Since(h.granted)", New: "r.Period",
+		Test: explorer + "complete",
+	},
+	{
+		Name: "short-success-stays-while-the-slot-moves", Breaks: "I14",
+		File: "internal/node/complete.go",
+		Old:  "scripts.Extend.EvalOn(c.key, c.token, millis(c.ttl))",
+		New:  "scripts.Complete.EvalOn(c.key, c.token, millis(c.ttl), c.completed, millis(c.ttl))",
+		Test: explorer + "moving-slot-once",
 	},
 	{
 		Name: "one-node-proves-a-success", Breaks: "I14",

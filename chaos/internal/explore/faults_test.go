@@ -58,7 +58,10 @@ var faults = slices.Concat([]*fault{
 	{"replies-very-late", 0, decides, func(s step) { s.request.link().heldUntil = s.w.now() + veryLate }},
 	{"node-gone", 0, onQuorum(decides), func(s step) { s.breaks(forever).downUntil = forever }},
 	{"process-stalls", 0, decides, onAllLinks(func(s step, l *link) { l.stalledUntil = s.w.now() + veryLate })},
-	{"process-hears-after-the-term", 0, decides, onAllLinks(func(s step, l *link) { l.heldUntil = s.w.now() + afterTerm })},
+	{"process-hears-after-the-term", 0, decides, onAllLinks(func(s step, l *link) {
+		l.heldUntil = s.w.now() + afterTerm
+		s.w.after(0, func() { l.stalledUntil = l.heldUntil }) // so no copy lengthens the key
+	})},
 	{"process-cut-off", 0, decides, onAllLinks(func(s step, l *link) { s.breaks(forever); l.downUntil = forever })},
 
 	// The key, just before this request. The guarantees exclude these, but rules 2 and 3 hold all the same.

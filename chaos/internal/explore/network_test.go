@@ -66,6 +66,7 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 	handle := func(_ context.Context, cmd redis.Cmder) error {
 		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{})}
 		if r.script != "wait" && !r.readScript() {
+			w.post(func() { w.hasLoadedScripts = true })
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
 		w.post(func() { w.arrived = append(w.arrived, r) })
@@ -126,6 +127,12 @@ func (w *world) sendArrived() {
 		return cmp.Or(a.process.index-b.process.index, a.node.index-b.node.index, cmp.Compare(a.script, b.script),
 			slices.Compare(a.keys, b.keys), slices.Compare(a.argv, b.argv))
 	})
+	for _, r := range w.arrived { // before any fault, because one command of a pipeline stands for all
+		args := r.cmd.Args()
+		if mark, is := args[len(args)-1].(encoding.BinaryMarshaler); is && w.now() >= r.link().downUntil {
+			_, _ = mark.MarshalBinary() // tells the library that the request has left
+		}
+	}
 	for _, wait := range w.arrived {
 		if wait.script == "wait" { // it follows a script that only confirms, in one pipeline
 			i := slices.IndexFunc(w.arrived, func(r *request) bool {
@@ -166,10 +173,6 @@ func (w *world) send(r *request) {
 	if sent < l.downUntil {
 		time.AfterFunc(ms, func() { r.answer(nil, syscall.ECONNREFUSED) }) // no event: a run may end meanwhile
 		return
-	}
-	args := r.cmd.Args()
-	if mark, is := args[len(args)-1].(encoding.BinaryMarshaler); is {
-		_, _ = mark.MarshalBinary() // tells the library that the request has left
 	}
 	w.takeStep(step{w, r.node, r})
 
@@ -244,7 +247,7 @@ func (w *world) execute(r *request) (value any, err error) {
 	w.checkOthersKeys(r, before)
 	w.checkCounters(r, before)
 	w.checkNothingComesBack(r, before)
-	if r.isRelease() && len(r.keys) > 1 { // with one key, it cannot leave a tombstone
+	if _, isRepeated := n.released[r.argv[0]]; r.isRelease() && !isRepeated && len(r.keys) > 1 {
 		n.released[r.argv[0]] = w.now()
 	}
 	return value, err

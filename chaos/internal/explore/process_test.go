@@ -175,7 +175,11 @@ func (p *process) lead(l lock, work job) {
 // acquire returns a lease that is not renewed unless opts say so, or nil.
 func (p *process) acquire(l lock, opts ...distlock.Option) *distlock.Handle {
 	h, err := p.Acquire(context.Background(), l.name, l.options(opts)...)
-	return p.use(h, err, l)
+	if mustBeValid(err); err == nil {
+		ctx, _ := h.Context(context.Background())
+		p.w.rely(ctx, h, l)
+	}
+	return h
 }
 
 // resume continues the lease of h, which may be nil, and returns its new handle or nil.
@@ -194,12 +198,9 @@ func (p *process) resumeInfo(info distlock.Info, opts ...distlock.Option) *distl
 	p.w.apply(func() { p.tokens[info.Token] = true })
 	l := lock{name: info.Key}
 	h, err := p.Resume(context.Background(), info, l.options(opts)...)
-	return p.use(h, err, l)
-}
-
-func (p *process) use(h *distlock.Handle, err error, l lock) *distlock.Handle {
 	if mustBeValid(err); err == nil {
-		ctx, _ := h.Context(context.Background())
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel() // this work has no context, and goes by Done
 		p.w.rely(ctx, h, l)
 	}
 	return h
@@ -257,4 +258,20 @@ func (p *process) once(l lock, period time.Duration, work job, opts ...distlock.
 			w.checkSkip(c)
 		}
 	})
+}
+
+// complete ends the lease of h, which may be nil, with a success. After a failure it tries once more.
+func (p *process) complete(h *distlock.Handle, period time.Duration) {
+	locked, isHeld := p.lockedAt.Load(h.Token())
+	if !isHeld {
+		return
+	}
+	now := p.w.now()
+	r := &run{token: h.Token(), period: period, called: now, locked: locked.(time.Duration), began: now, ended: now, hasSucceeded: true}
+	p.w.apply(func() { p.w.runs = append(p.w.runs, r) })
+	err := h.Complete(context.Background(), period)
+	if err != nil {
+		err = h.Complete(context.Background(), period)
+	}
+	p.w.apply(func() { r.isReported = err == nil })
 }

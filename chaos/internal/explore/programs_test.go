@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -65,6 +66,11 @@ var programs = []*program{
 	}},
 	{name: "repair", nodes: 3, play: func(w *world) { missesTheGrant(w.process(), 2).do(k, renewed) }},
 	{name: "extend", nodes: 1, play: extends},
+	{name: "extend-quorum", nodes: 3, play: func(w *world) {
+		w.process().do(k, func(ctx context.Context) error {
+			return errors.Join(distlock.FromContext(ctx).Extend(ctx, 0), briefly(ctx))
+		})
+	}},
 	{name: "lead", nodes: 1, notifies: true, play: func(w *world) {
 		a, b := w.process(), w.process()
 		w.start(5*ms, func() { b.lead(k, briefly) })
@@ -120,7 +126,7 @@ var programs = []*program{
 	{name: "group", nodes: 1, notifies: true, play: func(w *world) {
 		a, b := w.process(), w.process()
 		w.start(3*ms, func() { b.doAll([]lock{k, j}, long, distlock.WithWait(2*ttl)) })
-		a.do(k, briefly)
+		a.do(k, long)
 	}},
 	{name: "re-entry", nodes: 1, play: reenters},
 	{name: "re-entry-plain", nodes: 1, cfg: distlock.Config{NoPipelining: true, NoFencing: true}, play: func(w *world) {
@@ -150,6 +156,15 @@ var programs = []*program{
 		w.start(5*ms, func() { p.once(k, period, exits) })
 		w.start(6*ms, func() { p.once(k, period, briefly) })
 		p.once(k, period, fails)
+	}},
+	{name: "complete", nodes: 2, play: func(w *world) {
+		p := w.process()
+		h := p.acquire(k)
+		time.Sleep(time.Second)
+		p.complete(h, 2*time.Second)
+		_ = h.Release(background)
+		time.Sleep(time.Second + 10*ms)
+		p.once(k, period, briefly)
 	}},
 	{name: "once-beyond-its-period", nodes: 1, cfg: replicated, play: func(w *world) { outlastsItsPeriod(w.process(), w.process()) }},
 	{name: "once-beyond-its-period-quorum", nodes: 3, play: func(w *world) { outlastsItsPeriod(w.process(0, 1), w.process()) }},
@@ -302,23 +317,32 @@ func reenters(w *world) {
 	}
 }
 
-// runsInEachPeriod calls Once during a run, just before its period ends, and twice just after.
+// runsInEachPeriod hands a failed run over, and calls Once during the next, and just before and after the end of its period.
 func runsInEachPeriod(w *world) {
 	a, b := w.process(), w.process()
-	w.start(5*ms, func() { b.once(k, period, briefly) })
+	w.start(3*ms, func() { a.once(k, period, works(20*ms)) })
+	w.start(15*ms, func() { b.once(k, period, briefly) })
 	w.start(period-100*ms, func() { b.once(k, period, briefly) })
 	w.start(period+50*ms, func() { b.once(k, period, briefly, distlock.WithWait(time.Second)) })
-	a.once(k, period, works(20*ms))
+	a.once(k, period, fails)
 }
 
 // outlastsItsPeriod has a run that is longer than its period, a caller that waits for it, and later ones.
 func outlastsItsPeriod(a, b *process) {
 	waited := make(chan struct{})
-	a.w.start(290*ms, func() {
-		defer close(waited)
-		b.once(k, 100*ms, briefly)
+	calls := sync.OnceFunc(func() {
+		a.w.start(0, func() {
+			defer close(waited)
+			b.once(k, 100*ms, briefly)
+		})
 	})
-	a.once(k, 100*ms, works(300*ms))
+	a.once(k, 100*ms, func(context.Context) error {
+		time.Sleep(300 * ms)
+		calls() // just before the success
+		time.Sleep(ms / 10)
+		return nil
+	})
+	calls()
 	if <-waited; len(a.links) == 1 {
 		a.once(k, 5*ms, briefly)
 		time.Sleep(10 * ms)

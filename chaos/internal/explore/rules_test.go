@@ -36,7 +36,7 @@ func (w *world) checkOneOwner() (next time.Duration) {
 
 // relies reports whether the work is just beginning, or one of its signals still says that it may go on.
 func (h *holder) relies() bool {
-	return !h.hasBegun || h.ctx.Err() == nil || h.IsHeld() || !isClosed(h.Done())
+	return !h.hasBegun || h.ctx.Err() == nil || !isClosed(h.Done()) || h.IsHeld() // last, as it may end the lease
 }
 
 // majorityKeeps returns until when more than half of the nodes, each with all its replicas, keep a matching
@@ -146,10 +146,10 @@ func (w *world) checkSkip(c *call) {
 }
 
 // Nothing comes back: a node does not set a key again soon after it has run its release, and a repair
-// follows only a majority's confirmation.
+// follows only a majority's confirmation. While a slot moves, a script has one key and so no tombstone.
 func (w *world) checkNothingComesBack(r *request, before []entry) {
 	for _, e := range newLocks(before, r.node.stored) {
-		if at, is := r.node.released[e.value]; is && w.now() < at+ttl/2 {
+		if at, is := r.node.released[e.value]; is && w.now() < at+ttl/2 && len(r.keys) > 1 {
 			w.violate("nothing comes back: %v has set a key that was released at %v", r, at)
 		}
 		if isRepair := r.script == "acquire" && strings.HasPrefix(r.argv[2], "-"); isRepair && !w.isMajority(w.tokens[e.value].extendedOn) {

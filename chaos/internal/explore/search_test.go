@@ -47,6 +47,9 @@ func (p plan) String() string {
 func (p *program) try(t *testing.T, faults plan) *world {
 	w := &world{program: p, plan: faults}
 	synctest.Test(t, func(*testing.T) { w.run() })
+	if w.hasLoadedScripts { // a plan must mean the same whatever has run before
+		return p.try(t, faults)
+	}
 	if w.violation != "" {
 		t.Fatalf("%s\n%s\nto repeat it: DISTLOCK_PLAN='%v' go test ./chaos/internal/explore -run 'OnePlan/^%s$'",
 			w.violation, w.history(), faults, p.name)

@@ -219,7 +219,4 @@ func (n *node) setClock(offset time.Duration) {
 }
 
 // refusesKeys reports whether a Cluster refuses a script because only some of its keys have moved.
-func (n *node) refusesKeys(keys []string) bool {
-	isMissing := func(key string) bool { return lastEnd(n.current(), func(e entry) bool { return e.key == key }) == 0 }
-	return n.slotMoves && len(keys) > 1 && slices.ContainsFunc(keys, isMissing)
-}
+func (n *node) refusesKeys(keys []string) bool { return n.slotMoves && len(keys) > 1 }

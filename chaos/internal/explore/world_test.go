@@ -24,11 +24,12 @@ type world struct {
 	plan    plan
 	began   time.Time
 
-	nodes     []*node
-	processes []*process
-	events    []event    // in the order of their times
-	arrived   []*request // at this moment
-	running   int        // goroutines of the program
+	nodes            []*node
+	processes        []*process
+	events           []event    // in the order of their times
+	arrived          []*request // at this moment
+	hasLoadedScripts bool       // a script was new to this process, which cost a request
+	running          int        // goroutines of the program
 
 	// What the faults have done.
 	clientOffset    time.Duration // of the clock of processes that start from now on
