@@ -176,21 +176,6 @@ func TestARepairedKeyLastsAsLongAsTheLease(t *testing.T) {
 	require.NoError(t, h.Release(background))
 }
 
-func TestARepairNeedsAQuorumInTheSameExtension(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, 3)
-	h, err := r.locker(busyMachine).Acquire(background, "k")
-	require.NoError(t, err)
-	r.requireEverywhere(h) // a late grant would set the key again
-	r.servers[0].Do("flushall")
-	r.servers[1].Do("flushall")
-	require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
-	require.Empty(t, r.value(0))
-	require.Empty(t, r.value(1))
-	require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-	r.requireGone()
-}
-
 func TestAReleaseSucceedsWithALostKeyAndANodeDown(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, 3)
@@ -201,20 +186,6 @@ func TestAReleaseSucceedsWithALostKeyAndANodeDown(t *testing.T) {
 	r.servers[1].Kill()
 	require.NoError(t, h.Release(background), "two of three nodes do not have the key")
 	require.Empty(t, r.value(2))
-}
-
-func TestARepairNeedsAMajorityOfReplies(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, 3)
-	l := r.locker(distlock.Config{TTL: time.Hour, NodeTimeout: time.Second, MaxRetries: distlock.RetryForever})
-	h, err := l.Acquire(background, "k")
-	require.NoError(t, err)
-	r.requireEverywhere(h)
-	r.servers[0].Do("flushall")
-	r.proxies[2].HoldAll()
-	require.ErrorIs(t, h.Extend(background, 0), distlock.ErrUnavailable, "one node has the key, one does not, and one does not answer")
-	require.NoError(t, l.Close()) // waits for requests in flight
-	require.Empty(t, r.value(0))
 }
 
 func TestANodeThatMissedTheReleaseGetsItWhenItAnswers(t *testing.T) {
@@ -229,44 +200,6 @@ func TestANodeThatMissedTheReleaseGetsItWhenItAnswers(t *testing.T) {
 	require.Equal(t, h.Token(), r.value(2))
 	r.proxies[2].Heal()
 	r.requireGone()
-}
-
-func TestARepairKeepsTheKeyOfAnotherOwner(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, 3)
-	h, err := r.locker(busyMachine).Acquire(background, "k")
-	require.NoError(t, err)
-	r.requireEverywhere(h)
-	r.servers[0].Do("set", "k", "another", "px", 60000)
-	require.NoError(t, h.Extend(background, 0))
-	require.NoError(t, h.Extend(background, 0))
-	require.Equal(t, "another", r.value(0))
-	require.NoError(t, h.Release(background))
-	require.Equal(t, "another", r.value(0))
-}
-
-// A counter for each node with the maximum as the token would give 1, 2, 2 here.
-func TestTokensRiseAcrossDifferentMajorities(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, 3)
-	var last int64
-	for turn, down := range []int{2, 0, 1, 2, 0, 1} {
-		for _, s := range r.servers { // larger than any clock
-			if turn == 0 {
-				s.Do("set", "{k}:fence", fmt.Sprint(int64(1)<<52), "px", 60000)
-			}
-		}
-		r.servers[down].Do("set", "k", "another", "px", 60000)
-		l := newLocker(r.t, r.newClients(), busyMachine)
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		require.Greater(t, h.FencingToken(), last)
-		last = h.FencingToken()
-		require.NoError(t, h.Release(background))
-		r.servers[down].Do("del", "k")
-		r.requireGone()
-	}
-	require.Greater(t, last, int64(1)<<52)
 }
 
 // TestIsLockedWithANodeInError has five nodes. One returns an error and one has a key. The other

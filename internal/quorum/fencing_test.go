@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -93,6 +94,20 @@ func TestDifferentCountersNeedASecondRoundTrip(t *testing.T) {
 			r.requireGone()
 		})
 	}
+}
+
+// The explorer has one wrong clock at most. Here the client's is wrong, and so is that of a near node.
+func TestIfNoTwoClocksAgreeAFarNodeDecidesTheToken(t *testing.T) {
+	servers, clients := redistest.Minis(t, 3)
+	now := time.Now().Add(time.Hour)
+	servers[0].SetTime(now.Add(-30 * time.Minute))
+	servers[1].SetTime(now)
+	servers[2].SetTime(now)
+	far := redistest.NewProxy(t, servers[2].Addr())
+	far.Delay(20 * time.Millisecond)
+	h, err := newLocker(t, []redis.UniversalClient{clients[0], clients[1], far.Client()}, longTimeout).Acquire(background, "k")
+	require.NoError(t, err)
+	require.WithinDuration(t, now, time.UnixMicro(h.FencingToken()), 10*time.Minute)
 }
 
 func TestAnInvalidCounterIsRejectedAndNamed(t *testing.T) {

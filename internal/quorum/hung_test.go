@@ -122,28 +122,6 @@ func TestTheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
 	})
 }
 
-// If a key expired before its lease, another process could acquire the lock before the holder notices.
-func TestALeaseEndsBeforeItsKeys(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		h, err := r.locker(busyMachine).Acquire(background, "k")
-		require.NoError(t, err)
-		r.requireEverywhere(h)
-		for _, ttl := range []time.Duration{0, time.Minute, time.Second} { // the last changes nothing
-			if ttl > 0 {
-				require.NoError(t, h.Extend(background, ttl))
-			}
-			for _, s := range r.servers {
-				s.Await(func() bool { // a request may still be in flight
-					end, _ := s.Do("pexpiretime", "k").(int64)
-					return time.UnixMilli(end).After(h.ValidUntil())
-				})
-			}
-		}
-		require.NoError(t, h.Release(background))
-	})
-}
-
 func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {

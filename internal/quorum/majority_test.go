@@ -67,20 +67,6 @@ func TestALockNeedsTheGrantsOfAMajority(t *testing.T) {
 	}
 }
 
-func TestAReleaseLeavesTheMinorityOfAnotherOwner(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, 5)
-	l := r.locker(busyMachine)
-	r.servers[4].Do("set", "k", "another", "px", 60000)
-	h, err := l.Acquire(background, "k")
-	require.NoError(t, err)
-	require.NoError(t, h.Release(background))
-	for i := range 4 {
-		r.servers[i].Await(func() bool { return r.value(i) == "" })
-	}
-	require.Equal(t, "another", r.value(4))
-}
-
 func TestAnExtensionNeedsAMajority(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, 5)

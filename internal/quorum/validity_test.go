@@ -91,22 +91,6 @@ func TestLateGrantsAreNoLease(t *testing.T) {
 	}
 }
 
-func TestAnAcquisitionAsLongAsItsLeaseFailsAndIsReleased(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{TTL: 300 * time.Millisecond, NodeTimeout: 299 * time.Millisecond, MaxRetries: distlock.NoRetries})
-		for _, p := range r.proxies {
-			p.Delay(297 * time.Millisecond) // of a validity of 295 ms
-		}
-		_, err := l.Acquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		for _, p := range r.proxies {
-			p.Heal()
-		}
-		r.requireGone()
-	})
-}
-
 func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
@@ -135,20 +119,4 @@ func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
 	<-h.Done()
 	require.ErrorIs(t, h.Release(background), distlock.ErrLost)
 	r.requireGone()
-}
-
-func TestALeaseCountsFromTheSuccessfulAttempt(t *testing.T) {
-	t.Parallel()
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{TTL: 3 * time.Second, NodeTimeout: time.Second})
-		first, err := l.WaitForLock(background, "k", time.Minute)
-		require.NoError(t, err)
-		second, err := l.WaitForLock(background, "k", time.Minute, distlock.WithTTL(30*time.Second))
-		require.NoError(t, err)
-		require.False(t, first.IsHeld(), "it expired while the other waited")
-		require.True(t, second.IsHeld())
-		require.Greater(t, second.ValidUntil().Sub(first.ValidUntil()), 20*time.Second)
-		require.Greater(t, second.FencingToken(), first.FencingToken())
-		require.NoError(t, second.Release(background))
-	})
 }

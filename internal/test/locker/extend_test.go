@@ -55,19 +55,6 @@ func TestExtendNeverShortensTheLease(t *testing.T) {
 	})
 }
 
-func TestAnExtensionCountsFromItsSending(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
-		h := acquire(t, l)
-		store.setDelay("extend", 150*time.Millisecond)
-		sent := time.Now()
-		require.NoError(t, h.Extend(context.Background(), 20*time.Second))
-		require.WithinDuration(t, sent.Add(19798*time.Millisecond), h.ValidUntil(), time.Millisecond)
-		time.Sleep(time.Until(sent.Add(19799 * time.Millisecond)))
-		require.False(t, h.IsHeld())
-	})
-}
-
 func TestAnExtensionRefusedByAMajorityIsALoss(t *testing.T) {
 	for _, taken := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

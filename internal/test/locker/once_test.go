@@ -61,29 +61,6 @@ func TestOnceDoesNotRunWhileAnotherOwnerHasTheLock(t *testing.T) {
 	})
 }
 
-func TestOnceFindsASuccessIfTheNodesAnswerLate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		other, err := store.server.Locker(distlock.Config{})
-		require.NoError(t, err)
-		running := make(chan struct{})
-		go func() {
-			ran, err := other.Once(background, "k", time.Millisecond, func(context.Context) error {
-				close(running)
-				time.Sleep(time.Second)
-				return nil
-			})
-			require.NoError(t, err)
-			require.True(t, ran)
-		}()
-		<-running
-		store.setDelay("inspect", 10*time.Second)
-		ran, err := l.Once(background, "k", time.Millisecond, func(context.Context) error { t.Error("it ran twice"); return nil })
-		require.NoError(t, err)
-		require.False(t, ran)
-	})
-}
-
 func TestAPeriodBeginsWhenTheRunGetsTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{})

@@ -77,6 +77,15 @@ func TestCheckFindsAReplicaWhoseClockDiffers(t *testing.T) {
 	}
 }
 
+func TestCheckSaysWhatAWrongClockDoesToFencingTokens(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 3)
+	clients := redistest.Clients(servers)
+	clients[0] = redistest.NewClient(t, shiftClock(t, servers[0], time.Minute))
+	requireFindingOf(t, check(t, checkConfig, clients[0]), distlock.Risky, "can fall if it is set back")
+	requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "can fall if another clock is wrong")
+}
+
 func TestCheckSaysThatItCannotReadTheClockOfAReplica(t *testing.T) {
 	t.Parallel()
 	d := startDeployment(t, "plain", true)
