@@ -7,7 +7,7 @@
 // Limits: a lock that the Redis forgets is lost. A restart without persistence, and a failover to a
 // replica that has not received the lock, can make two owners. Config.RestartGuard covers restarts,
 // and Config.MinReplicas failovers. A resource that checks fencing tokens is safe from both, as long
-// as clocks are right.
+// as the server's clock does not go back.
 package single
 
 import (
