@@ -157,7 +157,8 @@ func (x *Exchange) finish(reply Reply, d transport.Delivery) Reply {
 	reply.MaySet = x.call.sets != nil && (reply.MaySet || d.MayStillRun())
 	reply.Resent = d == transport.Copied
 	reply.HeldAlready = reply.HeldAlready && !reply.Resent
-	reply.Latency = time.Since(x.began)
+	reply.Arrived = time.Now()
+	reply.Latency = reply.Arrived.Sub(x.began)
 	if f, is := x.call.op.(finisher); is {
 		return f.finish(x, reply)
 	}

@@ -38,6 +38,7 @@ type Reply struct {
 	Remaining time.Duration // of the owner's lease; 0 where unknown
 	VotesIn   time.Duration // Abstained: until the node votes again, at most
 	Latency   time.Duration
+	Arrived   time.Time
 	Err       error
 
 	token     string // behind Owner: the same, or that of one of the readers

@@ -34,32 +34,52 @@ func (e *election) fencingToken(hint int64) (token int64, isStored bool) {
 	}
 	if hint > node.NoHint {
 		// A request that was late can get past a node whose clock is slow by as much, without a doubt.
-		if now := e.medianClock(hint); isDoubted || now-token > node.MaxSkew.Microseconds() {
+		if now := e.presentTime(hint); isDoubted || now-token > node.MaxSkew.Microseconds() {
 			token = max(token, now)
 		}
 	}
 	return token, token == lowest
 }
 
-// medianClock returns the present time in µs by the clocks of the nodes that have granted. The client's
-// clock breaks a tie. With one wrong clock, the result lies between two that are right.
-func (e *election) medianClock(hint int64) int64 {
-	clocks := make([]int64, 0, 8) // on the stack
+// A reading is the present time by one clock, in µs. It is a range, because a node has read its clock at some
+// moment between the request and the reply.
+type reading struct{ earliest, latest int64 }
+
+// presentTime returns the earliest time that fits all clocks but one: those of the nodes that have granted,
+// and the client's. With one wrong clock it is never ahead. If more are wrong, it is the median of the nodes'
+// clocks, with the client's to break a tie.
+func (e *election) presentTime(hint int64) int64 {
+	now, readings := time.Now(), make([]reading, 0, 8) // on the stack
 	for _, r := range e.replies {
 		if r.Outcome == distlock.Granted {
-			// A node that has taken the hint has a clock near it. Its reading is at least as old as its reply.
-			clocks = append(clocks, cmp.Or(r.Clock, hint)-r.Latency.Microseconds())
+			// A node that has taken the hint has a clock near it.
+			earliest := cmp.Or(r.Clock, hint) + now.Sub(r.Arrived).Microseconds()
+			readings = append(readings, reading{earliest, earliest + r.Latency.Microseconds()})
 		}
 	}
-	if len(clocks)%2 == 0 {
-		clocks = append(clocks, hint)
+	client := hint + now.Sub(e.began).Microseconds()
+	readings = append(readings, reading{client, client})
+	slices.SortFunc(readings, func(a, b reading) int { return cmp.Compare(a.earliest, b.earliest) })
+	for _, candidate := range readings {
+		misfits := 0
+		for _, r := range readings {
+			if candidate.earliest < r.earliest || candidate.earliest > r.latest+node.MaxSkew.Microseconds() {
+				misfits++
+			}
+		}
+		if misfits <= 1 {
+			return candidate.earliest
+		}
 	}
-	slices.Sort(clocks)
-	return clocks[len(clocks)/2] + time.Since(e.began).Microseconds()
+	middle := len(readings) / 2
+	if len(readings)%2 == 0 && client >= readings[middle].earliest {
+		middle-- // the nodes have no tie, so the client's clock does not count
+	}
+	return readings[middle].earliest
 }
 
-// clocksDisagree reports whether the nodes that have granted agree neither with the client nor with each
-// other. Several clocks are wrong then, so the election waits for the clocks and counters of all nodes.
+// clocksDisagree reports whether the nodes that have granted all doubt the hint, and differ among
+// themselves. Several clocks may be wrong then, so the election waits for all clocks and counters.
 func clocksDisagree(replies []node.Reply) bool {
 	earliest, latest := int64(math.MaxInt64), int64(0)
 	for _, r := range replies {

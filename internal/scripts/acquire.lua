@@ -30,7 +30,7 @@ if redis.call('EXISTS', KEYS[1], KEYS[2] or KEYS[1]) > 0 then
   end
 end
 
--- The counter is set first, so that no lock exists without it. A repeated request does not raise
+-- The counter is set first, so that an error leaves no lock behind. A repeated request does not raise
 -- it, because no other token can have raised it since.
 local counter, clock = 0, nil
 if KEYS[3] then
