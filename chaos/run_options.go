@@ -246,7 +246,7 @@ func (o *Options) kinds() []Kind {
 	if o.hasServers() && !o.AllowDestructive {
 		kinds = Harmless(kinds)
 	}
-	if o.clocksDiffer { // without its counter, a token is only as high as its client's clock
+	if o.clocksDiffer { // the history would not show that these clocks are wrong, so nodes must keep their counters
 		kinds = slices.DeleteFunc(kinds, func(k Kind) bool {
 			return slices.Contains([]history.Row{
 				history.CrashMemoryLost, history.DelayedRestart, history.OlderData, history.KeysLost, history.WrongType,
@@ -295,10 +295,13 @@ func departures(c distlock.Config) []string {
 func (o *Options) limits(c distlock.Config) history.Limits {
 	l := history.Limits{
 		Slack: check.UsualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
-		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing,
+		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing, Nodes: o.Nodes,
 	}
 	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set
 	// back, the guard, which counts whole seconds, and some attempts.
 	l.LiveWithin = 2*l.LongestTTL + o.TTL*3/2 + l.Guard + time.Second + 5*c.MaxRetryDelay
+	if gained := time.Duration(c.DriftFactor * float64(o.Duration+l.LiveWithin)); gained > time.Second && !o.hasServers() {
+		l.ClockError = gained // see letClocksDrift
+	}
 	return l
 }

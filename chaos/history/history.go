@@ -116,7 +116,8 @@ type Injection struct {
 	End    time.Duration `json:"end"`
 
 	// Breaks is the assumption that the fault breaks, or "". While an assumption is broken, leases
-	// may overlap, but fencing tokens still show which lease is newer, unless both are broken.
+	// may overlap, but fencing tokens still show which lease is newer, unless data is lost while clocks
+	// are wrong.
 	Breaks Assumption `json:"breaks,omitempty"`
 	Err    string     `json:"err,omitempty"` // error of a failed injection
 }

@@ -31,9 +31,10 @@ type Limits struct {
 	// 0 if the network is reliable between faults.
 	Late time.Duration
 
-	// ClockError is how far the nodes' clocks may be off without a fault. After a loss of data, a fencing
-	// token may then fall by twice that and two seconds. It is 0 if all clocks are one machine's.
+	// ClockError is how far the nodes' clocks may be off without a fault. After a loss of data, a quorum's
+	// fencing token may then fall by twice that and two seconds. It is 0 on one machine.
 	ClockError time.Duration
 
+	Nodes    int  // how many a Locker has; with 0, a token may fall as on one node or as on a quorum
 	Unfenced bool // Config.NoFencing: fencing tokens are not checked
 }

@@ -125,7 +125,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "latest-clock-decides", Breaks: "I2, rising tokens",
-		File: "internal/quorum/fencing.go", Old: "clocks[len(clocks)/2]", New: "clocks[len(clocks)-1]",
+		File: "internal/quorum/fencing.go", Old: "return candidate.earliest", New: "return readings[len(readings)-1].earliest",
 		Test: explorer + "turns-three-nodes",
 	},
 	{
@@ -137,6 +137,11 @@ var forExplorer = []Mutant{
 		Name: "late-hint-passes-a-slow-clock", Breaks: "I2, rising tokens",
 		File: "internal/quorum/fencing.go", Old: " || now-token > node.MaxSkew.Microseconds()", New: "",
 		Test: explorer + "overtaken-quorum",
+	},
+	{
+		Name: "late-reply-sets-the-time-back", Breaks: "I2, rising tokens",
+		File: "internal/quorum/fencing.go", Old: "misfits <= 1", New: "misfits <= 2",
+		Test: explorer + "overtaken-five-nodes",
 	},
 	{
 		Name: "moving-slot-accepts-any-token", Breaks: "I2, rising tokens",

@@ -227,7 +227,7 @@ func (r *run) limits() history.Limits {
 	return history.Limits{
 		Late: late, DriftFactor: driftFactor, ClockError: maxFirstOffset + time.Duration(r.maxDrift()*float64(r.net.now())),
 		Guarded: lib.RestartGuard > 0, Guard: lib.RestartGuard, LongestTTL: lib.TTL,
-		LiveWithin: r.config.Calm, Unfenced: lib.NoFencing,
+		LiveWithin: r.config.Calm, Unfenced: lib.NoFencing, Nodes: len(r.nodes),
 	}
 }
 

@@ -79,11 +79,13 @@ func (c *checker) checkRise(k *lockHistory) {
 }
 
 // mayFall reports whether faults have ended the guarantee that later has a larger token than earlier. That
-// takes a loss of data between them, and one of these:
+// takes a loss of data between them, and wrong clocks:
 //
-//   - Several clocks are wrong.
-//   - A node's clock has gone back. It may be the only node, which a history does not tell.
-//   - Some clock is off, and the tokens are closer than a quorum can tell clocks apart.
+//   - On a lone node, its clock has gone back.
+//   - On a quorum, several clocks are wrong. Or some clock is off, and the tokens are closer than a quorum
+//     can tell clocks apart.
+//
+// No fault of a clock heals: a jump is not undone, and another rate leaves an offset.
 func (c *checker) mayFall(earlier, later *history.Op) bool {
 	const blindTime = 2 * time.Second
 	isLost, wentBack, wrong := false, false, make(map[string]bool)
@@ -95,7 +97,7 @@ func (c *checker) mayFall(earlier, later *history.Op) bool {
 		case in.Row == history.ClientPause && in.Client == "": // a simulated suspend leaves the wall clock behind
 			wrong["the clients"] = true
 		case movesClock(in.Row):
-			wentBack = wentBack || in.Row != history.ClockForward
+			wentBack = wentBack || in.Row == history.ClockBackward && in.End >= min(earlier.Start, later.Start)
 			for _, node := range append([]string{in.Node}, in.Nodes...) {
 				wrong[node] = true
 			}
@@ -103,5 +105,6 @@ func (c *checker) mayFall(earlier, later *history.Op) bool {
 	}
 	delete(wrong, "")
 	isClose := earlier.Fencing-later.Fencing < (blindTime + 2*c.l.ClockError).Microseconds()
-	return isLost && (len(wrong) > 1 || wentBack || isClose && (len(wrong) == 1 || c.l.ClockError > 0))
+	onQuorum := len(wrong) > 1 || isClose && (len(wrong) == 1 || c.l.ClockError > 0)
+	return isLost && (wentBack && c.l.Nodes <= 1 || onQuorum && c.l.Nodes != 1)
 }

@@ -35,13 +35,18 @@ func TestOnlyALossOfDataWithWrongClocksExcusesASmallerToken(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 9_000_000), acquired("c2", "b", 200*ms, 4)
 	loss := faultOf(history.KeysLost, history.KeptMemory, 100*ms, 100*ms)
 	clock := func(row history.Row, nodes ...string) history.Injection {
-		return history.Injection{Row: row, Nodes: nodes}
+		return history.Injection{Row: row, Nodes: nodes, Start: 90 * ms, End: 90 * ms}
 	}
-	run(t, limits, []testCase{
+	quorum, lone := limits, limits
+	quorum.Nodes, lone.Nodes = 3, 1
+	run(t, quorum, []testCase{
 		{"two clocks", "", historyOf(a, b, loss, clock(history.ClockForward, "n0", "n1"))},
-		{"a clock that went back", "", historyOf(a, b, loss, clock(history.ClockBackward, "n0"))},
-		{"one clock", "I2", historyOf(a, b, loss, clock(history.ClockForward, "n0"), clock(history.ClockForward, "n0"))},
+		{"one clock", "I2", historyOf(a, b, loss, clock(history.ClockForward, "n0"), clock(history.ClockBackward, "n0"))},
 		{"no loss", "I2", historyOf(a, b, clock(history.ClockBackward, "n0", "n1"))},
+	})
+	run(t, lone, []testCase{
+		{"a clock that went back", "", historyOf(a, b, loss, clock(history.ClockBackward, "n0"))},
+		{"one that went forward", "I2", historyOf(a, acquired("c2", "b", 200*ms, a.Fencing), loss, clock(history.ClockForward, "n0"))},
 	})
 }
 

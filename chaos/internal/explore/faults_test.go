@@ -35,8 +35,7 @@ const (
 
 const (
 	late      = 450 * ms  // longer than the node timeout, so the library sends a copy
-	veryLate  = 1500 * ms // longer than the clocks of a quorum may differ
-	stall     = 2600 * ms // a clock that is wrong by as much can hide it
+	veryLate  = 2600 * ms // longer than the clocks of a quorum may differ
 	afterTerm = 5500 * ms
 )
 
@@ -92,20 +91,20 @@ var faults = slices.Concat([]*fault{
 			n.setClock(0)
 		}
 	}},
-}, wrongClocks(700*ms, -700*ms, stall, -stall, 20*time.Minute, -20*time.Minute))
+}, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
 
 // wrongClocks returns the faults that set a node's or the clients' clock wrong. Only one clock is ever wrong,
 // and that of a lone node does not go back once it has granted a lock.
 func wrongClocks(offsets ...time.Duration) (faults []*fault) {
 	for _, offset := range offsets {
 		fitsNode := func(s step) bool {
-			return s.request == nil && !s.w.hadWrongClock && (offset > 0 || len(s.w.nodes) > 1 || len(s.w.tokens) == 0)
+			return s.request == nil && s.w.wrongBy == 0 && (offset > 0 || len(s.w.nodes) > 1 || len(s.w.tokens) == 0)
 		}
-		fitsClients := func(s step) bool { return isPause(s) && !s.w.hadWrongClock }
+		fitsClients := func(s step) bool { return isPause(s) && s.w.wrongBy == 0 }
 		name := fmt.Sprintf("clock%+gs", offset.Seconds())
 		faults = append(faults,
-			&fault{"node-" + name, clockFaults, fitsNode, func(s step) { s.w.hadWrongClock = true; s.node.setClock(offset) }},
-			&fault{"client-" + name, clockFaults, fitsClients, func(s step) { s.w.hadWrongClock, s.w.clientOffset = true, offset }})
+			&fault{"node-" + name, clockFaults, fitsNode, func(s step) { s.w.wrongBy = offset; s.node.setClock(offset) }},
+			&fault{"client-" + name, clockFaults, fitsClients, func(s step) { s.w.wrongBy, s.w.clientOffset = offset, offset }})
 	}
 	return faults
 }
@@ -178,7 +177,7 @@ func (w *world) takeStep(s step) {
 	number := len(w.choices)
 	w.choices = append(w.choices, fitting)
 	for _, p := range w.plan {
-		if p.step == number && slices.Contains(fitting, p.fault) {
+		if p.step == number && slices.Contains(fitting, p.fault) && p.fault.fits(s) { // also after another one here
 			if s.request != nil {
 				w.logf("FAULT %v: %v", p, s.request)
 			} else {

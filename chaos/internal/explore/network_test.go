@@ -186,6 +186,7 @@ func (w *world) send(r *request) {
 	var value any
 	err := error(io.EOF)
 	if runsAfter < forever {
+		w.latestReply = max(w.latestReply, answersAfter-runsAfter)
 		w.after(runsAfter, func() { value, err = w.execute(r) })
 	}
 	w.after(answersAfter, func() {

@@ -187,6 +187,7 @@ var programs = []*program{
 	}},
 	{name: "overtaken", nodes: 1, faults: clockFaults, play: func(w *world) { isOvertaken(w, nil, nil) }},
 	{name: "overtaken-quorum", nodes: 3, faults: clockFaults, play: func(w *world) { isOvertaken(w, []int{0, 1}, []int{1, 2}) }},
+	{name: "overtaken-five-nodes", nodes: 5, play: func(w *world) { isOvertaken(w, []int{0, 1, 2}, []int{2, 3, 4}) }},
 	{name: "counters-ahead", nodes: 3, faults: idleFaults, play: func(w *world) {
 		setCounter(w, 0, 20*time.Minute)
 		w.process(0, 1).do(k, briefly)
@@ -373,11 +374,17 @@ func takeTurns(w *world, turn func(*process), reaches ...[]int) {
 }
 
 // isOvertaken holds the request of one process back, while another one has the lock and their node restarts.
+// On five nodes, one reply is as late.
 func isOvertaken(w *world, first, second []int) {
-	shared := min(1, len(w.nodes)-1)
+	shared := len(w.nodes) / 2
 	w.pause(0)
 	a := w.process(first...)
-	w.apply(func() { a.links[shared].stalledUntil = w.now() + stall })
+	w.apply(func() {
+		a.links[shared].stalledUntil = w.now() + veryLate
+		if len(w.nodes) > 3 {
+			a.links[0].heldUntil = w.now() + veryLate
+		}
+	})
 	w.start(0, func() { a.do(k, briefly, tries) })
 	w.pause(300 * ms)
 	w.process(second...).do(k, briefly, tries)

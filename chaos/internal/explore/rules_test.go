@@ -9,7 +9,15 @@ import (
 )
 
 // This file is the specification. It uses only what a program or a server can see: the results of calls,
-// the requests, and the stored keys.
+// the requests, and the stored keys. Its words:
+//
+//	entry          a string that a node stores, or a member of a sorted set, with the time at which it ends
+//	holder         work under a lease: its Handle, its context, and the key that its call has asked for
+//	node.taken     the entries that a fault outside the guarantees has removed, such as a DEL
+//	mayChange      the tokens that a request names and that are its own process's
+//	w.tokens       for each token, on which nodes it was set, extended and released, and when
+//	run, call      of Once: one run of the job, and one call
+//	onFastClock    how long a period lasts on a node, whose clock is fast by the allowed drift
 
 // Rule 1, one owner: while work relies on a lease, a majority of the nodes has its token, and keeps it for
 // the grace beyond both now and ValidUntil. Two such majorities would share a node, so no leases overlap.
@@ -75,7 +83,8 @@ func (w *world) checkOthersKeys(r *request, before []entry) {
 }
 
 // Rule 3, rising tokens: each owner's fencing token is larger than all earlier ones, whatever is delayed or
-// lost, and if any one clock is wrong. A majority keeps the token at least until its clocks have reached it.
+// lost, and if any one clock is wrong; but see isBeyondAQuorum. A majority keeps the token at least until its
+// clocks have reached it.
 func (w *world) checkRisingTokens(h *holder) {
 	token := h.FencingToken()
 	isStored := func(e entry) bool {
@@ -89,16 +98,22 @@ func (w *world) checkRisingTokens(h *holder) {
 		if earlier.key != h.key || earlier.shared {
 			continue
 		}
-		// A quorum takes clocks within a second as right, or no lock could take one round trip. So it cannot order
-		// owners that are closer than two seconds by their clocks alone: see "Fencing tokens" in DESIGN.md.
 		fall := time.Duration(earlier.FencingToken()-token) * time.Microsecond
-		if len(w.nodes) > 1 && w.hasLostCounters && max(fall, granted-earlier.began) < blindTime {
-			continue
-		}
-		if fall == 0 || fall > 0 && earlier.began <= granted {
+		if (fall == 0 || fall > 0 && earlier.began <= granted) && !w.isBeyondAQuorum(fall, granted-earlier.began) {
 			w.violate("rule 3: %s has the fencing token %d, after %d", h.Token(), token, earlier.FencingToken())
 		}
 	}
+}
+
+// isBeyondAQuorum reports whether a token that has fallen, the given time after the earlier owner began, shows
+// the limit of a quorum without a restart guard. It takes clocks within a second as right, and cannot tell a
+// slow clock from a reply that is late by as much. See "The time in a token" in DESIGN.md.
+func (w *world) isBeyondAQuorum(fall, after time.Duration) bool {
+	blind := blindTime
+	if w.wrongBy < 0 && -w.wrongBy <= w.latestReply+time.Second {
+		blind += w.latestReply
+	}
+	return len(w.nodes) > 1 && w.hasLostCounters && w.program.cfg.RestartGuard == 0 && max(fall, after) < blind
 }
 
 const blindTime = 2 * time.Second
@@ -113,7 +128,8 @@ func (w *world) checkCounters(r *request, before []entry) {
 }
 
 // Rule 4, one success: once a call has reported a success, a majority keeps it until its period ends. No
-// run begins until then, nor in a call that has waited for that success.
+// run begins until then, nor in a call that has waited for that success, unless a node has lost keys: the
+// guarantees exclude that, also with a restart guard.
 func (w *world) checkOneSuccess() {
 	for _, s := range w.runs {
 		if !s.isReported {

@@ -65,13 +65,16 @@ func (w *world) history() string {
 	return strings.Join(lines, "\n")
 }
 
-// longerPlans returns the plans that add one later fault to that of w, which has run.
+// longerPlans returns the plans that add one fault to that of w, which has run: at its last step or later.
 func (w *world) longerPlans() (plans []plan) {
 	for number, fitting := range w.choices {
+		if last := len(w.plan) - 1; last >= 0 && number < w.plan[last].step {
+			continue
+		} else if last >= 0 && number == w.plan[last].step {
+			fitting = fitting[slices.Index(fitting, w.plan[last].fault)+1:]
+		}
 		for _, f := range fitting {
-			if len(w.plan) == 0 || number > w.plan[len(w.plan)-1].step {
-				plans = append(plans, append(slices.Clip(w.plan), planned{number, f}))
-			}
+			plans = append(plans, append(slices.Clip(w.plan), planned{number, f}))
 		}
 	}
 	return plans

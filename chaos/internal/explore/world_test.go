@@ -33,7 +33,8 @@ type world struct {
 
 	// What the faults have done.
 	clientOffset    time.Duration // of the clock of processes that start from now on
-	hadWrongClock   bool
+	wrongBy         time.Duration // the one clock that is or was wrong
+	latestReply     time.Duration // the longest that a reply was under way
 	idled           time.Duration
 	idles           bool // the present pause is a long one
 	hasLostKeys     bool // to a fault outside the guarantees

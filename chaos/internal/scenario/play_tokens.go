@@ -33,7 +33,8 @@ func tokens(s *stage) {
 		overtake(first, second, "copied", next(), true)
 	}
 
-	// A token may be up to an hour ahead of the nodes' clocks. Its counter must last until they reach it.
+	// The token of a released version may be up to an hour ahead of the nodes' clocks.
+	// Its counter must last until they reach it.
 	const lead, idle = 55 * time.Minute, 50 * time.Minute
 	s.setCounter("idle", 0, next()+lead.Microseconds())
 	first.release(first.take("idle"))
@@ -130,10 +131,9 @@ func clientClock(s *stage) {
 		}
 	}
 	pass("lock", 1, 0, 2, 3)
-	// The nodes have replaced the hint that was hours ahead by their own clocks, which may be anywhere on
-	// existing servers.
+	// The nodes' clocks have decided those tokens, and may be anywhere on existing servers.
 	if !s.setup.Existing {
-		for _, next := range []int{1, 2} { // a correct clock, and one so far behind that the nodes replace it
+		for _, next := range []int{1, 2} { // a correct clock, and one that is hours behind
 			s.sleep(time.Millisecond)
 			for i := range s.everyNode().all {
 				s.do(i, "del", scripts.FenceKey(s.cfg.KeyPrefix+"lock"))
