@@ -24,7 +24,8 @@ func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
 	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source), -1)
 	require.NotEmpty(t, programs)
 	for _, p := range programs {
-		require.True(t, slices.ContainsFunc(catalogue(), func(m Mutant) bool { return m.Test == explorer+p[1] || m.Test == pairs+p[1] }), p[1])
+		finds := func(m Mutant) bool { return m.Test == explorer+p[1] || m.Test == pairs+p[1] }
+		require.True(t, slices.ContainsFunc(catalogue(), finds), p[1])
 	}
 }
 

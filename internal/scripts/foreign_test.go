@@ -124,8 +124,8 @@ func (r *runner) tryForeignData(c call, key string) {
 			if failed {
 				require.ErrorContains(r, err, key, what)
 				require.Equal(r, held, r.describe(lock), "%s in %s: the script failed halfway", what, key)
-				require.Contains(r, []*scripts.Script{scripts.Acquire, scripts.Accept, scripts.Raise, scripts.Claim, scripts.Success}, c.script,
-					"the script can do without %s", key)
+				mayFail := []*scripts.Script{scripts.Acquire, scripts.Accept, scripts.Raise, scripts.Claim, scripts.Success}
+				require.Contains(r, mayFail, c.script, "the script can do without %s", key)
 			}
 		}
 	}

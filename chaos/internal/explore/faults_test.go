@@ -134,7 +134,8 @@ func isForALock(s step) bool {
 }
 
 func findsItsKey(s step) bool {
-	return isForALock(s) && slices.ContainsFunc(s.node.current(), func(e entry) bool { return e.isLock() && slices.Contains(s.request.mayChange, e.value) })
+	isOwn := func(e entry) bool { return e.isLock() && slices.Contains(s.request.mayChange, e.value) }
+	return isForALock(s) && slices.ContainsFunc(s.node.current(), isOwn)
 }
 
 func waitsForReplicas(s step) bool { return isRequest(s) && s.request.wait != nil }

@@ -184,7 +184,7 @@ func (w *world) send(r *request) {
 		}
 	}
 	var value any
-	err := error(io.EOF)
+	err := io.EOF
 	if runsAfter < forever {
 		w.latestReply = max(w.latestReply, answersAfter-runsAfter)
 		w.after(runsAfter, func() { value, err = w.execute(r) })
@@ -229,9 +229,10 @@ func (w *world) execute(r *request) (value any, err error) {
 	n.beforeLastRequest = before
 	for _, e := range newLocks(before, n.stored) {
 		t := w.token(e.value)
-		if t.setOn |= 1 << n.index; t.granted == 0 && w.isMajority(t.setOn) {
+		if !w.isMajority(t.setOn) {
 			t.granted = w.now()
 		}
+		t.setOn |= 1 << n.index
 		n.beforeLastGrant = before
 	}
 	switch {

@@ -267,7 +267,8 @@ func (p *process) complete(h *distlock.Handle, period time.Duration) {
 		return
 	}
 	now := p.w.now()
-	r := &run{token: h.Token(), period: period, called: now, locked: locked.(time.Duration), began: now, ended: now, hasSucceeded: true}
+	r := &run{token: h.Token(), period: period, locked: locked.(time.Duration), hasSucceeded: true}
+	r.called, r.began, r.ended = now, now, now
 	p.w.apply(func() { p.w.runs = append(p.w.runs, r) })
 	err := h.Complete(context.Background(), period)
 	if err != nil {

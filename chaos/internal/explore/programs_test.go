@@ -166,7 +166,9 @@ var programs = []*program{
 		time.Sleep(time.Second + 10*ms)
 		p.once(k, period, briefly)
 	}},
-	{name: "once-beyond-its-period", nodes: 1, cfg: replicated, play: func(w *world) { outlastsItsPeriod(w.process(), w.process()) }},
+	{name: "once-beyond-its-period", nodes: 1, cfg: replicated, play: func(w *world) {
+		outlastsItsPeriod(w.process(), w.process())
+	}},
 	{name: "once-beyond-its-period-quorum", nodes: 3, play: func(w *world) { outlastsItsPeriod(w.process(0, 1), w.process()) }},
 
 	// Fencing tokens.

@@ -29,7 +29,10 @@ func (w *world) checkOneOwner() (next time.Duration) {
 		if !h.relies() {
 			continue
 		}
-		if slices.ContainsFunc(w.holders, func(o *holder) bool { return o.Handle != h.Handle && o.Token() == h.Token() && o.relies() }) {
+		sharesLease := func(other *holder) bool {
+			return other.Handle != h.Handle && other.Token() == h.Token() && other.relies()
+		}
+		if slices.ContainsFunc(w.holders, sharesLease) {
 			w.violate("rule 1: two holders rely on %s", h.Token())
 		}
 		isLease := func(e entry) bool { return e.key == h.key && e.value == h.Token() && (h.shared || !e.isMember) }
@@ -93,7 +96,7 @@ func (w *world) checkRisingTokens(h *holder) {
 	if w.majorityKeeps(isStored) <= w.now() {
 		w.violate("rule 3: no majority keeps the fencing token %d of %s", token, h.Token())
 	}
-	granted := w.tokens[h.Token()].granted
+	granted := w.tokens[h.Token()].granted // an owner whose work began by then is an earlier one
 	for _, earlier := range w.holders {
 		if earlier.key != h.key || earlier.shared {
 			continue
@@ -168,7 +171,8 @@ func (w *world) checkNothingComesBack(r *request, before []entry) {
 		if at, is := r.node.released[e.value]; is && w.now() < at+ttl/2 && len(r.keys) > 1 {
 			w.violate("nothing comes back: %v has set a key that was released at %v", r, at)
 		}
-		if isRepair := r.script == "acquire" && strings.HasPrefix(r.argv[2], "-"); isRepair && !w.isMajority(w.tokens[e.value].extendedOn) {
+		isRepair := r.script == "acquire" && strings.HasPrefix(r.argv[2], "-") // it has a negative hint
+		if isRepair && !w.isMajority(w.tokens[e.value].extendedOn) {
 			w.violate("nothing comes back: %v has restored a lease that no majority had confirmed", r)
 		}
 	}

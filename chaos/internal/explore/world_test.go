@@ -64,7 +64,7 @@ type event struct {
 // A token is what the nodes have seen of one value of a lock.
 type token struct {
 	setOn, extendedOn, releasedOn nodeSet       // releasedOn has those that were sent a release
-	granted                       time.Duration // when a majority had set it
+	granted                       time.Duration // when a majority had first set it
 	recorded                      time.Duration // when a node last recorded its success
 	isDetached                    bool
 }
