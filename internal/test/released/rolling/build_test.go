@@ -4,9 +4,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -58,19 +60,44 @@ func workerPath(version string) string { return filepath.Join(buildDir, version)
 
 // buildReleased builds this tree's worker with the library of a commit.
 func buildReleased(commit string) error {
-	source := workerPath(commit) + "-source"
-	if err := run(root, "git", "archive", "--output", source+".tar", commit); err != nil {
-		return fmt.Errorf("the history lacks commit %s; in a shallow clone, run git fetch --unshallow: %w", commit, err)
+	worker, err := filepath.Abs("worker")
+	if err != nil {
+		return err
 	}
-	tags := ""
-	if commit == format1 || commit == format2 {
-		tags = "before_format3"
+	source, err := checkOut(commit)
+	if err != nil {
+		return err
 	}
-	return errors.Join(
-		os.CopyFS(filepath.Join(source, "worker"), os.DirFS("worker")),
-		run(source, "tar", "-xf", source+".tar"),
-		run(source, "go", "build", "-tags", tags, "-o", workerPath(commit), "./worker"),
-	)
+	args := []string{"build", "-o", workerPath(commit), filepath.Join(worker, "main.go")}
+	if slices.Contains(sinceFormat3, commit) {
+		args = append(args, filepath.Join(worker, "format3.go"))
+	}
+	return run(source, "go", args...)
+}
+
+// checkOut returns a folder with the files of a commit. It stays in the user's cache, because Go's build
+// cache serves only a build in the same folder.
+func checkOut(commit string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = buildDir
+	}
+	source := filepath.Join(cache, "distlock", commit)
+	if _, err := os.Stat(source); err == nil {
+		return source, nil
+	}
+	archive, partial := workerPath(commit)+".tar", fmt.Sprint(source, "-", os.Getpid())
+	if err := run(root, "git", "archive", "--output", archive, commit); err != nil {
+		return "", fmt.Errorf("the history lacks commit %s; in a shallow clone, run git fetch --unshallow: %w", commit, err)
+	}
+	defer os.RemoveAll(partial)
+	if err := errors.Join(os.MkdirAll(partial, 0o750), run(partial, "tar", "-xf", archive)); err != nil {
+		return "", err
+	}
+	if err := os.Rename(partial, source); !errors.Is(err, fs.ErrExist) { // another run may have been quicker
+		return source, err
+	}
+	return source, nil
 }
 
 func run(dir, name string, args ...string) error {

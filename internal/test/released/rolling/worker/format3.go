@@ -1,5 +1,3 @@
-//go:build !before_format3
-
 package main
 
 import (

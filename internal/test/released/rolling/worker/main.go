@@ -1,6 +1,6 @@
 // Command worker takes and releases locks as told on its standard input. The tests build it from
 // the tree and from each released commit. So it looks up the names of format 2 at run time, and
-// has those of format 3 in a file that the build tag before_format3 leaves out.
+// has those of format 3 in a file that the builds of earlier commits leave out.
 //
 // Requests are lines, and so are answers:
 //
