@@ -224,7 +224,7 @@ func (w *world) execute(r *request) (value any, err error) {
 	}
 	before := n.current()
 	value, err = n.do(args...)
-	w.logf("%v %.12s: %v", r, r.argv, cmp.Or[any](err, value))
+	w.logf("%v, ARGV %.12s: %v", r, r.argv, cmp.Or[any](err, value))
 
 	n.beforeLastRequest = before
 	for _, e := range newLocks(before, n.stored) {

@@ -9,7 +9,7 @@ import (
 )
 
 // This file is the specification. It uses only what a program or a server can see: the results of calls,
-// the requests, and the stored keys. Its words:
+// the requests, and the stored keys. The faults of a run only tell where the guarantees end. Its words:
 //
 //	entry          a string that a node stores, or a member of a sorted set, with the time at which it ends
 //	holder         work under a lease: its Handle, its context, and the key that its call has asked for
@@ -108,9 +108,9 @@ func (w *world) checkRisingTokens(h *holder) {
 	}
 }
 
-// isBeyondAQuorum reports whether a token that has fallen, the given time after the earlier owner began, shows
-// the limit of a quorum without a restart guard. It takes clocks within a second as right, and cannot tell a
-// slow clock from a reply that is late by as much. See "The time in a token" in DESIGN.md.
+// isBeyondAQuorum reports whether a quorum without a restart guard has lost a counter, and two owners are too
+// close for its clocks. It takes clocks within a second as right, and cannot tell a slow clock from a late
+// reply: see "The time in a token" in DESIGN.md. fall is between their tokens, and after between their leases.
 func (w *world) isBeyondAQuorum(fall, after time.Duration) bool {
 	blind := blindTime
 	if w.wrongBy < 0 && -w.wrongBy <= w.latestReply+time.Second {

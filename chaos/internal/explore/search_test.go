@@ -35,8 +35,13 @@ type planned struct {
 
 func (p planned) String() string { return fmt.Sprint(p.step, ":", p.fault.name) }
 
+const noFaults = "no-faults"
+
 func (p plan) String() string {
-	words := []string{}
+	if len(p) == 0 {
+		return noFaults
+	}
+	var words []string
 	for _, f := range p {
 		words = append(words, f.String())
 	}
@@ -123,7 +128,7 @@ func TestOnePlan(t *testing.T) {
 		t.Skip("repeats a failure, which prints its DISTLOCK_PLAN")
 	}
 	var parsed plan
-	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
+	for word := range strings.FieldsFuncSeq(strings.TrimPrefix(text, noFaults), func(r rune) bool { return r == ',' }) {
 		number, name, _ := strings.Cut(word, ":")
 		step, err := strconv.Atoi(number)
 		i := slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })
