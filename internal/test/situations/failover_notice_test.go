@@ -40,6 +40,9 @@ func TestCallsEndInTimeAfterAMaintenanceNotice(t *testing.T) {
 				l := newLocker(t, distlock.Config{NodeTimeout: timeout}, clients...)
 				h, err := l.TryAcquire(background, "held") // its reply comes with the notice
 				require.NoError(t, err)
+				for _, s := range servers { // the call has returned at a majority, and the extension needs each other node
+					s.Await(func() bool { return s.Do("EXISTS", "held") == int64(1) })
+				}
 
 				check := func(err error) {
 					t.Helper()
