@@ -22,7 +22,6 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/workload"
-	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -68,7 +67,6 @@ var runMu sync.Mutex
 func Run(t *testing.T, c Config) (*Result, error) {
 	runMu.Lock()
 	defer runMu.Unlock()
-	clock.IgnoreSuspends()
 	// With one processor, goroutines that are ready at the same instant run in the same order each
 	// time. It is no slower, because few are ready at once.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

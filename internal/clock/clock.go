@@ -30,14 +30,12 @@ func (t Instant) Sub(u Instant) time.Duration { return time.Duration(t - u) }
 func (t Instant) Before(u Instant) bool { return t < u }
 
 var (
-	// origin is the instant 0. Its distance to time.Now is monotonic, and virtual inside a testing/synctest
-	// bubble.
+	// origin is the instant 0. Its distance to time.Now is monotonic.
 	origin = time.Now()
 
 	suspends suspendTracker
 
-	simulated       atomic.Int64 // added by SimulateSuspend
-	ignoresSuspends atomic.Bool
+	simulated atomic.Int64 // added by SimulateSuspend
 )
 
 // Now returns the present instant, suspended time included. It never blocks and is safe for concurrent use.
@@ -48,11 +46,12 @@ func Now() Instant {
 
 // Read returns the present instant and the wall-clock time to display for it.
 func Read() (Instant, time.Time) {
-	if ignoresSuspends.Load() {
-		wall, elapsed := machine{}.now()
-		return Instant(int64(elapsed) + suspends.suspended.Load() + simulated.Load()), wall
+	wall, elapsed := machine{}.now()
+	if wall == wall.Round(0) { //nolint:staticcheck // only == sees the monotonic reading
+		// Only the time in a testing/synctest bubble has none. The machine's suspends do not count there.
+		return Instant(wall.UnixNano() + simulated.Load()), wall
 	}
-	elapsed, wall := suspends.read(machine{})
+	elapsed, wall = suspends.add(machine{}, wall, elapsed)
 	return Instant(int64(elapsed) + simulated.Load()), wall
 }
 
@@ -62,10 +61,6 @@ func Since(t Instant) time.Duration { return Now().Sub(t) }
 // SimulateSuspend makes Now jump forward by d, as a suspend of the machine does. Timers do not move. It is for
 // tests.
 func SimulateSuspend(d time.Duration) { simulated.Add(int64(d)) }
-
-// IgnoreSuspends leaves out suspends of the machine from now on. It is for processes that live on virtual time
-// alone, where they would make one run differ from the next.
-func IgnoreSuspends() { ignoresSuspends.Store(true) }
 
 // A machine has the clocks of this process.
 type machine struct{}

@@ -18,26 +18,12 @@ var bootOrigin = bootAt(origin)
 
 func bootAt(origin time.Time) time.Duration { return gettime(clockBoottime) - time.Since(origin) }
 
-// virtualTime is the least time that seems to have passed in a testing/synctest bubble, whose clock is thirty
-// years away from the origin. A process of that age only loses speed.
-const virtualTime = 20 * 365 * 24 * time.Hour
-
 // suspendedTime returns for how long the machine has been suspended since the origin. elapsed is the monotonic
 // time since then. CLOCK_BOOTTIME counts suspended time; CLOCK_MONOTONIC, which Go reads, does not
-// (clock_gettime(2)). If Go's clock may be virtual, both clocks are read from the kernel.
+// (clock_gettime(2)).
 func suspendedTime(elapsed time.Duration) time.Duration {
-	if elapsed < virtualTime {
-		return gettime(clockBoottime) - bootOrigin - elapsed
-	}
-	monotonic := gettime(clockMonotonic)
-	return gettime(clockBoottime) - monotonic - suspendedAtOrigin
+	return gettime(clockBoottime) - bootOrigin - elapsed
 }
-
-// suspendedAtOrigin is the suspended time before the process began.
-var suspendedAtOrigin = func() time.Duration {
-	monotonic := gettime(clockMonotonic)
-	return gettime(clockBoottime) - monotonic
-}()
 
 func gettime(id uintptr) time.Duration {
 	var ts syscall.Timespec

@@ -42,9 +42,8 @@ const (
 	maxStaleness = 10 * time.Millisecond
 )
 
-// read returns the time since the origin, suspended time included, and the wall-clock time.
-func (t *suspendTracker) read(c clocks) (elapsed time.Duration, wall time.Time) {
-	wall, elapsed = c.now()
+// add adds the suspended time to a reading of c.now. It returns a later reading if that has taken time.
+func (t *suspendTracker) add(c clocks, wall time.Time, elapsed time.Duration) (time.Duration, time.Time) {
 	if distance, now := wall.UnixNano()-int64(elapsed), int64(elapsed); t.mustAsk(distance, now) {
 		if suspended := c.suspended(elapsed); suspended >= time.Duration(t.suspended.Load())+minSuspend {
 			t.raise(c, suspended)
@@ -61,7 +60,7 @@ func (t *suspendTracker) read(c clocks) (elapsed time.Duration, wall time.Time) 
 // mustAsk reports whether the machine may have been suspended since the kernel was asked.
 func (t *suspendTracker) mustAsk(distance, now int64) bool {
 	moved := distance - t.distance.Load()
-	since := now - t.askedAt.Load() // negative for a goroutine that was held up, and on virtual time
+	since := now - t.askedAt.Load() // negative for a goroutine that was held up
 	return moved >= int64(maxDrift) || moved <= -int64(maxDrift) || since < 0 || since >= int64(maxStaleness)
 }
 

@@ -42,7 +42,7 @@ func once(f *func()) {
 func newTracker(t *testing.T) (*suspendTracker, *fakeMachine) {
 	t.Helper()
 	a, m := new(suspendTracker), &fakeMachine{elapsed: time.Hour}
-	elapsed, wall := a.read(m)
+	elapsed, wall := read(a, m)
 	require.Equal(t, time.Hour, elapsed)
 	require.Equal(t, epoch.Add(time.Hour), wall)
 	require.Equal(t, 1, m.calls, "the first reading asks the kernel")
@@ -70,12 +70,12 @@ func TestTheKernelIsAskedIfTheClocksMoveApart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, m := newTracker(t)
 			m.slept, m.elapsed, m.set = c.slept, m.elapsed+c.passed, c.set
-			elapsed, wall := a.read(m)
+			elapsed, wall := read(a, m)
 			require.Equal(t, c.calls, m.calls > 0)
 			require.Equal(t, time.Hour+c.passed+c.slept, elapsed)
 			require.Equal(t, epoch.Add(elapsed+c.set), wall)
 			m.calls = 0
-			_, _ = a.read(m)
+			_, _ = read(a, m)
 			require.Zero(t, m.calls, "the answer is known")
 		})
 	}
@@ -85,7 +85,7 @@ func TestASuspendBeforeTheKernelAnswersIsCounted(t *testing.T) {
 	a, m := newTracker(t)
 	m.elapsed += maxStaleness
 	m.before = func() { m.slept = time.Minute }
-	elapsed, wall := a.read(m)
+	elapsed, wall := read(a, m)
 	require.Equal(t, time.Hour+maxStaleness+time.Minute, elapsed)
 	require.Equal(t, epoch.Add(elapsed), wall, "the wall-clock time is not from before the suspend")
 }
@@ -95,9 +95,9 @@ func TestASuspendAfterTheKernelHasAnsweredIsCountedByTheNext(t *testing.T) {
 	m.slept = time.Minute
 	// The reader asks the kernel four times. Then it reads the clocks once more.
 	m.after = func() { m.after = func() { m.after = func() { m.after = func() { m.slept += time.Hour } } } }
-	_, _ = a.read(m)
+	_, _ = read(a, m)
 	require.Zero(t, m.elapsed-time.Hour)
-	elapsed, _ := a.read(m)
+	elapsed, _ := read(a, m)
 	require.Equal(t, time.Hour+time.Minute+time.Hour, elapsed)
 }
 
@@ -105,10 +105,10 @@ func TestASecondReaderSeesASuspendWhileTheFirstIsStillAsking(t *testing.T) {
 	a, m := newTracker(t)
 	m.slept = time.Minute
 	m.before = func() {
-		elapsed, _ := a.read(m)
+		elapsed, _ := read(a, m)
 		require.Equal(t, time.Hour+time.Minute, elapsed)
 	}
-	elapsed, _ := a.read(m)
+	elapsed, _ := read(a, m)
 	require.Equal(t, time.Hour+time.Minute, elapsed)
 }
 
@@ -117,11 +117,11 @@ func TestADelayedReaderDoesNotHideASuspend(t *testing.T) {
 	m.elapsed += maxStaleness
 	m.after = func() { // the first reader has an old value
 		m.slept = time.Minute
-		elapsed, _ := a.read(m)
+		elapsed, _ := read(a, m)
 		require.Equal(t, time.Hour+maxStaleness+time.Minute, elapsed)
 	}
-	_, _ = a.read(m)
-	elapsed, _ := a.read(m)
+	_, _ = read(a, m)
+	elapsed, _ := read(a, m)
 	require.Equal(t, time.Hour+maxStaleness+time.Minute, elapsed)
 }
 
@@ -129,7 +129,7 @@ func TestADelayBetweenTwoClockReadingsIsNoSuspend(t *testing.T) {
 	a, m := newTracker(t)
 	m.elapsed += maxStaleness
 	delayed := &delayedMachine{fakeMachine: m, by: time.Second}
-	elapsed, _ := a.read(delayed)
+	elapsed, _ := read(a, delayed)
 	require.Equal(t, time.Hour+maxStaleness+time.Second, elapsed)
 	require.Zero(t, a.suspended.Load())
 }
@@ -144,4 +144,9 @@ func (h *delayedMachine) suspended(elapsed time.Duration) time.Duration {
 	h.elapsed += h.by
 	h.by = 0
 	return h.fakeMachine.suspended(elapsed) + h.elapsed - elapsed
+}
+
+func read(t *suspendTracker, c clocks) (time.Duration, time.Time) {
+	wall, elapsed := c.now()
+	return t.add(c, wall, elapsed)
 }

@@ -8,12 +8,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
 )
 
 func TestMain(m *testing.M) {
-	clock.IgnoreSuspends() // the tests run on virtual time
 	goleak.VerifyTestMain(m)
 }
 

@@ -4,11 +4,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/lilith/distlock/internal/clock"
 )
 
 func TestMain(m *testing.M) {
-	clock.IgnoreSuspends() // the tests run on virtual time
 	goleak.VerifyTestMain(m)
 }
