@@ -7,6 +7,7 @@
 //	if err != nil {
 //		return err
 //	}
+//	defer locker.Close() // before the process exits
 //	return locker.Do(ctx, "export", func(ctx context.Context) error {
 //		return export(ctx) // ctx ends if the lock is lost
 //	})

@@ -13,12 +13,14 @@ import (
 )
 
 // The errors of this package match one of these with [errors.Is]. If a context ended the call, they
-// match its error as well, or that alone if no node was asked.
+// match its error as well, or that alone if no node had failed and no answer was overdue.
+//
+// Their texts name a key with Config.KeyPrefix, as Redis and the command do.
 var (
 	ErrHeld            = errors.New("distlock: held by another owner")
 	ErrCompleted       = errors.New("distlock: a run has succeeded, and its period is not over") // also ErrHeld
-	ErrUnavailable     = errors.New("distlock: too few nodes answered")
-	ErrRejected        = errors.New("distlock: a majority of nodes rejected the request permanently")
+	ErrUnavailable     = errors.New("distlock: Redis is unavailable")
+	ErrRejected        = errors.New("distlock: Redis rejected the request permanently")
 	ErrLost            = errors.New("distlock: lease lost")
 	ErrReleased        = errors.New("distlock: lease released")
 	ErrInvalidArgument = errors.New("distlock: invalid argument")
@@ -38,8 +40,9 @@ type AcquisitionError struct {
 	Elapsed  time.Duration // since the call
 	Votes    []Vote        // of every node, in the last attempt
 
-	verdict   error // nil if no attempt was made
-	byCaller  bool  // the caller's context comes from the lease that is in the way
+	prefix    string // Config.KeyPrefix
+	verdict   error  // nil if no attempt was made, or the context alone has ended it
+	byCaller  bool   // the caller's context comes from the lease that is in the way
 	completed bool
 	owner     string // whose run succeeded, if completed
 	detail    string
@@ -47,8 +50,10 @@ type AcquisitionError struct {
 }
 
 func (e *AcquisitionError) Error() string {
-	parts := make([]string, 0, 4)
+	parts, votes := make([]string, 0, 4), e.Votes
 	switch {
+	case e.verdict == nil && e.context != nil:
+		votes = nil // no node is to blame
 	case e.verdict == nil:
 	case e.byCaller:
 		parts = append(parts, "held by the caller itself: its context comes from a lease on this key; "+
@@ -58,7 +63,7 @@ func (e *AcquisitionError) Error() string {
 	case errors.Is(e.verdict, ErrHeld):
 		parts = append(parts, heldBy(majorityOwner(e.Votes)))
 	default:
-		parts = append(parts, withoutPackage(e.verdict))
+		parts = append(parts, verdictText(e.verdict, e.Votes))
 	}
 	if e.detail != "" {
 		parts = append(parts, e.detail)
@@ -66,8 +71,8 @@ func (e *AcquisitionError) Error() string {
 	for _, err := range e.context {
 		parts = append(parts, withoutPackage(err))
 	}
-	return fmt.Sprintf("distlock: acquire %q: %s (attempts %d, elapsed %v)%s", shortKey(e.Key), strings.Join(parts, "; "),
-		e.Attempts, e.Elapsed.Round(time.Millisecond), failedVotes(e.Votes))
+	return fmt.Sprintf("distlock: acquire %q: %s (attempts %d, elapsed %v)%s", shortKey(e.prefix+e.Key), strings.Join(parts, "; "),
+		e.Attempts, e.Elapsed.Round(time.Millisecond), failedVotes(votes))
 }
 
 // Unwrap returns the errors that e matches.
@@ -87,10 +92,12 @@ func (e *AcquisitionError) Unwrap() []error {
 type InvalidLockError struct {
 	Key   string // without Config.KeyPrefix
 	Token string
-	Op    string // "extend", "release", "complete", "detach" or "resume"; "hold" if the lease expired by the local clock
+	Op    string // "extend", "release", "complete", "detach" or "resume"; "hold" if it expired by the local clock or under work
 	Votes []Vote // of the request that found the loss, or of a failed extension before the lease expired
 
+	prefix  string // Config.KeyPrefix
 	verdict error
+	isGone  bool              // of "hold": the request after the work has found the loss
 	expiry  lease.Expiry      // of "hold" without Votes
 	earlier *InvalidLockError // of "release" and "complete": what had ended the lease before, or nil
 }
@@ -107,12 +114,14 @@ func (e *InvalidLockError) Error() string {
 	what := withoutPackage(e.verdict)
 	switch end := cmp.Or(e.earlier, e); {
 	case end.Op != "hold":
+	case end.isGone:
+		what += ": its key was gone at the end of the work"
 	case len(end.Votes) > 0:
 		what += ": it expired because it could not be extended"
 	default:
 		what += ": " + expiryTexts[end.expiry]
 	}
-	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, shortKey(e.Key), what, shorten(e.Token, maxTokenText), failedVotes(e.Votes))
+	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, shortKey(e.prefix+e.Key), what, shorten(e.Token, maxTokenText), failedVotes(e.Votes))
 }
 
 // Unwrap returns [ErrLost] or [ErrReleased].
@@ -120,27 +129,46 @@ func (e *InvalidLockError) Unwrap() error { return e.verdict }
 
 // An OperationError reports that the outcome of an extension, a release, an inspection or a listing
 // is unknown, because too few nodes gave a usable answer. It unwraps to [ErrUnavailable] or
-// [ErrRejected], and to the context's error and cause if the context ended the request.
+// [ErrRejected], and to the context's error and cause if the context ended the request. It unwraps to
+// these alone if no node had failed by then.
 type OperationError struct {
 	Key   string // without Config.KeyPrefix; for "list", the prefix
 	Op    string // "extend", "release", "complete", "resume", "inspect" or "list"
 	Votes []Vote // of every node
 
-	verdict   error
+	prefix    string // Config.KeyPrefix
+	verdict   error  // nil if the context alone has ended the request
+	isLate    bool   // the nodes have not recorded a success within its lease
 	context   []error
 	inspected string // of a listing: the key whose inspection failed, and that Votes are about
 }
 
+// failed returns the error of an operation on key, to whose request with ctx the nodes have not agreed.
+func (l *Locker) failed(ctx context.Context, op, key string, res *Result) *OperationError {
+	return &OperationError{
+		Key: key, Op: op, Votes: res.Votes, prefix: l.cfg.KeyPrefix, verdict: res.err(ctx), context: contextErrors(ctx),
+	}
+}
+
 func (e *OperationError) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "distlock: %s %q: %s", e.Op, shortKey(e.Key), withoutPackage(e.verdict))
+	var parts []string
+	if e.isLate {
+		parts = append(parts, "Redis did not record the success before the end of the lease")
+	} else if e.verdict != nil {
+		parts = append(parts, verdictText(e.verdict, e.Votes))
+	}
 	if e.inspected != "" {
-		fmt.Fprintf(&b, "; it is unknown whether %q is held", shortKey(e.inspected))
+		parts = append(parts, fmt.Sprintf("it is unknown whether %q is held", shortKey(e.prefix+e.inspected)))
+	}
+	for _, err := range e.context {
+		parts = append(parts, withoutPackage(err))
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "distlock: %s %q: %s", e.Op, shortKey(e.prefix+e.Key), strings.Join(parts, "; "))
+	if e.verdict == nil && e.context != nil {
+		return b.String() // no node is to blame
 	}
 	isInspection := e.Op == "inspect" || e.inspected != ""
-	for _, err := range e.context {
-		b.WriteString("; " + withoutPackage(err))
-	}
 	for _, v := range e.Votes {
 		outcome := v.Outcome.String()
 		switch {
@@ -157,7 +185,34 @@ func (e *OperationError) Error() string {
 }
 
 // Unwrap returns the errors that e matches.
-func (e *OperationError) Unwrap() []error { return append([]error{e.verdict}, e.context...) }
+func (e *OperationError) Unwrap() []error {
+	if e.verdict == nil {
+		return e.context
+	}
+	return append([]error{e.verdict}, e.context...)
+}
+
+// verdictText returns the text of ErrUnavailable or ErrRejected in the terms of one Redis or of a quorum.
+func verdictText(verdict error, votes []Vote) string {
+	switch isRejected := errors.Is(verdict, ErrRejected); {
+	case len(votes) > 1 && isRejected:
+		return "a majority of nodes rejected the request permanently"
+	case len(votes) > 1:
+		return "too few nodes answered"
+	case len(votes) == 1 && votes[0].Outcome == Abstained:
+		return "Redis is within its restart guard"
+	}
+	return withoutPackage(verdict)
+}
+
+// joinLoss joins the error of work with that of its lease, either of which may be nil. The loss comes first:
+// the error of the work is mostly a bare context.Canceled, and many logs keep only the first line.
+func joinLoss(work, lost error) error {
+	if lost == nil || errors.Is(work, lost) {
+		return work
+	}
+	return errors.Join(lost, work)
+}
 
 // A groupError has the errors of the leases of a Group. It unwraps to all of them, but its text shows
 // only the first few of each verdict and counts the rest: one outage gives a thousand equal errors.

@@ -14,7 +14,7 @@ import (
 // waitsForItself reports whether the caller's own leases block the lock and its context ends with
 // them. No wait can succeed then, so waitsForItself records a refusal for the call's error.
 func (a *acquisition) waitsForItself() bool {
-	own, patience, began := a.ownLeasesInTheWay(true), a.patience(), clock.Now()
+	own, patience, began := a.ownLeasesInTheWay(true), a.limit.Patience, clock.Now()
 	if a.hasStrictLimit() {
 		patience = 0
 	}
@@ -45,8 +45,8 @@ func (a *acquisition) waitForOwnLeases() (h *Handle, isOver bool) {
 			return h, true
 		}
 		limit := maxTTL
-		if a.waitUntil != 0 {
-			limit = a.waitUntil.Sub(clock.Now())
+		if a.limit.Until != 0 {
+			limit = a.limit.Until.Sub(clock.Now())
 		}
 		select {
 		case <-time.After(a.retryDelay(limit)):

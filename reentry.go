@@ -46,10 +46,8 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		case Denied: // the key is another one for ctx
 		default:
 			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
-			return nil, &AcquisitionError{
-				Key: key, Attempts: 1, Elapsed: clock.Since(called), Votes: res.Votes,
-				verdict: res.Verdict.err(), context: contextErrors(ctx),
-			}
+			a := &acquisition{l: l, ctx: ctx, key: key, called: called, attempts: 1}
+			return nil, a.errorOf(&res, contextErrors(ctx))
 		}
 	}
 	return nil, nil
@@ -110,7 +108,7 @@ func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) er
 	}
 	if errors.Is(ended, ErrReleased) {
 		ended = fmt.Errorf("%w: another goroutine has ended the lease on %q while a nested Do was running; let it wait for that call",
-			ErrReleased, shortKey(h.key))
+			ErrReleased, shortKey(h.redisKey))
 	}
-	return errors.Join(err, ended)
+	return joinLoss(err, ended)
 }

@@ -14,7 +14,7 @@ import (
 
 // Release ends the lease and deletes the key. The lease is over as soon as Release is called,
 // whatever it returns. It takes one request: see [Config].NodeTimeout. It also works if ctx has
-// ended, but then waits for a node that hangs only as an automatic renewal does.
+// ended, but then waits for a node that hangs only for four node timeouts.
 //
 // If the lease had ended before, Release returns [ErrLost], and does not touch the key of
 // another owner. If too few nodes answered, it returns [ErrUnavailable]: the library deletes
@@ -25,8 +25,8 @@ import (
 // copy may have deleted it.
 func (h *Handle) Release(ctx context.Context) error { return h.end(ctx, 0, true) }
 
-// discard releases a lease that no caller has seen. It has no patience and returns no error, because
-// the Store deletes the key when the nodes answer again.
+// discard releases a lease that no caller has seen. It has no patience, waits only briefly once ctx has
+// ended, and returns no error, because the Store deletes the key when the nodes answer again.
 func (h *Handle) discard(ctx context.Context) { _ = h.end(ctx, 0, false) }
 
 // Complete ends the lease like Release, but keeps the key until period after the lock was
@@ -46,12 +46,12 @@ func (h *Handle) Complete(ctx context.Context, period time.Duration) error {
 		return err
 	}
 	if h.mode.Shared {
-		return fmt.Errorf("distlock: complete %q: %w: the lease is shared", shortKey(h.key), errors.ErrUnsupported)
+		return fmt.Errorf("distlock: complete %q: %w: the lease is shared", shortKey(h.redisKey), errors.ErrUnsupported)
 	}
 	if h.resumed && !owner.IsValue(h.token) {
 		// Once recognizes only records of success that have one of this library's tokens.
 		return fmt.Errorf("distlock: complete %q: %w: the token is another library's; release the lease instead",
-			shortKey(h.key), errors.ErrUnsupported)
+			shortKey(h.redisKey), errors.ErrUnsupported)
 	}
 	return h.end(ctx, period, true)
 }
@@ -98,6 +98,7 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 // sendRelease sends the request r and records its outcome, also if a hook panics.
 func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, patient bool) error {
 	outcome := lease.Failed
+	defer h.l.calls.leave(h.l.calls.enter(h.l.open))
 	defer func() { h.lease.FinishRelease(outcome) }()
 	req := Request{
 		Key:         h.leaseKey,
@@ -124,23 +125,35 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		// flight. Assume that one is.
 		req.Resume, req.TTL = true, max(req.TTL, h.priorTTL)
 	}
-	if ctx.Done() != nil {
-		ctx = context.WithoutCancel(ctx)
+	if caller := ctx; caller.Done() != nil {
+		if ctx = context.WithoutCancel(caller); !patient {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithCancel(ctx)
+			defer context.AfterFunc(caller, func() { time.AfterFunc(abandonTimeout, cancel) })()
+		}
 	}
 	res := h.askRelease(ctx, req, r)
 	switch {
+	case res.Verdict == Denied && !r.Lost && r.Period == 0 && h.mayHaveExpired():
+		// The lease has lasted until its release, and the key has expired while the nodes did not answer.
 	case r.Lost, res.Verdict == Denied:
 		outcome = lease.TooLate
 		return h.tooLate(op, res.Votes)
 	case res.Verdict != Agreed:
-		return &OperationError{Key: h.key, Op: op, Votes: res.Votes, verdict: res.Verdict.err()}
+		return h.l.failed(ctx, op, h.key, &res)
 	}
 	outcome = lease.Succeeded
 	return nil
 }
 
-// tooLate returns the error of a release or a completion that finds the lease lost. It is all that the
-// caller of Do learns of the loss, so its text also says why the lease had expired.
+// mayHaveExpired reports whether the nodes may have let the key of h expire by now.
+func (h *Handle) mayHaveExpired() bool {
+	term, _ := h.lease.Term()
+	return term.IsOver(clock.Now().Add(-h.grace))
+}
+
+// tooLate returns the error of a release or a completion that finds the lease lost. Its text also says why
+// the lease had expired.
 func (h *Handle) tooLate(op string, votes []Vote) error {
 	err := h.invalid(op, ErrLost, votes)
 	err.earlier, _ = errors.AsType[*InvalidLockError](h.Err())

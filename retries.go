@@ -38,7 +38,7 @@ func (a *acquisition) countFailure(res Result) {
 	a.last, a.checkedAt = &res, a.current.term.Start
 	if res.cause() == retry.Unanswered {
 		a.checkedAt = clock.Now()
-		if previous.cause() == retry.Unanswered && a.patience() > 0 && a.isOutOfTime() {
+		if previous.cause() == retry.Unanswered && a.limit.Patience > 0 && a.limit.IsOver(a.current.request.Waited) {
 			a.last = previous // it says more than a short last try
 		}
 	}
@@ -48,7 +48,7 @@ func (a *acquisition) countFailure(res Result) {
 // failedAttempt describes the current attempt, which has failed, for the rules of retries.
 func (a *acquisition) failedAttempt() retry.Attempt {
 	return retry.Attempt{
-		Cause: a.last.cause(), Start: a.current.term.Start, NodeTimeout: a.nodeTimeout,
+		Cause: a.last.cause(), Start: a.current.term.Start, NodeTimeout: a.limit.NodeTimeout,
 		Remaining: a.last.Remaining, Jitter: a.current.jitter, Unchosen: a.current.handOvers > 0,
 	}
 }
@@ -66,6 +66,7 @@ func (a *acquisition) retryDelay(limit time.Duration) time.Duration {
 	if a.l.trace.Waiting != nil {
 		a.l.trace.Waiting(Event{
 			Context: a.ctx, Key: a.key, Attempt: a.attempts, Delay: delay, TTL: a.ttl, Err: a.last.Verdict.err(),
+			KeyPrefix: a.l.cfg.KeyPrefix,
 		})
 	}
 	return delay

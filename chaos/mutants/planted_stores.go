@@ -124,8 +124,8 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",
-		File: "internal/node/exchange.go", Old: "x.node.hasGivenUp(a.token)", New: "false",
-		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent",
+		File: "internal/node/exchange.go", Old: "&& x.node.hasGivenUp(a.token)", New: "&& false",
+		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItArrives",
 	},
 	{
 		Name: "cleanup-tries-once", Breaks: "I4",

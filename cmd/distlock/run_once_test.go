@@ -85,7 +85,7 @@ func TestOnceReportsASuccessThatWasNotRecorded(t *testing.T) {
 	nodes[0].SetError("LOADING busy")
 	require.NoError(t, s.stdin.Close())
 	_, stderr := s.endsWith(0)
-	require.Contains(t, stderr, "complete \"job\": too few nodes answered")
+	require.Contains(t, stderr, "complete \"job\": Redis is unavailable")
 	require.Contains(t, stderr, "the command succeeded, but it may run again within the period")
 }
 

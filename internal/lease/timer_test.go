@@ -74,15 +74,15 @@ func TestRenewalsComeEveryThirdOfTheTTLUntilTheirStop(t *testing.T) {
 	})
 }
 
-func TestAFailedRenewalIsRetriedMoreOftenTowardsTheEnd(t *testing.T) {
+func TestAFailedRenewalBacksOffButIsRetriedMoreOftenTowardsTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := hold()
 		renewals := h.renew(time.Hour, func() lease.Answer { return lease.Unknown })
 		<-h.Done()
 		require.Same(t, errUnanswered, h.Err())
 		ages := renewals()
-		require.Equal(t, []time.Duration{1000 * ms, 1300 * ms, 1600 * ms, 1900 * ms, 2167 * ms}, ages[:5])
-		require.Equal(t, 5*ms, ages[len(ages)-1]-ages[len(ages)-2])
+		require.Equal(t, []time.Duration{1000 * ms, 1300 * ms, 1856 * ms}, ages[:3])
+		require.Equal(t, ttl/100, ages[len(ages)-1]-ages[len(ages)-2])
 	})
 }
 

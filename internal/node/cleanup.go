@@ -18,6 +18,7 @@ const (
 	cleanupTimeout = 500 * time.Millisecond // of one attempt
 	cleanupDelay   = 20 * time.Millisecond  // before the first attempt; it doubles
 	maxDelay       = 500 * time.Millisecond // between two attempts
+	closingDelay   = 50 * time.Millisecond  // the same while the Locker is closing
 	cleanupBatch   = 64                     // leftovers that are released together
 	maxLeftovers   = 1 << 14                // beyond, the oldest is forgotten: its key expires
 )
@@ -33,15 +34,19 @@ type leftover struct {
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
 type cleanup struct {
-	n    *Node
-	last chan struct{} // closed by close: one more attempt, and the end
+	n       *Node
+	closing chan struct{} // closed when Node.CloseBy begins
+	closed  chan struct{} // closed when it gives up: one more attempt, and the end
 
 	mu        sync.Mutex
-	leftovers []leftover    // oldest first
-	done      chan struct{} // closed when the goroutine ends; nil while there is none
+	leftovers []leftover // oldest first
+	running   bool
+	latest    string // the key that was added last
 }
 
-func (c *cleanup) init(n *Node) { c.n, c.last = n, make(chan struct{}) }
+func (c *cleanup) init(n *Node) {
+	c.n, c.closing, c.closed = n, make(chan struct{}), make(chan struct{})
+}
 
 func (c *cleanup) add(left ...leftover) {
 	c.mu.Lock()
@@ -54,21 +59,23 @@ func (c *cleanup) add(left ...leftover) {
 		if len(c.leftovers) == maxLeftovers {
 			c.leftovers = c.leftovers[1:]
 		}
-		c.leftovers = append(c.leftovers, l)
+		c.leftovers, c.latest = append(c.leftovers, l), l.key
 	}
-	if c.done == nil && len(c.leftovers) > 0 {
-		c.done = make(chan struct{})
-		go c.run() // close waits for it
+	if !c.running && len(c.leftovers) > 0 {
+		c.running = true
+		go c.run()
 	}
 }
 
 // run makes attempts until nothing is left.
 func (c *cleanup) run() {
-	delay := cleanupDelay
+	delay, longest, closing := cleanupDelay, maxDelay, c.closing
 	for final := false; ; {
 		select {
 		case <-time.After(delay):
-		case <-c.last:
+		case <-closing:
+			longest, closing = closingDelay, nil
+		case <-c.closed:
 			final = true
 		}
 		batch := c.take(final)
@@ -76,7 +83,7 @@ func (c *cleanup) run() {
 			return
 		}
 		left := c.release(batch)
-		delay = min(max(2*delay, cleanupDelay), maxDelay)
+		delay = min(max(2*delay, cleanupDelay), longest)
 		if len(left) < len(batch) {
 			delay = 0 // the node answers
 		}
@@ -108,8 +115,7 @@ func (c *cleanup) take(final bool) []leftover {
 		}
 	}
 	if len(batch) == 0 {
-		close(c.done)
-		c.leftovers, c.done = nil, nil
+		c.leftovers, c.running = nil, false
 	}
 	return batch
 }
@@ -133,17 +139,9 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	return left
 }
 
-// close makes one more attempt and waits for it, for the time given.
-func (c *cleanup) close(within time.Duration) {
-	close(c.last)
+// latestKey returns the key that was added last, and whether any is left.
+func (c *cleanup) latestKey() (key string, isLeft bool) {
 	c.mu.Lock()
-	done := c.done
-	c.mu.Unlock()
-	if done == nil {
-		return
-	}
-	select {
-	case <-done:
-	case <-time.After(within):
-	}
+	defer c.mu.Unlock()
+	return c.latest, c.running
 }

@@ -36,7 +36,8 @@ func TestAnAbandonedLockStaysReleased(t *testing.T) {
 	abandon(n, key, "mine")
 	awaitTombstone(server, key, "mine")
 	require.Nil(t, server.Do("GET", key))
-	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("mine"))).Outcome, "a late copy")
+	late := newNode(t, server.Client()) // n would not write the request any more
+	require.Equal(t, distlock.Refused, late.Do(background, node.Acquire(request("mine"))).Outcome, "a late copy")
 	requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
 
 	abandon(n, key, "another")

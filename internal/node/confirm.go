@@ -22,16 +22,6 @@ func (n *Node) needsReplicas(reply Reply) bool {
 	return n.minReplicas > 0 && reply.Outcome == distlock.Granted
 }
 
-// patienceForReplicas returns a part of the caller's time, because replicas pause as masters do. It is
-// rounded down to few values, as only requests with the same wait share a pipeline.
-func (x *Exchange) patienceForReplicas() time.Duration {
-	left := min(x.call.patience, 4*time.Second) - x.call.waited
-	if end, ok := x.ctx.Deadline(); ok {
-		left = min(left, time.Until(end))
-	}
-	return (left / 2).Truncate(250 * time.Millisecond)
-}
-
 // confirm returns reply once enough replicas have w, and a failure otherwise.
 //
 // confirm.lua finds w and writes again, and WAIT follows on the same connection. Replicas apply
@@ -46,7 +36,8 @@ func (x *Exchange) confirm(reply Reply, w written) Reply {
 	if n.client.IsSharded() {
 		key = x.storedKey(w.key) // the client's hooks do not see this request
 	}
-	replicas := transport.Replicas{Count: n.minReplicas, Within: max(x.call.timeout, w.minWait, x.patienceForReplicas())}
+	patience := (min(x.call.patience, 4*time.Second) - x.call.waited) / 2 // replicas pause as masters do
+	replicas := transport.Replicas{Count: n.minReplicas, Within: max(x.call.timeout, w.minWait, patience)}
 	script := scripts.Confirm
 	if owner.IsShared(w.value) {
 		script = scripts.ExtendShare

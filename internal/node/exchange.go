@@ -49,6 +49,9 @@ func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange
 	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
 	x.prepare(&x.first, c.op.eval(n), x)
 	x.first.Direct = c.direct
+	if e, is := c.op.(*extend); is && e.expires > 0 {
+		e.rank(x)
+	}
 	x.current.Store(&x.first)
 	n.sender.Send(&x.first)
 	return x
@@ -56,6 +59,12 @@ func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange
 
 // storedKey returns the i-th key of an answered call, as the client's hooks left it.
 func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]) }
+
+// IsWanted implements [transport.Receiver]. A hand-over is wanted for its release.
+func (x *Exchange) IsWanted() bool {
+	a, is := x.call.op.(*acquire)
+	return !is || !x.node.hasGivenUp(a.token)
+}
 
 // MayCopy implements [transport.Receiver].
 func (x *Exchange) MayCopy() bool {
@@ -140,7 +149,7 @@ func (x *Exchange) Unawaited() { x.current.Load().Unawaited() }
 func (x *Exchange) GiveUp(reason error) Reply {
 	step := x.current.Load()
 	res := step.GiveUp(reason)
-	if errors.Is(reason, transport.ErrTimeout) {
+	if !errors.Is(res.Err, reason) {
 		res.Err = x.node.explain(res.Err, x.first.Key())
 	}
 	return x.finish(Reply{Err: res.Err, MaySet: step != &x.first}, res.Delivery)

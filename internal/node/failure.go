@@ -79,7 +79,8 @@ func IsTransient(err error) bool {
 	}
 	_, bare := remedy.Split(err)
 	text := bare.Error()
-	return slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) ||
+	return transport.IsProxyFailure(bare) ||
+		slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) ||
 		slices.ContainsFunc(transientTexts, func(part string) bool { return strings.Contains(text, part) })
 }
 

@@ -6,6 +6,7 @@ package node
 import (
 	"fmt"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -28,6 +29,7 @@ type Node struct {
 	cleanup     cleanup
 	subs        subscriptions
 	records     records
+	renewals    sync.Map // the first unanswered *Exchange, by the token of its lease
 }
 
 // New returns the nodes of one Locker, one for each client.
@@ -38,7 +40,9 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) []*Node {
 		if n.client.Kind == topology.Plain {
 			n.name = n.client.Inner.(*redis.Client).Options().Addr
 		}
-		n.sender = transport.New(n.client, transport.Options{NoPipelining: cfg.NoPipelining, OnlyNode: len(clients) == 1})
+		n.sender = transport.New(n.client, transport.Options{
+			NoPipelining: cfg.NoPipelining, Confirms: cfg.MinReplicas > 0, OnlyNode: len(clients) == 1,
+		})
 		n.records.byToken = make(map[string]record)
 		n.cleanup.init(n)
 		n.subs.init(n)
@@ -88,17 +92,34 @@ func (n *Node) Vote(r Reply) distlock.Vote {
 	return v
 }
 
-// Close ends the node's background work, within two seconds. It returns an error if answers are
-// still expected then.
-func (n *Node) Close() error {
-	deadline := time.Now().Add(closeTime)
-	n.subs.close(closeTime / 4)
-	n.cleanup.close(closeTime / 2)
+// CloseTime leaves a margin below the two seconds that Locker.Close promises.
+const CloseTime = 1900 * time.Millisecond
+
+// Close is CloseBy for a node whose keys block locks.
+func (n *Node) Close() error { return n.CloseBy(time.Now().Add(CloseTime), n.HasLeftovers) }
+
+// CloseBy ends the node's background work. Until shortly before the deadline, it waits for answers and for
+// the clean-up. For a silent server it does so only while blocksLocks returns true. It returns an error if
+// answers are still expected at the deadline.
+func (n *Node) CloseBy(deadline time.Time, blocksLocks func() bool) error {
+	const lastAnswers = 100 * time.Millisecond
+	close(n.cleanup.closing)
+	n.subs.close(time.Until(deadline) / 4)
+	for ; time.Until(deadline) > lastAnswers; time.Sleep(time.Millisecond) {
+		expects := n.sender.ExpectsAnswers() // first: a release that fails becomes a leftover
+		if key, isLeft := n.cleanup.latestKey(); !expects && (!isLeft || n.Silent(key) && !blocksLocks()) {
+			break
+		}
+	}
+	close(n.cleanup.closed)
 	if !n.sender.Close(time.Until(deadline)) {
 		return fmt.Errorf("distlock: close: requests to %s are still in flight; they end when go-redis gives up", n.name)
 	}
 	return nil
 }
 
-// closeTime leaves a margin below the two seconds that Locker.Close promises.
-const closeTime = 1800 * time.Millisecond
+// HasLeftovers reports whether the clean-up has keys to delete.
+func (n *Node) HasLeftovers() bool {
+	_, isLeft := n.cleanup.latestKey()
+	return isLeft
+}

@@ -113,7 +113,7 @@ func TestTheReleaseOfACopiedTokenLeavesATombstone(t *testing.T) {
 	requireGranted(t, n.Do(background, node.Acquire(request("copied"))))
 	requireGranted(t, n.Do(background, node.Release(request("copied"))))
 	require.EqualValues(t, 1, tombstones("copied"))
-	r := n.Do(background, node.Acquire(request("copied")))
+	r := newNode(t, server.Client()).Do(background, node.Acquire(request("copied"))) // n would not write it any more
 	require.Equal(t, distlock.Refused, r.Outcome)
 	require.True(t, r.Absent)
 

@@ -15,7 +15,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	clock.IgnoreSuspends() // the tests run on virtual time
 	goleak.VerifyTestMain(m)
 }
 
@@ -55,7 +54,8 @@ type caller struct {
 func (tb *table) join(name string, changes ...func(*queue.Caller)) *caller {
 	ctx, cancel := context.WithCancel(tb.t.Context())
 	spec := queue.Caller{
-		Context: ctx, Key: "k", Mode: queue.Mode{Permits: 1}, TTL: time.Minute, NodeTimeout: 200 * ms, Retries: 1000,
+		Context: ctx, Key: "k", Mode: queue.Mode{Permits: 1}, TTL: time.Minute,
+		Limit: retry.Limit{NodeTimeout: 200 * ms, Retries: 1000, Outage: retry.Forever},
 	}
 	for _, change := range changes {
 		change(&spec)

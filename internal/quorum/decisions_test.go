@@ -285,9 +285,11 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 			nodes{{agrees, lacksKey}, {}, append([]answer{breaks, breaks}, slowly...)},
 			2*time.Second + ms,
 		},
-		"for the rollback of a grant":                          {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
-		"for a rollback that hangs, only briefly":              {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
-		"for both phases of an acquisition, with one patience": {acquire, nodes{append(slowly, hung...), {{int64(2), time.Second}, {int64(2), time.Second}, hangs, hangs}}, 2*time.Second + ms},
+		"for the rollback of a grant":             {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
+		"for a rollback that hangs, only briefly": {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
+		"for both phases of an acquisition, with one patience": {
+			acquire, nodes{append(slowly, hangs), {{int64(2), time.Second}, {int64(2), time.Second}, hangs}}, 2*time.Second + ms,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {

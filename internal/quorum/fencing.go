@@ -112,5 +112,10 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 		}
 	}
 	accept.wait(ctx)
-	return accept.result()
+	res := accept.result()
+	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent }
+	if res.Verdict == distlock.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
+		res.Verdict = distlock.Unanswered // nodes have lost the key, but nobody else has it
+	}
+	return res
 }

@@ -40,7 +40,8 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 		case slices.Contains(done, n):
 		case r.Outcome == distlock.Granted:
 			granted = append(granted, n)
-		case len(s.nodes) == 1: // its key blocks the lock, and only the clean-up gets past a connection that hangs
+		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered:
+			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
 			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node will most likely refuse, like the others. Release only if it grants or stays silent.

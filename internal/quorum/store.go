@@ -9,12 +9,14 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/diagnose"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -41,11 +43,27 @@ func (s *Store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Find
 	return report.Findings, err
 }
 
+// ReadTimeout returns the longest time for which one of the clients waits for an answer.
+func (s *Store) ReadTimeout() (longest time.Duration) {
+	for _, n := range s.nodes {
+		longest = max(longest, n.Client().ReadTimeout(nil))
+	}
+	return longest
+}
+
 // Close implements [distlock.Store].
-func (s *Store) Close() error {
+func (s *Store) Close() error { return s.CloseBy(time.Now().Add(node.CloseTime)) }
+
+// CloseBy is Close with another deadline.
+func (s *Store) CloseBy(deadline time.Time) error {
 	var nodes errgroup.Group
 	for _, n := range s.nodes {
-		nodes.Go(n.Close)
+		nodes.Go(func() error { return n.CloseBy(deadline, s.leftoversBlockLocks) })
 	}
 	return nodes.Wait()
+}
+
+func (s *Store) leftoversBlockLocks() bool {
+	clean := slices.DeleteFunc(slices.Clone(s.nodes), (*node.Node).HasLeftovers)
+	return len(clean) < majority.Of(len(s.nodes))
 }

@@ -163,6 +163,8 @@ func timeoutRemedy(e *transport.TimeoutError) Remedy {
 		return poolInUse
 	case e.LimitBy == transport.ByReadTimeout:
 		return say(check, "only slow", wording.ReadTimeout)
+	case e.LimitBy == transport.ByContext:
+		return say(check, "only slow", "the call's deadline")
 	case e.LimitBy == transport.ByLease:
 		return say(check, "only slow", wording.TTL)
 	case e.Missing == transport.NoConnection:

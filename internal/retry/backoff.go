@@ -1,6 +1,6 @@
 // Package retry decides when a call tries again after a failed attempt, and which failures end it.
 //
-// It owns the backoff, the count of failed attempts, the short pauses after a split vote, and the
+// It owns the limit of a call, the backoff, the count of failed attempts, the short pauses after a split vote, and the
 // time for which a call outlasts permanent errors. It knows a failure only by its [Cause]: it has
 // no key, no Store and no lease. It sends nothing, starts no timer and locks nothing.
 package retry

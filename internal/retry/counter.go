@@ -46,7 +46,6 @@ type Counter struct {
 
 	splitSince  clock.Instant // start of the first of consecutive split votes, or 0
 	outageSince clock.Instant // start of the first attempt of the outage, or 0
-	longestWait time.Duration // of the attempts of the outage
 	unanswered  bool          // the latest attempt that the call made itself got no answer
 }
 
@@ -58,9 +57,9 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 		c.splitSince = a.Start
 	}
 	if c.unanswered = a.Cause == Unanswered; c.unanswered {
-		c.outageSince, c.longestWait = cmp.Or(c.outageSince, a.Start), max(c.longestWait, clock.Since(a.Start))
+		c.outageSince = cmp.Or(c.outageSince, a.Start)
 	} else {
-		c.outageSince, c.longestWait = 0, 0
+		c.outageSince = 0
 	}
 	if a.Unchosen || c.splitWindow(a, clock.Now()) > 0 {
 		return false
@@ -75,19 +74,18 @@ func (c *Counter) Share(start, called clock.Instant) {
 	switch {
 	case c.unanswered:
 	case start == 0:
-		c.outageSince, c.longestWait = 0, 0
+		c.outageSince = 0
 	default:
-		c.outageSince, c.longestWait = max(start, called), clock.Since(max(start, called))
+		c.outageSince = max(start, called)
 	}
 }
 
-// Outage returns how long the outage has lasted, and the longest of its attempts. Both are 0 if the
-// latest attempt was answered.
-func (c *Counter) Outage() (total, longest time.Duration) {
+// Outage returns how long the outage has lasted, or 0 if the latest attempt was answered.
+func (c *Counter) Outage() time.Duration {
 	if c.outageSince == 0 {
-		return 0, 0
+		return 0
 	}
-	return clock.Since(c.outageSince), c.longestWait
+	return clock.Since(c.outageSince)
 }
 
 // Delay returns how long to wait after a, which was recorded last. In the split window the delay is

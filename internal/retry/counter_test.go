@@ -102,26 +102,22 @@ func TestPausesAfterSplitVotesGrowAndStayInTheWindow(t *testing.T) {
 func TestACallSharesTheOutageOfItsQueueUntilItHasOneOfItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c retry.Counter
-		outage := func() [2]time.Duration {
-			total, longest := c.Outage()
-			return [2]time.Duration{total, longest}
-		}
 		queueAsks := clock.Now()
 		time.Sleep(time.Second)
 		called := clock.Now()
 		c.Share(queueAsks, called)
 		time.Sleep(5 * time.Second)
 		c.Share(0, called)
-		require.Zero(t, outage())
+		require.Zero(t, c.Outage())
 		c.Share(queueAsks, called)
-		require.Equal(t, [2]time.Duration{5 * time.Second, 5 * time.Second}, outage())
+		require.Equal(t, 5*time.Second, c.Outage())
 
 		c.Record(failed(retry.Unanswered))
 		time.Sleep(time.Second)
 		c.Share(0, called)
-		require.Equal(t, [2]time.Duration{6 * time.Second, 5 * time.Second}, outage())
+		require.Equal(t, 6*time.Second, c.Outage())
 
 		c.Record(failed(retry.Held))
-		require.Zero(t, outage())
+		require.Zero(t, c.Outage())
 	})
 }

@@ -3,6 +3,7 @@
 package topology
 
 import (
+	"cmp"
 	"math"
 	"reflect"
 	"runtime"
@@ -77,10 +78,16 @@ func (c *Client) UsesSentinels() bool {
 // known. Without a read timeout, that is the longest Duration.
 func (c *Client) ReadTimeout(server *redis.Client) time.Duration {
 	timeout := 5 * time.Second // go-redis's default
+	switch inner := c.Inner.(type) {
+	case *redis.Client:
+		timeout = inner.Options().ReadTimeout
+	case *redis.ClusterClient:
+		timeout = inner.Options().ReadTimeout
+	case *redis.Ring: // it leaves the defaults to its shards
+		timeout = cmp.Or(inner.Options().ReadTimeout, timeout)
+	}
 	if server != nil {
 		timeout = server.Options().ReadTimeout
-	} else if cluster, is := c.Inner.(*redis.ClusterClient); is {
-		timeout = cluster.Options().ReadTimeout
 	}
 	if timeout <= 0 {
 		return math.MaxInt64

@@ -49,11 +49,15 @@ func (r *Request) Poll() time.Duration {
 	r.mu.Lock()
 	now, deadline, f := r.queue.sender.now(), r.deadline(), r.flight
 	mayResend := r.state == sending && f != nil && !r.resent && !r.queue.health.hangsSince(r.since)
+	patience := r.patience()
 	r.mu.Unlock()
+	if r.queue.health.isSilentAt(now) {
+		r.queue.sender.client.ReloadSlots() // so that a retry finds the new master
+	}
 
 	next := min(deadline, now+r.Timeout)
 	if mayResend && now < deadline {
-		if overdue := f.overdueAt(r.Timeout); now < overdue {
+		if overdue := f.overdueAt(r.Timeout, patience); now < overdue {
 			next = min(next, overdue)
 		} else {
 			f.resend()
@@ -96,6 +100,7 @@ type LimitBy string
 const (
 	ByNodeTimeout LimitBy = ""
 	ByReadTimeout LimitBy = " (the read timeout)"
+	ByContext     LimitBy = " (until the context ended)"
 	ByLease       LimitBy = " (half of the lease)"
 )
 
@@ -110,14 +115,20 @@ func (e *TimeoutError) Error() string {
 // Unwrap returns e.Cause.
 func (e *TimeoutError) Unwrap() error { return e.Cause }
 
-// timeoutError says how far r has come. r.mu must be held.
-func (r *Request) timeoutError() error {
-	q, err := r.queue, &TimeoutError{Missing: NoAnswer, Limit: r.Timeout}
-	if patience := r.patience(); patience == q.readTimeout {
-		err.Limit, err.LimitBy = patience, ByReadTimeout
-	} else if patience > 0 {
-		err.Limit, err.LimitBy = patience.Round(time.Millisecond), ByLease
+// limit returns the setting that ends the wait for r. r.mu must be held.
+func (r *Request) limit() (time.Duration, LimitBy) {
+	switch patience := r.patience(); {
+	case patience == r.queue.readTimeout:
+		return patience, ByReadTimeout
+	case patience > 0:
+		return patience.Round(time.Millisecond), ByLease
 	}
+	return r.Timeout, ByNodeTimeout
+}
+
+// timeoutError says how far r has come within limit. r.mu must be held.
+func (r *Request) timeoutError(limit time.Duration, by LimitBy) error {
+	q, err := r.queue, &TimeoutError{Missing: NoAnswer, Limit: limit, LimitBy: by}
 	switch cause := q.health.latest().connectErr; {
 	case r.resent || r.flight != nil && r.flight.isWritten():
 	case cause != nil:

@@ -20,8 +20,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	timeout = 200 * time.Millisecond
-	forever = time.Hour
+	timeout  = 200 * time.Millisecond
+	forever  = time.Hour
+	poolSize = 20
 )
 
 // A server is a hook that answers pipelines on virtual time, for a client without timeouts.
@@ -36,7 +37,8 @@ type server struct {
 // withServer runs test on virtual time.
 func withServer(t *testing.T, test func(*testing.T, *server)) {
 	s := new(server)
-	client := redistest.NewClient(t, redistest.ClosedAddr(t))
+	client := redis.NewClient(&redis.Options{Addr: redistest.ClosedAddr(t), PoolSize: poolSize})
+	defer client.Close()
 	client.AddHook(s)
 	synctest.Test(t, func(t *testing.T) {
 		s.Sender = transport.New(topology.Of(client), transport.Options{})
@@ -101,6 +103,8 @@ func (c *call) MayCopy() bool {
 	c.resendings.Add(1)
 	return true
 }
+
+func (*call) IsWanted() bool { return true }
 
 func (*call) CopyRan() {}
 

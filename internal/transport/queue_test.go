@@ -38,9 +38,9 @@ func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
 		for _, c := range calls {
 			pending += 1 - len(c.result)
 		}
-		require.EqualValues(t, 64, s.inFlight.Load())
+		require.EqualValues(t, 10+poolSize*2/3, s.inFlight.Load(), "a third of the main pool is the program's")
 		require.Contains(t, []int64{1, 2}, s.plain.Load(), "only lone requests use the main pool")
-		require.LessOrEqual(t, pending, 64*128)
+		require.Less(t, pending, 128+40, "once the server is silent, each worker takes one request")
 		require.True(t, s.Close(0), "no answer is expected")
 	})
 }
@@ -75,7 +75,7 @@ func TestDeadConnectionsDoNotHoldUpAServerThatAnswers(t *testing.T) {
 		withServer(t, func(t *testing.T, s *server) {
 			s.replicas = replicas
 			s.takes(0, forever)
-			for range 20 {
+			for range 15 {
 				s.start(t)
 				time.Sleep(time.Second)
 			}
@@ -91,9 +91,9 @@ func TestDeadConnectionsDoNotHoldUpAServerThatAnswers(t *testing.T) {
 
 func TestWaitsForReplicasStayWithinThePoolForPipelines(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
-		s.replicas = transport.Replicas{Count: 1, Within: 3 * time.Second}
-		s.takes(0, s.replicas.Within)
-		for range 1000 {
+		s.takes(0, 3*time.Second)
+		for i := range 1000 {
+			s.replicas = transport.Replicas{Count: 1, Within: 3*time.Second + time.Duration(i)}
 			s.start(t)
 			time.Sleep(10 * time.Millisecond)
 			require.LessOrEqual(t, s.inFlight.Load(), int64(8))

@@ -10,7 +10,8 @@ import (
 )
 
 // Replicas says how many replicas must have the writes of a request, and how long the server waits
-// for them.
+// for them. Such requests have a queue of their own, so no other waits behind them. A pipeline waits
+// as long as the most patient of its requests asks; the callers of the others leave earlier.
 //
 // WAIT counts the writes of its own connection and has no key by which to route it. So behind a
 // Cluster or a Ring, such a request goes through the client of its server, whose hooks alone see it.
@@ -41,7 +42,7 @@ var (
 )
 
 // execAndWait sends the commands with a WAIT, and follows a Cluster's redirections once.
-func (q *queue) execAndWait(ctx context.Context, commands []command) {
+func (q *queue) execAndWait(ctx context.Context, commands []command, wanted Replicas) {
 	client := q.sender.client
 	switch {
 	case q.server == nil:
@@ -49,9 +50,9 @@ func (q *queue) execAndWait(ctx context.Context, commands []command) {
 			c.SetErr(errors.New("not sent: the master of this key is not known"))
 		}
 	case client.IsSharded():
-		q.waitBehind(ctx, q.server.Pipeline(), commands)
+		q.waitBehind(ctx, q.server.Pipeline(), commands, wanted)
 	default:
-		q.waitBehind(ctx, client.Outer.Pipeline(), commands)
+		q.waitBehind(ctx, client.Outer.Pipeline(), commands, wanted)
 	}
 	masters := make(map[string]*redis.Client)
 	for i, c := range commands {
@@ -66,14 +67,13 @@ func (q *queue) execAndWait(ctx context.Context, commands []command) {
 			pipe := master.Pipeline()
 			pipe.Do(ctx, "asking") // harmless after MOVED
 			c.SetErr(nil)
-			q.waitBehind(ctx, pipe, commands[i:i+1])
+			q.waitBehind(ctx, pipe, commands[i:i+1], wanted)
 		}
 	}
 }
 
 // waitBehind sends the commands and a WAIT on one connection. They fail unless it confirms them.
-func (q *queue) waitBehind(ctx context.Context, pipe redis.Pipeliner, commands []command) {
-	wanted := q.replicas
+func (q *queue) waitBehind(ctx context.Context, pipe redis.Pipeliner, commands []command, wanted Replicas) {
 	if limit := q.server.Options().ReadTimeout; limit > 0 {
 		wanted.Within = min(wanted.Within, limit/2) // or go-redis would close the connection
 	}

@@ -14,12 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestMain(m *testing.M) {
-	clock.IgnoreSuspends()
 	runtime.GOMAXPROCS(1) // goroutines then run in the same order each time, with rare exceptions
 	debug.SetGCPercent(1600)
 	goleak.VerifyTestMain(m)

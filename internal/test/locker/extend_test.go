@@ -93,7 +93,7 @@ func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
 		defer cancel()
 		err = h.Extend(ctx, 0)
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.NotErrorIs(t, err, distlock.ErrUnavailable, "no answer is overdue yet")
 		require.ErrorIs(t, err, context.DeadlineExceeded, "of the caller")
 		store.setVerdict("extend", distlock.Agreed)
 		require.NoError(t, h.Extend(context.Background(), 0))

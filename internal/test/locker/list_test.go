@@ -163,7 +163,7 @@ func TestListAsksTwiceAboutAKeyOnWhichTheNodesDisagree(t *testing.T) {
 
 	failures = 2
 	err = requireListError(t, l, distlock.ErrUnavailable)
-	require.ErrorContains(t, err, `list "k": too few nodes answered; it is unknown whether "k0" is held`+"\n\tmemory: held")
+	require.ErrorContains(t, err, `list "k": Redis is unavailable; it is unknown whether "k0" is held`+"\n\tmemory: held")
 }
 
 func TestListEndsWithItsContext(t *testing.T) {

@@ -40,12 +40,12 @@ func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
 	}
 }
 
-func TestExtendAndCompleteWaitForHalfOfTheRestOfTheLeaseAndARenewalNotAtAll(t *testing.T) {
+func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(15 * time.Second)
-		require.Zero(t, store.requests("extend")[0].req.Patience)
+		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].req.Patience)
 
 		left := time.Until(h.ValidUntil())
 		require.NoError(t, h.Extend(background, time.Second))
@@ -74,6 +74,10 @@ type pausedStore struct {
 }
 
 func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().Add(time.Hour), 0} }
+
+func (pausedStore) ReadTimeout() time.Duration { return 5 * time.Second }
+
+func (s pausedStore) CloseBy(time.Time) error { return s.Close() }
 
 // ask waits for the server, and makes the request if the answer comes in time.
 func (s pausedStore) ask(ctx context.Context, req distlock.Request,

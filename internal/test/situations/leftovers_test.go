@@ -124,8 +124,8 @@ func requireLittle(t *testing.T, s *redistest.Server, maxBytes int64, maxTTL tim
 	t.Fatalf("the keys that stay take %d bytes, more than %d: %v", bytes, maxBytes, s.Do("KEYS", "*"))
 }
 
-// A connection may be ready only after its request has been given up.
-func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItIsSent(t *testing.T) {
+// A request may be held up on its way until after its tombstone has expired.
+func TestARequestThatWasGivenUpIsCleanedUpHoweverLateItArrives(t *testing.T) {
 	t.Parallel()
 	t.Run("granted", func(t *testing.T) { testLateRequest(t, distlock.Config{TTL: time.Hour}) })
 	t.Run("unconfirmed", func(t *testing.T) { testLateRequest(t, distlock.Config{TTL: time.Hour, MinReplicas: 1}) })
@@ -135,25 +135,25 @@ func testLateRequest(t *testing.T, cfg distlock.Config) {
 	t.Parallel()
 	server := redistest.Start(t)
 	require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second}, server.Client()), "job")) // so the server knows the scripts
-	var logins atomic.Int64
-	connect := make(chan struct{})
-	client := redis.NewClusterClient(&redis.ClusterOptions{
-		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
-			return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: server.Addr()}}}}, nil
-		},
-		OnConnect: func(context.Context, *redis.Conn) error {
-			if logins.Add(1) == 1 {
-				<-connect
+	var requests atomic.Int64
+	arrive := make(chan struct{})
+	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+		if slices.Contains(request, scripts.Acquire.SHA) {
+			if requests.Add(1) > 1 {
+				return "" // a copy is lost
 			}
-			return nil
-		},
+			<-arrive
+		}
+		return forward(request)
 	})
+	client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
+	cfg.NodeTimeout = 200 * time.Millisecond
 	_, err := newLocker(t, cfg, client).TryAcquire(background, "job")
 	require.ErrorIs(t, err, distlock.ErrUnavailable)
 	server.Await(func() bool { return len(server.Do("KEYS", "*:dead:*").([]any)) > 0 })
 	server.Do("FLUSHALL") // as if the tombstone had expired
-	close(connect)
+	close(arrive)
 	server.Await(func() bool {
 		return len(server.Do("KEYS", "*").([]any)) > 0 && server.Do("EXISTS", "job") == int64(0)
 	})

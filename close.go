@@ -1,0 +1,90 @@
+package distlock
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Close takes at most two seconds. The calls get most of them, and a margin is left for late timers.
+const (
+	closeTime      = 1900 * time.Millisecond
+	closeTimeCalls = 1700 * time.Millisecond
+)
+
+// Close stops acquiring locks: waiters and later calls fail with [ErrClosed]. Call it before the
+// process exits, after the contexts of its calls have ended and before the Redis clients are closed.
+// Otherwise a lock may stay until its TTL is over, and a job of Once may run again.
+//
+// Close waits up to two seconds: for calls whose context has ended to stop their work and release, for
+// requests in flight, and for releases that have failed and are repeated. It releases no lock whose work
+// goes on. Handles stay usable, and automatic extensions continue until the release.
+//
+// A hook or the work under a lock may call Close. If the context of that call has ended, Close waits
+// for it in vain, and the call releases afterwards.
+//
+// Close returns an error if requests are still in flight at the end. Requests to a node that hangs are no
+// error: they end when the client gives up or is closed. Calling Close again returns nil.
+func (l *Locker) Close() error {
+	if !l.closing.CompareAndSwap(false, true) {
+		<-l.closed // not sync.Once, which would stop the time of a testing/synctest bubble
+		return nil
+	}
+	defer close(l.closed)
+	began := time.Now()
+	l.close(ErrClosed)
+	for l.calls.anyEnding() && time.Since(began) < closeTimeCalls {
+		time.Sleep(time.Millisecond)
+	}
+	if s, ok := l.store.(timedStore); ok {
+		return s.CloseBy(began.Add(closeTime))
+	}
+	return l.store.Close()
+}
+
+func (l *Locker) isClosed() bool { return l.open.Err() != nil }
+
+// calls counts what is running in a Locker, by the Done channel of its context. Close waits for all whose
+// context has ended. A request that may leave a key behind enters with Locker.open, so it is among them.
+type calls struct {
+	mu     sync.Mutex
+	byDone map[<-chan struct{}]int
+}
+
+// enter counts a call until leave gets the result. ctx may be nil.
+func (c *calls) enter(ctx context.Context) (done <-chan struct{}) {
+	if ctx != nil {
+		done = ctx.Done()
+	}
+	c.add(done, 1)
+	return done
+}
+
+func (c *calls) leave(done <-chan struct{}) { c.add(done, -1) }
+
+func (c *calls) add(done <-chan struct{}, n int) {
+	if done == nil {
+		return // it never ends
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byDone == nil {
+		c.byDone = make(map[<-chan struct{}]int)
+	}
+	if c.byDone[done] += n; c.byDone[done] == 0 {
+		delete(c.byDone, done)
+	}
+}
+
+func (c *calls) anyEnding() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for done := range c.byDone {
+		select {
+		case <-done:
+			return true
+		default:
+		}
+	}
+	return false
+}
