@@ -21,7 +21,9 @@ func TestEveryBugCanBePlanted(t *testing.T) {
 func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
 	source, err := os.ReadFile("../internal/explore/programs_test.go")
 	require.NoError(t, err)
-	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source), -1)
+	outages, err := os.ReadFile("../internal/explore/outages_test.go")
+	require.NoError(t, err)
+	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source)+string(outages), -1)
 	require.NotEmpty(t, programs)
 	for _, p := range programs {
 		finds := func(m Mutant) bool { return m.Test == explorer+p[1] || m.Test == pairs+p[1] }

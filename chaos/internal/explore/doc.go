@@ -2,8 +2,9 @@
 //
 // Each program in programs_test.go runs real Lockers, their transport and their scripts on virtual time,
 // with nodes of package twin. A step of a run is a request to one node, or a pause between two
-// processes. A plan gives some steps a fault from faults_test.go. The search tries every plan, the
-// shorter ones first, and checks the rules of rules_test.go after each event. It draws nothing at random.
+// processes. A plan gives some steps a fault from faults_test.go. outages_test.go has further programs,
+// with faults that end. The search tries every plan, the shorter ones first, and checks the rules of
+// rules_test.go and service_test.go after each event. It draws nothing at random.
 //
 //	go test ./chaos/internal/explore                                      # every single fault
 //	DISTLOCK_PAIRS=1 go test ./chaos/internal/explore -run Pairs -timeout 0 # every pair; 20 for every 20th

@@ -31,6 +31,7 @@ const (
 	clockFaults
 	idleFaults
 	slotFaults
+	outageFaults
 )
 
 const (
@@ -91,7 +92,7 @@ var faults = slices.Concat([]*fault{
 			n.setClock(0)
 		}
 	}},
-}, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
+}, outages, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
 
 // wrongClocks returns the faults that set a node's or the clients' clock wrong. Only one clock is ever wrong,
 // and that of a lone node does not go back once it has granted a lock.
@@ -169,9 +170,12 @@ func deleteKey(s step) {
 
 // takeStep notes which faults fit s, and strikes with the one that the plan has for it.
 func (w *world) takeStep(s step) {
+	if w.program.pausesOnly && isRequest(s) {
+		return
+	}
 	var fitting []*fault
 	for _, f := range faults {
-		if f.family&^w.program.faults == 0 && f.fits(s) {
+		if f.family&^w.program.faults == 0 && (f.family != 0 || !w.hasOutages()) && f.fits(s) {
 			fitting = append(fitting, f)
 		}
 	}

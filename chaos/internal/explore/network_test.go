@@ -37,12 +37,14 @@ type request struct {
 	keys, argv []string
 	mayChange  []string // the values among argv that are its process's own when it is sent, or successes
 	wait       *request // the WAIT behind it
+	isUnwanted bool     // it asks for a lock, and is written after its attempt has failed
 	answered   chan struct{}
 
 	// A fault sets these.
 	delay   time.Duration // until it runs; forever if it is lost
 	breaks  time.Duration // if not 0, its connection breaks after that time
 	refusal error         // the node answers this instead of running it
+	report  error         // a proxy answers this when its connection breaks
 
 	confirmed int // of a WAIT: how many replicas get the writes before it
 }
@@ -65,10 +67,14 @@ var sources sync.Map
 func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 	handle := func(_ context.Context, cmd redis.Cmder) error {
 		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{})}
+		time.Sleep(time.Duration(w.outage.connects.Load()) - w.now()) // go-redis reads the arguments only then
 		if r.script != "wait" && !r.readScript() {
-			w.post(func() { w.hasLoadedScripts = true })
+			if !strings.HasPrefix(r.source, "--") { // a comment in place of the hash cancels a request
+				w.post(func() { w.hasLoadedScripts = true })
+			}
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
+		r.isUnwanted = (r.script == "acquire" || r.script == "share") && p.hasFailed(r.argv[0])
 		w.post(func() { w.arrived = append(w.arrived, r) })
 		select {
 		case <-r.answered:
@@ -174,14 +180,14 @@ func (w *world) send(r *request) {
 		time.AfterFunc(ms, func() { r.answer(nil, syscall.ECONNREFUSED) }) // no event: a run may end meanwhile
 		return
 	}
+	w.checkIsWanted(r)
+	w.checkLoad(r)
 	w.takeStep(step{w, r.node, r})
 
-	runsAfter := max(r.delay, l.stalledUntil-sent)
+	runsAfter := r.node.serve(max(r.delay, l.stalledUntil-sent, w.outage.pausedUntil-sent))
 	answersAfter := cmp.Or(r.breaks, max(runsAfter+ms, l.heldUntil-sent))
-	for _, c := range w.calls {
-		if c.process == r.process {
-			c.requestTime += answersAfter
-		}
+	for c := range r.process.calls {
+		c.requestTime += answersAfter
 	}
 	var value any
 	err := io.EOF
@@ -191,7 +197,12 @@ func (w *world) send(r *request) {
 	}
 	w.after(answersAfter, func() {
 		if r.breaks > 0 {
-			value, err = nil, io.EOF
+			value, err = nil, cmp.Or(r.report, io.EOF)
+		}
+		for c := range r.process.calls {
+			if c.metAnError = c.metAnError || err != nil; err == nil && answersAfter <= c.longestRequest() {
+				c.answeredTime += min(answersAfter, w.now()-c.began)
+			}
 		}
 		r.answer(value, err)
 	})
@@ -213,6 +224,9 @@ func (w *world) execute(r *request) (value any, err error) {
 	n := r.node
 	if n.refusesKeys(r.keys) {
 		r.refusal = twin.Error("TRYAGAIN Multiple keys request during rehashing of slot")
+	}
+	if w.now() < w.outage.refusesUntil {
+		r.refusal = w.outage.refusal
 	}
 	if r.refusal != nil {
 		w.logf("%v: %v", r, r.refusal)

@@ -33,11 +33,18 @@ type process struct {
 	links    []link
 	tokens   map[string]bool // those that it has made or resumed
 	lockedAt sync.Map        // when each token was acquired
+	failed   sync.Map        // the tokens of attempts that have ended without a lease
+	cfg      distlock.Config
+
+	ctx               context.Context // of its calls
+	cancelCtx         context.CancelFunc
+	cancelled, closed time.Duration // when ctx has ended and when Close was called, or forever
 }
 
 // process starts a process. It reaches the given nodes, or all if there are none.
 func (w *world) process(reaches ...int) *process {
-	p := &process{w: w, links: make([]link, w.program.nodes), tokens: make(map[string]bool)}
+	p := &process{w: w, links: make([]link, w.program.nodes), tokens: make(map[string]bool), cancelled: forever, closed: forever}
+	p.ctx, p.cancelCtx = context.WithCancel(context.Background())
 	var clients []redis.UniversalClient
 	for i, n := range w.nodes {
 		clients = append(clients, w.newClient(p, n))
@@ -50,7 +57,18 @@ func (w *world) process(reaches ...int) *process {
 	cfg := w.program.cfg
 	cfg.KeyPrefix, cfg.TTL, cfg.NoWakeups = prefix, ttl, !w.program.notifies
 	cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = 1, 500*ms, 2*time.Second
-	cfg.Trace = &distlock.Trace{Acquired: func(e distlock.Event) { p.lockedAt.Store(e.Token, w.now()) }}
+	if w.hasOutages() {
+		cfg.MaxRetries, cfg.RetryDelay = 3, 100*ms // the defaults
+	}
+	cfg.Trace = &distlock.Trace{
+		Acquired: func(e distlock.Event) { p.lockedAt.Store(e.Token, w.now()) },
+		Attempt: func(e distlock.Event) {
+			if e.Err != nil {
+				p.failed.Store(e.Token, true)
+			}
+		},
+	}
+	p.cfg = cfg
 	var err error
 	switch {
 	case offset != 0:
@@ -63,6 +81,33 @@ func (w *world) process(reaches ...int) *process {
 	mustBeValid(err)
 	w.apply(func() { p.index, w.processes = len(w.processes), append(w.processes, p) })
 	return p
+}
+
+func (p *process) hasFailed(token string) bool {
+	_, has := p.failed.Load(token)
+	return has
+}
+
+// cancel ends the contexts of all calls of p.
+func (p *process) cancel() {
+	p.cancelled = min(p.cancelled, p.w.now())
+	p.cancelCtx()
+}
+
+// shutDown does what the manual asks of a program that gets SIGTERM, and exits.
+func (p *process) shutDown() {
+	w, began := p.w, p.w.now()
+	w.apply(func() { p.closed = min(p.closed, began); p.cancel() })
+	_ = p.Close()
+	w.apply(func() {
+		w.logf("process %d exits", p.index)
+		if w.now()-began > closeTime {
+			w.violate("rule 6: Close has taken %v", w.now()-began)
+		}
+		for i := range p.links {
+			p.links[i].downUntil = forever
+		}
+	})
 }
 
 // mustBeValid ends the test if a call was refused for its arguments. Its program would test nothing.
@@ -151,34 +196,28 @@ func works(d time.Duration) job {
 	}
 }
 
-func (p *process) relying(l lock, work job) job {
-	return func(ctx context.Context) error {
-		p.w.rely(ctx, distlock.FromContext(ctx), l)
-		return work(ctx)
-	}
-}
+func (p *process) do(l lock, work job, opts ...option) { p.doWithin(p.ctx, l, work, opts...) }
 
-func (p *process) do(l lock, work job, opts ...distlock.Option) {
-	p.doWithin(context.Background(), l, work, opts...)
-}
-
-func (p *process) doWithin(ctx context.Context, l lock, work job, opts ...distlock.Option) {
-	mustBeValid(p.Do(ctx, l.name, p.relying(l, work), l.options(opts)...))
+func (p *process) doWithin(ctx context.Context, l lock, work job, opts ...option) {
+	c, end := p.call(ctx, p.cfg.MaxRetries, opts, l)
+	end(p.Do(c.ctx, l.name, c.job(work), c.options...))
 }
 
 func (p *process) lead(l lock, work job) {
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
-	defer cancel()
-	mustBeValid(p.Lead(ctx, l.name, p.relying(l, work), l.options(nil)...))
+	c, end := p.call(p.ctx, unlimited, nil, l)
+	end(p.Lead(c.ctx, l.name, c.job(work), c.options...))
 }
 
-// acquire returns a lease that is not renewed unless opts say so, or nil.
-func (p *process) acquire(l lock, opts ...distlock.Option) *distlock.Handle {
-	h, err := p.Acquire(context.Background(), l.name, l.options(opts)...)
-	if mustBeValid(err); err == nil {
+// acquire returns a lease that is not renewed, or nil.
+func (p *process) acquire(l lock, opts ...option) *distlock.Handle {
+	c, end := p.call(p.ctx, p.cfg.MaxRetries, opts, l)
+	h, err := p.Acquire(c.ctx, l.name, c.options...)
+	if err == nil {
 		ctx, _ := h.Context(context.Background())
 		p.w.rely(ctx, h, l)
+		c.serve()
 	}
+	end(err)
 	return h
 }
 
@@ -206,24 +245,19 @@ func (p *process) resumeInfo(info distlock.Info, opts ...distlock.Option) *distl
 	return h
 }
 
-func (p *process) doAll(locks []lock, work job, opts ...distlock.Option) {
+func (p *process) doAll(locks []lock, work job, opts ...option) {
 	var keys []string
 	for _, l := range locks {
 		keys = append(keys, l.name)
 	}
-	mustBeValid(p.DoAll(context.Background(), keys, func(ctx context.Context, g *distlock.Group) error {
-		for _, l := range locks {
-			p.w.rely(ctx, g.Handle(l.name), l)
+	c, end := p.call(p.ctx, p.cfg.MaxRetries, opts, locks...)
+	end(p.DoAll(c.ctx, keys, func(ctx context.Context, g *distlock.Group) error {
+		var handles []*distlock.Handle
+		for _, key := range keys {
+			handles = append(handles, g.Handle(key))
 		}
-		return work(ctx)
-	}, lock{}.options(opts)...))
-}
-
-// A call is one of Once.
-type call struct {
-	process     *process
-	began       time.Duration
-	requestTime time.Duration // of all requests that its process has sent since
+		return c.work(ctx, work, handles...)
+	}, c.options...))
 }
 
 // A run is one run of the job of Once.
@@ -235,14 +269,11 @@ type run struct {
 	isReported                   bool // so has Once
 }
 
-func (p *process) once(l lock, period time.Duration, work job, opts ...distlock.Option) {
+func (p *process) once(l lock, period time.Duration, work job, opts ...option) {
 	w := p.w
-	c := &call{process: p, began: w.now()}
 	r := &run{period: period, called: w.now(), ended: forever}
-	w.apply(func() { w.calls = append(w.calls, c) })
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
-	defer cancel()
-	ran, err := p.Once(ctx, l.name, period, p.relying(l, func(ctx context.Context) error {
+	c, end := p.call(p.ctx, unlimited, opts, l)
+	ran, err := p.Once(c.ctx, l.name, period, c.job(func(ctx context.Context) error {
 		token := distlock.FromContext(ctx).Token()
 		locked, _ := p.lockedAt.Load(token)
 		w.apply(func() { r.token, r.locked, r.began, w.runs = token, locked.(time.Duration), w.now(), append(w.runs, r) })
@@ -250,10 +281,9 @@ func (p *process) once(l lock, period time.Duration, work job, opts ...distlock.
 		defer w.apply(func() { r.ended, r.hasSucceeded = w.now(), err == nil })
 		err = work(ctx)
 		return err
-	}), l.options(opts)...)
-	mustBeValid(err)
+	}), c.options...)
+	end(err)
 	w.apply(func() {
-		w.logf("Once of process %d, called at %v, returns %v, %.60v", p.index, c.began, ran, err)
 		if r.isReported = ran && err == nil; !ran && err == nil {
 			w.checkSkip(c)
 		}

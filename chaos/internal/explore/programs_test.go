@@ -19,8 +19,10 @@ type program struct {
 	nodes    int
 	cfg      distlock.Config
 	notifies bool
-	faults   family // besides those of every program
+	faults   family // besides those of every program, or with outageFaults instead of them
 	play     func(*world)
+
+	pausesOnly bool // its requests are too many to be steps
 }
 
 var (
@@ -39,8 +41,8 @@ var (
 	patient    = distlock.Config{NodeTimeout: ttl / 2} // it waits for answers beyond the end of a term
 	hasty      = distlock.Config{NodeTimeout: 10 * ms} // it does not repeat a split vote for long
 
-	waits = distlock.WithWait(4 * time.Second)
-	tries = distlock.WithWait(0)
+	waits = withWait(4 * time.Second)
+	tries = withWait(0)
 
 	background = context.Background()
 )
@@ -50,7 +52,7 @@ const (
 	period      = ttl + 2*time.Second
 )
 
-var programs = []*program{
+var programs = slices.Concat([]*program{
 	// One lock.
 	{name: "renewal", nodes: 1, cfg: patient, play: func(w *world) { w.process().do(k, long) }},
 	{name: "two-nodes", nodes: 2, play: func(w *world) { w.process().do(k, long) }},
@@ -78,7 +80,7 @@ var programs = []*program{
 	}},
 	{name: "hand-over", nodes: 1, cfg: patient, play: func(w *world) {
 		p := w.process()
-		w.start(3*ms, func() { p.do(k, briefly, distlock.WithTTL(ttl/2)) })
+		w.start(3*ms, func() { p.do(k, briefly, withTTL(ttl/2)) })
 		w.start(4*ms, func() { p.do(k, briefly) })
 		p.do(k, briefly)
 	}},
@@ -125,7 +127,7 @@ var programs = []*program{
 	}},
 	{name: "group", nodes: 1, notifies: true, play: func(w *world) {
 		a, b := w.process(), w.process()
-		w.start(3*ms, func() { b.doAll([]lock{k, j}, long, distlock.WithWait(2*ttl)) })
+		w.start(3*ms, func() { b.doAll([]lock{k, j}, long, withWait(2*ttl)) })
 		a.do(k, long)
 	}},
 	{name: "re-entry", nodes: 1, play: reenters},
@@ -133,7 +135,7 @@ var programs = []*program{
 		p := w.process()
 		w.start(5*ms, func() { p.do(k, briefly) })
 		p.do(k, func(ctx context.Context) error {
-			p.doWithin(ctx, k, long, distlock.WithReentry())
+			p.doWithin(ctx, k, long, withReentry)
 			return nil
 		})
 	}},
@@ -217,7 +219,7 @@ var programs = []*program{
 		w.apply(func() { w.nodes[1].slotMoves = true })
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil)
 	}},
-}
+}, outagePrograms)
 
 // missesTheGrant keeps the first request of p from a node, and returns p.
 func missesTheGrant(p *process, node int) *process {
@@ -256,7 +258,7 @@ func extends(w *world) {
 // resumes moves a lease twice: in time and with a longer TTL, and after its key has expired.
 func resumes(w *world) {
 	a, b := w.process(), w.process()
-	h := b.resume(a.acquire(k, distlock.WithTTL(ttl/2)), time.Second, distlock.WithTTL(ttl))
+	h := b.resume(a.acquire(k, withTTL(ttl/2)), time.Second, distlock.WithTTL(ttl))
 	time.Sleep(10 * ms)
 	_ = a.resume(h, ttl+time.Second).Release(background)
 }
@@ -290,8 +292,8 @@ func outlastsTheGuard(w *world) {
 // reads has readers with different TTLs that leave in another order, and a writer and a reader that wait.
 func reads(w *world) {
 	a, b := w.process(), w.process()
-	w.start(3*ms, func() { a.do(reader, works(time.Second), distlock.WithTTL(ttl/2)) })
-	w.start(6*ms, func() { a.do(reader, briefly, distlock.WithTTL(2*ttl)) })
+	w.start(3*ms, func() { a.do(reader, works(time.Second), withTTL(ttl/2)) })
+	w.start(6*ms, func() { a.do(reader, briefly, withTTL(2*ttl)) })
 	w.start(1900*ms, func() { b.do(k, briefly, waits) })
 	w.start(1950*ms, func() { b.do(reader, briefly, waits) })
 	a.do(reader, renewed)
@@ -299,7 +301,7 @@ func reads(w *world) {
 
 // reenters nests calls that may use the outer lease, and calls that may not.
 func reenters(w *world) {
-	p, nested := w.process(), []distlock.Option{distlock.WithReentry(), tries}
+	p, nested := w.process(), []option{withReentry, tries}
 	for _, outer := range []lock{k, reader, permit} {
 		if outer == permit { // leave only the second permit
 			defer func(h *distlock.Handle) { _ = h.Release(background) }(p.acquire(k))
@@ -326,7 +328,7 @@ func runsInEachPeriod(w *world) {
 	w.start(3*ms, func() { a.once(k, period, works(20*ms)) })
 	w.start(15*ms, func() { b.once(k, period, briefly) })
 	w.start(period-100*ms, func() { b.once(k, period, briefly) })
-	w.start(period+50*ms, func() { b.once(k, period, briefly, distlock.WithWait(time.Second)) })
+	w.start(period+50*ms, func() { b.once(k, period, briefly, withWait(time.Second)) })
 	a.once(k, period, fails)
 }
 

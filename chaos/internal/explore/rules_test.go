@@ -2,14 +2,14 @@ package explore
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// This file is the specification. It uses only what a program or a server can see: the results of calls,
-// the requests, and the stored keys. The faults of a run only tell where the guarantees end. Its words:
+// This file and service_test.go are the specification. It uses only what a program or a server can see: the
+// results of calls, the requests, and the stored keys. The faults of a run only tell where the guarantees
+// end. Its words:
 //
 //	entry          a string that a node stores, or a member of a sorted set, with the time at which it ends
 //	holder         work under a lease: its Handle, its context, and the key that its call has asked for
@@ -162,32 +162,4 @@ func (w *world) checkSkip(c *call) {
 		}
 	}
 	w.violate("rule 4: a call that began at %v has skipped the job, although no success counted", c.began)
-}
-
-// Nothing comes back: a node does not set a key again soon after it has run its release, and a repair
-// follows only a majority's confirmation. While a slot moves, a script has one key and so no tombstone.
-func (w *world) checkNothingComesBack(r *request, before []entry) {
-	for _, e := range newLocks(before, r.node.stored) {
-		if at, is := r.node.released[e.value]; is && w.now() < at+ttl/2 && len(r.keys) > 1 {
-			w.violate("nothing comes back: %v has set a key that was released at %v", r, at)
-		}
-		isRepair := r.script == "acquire" && strings.HasPrefix(r.argv[2], "-") // it has a negative hint
-		if isRepair && !w.isMajority(w.tokens[e.value].extendedOn) {
-			w.violate("nothing comes back: %v has restored a lease that no majority had confirmed", r)
-		}
-	}
-}
-
-// Nothing is left: soon after the program and the faults have ended, each node that has set a key has been
-// sent its release. checkNothingIsLeft returns whether that is so, and is told for how long all was quiet.
-func (w *world) checkNothingIsLeft(quiet time.Duration) bool {
-	for value, t := range w.tokens {
-		if left := t.setOn &^ t.releasedOn; left != 0 && !t.isDetached && !strings.HasSuffix(value, completed) {
-			if quiet >= ttl/2 {
-				w.violate("nothing is left: a node has set %s, and was sent no release", value)
-			}
-			return false
-		}
-	}
-	return true
 }

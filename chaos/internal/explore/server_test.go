@@ -97,6 +97,9 @@ type node struct {
 	released      map[string]time.Duration // when it ran the release of each token
 	excludedUntil time.Duration            // by the restart guard
 	slotMoves     bool                     // a Cluster moves the slot of the keys
+
+	serviceTime time.Duration // of each request
+	busyUntil   time.Duration
 }
 
 func (w *world) newNode(index int) *node {
@@ -118,6 +121,15 @@ func (w *world) newNode(index int) *node {
 func (n *node) clock() time.Duration {
 	gain := float64(n.w.now()-n.w.idled) * drift / (1 - drift)
 	return time.Duration(time.Now().UnixNano()) + time.Duration(gain) + n.offset
+}
+
+// serve returns after what time the node has run a request that arrives after the given one.
+func (n *node) serve(arrives time.Duration) time.Duration {
+	if n.serviceTime == 0 || n.w.now()+arrives < n.w.outage.refusesUntil { // a refusal runs no script
+		return arrives
+	}
+	n.busyUntil = max(n.busyUntil, n.w.now()+arrives) + n.serviceTime
+	return n.busyUntil - n.w.now()
 }
 
 // do runs a command, and reads all keys afterwards.

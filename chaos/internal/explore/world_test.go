@@ -39,6 +39,7 @@ type world struct {
 	idles           bool // the present pause is a long one
 	hasLostKeys     bool // to a fault outside the guarantees
 	hasLostCounters bool
+	outage          outage
 
 	// What the rules look at.
 	holders []*holder
@@ -63,20 +64,24 @@ type event struct {
 
 // A token is what the nodes have seen of one value of a lock.
 type token struct {
-	setOn, extendedOn, releasedOn nodeSet       // releasedOn has those that were sent a release
-	granted                       time.Duration // when a majority had first set it
-	recorded                      time.Duration // when a node last recorded its success
+	setOn, extendedOn, releasedOn nodeSet                   // releasedOn has those that were sent a release
+	granted                       time.Duration             // when a majority had first set it
+	recorded                      time.Duration             // when a node last recorded its success
+	asked                         time.Duration             // when its first request was sent
+	extensions                    [maxNodes][]time.Duration // when each was sent, by node
 	isDetached                    bool
 }
 
 // A nodeSet has a bit for each node.
 type nodeSet uint8
 
+const maxNodes = 5
+
 func (w *world) isMajority(s nodeSet) bool { return 2*bits.OnesCount8(uint8(s)) > len(w.nodes) }
 
 func (w *world) token(value string) *token {
 	if w.tokens[value] == nil {
-		w.tokens[value] = &token{}
+		w.tokens[value] = &token{asked: w.now()}
 	}
 	return w.tokens[value]
 }
@@ -158,6 +163,7 @@ func (w *world) run() {
 		}
 		next := w.checkOneOwner()
 		w.checkOneSuccess()
+		w.noteOwners()
 		w.sendArrived()
 		if w.running > 0 || len(w.events) > 0 {
 			busyAt = w.now()

@@ -1,0 +1,76 @@
+package main
+
+// forService are bugs against the rules of service: they give no second owner, but a wrong result, a late one,
+// a key that is left, or more load.
+var forService = []Mutant{
+	{
+		Name: "expired-key-is-a-loss-of-finished-work", Breaks: "rule 5, a true result",
+		File: "release.go", Old: "r.Period == 0 && h.mayHaveExpired():", New: "false:",
+		Test: explorer + "outage",
+	},
+	{
+		Name: "cancellation-is-an-outage", Breaks: "rule 5, a true result",
+		File: "store.go", Old: "failed > 0 && 2*failed >= len(r.Votes)", New: "failed >= 0",
+		Test: explorer + "outage-quorum",
+	},
+	{
+		Name: "follower-waits-as-long-as-the-head", Breaks: "rule 6, its own bound",
+		File: "internal/queue/budget.go", Old: "since != 0 {", New: "false {",
+		Test: explorer + "outage-callers",
+	},
+	{
+		Name: "follower-gives-up-with-an-impatient-head", Breaks: "rule 7, progress",
+		File: "wait.go", Old: "a.turn.Asking != 0", New: "false",
+		Test: explorer + "outage-behind-a-standby",
+	},
+	{
+		Name: "pause-uses-up-the-retries", Breaks: "rule 7, progress",
+		File: "internal/retry/limit.go", Old: "min(l.Patience, readTimeout)", New: "0",
+		Test: explorer + "outage",
+	},
+	{
+		Name: "proxy-without-a-server-rejects", Breaks: "rule 7, progress",
+		File: "internal/node/failure.go", Old: "transport.IsProxyFailure(bare)", New: "false",
+		Test: explorer + "outage-lead",
+	},
+	{
+		Name: "retries-of-renewals-go-first", Breaks: "rule 7, progress",
+		File: "internal/node/extend.go", Old: "!earlier.(*Exchange).first.IsUnderWay()", New: "earlier != nil",
+		Test: explorer + "outage-many-leases",
+	},
+	{
+		Name: "request-is-written-after-its-caller-has-left", Breaks: "rule 8, nothing is left",
+		File: "internal/transport/flight.go", Old: "args[1] = nothing", New: "",
+		Test: explorer + "outage-deadlines",
+	},
+	{
+		Name: "proxy-error-proves-that-nothing-ran", Breaks: "rule 8, nothing is left",
+		File: "internal/transport/resend.go", Old: " && !IsProxyFailure(err)", New: "",
+		Test: explorer + "outage",
+	},
+	{
+		Name: "close-waits-for-no-call", Breaks: "rule 8, nothing is left",
+		File: "close.go", Old: "l.calls.anyEnding() &&", New: "false &&",
+		Test: explorer + "outage-lead",
+	},
+	{
+		Name: "close-tries-each-key-once", Breaks: "rule 8, nothing is left",
+		File: "internal/node/node.go", Old: "(!isLeft || n.Silent(key)", New: "(isLeft || !isLeft || n.Silent(key)",
+		Test: explorer + "outage-group",
+	},
+	{
+		Name: "success-is-dropped-at-a-shutdown", Breaks: "rule 8, nothing is left",
+		File: "once.go", Old: "	if mayRetry {", New: "	if mayRetry && false {",
+		Test: pairs + "outage-once",
+	},
+	{
+		Name: "renewals-do-not-back-off", Breaks: "rule 9, no more load",
+		File: "internal/lease/timer.go", Old: "r.failures++", New: "",
+		Test: explorer + "outage-once",
+	},
+	{
+		Name: "workers-take-the-whole-pool", Breaks: "rule 9, no more load",
+		File: "internal/transport/pool.go", Old: "return min(max(n, 1), maxWorkers)", New: "return maxWorkers",
+		Test: "./internal/test/situations TestTheProgramsOwnCommandsNeverWaitForAConnection",
+	},
+}
