@@ -24,6 +24,7 @@
 //	distlock.lock.hold_time   histogram, s             duration of the leases
 //	distlock.lock.count       up-down counter, {lock}  locks currently held
 //	distlock.lock.losses      counter, {loss}          leases that ended without a release
+//	distlock.lock.errors      counter, {error}         attempts and extensions that Redis did not answer, or rejected
 //
 // Metrics have no attribute for the key, because there may be any number of keys. [WithKeyName] adds it.
 //
@@ -39,6 +40,9 @@
 // A held lock is a normal result, and only the caller knows whether it is a failure. So only the outcome "error" sets the
 // span's status to Error; error.type is then unavailable, rejected, closed, timeout or canceled. For a lost
 // lease, the status of "hold lock" is Error, and error.type is lost.
+//
+// Once and Lead wait through an outage, and a renewed lease outlasts it, so alert on distlock.lock.errors. It has
+// error.type, and distlock.lock.operation, which is acquire or extend.
 //
 // # Long and binary strings
 //

@@ -18,12 +18,13 @@ import (
 const (
 	scope = "github.com/lilith/distlock/extra/otellock"
 
-	keyAttribute     = attribute.Key("distlock.lock.key")
-	tokenAttribute   = attribute.Key("distlock.lock.fencing_token")
-	permitAttribute  = attribute.Key("distlock.lock.permit")
-	sharedAttribute  = attribute.Key("distlock.lock.shared")
-	outcomeAttribute = attribute.Key("distlock.lock.outcome")
-	errorAttribute   = attribute.Key("error.type")
+	keyAttribute       = attribute.Key("distlock.lock.key")
+	tokenAttribute     = attribute.Key("distlock.lock.fencing_token")
+	permitAttribute    = attribute.Key("distlock.lock.permit")
+	sharedAttribute    = attribute.Key("distlock.lock.shared")
+	outcomeAttribute   = attribute.Key("distlock.lock.outcome")
+	operationAttribute = attribute.Key("distlock.lock.operation")
+	errorAttribute     = attribute.Key("error.type")
 )
 
 // An Option changes what New returns.
@@ -66,6 +67,8 @@ func New(opts ...Option) (*distlock.Trace, error) {
 		return nil, err
 	}
 	hooks := r.next
+	hooks.Attempt = both(r.countError("acquire"), hooks.Attempt)
+	hooks.Extended = both(r.countError("extend"), hooks.Extended)
 	hooks.Acquired = both(r.acquired, hooks.Acquired)
 	hooks.GaveUp = both(r.gaveUp, hooks.GaveUp)
 	hooks.Ended = both(r.ended, hooks.Ended)
@@ -94,6 +97,7 @@ type recorder struct {
 	holdTime metric.Float64Histogram
 	count    metric.Int64UpDownCounter
 	losses   metric.Int64Counter
+	errors   metric.Int64Counter
 	holds    sync.Map // hold of each lease, by its token
 }
 
@@ -106,7 +110,7 @@ type hold struct {
 func (r *recorder) createInstruments(meter metric.Meter) error {
 	// The default boundaries are for milliseconds.
 	seconds := metric.WithExplicitBucketBoundaries(0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60, 600, 3600)
-	var errs [4]error
+	var errs [5]error
 	r.waitTime, errs[0] = meter.Float64Histogram("distlock.lock.wait_time", metric.WithUnit("s"), seconds,
 		metric.WithDescription("The time it took to acquire a lock, or to give up."))
 	r.holdTime, errs[1] = meter.Float64Histogram("distlock.lock.hold_time", metric.WithUnit("s"), seconds,
@@ -115,7 +119,18 @@ func (r *recorder) createInstruments(meter metric.Meter) error {
 		metric.WithDescription("The number of locks that are held at present."))
 	r.losses, errs[3] = meter.Int64Counter("distlock.lock.losses", metric.WithUnit("{loss}"),
 		metric.WithDescription("The number of leases that ended without a release."))
+	r.errors, errs[4] = meter.Int64Counter("distlock.lock.errors", metric.WithUnit("{error}"),
+		metric.WithDescription("The number of attempts and extensions that Redis did not answer, or rejected."))
 	return errors.Join(errs[:]...)
+}
+
+// countError returns a hook that counts the failures of Redis, which a call may wait through for hours.
+func (r *recorder) countError(operation string) func(distlock.Event) {
+	return func(e distlock.Event) {
+		if errors.Is(e.Err, distlock.ErrUnavailable) || errors.Is(e.Err, distlock.ErrRejected) {
+			r.errors.Add(e.Context, 1, r.attributes(e, operationAttribute.String(operation), errorAttribute.String(errorType(e.Err))))
+		}
+	}
 }
 
 func (r *recorder) acquired(e distlock.Event) {

@@ -336,3 +336,25 @@ func TestTheHooksOfTheUserAreCalledToo(t *testing.T) {
 	require.Equal(t, []string{"attempt", "acquired", "attempt", "gave up", "ended"}, called)
 	require.Equal(t, map[string]int64{"": 0}, r.sums("count"))
 }
+
+func TestAnOutageIsCountedWhileNoCallFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t, distlock.Config{})
+		h, err := r.Acquire(background, "k", distlock.WithAutoExtend())
+		require.NoError(t, err)
+		standby := make(chan error)
+		go func() { standby <- r.Lead(background, "k", func(context.Context) error { return nil }) }()
+		time.Sleep(5 * time.Second)
+		require.Empty(t, r.sums("errors"), "a held lock is no error")
+
+		r.server.SetDown(true)
+		time.Sleep(10 * time.Second)
+		require.Positive(t, r.sums("errors")["distlock.lock.operation=acquire,error.type=unavailable"])
+		require.Positive(t, r.sums("errors")["distlock.lock.operation=extend,error.type=unavailable"])
+		require.Len(t, r.sums("errors"), 2)
+
+		r.server.SetDown(false)
+		require.NoError(t, h.Release(background))
+		require.NoError(t, <-standby)
+	})
+}
