@@ -15,6 +15,9 @@ type Budget struct {
 	// Lease is the TTL of renewed leases, and how long they are held.
 	Lease time.Duration `json:"lease,omitempty"`
 
+	// Outage is how long nodes hang under a stream of calls. Such a turn may take that much beyond Limit.
+	Outage time.Duration `json:"outage,omitempty"`
+
 	// Limit cancels the turn of a contestant that hangs, for instance because it waits for a lost
 	// message.
 	Limit time.Duration `json:"limit"`
@@ -32,10 +35,12 @@ var (
 	Full = Budget{
 		Rounds: 13, Warmup: 100, Ops: 300, Window: 250 * time.Millisecond,
 		MaxTurn: 3 * time.Second, Sections: 300, Locks: 10_000, Lease: 10 * time.Second, Limit: 30 * time.Second,
+		Outage: 20 * time.Second,
 	}
 	Quick = Budget{
 		Rounds: 3, Warmup: 20, Ops: 100, Window: 100 * time.Millisecond,
 		MaxTurn: time.Second, Sections: 60, Locks: 1000, Lease: time.Second, Limit: 15 * time.Second,
+		Outage: 2 * time.Second,
 	}
 )
 

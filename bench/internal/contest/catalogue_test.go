@@ -19,7 +19,7 @@ import (
 var tiny = contest.Budget{
 	Rounds: 1, Warmup: 2, Ops: 3, Window: 5 * time.Millisecond, MaxTurn: 2 * time.Second,
 	Sections: 6, Locks: 40, Limit: 10 * time.Second, SocketTimeout: 500 * time.Millisecond, Seed: 1,
-	Lease: 500 * time.Millisecond,
+	Lease: 500 * time.Millisecond, Outage: 100 * time.Millisecond,
 }
 
 func TestEveryWorkloadRuns(t *testing.T) {

@@ -17,7 +17,9 @@ type Cluster struct {
 }
 
 func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
-	c := &Cluster{settings: peer.Settings{TTL: w.ttl(), SocketTimeout: b.SocketTimeout, Cluster: w.Servers.Cluster}}
+	c := &Cluster{settings: peer.Settings{
+		TTL: w.ttl(), SocketTimeout: b.SocketTimeout, Cluster: w.Servers.Cluster, DefaultRetries: w.DefaultRetries,
+	}}
 	for range w.Nodes {
 		s, err := server.Start(w.Servers)
 		if err != nil {

@@ -168,14 +168,18 @@ func (r *run) phase(ctx context.Context, round int, p Phase) (err error) {
 		e.Key = fmt.Sprintf("%s:%d%s:", e.Contestant.Name, round, p.Name)
 		before := runtime.NumGoroutine()
 		var s Sample
-		err := bounded(ctx, r.b.Limit, func(ctx context.Context) (err error) {
+		limit := r.b.Limit
+		if r.w.Metrics[0].Name == PeakGoroutines {
+			limit += r.b.Outage
+		}
+		err := bounded(ctx, limit, func(ctx context.Context) (err error) {
 			s, err = r.w.Measure(ctx, e, r.b)
 			return err
 		})
 		if ctx.Err() != nil { // the turn was cut short, so discard it
 			return ctx.Err()
 		}
-		if h := (*hangError)(nil); errors.As(err, &h) && h.limit == r.b.Limit {
+		if h := (*hangError)(nil); errors.As(err, &h) && h.limit == limit {
 			r.hangs[e]++
 		}
 		r.entries[i].fail(err)

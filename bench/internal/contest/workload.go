@@ -22,6 +22,8 @@ type Workload struct {
 	TTL     time.Duration   // 0: 10 s
 	Pinned  bool            // clients and servers share one core
 
+	DefaultRetries bool // see peer.Settings
+
 	Contestants []peer.Contestant
 	Lockers     int // of each contestant, with clients of their own; 0: 1
 

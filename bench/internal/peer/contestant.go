@@ -44,6 +44,9 @@ type Settings struct {
 	TTL     time.Duration // of each lock
 	Cluster bool          // Addrs are the masters of one Redis Cluster
 
+	// DefaultRetries makes Acquire give up as the library does by default, instead of retrying without end.
+	DefaultRetries bool
+
 	// SocketTimeout is the timeout of go-redis clients; 0: their default.
 	SocketTimeout time.Duration
 }

@@ -22,7 +22,9 @@ func library(name, about string, cfg distlock.Config) Contestant {
 		Sends: []string{"evalsha", "eval", "subscribe", "unsubscribe", "ssubscribe", "sunsubscribe"},
 		Open: each(func(s Settings) (Locker, error) {
 			cfg := cfg // Open may be called concurrently
-			cfg.TTL, cfg.MaxRetries = s.TTL, distlock.RetryForever
+			if cfg.TTL = s.TTL; !s.DefaultRetries {
+				cfg.MaxRetries = distlock.RetryForever
+			}
 			clients := newPool(s)
 			l, err := newLibrary(clients, cfg)
 			if err != nil {
@@ -45,7 +47,7 @@ type libraryLocker struct {
 	clients pool
 }
 
-// Acquire retries until it has the lock or ctx ends.
+// Acquire retries as the Settings say.
 func (l *libraryLocker) Acquire(ctx context.Context, key string) (Lock, error) {
 	h, err := l.l.Acquire(ctx, key)
 	if err != nil {

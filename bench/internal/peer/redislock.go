@@ -23,7 +23,10 @@ func redislockWith(name, about string, strategy func() redislock.RetryStrategy) 
 	return Contestant{
 		Name: name, About: about, Sends: []string{"evalsha", "eval"},
 		Open: each(func(s Settings) (Locker, error) {
-			clients := newPool(s)
+			clients, strategy := newPool(s), strategy
+			if s.DefaultRetries {
+				strategy = redislock.NoRetry
+			}
 			return &redislockLocker{redislock.New(clients[0]), clients, s.TTL, strategy}, nil
 		}),
 	}

@@ -35,7 +35,10 @@ func redsyncWith(name, about string, options ...redsync.Option) Contestant {
 			for i, c := range clients {
 				pools[i] = goredis.NewPool(c)
 			}
-			all := append([]redsync.Option{redsync.WithExpiry(s.TTL), redsync.WithTries(math.MaxInt32)}, options...)
+			all := append([]redsync.Option{redsync.WithExpiry(s.TTL)}, options...)
+			if !s.DefaultRetries {
+				all = append(all, redsync.WithTries(math.MaxInt32))
+			}
 			return &redsyncLocker{redsync.New(pools...), clients, all}, nil
 		}),
 	}

@@ -43,6 +43,12 @@ var comparisons = []comparison{
 		baseline: peer.Queued,
 	},
 	{
+		title: "Outages",
+		about: "500 calls a second, with default retries, while nodes hang for 20 s in a complete run.\n" +
+			"Cells: most goroutines · most memory · time until calls are normal again · keys of failed calls after 1 s.",
+		metrics: []string{contest.PeakGoroutines, contest.PeakBytes, contest.UntilNormal, contest.KeysLeft},
+	},
+	{
 		title: "Memory",
 		about: "One Locker holds many locks, or has many waiters for one key: 10,000 in a complete run.\n" +
 			"Cells: memory of a lock, or of a waiter besides its goroutine · requests a second of all waiters.",

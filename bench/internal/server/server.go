@@ -75,6 +75,11 @@ func (s *Server) Addr() string { return s.process.Addr() }
 // Clear deletes all keys. Scripts stay cached.
 func (s *Server) Clear(ctx context.Context) error { return s.admin.FlushAll(ctx).Err() }
 
+// Keys returns the keys that match pattern.
+func (s *Server) Keys(ctx context.Context, pattern string) ([]string, error) {
+	return s.admin.Keys(ctx, pattern).Result()
+}
+
 // Suspend stops the process. The kernel still accepts connections, but nothing replies.
 func (s *Server) Suspend() error { return s.process.Suspend() }
 
