@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"context"
+	"errors"
 	"expvar"
 	"log"
 	"testing"
@@ -25,11 +26,16 @@ func countLocks(m *expvar.Map) *distlock.Trace {
 			m.Add("held", 1)
 			m.AddFloat("seconds waited", e.Elapsed.Seconds())
 		},
+		Attempt: func(e distlock.Event) { // also while Once or Lead waits
+			if errors.Is(e.Err, distlock.ErrUnavailable) || errors.Is(e.Err, distlock.ErrRejected) {
+				m.Add("errors of Redis", 1)
+			}
+		},
 		GaveUp: func(distlock.Event) { m.Add("not acquired", 1) },
 		Ended: func(e distlock.Event) {
 			m.Add("held", -1)
 			if e.Err != nil {
-				log.Printf("lost the lock on %s: %v", e.Key, e.Err)
+				log.Printf("lost the lock on %s: %v", e.KeyPrefix+e.Key, e.Err)
 			}
 		},
 	}

@@ -20,6 +20,7 @@ func readmeLock(ctx context.Context, addr string, export func(context.Context) e
 	if err != nil {
 		return err
 	}
+	defer locker.Close() // before the process exits
 	return locker.Do(ctx, "export", func(ctx context.Context) error {
 		return export(ctx) // the lock is renewed meanwhile; ctx ends if it is lost
 	})

@@ -28,6 +28,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer locker.Close() // before the process exits
 	go follow(ctx, locker, func(leader string) { log.Printf("the leader is %q", leader) })
 	log.Print(campaign(ctx, locker, schedule))
 }

@@ -35,6 +35,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer locker.Close() // before the process exits
 	err = locker.Do(ctx, "export", func(ctx context.Context) error { return ctx.Err() })
 	return errors.Join(err, meters.Shutdown(ctx)) // Shutdown exports what was measured
 }

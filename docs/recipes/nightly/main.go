@@ -21,6 +21,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer locker.Close() // before the process exits
 	everyNight(ctx, locker, func(ctx context.Context) error {
 		log.Print("writing the report")
 		time.Sleep(10 * time.Second) // the work, which should stop when ctx ends

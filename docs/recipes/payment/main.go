@@ -17,24 +17,31 @@ CREATE TABLE IF NOT EXISTS payment (id TEXT PRIMARY KEY, amount BIGINT, paid BOO
 INSERT INTO payment (id, amount) VALUES ('41', 250), ('42', 100) ON CONFLICT DO NOTHING;`
 
 func main() {
-	ctx := context.Background()
+	if err := run(context.Background()); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context) error {
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:7001"})
 	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MaxRetries: distlock.RetryForever})
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
+	defer locker.Close() // before the process exits
 	db, err := sql.Open("sqlite3", "file:payments.db")
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
 	if _, err := db.ExecContext(ctx, schema); err != nil {
-		log.Fatal(err)
+		return err
 	}
 	for _, id := range []string{"41", "42"} {
 		if err := pay(ctx, locker, db, id, transfer); err != nil {
-			log.Fatal(err)
+			return err
 		}
 	}
+	return nil
 }
 
 // transfer stands for a request to the bank, with id as its idempotency key.
