@@ -20,11 +20,12 @@ const (
 // requests in flight, and for releases that have failed and are repeated. It releases no lock whose work
 // goes on. Handles stay usable, and automatic extensions continue until the release.
 //
-// A hook or the work under a lock may call Close. If the context of that call has ended, Close waits
-// for it in vain, and the call releases afterwards.
+// A hook or the work under a lock may call Close. If the context of that call has ended, or it is
+// acquiring several keys, Close waits for it in vain, and the call releases afterwards.
 //
 // Close returns an error if requests are still in flight at the end. Requests to a node that hangs are no
-// error: they end when the client gives up or is closed. Calling Close again returns nil.
+// error: they end when the client gives up or is closed. Nor is work that is still stopping, so nil does
+// not say that each lock is free. Calling Close again returns nil.
 func (l *Locker) Close() error {
 	if !l.closing.CompareAndSwap(false, true) {
 		<-l.closed // not sync.Once, which would stop the time of a testing/synctest bubble
@@ -33,9 +34,7 @@ func (l *Locker) Close() error {
 	defer close(l.closed)
 	began := time.Now()
 	l.close(ErrClosed)
-	for l.calls.anyEnding() && time.Since(began) < closeTimeCalls {
-		time.Sleep(time.Millisecond)
-	}
+	l.calls.wait(closeTimeCalls)
 	if s, ok := l.store.(timedStore); ok {
 		return s.CloseBy(began.Add(closeTime))
 	}
@@ -49,6 +48,7 @@ func (l *Locker) isClosed() bool { return l.open.Err() != nil }
 type calls struct {
 	mu     sync.Mutex
 	byDone map[<-chan struct{}]int
+	left   chan struct{} // see ending
 }
 
 // enter counts a call until leave gets the result. ctx may be nil.
@@ -72,19 +72,37 @@ func (c *calls) add(done <-chan struct{}, n int) {
 		c.byDone = make(map[<-chan struct{}]int)
 	}
 	if c.byDone[done] += n; c.byDone[done] == 0 {
-		delete(c.byDone, done)
+		if delete(c.byDone, done); c.left != nil {
+			close(c.left)
+			c.left = nil
+		}
 	}
 }
 
-func (c *calls) anyEnding() bool {
+// wait returns when no call is left whose context has ended, or after the given time.
+func (c *calls) wait(limit time.Duration) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	for left := c.ending(); left != nil; left = c.ending() {
+		select {
+		case <-left:
+		case <-timer.C:
+			return
+		}
+	}
+}
+
+// ending returns a channel that is closed when a call leaves, or nil if no call's context has ended.
+func (c *calls) ending() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for done := range c.byDone {
 		select {
 		case <-done:
-			return true
+			c.left = make(chan struct{})
+			return c.left
 		default:
 		}
 	}
-	return false
+	return nil
 }

@@ -20,7 +20,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "follower-gives-up-with-an-impatient-head", Breaks: "rule 7, progress",
-		File: "wait.go", Old: "a.turn.Asking != 0", New: "false",
+		File: "wait.go", Old: "queue.Over && a.last.cause() == retry.Unanswered", New: "queue.Over && false",
 		Test: explorer + "outage-behind-a-standby",
 	},
 	{
@@ -50,7 +50,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "close-waits-for-no-call", Breaks: "rule 8, nothing is left",
-		File: "close.go", Old: "l.calls.anyEnding() &&", New: "false &&",
+		File: "close.go", Old: "l.calls.wait(closeTimeCalls)", New: "",
 		Test: explorer + "outage-lead",
 	},
 	{

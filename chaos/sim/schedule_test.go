@@ -18,7 +18,7 @@ import (
 func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 	for _, nodes := range []int{1, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
-			intervals := seedCount(t, usualSeeds/4)
+			intervals := seedCount(t, max(usualSeeds/4, 4)) // with fewer, no fault may hit the leader
 			r, err := sim.Run(t, sim.DrawSchedule(redistest.Seed(t), nodes, intervals))
 			require.NoError(t, err)
 			// This includes writes of a deposed leader to the fenced resource.

@@ -149,7 +149,7 @@ func (x *Exchange) Unawaited() { x.current.Load().Unawaited() }
 func (x *Exchange) GiveUp(reason error) Reply {
 	step := x.current.Load()
 	res := step.GiveUp(reason)
-	if !errors.Is(res.Err, reason) {
+	if !errors.Is(reason, res.Err) {
 		res.Err = x.node.explain(res.Err, x.first.Key())
 	}
 	return x.finish(Reply{Err: res.Err, MaySet: step != &x.first}, res.Delivery)
@@ -158,7 +158,7 @@ func (x *Exchange) GiveUp(reason error) Reply {
 // Skip returns the reply to a call that is not made, because ctx has ended.
 func (n *Node) Skip(ctx context.Context, c *Call) Reply {
 	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now()}
-	return x.finish(Reply{Err: fmt.Errorf("not sent: %w", context.Cause(ctx))}, transport.NotSent)
+	return x.finish(Reply{Err: context.Cause(ctx)}, transport.NotSent)
 }
 
 // finish adds to a reply what follows from the delivery of its scripts.

@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Reply is what one node said to one Call.
@@ -50,6 +51,9 @@ type Reply struct {
 	// Released, of a HandOver, is the reply to its release. The rest is the reply to its acquisition.
 	Released *Reply
 }
+
+// IsWithdrawn reports whether the node was not asked in the end, because the caller had left.
+func (r *Reply) IsWithdrawn() bool { return r.Err != nil && errors.Is(r.Err, transport.ErrUnwanted) }
 
 // Special values of PTTL.
 const (

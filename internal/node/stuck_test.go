@@ -72,7 +72,7 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 	r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
 	for range 2 {
 		reply := r.GiveUp(context.Canceled)
-		requireNoVote(t, reply, "not sent: context canceled")
+		requireNoVote(t, reply, "context canceled")
 		require.False(t, reply.MaySet)
 	}
 }

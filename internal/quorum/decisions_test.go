@@ -307,7 +307,7 @@ func TestNothingIsSentForAContextThatHasEnded(t *testing.T) {
 	asked := withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
 		req := request(func(r *distlock.Request) { r.OnVote = func(distlock.Vote) { t.Error("the hook blames a node") } })
 		for _, v := range s.Acquire(ended, req).Votes {
-			require.EqualError(t, v.Err, "not sent: context canceled")
+			require.EqualError(t, v.Err, "context canceled")
 		}
 	})
 	require.Equal(t, []string{"", "", ""}, asked)

@@ -91,7 +91,7 @@ func (e *election) isOpen() bool {
 // add counts the reply of node i. Node.Start delivers exactly one reply, so no node counts twice.
 func (e *election) add(i int, r node.Reply) {
 	e.mu.Lock()
-	late, reports := e.closed, e.onVote != nil && !e.waitReports
+	late, reports := e.closed, e.onVote != nil && !e.waitReports && !r.IsWithdrawn()
 	if !late {
 		e.replies[i] = r
 		e.allNodes = e.allNodes || e.tally.subject == onLock && owner.IsCompleted(r.Owner) // for copySuccess

@@ -164,7 +164,7 @@ func timeoutRemedy(e *transport.TimeoutError) Remedy {
 	case e.LimitBy == transport.ByReadTimeout:
 		return say(check, "only slow", wording.ReadTimeout)
 	case e.LimitBy == transport.ByContext:
-		return say(check, "only slow", "the call's deadline")
+		return say("check the address, the firewall and that the server runs")
 	case e.LimitBy == transport.ByLease:
 		return say(check, "only slow", wording.TTL)
 	case e.Missing == transport.NoConnection:

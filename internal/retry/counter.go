@@ -46,6 +46,7 @@ type Counter struct {
 
 	splitSince  clock.Instant // start of the first of consecutive split votes, or 0
 	outageSince clock.Instant // start of the first attempt of the outage, or 0
+	inWindow    bool          // the latest attempt ended within the split window
 	unanswered  bool          // the latest attempt that the call made itself got no answer
 }
 
@@ -61,7 +62,7 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	} else {
 		c.outageSince = 0
 	}
-	if a.Unchosen || c.splitWindow(a, clock.Now()) > 0 {
+	if c.inWindow = c.splitWindow(a, clock.Now()) > 0; a.Unchosen || c.inWindow {
 		return false
 	}
 	c.Failures++
@@ -92,7 +93,8 @@ func (c *Counter) Outage() time.Duration {
 // short. Otherwise it is the backoff, but it ends when the lease of the present owner does.
 func (c *Counter) Delay(b Backoff, a Attempt) time.Duration {
 	now := clock.Now()
-	if left := c.splitWindow(a, now); left > 0 {
+	if c.inWindow { // also if the window has ended since, because a was not counted
+		left := max(c.splitWindow(a, now), 0)
 		// The range grows with the time since the first split, so that one of the callers is soon
 		// alone for a round trip.
 		return a.Jitter.UpTo(min(max(4*now.Sub(c.splitSince), MinDelay), left))

@@ -19,7 +19,8 @@ var ErrTimeout = errors.New("no answer in time")
 func (r *Request) deadline() instant {
 	health := &r.queue.health
 	if r.state == queued && !r.unawaited {
-		r.since = max(r.since, health.latest().answeredAt) // a queue that advances costs no time
+		// A queue that advances costs no time, unless renewals keep passing r.
+		r.since = max(r.since, min(health.latest().answeredAt, instant(r.queue.renewalsFillSince.Load())))
 	}
 	wait := longestWait(r.Timeout)
 	if health.isSilentAt(r.since) {
@@ -47,12 +48,12 @@ func (r *Request) Hurry() {
 // If the answer is overdue, Poll has r sent on other connections.
 func (r *Request) Poll() time.Duration {
 	r.mu.Lock()
-	now, deadline, f := r.queue.sender.now(), r.deadline(), r.flight
-	mayResend := r.state == sending && f != nil && !r.resent && !r.queue.health.hangsSince(r.since)
-	patience := r.patience()
+	q, f, patience := r.queue, r.flight, r.patience()
+	now, deadline := q.sender.now(), r.deadline()
+	mayResend := r.state == sending && f != nil && !r.resent && !q.health.hangsSince(r.since)
 	r.mu.Unlock()
-	if r.queue.health.isSilentAt(now) {
-		r.queue.sender.client.ReloadSlots() // so that a retry finds the new master
+	if q.health.isSilentAt(now) {
+		q.sender.client.ReloadSlots() // so that a retry finds the new master
 	}
 
 	next := min(deadline, now+r.Timeout)
@@ -101,7 +102,7 @@ const (
 	ByNodeTimeout LimitBy = ""
 	ByReadTimeout LimitBy = " (the read timeout)"
 	ByContext     LimitBy = " (until the context ended)"
-	ByLease       LimitBy = " (half of the lease)"
+	ByLease       LimitBy = " (half of the time that the lease has)"
 )
 
 func (e *TimeoutError) Error() string {

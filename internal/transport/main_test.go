@@ -3,6 +3,7 @@ package transport_test
 import (
 	"context"
 	"encoding"
+	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -30,6 +31,7 @@ type server struct {
 	*transport.Sender
 	replicas      transport.Replicas // of the requests that start from now on
 	login, answer atomic.Int64       // how long each takes, for pipelines that begin from now on
+	fails         atomic.Bool        // their connections break instead of answering
 
 	inFlight, commands, plain, cancellable atomic.Int64
 }
@@ -79,10 +81,14 @@ func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPip
 			if m, is := cmd.Args()[len(cmd.Args())-1].(encoding.BinaryMarshaler); is {
 				_, _ = m.MarshalBinary() // as go-redis does when it writes
 			}
-			cmd.(interface{ SetVal(any) }).SetVal(int64(1))
+			if s.fails.Load() {
+				cmd.SetErr(io.EOF)
+			} else {
+				cmd.(interface{ SetVal(any) }).SetVal(int64(1))
+			}
 		}
 		time.Sleep(time.Duration(answer))
-		return nil
+		return cmds[0].Err()
 	}
 }
 

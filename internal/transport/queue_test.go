@@ -144,3 +144,25 @@ func TestAWorkerIsStuckByTheTimeOfItsLastPipeline(t *testing.T) {
 		require.Equal(t, stuckAfter+roundTrip, took)
 	})
 }
+
+func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		renew := func(expires time.Duration) *call {
+			c := newCall(t.Context())
+			c.Patience, c.Expires = forever, expires
+			s.Send(&c.Request)
+			return c
+		}
+		for range 20_000 {
+			renew(time.Minute)
+		}
+		ordinary := s.start(t)
+		res, took := renew(time.Second).wait()
+		require.NoError(t, res.Err)
+		require.LessOrEqual(t, took, timeout)
+		res, took = ordinary.wait()
+		require.ErrorContains(t, res.Err, "this one was not sent")
+		require.Less(t, took, 4*timeout)
+	})
+}

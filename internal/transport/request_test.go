@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,4 +101,27 @@ func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
 			require.EqualValues(t, 1, r.resendings.Load(), "another connection is still tried early")
 		})
 	}
+}
+
+func TestACancellationBlamesTheServerOnlyWhileItIsFailing(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		cancelled := func() error {
+			c := s.start(t)
+			time.Sleep(timeout / 10)
+			return c.GiveUp(context.Canceled).Err
+		}
+		s.takes(0, forever)
+		require.Equal(t, context.Canceled, cancelled())
+		time.Sleep(timeout)
+		require.ErrorContains(t, cancelled(), "no answer")
+
+		time.Sleep(2 * forever)
+		s.fails.Store(true)
+		s.takes(0, time.Millisecond)
+		s.start(t).wait()
+		s.takes(0, timeout/2)
+		require.NotEqual(t, context.Canceled, cancelled())
+		time.Sleep(time.Minute)
+		require.Equal(t, context.Canceled, cancelled(), "the failure is old news")
+	})
 }

@@ -24,8 +24,12 @@ func main() {
 	defer locker.Close() // before the process exits
 	everyNight(ctx, locker, func(ctx context.Context) error {
 		log.Print("writing the report")
-		time.Sleep(10 * time.Second) // the work, which should stop when ctx ends
-		return ctx.Err()
+		select {
+		case <-time.After(10 * time.Second): // the work; once it is done, return nil even if ctx has ended
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	})
 }
 

@@ -77,3 +77,14 @@ func TestHooksAndTheWorkMayCallClose(t *testing.T) {
 		}
 	}
 }
+
+func TestCloseWaitsForAGroupWhoseWaitItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, forever)
+		store.lockAsOther("b", time.Hour)
+		go func() { _, _ = l.AcquireAll(background, []string{"a", "b"}) }()
+		time.Sleep(time.Second)
+		require.NoError(t, l.Close())
+		require.Empty(t, store.owner("a"))
+	})
+}

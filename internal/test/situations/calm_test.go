@@ -86,6 +86,39 @@ func TestTheProgramsOwnCommandsNeverWaitForAConnection(t *testing.T) {
 	})
 }
 
+func TestCopiesGiveTheirConnectionsBackWhileAServerStaysSlow(t *testing.T) {
+	onKinds(t, []string{"plain"}, func(t *testing.T, d *deployment) {
+		const poolSize = 12
+		var isSlow atomic.Bool
+		addr := redistest.NewFilter(t, d.masters[0].Addr(), func(request []string, forward func([]string) string) string {
+			if isSlow.Load() {
+				time.Sleep(500 * time.Millisecond)
+			}
+			return forward(request)
+		})
+		client := redis.NewClient(&redis.Options{Addr: addr, PoolSize: poolSize, MinIdleConns: poolSize, ReadTimeout: time.Minute})
+		defer client.Close()
+		l := newLocker(t, distlock.Config{NoPipelining: true, TTL: time.Hour}, client)
+		require.NoError(t, lockOnce(l, "first"))
+		isSlow.Store(true)
+		ctx, cancel := context.WithCancel(background)
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		defer isSlow.Store(false)
+		defer cancel()
+		for i := range 1000 { // more than the test has time for
+			calls.Go(func() { _ = l.Do(ctx, fmt.Sprint("order:", i), succeed) })
+		}
+		time.Sleep(2 * time.Second) // for the copies
+		await(t, "a third of the pool is free", func() bool {
+			stats := client.PoolStats()
+			time.Sleep(20 * time.Millisecond) // longer than a worker takes between two requests
+			later := client.PoolStats()
+			return max(stats.TotalConns-stats.IdleConns, later.TotalConns-later.IdleConns) <= poolSize*2/3
+		})
+	})
+}
+
 func TestARequestThatWaitsForAConnectionTakesNoLockAfterItsCallerHasLeft(t *testing.T) {
 	onKinds(t, []string{"plain", "redlock", "Ring", "plain+async"}, func(t *testing.T, d *deployment) {
 		for i, call := range acquisitions(d.locker(t, patientConfig(), slowClient)) { // so the servers know the scripts
