@@ -112,7 +112,7 @@ func TestARunThatWaitsSaysWhy(t *testing.T) {
 	node.SetError("OOM command not allowed")
 	code, _, stderr := inProcess("run", "--node", "redis://"+node.Addr(), "--key", "k", "--once", "1h", "--wait", "20s", "--", "true")
 	require.Equal(t, exit.Unavailable, code)
-	require.Contains(t, stderr, "still waiting, because too few servers can grant the lock\ndistlock:   "+node.Addr()+": error after ")
+	require.Contains(t, stderr, "still waiting, because the server cannot grant the lock\ndistlock:   "+node.Addr()+": error after ")
 }
 
 func TestARunThatWaitsForLongerThanItsPeriodNamesTheOwner(t *testing.T) {

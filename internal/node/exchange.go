@@ -60,10 +60,9 @@ func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange
 // storedKey returns the i-th key of an answered call, as the client's hooks left it.
 func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]) }
 
-// IsWanted implements [transport.Receiver]. A hand-over is wanted for its release.
+// IsWanted implements [transport.Receiver]. The release in a hand-over that is dropped fails, and is repeated.
 func (x *Exchange) IsWanted() bool {
-	a, is := x.call.op.(*acquire)
-	return !is || !x.node.hasGivenUp(a.token)
+	return x.call.sets == nil || !x.node.hasGivenUp(x.call.sets.token)
 }
 
 // MayCopy implements [transport.Receiver].

@@ -60,6 +60,17 @@ func (r *request) isRelease() bool {
 	return r.script == "release" || r.script == "unshare" || r.script == "handover" || r.script == "complete"
 }
 
+// newToken returns the token for which r asks for a lock, or "".
+func (r *request) newToken() string {
+	switch r.script {
+	case "acquire", "share":
+		return r.argv[0]
+	case "handover":
+		return r.argv[3]
+	}
+	return ""
+}
+
 // sources has the scripts by their hashes. It outlasts the runs, so that each script is sent once.
 var sources sync.Map
 
@@ -74,7 +85,7 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 			}
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
-		r.isUnwanted = (r.script == "acquire" || r.script == "share") && p.hasFailed(r.argv[0])
+		r.isUnwanted = p.hasFailed(r.newToken())
 		w.post(func() { w.arrived = append(w.arrived, r) })
 		select {
 		case <-r.answered:
@@ -165,11 +176,8 @@ func (w *world) send(r *request) {
 	if r.isRelease() {
 		w.token(r.argv[0]).releasedOn |= 1 << r.node.index
 	}
-	switch r.script { // these name a new token
-	case "acquire", "share":
-		r.process.tokens[r.argv[0]] = true
-	case "handover":
-		r.process.tokens[r.argv[3]] = true
+	if token := r.newToken(); token != "" {
+		r.process.tokens[token] = true
 	}
 	for _, value := range r.argv {
 		if r.process.tokens[value] || strings.HasSuffix(value, completed) {

@@ -50,6 +50,10 @@ func (o *outage) onAttempt(e distlock.Event) {
 	case !o.said && time.Since(o.since) >= outageAfter && e.Context.Err() == nil:
 		o.said = true
 		votes := slices.SortedFunc(maps.Values(o.votes), func(a, b distlock.Vote) int { return cmp.Compare(a.Node, b.Node) })
-		o.say("still waiting, because too few servers can grant the lock" + FailedVotes(votes))
+		why := "too few servers can grant the lock"
+		if len(votes) == 1 {
+			why = "the server cannot grant the lock"
+		}
+		o.say("still waiting, because " + why + FailedVotes(votes))
 	}
 }
