@@ -121,7 +121,8 @@ func (e *InvalidLockError) Error() string {
 	default:
 		what += ": " + expiryTexts[end.expiry]
 	}
-	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s", e.Op, shortKey(e.prefix+e.Key), what, shorten(e.Token, maxTokenText), failedVotes(e.Votes))
+	return fmt.Sprintf("distlock: %s %q: %s (token %s)%s",
+		e.Op, shortKey(e.prefix+e.Key), what, shorten(e.Token, maxTokenText), failedVotes(e.Votes))
 }
 
 // Unwrap returns [ErrLost] or [ErrReleased].

@@ -85,7 +85,8 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		warnOfPattern(cmd, "token")
 		return exit.Errorf(exit.Held, "release %s: another token holds it%s", key, output.FailedVotes(votes))
 	case verdict != distlock.Agreed && len(votes) == 1:
-		return exit.Errorf(exit.Unavailable, "release %s: Redis is unavailable, or has rejected the request%s", key, output.FailedVotes(votes))
+		return exit.Errorf(exit.Unavailable, "release %s: Redis is unavailable, or has rejected the request%s",
+			key, output.FailedVotes(votes))
 	case verdict != distlock.Agreed:
 		return exit.Errorf(exit.Unavailable, "release %s: too few servers answered, or they rejected the request%s",
 			key, output.FailedVotes(votes))
