@@ -139,7 +139,7 @@ type OperationError struct {
 
 	prefix    string // Config.KeyPrefix
 	verdict   error  // nil if the context alone has ended the request
-	isLate    bool   // the nodes have not recorded a success within its lease
+	isLate    bool   // the nodes have answered too late to confirm a success
 	context   []error
 	inspected string // of a listing: the key whose inspection failed, and that Votes are about
 }
@@ -154,7 +154,7 @@ func (l *Locker) failed(ctx context.Context, op, key string, res *Result) *Opera
 func (e *OperationError) Error() string {
 	var parts []string
 	if e.isLate {
-		parts = append(parts, "Redis did not record the success before the end of the lease")
+		parts = append(parts, "Redis did not confirm the success in time")
 	} else if e.verdict != nil {
 		parts = append(parts, verdictText(e.verdict, e.Votes))
 	}

@@ -55,7 +55,9 @@ func (w *world) noteOwners() {
 			return slices.Contains(lockKeys, e.key) && !isOwn
 		}
 		if !c.hasReturned && !c.metAnOwner {
-			c.metAnOwner = slices.ContainsFunc(w.nodes, func(n *node) bool { return slices.ContainsFunc(n.stored, isOthers) })
+			c.metAnOwner = slices.ContainsFunc(w.nodes, func(n *node) bool {
+				return slices.ContainsFunc(n.stored, isOthers) || slices.ContainsFunc(n.taken, isOthers) // its owner may not know yet
+			})
 		}
 	}
 }
