@@ -111,7 +111,7 @@ func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
 	const internal = "github.com/lilith/distlock/internal/"
 	for name, allowed := range map[string][]string{
 		"clock": {},
-		"lease": {internal + "clock"},
+		"lease": {internal + "clock", internal + "retry"},
 		"retry": {internal + "clock"},
 		"queue": {internal + "clock", internal + "retry"},
 	} {

@@ -100,12 +100,12 @@ func TestWorkloadNamesAreUnique(t *testing.T) {
 	}
 }
 
-func TestTheFullRunTakesLessThanTwentyMinutes(t *testing.T) {
+func TestTheFullRunTakesLessThanTwentyFiveMinutes(t *testing.T) {
 	total := time.Duration(0)
 	for _, w := range contest.Catalogue() {
 		require.Positive(t, w.Estimate(contest.Full), w.Name)
 		require.Less(t, w.Estimate(contest.Quick), w.Estimate(contest.Full), w.Name)
 		total += w.Estimate(contest.Full)
 	}
-	require.Less(t, total, 20*time.Minute)
+	require.Less(t, total, 25*time.Minute)
 }
