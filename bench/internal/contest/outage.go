@@ -115,19 +115,20 @@ func (s *stream) start(ctx context.Context) (stop func()) {
 func (s *stream) key(call int) string { return s.e.Key + strconv.Itoa(call) }
 
 func (s *stream) call(ctx context.Context, i int) {
+	wait := ctx
 	if i%2 == 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, callDeadline)
+		wait, cancel = context.WithTimeout(ctx, callDeadline)
 		defer cancel()
 	}
 	s.mu.Lock()
 	s.running[i] = time.Now()
 	s.mu.Unlock()
 
-	lock, err := s.e.Lockers[0].Acquire(ctx, s.key(i))
+	lock, err := s.e.Lockers[0].Acquire(wait, s.key(i))
 	hasFailed := err != nil
 	if !hasFailed {
-		err = lock.Release(context.WithoutCancel(ctx))
+		err = lock.Release(ctx)
 	}
 
 	s.mu.Lock()
