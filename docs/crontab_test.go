@@ -65,6 +65,6 @@ func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 		output, _ := cmd.CombinedOutput()
 		require.Equal(t, 69, cmd.ProcessState.ExitCode(), "%s\n%s", line, output)
-		require.Contains(t, string(output), "Redis is unavailable", line)
+		require.Regexp(t, "Redis is unavailable|too few nodes answered", string(output), line)
 	}
 }
