@@ -21,6 +21,9 @@ import (
 // It does not if the function itself has ended the lease, by Release, Complete or Detach. A goroutine
 // that the function has started counts only if it passes a context that comes from the function's.
 //
+// Without this option, an inner call with the lease's context fails at once with [ErrHeld]. With a
+// context that has its own timeout or cancellation, it waits as for another owner.
+//
 // A shared lease does not admit an exclusive call, and a permit admits only a call that could have got
 // the same permit. All goroutines that have the context count as one caller, and do not exclude each
 // other. With Config.NoPipelining the inner call costs one request, because a hook of the client may
