@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/lilith/distlock"
+)
+
+// everyNight writes one report a night, at 02:00 UTC or as soon as possible after it, until ctx ends.
+func (s *service) everyNight(ctx context.Context) {
+	for ctx.Err() == nil {
+		night, pause := time.Now().UTC().Add(-2*time.Hour).Format(time.DateOnly), time.Minute
+		ran, err := s.locker.Once(ctx, "report:"+night, 48*time.Hour, s.report,
+			distlock.WithWait(10*time.Second), // or an outage of Redis is never logged
+			distlock.WithMaxHold(6*time.Hour), // in case the job hangs
+			distlock.WithGrace(s.grace))
+		switch {
+		case ran && err == nil:
+			s.log.Info("report written", "night", night)
+		case ran:
+			s.log.Error("report failed", "night", night, "error", err)
+			pause = 15 * time.Minute // each machine tries a failing job that often
+		case err != nil && !errors.Is(err, distlock.ErrHeld) && ctx.Err() == nil:
+			s.log.Warn("report not started", "night", night, "error", err)
+		}
+		_ = sleep(ctx, pause)
+	}
+}
+
+// campaign dispatches whenever this process is the leader, until ctx ends.
+func (s *service) campaign(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := s.locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
+			s.log.Info("leading", "fencing_token", distlock.FromContext(ctx).FencingToken())
+			// Lead does not return if the lease is lost, so log that here.
+			defer func() { s.log.Info("stepped down", "cause", context.Cause(ctx)) }()
+			return s.dispatch(ctx)
+		}, distlock.WithGrace(s.grace))
+		if err != nil && ctx.Err() == nil {
+			s.log.Error("leader failed", "error", err)
+		}
+		_ = sleep(ctx, 5*time.Second) // so that another candidate wins
+	}
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/lilith/distlock"
+)
+
+// requestTimeout limits the work of a request. Work that hangs would otherwise keep its lock for ever.
+const requestTimeout = 10 * time.Second
+
+func (s *service) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /orders/{id}/ship", s.shipOrder)
+	return mux
+}
+
+func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
+	order, err := strconv.ParseUint(r.PathValue("id"), 10, 64) // so that 42 and 042 are one lock
+	if err != nil {
+		http.Error(w, "the order must be a number", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	ran := false
+	err = s.locker.Do(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
+		ran = true
+		return s.ship(ctx, order)
+	}, distlock.WithGrace(s.grace))
+	switch {
+	case err == nil:
+		w.WriteHeader(http.StatusNoContent)
+	case ran: // first, because the work's error may be the ErrHeld of another lock
+		s.log.Error("shipping failed", "order", order, "error", err)
+		http.Error(w, "the order may or may not be shipped", http.StatusInternalServerError)
+	case errors.Is(err, distlock.ErrHeld):
+		http.Error(w, "another request has this order", http.StatusConflict)
+	default:
+		s.log.Warn("order not locked", "order", order, "error", err)
+		w.Header().Set("Retry-After", "5")
+		http.Error(w, "try again later", http.StatusServiceUnavailable)
+	}
+}

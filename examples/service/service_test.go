@@ -1,0 +1,151 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/memory"
+)
+
+// The tests in this file run on virtual time, where a night takes no time. A memory.Server stands for Redis.
+
+// newService returns one machine's service, without any work.
+func newService(t *testing.T, server *memory.Server, cfg distlock.Config) *service {
+	t.Helper()
+	locker, err := server.Locker(cfg)
+	require.NoError(t, err)
+	return &service{locker: locker, log: slog.New(slog.DiscardHandler), grace: 10 * time.Second}
+}
+
+// onThreeMachines runs job for the given time in three services.
+func onThreeMachines(t *testing.T, cfg distlock.Config, d time.Duration, job func(context.Context, *service)) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	var server memory.Server
+	var machines sync.WaitGroup
+	for range 3 {
+		s := newService(t, &server, cfg)
+		machines.Go(func() { job(ctx, s) })
+	}
+	machines.Wait()
+}
+
+func (s *service) post(order string) int {
+	answer := httptest.NewRecorder()
+	s.routes().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/orders/"+order+"/ship", nil))
+	return answer.Code
+}
+
+func TestAnOrderIsShippedByOneRequestAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		one, other := newService(t, &server, distlock.Config{}), newService(t, &server, distlock.Config{})
+		other.ship = func(context.Context, uint64) error { return nil }
+		one.ship = func(context.Context, uint64) error {
+			require.Equal(t, http.StatusConflict, other.post("42"))
+			require.Equal(t, http.StatusConflict, other.post("042"))
+			require.Equal(t, http.StatusNoContent, other.post("43"))
+			return nil
+		}
+		require.Equal(t, http.StatusNoContent, one.post("42"))
+		require.Equal(t, http.StatusNoContent, other.post("42"))
+		require.Equal(t, http.StatusBadRequest, other.post("42:fence"))
+	})
+}
+
+func TestWorkThatHasBegunNeverLooksLikeARefusal(t *testing.T) {
+	for name, work := range map[string]func(context.Context, *memory.Server) error{
+		"an inner lock is held":        func(context.Context, *memory.Server) error { return distlock.ErrHeld },
+		"an inner lock is unavailable": func(context.Context, *memory.Server) error { return distlock.ErrUnavailable },
+		"the work hangs":               func(ctx context.Context, _ *memory.Server) error { return sleep(ctx, time.Hour) },
+		"the lock is lost": func(_ context.Context, server *memory.Server) error {
+			server.Delete("order:42")
+			return nil
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			s := newService(t, &server, distlock.Config{})
+			s.ship = func(ctx context.Context, _ uint64) error { return work(ctx, &server) }
+			require.Equal(t, http.StatusInternalServerError, s.post("42"), name)
+		})
+	}
+}
+
+func TestAnotherMachineWritesTheReportThatOneDoesNot(t *testing.T) {
+	for name, fault := range map[string]func(context.Context) error{
+		"it fails": func(context.Context) error { return errors.New("disk full") },
+		"it hangs": func(ctx context.Context) error { return sleep(ctx, 100*time.Hour) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			runs := 0 // guarded by the lock
+			onThreeMachines(t, distlock.Config{}, 72*time.Hour, func(ctx context.Context, s *service) {
+				s.report = func(ctx context.Context) error {
+					if runs++; runs == 2 {
+						return fault(ctx)
+					}
+					return nil
+				}
+				s.everyNight(ctx)
+			})
+			require.Equal(t, 5, runs, "%s: one run at the start, one in each of three nights, and the faulty one", name)
+		})
+	}
+}
+
+func TestEachMachineTriesAFailingReportFourTimesAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		runs := 0 // guarded by the lock
+		onThreeMachines(t, distlock.Config{}, 59*time.Minute, func(ctx context.Context, s *service) {
+			s.report = func(context.Context) error { runs++; return errors.New("disk full") }
+			s.everyNight(ctx)
+		})
+		require.Equal(t, 3*4, runs)
+	})
+}
+
+func TestAnOutageIsLoggedAndOnlyDelaysTheReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		var log strings.Builder
+		s := newService(t, &server, distlock.Config{})
+		s.log, s.report = slog.New(slog.NewTextHandler(&log, nil)), func(context.Context) error { return nil }
+		server.SetDown(true)
+		time.AfterFunc(26*time.Second, func() { server.SetDown(false) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		s.everyNight(ctx)
+		require.Regexp(t, `^.*"report not started".*unavailable.*\n.*"report written".*\n$`, log.String())
+	})
+}
+
+func TestAnotherCandidateLeadsAfterAFailure(t *testing.T) {
+	for _, polls := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var leaders []*service // guarded by the lock
+			onThreeMachines(t, distlock.Config{NoWakeups: polls}, 20*time.Minute, func(ctx context.Context, s *service) {
+				s.dispatch = func(ctx context.Context) error {
+					leaders = append(leaders, s)
+					return errors.Join(sleep(ctx, time.Minute), errors.New("disk full"))
+				}
+				s.campaign(ctx)
+			})
+			require.Greater(t, len(leaders), 15)
+			for i := range leaders[1:] {
+				require.NotSame(t, leaders[i], leaders[i+1])
+			}
+		})
+	}
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/lilith/distlock"
+)
+
+// The functions in this file stand for your work. Their context ends if the lock is lost.
+
+// ship must do nothing if the order is shipped already: the lock keeps out a request at the same time, not a
+// later one. Its writes must check the fencing token, or a process that was paused could still make them.
+func ship(ctx context.Context, order uint64) error {
+	slog.Info("shipping", "order", order, "fencing_token", distlock.FromContext(ctx).FencingToken())
+	return sleep(ctx, 2*time.Second)
+}
+
+// report must return an error if it was interrupted, or no machine writes the rest.
+func report(ctx context.Context) error {
+	slog.Info("writing the report")
+	return sleep(ctx, time.Second)
+}
+
+// dispatch is the work of the leader, which goes on until its context ends.
+func dispatch(ctx context.Context) error {
+	<-ctx.Done()
+	return nil
+}
+
+// sleep waits for d, or returns the reason why ctx has ended earlier.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
