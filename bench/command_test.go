@@ -134,7 +134,7 @@ func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
 	}
 }
 
-// The tables of the manual and the README are copied from the report, with its marks, so they would otherwise go
+// The figures of the manual and the README are copied from the report, with its marks, so they would otherwise go
 // stale after --update.
 func TestTheManualHasTheCommittedValues(t *testing.T) {
 	summary := strings.ReplaceAll(readFile(t, "report", report.MarkdownFile), " · ", " | ")
@@ -144,6 +144,11 @@ func TestTheManualHasTheCommittedValues(t *testing.T) {
 		cells := slices.DeleteFunc(strings.Split(strings.Join(tables, ""), "|"), func(cell string) bool {
 			return !isValue.MatchString(cell)
 		})
+		if len(cells) == 0 { // the README has its values in a sentence
+			for _, value := range regexp.MustCompile(` [0-9]+(,[0-9]+)*`).FindAllString(strings.Join(tables, ""), -1) {
+				cells = append(cells, value+" ")
+			}
+		}
 		require.NotEmpty(t, cells, page)
 		for _, cell := range cells {
 			require.True(t, strings.Contains(summary, "|"+cell+"|"), "%s: %q is not in the report", page, cell)

@@ -5,7 +5,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/check"
 )
 
-// Check checks a history against the invariants I1 to I15 of docs/testing.md. It does not change its
+// Check checks a history against the invariants I1 to I15 of design/chaos.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End

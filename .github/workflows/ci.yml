@@ -84,4 +84,4 @@ jobs:
           go-version: 1.26.x
           check-latest: true
       - run: go install golang.org/x/vuln/cmd/govulncheck@latest
-      - run: for module in . bench docs extra/*; do govulncheck -C "$module" ./... || exit; done
+      - run: for module in . bench docs/test extra/*; do govulncheck -C "$module" ./... || exit; done

@@ -11,7 +11,7 @@ import (
 // A Mutant is a bug to plant: in File, New replaces Old.
 type Mutant struct {
 	Name     string
-	Breaks   string // invariants of docs/testing.md, rules of DESIGN.md and promises of the README, separated by ", "
+	Breaks   string // invariants of design/chaos.md, rules of DESIGN.md and promises of the README, separated by ", "
 	File     string // from the module's root
 	Old, New string // Old occurs once; the shorter it is, the fewer changes outdate it
 	Test     string // the package and the test that must fail, such as "./internal/quorum TestX/y"

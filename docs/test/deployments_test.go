@@ -25,7 +25,8 @@ func manualsTable(t *testing.T) (rows []deployment.Row) {
 		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard,
 		"`MinReplicas`": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
 	}
-	lines := strings.Split(regexp.MustCompile(`(?s)\| deployment \|.*?\|\n\n`).FindString(read(t, "operating.md")), "\n")
+	page := read(t, manual("production.md"))
+	lines := strings.Split(regexp.MustCompile(`(?s)\| deployment \|.*?\|\n\n`).FindString(page), "\n")
 	require.Greater(t, len(lines), 4)
 	events := strings.Split(lines[0], "|")
 	for _, line := range lines[2 : len(lines)-2] {

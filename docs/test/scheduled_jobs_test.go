@@ -25,7 +25,7 @@ func reportOnce(ctx context.Context, locker *distlock.Locker, report func(contex
 
 func TestTheReportIsWrittenOnce(t *testing.T) {
 	servers, _ := redistest.Minis(t, 1)
-	locker, client, err := newSingle(servers[0].Addr())
+	locker, client, err := newSingle(servers[0].Addr(), "")
 	require.NoError(t, err)
 	defer client.Close()
 	defer locker.Close()

@@ -38,9 +38,10 @@ func TestTheACLRuleIsSufficient(t *testing.T) {
 }
 
 func testPermissions(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
-	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, "operating.md"))
+	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, manual("operating.md")))
 	require.NotEmpty(t, line)
 	words := strings.Fields(strings.NewReplacer("```", "", "'", "", "\\\n", "").Replace(line)) // as a shell does
+	words = append(words, ">secret")                                                           // from the standard input
 	command := make([]any, len(words))
 	for i, word := range words {
 		command[i] = word

@@ -158,7 +158,7 @@ func TestAWriterThatBecomesAReaderReadsItsOwnWrite(t *testing.T) {
 	var catalog atomic.Int64
 	var writers sync.WaitGroup
 	for writer := range int64(4) {
-		locker, client, err := newSingle(servers[0].Addr())
+		locker, client, err := newSingle(servers[0].Addr(), "")
 		require.NoError(t, err)
 		defer client.Close()
 		defer locker.Close()

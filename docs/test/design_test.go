@@ -22,7 +22,7 @@ import (
 // that has them. In a list, a bare name is in the folder of the file before it.
 func filesOf(t *testing.T, heading string) (tables [][]string) {
 	t.Helper()
-	_, section, found := strings.Cut(read(t, "../DESIGN.md"), "\n### "+heading+"\n")
+	_, section, found := strings.Cut(read(t, root+"DESIGN.md"), "\n### "+heading+"\n")
 	require.True(t, found)
 	section, _, _ = strings.Cut(section, "\n#")
 	const name = "`([^`]+\\.go|[^`]+/)`"
@@ -37,7 +37,7 @@ func filesOf(t *testing.T, heading string) (tables [][]string) {
 				} else {
 					named = append(named, path.Join(dir, m[1]))
 				}
-				_, err := os.Stat(filepath.Join("..", named[len(named)-1]))
+				_, err := os.Stat(filepath.Join(root, named[len(named)-1]))
 				require.NoError(t, err)
 			}
 		}
@@ -46,10 +46,11 @@ func filesOf(t *testing.T, heading string) (tables [][]string) {
 	return tables
 }
 
-// The first two tables of the review.
+// The tables of the review.
 const (
 	mainPath = iota
 	featurePath
+	outside
 )
 
 // tableOf returns which table has a file, or -1. A folder stands for its files that no table names.
@@ -68,7 +69,7 @@ func reviewTables(t *testing.T) [][]string {
 // rootFiles returns the source files of the root package.
 func rootFiles(t *testing.T) []string {
 	t.Helper()
-	root, err := build.ImportDir("..", 0)
+	root, err := build.ImportDir(root, 0)
 	require.NoError(t, err)
 	return root.GoFiles
 }
@@ -76,16 +77,20 @@ func rootFiles(t *testing.T) []string {
 func TestTheReviewAccountsForEachFileOfTheLibraryAndStatesTheLengthOfItsPath(t *testing.T) {
 	const format = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.ImportPath}}/{{.}} {{end}}` +
 		`{{range .EmbedFiles}}{{$.ImportPath}}/{{.}} {{end}}{{end}}`
-	compiled, err := exec.Command("go", "-C", "..", "list", "-deps", "-f", format, "./single", "./redlock").Output()
+	compiled, err := exec.Command("go", "-C", root, "list", "-deps", "-f", format, "./single", "./redlock").Output()
 	require.NoError(t, err)
 	tables, lines := reviewTables(t), make(map[int]int)
 	for file := range strings.FieldsSeq(string(compiled)) {
 		file = strings.TrimPrefix(file, "github.com/lilith/distlock/")
 		table := tableOf(tables, file)
 		require.NotEqual(t, -1, table, "the review does not say whether %s is in the path", file)
-		lines[table] += strings.Count(read(t, "../"+file), "\n")
+		lines[table] += strings.Count(read(t, root+file), "\n")
 	}
-	stated := regexp.MustCompile(`about (\d),(\d+) lines`).FindAllStringSubmatch(read(t, "../DESIGN.md"), 2)
+	claimed := regexp.MustCompile(`lines of code to trust \| (\d+),(\d+) `).FindStringSubmatch(read(t, readme))
+	all, err := strconv.Atoi(claimed[1] + claimed[2])
+	require.NoError(t, err)
+	require.InEpsilon(t, all, lines[mainPath]+lines[featurePath]+lines[outside], 0.03, "the README's count of lines")
+	stated := regexp.MustCompile(`about (\d),(\d+) lines`).FindAllStringSubmatch(read(t, root+"DESIGN.md"), 2)
 	require.Len(t, stated, 2)
 	for table, figure := range stated {
 		want, err := strconv.Atoi(figure[1] + figure[2])
@@ -95,7 +100,7 @@ func TestTheReviewAccountsForEachFileOfTheLibraryAndStatesTheLengthOfItsPath(t *
 }
 
 func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
-	planted, err := filepath.Glob("../chaos/mutants/planted_*.go")
+	planted, err := filepath.Glob(root + "chaos/mutants/planted_*.go")
 	require.NoError(t, err)
 	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
 	for _, list := range planted {
@@ -115,7 +120,7 @@ func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
 		"retry": {internal + "clock"},
 		"queue": {internal + "clock", internal + "retry"},
 	} {
-		p, err := build.ImportDir("../internal/"+name, 0)
+		p, err := build.ImportDir(root+"internal/"+name, 0)
 		require.NoError(t, err)
 		for _, imported := range p.Imports {
 			if isStandard := !strings.Contains(imported, "."); !isStandard {
@@ -128,9 +133,9 @@ func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
 func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	callers := map[string][]string{"NewTerm": nil, "newHandle": nil, "Init": nil, "Apply": nil}
 	for _, name := range rootFiles(t) {
-		file, err := parser.ParseFile(token.NewFileSet(), "../"+name, nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), root+name, nil, 0)
 		require.NoError(t, err)
-		require.NotRegexp(t, `lease\.Term\{|\.End *[-+]?= `, read(t, "../"+name), "%s makes a term of its own", name)
+		require.NotRegexp(t, `lease\.Term\{|\.End *[-+]?= `, read(t, root+name), "%s makes a term of its own", name)
 		function := ""
 		for node := range ast.Preorder(file) {
 			switch n := node.(type) {
@@ -152,9 +157,9 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 }
 
 func TestContributingNamesEachPackageBelowChaos(t *testing.T) {
-	packages, err := os.ReadDir("../chaos/internal")
+	packages, err := os.ReadDir(root + "chaos/internal")
 	require.NoError(t, err)
 	for _, p := range packages {
-		require.Contains(t, read(t, "../.github/CONTRIBUTING.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
+		require.Contains(t, read(t, root+".github/CONTRIBUTING.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
 	}
 }

@@ -2,18 +2,14 @@ package docs_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
-	"github.com/lilith/distlock/single"
 )
 
 // averageWait returns how long Acquire waits for a held lock on average, in virtual time.
@@ -83,34 +79,6 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 		require.Zero(t, status.Remaining)
 		require.Positive(t, time.Until(handle.ValidUntil()), "the handle does not notice the deletion")
 	})
-}
-
-func portedLocker(client *redis.Client) (*distlock.Locker, error) {
-	locker, err := single.New(client, distlock.Config{})
-	return locker, err
-}
-
-func portedJob(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	err := locker.Do(ctx, "job", work, distlock.WithWait(0)) // renews the lease, and cancels the work if it is lost
-	if errors.Is(err, distlock.ErrHeld) {
-		return nil
-	}
-	return err
-}
-
-func TestAPortedJobIsSkippedWhileItsLockIsHeldAndOutlastsAPause(t *testing.T) {
-	server := redistest.Start(t)
-	locker, err := portedLocker(server.Client())
-	require.NoError(t, err)
-	defer locker.Close()
-	require.ErrorIs(t, portedJob(t.Context(), locker, func(context.Context) error {
-		require.NoError(t, portedJob(t.Context(), locker, func(context.Context) error { return errExport }))
-		return errExport
-	}), errExport)
-
-	server.Freeze()
-	time.AfterFunc(time.Second, server.Thaw)
-	require.ErrorIs(t, portedJob(t.Context(), locker, func(context.Context) error { return errExport }), errExport)
 }
 
 func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {

@@ -1,24 +1,23 @@
-module github.com/lilith/distlock/docs
+module github.com/lilith/distlock/docs/test
 
 go 1.26.0
 
-replace github.com/lilith/distlock => ../
+replace github.com/lilith/distlock => ../../
 
-replace github.com/lilith/distlock/extra/gocronlock => ../extra/gocronlock
+replace github.com/lilith/distlock/extra/gocronlock => ../../extra/gocronlock
 
-replace github.com/lilith/distlock/extra/otellock => ../extra/otellock
+replace github.com/lilith/distlock/extra/otellock => ../../extra/otellock
 
 require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/go-co-op/gocron/v2 v2.23.2
-	github.com/gomodule/redigo v1.9.3
 	github.com/lilith/distlock v0.0.0-20261226105855-7dac69c34df7
 	github.com/lilith/distlock/extra/gocronlock v0.0.0-00010101000000-000000000000
 	github.com/lilith/distlock/extra/otellock v0.0.0-00010101000000-000000000000
 	github.com/ncruces/go-sqlite3 v0.38.0
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/stretchr/testify v1.12.1
-	go.opentelemetry.io/otel/exporters/stdout/stdoutmetric v1.48.0
+	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/sdk/metric v1.48.0
 	go.uber.org/goleak v1.3.0
 	go.yaml.in/yaml/v3 v3.0.6
@@ -36,7 +35,6 @@ require (
 	github.com/robfig/cron/v3 v3.0.1 // indirect
 	github.com/yuin/gopher-lua v1.1.1 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
-	go.opentelemetry.io/otel v1.48.0 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect
 	go.opentelemetry.io/otel/metric v1.48.0 // indirect
 	go.opentelemetry.io/otel/sdk v1.48.0 // indirect

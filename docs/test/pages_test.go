@@ -4,20 +4,38 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// pages returns the files of the manual, relative to this directory.
-func pages(t *testing.T) []string {
+// root is the repository, and readme its first page.
+const (
+	root   = "../../"
+	readme = root + "README.md"
+)
+
+// manual returns the file of a page in docs/.
+func manual(name string) string { return "../" + name }
+
+func glob(t *testing.T, patterns ...string) (files []string) {
 	t.Helper()
-	found, err := filepath.Glob("*.md")
-	require.NoError(t, err)
-	require.NotEmpty(t, found)
-	return append(found, "../README.md")
+	for _, pattern := range patterns {
+		found, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, found, pattern)
+		files = append(files, found...)
+	}
+	return files
+}
+
+// pages returns the files that users read.
+func pages(t *testing.T) []string { return glob(t, manual("*.md"), readme) }
+
+// allPages also has those of maintainers.
+func allPages(t *testing.T) []string {
+	return glob(t, manual("*.md"), root+"*.md", root+".github/*.md", root+"design/*.md")
 }
 
 func read(t *testing.T, file string) string {
@@ -41,22 +59,20 @@ func blocks(t *testing.T, page string) []block {
 	return found
 }
 
+func isProgram(b block) bool { return strings.HasPrefix(b.text, "package main") }
+
 func TestEveryGoBlockIsInATest(t *testing.T) {
-	tests, err := filepath.Glob("*_test.go")
-	require.NoError(t, err)
 	var source strings.Builder
-	recipes, err := filepath.Glob("recipes/*/*.go")
-	require.NoError(t, err)
-	for _, file := range slices.Concat(tests, recipes, []string{"faults/export_test.go"}) {
+	for _, file := range glob(t, "*_test.go", "faults/*.go", root+"examples/*/*.go") {
 		source.WriteString(read(t, file))
 	}
 	indent := regexp.MustCompile(`(?m)^\t+`)
 	compiled := indent.ReplaceAllString(source.String(), "")
 	for _, page := range pages(t) {
 		for _, b := range blocks(t, page) {
-			require.Contains(t, []string{"", "go", "sh", "sql", "crontab", "ini", "dockerfile", "yaml"}, b.language,
+			require.Contains(t, []string{"", "go", "sh", "sql", "conf", "crontab", "ini", "dockerfile", "yaml"}, b.language,
 				"%s has a block that no test runs", page)
-			if b.language == "go" && page != "tutorial.md" { // TestEveryCommandRuns saves the tutorial's files
+			if b.language == "go" && !isProgram(b) { // TestEveryCommandRuns runs programs
 				require.True(t, strings.Contains(compiled, indent.ReplaceAllString(b.text, "")),
 					"%s has a Go block that no test of docs/ runs: copy it into one verbatim:\n%s", page, b.text)
 			}
@@ -64,23 +80,34 @@ func TestEveryGoBlockIsInATest(t *testing.T) {
 	}
 }
 
-func TestTheReadmeListsEveryPage(t *testing.T) {
-	_, index, _ := strings.Cut(read(t, "../README.md"), "\n## Documentation\n")
-	for _, page := range pages(t) {
-		if page != "../README.md" {
-			require.Contains(t, index, "](docs/"+page+")")
+func TestTheIndexListsEveryPage(t *testing.T) {
+	index := read(t, manual("README.md"))
+	for _, page := range glob(t, manual("*.md")) {
+		if name := filepath.Base(page); name != "README.md" {
+			require.Contains(t, index, "]("+name+")")
 		}
 	}
 }
 
 func TestPagesAreFewAndShort(t *testing.T) {
-	require.LessOrEqual(t, len(pages(t)), 20+1, "the manual has at most 20 pages beside the README")
+	require.LessOrEqual(t, len(pages(t)), 20+2, "the manual has at most 20 pages beside its index and the README")
+	words := 0
 	for _, page := range pages(t) {
-		limit := 18 << 10
-		if page == "../README.md" {
+		limit := 12 << 10
+		if page == readme {
 			limit = 8 << 10
 		}
 		require.LessOrEqual(t, len(read(t, page)), limit, page)
+		words += len(strings.Fields(read(t, page)))
+	}
+	require.LessOrEqual(t, words, 18_500, "make room for a new passage, or put it into a doc comment")
+}
+
+func TestOnlyTheChangelogAndTheFormatNameCommits(t *testing.T) {
+	for _, page := range allPages(t) {
+		if name := filepath.Base(page); name != "CHANGELOG.md" && name != "format.md" {
+			require.NotRegexp(t, "`[0-9a-f]{7,40}`", read(t, page), page)
+		}
 	}
 }
 
@@ -94,10 +121,7 @@ func TestUsersPagesDoNotSpeakOfTheLibrarysInsides(t *testing.T) {
 var link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 
 func TestLinksHaveTargets(t *testing.T) {
-	others := []string{"../DESIGN.md", "../CHANGELOG.md", "../.github/CONTRIBUTING.md", "../.github/SECURITY.md"}
-	design, err := filepath.Glob("../design/*.md")
-	require.NoError(t, err)
-	for _, page := range slices.Concat(pages(t), others, design) {
+	for _, page := range allPages(t) {
 		text := fenced.ReplaceAllString(read(t, page), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "://") {
@@ -108,7 +132,8 @@ func TestLinksHaveTargets(t *testing.T) {
 			if file != "" {
 				target = filepath.Join(filepath.Dir(page), file)
 			}
-			require.FileExists(t, target, "%s links to %s", page, m[1])
+			_, err := os.Stat(target)
+			require.NoError(t, err, "%s links to %s", page, m[1])
 			if anchor != "" {
 				require.Contains(t, anchors(read(t, target)), anchor, "%s links to %s", page, m[1])
 			}

@@ -54,12 +54,12 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
-	output, err := exec.Command("go", "-C", "..", "build", "-o", dir, "./cmd/distlock").CombinedOutput()
+	output, err := exec.Command("go", "-C", root, "build", "-o", dir, "./cmd/distlock").CombinedOutput()
 	require.NoError(t, err, string(output))
 	t.Setenv("PATH", dir)
 
 	var manifest cronJob
-	all := blocks(t, "scheduled-jobs.md")
+	all := blocks(t, manual("scheduled-jobs.md"))
 	text := all[slices.IndexFunc(all, func(b block) bool { return b.language == "yaml" })].text
 	require.NoError(t, yaml.Unmarshal([]byte(text), &manifest))
 	container := manifest.Spec.JobTemplate.Spec.Template.Spec.Containers[0]

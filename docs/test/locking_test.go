@@ -1,13 +1,10 @@
 package docs_test
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,36 +14,18 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
-	"github.com/lilith/distlock/redlock"
 )
 
 func workIfFree(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	ran := false
 	err := locker.Do(ctx, "job", func(ctx context.Context) error {
+		ran = true
 		return work(ctx) // must stop when this ctx ends
 	})
-	if errors.Is(err, distlock.ErrHeld) {
+	if !ran && errors.Is(err, distlock.ErrHeld) {
 		return nil // another process is doing the job
 	}
 	return err
-}
-
-func extendAfterEachBatch(ctx context.Context, locker *distlock.Locker, batches []int, write func(context.Context, int) error) error {
-	handle, err := locker.Acquire(ctx, "export", distlock.WithTTL(time.Minute))
-	if err != nil {
-		return err
-	}
-	defer handle.Release(ctx)
-	held, cancel := handle.Context(ctx) // ends if a batch outlasts the lease
-	defer cancel()
-	for _, batch := range batches {
-		if err := write(held, batch); err != nil {
-			return err
-		}
-		if err := handle.Extend(ctx, 0); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func workUntilLost(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
@@ -60,30 +39,16 @@ func workUntilLost(ctx context.Context, locker *distlock.Locker, work func(conte
 	return errors.Join(work(held), handle.Release(ctx)) // ErrLost if the lease did not last
 }
 
-func TestTheExamplesWithHandles(t *testing.T) {
-	ctx := t.Context()
-	servers, _ := redistest.Minis(t, 3)
-	locker, clients, err := newQuorum([]string{servers[0].Addr(), servers[1].Addr(), servers[2].Addr()})
-	require.NoError(t, err)
-	for _, c := range clients {
-		defer c.Close()
-	}
-	defer locker.Close()
-	_, err = locker.WaitForLock(ctx, "quorum", time.Minute)
-	require.NoError(t, err)
-	locker, err = redlock.New(clients, distlock.Config{NodeTimeout: 10 * time.Second}) // the machine may be slow
-	require.NoError(t, err)
-	defer locker.Close()
-
-	ran := 0
-	work := func(ctx context.Context) error { ran++; return ctx.Err() }
-	require.NoError(t, workIfFree(ctx, locker, func(context.Context) error {
-		return workIfFree(ctx, locker, work) // another process, meanwhile
-	}))
-	require.Zero(t, ran)
-	require.NoError(t, extendAfterEachBatch(ctx, locker, []int{1, 2}, func(ctx context.Context, _ int) error { return work(ctx) }))
-	require.NoError(t, workUntilLost(ctx, locker, work))
-	require.Equal(t, 3, ran)
+func TestAJobIsSkippedOnlyIfItsOwnLockIsHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := newLocker(t, distlock.Config{})
+		_, err := locker.Acquire(t.Context(), "inner")
+		require.NoError(t, err)
+		require.ErrorIs(t, workIfFree(t.Context(), locker, func(ctx context.Context) error {
+			require.NoError(t, workIfFree(t.Context(), locker, nil), "another process, meanwhile")
+			return locker.Do(ctx, "inner", work)
+		}), distlock.ErrHeld)
+	})
 }
 
 func TestEachExampleRenewsItsLeaseAndStopsItsWorkWhenTheLeaseIsLost(t *testing.T) {
@@ -152,7 +117,7 @@ func resume(ctx context.Context, locker *distlock.Locker, message []byte, work f
 	if err := json.Unmarshal(message, &info); err != nil {
 		return err
 	}
-	handle, err := locker.Resume(ctx, info, distlock.WithAutoExtend())
+	handle, err := locker.Resume(ctx, info, distlock.WithAutoExtend()) // ErrLost if the key has expired
 	if err != nil {
 		return err
 	}
@@ -225,7 +190,7 @@ func TestTheHolderOfALockAndItsAgeAreKnownAfterRenewals(t *testing.T) {
 }
 
 func TestTheFencingTokenOfARealServerTellsTheAge(t *testing.T) {
-	locker, client, err := newSingle(redistest.Start(t).Addr())
+	locker, client, err := newSingle(redistest.Start(t).Addr(), "")
 	require.NoError(t, err)
 	defer client.Close()
 	defer locker.Close()
@@ -240,33 +205,4 @@ func TestTheFencingTokenOfARealServerTellsTheAge(t *testing.T) {
 		require.LessOrEqual(t, held, time.Since(before))
 		return err
 	}))
-}
-
-func printOrders(ctx context.Context, locker *distlock.Locker, w io.Writer) error {
-	entries, err := locker.List(ctx, "order:")
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		holder := cmp.Or(e.Owner, "an owner without a name")
-		if e.Readers > 0 {
-			holder = fmt.Sprintf("%d readers", e.Readers)
-		}
-		fmt.Fprintf(w, "%q is held by %s for %v\n", e.Key, holder, e.Remaining)
-	}
-	return nil
-}
-
-func TestTheHeldOrdersArePrinted(t *testing.T) {
-	locker := newLocker(t, distlock.Config{Owner: "web-7"})
-	for range 2 {
-		_, err := locker.TryAcquire(t.Context(), "order:7", distlock.WithShared())
-		require.NoError(t, err)
-	}
-	var out strings.Builder
-	require.NoError(t, locker.Do(t.Context(), "order:42", func(ctx context.Context) error {
-		return printOrders(ctx, locker, &out)
-	}))
-	require.Contains(t, out.String(), `"order:42" is held by web-7 for `)
-	require.Contains(t, out.String(), `"order:7" is held by 2 readers for `)
 }

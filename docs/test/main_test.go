@@ -1,9 +1,9 @@
 // Package docs_test runs the code and the commands of README.md and of the pages in docs/.
 //
-//   - A Go block is copied verbatim from the test file of its page, or from a program in recipes/,
-//     which programs_test.go runs. The tutorial's program and its unit test are saved as main.go and
-//     main_test.go for the commands that follow them.
-//   - A shell block, marked sh, runs unchanged: see commands_test.go.
+//   - A Go block is copied verbatim from the test file of its page, or from examples/service. The README's
+//     program is saved as main.go, in a module outside the checkout, for the commands that follow it.
+//   - A shell block, marked sh, runs on servers of the test: see commands_test.go.
+//   - Each recipe of production.md runs on servers with its own settings: see recipes_test.go.
 //   - A crontab also runs against servers that are down: see crontab_test.go.
 //   - The command of the Kubernetes manifest runs: see kubernetes_test.go.
 //   - The SQL blocks run on SQLite: see fencing_test.go.

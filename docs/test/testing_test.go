@@ -10,15 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 func TestAnExportSurvivesAFrozenNode(t *testing.T) {
@@ -44,7 +41,7 @@ func TestTheFaultTestFindsTheUsualMistake(t *testing.T) {
 	require.Error(t, err, "%s", output)
 	for _, part := range []string{"stop when the context ends", "partition (refusing) of nodes 0, 1, 2", "seed 7; DISTLOCK_SEED=7"} {
 		require.Contains(t, string(output), part)
-		require.Contains(t, read(t, "testing.md"), part)
+		require.Contains(t, read(t, manual("testing.md")), part)
 	}
 }
 
@@ -70,19 +67,4 @@ func TestTheExportStopsWhenItsLockIsDeleted(t *testing.T) {
 		})
 		require.ErrorIs(t, err, distlock.ErrLost)
 	})
-}
-
-func TestTheExportStopsWhenItsLeaseEnds(t *testing.T) {
-	server := miniredis.RunT(t)
-	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
-	defer client.Close()
-	locker, err := single.New(client, distlock.Config{TTL: 300 * time.Millisecond})
-	require.NoError(t, err)
-	defer locker.Close()
-
-	err = locker.Do(t.Context(), "export", func(ctx context.Context) error {
-		server.FastForward(time.Minute) // the key expires
-		return export(ctx)
-	})
-	require.ErrorIs(t, err, distlock.ErrLost)
 }

@@ -18,20 +18,6 @@ import (
 	"github.com/lilith/distlock/memory"
 )
 
-func deposit(ctx context.Context, locker *distlock.Locker, db *sql.DB, amount int64) error {
-	return locker.Do(ctx, "account:7", func(ctx context.Context) error { // this ctx ends when the lease does
-		token := distlock.FromContext(ctx).FencingToken()
-		if err := update(ctx, db, "UPDATE account SET fence = $1 WHERE id = 7 AND fence <= $1", token); err != nil {
-			return err
-		}
-		var balance int64
-		if err := db.QueryRowContext(ctx, "SELECT balance FROM account WHERE id = 7").Scan(&balance); err != nil {
-			return err
-		}
-		return update(ctx, db, "UPDATE account SET balance = $1 WHERE id = 7 AND fence = $2", balance+amount, token)
-	})
-}
-
 // update fails unless the statement finds its row.
 func update(ctx context.Context, db *sql.DB, statement string, args ...any) error {
 	result, err := db.ExecContext(ctx, statement, args...)
@@ -49,7 +35,7 @@ func update(ctx context.Context, db *sql.DB, statement string, args ...any) erro
 func account(t *testing.T) (*sql.DB, []string) {
 	t.Helper()
 	db := database(t, "CREATE TABLE account (id INTEGER PRIMARY KEY, balance BIGINT NOT NULL)", "INSERT INTO account VALUES (7, 100)")
-	statements := statements(t, "fencing.md")
+	statements := statements(t, manual("fencing.md"))
 	require.Len(t, statements, 4)
 	_, err := db.Exec(statements[0])
 	require.NoError(t, err)
@@ -94,22 +80,7 @@ func TestTheDatabaseRefusesALateWrite(t *testing.T) {
 	require.Equal(t, 150, balance)
 }
 
-func TestDepositsAreAllCounted(t *testing.T) {
-	db, statements := account(t)
-	locker := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
-	results := make(chan error, 8)
-	for range cap(results) {
-		go func() { results <- deposit(t.Context(), locker, db, 50) }()
-	}
-	for range cap(results) {
-		require.NoError(t, <-results)
-	}
-	var balance int
-	require.NoError(t, db.QueryRow(statements[1]).Scan(&balance))
-	require.Equal(t, 500, balance)
-}
-
-// fencedSet stores a token in a hash, and any fields that follow it, unless the hash has a larger token.
+// fencedSet stores a fencing token in a hash, and any fields that follow it, unless the hash has a larger one.
 var fencedSet = redis.NewScript(`
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
 	return redis.error_reply("STALE a later owner has begun")
@@ -118,15 +89,15 @@ return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)
 
 func restock(ctx context.Context, locker *distlock.Locker, client *redis.Client, amount int64) error {
 	return locker.Do(ctx, "lock:stock", func(ctx context.Context) error {
-		token := distlock.FromContext(ctx).FencingToken()
-		if err := fencedSet.Run(ctx, client, []string{"stock"}, token).Err(); err != nil { // claims the hash
+		fence := distlock.FromContext(ctx).FencingToken()
+		if err := fencedSet.Run(ctx, client, []string{"stock"}, fence).Err(); err != nil { // claims the hash
 			return err
 		}
 		count, err := client.HGet(ctx, "stock", "count").Int64()
 		if err != nil && !errors.Is(err, redis.Nil) {
 			return err
 		}
-		return fencedSet.Run(ctx, client, []string{"stock"}, token, "count", count+amount).Err()
+		return fencedSet.Run(ctx, client, []string{"stock"}, fence, "count", count+amount).Err()
 	})
 }
 

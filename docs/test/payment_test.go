@@ -1,38 +1,46 @@
-package main
+package docs_test
 
 import (
 	"context"
 	"database/sql"
 	"errors"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
 )
 
-func newLocker(t *testing.T) *distlock.Locker {
-	t.Helper()
-	locker, err := memory.New(distlock.Config{MaxRetries: distlock.RetryForever})
-	require.NoError(t, err)
-	return locker
+func pay(
+	ctx context.Context, locker *distlock.Locker, db *sql.DB, id string, transfer func(context.Context, string, int64) error,
+) error {
+	return locker.Do(ctx, "payment:"+id, func(ctx context.Context) error { // this ctx ends when the lease does
+		fence := distlock.FromContext(ctx).FencingToken()
+		var amount int64
+		var paid bool
+		err := db.QueryRowContext(ctx, "UPDATE payment SET fence = $1 WHERE id = $2 AND fence <= $1 RETURNING amount, paid",
+			fence, id).Scan(&amount, &paid)
+		if err != nil || paid { // sql.ErrNoRows: a later owner has begun
+			return err
+		}
+		if err := transfer(ctx, id, amount); err != nil {
+			return err
+		}
+		return db.QueryRowContext(ctx, "UPDATE payment SET paid = TRUE WHERE id = $1 AND fence = $2 RETURNING paid",
+			id, fence).Scan(&paid)
+	}, distlock.WithWait(time.Minute))
 }
 
-func database(t *testing.T) *sql.DB {
-	t.Helper()
-	db, err := sql.Open("sqlite3", "file:"+filepath.Join(t.TempDir(), "test.db"))
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = db.Close() })
-	_, err = db.Exec(schema)
-	require.NoError(t, err)
-	return db
+func payments(t *testing.T) *sql.DB {
+	return database(t,
+		"CREATE TABLE payment (id TEXT PRIMARY KEY, amount BIGINT, paid BOOLEAN DEFAULT FALSE, fence BIGINT DEFAULT 0)",
+		"INSERT INTO payment (id, amount) VALUES ('42', 100)")
 }
 
 func TestAPaymentIsMadeOnce(t *testing.T) {
-	db, locker := database(t), newLocker(t)
+	db, locker := payments(t), newLocker(t, distlock.Config{})
 	broken := errors.New("broken")
 	fail := func(context.Context, string, int64) error { return broken }
 	require.ErrorIs(t, pay(t.Context(), locker, db, "42", fail), broken)
@@ -49,9 +57,9 @@ func TestAPaymentIsMadeOnce(t *testing.T) {
 }
 
 func TestAPausedWorkerPaysNothing(t *testing.T) {
-	db := database(t)
+	db := payments(t)
 	// While the first worker transfers, it is paused for so long that a second one begins.
-	locker, later := newLocker(t), newLocker(t)
+	locker, later := newLocker(t, distlock.Config{}), newLocker(t, distlock.Config{})
 	sent := 0
 	err := pay(t.Context(), locker, db, "42", func(context.Context, string, int64) error {
 		return pay(t.Context(), later, db, "42", func(context.Context, string, int64) error { sent++; return nil })

@@ -38,12 +38,12 @@ func flagOf(t *testing.T, line, name string) time.Duration {
 func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
-	output, err := exec.Command("go", "-C", "..", "build", "-o", bin, "./cmd/distlock").CombinedOutput()
+	output, err := exec.Command("go", "-C", root, "build", "-o", bin, "./cmd/distlock").CombinedOutput()
 	require.NoError(t, err, string(output))
 	local := strings.NewReplacer(
 		"/usr/local/bin/distlock", bin+"/distlock", "/usr/local/bin/report", "true", "/usr/local/bin/worker", "true",
-		"redis.example.com:6379", redistest.ClosedAddr(t), "127.0.0.1:7001", redistest.ClosedAddr(t),
-		"127.0.0.1:7002", redistest.ClosedAddr(t), "127.0.0.1:7003", redistest.ClosedAddr(t),
+		"redis.example.com:6379", redistest.ClosedAddr(t),
+		"s1.example.com:26379", redistest.ClosedAddr(t), "s2.example.com:26379", redistest.ClosedAddr(t),
 	)
 	var lines []string
 	for _, page := range pages(t) {
@@ -60,7 +60,7 @@ func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 			require.Greater(t, flagOf(t, line, "wait"), flagOf(t, line, "timeout"), "no machine takes over: %s", line)
 			require.Less(t, flagOf(t, line, "wait"), period, "runs pile up: %s", line)
 		}
-		script := regexp.MustCompile(`--wait \S+`).ReplaceAllString(local.Replace(line), "--wait 1s")
+		script := regexp.MustCompile(`--wait \S+`).ReplaceAllString(localize(t, local, line), "--wait 1s")
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 		output, _ := cmd.CombinedOutput()

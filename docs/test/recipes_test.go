@@ -1,0 +1,180 @@
+//go:build unix
+
+package docs_test
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// An installation is the servers of a recipe in production.md, and a Locker from the recipe's client.
+type installation struct {
+	addresses []string // pairs: a name on the page, and what it is in the test
+	locker    *distlock.Locker
+	isManaged bool // Check cannot read all settings, and may say so
+}
+
+// installations start the servers of each recipe with the given arguments.
+var installations = map[string]func(t *testing.T, settings []string) installation{
+	"One Redis": func(t *testing.T, settings []string) installation {
+		addr := redistest.Start(t, settings...).Addr()
+		return installation{addresses: []string{"redis.example.com:6379", addr}, locker: closed(t)(newSingle(addr, ""))}
+	},
+	"Sentinel": behindSentinel,
+	"Cluster": func(t *testing.T, settings []string) installation {
+		c := redistest.StartCluster(t, 1, 1, append(settings, "--cluster-announce-ip", "127.0.0.1", "--repl-diskless-sync-delay", "0")...)
+		c.Replicate(c.Nodes[1], c.Nodes[0])
+		c.AwaitReplication()
+		addr := c.Nodes[0].Addr()
+		return installation{addresses: []string{"cluster.example.com:6379", addr}, locker: closed(t)(newOnCluster([]string{addr}, ""))}
+	},
+	"A quorum": func(t *testing.T, settings []string) installation {
+		s := redistest.StartN(t, 3, settings...)
+		locker, clients, err := newQuorum([]string{s[0].Addr(), s[1].Addr(), s[2].Addr()}, "")
+		return installation{locker: closed(t, clients[1:]...)(locker, clients[0], err), addresses: []string{
+			"a.example.com:6379", s[0].Addr(), "b.example.com:6379", s[1].Addr(), "c.example.com:6379", s[2].Addr(),
+		}}
+	},
+	"Managed services": managed,
+}
+
+// closed returns a function that takes the results of a constructor, and closes them when the test ends.
+func closed(t *testing.T, others ...redis.UniversalClient) func(*distlock.Locker, redis.UniversalClient, error) *distlock.Locker {
+	return func(locker *distlock.Locker, client redis.UniversalClient, err error) *distlock.Locker {
+		require.NoError(t, err)
+		t.Cleanup(func() {
+			_ = locker.Close()
+			for _, c := range append(others, client) {
+				_ = c.Close()
+			}
+		})
+		return locker
+	}
+}
+
+func behindSentinel(t *testing.T, settings []string) installation {
+	s := redistest.StartN(t, 3, settings...)
+	s[1].Follow(s[0])
+	s[2].Follow(s[0])
+	s[0].AwaitReplicas(2)
+	addrs := redistest.StartSentinels(t, 3, s[0], time.Hour).Addrs()
+	return installation{locker: closed(t)(newBehindSentinel(redistest.MasterName, addrs, "", "")), addresses: []string{
+		"s1.example.com:26379", addrs[0], "s2.example.com:26379", addrs[1], "s3.example.com:26379", addrs[2],
+		"master_name=main", "master_name=" + redistest.MasterName, "-master main", "-master " + redistest.MasterName,
+	}}
+}
+
+// managed stands for a service with persistence: a master with TLS, a user and a replica.
+func managed(t *testing.T, _ []string) installation {
+	authority, err := certs.NewAuthority("docs")
+	require.NoError(t, err)
+	cert, err := authority.Issue()
+	require.NoError(t, err)
+	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
+	require.NoError(t, err)
+	ca, own := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "server.pem")
+	require.NoError(t, os.WriteFile(ca, authority.PEM(), 0o600))
+	require.NoError(t, os.WriteFile(own, slices.Concat(
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})), 0o600))
+
+	addr := redistest.ClosedAddr(t)
+	master := redistest.Start(t, "--appendonly", "yes", "--appendfsync", "always",
+		"--tls-port", portOf(addr), "--tls-cert-file", own, "--tls-key-file", own, "--tls-auth-clients", "no")
+	redistest.Start(t).Follow(master)
+	master.Do("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
+	return installation{isManaged: true, locker: closed(t)(newManaged(addr, "secret", authority.Pool())), addresses: []string{
+		"managed.example.com:6379", addr, "ca.crt", ca, "distlock check", "DISTLOCK_PASSWORD=secret distlock check",
+	}}
+}
+
+// recipe returns the server's settings in a section of production.md as arguments, and its commands.
+func recipe(t *testing.T, heading string) (settings, commands []string) {
+	t.Helper()
+	_, section, found := strings.Cut(read(t, manual("production.md")), "\n## "+heading+"\n")
+	require.True(t, found)
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, m := range fenced.FindAllStringSubmatch(section, -1) {
+		switch m[1] {
+		case "conf":
+			settings = strings.Fields(regexp.MustCompile(`(?m)^\b`).ReplaceAllString(m[2], "--"))
+		case "sh":
+			commands = append(commands, m[2])
+		}
+	}
+	return settings, commands
+}
+
+func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
+	redistest.Require(t)
+	require.Equal(t, len(installations), strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
+	for heading, install := range installations {
+		t.Run(heading, func(t *testing.T) {
+			settings, commands := recipe(t, heading)
+			// Without the recipe's settings, these servers would evict.
+			site := install(t, append([]string{"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"}, settings...))
+			sh := newShell(t, site.addresses)
+			var findings []distlock.Finding
+			var output string
+			isSound := false
+			for try := 0; try < 20 && !isSound; try++ { // a busy machine has findings of its own, such as a slow round trip
+				var err error
+				findings, err = site.locker.Check(t.Context())
+				output = sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+" || echo unsafe")
+				if site.isManaged {
+					isSound = err == nil && !regexp.MustCompile(`(?m)^(unsafe|risky)`).MatchString(output) &&
+						!slices.ContainsFunc(findings, func(f distlock.Finding) bool { return f.Severity != distlock.Advice })
+				} else {
+					isSound = err == nil && len(findings) == 0 && strings.HasPrefix(output, "sound")
+				}
+			}
+			require.True(t, isSound, "Check: %v\nthe command: %s", findings, output)
+			ran, err := site.locker.Once(t.Context(), "report", time.Hour, func(context.Context) error { return nil })
+			require.NoError(t, err)
+			require.True(t, ran)
+		})
+	}
+}
+
+func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
+	redistest.Require(t)
+	service := filepath.Join(t.TempDir(), "service")
+	built, err := exec.Command("go", "-C", root, "build", "-o", service, "./examples/service").CombinedOutput()
+	require.NoError(t, err, string(built))
+	settings, commands := recipe(t, "Sentinel")
+	site := behindSentinel(t, settings)
+	sh := newShell(t, append(site.addresses, "go run ./examples/service", "exec "+service+" -listen 127.0.0.1:0"))
+	cmd, log := sh.start(t, t.TempDir(), commands[1])
+	defer func() { t.Log(read(t, log)) }()
+	for _, message := range []string{"listening", "Redis checked", "leading"} {
+		require.Eventually(t, func() bool { return strings.Contains(read(t, log), message) }, time.Minute, 10*time.Millisecond)
+	}
+	require.NotRegexp(t, `"finding".*(Once|Sentinel)`, read(t, log), "a finding is about the settings, not about a busy machine")
+
+	url := "http://" + regexp.MustCompile(`"address":"(.+?)"`).FindStringSubmatch(read(t, log))[1] + "/orders/42/ship"
+	defer http.DefaultClient.CloseIdleConnections()
+	require.Eventually(t, func() bool {
+		answer, err := http.Post(url, "", nil)
+		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusNoContent
+	}, time.Minute, 10*time.Millisecond)
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, cmd.Wait())
+}
