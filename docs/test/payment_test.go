@@ -53,6 +53,7 @@ func TestAPaymentIsMadeOnce(t *testing.T) {
 	for range cap(results) {
 		require.NoError(t, <-results)
 	}
+	require.ErrorIs(t, pay(t.Context(), locker, db, "43", send), sql.ErrNoRows)
 	require.EqualValues(t, 100, sent.Load())
 }
 

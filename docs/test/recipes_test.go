@@ -35,8 +35,11 @@ type installation struct {
 // installations start the servers of each recipe with the given arguments.
 var installations = map[string]func(t *testing.T, settings []string) installation{
 	"One Redis": func(t *testing.T, settings []string) installation {
-		addr := redistest.Start(t, settings...).Addr()
-		return installation{addresses: []string{"redis.example.com:6379", addr}, locker: closed(t)(newSingle(addr, ""))}
+		server := redistest.Start(t, settings...)
+		server.Do("CONFIG", "SET", "requirepass", "secret")
+		return installation{locker: closed(t)(newSingle(server.Addr(), "secret")), addresses: []string{
+			"redis.example.com:6379", server.Addr(), "distlock check", "DISTLOCK_PASSWORD=secret distlock check",
+		}}
 	},
 	"Sentinel": behindSentinel,
 	"Cluster": func(t *testing.T, settings []string) installation {

@@ -70,9 +70,9 @@ func TestWorkThatHasBegunNeverLooksLikeARefusal(t *testing.T) {
 		"an inner lock is held":        func(context.Context, *memory.Server) error { return distlock.ErrHeld },
 		"an inner lock is unavailable": func(context.Context, *memory.Server) error { return distlock.ErrUnavailable },
 		"the work hangs":               func(ctx context.Context, _ *memory.Server) error { return sleep(ctx, time.Hour) },
-		"the lock is lost": func(_ context.Context, server *memory.Server) error {
+		"the lock is lost": func(ctx context.Context, server *memory.Server) error {
 			server.Delete("order:42")
-			return nil
+			return sleep(ctx, time.Second)
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
