@@ -12,17 +12,24 @@ import (
 func (s *service) everyNight(ctx context.Context) {
 	for ctx.Err() == nil {
 		night, pause := time.Now().UTC().Add(-2*time.Hour).Format(time.DateOnly), time.Minute
-		ran, err := s.locker.Once(ctx, "report:"+night, 48*time.Hour, s.report,
-			distlock.WithWait(10*time.Second), // or an outage of Redis is never logged
-			distlock.WithMaxHold(6*time.Hour), // in case the job hangs
-			distlock.WithGrace(s.grace))
+		written := false
+		ran, err := s.locker.Once(ctx, "report:"+night, 48*time.Hour, func(ctx context.Context) error {
+			err := s.report(ctx)
+			written = err == nil
+			return err
+		}, distlock.WithGrace(s.grace),
+			distlock.WithWait(10*time.Second), // without it, Once waits through an outage in silence
+			distlock.WithMaxHold(6*time.Hour)) // in case the job hangs
 		switch {
-		case ran && err == nil:
+		case written && err == nil:
 			s.log.Info("report written", "night", night)
+		case written:
+			s.log.Warn("report written, but it may be repeated", "night", night, "error", err)
+		case ctx.Err() != nil: // a shutdown; another machine takes over
 		case ran:
 			s.log.Error("report failed", "night", night, "error", err)
 			pause = 15 * time.Minute // each machine tries a failing job that often
-		case err != nil && !errors.Is(err, distlock.ErrHeld) && ctx.Err() == nil:
+		case err != nil && !errors.Is(err, distlock.ErrHeld):
 			s.log.Warn("report not started", "night", night, "error", err)
 		}
 		_ = sleep(ctx, pause)
@@ -42,5 +49,15 @@ func (s *service) campaign(ctx context.Context) {
 			s.log.Error("leader failed", "error", err)
 		}
 		_ = sleep(ctx, 5*time.Second) // so that another candidate wins
+	}
+}
+
+// sleep waits for d, or returns the reason why ctx has ended earlier.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
 }

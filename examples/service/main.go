@@ -1,6 +1,6 @@
 // Command service is an example to copy: a service that runs on several machines and shares locks on Redis.
 //
-//	go run ./examples/service -redis 127.0.0.1:6379 -listen 127.0.0.1:8080
+//	go run ./examples/service -redis 127.0.0.1:6379 -replicas 0 -listen 127.0.0.1:8080
 //
 // Each order is shipped by one request at a time, one machine writes the nightly report, and one leads. After
 // SIGTERM or Ctrl-C the service finishes its requests, and leaves no lock behind.
@@ -34,40 +34,49 @@ var (
 	listen   = flag.String("listen", "127.0.0.1:8080", "the `address` for HTTP")
 	servers  = flag.String("redis", "", "the `addresses`, with commas between: one Redis, the Sentinels, or servers of a Cluster")
 	master   = flag.String("master", "", "the `name` of the master, if -redis names Sentinels")
-	replicas = flag.Int("replicas", 0, "the `number` of replicas of each master")
+	replicas = flag.Int("replicas", -1, "the `number` of replicas of each master, or 0; required")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
 )
 
 // A service has what the handler and the jobs share.
 type service struct {
+	work
 	locker *distlock.Locker
 	log    *slog.Logger
 	grace  time.Duration // for work to stop, if this machine is cut off from Redis
+}
 
-	// The work. Each function must stop when its context ends.
+// work is what runs under the locks. Each function must stop when its context ends.
+type work struct {
 	ship     func(ctx context.Context, order uint64) error
 	report   func(ctx context.Context) error
 	dispatch func(ctx context.Context) error
 }
 
-func main() {
+func main() { os.Exit(start(work{ship: ship, report: report, dispatch: dispatch})) }
+
+// start runs the service until SIGTERM or Ctrl-C, and returns the exit code.
+func start(w work) int {
 	flag.Parse()
 	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
 	logging.Disable() // go-redis logs each failed dial; the errors of distlock name the cause too
 
+	// Further signals are ignored: some supervisors send SIGTERM twice, and dying of it would leave locks.
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	if err := run(ctx); err != nil {
+	defer stop()
+	if err := run(ctx, w); err != nil {
 		slog.Error("service failed", "error", err)
-		os.Exit(1)
+		return 1
 	}
 	slog.Info("service stopped")
+	return 0
 }
 
 // run returns when ctx has ended and all work has stopped.
-func run(ctx context.Context) (err error) {
-	if *servers == "" { // no default: with localhost, each machine would lock on a Redis of its own
-		return errors.New("-redis is missing: give the same addresses on each machine")
+func run(ctx context.Context, w work) (err error) {
+	// No default is safe: with localhost each machine has its own Redis, and with 0 a failover loses locks.
+	if *servers == "" || *replicas < 0 {
+		return errors.New("give -redis and -replicas, with the same values on each machine")
 	}
 	host, err := os.Hostname()
 	if err != nil {
@@ -94,7 +103,7 @@ func run(ctx context.Context) (err error) {
 		return err
 	}
 
-	s := &service{locker: locker, log: slog.Default(), grace: *ttl / 3, ship: ship, report: report, dispatch: dispatch}
+	s := &service{work: w, locker: locker, log: slog.Default(), grace: *ttl / 3}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.check(ctx); return nil })
 	group.Go(func() error { s.everyNight(ctx); return nil })
@@ -103,32 +112,37 @@ func run(ctx context.Context) (err error) {
 	return group.Wait()
 }
 
-// check logs the settings of Redis and of the client that could lose a lock.
+// check logs the settings that could lose a lock. It does not stop the service, because a finding may be
+// a server that is down just now.
 func (s *service) check(ctx context.Context) {
 	findings, err := s.locker.Check(ctx)
-	if err != nil {
+	for ; err != nil; findings, err = s.locker.Check(ctx) {
 		s.log.Warn("Redis not checked", "error", err)
-		return
+		if sleep(ctx, 10*time.Second) != nil {
+			return
+		}
 	}
 	for _, f := range findings {
-		s.log.Warn("finding", "severity", f.Severity, "node", f.Node, "problem", f.Problem, "remedy", f.Remedy)
+		level := slog.LevelError
+		if f.Severity == distlock.Advice {
+			level = slog.LevelInfo
+		}
+		s.log.Log(ctx, level, "finding", "severity", f.Severity, "node", f.Node, "problem", f.Problem, "remedy", f.Remedy)
 	}
 	s.log.Info("Redis checked", "findings", len(findings))
 }
 
 // serve answers requests until ctx ends, and then waits for those that have begun.
-func (s *service) serve(ctx context.Context, listener net.Listener) error {
+func (s *service) serve(ctx context.Context, listener net.Listener) (err error) {
 	server := &http.Server{Handler: s.routes(), ReadTimeout: 5 * time.Second}
-	defer server.Close() // cancels the requests that are left, so that they release their locks
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
 	s.log.Info("listening", "address", listener.Addr().String())
 	select {
-	case err := <-failed:
-		return err
+	case err = <-failed:
 	case <-ctx.Done():
 	}
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout+5*time.Second)
 	defer cancel()
-	return server.Shutdown(drain)
+	return errors.Join(err, server.Shutdown(drain))
 }

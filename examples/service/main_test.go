@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,7 +25,8 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// The tests in this file run two copies of the service as processes, on an embedded Redis.
+// The tests in this file run two copies of the service as processes, on an embedded Redis. They have work
+// of their own, and never call that of work.go.
 
 const asService = "TEST_AS_SERVICE"
 
@@ -36,7 +38,11 @@ func TestMain(m *testing.M) {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(2)
 	}()
-	main()
+	os.Exit(start(work{
+		ship:     func(ctx context.Context, _ uint64) error { slog.Info("shipping"); return sleep(ctx, time.Second) },
+		report:   func(context.Context) error { return nil },
+		dispatch: func(ctx context.Context) error { <-ctx.Done(); return nil },
+	}))
 }
 
 func TestTwoCopiesGoThroughAnOutage(t *testing.T) {
@@ -73,13 +79,15 @@ func TestSIGTERMFinishesTheRequestAndLeavesNoLock(t *testing.T) {
 	status := make(chan int, 1)
 	go func() {
 		code := http.StatusServiceUnavailable // on a busy machine, the node can miss its read timeout
-		for code == http.StatusServiceUnavailable {
+		for code == http.StatusServiceUnavailable || code == http.StatusConflict {
 			code = first.from.ship("42")
 		}
 		status <- code
 	}()
 	d.await("shipping", 0)
-	first.from.stop()
+	require.NoError(t, first.from.cmd.Process.Signal(syscall.SIGTERM))
+	d.await("stepped down", first.index)
+	first.from.stop() // a second SIGTERM, during the request
 	require.Equal(t, http.StatusNoContent, <-status)
 
 	second := d.await("leading", first.index+1)
@@ -128,7 +136,7 @@ func deploy(t *testing.T, args ...string) *deployment {
 	d.locker, err = single.New(d.redis.Dial()[0], distlock.Config{KeyPrefix: "myapp:"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = d.locker.Close() })
-	args = append(args, "-listen", "127.0.0.1:0", "-redis", strings.TrimPrefix(d.redis.URLs()[0], "redis://"))
+	args = append(args, "-listen", "127.0.0.1:0", "-replicas", "0", "-redis", strings.TrimPrefix(d.redis.URLs()[0], "redis://"))
 	for range 2 {
 		from := len(d.log())
 		p := d.start(args)
@@ -203,7 +211,7 @@ func (p *process) ship(order string) int {
 
 func (p *process) stop() {
 	p.t.Helper()
-	require.NoError(p.t, p.cmd.Process.Signal(syscall.SIGTERM))
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have exited
 	<-p.exited
 	require.Zero(p.t, p.cmd.ProcessState.ExitCode())
 }

@@ -26,7 +26,7 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the order must be a number", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout) // a hang-up cuts no work short
 	defer cancel()
 	ran := false
 	err = s.locker.Do(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -66,7 +67,7 @@ func TestAnOrderIsShippedByOneRequestAtATime(t *testing.T) {
 }
 
 func TestWorkThatHasBegunNeverLooksLikeARefusal(t *testing.T) {
-	for name, work := range map[string]func(context.Context, *memory.Server) error{
+	for name, ship := range map[string]func(context.Context, *memory.Server) error{
 		"an inner lock is held":        func(context.Context, *memory.Server) error { return distlock.ErrHeld },
 		"an inner lock is unavailable": func(context.Context, *memory.Server) error { return distlock.ErrUnavailable },
 		"the work hangs":               func(ctx context.Context, _ *memory.Server) error { return sleep(ctx, time.Hour) },
@@ -78,10 +79,54 @@ func TestWorkThatHasBegunNeverLooksLikeARefusal(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var server memory.Server
 			s := newService(t, &server, distlock.Config{})
-			s.ship = func(ctx context.Context, _ uint64) error { return work(ctx, &server) }
+			s.ship = func(ctx context.Context, _ uint64) error { return ship(ctx, &server) }
 			require.Equal(t, http.StatusInternalServerError, s.post("42"), name)
 		})
 	}
+}
+
+func TestACallerThatHangsUpCutsNoWorkShort(t *testing.T) {
+	s := newService(t, new(memory.Server), distlock.Config{})
+	request, hangUp := context.WithCancel(t.Context())
+	s.ship = func(ctx context.Context, _ uint64) error { hangUp(); return ctx.Err() }
+	answer := httptest.NewRecorder()
+	s.routes().ServeHTTP(answer, httptest.NewRequestWithContext(request, http.MethodPost, "/orders/42/ship", nil))
+	require.Equal(t, http.StatusNoContent, answer.Code)
+}
+
+func TestAllWorkHasTimeToStopBeforeItsKeyExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t, new(memory.Server), distlock.Config{})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var leases []time.Duration
+		measure := func(ctx context.Context) error {
+			leases = append(leases, time.Until(distlock.FromContext(ctx).ValidUntil()))
+			return ctx.Err()
+		}
+		s.work = work{func(ctx context.Context, _ uint64) error { return measure(ctx) }, measure, measure}
+		s.post("42")
+		s.everyNight(ctx)
+		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s.campaign(ctx)
+		require.Len(t, leases, 3)
+		require.Less(t, slices.Max(leases), 30*time.Second-s.grace)
+	})
+}
+
+func TestAReportWhoseSuccessIsNotRecordedIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		var log strings.Builder
+		s := newService(t, &server, distlock.Config{})
+		s.log, s.report = slog.New(slog.NewTextHandler(&log, nil)), func(context.Context) error { server.SetDown(true); return nil }
+		defer server.SetDown(false)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.everyNight(ctx)
+		require.Contains(t, log.String(), "report written, but it may be repeated")
+	})
 }
 
 func TestAnotherMachineWritesTheReportThatOneDoesNot(t *testing.T) {

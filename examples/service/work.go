@@ -28,13 +28,3 @@ func dispatch(ctx context.Context) error {
 	<-ctx.Done()
 	return nil
 }
-
-// sleep waits for d, or returns the reason why ctx has ended earlier.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
