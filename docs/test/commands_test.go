@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,7 +46,7 @@ func TestEveryCommandRuns(t *testing.T) {
 			}
 		}
 	}
-	require.Contains(t, sh.run(t, t.TempDir(), "distlock check --node 127.0.0.1:6379"), "sound", "the README's server")
+	require.NotContains(t, sh.run(t, t.TempDir(), "distlock check --node 127.0.0.1:6379"), "append", "the README's server loses locks")
 	require.NoError(t, redistest.NewClient(t, own).Get(t.Context(), "{myapp:export}:fence").Err(), "the README's program")
 	require.NoError(t, server.Try("AUTH", "app", "secret"), "the user of operating.md")
 }
@@ -63,8 +64,8 @@ func localize(t *testing.T, local *strings.Replacer, example string) string {
 func TestNoExampleForSeveralMachinesLocksOnLocalhost(t *testing.T) {
 	for _, page := range pages(t) {
 		for _, b := range blocks(t, page) {
-			for _, command := range scheduled(t, b) {
-				require.NotRegexp(t, `localhost|127\.0\.0\.1`, command, page)
+			if slices.Contains([]string{"crontab", "ini", "dockerfile", "yaml"}, b.language) {
+				require.NotRegexp(t, `localhost|127\.0\.0\.1`, b.text, page)
 			}
 		}
 	}

@@ -44,6 +44,7 @@ func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 		"/usr/local/bin/distlock", bin+"/distlock", "/usr/local/bin/report", "true", "/usr/local/bin/worker", "true",
 		"redis.example.com:6379", redistest.ClosedAddr(t),
 		"s1.example.com:26379", redistest.ClosedAddr(t), "s2.example.com:26379", redistest.ClosedAddr(t),
+		"s3.example.com:26379", redistest.ClosedAddr(t),
 	)
 	var lines []string
 	for _, page := range pages(t) {

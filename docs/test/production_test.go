@@ -28,7 +28,7 @@ func newBehindSentinel(
 		SentinelAddrs:    sentinels,
 		Password:         password,
 		SentinelPassword: sentinelPassword,
-		ReadTimeout:      time.Second, // go-redis needs about four of these to replace a hung Sentinel
+		ReadTimeout:      time.Second, // a hung Sentinel stops locks for about four times as long
 	})
 	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MinReplicas: 2}) // all replicas of the master
 	return locker, client, err

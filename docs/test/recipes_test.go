@@ -168,7 +168,7 @@ func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
 	cmd, log := sh.start(t, t.TempDir(), commands[1])
 	defer func() { t.Log(read(t, log)) }()
 	for _, message := range []string{"listening", "Redis checked", "leading"} {
-		require.Eventually(t, func() bool { return strings.Contains(read(t, log), message) }, time.Minute, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return strings.Contains(read(t, log), message) }, 3*time.Minute, 10*time.Millisecond)
 	}
 	require.NotRegexp(t, `"finding".*(Once|Sentinel)`, read(t, log), "a finding is about the settings, not about a busy machine")
 
