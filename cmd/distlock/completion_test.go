@@ -98,5 +98,10 @@ func complete(t *testing.T, shell, dir, line string) []string {
 	cmd.Dir, cmd.Env = dir, []string{"LINE=" + line, "HOME=" + dir, "TERM=xterm", "PATH=" + dir + "/bin:" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	return slices.Sorted(strings.FieldsSeq(string(out)))
+	found := slices.Sorted(strings.FieldsSeq(string(out)))
+	if shell == "fish" { // it also offers words that only contain the typed letters
+		typed := line[strings.LastIndex(line, " ")+1:]
+		found = slices.DeleteFunc(found, func(word string) bool { return !strings.HasPrefix(word, typed) })
+	}
+	return found
 }
