@@ -21,8 +21,9 @@ import (
 // the key when they answer again, or it expires. The key of a resumed lease only expires. Calling
 // Release again then tries again. After a success or ErrLost, it returns nil.
 //
-// If the request had to be resent and finds the key gone, Release returns nil, because the first
-// copy may have deleted it.
+// Release also returns ErrLost if it finds the key deleted, with two exceptions in which it cannot
+// tell and returns nil: the request had to be resent, so the first copy may have deleted the key; or
+// the answer came after the time of the lease, so the key may have expired since the call.
 func (h *Handle) Release(ctx context.Context) error { return h.end(ctx, 0, true) }
 
 // discard releases a lease that no caller has seen. It has no patience, waits only briefly once ctx has

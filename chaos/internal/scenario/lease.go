@@ -139,11 +139,14 @@ func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Durat
 // findsLost checks that the actor can neither extend nor release h, whose key has the lease next by now.
 func (a *actor) findsLost(h, next *distlock.Handle) {
 	s := a.s
-	if h.Extend(s.ctx, 0) == nil {
+	switch err := h.Extend(s.ctx, 0); {
+	case err == nil:
 		s.violated("I6", "%s revived its lease on %q", a.name, h.Key())
+	case !errors.Is(err, distlock.ErrLost): // without an answer the lease goes on, and its release may succeed
+		s.must(err, "the extension that should find the key lost")
 	}
-	if h.Release(s.ctx) == nil {
-		s.violated("I5", "the release of a lost lease returned no error")
+	if !errors.Is(h.Release(s.ctx), distlock.ErrLost) {
+		s.violated("I5", "the release of a lost lease did not return ErrLost")
 	}
 	s.stillHeld(next)
 	s.checkKeys("I5", next, 0)
