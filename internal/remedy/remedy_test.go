@@ -71,7 +71,7 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 }
 
 func TestTheLibrarysWordsInAnotherErrorGetNoRemedy(t *testing.T) {
-	for _, text := range []string{"no answer within 1s", "a hook renames keys", "no replicas confirmed the write"} {
+	for _, text := range []string{"no answer within 1s", "a hook renames keys", transport.ErrUnconfirmed.Error()} {
 		require.Zero(t, remedy.For(errors.New("my hook: "+text), &topology.Client{}, "job"))
 	}
 }

@@ -38,7 +38,7 @@ var (
 	ErrWaitFailed = errors.New("WAIT failed")
 
 	// ErrUnconfirmed wraps the timeout of a request that waits for replicas.
-	ErrUnconfirmed = errors.New("no replicas confirmed the write")
+	ErrUnconfirmed = errors.New("waiting for replicas to confirm the write")
 )
 
 // execAndWait sends the commands with a WAIT, and follows a Cluster's redirections once.
