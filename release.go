@@ -22,8 +22,8 @@ import (
 // Release again then tries again. After a success or ErrLost, it returns nil.
 //
 // Release also returns ErrLost if it finds the key deleted, with two exceptions in which it cannot
-// tell and returns nil: the request had to be resent, so the first copy may have deleted the key; or
-// the answer came after the time of the lease, so the key may have expired since the call.
+// tell and returns nil: the request was resent or repeated, so an earlier one may have deleted the
+// key; or the answer came after the lease and its grace, so the key may have expired since the call.
 func (h *Handle) Release(ctx context.Context) error { return h.end(ctx, 0, true) }
 
 // discard releases a lease that no caller has seen. It has no patience, waits only briefly once ctx has

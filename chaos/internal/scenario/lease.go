@@ -142,8 +142,12 @@ func (a *actor) findsLost(h, next *distlock.Handle) {
 	switch err := h.Extend(s.ctx, 0); {
 	case err == nil:
 		s.violated("I6", "%s revived its lease on %q", a.name, h.Key())
-	case !errors.Is(err, distlock.ErrLost): // without an answer the lease goes on, and its release may succeed
-		s.must(err, "the extension that should find the key lost")
+	case errors.Is(err, distlock.ErrRejected):
+		s.must(err, "an extension")
+	case errors.Is(err, distlock.ErrUnavailable): // the lease goes on, so its release may succeed
+		s.late("I6", s.cfg.NodeTimeout, "%s got no answer about its lost lease on %q", a.name, h.Key())
+	case !errors.Is(err, distlock.ErrLost):
+		s.violated("I6", "the extension of a lost lease did not return ErrLost")
 	}
 	if !errors.Is(h.Release(s.ctx), distlock.ErrLost) {
 		s.violated("I5", "the release of a lost lease did not return ErrLost")
