@@ -57,7 +57,12 @@ func (a authority) settings(names ...string) (lines, port string) {
 
 // startServer starts a server for 127.0.0.1, and returns its port for TLS.
 func (a authority) startServer(more ...string) (_ *redistest.Server, port string) {
-	lines, port := a.settings()
+	return a.startServerFor(nil, more...)
+}
+
+// startServerFor is startServer with a certificate for hosts, if there are any.
+func (a authority) startServerFor(hosts []string, more ...string) (_ *redistest.Server, port string) {
+	lines, port := a.settings(hosts...)
 	for line := range strings.Lines(lines) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		more = append(more, "--"+name, value)
@@ -176,6 +181,26 @@ func TestRunWorksThroughSentinelsWithTLS(t *testing.T) {
 		lines, port := a.settings("localhost")
 		redistest.StartSentinel(t, fileWith(t, lines+c.setting+"sentinel monitor main 127.0.0.1 "+master+" 1\n"))
 		requireRuns(t, args(flags, "--sentinel", "rediss://"+c.login+"localhost:"+port+"?master_name=main")...)
+	}
+}
+
+func TestCheckReadsTheReplicasBehindSentinelsWithTLS(t *testing.T) {
+	t.Parallel()
+	for name, hosts := range map[string][]string{"their own address": nil, "the first host of the URL": {"localhost"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := newAuthority(t, "test")
+			master, masterPort := a.startServerFor(hosts, "--repl-diskless-sync-delay", "0")
+			_, replicaPort := a.startServerFor(hosts, "--replicaof", "127.0.0.1", masterPort,
+				"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+			master.Await(func() bool { return master.Reports("replication", "state=online") })
+			lines, port := a.settings("localhost")
+			redistest.StartSentinel(t, fileWith(t, lines+"sentinel monitor main 127.0.0.1 "+masterPort+" 1\n"))
+			code, stdout, stderr := asProcess(t, args("check", a.clientFlags(), "--node-timeout", "10s",
+				"--sentinel", "rediss://localhost:"+port+"?master_name=main")...)
+			require.Zero(t, code, "%s%s", stdout, stderr)
+			require.Contains(t, stdout, "allkeys-lru on its replica 127.0.0.1:"+replicaPort)
+		})
 	}
 }
 

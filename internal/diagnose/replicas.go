@@ -120,16 +120,20 @@ func (p *probe) replicaOptions(ctx context.Context, addr string) (*redis.Options
 	if !isSameNetwork(conn.RemoteAddr(), addr) {
 		return nil, errors.New("this address is in another network than the master's")
 	}
-	dialer := o.Dialer
+	dialer, tlsConfig := o.Dialer, o.TLSConfig
 	if p.client.Kind == topology.Sentinel { // its dialer leads only to the master, and hides the program's
 		_, isTCP := conn.(*net.TCPConn)
-		_, isTLS := conn.(*tls.Conn)
+		secured, isTLS := conn.(*tls.Conn)
 		if dialer = nil; o.TLSConfig == nil && !isTCP || o.TLSConfig != nil && !isTLS {
 			return nil, errors.New("the client's own dialer leads only to the master")
 		}
+		if isTLS && tlsConfig != nil && isVerifiedWithout(secured, tlsConfig.ServerName) {
+			tlsConfig = tlsConfig.Clone()
+			tlsConfig.ServerName = "" // the name is the Sentinels', so a replica has its own address, as the master has
+		}
 	}
 	return &redis.Options{
-		Network: "tcp", Addr: addr, Dialer: dialer, TLSConfig: o.TLSConfig, OnConnect: o.OnConnect,
+		Network: "tcp", Addr: addr, Dialer: dialer, TLSConfig: tlsConfig, OnConnect: o.OnConnect,
 		Username: o.Username, Password: o.Password, CredentialsProvider: o.CredentialsProvider,
 		CredentialsProviderContext:   o.CredentialsProviderContext,
 		StreamingCredentialsProvider: o.StreamingCredentialsProvider,
@@ -137,6 +141,12 @@ func (p *probe) replicaOptions(ctx context.Context, addr string) (*redis.Options
 		ReadTimeout: -2, WriteTimeout: -2, // no deadlines, which a dialer's connections may lack; Close ends a read
 		Protocol: 2, DisableIdentity: true,
 	}, nil
+}
+
+// isVerifiedWithout reports whether a dialer has verified the certificate of conn, although it lacks name.
+func isVerifiedWithout(conn *tls.Conn, name string) bool {
+	chains := conn.ConnectionState().VerifiedChains
+	return len(chains) > 0 && chains[0][0].VerifyHostname(name) != nil
 }
 
 // isSameNetwork reports whether the address of a replica, which is valid for its master, may be valid here.
