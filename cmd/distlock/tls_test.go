@@ -186,14 +186,20 @@ func TestRunWorksThroughSentinelsWithTLS(t *testing.T) {
 
 func TestCheckReadsTheReplicasBehindSentinelsWithTLS(t *testing.T) {
 	t.Parallel()
-	for name, hosts := range map[string][]string{"their own address": nil, "the first host of the URL": {"localhost"}} {
+	ownAddress, firstHost := []string(nil), []string{"localhost"} // what a certificate has
+	for name, hosts := range map[string]struct{ master, replica []string }{
+		"own addresses":                {ownAddress, ownAddress},
+		"the first host of the URL":    {firstHost, firstHost},
+		"only the master has the host": {firstHost, ownAddress},
+		"only the replica has it":      {ownAddress, firstHost},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := newAuthority(t, "test")
-			master, masterPort := a.startServerFor(hosts, "--repl-diskless-sync-delay", "0")
-			_, replicaPort := a.startServerFor(hosts, "--replicaof", "127.0.0.1", masterPort,
+			master, masterPort := a.startServerFor(hosts.master, "--repl-diskless-sync-delay", "0")
+			_, replicaPort := a.startServerFor(hosts.replica, "--replicaof", "127.0.0.1", masterPort,
 				"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
-			master.Await(func() bool { return master.Reports("replication", "state=online") })
+			master.AwaitReplica()
 			lines, port := a.settings("localhost")
 			redistest.StartSentinel(t, fileWith(t, lines+"sentinel monitor main 127.0.0.1 "+masterPort+" 1\n"))
 			code, stdout, stderr := asProcess(t, args("check", a.clientFlags(), "--node-timeout", "10s",

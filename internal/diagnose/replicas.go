@@ -104,6 +104,16 @@ func (p *probe) visitReplica(ctx context.Context, addr string) replica {
 	return r
 }
 
+// A Dialer is the option of go-redis with that name.
+type Dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+type dialerKey struct{}
+
+// WithDialer returns a context that gives [Examine] the Dialer of a client of Sentinels, which go-redis hides.
+func WithDialer(ctx context.Context, d Dialer) context.Context {
+	return context.WithValue(ctx, dialerKey{}, d)
+}
+
 // replicaOptions returns options with the dialer and the credentials of the master's client. It fails
 // rather than send the credentials to another network, or by another route than the program has chosen.
 func (p *probe) replicaOptions(ctx context.Context, addr string) (*redis.Options, error) {
@@ -120,20 +130,17 @@ func (p *probe) replicaOptions(ctx context.Context, addr string) (*redis.Options
 	if !isSameNetwork(conn.RemoteAddr(), addr) {
 		return nil, errors.New("this address is in another network than the master's")
 	}
-	dialer, tlsConfig := o.Dialer, o.TLSConfig
+	dialer := o.Dialer
 	if p.client.Kind == topology.Sentinel { // its dialer leads only to the master, and hides the program's
 		_, isTCP := conn.(*net.TCPConn)
-		secured, isTLS := conn.(*tls.Conn)
-		if dialer = nil; o.TLSConfig == nil && !isTCP || o.TLSConfig != nil && !isTLS {
+		_, isTLS := conn.(*tls.Conn)
+		if o.TLSConfig == nil && !isTCP || o.TLSConfig != nil && !isTLS {
 			return nil, errors.New("the client's own dialer leads only to the master")
 		}
-		if isTLS && tlsConfig != nil && isVerifiedWithout(secured, tlsConfig.ServerName) {
-			tlsConfig = tlsConfig.Clone()
-			tlsConfig.ServerName = "" // the name is the Sentinels', so a replica has its own address, as the master has
-		}
+		dialer, _ = ctx.Value(dialerKey{}).(Dialer) // nil: that of go-redis
 	}
 	return &redis.Options{
-		Network: "tcp", Addr: addr, Dialer: dialer, TLSConfig: tlsConfig, OnConnect: o.OnConnect,
+		Network: "tcp", Addr: addr, Dialer: dialer, TLSConfig: o.TLSConfig, OnConnect: o.OnConnect,
 		Username: o.Username, Password: o.Password, CredentialsProvider: o.CredentialsProvider,
 		CredentialsProviderContext:   o.CredentialsProviderContext,
 		StreamingCredentialsProvider: o.StreamingCredentialsProvider,
@@ -141,12 +148,6 @@ func (p *probe) replicaOptions(ctx context.Context, addr string) (*redis.Options
 		ReadTimeout: -2, WriteTimeout: -2, // no deadlines, which a dialer's connections may lack; Close ends a read
 		Protocol: 2, DisableIdentity: true,
 	}, nil
-}
-
-// isVerifiedWithout reports whether a dialer has verified the certificate of conn, although it lacks name.
-func isVerifiedWithout(conn *tls.Conn, name string) bool {
-	chains := conn.ConnectionState().VerifiedChains
-	return len(chains) > 0 && chains[0][0].VerifyHostname(name) != nil
 }
 
 // isSameNetwork reports whether the address of a replica, which is valid for its master, may be valid here.

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"context"
 	"errors"
 
 	"github.com/redis/go-redis/v9"
@@ -8,6 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -16,6 +18,8 @@ import (
 type Conn struct {
 	*distlock.Locker
 	Clients []redis.UniversalClient
+
+	dialReplica dialer // behind Sentinels with TLS, and otherwise nil
 }
 
 // Open creates the clients and the Locker. Only Sentinels get a request yet.
@@ -45,7 +49,9 @@ func (t *Target) Open() (_ *Conn, err error) {
 		c.Locker, err = redlock.New(c.Clients, t.Config)
 	}
 	if err == nil && t.kind == sentinels {
-		chooseSentinel(c.Clients[0].(*redis.Client), t.sentinelTimeout())
+		client := c.Clients[0].(*redis.Client)
+		c.dialReplica = dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
+		chooseSentinel(client, t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)
 }
@@ -55,6 +61,11 @@ func (t *Target) Request(req distlock.Request) *distlock.Request {
 	cfg, _ := t.Config.Validate()
 	req.NodeTimeout, req.Patience = cfg.NodeTimeout, cfg.Patience(cfg.TTL)
 	return &req
+}
+
+// Check is that of the Locker, but accepts the same certificates from a replica as from its master.
+func (c *Conn) Check(ctx context.Context) ([]distlock.Finding, error) {
+	return c.Locker.Check(diagnose.WithDialer(ctx, c.dialReplica))
 }
 
 // Close closes the Locker, which takes up to about two seconds, and the clients.
