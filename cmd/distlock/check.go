@@ -35,8 +35,8 @@ Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
   risky   one more event, such as a restart, makes locks fail; or a server is
           down or failing, even if no lock can be acquired right now
-  advice  locks work, but two events would lose them, a restart would repeat a
-          job of --once, or something is slow or not verified
+  advice  locks work, but, for example, two events would lose them, a restart
+          would repeat a job of --once, or something is slow or not verified
 
 Exit codes:
   0   nothing is unsafe; there may still be a risk or an outage

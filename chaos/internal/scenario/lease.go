@@ -147,7 +147,7 @@ func (a *actor) findsLost(h, next *distlock.Handle) {
 	case errors.Is(err, distlock.ErrUnavailable): // the lease goes on, so its release may succeed
 		s.late("I6", s.cfg.NodeTimeout, "%s got no answer about its lost lease on %q", a.name, h.Key())
 	case !errors.Is(err, distlock.ErrLost):
-		s.violated("I6", "the extension of a lost lease did not return ErrLost")
+		s.violated("I6", "the extension of a lost lease did not return ErrLost (%s)", history.OutcomeOf(err))
 	}
 	if !errors.Is(h.Release(s.ctx), distlock.ErrLost) {
 		s.violated("I5", "the release of a lost lease did not return ErrLost")
