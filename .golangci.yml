@@ -30,9 +30,9 @@ linters:
         - name: unused-parameter
         - name: var-declaration
   exclusions:
-    paths: [internal/test/released/8107580] # a list of names, which stays as it was released
+    paths: [internal/test/released/f080778] # a list of names, which stays as it was released
 formatters:
   enable:
     - gofumpt
   exclusions:
-    paths: [internal/test/released/8107580]
+    paths: [internal/test/released/f080778]

@@ -1,4 +1,4 @@
 package released_test
 
 // This package does not compile if a released name is missing.
-import _ "github.com/lilith/distlock/internal/test/released/8107580"
+import _ "github.com/lilith/distlock/internal/test/released/f080778"

@@ -21,12 +21,11 @@ const (
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
 	format3 = "cb0c885" // adds permits, readers and leases that move
-	later   = "a012ded" // still format 3
-	latest  = "8107580" // the same, with fencing counters that expire after minutes
+	latest  = "f080778" // still format 3
 )
 
 var (
-	released     = []string{format1, format2, format3, later, latest}
+	released     = []string{format1, format2, format3, "a012ded", "8107580", latest}
 	sinceFormat2 = released[1:]
 	sinceFormat3 = released[2:]
 )
