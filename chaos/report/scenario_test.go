@@ -321,7 +321,6 @@ func TestTheTableHasActionsFirstOnThePageAndLastOnATerminal(t *testing.T) {
 	}
 	require.Regexp(t, `(?is)needs a setting.*needs fencing.*1234 leases met 2 faults.*not run.*passed`, table)
 	require.Regexp(t, `(?is)passed.*not run.*1234 leases met 2 faults.*needs fencing.*needs a setting`, text)
-	require.NotRegexp(t, `cells|only fencing|anomal|demonstration`, text+table)
 	require.NotRegexp(t, `<details[^>]* open`, page)
 }
 

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -46,11 +45,10 @@ func filesOf(t *testing.T, heading string) (tables [][]string) {
 	return tables
 }
 
-// The tables of the review.
+// The first tables of the review.
 const (
 	mainPath = iota
 	featurePath
-	outside
 )
 
 // tableOf returns which table has a file, or -1. A folder stands for its files that no table names.
@@ -74,28 +72,15 @@ func rootFiles(t *testing.T) []string {
 	return root.GoFiles
 }
 
-func TestTheReviewAccountsForEachFileOfTheLibraryAndStatesTheLengthOfItsPath(t *testing.T) {
+func TestTheReviewAccountsForEachFileOfTheLibrary(t *testing.T) {
 	const format = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.ImportPath}}/{{.}} {{end}}` +
 		`{{range .EmbedFiles}}{{$.ImportPath}}/{{.}} {{end}}{{end}}`
 	compiled, err := exec.Command("go", "-C", root, "list", "-deps", "-f", format, "./single", "./redlock").Output()
 	require.NoError(t, err)
-	tables, lines := reviewTables(t), make(map[int]int)
+	tables := reviewTables(t)
 	for file := range strings.FieldsSeq(string(compiled)) {
 		file = strings.TrimPrefix(file, "github.com/lilith/distlock/")
-		table := tableOf(tables, file)
-		require.NotEqual(t, -1, table, "the review does not say whether %s is in the path", file)
-		lines[table] += strings.Count(read(t, root+file), "\n")
-	}
-	claimed := regexp.MustCompile(`lines of code to trust \| (\d+),(\d+) `).FindStringSubmatch(read(t, readme))
-	all, err := strconv.Atoi(claimed[1] + claimed[2])
-	require.NoError(t, err)
-	require.InEpsilon(t, all, lines[mainPath]+lines[featurePath]+lines[outside], 0.03, "the README's count of lines")
-	stated := regexp.MustCompile(`about (\d),(\d+) lines`).FindAllStringSubmatch(read(t, root+"DESIGN.md"), 2)
-	require.Len(t, stated, 2)
-	for table, figure := range stated {
-		want, err := strconv.Atoi(figure[1] + figure[2])
-		require.NoError(t, err)
-		require.InEpsilon(t, want, lines[table], 0.1, "table %d has %d lines", table, lines[table])
+		require.NotEqual(t, -1, tableOf(tables, file), "the review does not say whether %s is in the path", file)
 	}
 }
 

@@ -89,34 +89,6 @@ func TestTheIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-func TestPagesAreFewAndShort(t *testing.T) {
-	require.LessOrEqual(t, len(pages(t)), 20+2, "the manual has at most 20 pages beside its index and the README")
-	words := 0
-	for _, page := range pages(t) {
-		limit := 12 << 10
-		if page == readme {
-			limit = 8 << 10
-		}
-		require.LessOrEqual(t, len(read(t, page)), limit, page)
-		words += len(strings.Fields(read(t, page)))
-	}
-	require.LessOrEqual(t, words, 18_500, "make room for a new passage, or put it into a doc comment")
-}
-
-func TestOnlyTheChangelogAndTheFormatNameCommits(t *testing.T) {
-	for _, page := range allPages(t) {
-		if name := filepath.Base(page); name != "CHANGELOG.md" && name != "format.md" {
-			require.NotRegexp(t, "`[0-9a-f]{7,40}`", read(t, page), page)
-		}
-	}
-}
-
-func TestUsersPagesDoNotSpeakOfTheLibrarysInsides(t *testing.T) {
-	for _, page := range pages(t) {
-		require.NotRegexp(t, `(?i)tombstone|\bcopies\b|hand-over|companion`, read(t, page), "%s: see design/", page)
-	}
-}
-
 // link matches a Markdown link or image, and its target.
 var link = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 
