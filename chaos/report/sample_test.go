@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/report"
 )
 
@@ -48,7 +48,7 @@ func sampleReport(seed uint64, violated bool) *report.Report {
 				Max: 900 * base,
 			})
 	}
-	report.Matrix = chaos.Reached(h)
+	report.Matrix = check.Reached(h)
 	report.Matrix[history.NoScript][history.FenceColumn] = 0
 	if violated {
 		sampleFindings(report)

@@ -3,10 +3,9 @@ package redisserver
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // Slots is the number of hash slots of a Redis Cluster.
@@ -17,29 +16,26 @@ const Slots = 16384
 func FormCluster(ctx context.Context, servers []*Server, owner func(slot int) int) error {
 	ctx, cancel := context.WithTimeout(ctx, StartTimeout)
 	defer cancel()
-	slots := make([][]int, len(servers))
+	slots := make([][]string, len(servers))
 	for slot := range Slots {
-		slots[owner(slot)] = append(slots[owner(slot)], slot)
+		slots[owner(slot)] = append(slots[owner(slot)], strconv.Itoa(slot))
 	}
-	clients := make([]*redis.Client, len(servers))
 	for i, s := range servers {
-		clients[i] = redis.NewClient(&redis.Options{Addr: s.Addr()})
-		defer clients[i].Close()
 		var err error
-		if len(slots[i]) > 0 {
-			err = clients[i].ClusterAddSlots(ctx, slots[i]...).Err() // ADDSLOTSRANGE needs Redis 7
+		if len(slots[i]) > 0 { // ADDSLOTSRANGE needs Redis 7
+			_, err = s.ask(StartTimeout, append([]string{"cluster", "addslots"}, slots[i]...)...)
 		}
 		if err == nil && i > 0 {
-			err = clients[0].Do(ctx, "cluster", "meet", "127.0.0.1", s.Port()).Err()
+			_, err = servers[0].ask(StartTimeout, "cluster", "meet", "127.0.0.1", strconv.Itoa(s.Port()))
 		}
 		if err != nil {
 			return fmt.Errorf("adding %s to the Cluster: %w", s.Addr(), err)
 		}
 	}
 	allKnown := fmt.Sprintf("cluster_known_nodes:%d\r", len(servers))
-	for i, s := range servers {
+	for _, s := range servers {
 		for {
-			info := clients[i].ClusterInfo(ctx).Val()
+			info, _ := s.ask(time.Second, "cluster", "info") // after an error, ask again
 			if strings.Contains(info, "cluster_state:ok") && strings.Contains(info, allKnown) {
 				break
 			}

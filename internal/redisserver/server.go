@@ -2,10 +2,11 @@
 package redisserver
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os/exec"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/resp"
 )
 
 // StartTimeout is how long a server may take to start.
@@ -117,24 +119,31 @@ func AwaitReady(ctx context.Context, process *child.Process, ready func() bool) 
 // answers reports whether the process speaks Redis on the port. If another server has taken the port
 // first, its INFO names another process.
 func (s *Server) answers(pid int) bool {
-	conn, err := net.DialTimeout("tcp", s.Addr(), time.Second)
+	info, err := s.ask(time.Second, "INFO", "server")
+	_, refuses := errors.AsType[resp.Error](err)
+	return refuses || strings.Contains(info, fmt.Sprintf("\nprocess_id:%d\r", pid))
+}
+
+// ask sends one command on a new connection, and returns the text of its reply.
+func (s *Server) ask(timeout time.Duration, command ...string) (string, error) {
+	conn, err := net.DialTimeout("tcp", s.Addr(), timeout)
 	if err != nil {
-		return false
+		return "", err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(time.Second))
-	if _, err := conn.Write([]byte("INFO server\r\n")); err != nil {
-		return false
+	_ = conn.SetDeadline(time.Now().Add(timeout))
+	if _, err := io.WriteString(conn, resp.Array(command...)); err != nil {
+		return "", err
 	}
-	for lines := bufio.NewScanner(conn); lines.Scan(); {
-		if id, is := strings.CutPrefix(lines.Text(), "process_id:"); is {
-			return id == strconv.Itoa(pid)
-		}
-		if strings.HasPrefix(lines.Text(), "-") {
-			return true
-		}
+	replies := resp.NewScanner(conn)
+	if !replies.Scan() {
+		return "", cmp.Or(replies.Err(), io.ErrUnexpectedEOF)
 	}
-	return false
+	reply, _ := resp.Parse(replies.Bytes())
+	if err, refused := reply.(resp.Error); refused {
+		return "", err
+	}
+	return fmt.Sprint(reply), nil
 }
 
 // Addr returns host:port.

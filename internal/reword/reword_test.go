@@ -12,7 +12,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/reword"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/wording"
 	"github.com/lilith/distlock/memory"
 )
@@ -25,10 +24,14 @@ type answer string
 func (a answer) Error() string { return string(a) }
 func (answer) RedisError()     {}
 
+var moved = &remedy.Error{
+	Err:    answer("MOVED 1 a:1"),
+	Remedy: remedy.Remedy{Message: wording.Messagef("the server belongs to a Cluster: %s", wording.UseCluster)},
+}
+
 func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 	const key = "use redis.NewClusterClient"
 	g := wording.Glossary{wording.UseCluster: "use --cluster"}
-	moved := remedy.Explain(answer("MOVED 1 a:1"), &topology.Client{Kind: topology.Plain}, key)
 	err := &distlock.AcquisitionError{Key: key, Votes: []distlock.Vote{{Node: "b", Latency: time.Second, Err: moved}}}
 	before := err.Error()
 
@@ -43,7 +46,6 @@ func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 
 func TestRewordKnowsEachKindOfError(t *testing.T) {
 	g := wording.Glossary{wording.TTL: "--ttl", wording.UseCluster: "use --cluster"}
-	moved := remedy.Explain(answer("MOVED 1 a:1"), &topology.Client{Kind: topology.Plain}, "k")
 	store := failingStore{new(memory.Server).Store(), distlock.Vote{Node: "b", Err: moved}}
 	l, err := distlock.New(store, distlock.Config{})
 	require.NoError(t, err)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 const ms = time.Millisecond
@@ -109,7 +109,7 @@ func run(t *testing.T, l history.Limits, cases []testCase) {
 	t.Helper()
 	for _, tt := range cases {
 		t.Run(tt.name, func(t *testing.T) {
-			v := chaos.Check(tt.h, l)
+			v := check.Invariants(tt.h, l)
 			if tt.want == "" {
 				require.Empty(t, v.Violations)
 				return
@@ -117,13 +117,13 @@ func run(t *testing.T, l history.Limits, cases []testCase) {
 			require.Equal(t, []string{tt.want}, violatedInvariants(v), "%+v", v.Violations)
 			require.Len(t, v.Violations, 1)
 			require.NotContains(t, v.Violations[0].Text, "%!")
-			require.Equal(t, v, chaos.Check(tt.h, l), "the result must be deterministic")
+			require.Equal(t, v, check.Invariants(tt.h, l), "the result must be deterministic")
 		})
 	}
 }
 
 func TestEmptyHistoryHasNoViolations(t *testing.T) {
-	require.Equal(t, history.Verdict{}, chaos.Check(&history.History{}, history.Limits{}))
+	require.Equal(t, history.Verdict{}, check.Invariants(&history.History{}, history.Limits{}))
 }
 
 func TestViolationsAreSortedAndLimited(t *testing.T) {
@@ -134,7 +134,7 @@ func TestViolationsAreSortedAndLimited(t *testing.T) {
 				o.Bound, o.Start = ms, o.End-2*ms
 			}))
 	}
-	v := chaos.Check(h, limits)
+	v := check.Invariants(h, limits)
 	require.Len(t, v.Violations, 101)
 	require.Equal(t, 851*time.Second, v.Violations[0].At)
 	require.Equal(t, "and 50 more times", v.Violations[100].Text)

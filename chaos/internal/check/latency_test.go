@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // timedOp returns an operation on key k.
@@ -33,8 +33,8 @@ func TestLatencies(t *testing.T) {
 		{Kind: history.OpAcquire, Count: 100, P50: 50 * ms, P90: 90 * ms, P99: 99 * ms, Max: 100 * ms},
 		{Kind: history.OpAcquire, Faulty: true, Count: 2, P50: 10 * ms, P90: 20 * ms, P99: 20 * ms, Max: 20 * ms},
 		{Kind: history.OpRelease, Count: 1, P50: 3 * ms, P90: 3 * ms, P99: 3 * ms, Max: 3 * ms},
-	}, chaos.Latencies(h))
-	require.Empty(t, chaos.Latencies(&history.History{}))
+	}, check.Latencies(h))
+	require.Empty(t, check.Latencies(&history.History{}))
 }
 
 func TestLatenciesLeaveOutWaitsAndWork(t *testing.T) {
@@ -47,14 +47,14 @@ func TestLatenciesLeaveOutWaitsAndWork(t *testing.T) {
 		{Kind: history.OpRun, End: time.Second, Outcome: history.Done},
 		{Kind: history.OpDetach, Outcome: history.Done},
 	}}
-	require.Equal(t, []history.Latency{{Kind: history.OpAcquire, Count: 1, P50: ms, P90: ms, P99: ms, Max: ms}}, chaos.Latencies(h))
+	require.Equal(t, []history.Latency{{Kind: history.OpAcquire, Count: 1, P50: ms, P90: ms, P99: ms, Max: ms}}, check.Latencies(h))
 }
 
 func TestCountsHaveEachKindOfLease(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"ops": 6, "acquired": 4, "shared leases": 1, "permits": 1, "group leases": 1, "resumed": 1, "leases with grace": 1,
 		"refused": 1, "lost": 1,
-	}, chaos.Counts(&history.History{Ops: []history.Op{
+	}, check.Counts(&history.History{Ops: []history.Op{
 		{Kind: history.OpAcquire, Outcome: history.Done, Shared: true},
 		{Kind: history.OpAcquire, Outcome: history.Held, Shared: true},
 		{Kind: history.OpAcquire, Outcome: history.Done, Permits: 2},
@@ -69,7 +69,7 @@ func TestCounts(t *testing.T) {
 		"ops": 10, "acquired": 1, "refused": 1, "unavailable": 1, "renewed": 1, "lost": 1, "signals": 1,
 		"released": 1, "stale writes refused": 1, "opens": 1, "lost updates": 1,
 		"faults": 2, "fault frozen": 1, "fault crash": 1, "faults failed": 1,
-	}, chaos.Counts(&history.History{
+	}, check.Counts(&history.History{
 		Ops: []history.Op{
 			timedOp(history.OpAcquire, "c1", 10*ms, ms, history.Done),
 			timedOp(history.OpAcquire, "c2", 10*ms, ms, history.Held), timedOp(history.OpAcquire, "c2", 10*ms, ms,

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func TestLeasesOfAKeyDoNotOverlap(t *testing.T) {
@@ -45,7 +45,7 @@ func TestExtensionCountsFromItsReply(t *testing.T) {
 	// The reply arrived at 110 ms, so the lease was not held from 106 ms to 110 ms.
 	slow := with(extended("c1", 60*ms), func(o *history.Op) { o.End = 110 * ms })
 	short := with(acquired("c2", "b", 107*ms, 2), func(o *history.Op) { o.Until = 109 * ms })
-	require.Equal(t, []string{"I6"}, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 1), slow, short), limits)))
+	require.Equal(t, []string{"I6"}, violatedInvariants(check.Invariants(historyOf(acquired("c1", "a", 10*ms, 1), slow, short), limits)))
 }
 
 func TestOverlapIsExcusedByFaultsThatCanCauseIt(t *testing.T) {
@@ -96,7 +96,7 @@ func TestRestartGuardRemovesTheExcuseOfLostMemory(t *testing.T) {
 }
 
 func TestExcusedOverlapIsADemonstration(t *testing.T) {
-	v := chaos.Check(historyOf(
+	v := check.Invariants(historyOf(
 		acquired("c1", "a", 100*ms, 1), acquired("c2", "b", 150*ms, 2),
 		faultOf(history.ClockForward, history.SoundClocks, 120*ms, 120*ms),
 	), limits)
@@ -170,7 +170,7 @@ func TestReadersOverlapOnlyEachOther(t *testing.T) {
 	for i := range 200 {
 		crowd.Ops = append(crowd.Ops, shared(acquired("c2", strconv.Itoa(i), 50*ms, 0)))
 	}
-	require.Equal(t, []string{"I15"}, violatedInvariants(chaos.Check(crowd, limits)))
+	require.Equal(t, []string{"I15"}, violatedInvariants(check.Invariants(crowd, limits)))
 	run(t, limits, []testCase{
 		{"two readers", "", historyOf(shared(a), shared(b))},
 		{"a writer during a reader", "I15", historyOf(shared(a), b)},

@@ -9,14 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func TestWorkingLockHasNoViolations(t *testing.T) {
 	for seed := range uint64(30) {
 		h := workingHistory(rand.New(rand.NewPCG(seed, 1)), 3, 100)
-		v := chaos.Check(h, limits)
+		v := check.Invariants(h, limits)
 		require.Empty(t, v.Violations, "seed %d", seed)
 		require.Zero(t, v.Overlaps)
 		require.Zero(t, v.LostUpdates)
@@ -138,7 +138,7 @@ func TestOneWrongOperationIsFound(t *testing.T) {
 						continue
 					}
 					found++
-					got := violatedInvariants(chaos.Check(&wrong, limits))
+					got := violatedInvariants(check.Invariants(&wrong, limits))
 					require.True(t, slices.ContainsFunc(m.want, func(i string) bool { return slices.Contains(got, i) }),
 						"seed %d, operation %d: %+v: %v", seed, i, h.Ops[i], got)
 				}
@@ -156,10 +156,10 @@ func TestOrderOfRecordsDoesNotMatter(t *testing.T) {
 			h.Ops[i].Until += 50 * ms
 		}
 	}
-	want := chaos.Check(h, limits)
+	want := check.Invariants(h, limits)
 	require.NotEmpty(t, want.Violations)
 	r.Shuffle(len(h.Ops), func(i, j int) { h.Ops[i], h.Ops[j] = h.Ops[j], h.Ops[i] })
-	require.Equal(t, want, chaos.Check(h, limits))
+	require.Equal(t, want, check.Invariants(h, limits))
 }
 
 func BenchmarkCheck(b *testing.B) {
@@ -167,7 +167,7 @@ func BenchmarkCheck(b *testing.B) {
 		h := workingHistory(rand.New(rand.NewPCG(1, 1)), 1, leases)
 		b.Run(fmt.Sprintf("ops=%d", len(h.Ops)), func(b *testing.B) {
 			for b.Loop() {
-				chaos.Check(h, limits)
+				check.Invariants(h, limits)
 			}
 		})
 	}

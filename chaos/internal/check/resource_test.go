@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func openedBy(token string, fencing int64, at time.Duration, value int64) history.Op {
@@ -56,7 +56,7 @@ func TestAcceptedStaleWriteIsFound(t *testing.T) {
 		"an equal token":              historyOf(openedBy("a", 1, 10*ms, 0), wroteBy("b", 1, 30*ms, 7)),
 		"an open with an older token": historyOf(openedBy("b", 2, 10*ms, 0), openedBy("a", 1, 20*ms, 0)),
 	} {
-		t.Run(name, func(t *testing.T) { require.Equal(t, []string{"I3"}, violatedInvariants(chaos.Check(h, limits))) })
+		t.Run(name, func(t *testing.T) { require.Equal(t, []string{"I3"}, violatedInvariants(check.Invariants(h, limits))) })
 	}
 }
 
@@ -85,11 +85,11 @@ func TestLongHistoryIsCheckedInPieces(t *testing.T) {
 		return h
 	}
 	h := long(500)
-	require.Empty(t, chaos.Check(h, limits).Violations)
+	require.Empty(t, check.Invariants(h, limits).Violations)
 	for _, i := range []int{3, 32, 500, 998} {
 		h := long(500)
 		h.Ops[i-i%2].Value += 1000
-		v := chaos.Check(h, limits)
+		v := check.Invariants(h, limits)
 		require.Equal(t, []string{"I3"}, violatedInvariants(v), "operation %d", i)
 		require.Len(t, v.Violations, 1)
 		require.Equal(t, h.Ops[i-i%2].End, v.Violations[0].At)
@@ -101,16 +101,16 @@ func TestHistoryThatCannotBeCutIsUndecided(t *testing.T) {
 	for i := range 5000 {
 		h.Ops = append(h.Ops, openedBy("a", 1, time.Duration(i+1)*10*ms, 0))
 	}
-	v := chaos.Check(h, limits)
+	v := check.Invariants(h, limits)
 	require.Empty(t, v.Violations)
 	require.Equal(t, 5001, v.Undecided)
 	h.Ops = append(h.Ops, openedBy("b", 2, time.Hour, 0), openedBy("a", 1, 2*time.Hour, 0))
-	require.Equal(t, []string{"I3"}, violatedInvariants(chaos.Check(h, limits)), "stale tokens are still found")
+	require.Equal(t, []string{"I3"}, violatedInvariants(check.Invariants(h, limits)), "stale tokens are still found")
 }
 
 func TestRefusedWriteIsADemonstration(t *testing.T) {
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 200*ms, 2)
-	v := chaos.Check(historyOf(a, b, openedBy("b", 2, 201*ms, 0), withOutcome(wroteBy("a", 1, 210*ms, 7), history.Stale)), limits)
+	v := check.Invariants(historyOf(a, b, openedBy("b", 2, 201*ms, 0), withOutcome(wroteBy("a", 1, 210*ms, 7), history.Stale)), limits)
 	require.Empty(t, v.Violations)
 	require.Equal(t, 1, v.StaleWrites)
 	require.Len(t, v.Demonstrations, 1)
@@ -125,18 +125,18 @@ func TestUpdateLostDuringTwoLeasesIsAViolation(t *testing.T) {
 	lost := history.Erasure{Key: "k", Value: 1, By: 2}
 	a, b := acquired("c1", "a", 10*ms, 1), acquired("c2", "b", 50*ms, 2)
 	within := historyOf(a, b, add("c1", "a", 60*ms, 1), add("c2", "b", 70*ms, 2), lost)
-	v := chaos.Check(within, limits)
+	v := check.Invariants(within, limits)
 	require.Equal(t, 1, v.LostUpdates)
 	require.Equal(t, []string{"I1"}, violatedInvariants(v))
 	require.Len(t, v.Violations, 2, "the overlap and the lost update")
 
-	excused := chaos.Check(historyOf(a, b, add("c1", "a", 60*ms, 1), add("c2", "b", 70*ms, 2), lost,
+	excused := check.Invariants(historyOf(a, b, add("c1", "a", 60*ms, 1), add("c2", "b", 70*ms, 2), lost,
 		faultOf(history.KeysLost, history.KeptMemory, 20*ms, 20*ms)), limits)
 	require.Empty(t, excused.Violations)
 	require.Equal(t, 1, excused.LostUpdates)
 	require.Len(t, excused.Demonstrations, 2)
 
-	late := chaos.Check(historyOf(a, acquired("c2", "b", 150*ms, 2),
+	late := check.Invariants(historyOf(a, acquired("c2", "b", 150*ms, 2),
 		add("c2", "b", 170*ms, 1), add("c1", "a", 180*ms, 2), lost), limits)
 	require.Empty(t, late.Violations, "it wrote after its lease")
 	require.Equal(t, 1, late.LostUpdates)

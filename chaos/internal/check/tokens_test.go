@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func TestFencingTokensIncrease(t *testing.T) {
@@ -53,9 +53,9 @@ func TestOnlyALossOfDataWithWrongClocksExcusesASmallerToken(t *testing.T) {
 func TestFencingTokensOfConcurrentAcquisitionsHaveAnyOrder(t *testing.T) {
 	// After a pause, the start of the second attempt is uncertain.
 	late := with(acquired("c2", "b", 200*ms, 4), func(o *history.Op) { o.Start = 5 * ms })
-	require.Equal(t, []string{"I2"}, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late), limits)),
+	require.Equal(t, []string{"I2"}, violatedInvariants(check.Invariants(historyOf(acquired("c1", "a", 10*ms, 5), late), limits)),
 		"its lease shows that its attempt began after the first grant")
-	require.Empty(t, violatedInvariants(chaos.Check(historyOf(acquired("c1", "a", 10*ms, 5), late, paused("c2", 6*ms, 7*ms)), limits)))
+	require.Empty(t, violatedInvariants(check.Invariants(historyOf(acquired("c1", "a", 10*ms, 5), late, paused("c2", 6*ms, 7*ms)), limits)))
 }
 
 func TestUnfencedTokensAreNotChecked(t *testing.T) {

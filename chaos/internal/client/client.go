@@ -2,6 +2,7 @@
 // and lets faults pause and kill it.
 //
 //	client.go   what the clients of a run share
+//	locker.go   their Lockers, also with a wrong clock
 //	local.go    a client in this process
 //	process.go  a client in a child process
 //	child.go    the other end of its pipes
@@ -15,14 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/skew"
 	"github.com/lilith/distlock/chaos/internal/workload"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 // A Client is a user of locks that a run starts and stops. It implements chaos.Client.
@@ -97,27 +92,6 @@ func (s *Shared) recordKilled(ops *pendingOps) {
 		o.End, o.Outcome, o.Err = now, history.Unknown, "the client was killed"
 		s.Recorder.Op(o)
 	}
-}
-
-// A LockerFunc makes the Locker of a client.
-type LockerFunc func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error)
-
-// withClock returns f, or a function for Lockers whose wall clock is ahead by offset.
-func (f LockerFunc) withClock(offset time.Duration) LockerFunc {
-	if offset == 0 {
-		return f
-	}
-	return func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-		return skew.NewLocker(clients, cfg, offset)
-	}
-}
-
-// NewLocker returns a Locker of package single for one node, and of package redlock for several.
-func NewLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-	if len(clients) == 1 {
-		return single.New(clients[0], cfg)
-	}
-	return redlock.New(clients, cfg)
 }
 
 // timeOn returns t on the clock now. It reads that clock first, so the result is never too late. It

@@ -10,10 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/skew"
+	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 // This file has the calls that programs make. Each tells the rules what its caller relies on.
@@ -73,13 +71,10 @@ func (w *world) process(reaches ...int) *process {
 	}
 	p.cfg = cfg
 	var err error
-	switch {
-	case offset != 0:
-		p.Locker, err = skew.NewLocker(clients, cfg, offset)
-	case len(clients) == 1:
-		p.Locker, err = single.New(clients[0], cfg)
-	default:
-		p.Locker, err = redlock.New(clients, cfg)
+	if offset != 0 {
+		p.Locker, err = client.NewSkewedLocker(clients, cfg, offset)
+	} else {
+		p.Locker, err = client.NewLocker(clients, cfg)
 	}
 	mustBeValid(err)
 	w.apply(func() { p.index, w.processes = len(w.processes), append(w.processes, p) })

@@ -2,7 +2,6 @@ package redistest
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -53,7 +52,7 @@ func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 		defer server.Close()
 		replies := resp.NewScanner(server)
 		forward := func(request []string) string {
-			if _, err := io.WriteString(server, Array(request...)); err != nil || !replies.Scan() {
+			if _, err := io.WriteString(server, resp.Array(request...)); err != nil || !replies.Scan() {
 				return ""
 			}
 			return replies.Text()
@@ -64,7 +63,7 @@ func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 				return
 			}
 			if strings.HasSuffix(request[0], "subscribe") {
-				_, _ = io.WriteString(server, Array(request...))
+				_, _ = io.WriteString(server, resp.Array(request...))
 				tcp.Join(client, server, func() { copyValues(server, requests) }, func() { copyValues(client, replies) })
 				return
 			}
@@ -95,16 +94,6 @@ func listen(tb testing.TB, serve func(net.Conn)) (addr string) {
 	require.NoError(tb, err)
 	tb.Cleanup(l.Close)
 	return l.Addr()
-}
-
-// Array returns an array of strings in the Redis protocol.
-func Array(words ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
-	for _, w := range words {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
-	}
-	return b.String()
 }
 
 // IsScript reports whether a request runs a script.

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -24,7 +25,7 @@ func shiftClock(t *testing.T, server *redistest.Server, shift time.Duration) str
 			return reply
 		}
 		now := time.Now().Add(shift)
-		return redistest.Array(strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond()/1000))
+		return resp.Array(strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond()/1000))
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -49,7 +50,7 @@ var printedRemedies = []struct {
 	{distlock.Risky, "BUSY", "SCRIPT KILL", (*checkedSite).endlessScript},
 	{distlock.Risky, "LOADING", "wait", faultyAnswer("evalsha", "-LOADING the dataset\r\n")},
 	{distlock.Risky, "a round trip takes", "raise Config.NodeTimeout", (*checkedSite).distant},
-	{distlock.Risky, "behind this", "NTP", faultyAnswer("time", redistest.Array("1600000000", "0"))},
+	{distlock.Risky, "behind this", "NTP", faultyAnswer("time", resp.Array("1600000000", "0"))},
 	{distlock.Unsafe, "version is 4.", "upgrade to 5", faultyInfo("redis_version", "4.0.14")},
 	{distlock.Risky, "version is 7.0.4", "upgrade to 7.0.5", faultyInfo("redis_version", "7.0.4")},
 	{distlock.Unsafe, "never expires", "upgrade to 1.11.1", faultyInfo("dragonfly_version", "df-v1.11.0")},
@@ -62,7 +63,7 @@ var printedRemedies = []struct {
 	{distlock.Advice, "hides role", "master", faultyInfo("role", "")},
 	{distlock.Advice, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
 	{distlock.Advice, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
-	{distlock.Advice, "CONFIG GET hides it", "always", faultyAnswer("config", redistest.Array())},
+	{distlock.Advice, "CONFIG GET hides it", "always", faultyAnswer("config", resp.Array())},
 	{distlock.Advice, "cannot be read: TIME", "+time", faultyCommand("time")},
 	{distlock.Advice, "waiters poll", "enable PUBLISH", faultyCommand("publish")},
 	{distlock.Advice, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},

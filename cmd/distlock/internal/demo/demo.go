@@ -8,11 +8,19 @@ import (
 	"io"
 	"time"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
 
-// Run runs the demo. Its error has an exit code, and lists the claims that were false.
-func Run(ctx context.Context, out io.Writer) error { return runSteps(ctx, out, allSteps, time.Second) }
+// A Dialer returns a Locker with new connections to the servers at addrs. Closing conn closes both,
+// and is needed also after an error.
+type Dialer func(addrs []string, cfg distlock.Config) (l *distlock.Locker, conn io.Closer, err error)
+
+// Run runs the demo, with a pause for the reader between its steps. Its error has an exit code, and
+// lists the claims that were false.
+func Run(ctx context.Context, out io.Writer, dial Dialer, pause time.Duration) error {
+	return runSteps(ctx, out, dial, allSteps, pause)
+}
 
 // A step is one part of the demo. run returns an error if the demo cannot continue.
 type step struct {
@@ -30,12 +38,11 @@ var allSteps = []step{
 	{"A holder is paused for longer than its lease", showStaleWrite},
 }
 
-// runSteps runs the steps, with pauses for the reader.
-func runSteps(ctx context.Context, out io.Writer, steps []step, pause time.Duration) error {
+func runSteps(ctx context.Context, out io.Writer, dial Dialer, steps []step, pause time.Duration) error {
 	// The timeout ends a demo that hangs.
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("the demo has not ended within a minute"))
 	defer cancel()
-	d, err := newState(out)
+	d, err := newState(out, dial)
 	if err != nil {
 		return exit.Errorf(exit.False, "demo: %v", err)
 	}

@@ -14,19 +14,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestDemoStopsItsGoroutines relies on goleak in TestMain.
-func TestDemoStopsItsGoroutines(t *testing.T) {
-	t.Parallel()
-	var out bytes.Buffer
-	require.NoError(t, runSteps(t.Context(), &out, allSteps, 0), &out)
-	for _, s := range allSteps {
-		require.Contains(t, out.String(), s.title)
-	}
-}
-
 func TestDemoFailsIfAClaimIsFalse(t *testing.T) {
 	var out bytes.Buffer
-	err := runSteps(t.Context(), &out, []step{{"A step", func(_ context.Context, s *state) error {
+	err := runSteps(t.Context(), &out, nil, []step{{"A step", func(_ context.Context, s *state) error {
 		s.claim(true, "%d nodes answered", 5)
 		s.claim(false, "the lock is %s", "free")
 		return nil
@@ -41,7 +31,7 @@ func TestDemoFailsIfAClaimIsFalse(t *testing.T) {
 func TestDemoStopsAfterAFailedStep(t *testing.T) {
 	var out bytes.Buffer
 	ran := false
-	err := runSteps(t.Context(), &out, []step{
+	err := runSteps(t.Context(), &out, nil, []step{
 		{"A step", func(context.Context, *state) error { return errors.New("no node answers") }},
 		{"Another", func(context.Context, *state) error { ran = true; return nil }},
 	}, 0)

@@ -10,12 +10,9 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/redlock"
 )
 
 const nodeCount = 5
@@ -25,7 +22,8 @@ const nodeCount = 5
 type state struct {
 	nodes  []*miniredis.Miniredis
 	addrs  []string // kept while nodes are down
-	opened []*connect.Conn
+	dial   Dialer
+	opened []io.Closer
 
 	mu     sync.Mutex
 	out    io.Writer
@@ -36,8 +34,8 @@ type state struct {
 }
 
 // newState starts the nodes.
-func newState(out io.Writer) (*state, error) {
-	d := &state{out: out, began: time.Now()}
+func newState(out io.Writer, dial Dialer) (*state, error) {
+	d := &state{dial: dial, out: out, began: time.Now()}
 	for range nodeCount {
 		// miniredis names scripts by SHA-1. Its goroutines inherit the exemption.
 		node := miniredis.NewMiniRedis()
@@ -65,20 +63,15 @@ func (d *state) close() {
 }
 
 // open returns a Locker with connections of its own, as in another process. The node timeout is
-// long in case the machine is busy. Nodes that are down refuse connections at once.
+// long in case the machine is busy.
 func (d *state) open(cfg distlock.Config) (*distlock.Locker, error) {
 	if cfg.TTL == 0 {
 		cfg.TTL = 30 * time.Second
 	}
 	cfg.NodeTimeout = cfg.TTL / 4
 	cfg.RetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 100*time.Millisecond
-	conn := &connect.Conn{}
+	locker, conn, err := d.dial(d.addrs, cfg)
 	d.opened = append(d.opened, conn)
-	for _, addr := range d.addrs {
-		conn.Clients = append(conn.Clients, redis.NewClient(&redis.Options{Addr: addr, DialerRetries: 1}))
-	}
-	locker, err := redlock.New(conn.Clients, cfg)
-	conn.Locker = locker
 	return locker, err
 }
 

@@ -2,6 +2,7 @@ package output_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,15 +12,17 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
-	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 func TestAWaitReportsAnOutageOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said []string
 		hooks := output.ReportOutage(func(text string) { said = append(said, text) })
-		hangs := remedy.Explain(&transport.TimeoutError{Missing: transport.NoAnswer, Limit: 2 * time.Second}, &topology.Client{}, "job")
+		hangs := &remedy.Error{
+			Err:    errors.New("no answer within 2s"),
+			Remedy: remedy.Remedy{Message: wording.Messagef("raise %s", wording.NodeTimeout)},
+		}
 		attempts := func(ctx context.Context, err error, d time.Duration) {
 			for range int(d / time.Second) {
 				hooks.Vote(distlock.Event{Op: "acquire", Vote: distlock.Vote{Node: "b", Err: hangs}})
@@ -37,8 +40,7 @@ func TestAWaitReportsAnOutageOnce(t *testing.T) {
 		require.Empty(t, said)
 		attempts(t.Context(), distlock.ErrUnavailable, time.Hour)
 		require.Equal(t, []string{
-			"still waiting, because too few servers can grant the lock\n\tb: no answer within 2s " +
-				"(the server hangs, is busy or is far away: check it, or raise --node-timeout)",
+			"still waiting, because too few servers can grant the lock\n\tb: no answer within 2s (raise --node-timeout)",
 		}, said)
 	})
 }
