@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -39,8 +38,7 @@ func blindBugs() (all []Mutant) {
 
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
 // reports the given share of them at least.
-func measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) {
-	r := newRunner(".")
+func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) {
 	found := 0
 	for _, m := range mutants {
 		switch reported, err := r.tryDefaultRun(m, seed); {
@@ -63,27 +61,15 @@ func measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) 
 
 var progressWithViolations = regexp.MustCompile(`  violations [1-9]`)
 
-// tryDefaultRun reports whether "distlock chaos", built with the bug, exits with the code for a
+// tryDefaultRun reports whether "distlock chaos", with the bug, exits with the code for a
 // violation. To save time, it interrupts a run whose progress shows one.
 func (r *runner) tryDefaultRun(m Mutant, seed uint64) (reported bool, err error) {
-	dir, err := os.MkdirTemp("", "mutant")
+	program, err := r.compile("./cmd/distlock", "build")
 	if err != nil {
 		return false, err
-	}
-	defer os.RemoveAll(dir)
-	overlay, err := r.writeOverlay(m, dir)
-	if err != nil {
-		return false, err
-	}
-	program := filepath.Join(dir, "distlock")
-	// Without inlining and debug information, the build takes half the time.
-	build := exec.Command("go", "build", "-gcflags=github.com/lilith/distlock/...=-l -dwarf=false", "-ldflags=-w",
-		"-overlay="+overlay, "-o", program, "./cmd/distlock")
-	build.Dir = r.root
-	if output, err := build.CombinedOutput(); err != nil {
-		return false, fmt.Errorf("the command does not compile:\n%s", output)
 	}
 	run := exec.Command(program, "chaos", "--seed", strconv.FormatUint(seed, 10), "--report", "")
+	run.Env = append(os.Environ(), bugVariable+"="+m.Name)
 	output, err := run.StdoutPipe()
 	if err == nil {
 		err = run.Start()

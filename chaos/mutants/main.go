@@ -7,7 +7,8 @@
 //	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
 //	go run ./chaos/mutants --blind       # the same for the bugs in blind.json
 //
-// The files in the tree stay as they are: "go test -overlay" gives an edited copy to the compiler.
+// The files in the tree stay as they are: "go test -overlay" gives edited copies to the compiler. They
+// have all bugs, of which an environment variable turns one on, so each package is compiled once.
 // Some of the tests need redis-server.
 //
 // The exit code is 0 if every bug was found, 1 if one survived, and 2 if one could not be tried.
@@ -22,7 +23,9 @@ import (
 	"slices"
 )
 
-func main() {
+func main() { os.Exit(run()) }
+
+func run() (exit int) {
 	var chosen []Mutant
 	all := catalogue()
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
@@ -41,24 +44,34 @@ func main() {
 	if chosen == nil {
 		chosen = slices.DeleteFunc(all, func(m Mutant) bool { return *defaultRun && !m.isForDefaultRun() })
 	}
-	switch {
-	case *list:
+	if *blind {
+		chosen = blindBugs()
+	}
+	if *list {
 		for _, m := range chosen {
 			fmt.Printf("%-46s %-36s %s\n", m.Name, m.File, m.Breaks)
 		}
+		return 0
+	}
+	r, err := newRunner(".", chosen)
+	if err != nil {
+		fmt.Println("ERROR    ", err)
+		return 2
+	}
+	defer r.close()
+	switch {
 	case *blind:
-		os.Exit(measureDefaultRun(blindBugs(), *seed, 0.75))
+		return r.measureDefaultRun(chosen, *seed, 0.75)
 	case *defaultRun:
-		os.Exit(measureDefaultRun(chosen, *seed, 0.8))
+		return r.measureDefaultRun(chosen, *seed, 0.8)
 	default:
-		os.Exit(tryAll(chosen))
+		return r.tryAll(chosen)
 	}
 }
 
 // tryAll prints a line for each mutant and returns the exit code. It runs one test at a time, so
 // that none fails because the machine is busy.
-func tryAll(mutants []Mutant) (exit int) {
-	r := newRunner(".")
+func (r *runner) tryAll(mutants []Mutant) (exit int) {
 	found := 0
 	for _, m := range mutants {
 		switch killed, err := r.try(m); {

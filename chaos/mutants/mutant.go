@@ -1,19 +1,13 @@
 package main
 
-import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-)
+import "slices"
 
 // A Mutant is a bug to plant: in File, New replaces Old.
 type Mutant struct {
 	Name     string
 	Breaks   string // invariants of design/chaos.md, rules of DESIGN.md and promises of the README, separated by ", "
 	File     string // from the module's root
-	Old, New string // Old occurs once; the shorter it is, the fewer changes outdate it
+	Old, New string // Old occurs once, in a script or a function; the shorter it is, the fewer changes outdate it
 	Test     string // the package and the test that must fail, such as "./internal/quorum TestX/y"
 	Needs    string // what it takes to show the bug, if embedded nodes cannot
 }
@@ -34,16 +28,4 @@ const (
 
 func catalogue() []Mutant {
 	return slices.Concat(inScripts, inLocker, inStores, forExplorer, forService)
-}
-
-// plant returns the text of the mutant's file with the bug.
-func (m Mutant) plant(root string) (string, error) {
-	source, err := os.ReadFile(filepath.Join(root, m.File))
-	if err != nil {
-		return "", err
-	}
-	if n := strings.Count(string(source), m.Old); n != 1 {
-		return "", fmt.Errorf("%q occurs %d times in %s, not once", m.Old, n, m.File)
-	}
-	return strings.Replace(string(source), m.Old, m.New, 1), nil
 }

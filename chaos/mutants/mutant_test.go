@@ -12,9 +12,9 @@ import (
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {
-	for _, m := range append(catalogue(), blindBugs()...) {
-		_, err := m.plant("../..")
-		assert.NoError(t, err, m.Name)
+	for _, mutants := range [][]Mutant{catalogue(), blindBugs()} {
+		_, err := plant("../..", mutants)
+		assert.NoError(t, err)
 	}
 }
 
