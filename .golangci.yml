@@ -1,4 +1,6 @@
 version: "2"
+run:
+  build-tags: [integration, long] # no file excludes a tier, so this covers all three
 linters:
   default: none
   enable:

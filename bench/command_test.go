@@ -17,7 +17,6 @@ import (
 	bench "github.com/lilith/distlock/bench"
 	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/report"
-	"github.com/lilith/distlock/bench/internal/servertest"
 )
 
 // run executes the command and returns its exit code and output.
@@ -77,30 +76,6 @@ func TestUsageErrors(t *testing.T) {
 		require.Contains(t, stderr, "bench: ", c.args)
 		require.Contains(t, stderr, c.want, c.args)
 	}
-}
-
-func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
-	servertest.Require(t)
-	dir := t.TempDir()
-	code, out, stderr := run(t.Context(), "--quick", "--rounds", "1", "--only", "^uncontended-1$,^contended-1-8-one$", "--seed", "7", "--out", dir)
-	require.Zero(t, code, stderr)
-	require.Contains(t, out, "workloads 2, rounds 1, seed 7: about")
-	require.Contains(t, out, "[1/2] uncontended-1: preparing: distlock")
-	require.Contains(t, out, "measured 2 of 2 workloads")
-	text, err := os.ReadFile(filepath.Join(dir, report.MarkdownFile))
-	require.NoError(t, err)
-	for _, want := range []string{
-		"`go -C bench run . --quick --only '^uncontended-1$,^contended-1-8-one$' --rounds 1`",
-		"### Uncontended, one node", "(bars-uncontended.svg)", "(latency-uncontended-1.svg)", "(timeline-contended-1-8-one.svg)",
-	} {
-		require.Contains(t, string(text), want)
-	}
-	again := t.TempDir()
-	code, _, stderr = run(t.Context(), "--from", filepath.Join(dir, report.ResultsFile), "--out", again)
-	require.Zero(t, code, stderr)
-	copied, err := os.ReadFile(filepath.Join(again, report.MarkdownFile))
-	require.NoError(t, err)
-	require.Equal(t, string(text), string(copied))
 }
 
 // readFile returns the text of a file.
@@ -184,20 +159,6 @@ func TestUpdateTakesOnlyACompleteRun(t *testing.T) {
 	require.Equal(t, readFile(t, report.SummaryFile), readFile(t, "report", report.MarkdownFile))
 }
 
-func TestOneContestantCanBeProfiledAlone(t *testing.T) {
-	servertest.Require(t)
-	t.Chdir(t.TempDir())
-	args := "--quick --rounds 1 --only ^uncontended-[13]$ --contestants distlock --cpuprofile cpu.prof"
-	code, _, stderr := run(t.Context(), strings.Fields(args)...)
-	require.Zero(t, code, stderr)
-	text, err := os.ReadFile(filepath.Join("report-part", report.MarkdownFile))
-	require.NoError(t, err)
-	require.Regexp(t, `## Contestants\n\n- \*\*distlock\*\*.*\n$`, string(text))
-	profile, err := os.ReadFile("cpu.prof")
-	require.NoError(t, err)
-	require.NotEmpty(t, profile)
-}
-
 // A cancelWriter cancels a run when its output contains trigger.
 type cancelWriter struct {
 	bytes.Buffer
@@ -210,25 +171,6 @@ func (w *cancelWriter) Write(p []byte) (int, error) {
 		w.cancel()
 	}
 	return w.Buffer.Write(p)
-}
-
-func TestAnInterruptedRunWritesAReport(t *testing.T) {
-	servertest.Require(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	dir := t.TempDir()
-	out := &cancelWriter{trigger: "[2/2]", cancel: cancel}
-	var stderr bytes.Buffer
-	code := bench.Execute(ctx, []string{
-		"bench", "--quick", "--rounds", "1", "--only", "^held-1$,^waiting-1$", "--out", dir,
-	}, out, &stderr)
-	require.Equal(t, 130, code)
-	require.Equal(t, "bench: interrupted\n", stderr.String())
-	text, err := os.ReadFile(filepath.Join(dir, report.MarkdownFile))
-	require.NoError(t, err)
-	require.Contains(t, string(text), "**This run ended early: interrupted in waiting-1.**")
-	require.Contains(t, string(text), "### Memory of each held lock, one node")
-	require.NotContains(t, string(text), "### Memory of each waiting lock")
 }
 
 func TestProgress(t *testing.T) {

@@ -62,7 +62,12 @@ func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
 // test fails instead.
 func Processes(tb testing.TB, n int) *Cluster {
 	tb.Helper()
-	redisserver.Require(tb)
+	if _, err := exec.LookPath(redisserver.Program); err != nil {
+		if os.Getenv("DISTLOCK_REDIS") == "require" {
+			tb.Fatal("redis-server is not installed, and DISTLOCK_REDIS=require")
+		}
+		tb.Skip("needs real Redis servers: install redis-server (apt-get install redis-server), then go test ./...")
+	}
 	return forTest(tb, n, StartProcesses)
 }
 

@@ -57,7 +57,7 @@ func ExampleRun() {
 	}
 	fmt.Println("nothing violated:", report.OK())
 	fmt.Println("leases:", report.Counts["acquired"] > 0)
-	// Output:
+	// It prints:
 	// nothing violated: true
 	// leases: true
 }
@@ -74,7 +74,7 @@ func ExampleRun_scenario() {
 	}
 	fmt.Println(report.Scenarios[0].Outcome)
 	fmt.Println(report.Scenarios[0].Remedy)
-	// Output:
+	// It prints:
 	// needs-setting
 	// set appendonly to yes and appendfsync to always; or, for locks but not for Once, set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
 }

@@ -1,9 +1,10 @@
+//go:build integration
+
 package chaos_test
 
 import (
 	"context"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -59,14 +60,6 @@ func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing
 	require.Equal(t, "the run was interrupted", result.Scenarios[1].Result, "majority-down waits for a lease to end")
 }
 
-func TestTheManualNamesEachScenario(t *testing.T) {
-	page, err := os.ReadFile("../docs/chaos.md")
-	require.NoError(t, err)
-	for _, name := range chaos.Scenarios() {
-		require.Contains(t, string(page), "| `"+name+"` |")
-	}
-}
-
 // failoverOutcome plays the scenario failover, again if a busy machine has derailed it.
 func failoverOutcome(t *testing.T, o chaos.Options) report.Scenario {
 	t.Helper()
@@ -86,7 +79,7 @@ func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
 		t.Run(fmt.Sprint("processes=", processes), func(t *testing.T) {
 			t.Parallel()
 			if processes {
-				redistest.Require(t)
+				tier.RequireRedis(t)
 			}
 			o := chaos.Options{Processes: processes}
 			s := failoverOutcome(t, o)

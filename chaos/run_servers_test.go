@@ -1,3 +1,5 @@
+//go:build integration
+
 package chaos_test
 
 import (
@@ -51,9 +53,6 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 		"replicas":  {rules: "~* &* +@all", replicas: 1},
 	} {
 		t.Run(want, func(t *testing.T) {
-			if c.rules == "~* &* +@all" {
-				redistest.Slow(t) // a transient error is retried
-			}
 			t.Parallel()
 			s, url := serverWithUser(t, c.rules)
 			if c.breakIt != nil {
@@ -76,7 +75,6 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 }
 
 func TestARunStopsAtOnceOnANodeOfACluster(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	addr := redistest.StartCluster(t, 1, 0).Nodes[0].Addr()
 	_, err := chaos.Run(t.Context(), chaos.Options{
@@ -104,7 +102,6 @@ func briefRun(t *testing.T, urls ...string) chaos.Options {
 }
 
 func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	s, url := serverWithUser(t, "~* &* +@all -info")
 	for _, o := range []chaos.Options{briefRun(t, url), {URLs: []string{url}, Guard: -1, Scenarios: []string{"lease-moved"}}} {
@@ -116,7 +113,6 @@ func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
 }
 
 func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	s := redistest.Start(t)
 	var mu sync.Mutex
@@ -143,7 +139,6 @@ func TestRunsWithTheSameSeedDoNotShareKeys(t *testing.T) {
 }
 
 func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for prefix, rules := range map[string]string{"myapp:": "~myapp:* ~{myapp:*", "{myapp}:": "~{myapp}:* +hset"} {
 		t.Run(prefix, func(t *testing.T) {
@@ -188,7 +183,6 @@ func TestARunNeedsOnlyThePermissionsOfLocksAndScan(t *testing.T) {
 }
 
 func TestAServerThatFailsByItselfMakesARunInconclusive(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	servers := redistest.StartN(t, 3)
 	kill := sync.OnceFunc(servers[0].Kill)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chaos_test
 
 import (
@@ -17,7 +19,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -27,7 +29,6 @@ import (
 const busyTTL = 4 * time.Second
 
 func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	var phases []string
 	var last chaos.Progress
@@ -73,7 +74,6 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 }
 
 func TestARunHasEachKindOfLease(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	missing := map[string]bool{
 		"shared leases": true, "permits": true, "group leases": true, "resumed": true, "leases with grace": true,
@@ -147,9 +147,8 @@ func TestWorkersThatShareALockerHandOverTheLock(t *testing.T) {
 }
 
 func TestARunWithProcessesFindsNoViolations(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	report, err := chaos.Run(t.Context(), chaos.Options{
 		Seed: 4, Duration: 5 * time.Second, Nodes: 3, Clients: 3, Processes: true, NoScenarios: true,
 	})
@@ -162,42 +161,6 @@ func TestARunWithProcessesFindsNoViolations(t *testing.T) {
 	require.NotEqual(t, "unknown", report.Version["redis"])
 	require.Contains(t, report.Command, "--processes")
 }
-
-// A permissiveStore grants every lease without asking a node.
-type permissiveStore struct{ tokens *atomic.Int64 }
-
-func (s permissiveStore) Acquire(context.Context, distlock.Request) distlock.Result {
-	res := distlock.Result{Verdict: distlock.Agreed}
-	if s.tokens != nil {
-		res.FencingToken = s.tokens.Add(1)
-	}
-	return res
-}
-
-func (permissiveStore) Extend(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed}
-}
-
-func (permissiveStore) Release(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed}
-}
-
-func (s permissiveStore) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
-	granted(s.Acquire(ctx, *req.Successor))
-	return s.Release(ctx, req)
-}
-
-func (permissiveStore) Await(distlock.Request, func(bool)) (stop func()) { return func() {} }
-
-func (permissiveStore) Inspect(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed, Succeeded: time.Nanosecond} // Once finds its job done
-}
-
-func (s permissiveStore) Complete(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.Release(ctx, req)
-}
-
-func (permissiveStore) Close() error { return nil }
 
 func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	t.Parallel()
@@ -221,7 +184,6 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 }
 
 func TestARunDetectsLeakedGoroutines(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	kinds, err := chaos.KindsOf("noscript")
 	require.NoError(t, err)
@@ -245,7 +207,6 @@ func TestARunDetectsLeakedGoroutines(t *testing.T) {
 }
 
 func TestALongRunRotatesKeysAndDropsOldOperations(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	kinds, err := chaos.KindsOf("slow", "holder-crash")
 	require.NoError(t, err)
@@ -295,29 +256,7 @@ func TestAnInterruptedRunReturnsAPartialReport(t *testing.T) {
 	}
 }
 
-func TestInvalidOptionsAreRejected(t *testing.T) {
-	t.Parallel()
-	for want, o := range map[string]chaos.Options{
-		"Options.Nodes is 65":                 {Nodes: 65},
-		`unknown scenario "x"`:                {Scenarios: []string{"x"}},
-		"Options.NoScenarios":                 {Scenarios: []string{"once"}, NoScenarios: true},
-		"Options.Clients is -1":               {Clients: -1},
-		"Options.Guard is 500ms":              {Guard: 500 * time.Millisecond},
-		"at most 8 replicas":                  {Config: distlock.Config{MinReplicas: 9}},
-		"leases must last 100ms":              {TTL: time.Millisecond},
-		"exclude each other":                  {Processes: true, URLs: []string{"redis://" + redistest.ClosedAddr(t)}},
-		"not that of a Redis server":          {URLs: []string{"http://127.0.0.1"}},
-		distlock.ErrInvalidArgument.Error():   {Config: distlock.Config{NodeTimeout: -1}},
-		"Config.DriftFactor is 2: it must be": {Config: distlock.Config{DriftFactor: 2}},
-	} {
-		report, err := chaos.Run(t.Context(), o)
-		require.ErrorContains(t, err, want)
-		require.Nil(t, report)
-	}
-}
-
 func TestARunOnExistingServersChangesOnlyItsOwnKeys(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	servers := chaos.Embedded(t, 3) // existing servers of the user
 	for _, n := range servers.Nodes() {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package chaos_test
 
 import (
@@ -8,14 +10,13 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // Simulations cover all other cells of the matrix. They have no sockets, so no TLS.
 func TestTLSFailuresOccurDuringEveryOperation(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	kinds, err := chaos.KindsOf("tls")
 	require.NoError(t, err)
 	var reached history.Matrix

@@ -89,7 +89,7 @@ func Example_leaderElection() {
 		masters, clients = append(masters, mr), append(clients, client)
 	}
 	// The lease is renewed after each third of the TTL. A leader that dies is replaced within one TTL.
-	locker, err := redlock.New(clients, distlock.Config{TTL: time.Second})
+	locker, err := redlock.New(clients, distlock.Config{TTL: 3 * time.Second})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -39,17 +39,15 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: CGO_ENABLED=0 go test -c -o conformance ./internal/test/conformance
+      - run: CGO_ENABLED=0 go test -tags integration -c -o conformance ./internal/test/conformance
       - run: |
-          docker run --rm -v "$PWD:/work:ro" -w /work -e DISTLOCK_REDIS=require --entrypoint sh ${{ matrix.image }} -c '
+          docker run --rm -v "$PWD:/work:ro" -w /work --entrypoint sh ${{ matrix.image }} -c '
             command -v redis-server || ln -s "$(command -v valkey-server)" /usr/local/bin/redis-server
-            ./conformance -test.run Conformance -test.timeout 10m'
+            ./conformance -test.run OnRealServers -test.timeout 10m'
 
   macos:
     runs-on: macos-latest
     timeout-minutes: 40
-    env:
-      DISTLOCK_REDIS: require
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
@@ -57,9 +55,9 @@ jobs:
           go-version: 1.26.x
           check-latest: true
       - run: brew install redis
-      - run: go vet ./... && go -C bench vet ./...
+      - run: go vet -tags integration,long ./... && go -C bench vet -tags integration,long ./...
       # The usual temporary directory is too long for the path of a Unix socket.
-      - run: TMPDIR=/tmp go test -race -timeout 25m ./cmd/...
+      - run: TMPDIR=/tmp go test -tags integration -race -timeout 25m ./cmd/...
 
   windows: # it only has to compile
     runs-on: ubuntu-latest
@@ -72,7 +70,7 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: go vet ./... && go -C bench vet ./...
+      - run: go vet -tags integration,long ./... && go -C bench vet -tags integration,long ./...
 
   vulnerabilities:
     runs-on: ubuntu-latest

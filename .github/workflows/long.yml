@@ -9,14 +9,31 @@ permissions:
   contents: read
 
 jobs:
-  long:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 330
+    timeout-minutes: 5
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v7
+      - id: list
+        run: echo "parts=$(bash .ci/long | cut -d ' ' -f 1 | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  long:
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # the tests build the released versions too
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x
           check-latest: true
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq redis-server
-      - run: bash .ci/long
+      - uses: mamba-org/setup-micromamba@v3
+      - run: bash .ci/long ${{ matrix.part }}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package report_test
 
 import (
@@ -17,9 +19,6 @@ import (
 // browser returns the path of Chromium. It skips the test if Chromium is not installed.
 func browser(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a browser")
-	}
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // timelineData is the data for the page's script.
@@ -249,7 +249,7 @@ func TestTimelineMarksAreSorted(t *testing.T) {
 // skipWithRace skips a test in which one goroutine computes for ten seconds if the race detector is on.
 func skipWithRace(t *testing.T) {
 	t.Helper()
-	if redistest.Race {
+	if tier.Race {
 		t.Skip("has one goroutine: run it without -race")
 	}
 }

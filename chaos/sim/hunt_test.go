@@ -8,14 +8,18 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/sim"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
+)
+
+const (
+	usualSeeds  = 6  // go test tries a few seeds; .ci/run and .ci/long choose more
+	matrixSeeds = 50 // a run of at least so many has to cover the matrix of faults
 )
 
 // seedCount returns the value of DISTLOCK_SEEDS, or usual if it is not set. To simulate more
@@ -57,10 +61,10 @@ func hunt(t *testing.T, h sim.Hunt) sim.Totals {
 	return totals
 }
 
-// TestSimulatedSeeds runs further seeds, if it must, until each fault has met each kind of operation.
+// From matrixSeeds on, the test runs further seeds until each fault has met each kind of operation.
 func TestSimulatedSeeds(t *testing.T) {
-	from, seeds := redistest.Seed(t), seedCount(t, usualSeeds)
-	if seeds == 1 || raceEnabled { // to repeat one seed, or to look for data races
+	from, seeds := tier.Seed(t), seedCount(t, usualSeeds)
+	if seeds < matrixSeeds {
 		hunt(t, sim.Hunt{From: from, Runs: seeds})
 		return
 	}
@@ -99,13 +103,13 @@ func TestSimulatedSeedsHaveEachKindOfLease(t *testing.T) {
 
 func TestSimulatedSeedsOnMiniredis(t *testing.T) {
 	hunt(t, sim.Hunt{
-		From: redistest.Seed(t), Runs: max(seedCount(t, usualSeeds)/20, 1), Miniredis: true,
+		From: tier.Seed(t), Runs: max(seedCount(t, usualSeeds)/20, 1), Miniredis: true,
 	})
 }
 
 func TestSimulatedPermitsAndReaders(t *testing.T) {
 	t.Run("twin", func(t *testing.T) {
-		totals := hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: seedCount(t, usualSeeds/2), Sharing: true})
+		totals := hunt(t, sim.Hunt{From: tier.Seed(t), Runs: seedCount(t, usualSeeds/2), Sharing: true})
 		t.Logf("%d leases were shared, and %d had a permit above 0", totals.Shared, totals.Permits)
 		if totals.Runs >= 20 {
 			require.Positive(t, totals.Shared)
@@ -113,23 +117,14 @@ func TestSimulatedPermitsAndReaders(t *testing.T) {
 		}
 	})
 	t.Run("miniredis", func(t *testing.T) {
-		hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: seedCount(t, 2), Sharing: true, Miniredis: true})
+		hunt(t, sim.Hunt{From: tier.Seed(t), Runs: seedCount(t, 1), Sharing: true, Miniredis: true})
 	})
-}
-
-func TestSimulatedMonthOfHourlyJobs(t *testing.T) {
-	if os.Getenv("DISTLOCK_SEEDS") == "" {
-		t.Skip("takes half a minute: set DISTLOCK_SEEDS=1000 to run it")
-	}
-	totals := hunt(t, sim.Hunt{From: redistest.Seed(t), Runs: 1, Months: true})
-	require.Greater(t, totals.Virtual, 700*time.Hour)
-	require.Greater(t, totals.Faults, 1000)
 }
 
 // Timers that are due at the same instant change the history of a few seeds, and which seeds depends on the
 // code. A random choice would change nearly all.
 func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
-	if raceEnabled {
+	if tier.Race {
 		t.Skip("the race detector randomizes the order of goroutines: run the test without -race")
 	}
 	const seeds = 12

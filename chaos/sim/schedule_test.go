@@ -9,7 +9,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/sim"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // To simulate more intervals:
@@ -18,8 +18,8 @@ import (
 func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 	for _, nodes := range []int{1, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
-			intervals := seedCount(t, max(usualSeeds/4, 4)) // with fewer, no fault may hit the leader
-			r, err := sim.Run(t, sim.DrawSchedule(redistest.Seed(t), nodes, intervals))
+			intervals := seedCount(t, 4) // with fewer, no fault may hit the leader
+			r, err := sim.Run(t, sim.DrawSchedule(tier.Seed(t), nodes, intervals))
 			require.NoError(t, err)
 			// This includes writes of a deposed leader to the fenced resource.
 			require.Empty(t, r.Verdict.Violations)

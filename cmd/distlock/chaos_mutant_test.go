@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && long && unix
 
 package main
 
@@ -45,9 +45,6 @@ var violationsSoFar = regexp.MustCompile(`violations [1-9]`)
 // TestEverySeedFindsAReleaseThatIgnoresTheOwner plants the most likely bug of a release, which
 // deletes the key of another owner. Each run ends once it has found the bug.
 func TestEverySeedFindsAReleaseThatIgnoresTheOwner(t *testing.T) {
-	if os.Getenv("DISTLOCK_LONG") == "" {
-		t.Skip("slow: set DISTLOCK_LONG=1 to run it")
-	}
 	t.Parallel()
 	binary := buildWithBug(t, "internal/scripts/release.lua", "== ARGV[1]", "~= false")
 	start := func(seed string) *session { // a scenario would find it first

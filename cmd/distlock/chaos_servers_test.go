@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -39,7 +41,6 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 }
 
 func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	const password = "s3cret/@ #%"
 	s := redistest.Start(t, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru")
@@ -63,7 +64,6 @@ func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
 }
 
 func TestChaosAdvisesInItsOwnFlags(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	replica := redistest.Start(t)
 	replica.Follow(redistest.Start(t))

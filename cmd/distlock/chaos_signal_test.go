@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -10,11 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir, binary,
@@ -29,7 +27,6 @@ func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {
 }
 
 func TestAnInterruptedSimulationWritesAReport(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir, binary,

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -45,66 +47,7 @@ func readReport(t *testing.T, dir string) *report.Report {
 	return result
 }
 
-func TestChaosUsageErrorsNameTheOption(t *testing.T) {
-	addr := redistest.ClosedAddr(t)
-	for name, c := range map[string]struct {
-		args []string
-		want string
-	}{
-		"an argument":              {[]string{"now"}, "no arguments"},
-		"an unknown option":        {[]string{"--harder"}, "--harder"},
-		"two modes":                {[]string{"--processes", "--simulate"}, "exclude one another"},
-		"servers and their number": {[]string{"--node", "redis://" + addr, "--nodes", "3"}, "--nodes"},
-		"destructive, own nodes":   {[]string{"--allow-destructive"}, "--node"},
-		"seeds in real time":       {[]string{"--seeds", "3"}, "--simulate"},
-		"months in real time":      {[]string{"--months"}, "--simulate"},
-		"faults in simulation":     {[]string{"--simulate", "--faults", "slow"}, "--faults"},
-		"an unknown fault":         {[]string{"--faults", "slow,sloth"}, `"sloth"`},
-		"an unknown scenario":      {[]string{"--scenario", "once,twice"}, `"twice"; the scenarios are minority-down`},
-		"an empty scenario":        {[]string{"--scenario", ""}, "unknown scenario"},
-		"a scenario and faults":    {[]string{"--scenario", "once", "--faults", "slow"}, "--faults is for the random faults"},
-		"a simulated scenario":     {[]string{"--scenario", "once", "--simulate"}, "--simulate"},
-		"no nodes":                 {[]string{"--nodes", "0"}, "--nodes"},
-		"negative clients":         {[]string{"--clients", "-1"}, "--clients"},
-		"zero time":                {[]string{"--duration", "0s"}, "--duration"},
-		"an invalid time":          {[]string{"--duration", "long"}, "--duration"},
-		"a short TTL":              {[]string{"--ttl", "1ms"}, "--ttl is 1ms"},
-		"a guard below the TTL":    {[]string{"--ttl", "5s", "--restart-guard", "4s"}, "--restart-guard is 4s"},
-		"a negative guard":         {[]string{"--restart-guard", "-1s"}, "--restart-guard is -1s"},
-		"a timeout above the TTL":  {[]string{"--node-timeout", "1s"}, "--node-timeout is 1s"},
-		"a huge prefix":            {[]string{"--prefix", strings.Repeat("p", 1025)}, "--prefix has 1025 bytes"},
-		"settings in simulation":   {[]string{"--simulate", "--ttl", "1s"}, "--ttl cannot"},
-		"Sentinels without a name": {[]string{"--sentinel", "redis://" + addr}, "master_name"},
-		"an empty Cluster":         {[]string{"--cluster", ""}, "--node is missing"},
-		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},
-		"an invalid URL":           {[]string{"--node", "cache"}, "--node: it is not host:port"},
-		"an unreachable server":    {[]string{"--node", "redis://" + addr}, addr},
-	} {
-		t.Run(name, func(t *testing.T) {
-			code, _, stderr := inProcess(args("chaos", "--report", "", c.args)...)
-			require.Equal(t, chaoscmd.ExitNoRun, code, stderr)
-			require.Contains(t, stderr, c.want)
-			require.Contains(t, stderr, "distlock: ")
-		})
-	}
-}
-
-func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
-	code, stdout, stderr := inProcess("chaos", "--help")
-	require.Zero(t, code, stderr)
-	for _, r := range history.Rows() {
-		require.Contains(t, stdout, r.String())
-	}
-	for _, name := range chaos.Scenarios() {
-		require.Contains(t, stdout, name)
-	}
-	for _, code := range []string{"0  nothing", "1  something", "2  it could not run"} {
-		require.Contains(t, stdout, code)
-	}
-}
-
 func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t, "--seed", "5", "--duration", "3s", "--nodes", "3", "--clients", "4")
 	require.Zero(t, code, "%s%s", stdout, stderr)
@@ -153,7 +96,6 @@ func TestAScenarioThatCannotRunIsAnError(t *testing.T) {
 }
 
 func TestChaosInjectsOnlyTheNamedFaults(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t,
 		"--seed", "6", "--duration", "2s", "--nodes", "3", "--faults", "slow,reply-lost", "--no-scenarios")
@@ -184,7 +126,6 @@ func TestASimulatedSeedIsReproducible(t *testing.T) {
 }
 
 func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	// The faults of a seed are the same in every run, unlike the operations.
 	faultsWith := func(jobs string) (faults []int) {
@@ -215,19 +156,7 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 	require.Equal(t, faultsWith("1"), faultsWith("3"))
 }
 
-func TestChaosChecksTheReportFileBeforeTheRun(t *testing.T) {
-	for _, name := range []string{t.TempDir(), filepath.Join(t.TempDir(), "missing", "r.html")} {
-		began := time.Now()
-		code, stdout, stderr := inProcess("chaos", "--report", name, "--duration", "1h")
-		require.Equal(t, chaoscmd.ExitNoRun, code)
-		require.Contains(t, stderr, "--report")
-		require.Empty(t, stdout, "the run has not started")
-		require.Less(t, time.Since(began), testTimeout)
-	}
-}
-
 func TestChaosTestsTheMasterOfSentinelsAndOfACluster(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	master := redistest.Start(t, "--repl-diskless-sync-delay", "0")
 	host, port, _ := strings.Cut(master.Addr(), ":")

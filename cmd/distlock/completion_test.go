@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/completion"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // askShell has a program for each shell. It loads the file "script", and prints a line for each
@@ -51,12 +52,12 @@ cat reply`,
 	"fish": `source ./script; complete -C "$LINE" | cut -f 1`,
 }
 
-// The test skips a shell that is missing, unless DISTLOCK_SHELLS is "require".
+// The test skips a shell that is missing, except with the tag long.
 func TestShellsCompleteTheCommandLine(t *testing.T) {
 	for _, shell := range completion.Shells {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
-			if _, err := exec.LookPath(shell); err != nil && os.Getenv("DISTLOCK_SHELLS") != "require" {
+			if _, err := exec.LookPath(shell); err != nil && !tier.Long {
 				t.Skip(err)
 			}
 			code, script, stderr := inProcess("completion", shell)

@@ -17,7 +17,7 @@ func TestDemoClaimsAreTrue(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {
 		require.Regexp(t, `^ *\d+\.\d{3}s( |$)`, line)
 	}
-	require.Contains(t, out.String(), "6. A holder is paused for longer than its lease")
+	require.Regexp(t, `(?s) 1\. .* 2\. .* 3\. .* 4\. .* 5\. .* 6\. A holder is paused`, out.String())
 	require.Regexp(t, `All \d+ claims held\.`, out.String())
 	require.NotContains(t, out.String(), "FALSE")
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -7,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // Go panics on SHA-1 in this mode. The library, miniredis and the simulated nodes name scripts by it.
@@ -31,7 +31,6 @@ func TestCommandsRunInFIPSMode(t *testing.T) {
 		"chaos --simulate --seed 1 --seeds 1 --jobs 1 --miniredis",
 	} {
 		t.Run(line, func(t *testing.T) {
-			redistest.Slow(t)
 			t.Parallel()
 			run(t, strings.Fields(line)...)
 		})

@@ -18,17 +18,18 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // testTimeout bounds each wait. It is long, because only a failing test reaches it.
 const testTimeout = 2 * time.Minute
 
-// binary is the program, built once, for tests that need a process.
+// binary is the program, built once, for tests that need a process. They have the tag integration.
 var binary string
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "distlock")
-	if err == nil {
+	if err == nil && tier.Integration {
 		binary = filepath.Join(dir, "distlock")
 		if runtime.GOOS == "windows" {
 			binary += ".exe"

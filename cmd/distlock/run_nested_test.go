@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // nest returns the command line of runs within each other, from the outside in, around "echo ran". Each
@@ -105,7 +104,6 @@ func TestANestedRunDoesNotWaitForThePermitOfAThirdRun(t *testing.T) {
 }
 
 func TestANestedReaderOvertakesAWaitingWriter(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	env, end := holdLock(t, args(flags(nodes), "--shared"), inheritance)

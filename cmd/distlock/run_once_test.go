@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -52,7 +52,6 @@ func TestOnceRunsWithoutAWaitAndWithDefaults(t *testing.T) {
 }
 
 func TestOnceWaitsForTheResultOfAnotherMachine(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	once := args(flags(nodes), "--once", "1h")
@@ -106,7 +105,6 @@ func TestOnceUsageErrors(t *testing.T) {
 }
 
 func TestARunThatWaitsSaysWhy(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	node := miniredis.RunT(t)
 	node.SetError("OOM command not allowed")
@@ -116,7 +114,6 @@ func TestARunThatWaitsSaysWhy(t *testing.T) {
 }
 
 func TestARunThatWaitsForLongerThanItsPeriodNamesTheOwner(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	holdLock(t, args(flags(nodes), "--owner", "web-7"), "")

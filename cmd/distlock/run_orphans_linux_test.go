@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -9,7 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // TestOrphansAreReapedAfterTheCommand makes this process the parent of orphans that distlock does
@@ -45,7 +46,6 @@ func atoi(t *testing.T, s string) int {
 
 // TestDistlockLeavesNoZombies makes this process the parent of orphans, and never reaps them.
 func TestDistlockLeavesNoZombies(t *testing.T) {
-	redistest.Slow(t)
 	reaper := func(on uintptr) { require.NoError(t, unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, on, 0, 0, 0)) }
 	reaper(1)
 	t.Cleanup(func() { reaper(0) })

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // worker is a process that takes a second to shut down. It writes to the file $OUT.
@@ -45,7 +46,6 @@ func runWorker(t *testing.T, options []string, command string) (s *session, ende
 }
 
 func TestTheLockIsHeldUntilAllProcessesHaveEnded(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
 		for name, command := range workers {
@@ -68,7 +68,6 @@ func TestTheLockIsHeldUntilAllProcessesHaveEnded(t *testing.T) {
 }
 
 func TestASecondSignalKillsAllProcessesAfterTheGrace(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, command := range workers {
 		t.Run(name, func(t *testing.T) {
@@ -89,7 +88,6 @@ func TestASecondSignalKillsAllProcessesAfterTheGrace(t *testing.T) {
 }
 
 func TestAllProcessesEndIfDistlockIsKilled(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, command := range workers {
 		if strings.Contains(command, "env -i") {
@@ -126,7 +124,6 @@ func TestASignalEndsAStoppedCommand(t *testing.T) {
 }
 
 func TestAStoppedCommandDoesNotKeepTheLockForEver(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, command := range map[string]string{
 		"itself":  `echo ready; kill -STOP $$`,
@@ -146,7 +143,6 @@ func TestAStoppedCommandDoesNotKeepTheLockForEver(t *testing.T) {
 
 // TestASignalArrivesOnce matters because many programs exit immediately at a second signal.
 func TestASignalArrivesOnce(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	// A second signal would come within the second after the first one.
 	const script = `trap 'echo got it; got=1' TERM INT HUP; echo ready; until [ "$got" ]; do sleep 0.05; done; ` +
@@ -176,7 +172,6 @@ func TestASignalArrivesOnce(t *testing.T) {
 }
 
 func TestALostLeaseEndsAllProcesses(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, command := range workers {
 		t.Run(name, func(t *testing.T) {

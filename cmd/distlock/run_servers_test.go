@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -62,7 +62,6 @@ func TestRunOnRealServersWithAHangingMinority(t *testing.T) {
 }
 
 func TestTheCommandEndsWhenAMajorityOfServersHangs(t *testing.T) {
-	redistest.Slow(t)
 	onOneAndFive(t, func(t *testing.T, n int) {
 		servers, flags := onServers(t, n, "--ttl", "4s", "--node-timeout", "1s", "--grace", "10m")
 		s := runUnderLock(t, flags, `trap 'echo ended; exit 0' TERM; echo held; while :; do sleep 0.05; done`)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestSignalsAreForwardedToTheCommand(t *testing.T) {
@@ -77,7 +76,6 @@ func TestAnIgnoredSignalStaysIgnored(t *testing.T) {
 }
 
 func TestACommandThatHasContinuedRunsOnUntilItStaysStopped(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	const script = `(while [ ! -e "$0" ]; do kill -CONT $$; sleep 0.05; done; echo quiet) &
 kill -STOP $$; touch "$0"; wait; sleep 5; echo outlasted; kill -STOP $$`

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -9,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestTheCommandReadsTheTerminalWithItsOutputInAPipe(t *testing.T) {
@@ -52,7 +53,6 @@ func TestABackgroundCommandThatReadsTheTerminalFails(t *testing.T) {
 
 // TestCtrlCGoesToProcessesOutsideTheForeground types Ctrl-C once, and the worker shuts down.
 func TestCtrlCGoesToProcessesOutsideTheForeground(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, command := range map[string]string{
 		"under timeout":             `timeout 1000 sh -c "$WORKER"; echo on`,

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -14,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // A terminal is a pseudo-terminal with a program in its foreground.
@@ -121,7 +122,6 @@ func TestTheCommandEndsIfDistlockIsKilled(t *testing.T) {
 }
 
 func TestChaosProgressOnATerminal(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	term := onTerminal(t, binary,
 		"chaos", "--seed", "9", "--duration", "1s", "--nodes", "1", "--faults", "slow", "--no-scenarios", "--report", "")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package main
 
@@ -52,7 +52,6 @@ func TestACommandThatEndsInTimeKeepsItsExitCode(t *testing.T) {
 }
 
 func TestTheTimeoutDoesNotCountTheWait(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	lockAsOther(t, nodes...)
@@ -68,7 +67,6 @@ func TestATimeoutKillsACommandThatIgnoresSIGTERM(t *testing.T) {
 }
 
 func TestALeaseThatIsLostAfterTheTimeoutDecidesTheExitCode(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 1)
 	s := runUnderLock(t, args(flags(nodes), "--timeout", "3s", "--grace", "10m"),
@@ -81,7 +79,6 @@ func TestALeaseThatIsLostAfterTheTimeoutDecidesTheExitCode(t *testing.T) {
 
 // The first job leaves a child that goes on working after SIGTERM for longer than the TTL.
 func TestAnotherMachineTakesOverAJobThatHangs(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	log := filepath.Join(t.TempDir(), "log")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package docs_test
 
@@ -16,11 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // TestEveryCommandRuns runs the shell blocks of all pages with "sh -eu", each page in an empty directory.
 func TestEveryCommandRuns(t *testing.T) {
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	server, sentinels := redistest.Start(t), behindSentinel(t, nil)
 	own := redistest.ClosedAddr(t) // the README starts a server there
 	sh := newShell(t, append(sentinels.addresses, "127.0.0.1:6379", own,

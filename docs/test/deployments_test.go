@@ -92,34 +92,6 @@ var sites = map[string]func(*testing.T) *site{
 	},
 }
 
-// Each deployment is judged with each set of settings: by the manual's table, by Check, and by a chaos run.
-func TestCheckChaosAndTheManualAgree(t *testing.T) {
-	redistest.Slow(t)
-	table := manualsTable(t)
-	for name, start := range sites {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := start(t)
-			for has := range deployment.NoEviction << 1 {
-				if s.kind == deployment.Cluster && has&deployment.Guard != 0 || s.replicas == 0 && has&deployment.Confirmation != 0 {
-					continue // no lock would be granted
-				}
-				want := make(map[deployment.Event]deployment.Loss)
-				for _, row := range table {
-					if loss := row.Loses(has); row.Kind == s.kind && loss != deployment.Nothing {
-						want[row.Event] = loss
-					}
-				}
-				cfg := s.apply(has)
-				findings := s.check(t, cfg)
-				require.Equal(t, want, lossesOfCheck(findings), "settings %04b: %v", has, findings)
-				summary := s.runChaos(t, cfg)
-				require.Equal(t, want, lossesOfChaos(t, summary), "settings %04b: %s", has, summary)
-			}
-		})
-	}
-}
-
 // apply gives the servers their part of the settings, and returns the rest.
 func (s *site) apply(has deployment.Protections) distlock.Config {
 	cfg := distlock.Config{TTL: 2 * time.Second, NodeTimeout: time.Second, MinReplicas: max(s.replicas-1, 0)}

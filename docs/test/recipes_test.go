@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package docs_test
 
@@ -23,6 +23,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/certs"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // An installation is the servers of a recipe in production.md, and a Locker from the recipe's client.
@@ -127,7 +128,7 @@ func recipe(t *testing.T, heading string) (settings, commands []string) {
 }
 
 func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	require.Equal(t, len(installations), strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
 	for heading, install := range installations {
 		t.Run(heading, func(t *testing.T) {
@@ -158,7 +159,7 @@ func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
 }
 
 func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	service := filepath.Join(t.TempDir(), "service")
 	built, err := exec.Command("go", "-C", root, "build", "-o", service, "./examples/service").CombinedOutput()
 	require.NoError(t, err, string(built))

@@ -2,10 +2,6 @@ package docs_test
 
 import (
 	"context"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,21 +24,6 @@ func TestAnExportSurvivesAFrozenNode(t *testing.T) {
 	require.NoError(t, locker.Do(t.Context(), "export", export))
 	require.NoError(t, heal())
 	chaos.Verify(t, recorder)
-}
-
-func TestTheFaultTestFindsTheUsualMistake(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "export_test.go")
-	wrong := strings.Replace(read(t, "faults/export_test.go"), "export(held)", "export(ctx)", 1)
-	require.NoError(t, os.WriteFile(file, []byte(wrong), 0o600))
-	cmd := exec.Command("go", "test", file)
-	cmd.Env = append(os.Environ(), "DISTLOCK_SEED=7")
-	output, err := cmd.CombinedOutput()
-	require.Error(t, err, "%s", output)
-	for _, part := range []string{"stop when the context ends", "partition (refusing) of nodes 0, 1, 2", "seed 7; DISTLOCK_SEED=7"} {
-		require.Contains(t, string(output), part)
-		require.Contains(t, read(t, manual("testing.md")), part)
-	}
 }
 
 // export is work of a second, which stops when its context ends.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package gocronlock_test
 
 import (
@@ -15,11 +17,11 @@ import (
 	"github.com/go-co-op/gocron/v2"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/single"
 )
 
@@ -28,12 +30,12 @@ const (
 	jobTime  = 100 * time.Millisecond
 )
 
-func TestMain(m *testing.M) {
+// A process of startInstance runs a scheduler instead of the tests.
+func init() {
 	if addr := os.Getenv("GOCRONLOCK_REDIS"); addr != "" {
 		runInstance(addr, os.Getenv("GOCRONLOCK_START"))
-		return
+		os.Exit(0)
 	}
-	goleak.VerifyTestMain(m)
 }
 
 // runInstance is the main function of a process with one scheduler. It prints when each run began and ended, until
@@ -100,11 +102,8 @@ func startInstance(t *testing.T, i int, addr string, start time.Time, events cha
 // TestAKilledInstanceIsReplaced starts three processes. Each has a scheduler for the same job, which runs every second.
 // Their tickers are 300 ms apart. After half of the runs, the process that runs the job is killed.
 func TestAKilledInstanceIsReplaced(t *testing.T) {
-	runs := 6
-	if os.Getenv("DISTLOCK_LONG") != "" {
-		runs = 60
-	}
-	addr := redisAddr(t)
+	runs := tier.Size(6, 60)
+	addr := redistest.Start(t).Addr()
 	events := make(chan event, 10*runs)
 	start := time.Now().Add(2 * time.Second) // the processes are ready by then
 	var instances [3]*exec.Cmd
@@ -132,19 +131,10 @@ func TestAKilledInstanceIsReplaced(t *testing.T) {
 	}
 	require.LessOrEqual(t, began, runs+1)
 	require.Greater(t, began, runs/2, "no instance has replaced the killed one")
-	if os.Getenv("DISTLOCK_LONG") != "" { // not by default, because a busy machine starts runs late
+	if tier.Long { // not by default, because a busy machine starts runs late
 		require.InDelta(t, runs, began, 1)
 	}
 	requireNoOverlap(t, seen, killed)
-}
-
-// redisAddr returns the address of a redis-server, or of an embedded one if none is installed.
-func redisAddr(t *testing.T) string {
-	if _, err := exec.LookPath("redis-server"); err != nil && os.Getenv("DISTLOCK_REDIS") != "require" {
-		servers, _ := redistest.Minis(t, 1)
-		return servers[0].Addr()
-	}
-	return redistest.Start(t).Addr()
 }
 
 // requireNoOverlap requires that each run had ended when the next one began. The last run of the killed instance has

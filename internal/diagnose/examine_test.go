@@ -1,42 +1,38 @@
-package diagnose_test
+package diagnose
 
 import (
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/diagnose"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/wording"
 )
 
 func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
-	servers, clients := redistest.Minis(t, 3)
-	servers[0].SetError("MOVED 1 " + servers[1].Addr())
-	cfg, err := distlock.Config{}.Validate()
-	require.NoError(t, err)
-	nodes := node.New(clients, cfg)
-	for _, n := range nodes {
-		defer n.Close()
-	}
-	ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
+	redistest.Virtual(t, func(t *testing.T) {
+		servers, clients := redistest.Minis(t, 3)
+		servers[0].SetError("MOVED 1 " + servers[1].Addr())
+		cfg, err := distlock.Config{}.Validate()
+		require.NoError(t, err)
+		nodes := node.New(clients, cfg)
+		for _, n := range nodes {
+			defer n.Close()
+		}
+		ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
 
-	// On a busy machine, a server may miss the timeout of a check.
-	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		report, err := diagnose.Examine(ctx, nodes, cfg)
-		require.NoError(c, err)
-		require.Nil(c, report.Forbidden)
+		report, err := Examine(ctx, nodes, cfg)
+		require.NoError(t, err)
+		require.Nil(t, report.Forbidden)
 		var remedies string
 		for _, f := range report.Findings {
 			if f.Node == servers[0].Addr() {
 				remedies += f.Remedy + "\n"
 			}
 		}
-		require.Contains(c, remedies, "use --cluster")
-		require.NotContains(c, remedies, "NewClusterClient")
-	}, time.Minute, time.Millisecond)
+		require.Contains(t, remedies, "use --cluster")
+		require.NotContains(t, remedies, "NewClusterClient")
+	})
 }

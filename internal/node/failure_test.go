@@ -1,10 +1,8 @@
 package node_test
 
 import (
-	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -80,85 +78,67 @@ var passing = []string{
 }
 
 func TestOnlyErrorsThatAPauseCannotFixAreRejected(t *testing.T) {
-	t.Parallel()
-	n := newMockNode(t, func(request []string) string { return "-" + request[3] + "\r\n" })
-	for rejected, messages := range map[bool][]string{true: permanent, false: passing} {
-		for _, message := range messages {
-			for name, call := range calls {
-				req := request("mine")
-				req.Key = message
-				r := start(n, call(req))
-				require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", name, message)
-				require.Equal(t, rejected, r.Rejected, "%s: %s", name, message)
-				require.ErrorContains(t, r.Err, message, name)
-				require.False(t, r.MaySet, "%s: %s: the node has answered", name, message)
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newMockNode(t, func(request []string) string { return "-" + request[3] + "\r\n" })
+		for rejected, messages := range map[bool][]string{true: permanent, false: passing} {
+			for _, message := range messages {
+				for name, call := range calls {
+					req := request("mine")
+					req.Key = message
+					r := start(n, call(req))
+					require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", name, message)
+					require.Equal(t, rejected, r.Rejected, "%s: %s", name, message)
+					require.ErrorContains(t, r.Err, message, name)
+					require.False(t, r.MaySet, "%s: %s: the node has answered", name, message)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestErrorsContainARemedy(t *testing.T) {
-	t.Parallel()
-	n := newMockNode(t, func(request []string) string { return "-" + request[3] + "\r\n" })
-	for message, remedy := range map[string]string{
-		"MOVED 1234 127.0.0.1:7001":             "use redis.NewClusterClient",
-		"ERR unknown command 'EVALSHA'":         "enable EVAL",
-		"ERR INFO is not supported for scripts": "leave the guard out",
-	} {
-		req := request("mine")
-		req.Key = message
-		require.ErrorContains(t, n.Do(background, node.Acquire(req)).Err, remedy)
-	}
-}
-
-func TestARealServerRejectsAUserWithoutPermissions(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	for permissions, text := range map[string]string{
-		"~* +@all -@scripting": "NOPERM",
-		"~other:* +@all":       "", // the words differ from version to version
-		"~* +@all -get":        "",
-		"~* +@all -set":        "",
-	} {
-		args := []any{"ACL", "SETUSER", "worker", "reset", "on", ">secret"}
-		for permission := range strings.FieldsSeq(permissions) {
-			args = append(args, permission)
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newMockNode(t, func(request []string) string { return "-" + request[3] + "\r\n" })
+		for message, remedy := range map[string]string{
+			"MOVED 1234 127.0.0.1:7001":             "use redis.NewClusterClient",
+			"ERR unknown command 'EVALSHA'":         "enable EVAL",
+			"ERR INFO is not supported for scripts": "leave the guard out",
+		} {
+			req := request("mine")
+			req.Key = message
+			require.ErrorContains(t, n.Do(background, node.Acquire(req)).Err, remedy)
 		}
-		server.Do(args...)
-		client := closing(t, redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "worker", Password: "secret"}))
-		r := newNode(t, client).Do(background, node.Acquire(request("mine")))
-		require.True(t, r.Rejected, "%s: %v", permissions, r.Err)
-		require.ErrorContains(t, r.Err, text)
-	}
+	})
 }
 
 // An answer that no script gives may come from a proxy or another program's mock.
 func TestAnUnexpectedAnswerIsNoVote(t *testing.T) {
-	t.Parallel()
-	n := newMockNode(t, func(request []string) string { return request[3] })
-	for name, answer := range map[string]string{
-		"a string":                  "$7\r\ngranted\r\n",
-		"a status":                  "+OK\r\n",
-		"no value":                  "$-1\r\n",
-		"an empty array":            "*0\r\n",
-		"an array of a number":      "*1\r\n:1\r\n",
-		"an unknown word":           "*2\r\n$5\r\nmaybe\r\n:1\r\n",
-		"a grant without a counter": "*1\r\n$7\r\ngranted\r\n",
-		"a grant with a word":       "*2\r\n$7\r\ngranted\r\n$1\r\n1\r\n",
-		"a refusal without a PTTL":  "*1\r\n$7\r\nrefused\r\n",
-		"a refusal with a word":     "*2\r\n$7\r\nrefused\r\n$1\r\n5\r\n",
-		"a hand-over with one half": "*1\r\n:1\r\n",
-		"an array with an error":    "*1\r\n-ERR failed\r\n",
-	} {
-		for call, newCall := range calls {
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newMockNode(t, func(request []string) string { return request[3] })
+		for name, answer := range map[string]string{
+			"a string":                  "$7\r\ngranted\r\n",
+			"a status":                  "+OK\r\n",
+			"no value":                  "$-1\r\n",
+			"an empty array":            "*0\r\n",
+			"an array of a number":      "*1\r\n:1\r\n",
+			"an unknown word":           "*2\r\n$5\r\nmaybe\r\n:1\r\n",
+			"a grant without a counter": "*1\r\n$7\r\ngranted\r\n",
+			"a grant with a word":       "*2\r\n$7\r\ngranted\r\n$1\r\n1\r\n",
+			"a refusal without a PTTL":  "*1\r\n$7\r\nrefused\r\n",
+			"a refusal with a word":     "*2\r\n$7\r\nrefused\r\n$1\r\n5\r\n",
+			"a hand-over with one half": "*1\r\n:1\r\n",
+			"an array with an error":    "*1\r\n-ERR failed\r\n",
+		} {
+			for call, newCall := range calls {
+				req := request("mine")
+				req.Key = answer
+				r := start(n, newCall(req))
+				require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", call, name)
+				require.Error(t, r.Err, "%s: %s", call, name)
+			}
 			req := request("mine")
-			req.Key = answer
-			r := start(n, newCall(req))
-			require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", call, name)
-			require.Error(t, r.Err, "%s: %s", call, name)
+			req.Key, req.Successor = answer, request("next")
+			require.Equal(t, distlock.Unreachable, start(n, node.HandOver(req)).Released.Outcome, "hand-over: %s", name)
 		}
-		req := request("mine")
-		req.Key, req.Successor = answer, request("next")
-		require.Equal(t, distlock.Unreachable, start(n, node.HandOver(req)).Released.Outcome, "hand-over: %s", name)
-	}
+	})
 }

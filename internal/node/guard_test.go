@@ -22,123 +22,110 @@ func guarded(token string, guard time.Duration) *distlock.Request {
 }
 
 func TestAServerThatStartedRecentlyAbstains(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
-	require.Equal(t, distlock.Abstained, r.Outcome)
-	require.ErrorContains(t, r.Err, "restart guard of 1h0m0s")
-	require.False(t, r.Rejected)
-	require.False(t, r.MaySet)
-	require.Greater(t, r.VotesIn, 50*time.Minute)
-	require.LessOrEqual(t, r.VotesIn, time.Hour)
-	require.Nil(t, server.Do("GET", key))
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		n := newNode(t, server.Client())
+		r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
+		require.Equal(t, distlock.Abstained, r.Outcome)
+		require.ErrorContains(t, r.Err, "restart guard of 1h0m0s")
+		require.False(t, r.Rejected)
+		require.False(t, r.MaySet)
+		require.Greater(t, r.VotesIn, 50*time.Minute)
+		require.LessOrEqual(t, r.VotesIn, time.Hour)
+		require.Nil(t, server.Do("GET", key))
 
-	// Only votes for a new owner need the guard.
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	requireGranted(t, n.Do(background, node.Extend(guarded("mine", time.Hour))))
-	require.Equal(t, "mine", n.Do(background, node.Inspect(guarded("", time.Hour))).Owner)
-	req := guarded("mine", time.Hour)
-	req.Successor = guarded("next", time.Hour)
-	r = n.Do(background, node.HandOver(req))
-	require.Equal(t, distlock.Granted, r.Released.Outcome)
-	require.Equal(t, distlock.Abstained, r.Outcome)
-	require.Nil(t, server.Do("GET", key))
-}
-
-func TestAServerVotesOnceItHasBeenUpForTheGuard(t *testing.T) {
-	t.Parallel()
-	const guard = time.Second
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	votes := func(n *node.Node) bool {
-		return n.Do(background, node.Acquire(guarded("mine", guard))).Outcome == distlock.Granted
-	}
-	eventually(t, func() bool { return votes(n) })
-	server.Await(func() bool { return votes(newNode(t, server.Client())) }) // by the server's uptime alone
-
-	server.Kill()
-	killed := time.Now()
-	server.Restart()
-	eventually(t, func() bool { return votes(n) })
-	require.GreaterOrEqual(t, time.Since(killed), guard)
+		// Only votes for a new owner need the guard.
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+		requireGranted(t, n.Do(background, node.Extend(guarded("mine", time.Hour))))
+		require.Equal(t, "mine", n.Do(background, node.Inspect(guarded("", time.Hour))).Owner)
+		req := guarded("mine", time.Hour)
+		req.Successor = guarded("next", time.Hour)
+		r = n.Do(background, node.HandOver(req))
+		require.Equal(t, distlock.Granted, r.Released.Outcome)
+		require.Equal(t, distlock.Abstained, r.Outcome)
+		require.Nil(t, server.Do("GET", key))
+	})
 }
 
 // A server whose clock has jumped forward claims to be old after a restart.
 func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
-	var run, known, uptime atomic.Value
-	run.Store("first")
-	n := newMockNode(t, func(request []string) string {
-		known.Store(request[len(request)-2])
-		uptime.Store(request[len(request)-1])
-		return fmt.Sprintf("*4\r\n$7\r\ngranted\r\n:1000\r\n$%d\r\n%s\r\n:1000000\r\n", len(run.Load().(string)), run.Load())
-	})
-	requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
-	require.Equal(t, scripts.None, known.Load())
-	require.Equal(t, "3601", uptime.Load(), "the uptime may run a second ahead")
-	requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
-	require.Equal(t, "first", known.Load())
+	redistest.Virtual(t, func(t *testing.T) {
+		var run, known, uptime atomic.Value
+		run.Store("first")
+		n := newMockNode(t, func(request []string) string {
+			known.Store(request[len(request)-2])
+			uptime.Store(request[len(request)-1])
+			return fmt.Sprintf("*4\r\n$7\r\ngranted\r\n:1000\r\n$%d\r\n%s\r\n:1000000\r\n", len(run.Load().(string)), run.Load())
+		})
+		requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
+		require.Equal(t, scripts.None, known.Load())
+		require.Equal(t, "3601", uptime.Load(), "the uptime may run a second ahead")
+		requireGranted(t, n.Do(background, node.Acquire(guarded("mine", time.Hour))))
+		require.Equal(t, "first", known.Load())
 
-	run.Store("second")
-	for range 3 {
-		r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
-		require.Equal(t, distlock.Abstained, r.Outcome)
-		require.True(t, r.MaySet, "the server has set the key")
-		require.ErrorContains(t, r.Err, "run_id second is new")
-		clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
-	}
-	require.Equal(t, scripts.None, known.Load())
-	require.Equal(t, scripts.None, uptime.Load(), "no uptime is evidence")
-	eventually(t, func() bool {
-		return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == distlock.Granted
+		run.Store("second")
+		for range 3 {
+			r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
+			require.Equal(t, distlock.Abstained, r.Outcome)
+			require.True(t, r.MaySet, "the server has set the key")
+			require.ErrorContains(t, r.Err, "run_id second is new")
+			clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
+		}
+		require.Equal(t, scripts.None, known.Load())
+		require.Equal(t, scripts.None, uptime.Load(), "no uptime is evidence")
+		eventually(t, func() bool {
+			return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == distlock.Granted
+		})
+		require.Equal(t, "second", known.Load())
 	})
-	require.Equal(t, "second", known.Load())
 }
 
 func TestAHandOverHasTwoReplies(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	handOver := func() (released, acquired node.Reply) {
-		req := request("mine")
-		req.Successor = request("next")
-		acquired = n.Do(background, node.HandOver(req))
-		return *acquired.Released, acquired
-	}
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	released, acquired := handOver()
-	requireGranted(t, released)
-	requireGranted(t, acquired)
-	require.Positive(t, acquired.Counter)
-	require.Equal(t, "next", server.Do("GET", key))
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		n := newNode(t, server.Client())
+		handOver := func() (released, acquired node.Reply) {
+			req := request("mine")
+			req.Successor = request("next")
+			acquired = n.Do(background, node.HandOver(req))
+			return *acquired.Released, acquired
+		}
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+		released, acquired := handOver()
+		requireGranted(t, released)
+		requireGranted(t, acquired)
+		require.Positive(t, acquired.Counter)
+		require.Equal(t, "next", server.Do("GET", key))
 
-	released, acquired = handOver()
-	require.Equal(t, distlock.Refused, released.Outcome, "it has another owner")
-	require.Equal(t, "next", released.Owner)
-	requireGranted(t, acquired)
+		released, acquired = handOver()
+		require.Equal(t, distlock.Refused, released.Outcome, "it has another owner")
+		require.Equal(t, "next", released.Owner)
+		requireGranted(t, acquired)
 
-	server.Do("SET", key, "theirs", "PX", 60_000)
-	released, acquired = handOver()
-	require.Equal(t, distlock.Refused, released.Outcome)
-	require.Equal(t, distlock.Refused, acquired.Outcome)
-	require.Equal(t, "theirs", acquired.Owner)
-	require.Positive(t, acquired.Remaining)
+		server.Do("SET", key, "theirs", "PX", 60_000)
+		released, acquired = handOver()
+		require.Equal(t, distlock.Refused, released.Outcome)
+		require.Equal(t, distlock.Refused, acquired.Outcome)
+		require.Equal(t, "theirs", acquired.Owner)
+		require.Positive(t, acquired.Remaining)
 
-	server.Do("SET", key, "mine", "PX", 60_000)
-	server.Do("SET", scripts.FenceKey(key), "no number")
-	released, acquired = handOver()
-	requireGranted(t, released)
-	require.Equal(t, distlock.Unreachable, acquired.Outcome)
-	require.True(t, acquired.Rejected)
-	require.ErrorContains(t, acquired.Err, "holds no fencing counter")
-	require.Nil(t, server.Do("GET", key))
+		server.Do("SET", key, "mine", "PX", 60_000)
+		server.Do("SET", scripts.FenceKey(key), "no number")
+		released, acquired = handOver()
+		requireGranted(t, released)
+		require.Equal(t, distlock.Unreachable, acquired.Outcome)
+		require.True(t, acquired.Rejected)
+		require.ErrorContains(t, acquired.Err, "holds no fencing counter")
+		require.Nil(t, server.Do("GET", key))
+	})
 }
 
 func TestAShortGuardEarnsNoTrustUnderALongerOne(t *testing.T) {
-	t.Parallel()
-	n := newNode(t, redistest.Start(t).Client())
-	eventually(t, func() bool {
-		return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == distlock.Granted
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newNode(t, redistest.Start(t).Client())
+		eventually(t, func() bool {
+			return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == distlock.Granted
+		})
+		require.Equal(t, distlock.Abstained, n.Do(background, node.Acquire(guarded("mine", time.Hour))).Outcome)
 	})
-	require.Equal(t, distlock.Abstained, n.Do(background, node.Acquire(guarded("mine", time.Hour))).Outcome)
 }

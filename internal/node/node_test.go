@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -41,10 +40,11 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 }
 
 func TestANodeIsNamedByItsAddress(t *testing.T) {
-	t.Parallel()
-	addr := redistest.ClosedAddr(t)
-	require.Equal(t, addr, newNode(t, redistest.NewClient(t, addr)).Name())
-	require.Equal(t, "node 2", node.New([]redis.UniversalClient{newRing(t), newRing(t)}, distlock.Config{})[1].Vote(node.Reply{}).Node)
+	redistest.Virtual(t, func(t *testing.T) {
+		addr := redistest.ClosedAddr(t)
+		require.Equal(t, addr, newNode(t, redistest.NewClient(t, addr)).Name())
+		require.Equal(t, "node 2", node.New([]redis.UniversalClient{newRing(t), newRing(t)}, distlock.Config{})[1].Vote(node.Reply{}).Node)
+	})
 }
 
 // requireLocks acquires, extends and releases locks whose names are hard to route.
@@ -65,104 +65,69 @@ func requireLocks(t *testing.T, n *node.Node, client redis.UniversalClient) {
 }
 
 func TestARingLocksOnTheShardOfTheKey(t *testing.T) {
-	t.Parallel()
-	servers := redistest.StartN(t, 3)
-	ring := newRing(t, servers...)
-	requireLocks(t, newNode(t, ring), ring)
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		ring := newRing(t, servers...)
+		requireLocks(t, newNode(t, ring), ring)
+	})
 }
 
 // go-redis moves the keys of a shard that it cannot reach to another one. Another process may still reach it.
 func TestARingWithoutTheShardOfAKeyHasNoVote(t *testing.T) {
-	t.Parallel()
-	servers := redistest.StartN(t, 2)
-	ring := closing(t, redis.NewRing(&redis.RingOptions{
-		Addrs:              map[string]string{"a": servers[0].Addr(), "b": servers[1].Addr()},
-		HeartbeatFrequency: 20 * time.Millisecond,
-	}))
-	n := newNode(t, ring)
-	acquire := func(name string) node.Reply {
-		req := request("mine")
-		req.Key, req.NodeTimeout = name, time.Second
-		return n.Do(background, node.Acquire(req))
-	}
-	onFirst := make(map[string]bool)
-	for i := range 20 {
-		name := fmt.Sprint("job ", i)
-		requireGranted(t, acquire(name))
-		onFirst[name] = servers[0].Do("EXISTS", name) == int64(1)
-	}
-	servers[0].Kill()
-	eventually(t, func() bool { return ring.Len() == 1 })
-	// A busy machine may miss heartbeats of the other shard, too.
-	for name, lost := range onFirst {
-		eventually(t, func() bool {
-			r := acquire(name)
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 2)
+		ring := closing(t, redistest.NewRing(&redis.RingOptions{
+			Addrs:              map[string]string{"a": servers[0].Addr(), "b": servers[1].Addr()},
+			HeartbeatFrequency: 20 * time.Millisecond,
+		}))
+		n := newNode(t, ring)
+		acquire := func(name string) node.Reply {
+			req := request("mine")
+			req.Key, req.NodeTimeout = name, time.Second
+			return n.Do(background, node.Acquire(req))
+		}
+		onFirst := make(map[string]bool)
+		for i := range 20 {
+			name := fmt.Sprint("job ", i)
+			requireGranted(t, acquire(name))
+			onFirst[name] = servers[0].Do("EXISTS", name) == int64(1)
+		}
+		servers[0].Kill()
+		eventually(t, func() bool { return ring.Len() == 1 })
+		for name, lost := range onFirst {
 			if lost {
-				return r.Outcome == distlock.Unreachable && strings.Contains(r.Err.Error(), "is down")
+				requireNoVote(t, acquire(name), "is down")
+			} else {
+				requireGranted(t, acquire(name))
 			}
-			return r.Outcome == distlock.Granted
-		}, name)
-	}
-	for name, lost := range onFirst {
-		require.Equal(t, !lost, servers[1].Do("EXISTS", name) == int64(1), name)
-	}
-}
-
-func TestAClusterLocksWhileASlotMoves(t *testing.T) {
-	t.Parallel()
-	cluster := redistest.StartCluster(t, 2, 0)
-	client := cluster.Client(t)
-	n := newNode(t, client)
-	requireLocks(t, n, client)
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-
-	move := cluster.StartMove(key, cluster.Nodes[0], cluster.Nodes[1])
-	move.MoveKeys(key) // the fencing counter stays, so that a script with both keys fails
-	r := n.Do(background, node.Inspect(request("")))
-	require.Equal(t, "mine", r.Owner, "%v", r.Err)
-	requireGranted(t, n.Do(background, node.Extend(request("mine"))))
-	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("theirs"))).Outcome)
-
-	req := request("mine")
-	req.Successor = request("next")
-	r = n.Do(background, node.HandOver(req))
-	requireGranted(t, *r.Released)
-	require.Equal(t, distlock.Unreachable, r.Outcome)
-	require.False(t, r.Rejected, "%v", r.Err)
-
-	r = n.Do(background, node.Acquire(request("next")))
-	requireGranted(t, r)
-	require.Positive(t, r.Counter)
-	requireGranted(t, n.Do(background, node.Release(request("next"))))
-	after := n.Do(background, node.Acquire(request("last")))
-	requireGranted(t, after)
-	require.Greater(t, after.Counter, r.Counter)
-
-	move.Finish()
-	requireGranted(t, n.Do(background, node.Release(request("last"))))
-	require.Zero(t, client.Exists(background, key).Val())
+		}
+		for name, lost := range onFirst {
+			require.Equal(t, !lost, servers[1].Do("EXISTS", name) == int64(1), name)
+		}
+	})
 }
 
 // The settings of a client belong to its owner.
 func TestTheClientKeepsItsSettings(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	client := server.Client()
-	before := *client.Options()
-	n := newNode(t, client)
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	server.Freeze()
-	require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
-	answered := make(chan error, 1)
-	var slow sync.WaitGroup
-	slow.Go(func() { answered <- client.Ping(background).Err() })
-	require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
-	server.Thaw() // far later than the node timeout
-	slow.Wait()
-	require.NoError(t, <-answered)
-	after := client.Options()
-	require.Equal(t, before.ReadTimeout, after.ReadTimeout)
-	require.Equal(t, before.WriteTimeout, after.WriteTimeout)
-	require.Equal(t, before.DialTimeout, after.DialTimeout)
-	require.Equal(t, before.MaxRetries, after.MaxRetries)
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		client := server.Client()
+		before := *client.Options()
+		n := newNode(t, client)
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+		server.Freeze()
+		require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		answered := make(chan error, 1)
+		var slow sync.WaitGroup
+		slow.Go(func() { answered <- client.Ping(background).Err() })
+		require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		server.Thaw() // far later than the node timeout
+		slow.Wait()
+		require.NoError(t, <-answered)
+		after := client.Options()
+		require.Equal(t, before.ReadTimeout, after.ReadTimeout)
+		require.Equal(t, before.WriteTimeout, after.WriteTimeout)
+		require.Equal(t, before.DialTimeout, after.DialTimeout)
+		require.Equal(t, before.MaxRetries, after.MaxRetries)
+	})
 }

@@ -2,8 +2,6 @@ package node_test
 
 import (
 	"context"
-	"fmt"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,34 +31,33 @@ func newProxiedNode(t *testing.T) (*redistest.Server, *redistest.Proxy, *node.No
 }
 
 func TestAForgottenScriptCostsOneMoreRequestOnce(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	for name, call := range calls {
-		require.NoError(t, n.Do(background, call(request("mine"))).Err, name)
-		server.Do("SCRIPT", "FLUSH")
-		server.ForgetRequests()
-		r := n.Do(background, call(request("mine")))
-		require.NoError(t, r.Err, name)
-		require.False(t, r.Resent, "%s: the first request changed nothing", name)
-		require.False(t, r.MaySet, name)
-		require.NoError(t, n.Do(background, call(request("mine"))).Err, name)
-		counts := server.Requests()
-		require.Equal(t, 2, counts["evalsha"], name)
-		require.Equal(t, 1, counts["eval"], name)
-	}
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		n := newNode(t, server.Client())
+		for name, call := range calls {
+			require.NoError(t, n.Do(background, call(request("mine"))).Err, name)
+			server.Do("SCRIPT", "FLUSH")
+			server.ForgetRequests()
+			r := n.Do(background, call(request("mine")))
+			require.NoError(t, r.Err, name)
+			require.False(t, r.Resent, "%s: the first request changed nothing", name)
+			require.False(t, r.MaySet, name)
+			require.NoError(t, n.Do(background, call(request("mine"))).Err, name)
+			counts := server.Requests()
+			require.Equal(t, 2, counts["evalsha"], name)
+			require.Equal(t, 1, counts["eval"], name)
+		}
+	})
 }
 
 // The server executes the first request, but the connection breaks before the reply. The second request must
 // have the same result.
 func TestARequestWhoseConnectionBreaksIsSentAgain(t *testing.T) {
-	t.Parallel()
 	for name, breakNext := range map[string]func(*redistest.Proxy){
 		"no reply":        (*redistest.Proxy).DropNextReply,
 		"half of a reply": (*redistest.Proxy).CutNextReply,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			server, proxy, n := newProxiedNode(t)
 			counter := time.Now().Add(time.Minute).UnixMicro() // above any hint
 			server.Do("SET", scripts.FenceKey(key), counter, "PX", 60_000)
@@ -90,80 +87,82 @@ func TestARequestWhoseConnectionBreaksIsSentAgain(t *testing.T) {
 }
 
 func TestAReplyRevealsASecondClientOfTheServer(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	requireGranted(t, newNode(t, server.Client()).Do(background, node.Acquire(request("mine"))))
-	r := newNode(t, server.Client()).Do(background, node.Acquire(request("mine")))
-	requireGranted(t, r)
-	require.True(t, r.HeldAlready)
-	require.False(t, r.Resent)
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		requireGranted(t, newNode(t, server.Client()).Do(background, node.Acquire(request("mine"))))
+		r := newNode(t, server.Client()).Do(background, node.Acquire(request("mine")))
+		requireGranted(t, r)
+		require.True(t, r.HeldAlready)
+		require.False(t, r.Resent)
+	})
 }
 
 // A copy of an acquisition may arrive after the release. It must not set the key again.
 func TestTheReleaseOfACopiedTokenLeavesATombstone(t *testing.T) {
-	t.Parallel()
-	server, proxy, n := newProxiedNode(t)
-	tombstones := func(token string) any { return server.Do("EXISTS", scripts.TombstoneKey(key, token)) }
+	redistest.Virtual(t, func(t *testing.T) {
+		server, proxy, n := newProxiedNode(t)
+		tombstones := func(token string) any { return server.Do("EXISTS", scripts.TombstoneKey(key, token)) }
 
-	requireGranted(t, n.Do(background, node.Acquire(request("sent once"))))
-	requireGranted(t, n.Do(background, node.Release(request("sent once"))))
-	require.EqualValues(t, 0, tombstones("sent once"))
+		requireGranted(t, n.Do(background, node.Acquire(request("sent once"))))
+		requireGranted(t, n.Do(background, node.Release(request("sent once"))))
+		require.EqualValues(t, 0, tombstones("sent once"))
 
-	proxy.DropNextReply()
-	requireGranted(t, n.Do(background, node.Acquire(request("copied"))))
-	requireGranted(t, n.Do(background, node.Release(request("copied"))))
-	require.EqualValues(t, 1, tombstones("copied"))
-	r := newNode(t, server.Client()).Do(background, node.Acquire(request("copied"))) // n would not write it any more
-	require.Equal(t, distlock.Refused, r.Outcome)
-	require.True(t, r.Absent)
+		proxy.DropNextReply()
+		requireGranted(t, n.Do(background, node.Acquire(request("copied"))))
+		requireGranted(t, n.Do(background, node.Release(request("copied"))))
+		require.EqualValues(t, 1, tombstones("copied"))
+		r := newNode(t, server.Client()).Do(background, node.Acquire(request("copied"))) // n would not write it any more
+		require.Equal(t, distlock.Refused, r.Outcome)
+		require.True(t, r.Absent)
 
-	proxy.DropNextReply()
-	requireGranted(t, n.Do(background, node.Acquire(request("handed over"))))
-	req := request("handed over")
-	req.Successor = request("next")
-	requireGranted(t, n.Do(background, node.HandOver(req)))
-	require.EqualValues(t, 1, tombstones("handed over"))
+		proxy.DropNextReply()
+		requireGranted(t, n.Do(background, node.Acquire(request("handed over"))))
+		req := request("handed over")
+		req.Successor = request("next")
+		requireGranted(t, n.Do(background, node.HandOver(req)))
+		require.EqualValues(t, 1, tombstones("handed over"))
+	})
 }
 
 // The lock may have been released when the connection breaks. Then a second request would set it again.
 func TestAnUnwantedCallIsNotSentAgain(t *testing.T) {
-	t.Parallel()
-	server, proxy, n := newProxiedNode(t)
-	server.ForgetRequests()
-	call := node.Acquire(request("mine"))
-	call.Wanted = func() bool { return false }
-	proxy.DropNextReply()
-	r := start(n, call)
-	require.Equal(t, distlock.Unreachable, r.Outcome)
-	require.True(t, r.MaySet)
-	require.Equal(t, 1, server.Requests()["evalsha"])
+	redistest.Virtual(t, func(t *testing.T) {
+		server, proxy, n := newProxiedNode(t)
+		server.ForgetRequests()
+		call := node.Acquire(request("mine"))
+		call.Wanted = func() bool { return false }
+		proxy.DropNextReply()
+		r := start(n, call)
+		require.Equal(t, distlock.Unreachable, r.Outcome)
+		require.True(t, r.MaySet)
+		require.Equal(t, 1, server.Requests()["evalsha"])
+	})
 }
 
 // A load balancer may drop idle connections without closing them.
 func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
-	t.Parallel()
-	link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
-	client := link.Client()
-	n := newNode(t, client)
-	req := request("mine")
-	req.NodeTimeout = 2 * time.Second
-	requireGranted(t, n.Do(background, node.Inspect(req)))
-	fillPools(t, client, 5)
-	link.DropOpen()
-	r := n.Do(background, node.Acquire(req))
-	requireGranted(t, r)
-	require.True(t, r.Resent)
+	redistest.Virtual(t, func(t *testing.T) {
+		link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
+		client := link.Client()
+		n := newNode(t, client)
+		req := request("mine")
+		req.NodeTimeout = 2 * time.Second
+		requireGranted(t, n.Do(background, node.Inspect(req)))
+		redistest.FillPools(t, client, 5)
+		link.DropOpen()
+		r := n.Do(background, node.Acquire(req))
+		requireGranted(t, r)
+		require.True(t, r.Resent)
+	})
 }
 
 // The first copy is held up until the lock has been released and its tombstone has expired.
 func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
-	t.Parallel()
-	t.Run("release", func(t *testing.T) { testLateCopy(t, node.Release) })
-	t.Run("complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
+	redistest.RunVirtual(t, "release", func(t *testing.T) { testLateCopy(t, node.Release) })
+	redistest.RunVirtual(t, "complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
 }
 
 func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
-	t.Parallel()
 	server := redistest.Start(t)
 	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 	var held atomic.Bool
@@ -174,7 +173,7 @@ func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
 		}
 		return forward(request)
 	})
-	n := newNode(t, closing(t, redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})))
+	n := newNode(t, redistest.Connect(t, &redis.Options{Addr: addr, ReadTimeout: time.Minute}))
 	req := request("mine")
 	req.TTL, req.NodeTimeout, req.Completed = 3*time.Second, 2*time.Second, "done"
 	requireGranted(t, n.Do(background, node.Acquire(req)))
@@ -185,37 +184,15 @@ func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
 	require.Nil(t, server.Do("GET", key))
 }
 
-// fillPools leaves n idle connections in the client's pool and in its pool for pipelines.
-func fillPools(t *testing.T, client *redis.Client, n int) {
-	t.Helper()
-	var conns []*redis.Conn
-	for range n {
-		conns = append(conns, client.Conn())
-		require.NoError(t, conns[len(conns)-1].Ping(background).Err())
-	}
-	var pipelines sync.WaitGroup
-	for i := range n {
-		pipelines.Go(func() {
-			_, _ = client.Pipelined(background, func(p redis.Pipeliner) error {
-				p.BLPop(background, 50*time.Millisecond, fmt.Sprint("no such list ", i)) // all at the same time
-				return nil
-			})
-		})
-	}
-	pipelines.Wait()
-	for _, conn := range conns {
-		require.NoError(t, conn.Close()) // back to the pool
-	}
-}
-
 func TestANodeThatRestartedAnswersTheNextRequest(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	server.Kill()
-	server.Restart()
-	requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		n := newNode(t, server.Client())
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+		server.Kill()
+		server.Restart()
+		requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
+	})
 }
 
 // A hiddenClient may be a Cluster, as far as the library can tell.
@@ -231,19 +208,20 @@ func (c hiddenClient) Process(ctx context.Context, cmd redis.Cmder) error {
 
 // While a slot moves, one script sets the lock and another raises its counter.
 func TestAnAcquisitionWhoseSecondScriptFailsMayHaveSetTheKey(t *testing.T) {
-	t.Parallel()
-	n := newNode(t, hiddenClient{inner: redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
-		switch {
-		case !redistest.IsScript(request):
-			return "-ERR unknown command\r\n"
-		case request[1] == scripts.Raise.SHA:
-			return "-OOM command not allowed\r\n"
-		case request[2] != "1":
-			return "-TRYAGAIN Multiple keys request during rehashing of slot\r\n"
-		}
-		return ":0\r\n"
-	}))})
-	r := n.Do(background, node.Acquire(request("mine")))
-	requireNoVote(t, r, "OOM")
-	require.True(t, r.MaySet)
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newNode(t, hiddenClient{inner: redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
+			switch {
+			case !redistest.IsScript(request):
+				return "-ERR unknown command\r\n"
+			case request[1] == scripts.Raise.SHA:
+				return "-OOM command not allowed\r\n"
+			case request[2] != "1":
+				return "-TRYAGAIN Multiple keys request during rehashing of slot\r\n"
+			}
+			return ":0\r\n"
+		}))})
+		r := n.Do(background, node.Acquire(request("mine")))
+		requireNoVote(t, r, "OOM")
+		require.True(t, r.MaySet)
+	})
 }

@@ -30,14 +30,15 @@ func (c *stuckClient) Process(context.Context, redis.Cmder) error {
 
 // The race detector checks that the node does not modify the request that the client still uses.
 func TestARequestThatAClientKeepsIsGivenUp(t *testing.T) {
-	t.Parallel()
-	client := closing(t, redis.NewClient(&redis.Options{Addr: redistest.Start(t).Addr(), PoolSize: 1}))
-	defer exhaust(t, client)()
-	end := make(chan struct{})
-	client.AddHook(hook{before: func(redis.Cmder) { <-end }})
-	n := newNode(t, client)
-	bounded(t, func() { requireNoVote(t, n.Do(background, node.Inspect(shortRequest(""))), "") })
-	close(end)
+	redistest.Virtual(t, func(t *testing.T) {
+		client := redistest.Connect(t, &redis.Options{Addr: redistest.Start(t).Addr(), PoolSize: 1})
+		defer exhaust(t, client)()
+		end := make(chan struct{})
+		client.AddHook(hook{before: func(redis.Cmder) { <-end }})
+		n := newNode(t, client)
+		bounded(t, func() { requireNoVote(t, n.Do(background, node.Inspect(shortRequest(""))), "") })
+		close(end)
+	})
 }
 
 // The test runs on virtual time, so no request expires and no further worker makes room while it fills the queue.
@@ -68,58 +69,61 @@ func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 
 // Each half of a hand-over has its own quorum, and each of them may cancel the request.
 func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
-	t.Parallel()
-	client := &stuckClient{end: make(chan struct{})}
-	n := newNode(t, client)
-	defer close(client.end)
-	for range 1100 { // more than there are workers
-		n.Start(background, node.Inspect(request("")), func(node.Reply) {})
-	}
-	r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
-	for range 2 {
-		reply := r.GiveUp(context.Canceled)
-		requireNoVote(t, reply, "context canceled")
-		require.False(t, reply.MaySet)
-	}
+	redistest.Virtual(t, func(t *testing.T) {
+		client := &stuckClient{end: make(chan struct{})}
+		n := newNode(t, client)
+		defer close(client.end)
+		for range 1100 { // more than there are workers
+			n.Start(background, node.Inspect(request("")), func(node.Reply) {})
+		}
+		r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
+		for range 2 {
+			reply := r.GiveUp(context.Canceled)
+			requireNoVote(t, reply, "context canceled")
+			require.False(t, reply.MaySet)
+		}
+	})
 }
 
 // A worker has the request, and sends it as soon as it knows the master.
 func TestAnAcquisitionThatWaitsForTheSlotsOfAClusterMaySetTheKey(t *testing.T) {
-	t.Parallel()
-	asked, noteQuestion := context.WithCancel(t.Context())
-	n := newNode(t, closing(t, redis.NewClusterClient(&redis.ClusterOptions{
-		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
-			noteQuestion()
-			<-t.Context().Done()
-			return nil, errors.New("gave up")
-		},
-	})))
-	require.True(t, n.Do(asked, node.Acquire(request("mine"))).MaySet)
+	redistest.Virtual(t, func(t *testing.T) {
+		asked, noteQuestion := context.WithCancel(t.Context())
+		n := newNode(t, closing(t, redis.NewClusterClient(&redis.ClusterOptions{
+			ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+				noteQuestion()
+				<-t.Context().Done()
+				return nil, errors.New("gave up")
+			},
+		})))
+		require.True(t, n.Do(asked, node.Acquire(request("mine"))).MaySet)
+	})
 }
 
 // There are more grants than workers, so some requests for their confirmation have not left.
 func TestAGrantThatIsGivenUpBeforeItsConfirmationHasSetTheKey(t *testing.T) {
-	t.Parallel()
-	const grants = 100
-	var granted atomic.Int64
-	client := redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
-		switch {
-		case !redistest.IsScript(request) && request[0] != "wait":
-			return "-ERR unknown command\r\n"
-		case request[1] != scripts.Acquire.SHA:
-			<-t.Context().Done()
+	redistest.Virtual(t, func(t *testing.T) {
+		const grants = 100
+		var granted atomic.Int64
+		client := redistest.NewClient(t, redistest.NewMock(t, func(request []string) string {
+			switch {
+			case !redistest.IsScript(request) && request[0] != "wait":
+				return "-ERR unknown command\r\n"
+			case request[1] != scripts.Acquire.SHA:
+				<-t.Context().Done()
+			}
+			granted.Add(1)
+			return ":1\r\n"
+		}))
+		n := node.New([]redis.UniversalClient{client}, distlock.Config{MinReplicas: 1, NoPipelining: true})[0]
+		t.Cleanup(func() { _ = n.Close() })
+		var exchanges []*node.Exchange
+		for range grants {
+			exchanges = append(exchanges, n.Start(background, node.Acquire(request("mine")), func(node.Reply) {}))
 		}
-		granted.Add(1)
-		return ":1\r\n"
-	}))
-	n := node.New([]redis.UniversalClient{client}, distlock.Config{MinReplicas: 1, NoPipelining: true})[0]
-	t.Cleanup(func() { _ = n.Close() })
-	var exchanges []*node.Exchange
-	for range grants {
-		exchanges = append(exchanges, n.Start(background, node.Acquire(request("mine")), func(node.Reply) {}))
-	}
-	eventually(t, func() bool { return granted.Load() == grants })
-	for _, x := range exchanges {
-		require.True(t, x.GiveUp(context.Canceled).MaySet)
-	}
+		eventually(t, func() bool { return granted.Load() == grants })
+		for _, x := range exchanges {
+			require.True(t, x.GiveUp(context.Canceled).MaySet)
+		}
+	})
 }

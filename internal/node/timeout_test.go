@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,13 +19,11 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// bounded requires that f returns long before go-redis's own timeouts, of 3 s and more for each step, would
-// end it. Requests of f have a node timeout of 100 ms.
+// bounded requires that f, which waits for a shortRequest, returns within the four timeouts that
+// Config.NodeTimeout promises.
 func bounded(t *testing.T, f func()) {
 	t.Helper()
-	began := time.Now()
-	f()
-	require.Less(t, time.Since(began), 2500*time.Millisecond)
+	require.LessOrEqual(t, redistest.Took(t, f), 4*shortRequest("").NodeTimeout)
 }
 
 // requireNoVote requires that a request was given up, with an error that contains text.
@@ -37,16 +34,10 @@ func requireNoVote(t *testing.T, r node.Reply, text string) {
 	require.ErrorContains(t, r.Err, text)
 }
 
-// doUntil acquires with a short timeout until the error contains text. If this process was paused, its caller gives the
-// request up before go-redis does, and the error is another one.
-func doUntil(t *testing.T, n *node.Node, text string) (r node.Reply) {
+// acquireBriefly makes a bounded acquisition.
+func acquireBriefly(t *testing.T, n *node.Node) (r node.Reply) {
 	t.Helper()
-	for end := time.Now().Add(testTimeout); time.Now().Before(end); {
-		bounded(t, func() { r = n.Do(background, node.Acquire(shortRequest("mine"))) })
-		if r.Err == nil || strings.Contains(r.Err.Error(), text) {
-			break
-		}
-	}
+	bounded(t, func() { r = n.Do(background, node.Acquire(shortRequest("mine"))) })
 	return r
 }
 
@@ -54,10 +45,10 @@ func doUntil(t *testing.T, n *node.Node, text string) (r node.Reply) {
 var clientsOf = map[string]func(*testing.T, *redistest.Server) redis.UniversalClient{
 	"plain": func(_ *testing.T, s *redistest.Server) redis.UniversalClient { return s.Client() },
 	"with ContextTimeoutEnabled": func(t *testing.T, s *redistest.Server) redis.UniversalClient {
-		return closing(t, redis.NewClient(&redis.Options{Addr: s.Addr(), ContextTimeoutEnabled: true}))
+		return redistest.Connect(t, &redis.Options{Addr: s.Addr(), ContextTimeoutEnabled: true})
 	},
 	"without timeouts": func(t *testing.T, s *redistest.Server) redis.UniversalClient {
-		return closing(t, redis.NewClient(&redis.Options{Addr: s.Addr(), ReadTimeout: -2, WriteTimeout: -2}))
+		return redistest.Connect(t, &redis.Options{Addr: s.Addr(), ReadTimeout: -2, WriteTimeout: -2})
 	},
 	"Ring": func(t *testing.T, s *redistest.Server) redis.UniversalClient { return newRing(t, s) },
 }
@@ -67,7 +58,7 @@ func newRing(t *testing.T, servers ...*redistest.Server) *redis.Ring {
 	for i, s := range servers {
 		addrs[fmt.Sprint("shard", i)] = s.Addr()
 	}
-	ring, pipelines := redis.NewRing(&redis.RingOptions{Addrs: addrs}), new(pipelineLock)
+	ring, pipelines := redistest.NewRing(&redis.RingOptions{Addrs: addrs}), new(pipelineLock)
 	ring.AddHook(pipelines)
 	t.Cleanup(func() {
 		// This ends the pipelines that wait for a server.
@@ -96,11 +87,9 @@ func (l *pipelineLock) ProcessPipelineHook(next redis.ProcessPipelineHook) redis
 }
 
 func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
-	t.Parallel()
 	for name, newClient := range clientsOf {
 		for _, connected := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, connected %t", name, connected), func(t *testing.T) {
-				t.Parallel()
+			redistest.RunVirtual(t, fmt.Sprintf("%s, connected %t", name, connected), func(t *testing.T) {
 				server := redistest.Start(t)
 				n := newNode(t, newClient(t, server))
 				if connected {
@@ -121,88 +110,61 @@ func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
 	}
 }
 
-func TestAnAcquisitionWithoutAnAnswerMaySetTheKey(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	requireGranted(t, n.Do(background, node.Release(request("mine"))))
-	server.Freeze()
-	eventually(t, func() bool { return n.Do(background, node.Acquire(shortRequest("late"))).MaySet })
-	server.Thaw()
-	eventually(t, func() bool { return server.Do("GET", key) == "late" })
-}
-
 func TestAServerThatDoesNotAcceptCostsTheNodeTimeout(t *testing.T) {
-	t.Parallel()
-	over := make(chan struct{})
-	t.Cleanup(func() { close(over) })
-	for name, dial := range map[string]func(context.Context) error{
-		"a dialer that observes its context": func(ctx context.Context) error {
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-over:
-				return net.ErrClosed
-			}
-		},
-		"a dialer that ignores its context": func(context.Context) error {
-			<-over
-			return net.ErrClosed
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := open(closing(t, redis.NewClient(&redis.Options{
-				Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) { return nil, dial(ctx) },
-			})))
+	for _, observesContext := range []bool{true, false} {
+		redistest.RunVirtual(t, fmt.Sprint("the dialer observes its context: ", observesContext), func(t *testing.T) {
+			n := open(redistest.Connect(t, &redis.Options{Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				if !observesContext {
+					ctx = t.Context()
+				}
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}}))
 			for range 2 {
-				requireNoVote(t, doUntil(t, n, "within 100ms"), "within 100ms")
+				requireNoVote(t, acquireBriefly(t, n), "within 100ms")
 			}
 		})
 	}
 }
 
 func TestAServerThatIsDownIsNoVote(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	server.Kill()
-	n := newNode(t, server.Client())
-	requireNoVote(t, doUntil(t, n, "connection"), "connection")
-	r := start(n, node.Acquire(request("mine")))
-	requireNoVote(t, r, "connection refused")
-	require.False(t, r.MaySet, "no request was sent")
-	server.Restart()
-	eventually(t, func() bool { return n.Do(background, node.Acquire(request("mine"))).Outcome == distlock.Granted })
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		server.Kill()
+		n := newNode(t, server.Client())
+		requireNoVote(t, acquireBriefly(t, n), "connection")
+		r := start(n, node.Acquire(request("mine")))
+		requireNoVote(t, r, "connection refused")
+		require.False(t, r.MaySet, "no request was sent")
+		server.Restart()
+		eventually(t, func() bool { return n.Do(background, node.Acquire(request("mine"))).Outcome == distlock.Granted })
+	})
 }
 
 // A login takes several round trips, here of 500 ms each.
 func TestASlowLoginFitsIntoAShortNodeTimeout(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	link := redistest.NewLink(t, server.Addr(), 500*time.Millisecond)
-	addr, config := redistest.NewTLS(t, server.Addr())
-	secure := redistest.NewLink(t, addr, 500*time.Millisecond)
-	for name, client := range map[string]*redis.Client{
-		"TCP": link.Client(),
-		"TLS": closing(t, redis.NewClient(&redis.Options{Addr: secure.Addr(), TLSConfig: config})),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			n := newNode(t, client)
-			req := request(name)
-			req.Key, req.NodeTimeout = name, 2*time.Second
-			requireGranted(t, n.Do(background, node.Acquire(req)))
+	for _, protocol := range []string{"TCP", "TLS"} {
+		redistest.RunVirtual(t, protocol, func(t *testing.T) {
+			o := &redis.Options{Addr: redistest.Start(t).Addr()}
+			if protocol == "TLS" {
+				o.Addr, o.TLSConfig = redistest.NewTLS(t, o.Addr)
+			}
+			o.Addr = redistest.NewLink(t, o.Addr, 500*time.Millisecond).Addr()
+			req := request("mine")
+			req.NodeTimeout = 2 * time.Second
+			requireGranted(t, newNode(t, redistest.Connect(t, o)).Do(background, node.Acquire(req)))
 		})
 	}
 }
 
 func TestAFailedTLSHandshakeIsNoVote(t *testing.T) {
-	t.Parallel()
-	n := newNode(t, closing(t, redis.NewClient(&redis.Options{
-		Addr:      redistest.Start(t).Addr(), // a server without TLS
-		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, ServerName: "localhost"},
-	})))
-	bounded(t, func() { requireNoVote(t, n.Do(background, node.Acquire(shortRequest("mine"))), "") })
+	redistest.Virtual(t, func(t *testing.T) {
+		n := newNode(t, redistest.Connect(t, &redis.Options{
+			Addr:      redistest.Start(t).Addr(), // a server without TLS
+			TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, ServerName: "localhost"},
+		}))
+		bounded(t, func() { requireNoVote(t, n.Do(background, node.Acquire(shortRequest("mine"))), "") })
+	})
 }
 
 // exhaust uses all connections of the client's pool until release is called.
@@ -222,66 +184,42 @@ func exhaust(t *testing.T, client *redis.Client) (release func()) {
 }
 
 func TestRequestsWorkWhileThePoolIsUsedUp(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	client := closing(t, redis.NewClient(&redis.Options{Addr: server.Addr(), PoolSize: 2}))
-	n := newNode(t, client)
-	defer exhaust(t, client)()
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		client := redistest.Connect(t, &redis.Options{Addr: server.Addr(), PoolSize: 2})
+		n := newNode(t, client)
+		defer exhaust(t, client)()
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+	})
 }
 
 func TestAnErrorNamesThePoolThatIsUsedUp(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	client := closing(t, redis.NewClient(&redis.Options{Addr: server.Addr(), PoolSize: 1, PipelinePoolSize: -1}))
-	n := newNode(t, client)
-	release := exhaust(t, client)
-	r := doUntil(t, n, "PoolSize")
-	requireNoVote(t, r, "PoolSize")
-	require.True(t, r.MaySet, "the request still waits for a connection")
-	release()
-	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-}
-
-func TestThousandsOfRequestsAtOnceAreAllAnswered(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	for name, options := range map[string]redis.Options{
-		"default settings": {},
-		"MaxActiveConns":   {PoolSize: 2, MaxActiveConns: 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			options.Addr = server.Addr()
-			n := newNode(t, closing(t, redis.NewClient(&options)))
-			var requests sync.WaitGroup
-			for i := range 2000 {
-				requests.Go(func() {
-					req := request("mine")
-					req.Key = fmt.Sprint(name, i)
-					r := n.Do(background, node.Acquire(req))
-					if r.Outcome != distlock.Granted {
-						t.Errorf("%d: %v", i, r.Err)
-					}
-				})
-			}
-			requests.Wait()
-		})
-	}
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		client := redistest.Connect(t, &redis.Options{Addr: server.Addr(), PoolSize: 1, PipelinePoolSize: -1})
+		n := newNode(t, client)
+		release := exhaust(t, client)
+		r := acquireBriefly(t, n)
+		requireNoVote(t, r, "PoolSize")
+		require.True(t, r.MaySet, "the request still waits for a connection")
+		release()
+		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
+	})
 }
 
 func TestAContextThatHasEndedSendsNothing(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	n := newNode(t, server.Client())
-	cause := errors.New("the job was cancelled")
-	ctx, cancel := context.WithCancelCause(background)
-	cancel(cause)
-	for range 2 { // without a connection, and with one
-		r := n.Do(ctx, node.Acquire(request("mine")))
-		require.Equal(t, distlock.Unreachable, r.Outcome)
-		require.ErrorIs(t, r.Err, cause)
-		require.False(t, r.MaySet)
-		requireGranted(t, n.Do(background, node.Inspect(request("")))) // no key is set
-	}
+	redistest.Virtual(t, func(t *testing.T) {
+		server := redistest.Start(t)
+		n := newNode(t, server.Client())
+		cause := errors.New("the job was cancelled")
+		ctx, cancel := context.WithCancelCause(background)
+		cancel(cause)
+		for range 2 { // without a connection, and with one
+			r := n.Do(ctx, node.Acquire(request("mine")))
+			require.Equal(t, distlock.Unreachable, r.Outcome)
+			require.ErrorIs(t, r.Err, cause)
+			require.False(t, r.MaySet)
+			requireGranted(t, n.Do(background, node.Inspect(request("")))) // no key is set
+		}
+	})
 }

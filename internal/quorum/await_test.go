@@ -3,11 +3,9 @@ package quorum_test
 import (
 	"context"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -19,10 +17,8 @@ import (
 // Each node has its own queue of waiting processes, so a notification from one node must wake a process.
 // Without one, the process polls after an hour.
 func TestAReleaseWakesAnotherProcess(t *testing.T) {
-	t.Parallel()
 	for name, reporting := range map[string]int{"reported by all nodes": 3, "reported by one node": 1} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			r := newFixture(t, 3)
 			cfg := distlock.Config{
 				TTL: time.Hour, NodeTimeout: 10 * time.Second,
@@ -75,92 +71,62 @@ func TestAMajorityThatReportsOneReleaseWakesInAnyOrder(t *testing.T) {
 			notify(token)
 		}
 		stop()
+		for range c.nodes {
+			notify("after the stop")
+		}
 		require.Equal(t, c.wakes, wakes, "%d nodes report %s", c.nodes, c.tokens)
 	}
 }
 
 func TestAQueuedProcessDoesNotEnterAgainAfterEachPoll(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		r := newFixture(t, nodes)
-		for _, s := range r.servers {
-			s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
+	redistest.Virtual(t, func(t *testing.T) {
+		for _, nodes := range []int{1, 3} {
+			r := newFixture(t, nodes)
+			for _, s := range r.servers {
+				s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
+			}
+			cfg := generous
+			cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = distlock.RetryForever, 4*time.Millisecond, 4*time.Millisecond
+			l := newLocker(r.t, r.newClients(), cfg)
+			ctx, cancel := context.WithCancel(background)
+			ended := make(chan error, 1)
+			go func() {
+				_, err := l.Acquire(ctx, "k")
+				ended <- err
+			}()
+			for _, s := range r.servers {
+				s.Await(func() bool { return s.Do("EXISTS", scripts.QueueKey("k")) == int64(1) })
+			}
+			node, began := r.servers[0], time.Now()
+			node.ForgetRequests()
+			node.Await(func() bool { return node.Requests()["evalsha"] >= 50 })
+			entries := node.Requests()["zadd"]
+			require.LessOrEqual(t, entries, 10+int(time.Since(began)/(250*time.Millisecond)), "of 50 requests")
+			cancel()
+			require.ErrorIs(t, <-ended, context.Canceled)
 		}
-		cfg := busyMachine
-		cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = distlock.RetryForever, 4*time.Millisecond, 4*time.Millisecond
-		l := newLocker(r.t, r.newClients(), cfg)
-		ctx, cancel := context.WithCancel(background)
-		ended := make(chan error, 1)
-		go func() {
-			_, err := l.Acquire(ctx, "k")
-			ended <- err
-		}()
-		for _, s := range r.servers {
-			s.Await(func() bool { return s.Do("EXISTS", scripts.QueueKey("k")) == int64(1) })
-		}
-		node, began := r.servers[0], time.Now()
-		node.ForgetRequests()
-		node.Await(func() bool { return node.Requests()["evalsha"] >= 50 })
-		entries := node.Requests()["zadd"]
-		require.LessOrEqual(t, entries, 10+int(time.Since(began)/(250*time.Millisecond)), "of 50 requests")
-		cancel()
-		require.ErrorIs(t, <-ended, context.Canceled)
-	}
+	})
 }
 
 func TestAProcessThatHasLostItsEntryIsNotifiedAgainAfterAPoll(t *testing.T) {
-	r := newFixture(t, 3)
-	h, err := r.locker(longTimeout).Acquire(background, "k")
-	require.NoError(t, err)
-	r.requireEverywhere(h)
-	cfg := busyMachine
-	cfg.RetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 20*time.Millisecond
-	waiter, acquired := newLocker(r.t, r.newClients(), cfg), make(chan error, 1)
-	go func() {
-		_, err := waiter.WaitForLock(background, "k", time.Minute)
-		acquired <- err
-	}()
-	for range 2 {
-		for _, s := range r.servers {
-			s.Await(func() bool { return s.Do("DEL", scripts.QueueKey("k")) == int64(1) })
-		}
-	}
-	require.NoError(t, h.Release(background))
-	require.NoError(t, <-acquired)
-}
-
-// wakesAtTheFallback reports whether a subscription to the held lock "k" is woken soon after its fallback.
-func wakesAtTheFallback(store distlock.Store) bool {
-	var woken atomic.Bool
-	req := distlock.Request{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
-	store.Await(req, func(bool) { woken.Store(true) }) // the next call replaces it, or Close ends it
-	time.Sleep(5 * req.Fallback)
-	return woken.Load()
-}
-
-func TestAWaiterIsWokenAtItsFallbackOnlyIfNoMajorityCanNotifyIt(t *testing.T) {
-	for _, denied := range []string{"-subscribe", "-zadd"} {
-		for unable, wakes := range []bool{false, false, true} {
-			r := newFixture(t, 3)
-			for i, s := range r.servers {
-				if s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds()); i < unable {
-					s.Do("ACL", "SETUSER", "default", denied)
-				}
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		h, err := r.locker(longTimeout).Acquire(background, "k")
+		require.NoError(t, err)
+		r.requireEverywhere(h)
+		cfg := generous
+		cfg.RetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 20*time.Millisecond
+		waiter, acquired := newLocker(r.t, r.newClients(), cfg), make(chan error, 1)
+		go func() {
+			_, err := waiter.WaitForLock(background, "k", time.Minute)
+			acquired <- err
+		}()
+		for range 2 {
+			for _, s := range r.servers {
+				s.Await(func() bool { return s.Do("DEL", scripts.QueueKey("k")) == int64(1) })
 			}
-			store := quorum.New(r.newClients(), distlock.Config{})
-			wakesAtTheFallback(store) // it opens the subscriptions
-			r.servers[0].Await(func() bool { return wakesAtTheFallback(store) == wakes })
-			require.NoError(t, store.Close())
 		}
-	}
-}
-
-func TestAWaiterOnAClusterIsAlwaysWokenAtItsFallback(t *testing.T) {
-	client := redistest.StartCluster(t, 1, 0).Client(t)
-	require.NoError(t, client.Set(background, "k", "another", time.Hour).Err())
-	store := quorum.New([]redis.UniversalClient{client}, distlock.Config{})
-	defer store.Close()
-	require.Eventually(t, func() bool {
-		wasQueued := client.Exists(background, scripts.QueueKey("k")).Val() == 1
-		return wakesAtTheFallback(store) && wasQueued
-	}, time.Minute/4, time.Millisecond)
+		require.NoError(t, h.Release(background))
+		require.NoError(t, <-acquired)
+	})
 }

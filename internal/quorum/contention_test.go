@@ -1,3 +1,5 @@
+//go:build integration
+
 package quorum_test
 
 import (
@@ -11,16 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // TestTokensRiseAndHoldersNeverOverlapUnderRandomStops runs 32 goroutines in four Lockers that contend for
 // one key on five nodes. Meanwhile up to two nodes hang at a time. DISTLOCK_SEED repeats the faults of a
 // run, but not its timing.
 func TestTokensRiseAndHoldersNeverOverlapUnderRandomStops(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	random := rand.New(rand.NewPCG(redistest.Seed(t), 0))
+	random := rand.New(rand.NewPCG(tier.Seed(t), 0))
 
 	r := newFixture(t, 5)
 	var inside atomic.Int32

@@ -1,3 +1,5 @@
+//go:build integration
+
 package quorum_test
 
 import (
@@ -10,8 +12,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 func instantClients(tb testing.TB, nodes int) []redis.UniversalClient {
@@ -28,7 +28,7 @@ func TestAnUncontendedLockTakesFewAllocations(t *testing.T) {
 	for name, cfg := range map[string]distlock.Config{"fencing": {}, "no fencing": {NoFencing: true}} {
 		for nodes, limit := range map[int]float64{1: 66, 3: 164, 5: 240} {
 			t.Run(fmt.Sprintf("%s, nodes=%d", name, nodes), func(t *testing.T) {
-				cfg.NodeTimeout = busyMachine.NodeTimeout
+				cfg.NodeTimeout = generous.NodeTimeout
 				clients := instantClients(t, nodes)
 				for _, client := range clients {
 					// If only the pool for pipelines has a connection, as after a slow start, single requests use that.
@@ -46,8 +46,7 @@ func TestAnUncontendedLockTakesFewAllocations(t *testing.T) {
 
 func BenchmarkUncontended(b *testing.B) {
 	for _, nodes := range []int{1, 3, 5, 7} {
-		l, err := redlock.New(instantClients(b, nodes), distlock.Config{})
-		require.NoError(b, err)
+		l := newLocker(b, instantClients(b, nodes), distlock.Config{})
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
@@ -62,9 +61,7 @@ func BenchmarkUncontended(b *testing.B) {
 // should take at most three times as long as one.
 func BenchmarkAcquireAll(b *testing.B) {
 	link := redistest.NewLink(b, redistest.Start(b).Addr(), 5*time.Millisecond)
-	l, err := single.New(link.Client(), distlock.Config{})
-	require.NoError(b, err)
-	defer l.Close()
+	l := newLocker(b, []redis.UniversalClient{link.Client()}, distlock.Config{})
 	for _, n := range []int{1, 10, 100, 1024} {
 		keys := make([]string, n)
 		for i := range keys {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/redlock"
 )
 
 // A fakeServer is a hook that answers each command with 1 when the function returns.
@@ -51,21 +50,22 @@ func clientWithHook(t *testing.T, h redis.Hook) redis.UniversalClient {
 }
 
 func TestRequestsOutliveTheCallersContext(t *testing.T) {
-	quick := func(context.Context) {}
-	cancelled, late := make(chan struct{}), make(chan error, 2)
-	slow := func(ctx context.Context) {
-		<-cancelled
-		late <- ctx.Err()
-	}
-	l, err := redlock.New([]redis.UniversalClient{newFakeClient(t, quick), newFakeClient(t, quick), newFakeClient(t, slow)},
-		distlock.Config{NodeTimeout: 20 * time.Second})
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(background)
-	h, err := l.TryAcquire(ctx, "k")
-	require.NoError(t, err)
-	cancel()
-	close(cancelled)
-	require.NoError(t, <-late, "the request in flight is not cancelled")
-	require.NoError(t, h.Release(ctx))
-	require.NoError(t, l.Close())
+	redistest.Virtual(t, func(t *testing.T) {
+		quick := func(context.Context) {}
+		cancelled, late := make(chan struct{}), make(chan error, 2)
+		slow := func(ctx context.Context) {
+			<-cancelled
+			late <- ctx.Err()
+		}
+		l := newLocker(t, []redis.UniversalClient{newFakeClient(t, quick), newFakeClient(t, quick), newFakeClient(t, slow)},
+			distlock.Config{NodeTimeout: 20 * time.Second})
+		ctx, cancel := context.WithCancel(background)
+		h, err := l.TryAcquire(ctx, "k")
+		require.NoError(t, err)
+		cancel()
+		close(cancelled)
+		require.NoError(t, <-late, "the request in flight is not cancelled")
+		require.NoError(t, h.Release(ctx))
+		require.NoError(t, l.Close())
+	})
 }

@@ -14,21 +14,20 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func TestATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
-	t.Parallel()
+func TestATieFailsSoonAndBothCallersProceed(t *testing.T) {
 	for _, n := range []int{2, 4} {
-		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, fmt.Sprint(n), func(t *testing.T) {
 			r := newFixture(t, n)
 			l := r.locker(longTimeout)
 			r.warmUp(l)
 			for i := range n / 2 {
 				r.servers[i].Do("set", "k", "another", "px", 60000)
 			}
-			requirePrompt(t, func() {
+			took := redistest.Took(t, func() {
 				_, err := l.TryAcquire(background, "k")
 				require.ErrorIs(t, err, distlock.ErrHeld)
 			})
+			require.LessOrEqual(t, took, 510*time.Millisecond, "a split vote is tried again for half a second")
 			for i := n / 2; i < n; i++ {
 				r.servers[i].Await(func() bool { return r.value(i) == "" }) // the minority is released
 			}
@@ -38,7 +37,7 @@ func TestATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
 			for range 2 {
 				l := newLocker(r.t, r.newClients(), distlock.Config{
 					MaxRetries: distlock.RetryForever, RetryDelay: 5 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
-					NodeTimeout: busyMachine.NodeTimeout,
+					NodeTimeout: generous.NodeTimeout,
 				})
 				wg.Go(func() {
 					for range 20 {
@@ -59,8 +58,6 @@ func TestATieFailsAtOnceAndBothCallersProceed(t *testing.T) {
 }
 
 func TestAReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{NodeTimeout: 3 * time.Second})
 		r.warmUp(l)
@@ -72,7 +69,7 @@ func TestAReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
 		taken := make(chan *distlock.Handle)
 		go func() { // takes the key between the two copies of the release
 			next, err := newLocker(r.t, r.newClients(), distlock.Config{
-				RetryDelay: time.Millisecond, MaxRetryDelay: time.Millisecond, NodeTimeout: busyMachine.NodeTimeout,
+				RetryDelay: time.Millisecond, MaxRetryDelay: time.Millisecond, NodeTimeout: generous.NodeTimeout,
 			}).WaitForLock(background, "k", time.Minute)
 			if err != nil {
 				t.Error(err)
@@ -97,12 +94,10 @@ func TestAReleaseWhoseReplyWasLostSucceeds(t *testing.T) {
 }
 
 func TestAWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		var retries atomic.Bool
 		l := newLocker(r.t, r.newClients(), distlock.Config{
-			MaxRetryDelay: 200 * time.Millisecond, NodeTimeout: busyMachine.NodeTimeout,
+			MaxRetryDelay: 200 * time.Millisecond, NodeTimeout: generous.NodeTimeout,
 			Trace: &distlock.Trace{Waiting: func(distlock.Event) { retries.Store(true) }},
 		})
 		r.warmUp(l)
@@ -128,7 +123,6 @@ func TestAWaiterGetsTheLockWhenRedisIsBack(t *testing.T) {
 }
 
 func TestABadDurationIsRefusedAndNothingIsWritten(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: time.Minute, RestartGuard: time.Minute})
 		for _, ttl := range []time.Duration{500 * time.Microsecond, 0, -time.Second, time.Hour, math.MaxInt64, math.MinInt64} {
@@ -142,14 +136,13 @@ func TestABadDurationIsRefusedAndNothingIsWritten(t *testing.T) {
 }
 
 func TestTokensAreComparedInFull(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		for _, alter := range []func(string) string{
 			func(token string) string { return token + "2" },
 			func(token string) string { return token[:len(token)-1] },
 			func(string) string { return "" },
 		} {
-			h, err := r.locker(busyMachine).Acquire(background, "k")
+			h, err := r.locker(generous).Acquire(background, "k")
 			require.NoError(t, err)
 			for _, s := range r.servers {
 				s.Do("set", "k", alter(h.Token()), "px", 60000)
@@ -165,7 +158,6 @@ func TestTokensAreComparedInFull(t *testing.T) {
 }
 
 func TestAKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		cfg := distlock.Config{TTL: 12 * time.Second, NodeTimeout: 4 * time.Second}
 		h, err := r.locker(cfg).Acquire(background, "k", distlock.WithAutoExtend())
@@ -187,7 +179,6 @@ func TestAKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
 }
 
 func TestFlushedScriptsAreSentAgainAndFlushedKeysEndTheLease(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 6 * time.Second, NodeTimeout: 2 * time.Second})
 		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())

@@ -30,7 +30,6 @@ func calls(r *fixture, node int) (n int) {
 }
 
 func TestALockCostsEachNodeOneRequestToAcquireAndOneToRelease(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(longTimeout) // a slow reply must not cause a second attempt
 		r.warmUp(l)
@@ -52,17 +51,14 @@ func TestALockCostsEachNodeOneRequestToAcquireAndOneToRelease(t *testing.T) {
 }
 
 func TestDifferentCountersNeedASecondRoundTrip(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	const high = int64(1) << 52 // larger than any hint from a clock
 	for _, n := range []int{2, 3, 4, 5} {
-		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, fmt.Sprint(n), func(t *testing.T) {
 			r := newFixture(t, n)
-			l := r.locker(busyMachine)
+			l := r.locker(generous)
 			r.warmUp(l)
 			require.NoError(t, l.Close()) // waits for the replies of all nodes
-			l = r.locker(busyMachine)
+			l = r.locker(generous)
 			for i, s := range r.servers {
 				s.Do("set", "{k}:fence", fmt.Sprint(high+int64(i)), "px", 600000)
 				s.Do("script", "load", scripts.Accept.Source)
@@ -87,7 +83,7 @@ func TestDifferentCountersNeedASecondRoundTrip(t *testing.T) {
 			}
 			require.LessOrEqual(t, spent, 2*n, "two round trips at most")
 			require.NoError(t, h.Release(background))
-			next, err := newLocker(r.t, r.newClients(), busyMachine).Acquire(background, "k")
+			next, err := newLocker(r.t, r.newClients(), generous).Acquire(background, "k")
 			require.NoError(t, err)
 			require.Greater(t, next.FencingToken(), h.FencingToken())
 			require.NoError(t, next.Release(background))
@@ -98,33 +94,32 @@ func TestDifferentCountersNeedASecondRoundTrip(t *testing.T) {
 
 // The explorer has one wrong clock at most. Here the client's is wrong, and so is that of a near node.
 func TestIfNoTwoClocksAgreeAFarNodeDecidesTheToken(t *testing.T) {
-	servers, clients := redistest.Minis(t, 3)
-	now := time.Now().Add(time.Hour)
-	servers[0].SetTime(now.Add(-30 * time.Minute))
-	servers[1].SetTime(now)
-	servers[2].SetTime(now)
-	far := redistest.NewProxy(t, servers[2].Addr())
-	far.Delay(20 * time.Millisecond)
-	h, err := newLocker(t, []redis.UniversalClient{clients[0], clients[1], far.Client()}, longTimeout).Acquire(background, "k")
-	require.NoError(t, err)
-	require.WithinDuration(t, now, time.UnixMicro(h.FencingToken()), 10*time.Minute)
+	redistest.Virtual(t, func(t *testing.T) {
+		servers, clients := redistest.Minis(t, 3)
+		now := time.Now().Add(time.Hour)
+		servers[0].SetTime(now.Add(-30 * time.Minute))
+		servers[1].SetTime(now)
+		servers[2].SetTime(now)
+		far := redistest.NewProxy(t, servers[2].Addr())
+		far.Delay(20 * time.Millisecond)
+		h, err := newLocker(t, []redis.UniversalClient{clients[0], clients[1], far.Client()}, longTimeout).Acquire(background, "k")
+		require.NoError(t, err)
+		require.WithinDuration(t, now, time.UnixMicro(h.FencingToken()), 10*time.Minute)
+	})
 }
 
 func TestAnInvalidCounterIsRejectedAndNamed(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	for name, corrupt := range map[string][]any{
 		"garbage":     {"set", "{k}:fence", "garbage"},
 		"a hash":      {"hset", "{k}:fence", "f", "v"},
 		"beyond 2^53": {"set", "{k}:fence", "9007199254740993"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			r := newFixture(t, 3)
 			for _, s := range r.servers {
 				s.Do(corrupt...)
 			}
-			_, err := r.locker(busyMachine).Acquire(background, "k")
+			_, err := r.locker(generous).Acquire(background, "k")
 			require.ErrorIs(t, err, distlock.ErrRejected)
 			require.ErrorContains(t, err, "WRONGTYPE")
 			r.requireGone()
@@ -133,9 +128,8 @@ func TestAnInvalidCounterIsRejectedAndNamed(t *testing.T) {
 }
 
 func TestTheCounterOutlivesTheLock(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
-		h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithTTL(720*time.Hour))
+		h, err := r.locker(generous).Acquire(background, "k", distlock.WithTTL(720*time.Hour))
 		require.NoError(t, err)
 		r.requireEverywhere(h)
 		require.NoError(t, h.Extend(background, time.Minute))

@@ -11,12 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
-// A fixture has real servers, each behind a proxy, and clients with default settings.
+// A fixture has servers, each behind a proxy, and clients with default settings.
 type fixture struct {
 	t       *testing.T
 	servers []*redistest.Server
@@ -28,9 +27,6 @@ var background = context.Background()
 
 func newFixture(t *testing.T, n int) *fixture {
 	t.Helper()
-	if n > 3 {
-		redistest.Slow(t) // many servers
-	}
 	r := &fixture{t: t, servers: redistest.StartN(t, n)}
 	for _, s := range r.servers {
 		p := redistest.NewProxy(t, s.Addr())
@@ -43,19 +39,12 @@ func newFixture(t *testing.T, n int) *fixture {
 // locker returns a Locker on all servers, through the proxies.
 func (r *fixture) locker(cfg distlock.Config) *distlock.Locker { return newLocker(r.t, r.clients, cfg) }
 
-// newLocker returns a Locker of package single for one client, and one of redlock for more. It is closed
-// with the test.
-func newLocker(t *testing.T, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
-	t.Helper()
-	var l *distlock.Locker
-	var err error
-	if len(clients) == 1 {
-		l, err = single.New(clients[0], cfg)
-	} else {
-		l, err = redlock.New(clients, cfg)
-	}
-	require.NoError(t, err)
-	t.Cleanup(func() { redistest.Close(t, l) })
+// newLocker returns a Locker on a Store of the clients. It is closed with the test.
+func newLocker(tb testing.TB, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
+	tb.Helper()
+	l, err := distlock.New(quorum.New(clients, cfg), cfg)
+	require.NoError(tb, err)
+	tb.Cleanup(func() { redistest.Close(tb, l) })
 	return l
 }
 
@@ -91,7 +80,7 @@ func (r *fixture) requireEverywhere(h *distlock.Handle) {
 			if r.value(i) == h.Token() {
 				return true
 			}
-			if time.Since(start) > time.Second { // on a busy machine, a node may have missed its timeout
+			if time.Since(start) > time.Second { // the node may have abstained
 				_ = h.Extend(background, 0) // which repairs the node
 			}
 			return false
@@ -102,9 +91,8 @@ func (r *fixture) requireEverywhere(h *distlock.Handle) {
 // requireGone waits until no node holds the key that the tests use, "k".
 func (r *fixture) requireGone() {
 	r.t.Helper()
-	for i := range r.servers {
-		require.Eventually(r.t, func() bool { return r.value(i) == "" },
-			20*time.Second, 5*time.Millisecond, "node %d keeps the key", i)
+	for i, s := range r.servers {
+		s.Await(func() bool { return r.value(i) == "" })
 	}
 }
 
@@ -131,26 +119,22 @@ func (r *fixture) warmUp(l *distlock.Locker) {
 	}, time.Minute, time.Millisecond)
 }
 
-// longTimeout has a node timeout that shows whether an operation waited for a hung node, even on a slow
-// machine.
+// longTimeout has a node timeout that shows whether an operation waited for a hung node.
 var longTimeout = distlock.Config{TTL: time.Minute, NodeTimeout: 20 * time.Second, MaxRetries: distlock.NoRetries}
 
-// busyMachine gives healthy nodes time to answer on a busy machine.
-var busyMachine = distlock.Config{NodeTimeout: 10 * time.Second}
+// generous has a node timeout that only a hung node reaches.
+var generous = distlock.Config{NodeTimeout: 10 * time.Second}
 
-// requirePrompt requires that f does not wait for the node timeout of longTimeout.
+// requirePrompt requires that f takes a few round trips, and so waits for no timeout.
 func requirePrompt(t *testing.T, f func()) {
 	t.Helper()
-	start := time.Now()
-	f()
-	require.Less(t, time.Since(start), longTimeout.NodeTimeout/2, "it waited for a hung node")
+	require.LessOrEqual(t, redistest.Took(t, f), 20*redistest.RoundTrip, "it waited for a hung node")
 }
 
-// onEachSize runs a test on one, three and five nodes.
+// onEachSize runs a test on virtual time, with one, three and five nodes.
 func onEachSize(t *testing.T, f func(t *testing.T, r *fixture)) {
 	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			f(t, newFixture(t, n))
 		})
 	}

@@ -2,18 +2,15 @@ package quorum_test
 
 import (
 	"context"
-	"net"
 	"runtime"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/single"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // A handOver is a holder and a waiter in one process.
@@ -54,103 +51,84 @@ func (r *fixture) newHandOver(cfg distlock.Config) *handOver {
 }
 
 func TestAHungMinorityDoesNotDelayAHandOver(t *testing.T) {
-	r := newFixture(t, 3)
-	o := r.newHandOver(longTimeout)
-	r.freeze(2)
-	var next *distlock.Handle
-	requirePrompt(t, func() {
-		require.NoError(t, o.holder.Release(background))
-		next = <-o.next
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		o := r.newHandOver(longTimeout)
+		r.freeze(2)
+		var next *distlock.Handle
+		requirePrompt(t, func() {
+			require.NoError(t, o.holder.Release(background))
+			next = <-o.next
+		})
+		require.NotNil(t, next)
+		require.Greater(t, next.FencingToken(), o.holder.FencingToken())
+		r.thaw(2)
+		r.requireEverywhere(next)
+		require.NoError(t, next.Release(background))
+		r.requireGone()
 	})
-	require.NotNil(t, next)
-	require.Greater(t, next.FencingToken(), o.holder.FencingToken())
-	r.thaw(2)
-	r.requireEverywhere(next)
-	require.NoError(t, next.Release(background))
-	r.requireGone()
 }
 
 func TestALostHandOverLeavesNoKeyOnANodeThatAnswersLater(t *testing.T) {
-	r := newFixture(t, 3)
-	o := r.newHandOver(longTimeout)
-	r.freeze(2)
-	for _, s := range r.servers[:2] {
-		s.Do("set", "k", "another", "px", time.Minute.Milliseconds())
-	}
-	requirePrompt(t, func() {
-		require.ErrorIs(t, o.holder.Release(background), distlock.ErrLost)
-		o.cancel()
-		require.Nil(t, <-o.next)
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		o := r.newHandOver(longTimeout)
+		r.freeze(2)
+		for _, s := range r.servers[:2] {
+			s.Do("set", "k", "another", "px", time.Minute.Milliseconds())
+		}
+		requirePrompt(t, func() {
+			require.ErrorIs(t, o.holder.Release(background), distlock.ErrLost)
+			o.cancel()
+			require.Nil(t, <-o.next)
+		})
+		r.thaw(2)
+		r.servers[2].Await(func() bool { return r.value(2) == "" })
+		require.Equal(t, "another", r.value(0))
 	})
-	r.thaw(2)
-	r.servers[2].Await(func() bool { return r.value(2) == "" })
-	require.Equal(t, "another", r.value(0))
 }
 
 func TestGoexitInAHookDoesNotBlockTheNextWaiter(t *testing.T) {
-	m := miniredis.RunT(t)
-	client := redis.NewClient(&redis.Options{Addr: m.Addr()})
-	defer client.Close()
-	waiting := make(chan struct{}, 10)
-	l, err := single.New(client, distlock.Config{
-		TTL: 2 * time.Second, RetryDelay: time.Second, MaxRetryDelay: time.Second, NoWakeups: true, MaxRetries: distlock.RetryForever,
-		Trace: &distlock.Trace{
-			Waiting: func(distlock.Event) { waiting <- struct{}{} },
-			Vote: func(e distlock.Event) {
-				if e.Op == "release" {
-					runtime.Goexit()
-				}
+	redistest.Virtual(t, func(t *testing.T) {
+		client := redistest.Start(t).Client()
+		waiting := make(chan struct{}, 10)
+		l := newLocker(t, []redis.UniversalClient{client}, distlock.Config{
+			TTL: 2 * time.Second, RetryDelay: time.Second, MaxRetryDelay: time.Second, NoWakeups: true, MaxRetries: distlock.RetryForever,
+			Trace: &distlock.Trace{
+				Waiting: func(distlock.Event) { waiting <- struct{}{} },
+				Vote: func(e distlock.Event) {
+					if e.Op == "release" {
+						runtime.Goexit()
+					}
+				},
 			},
-		},
+		})
+		h, err := l.Acquire(context.Background(), "k")
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(context.Background(), 8*time.Second)
+		defer cancel()
+		go func() { <-waiting; _ = h.Release(context.Background()) }()
+		_, err = l.Acquire(ctx, "k")
+		require.NoError(t, err)
 	})
-	require.NoError(t, err)
-	defer l.Close()
-	h, err := l.Acquire(context.Background(), "k")
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Second)
-	defer cancel()
-	go func() { <-waiting; _ = h.Release(context.Background()) }()
-	go func() {
-		for ctx.Err() == nil {
-			time.Sleep(50 * time.Millisecond)
-			m.FastForward(50 * time.Millisecond)
-		}
-	}()
-	_, err = l.Acquire(ctx, "k")
-	require.NoError(t, err)
-}
-
-type slowConn struct {
-	net.Conn
-	d *atomic.Int64
-}
-
-func (c slowConn) Read(b []byte) (int, error) {
-	time.Sleep(time.Duration(c.d.Load()))
-	return c.Conn.Read(b)
 }
 
 func TestAShortTTLOfTheNextWaiterDoesNotFailTheRelease(t *testing.T) {
-	m := miniredis.RunT(t)
-	var d atomic.Int64
-	client := redis.NewClient(&redis.Options{Addr: m.Addr(), DialerRetries: 1, Dialer: func(_ context.Context, network, addr string) (net.Conn, error) {
-		c, err := net.Dial(network, addr)
-		return slowConn{c, &d}, err
-	}})
-	defer client.Close()
-	waiting := make(chan struct{}, 10)
-	l, err := single.New(client, distlock.Config{
-		TTL: 10 * time.Second, NodeTimeout: time.Second, RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true, MaxRetries: distlock.RetryForever,
-		Trace: &distlock.Trace{Waiting: func(distlock.Event) { waiting <- struct{}{} }},
+	redistest.Virtual(t, func(t *testing.T) {
+		proxy := redistest.NewProxy(t, redistest.Start(t).Addr())
+		client := proxy.Client()
+		waiting := make(chan struct{}, 10)
+		l := newLocker(t, []redis.UniversalClient{client}, distlock.Config{
+			TTL: 10 * time.Second, NodeTimeout: time.Second, RetryDelay: time.Hour, MaxRetryDelay: time.Hour, NoWakeups: true, MaxRetries: distlock.RetryForever,
+			Trace: &distlock.Trace{Waiting: func(distlock.Event) { waiting <- struct{}{} }},
+		})
+		h, err := l.Acquire(context.Background(), "k")
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		go l.Acquire(ctx, "k", distlock.WithTTL(60*time.Millisecond))
+		<-waiting
+		proxy.Delay(100 * time.Millisecond)
+		require.NoError(t, h.Release(context.Background()))
 	})
-	require.NoError(t, err)
-	defer l.Close()
-	h, err := l.Acquire(context.Background(), "k")
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go l.Acquire(ctx, "k", distlock.WithTTL(60*time.Millisecond))
-	<-waiting
-	d.Store(int64(100 * time.Millisecond))
-	require.NoError(t, h.Release(context.Background()))
 }

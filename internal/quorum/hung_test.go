@@ -2,9 +2,9 @@ package quorum_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"runtime"
+	"runtime/pprof"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,13 +16,10 @@ import (
 )
 
 func TestAHungMinorityIsNotWaitedFor(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	for name, c := range map[string]struct{ nodes, hung int }{
 		"one of three": {3, 1}, "one of five": {5, 1}, "two of five": {5, 2},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			r := newFixture(t, c.nodes)
 			l := r.locker(longTimeout)
 			r.warmUp(l)
@@ -48,39 +45,7 @@ func TestAHungMinorityIsNotWaitedFor(t *testing.T) {
 	}
 }
 
-// There are more locks than the clean-up of a node can remember.
-func TestThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
-	r := newFixture(t, 3)
-	l := newLocker(r.t, r.newClients(), distlock.Config{TTL: time.Hour})
-	r.warmUp(l)
-	r.freeze(2)
-	var wg sync.WaitGroup
-	for g := range 10 {
-		wg.Go(func() {
-			for i := range 1000 {
-				h, err := l.WaitForLock(background, fmt.Sprintf("k%d.%d", g, i), time.Minute)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				// On a busy machine another node may seem to hang too.
-				if err := h.Release(background); err != nil && !errors.Is(err, distlock.ErrUnavailable) {
-					t.Error(err)
-				}
-			}
-		})
-	}
-	wg.Wait()
-	r.thaw(2)
-	// Far fewer requests than locks were sent, because they share the connections of one pool.
-	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "*:dead:*").([]any)) > 0 })
-	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "k*").([]any)) == 0 })
-}
-
 func TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: time.Hour, NodeTimeout: 200 * time.Millisecond, MaxRetries: distlock.NoRetries}) // no key expires
 		r.warmUp(l)
@@ -94,7 +59,7 @@ func TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 			_, err := l.Acquire(background, "k")
 			require.ErrorIs(t, err, distlock.ErrUnavailable)
 			require.ErrorContains(t, err, "within 200ms")
-			require.Less(t, time.Since(start), 3*time.Second, "go-redis alone waits for 5 s and longer")
+			require.LessOrEqual(t, time.Since(start), 4*200*time.Millisecond)
 		}
 		for i := len(hung); i < len(r.servers); i++ {
 			r.servers[i].Await(func() bool { return r.value(i) == "" }) // the others still hang
@@ -105,7 +70,6 @@ func TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 }
 
 func TestTheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(distlock.Config{TTL: 3 * time.Second})
 		h, err := l.WaitForLock(background, "k", time.Minute, distlock.WithAutoExtend())
@@ -116,21 +80,20 @@ func TestTheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
 			r.freeze(i)
 		}
 		<-h.Done()
-		require.WithinDuration(t, h.ValidUntil(), time.Now(), time.Second)
+		require.WithinRange(t, time.Now(), h.ValidUntil().Add(-3*time.Millisecond), h.ValidUntil())
 		require.ErrorIs(t, h.Err(), distlock.ErrLost)
 		require.ErrorIs(t, context.Cause(ctx), distlock.ErrLost)
 	})
 }
 
 func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(longTimeout)
 		r.warmUp(l)
 		hung := []int{0, 1, 2}[:len(r.servers)/2+1]
 		r.freeze(hung...)
 		ctx, cancel := context.WithCancel(background)
-		time.AfterFunc(300*time.Millisecond, cancel) // during the first attempt
+		time.AfterFunc(10*redistest.RoundTrip, cancel) // during the first attempt
 		requirePrompt(t, func() {
 			_, err := l.Acquire(ctx, "k")
 			require.ErrorIs(t, err, context.Canceled)
@@ -141,35 +104,37 @@ func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
 }
 
 func TestCancelledWaitsOnHungNodesLeaveNothingBehind(t *testing.T) {
-	r := newFixture(t, 5) // not parallel: it counts the process's goroutines
-	l := newLocker(r.t, r.newClients(), distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 10 * time.Millisecond})
-	r.warmUp(l)
-	before := runtime.NumGoroutine()
-	r.freeze(0, 1, 2)
-	var wg sync.WaitGroup
-	for range 500 {
-		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(background, 300*time.Millisecond)
-			defer cancel()
-			_, err := l.Acquire(ctx, "k")
-			if err == nil {
-				t.Error("acquired on two of five")
-			}
-		})
-	}
-	wg.Wait()
-	start := time.Now()
-	_ = l.Close() // requests to the frozen nodes may still be in flight
-	require.Less(t, time.Since(start), 4*time.Second, "Close is bounded by two seconds")
-	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+5 }, 20*time.Second, 10*time.Millisecond,
-		"goroutines: %d before", before)
-	r.thaw(0, 1, 2)
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 5)
+		l := newLocker(r.t, r.newClients(), distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 10 * time.Millisecond})
+		r.warmUp(l)
+		r.freeze(0, 1, 2)
+		var wg sync.WaitGroup
+		for range 500 {
+			wg.Go(func() {
+				ctx, cancel := context.WithTimeout(background, 300*time.Millisecond)
+				defer cancel()
+				_, err := l.Acquire(ctx, "k")
+				if err == nil {
+					t.Error("acquired on two of five")
+				}
+			})
+		}
+		wg.Wait()
+		start := time.Now()
+		_ = l.Close() // requests to the frozen nodes may still be in flight
+		require.LessOrEqual(t, time.Since(start), 2*time.Second)
+		time.Sleep(20 * time.Second) // go-redis gives up its requests
+		var stacks strings.Builder
+		require.NoError(t, pprof.Lookup("goroutine").WriteTo(&stacks, 1))
+		require.NotRegexp(t, `distlock(/internal/(lease|queue|quorum|node|transport))?\.`, stacks.String())
+		r.thaw(0, 1, 2)
+	})
 }
 
 // TestALateReleaseWakesWaiters releases a lock while all nodes hang. They execute the release when
 // they resume. That must wake a waiter in the same process and in another one.
 func TestALateReleaseWakesWaiters(t *testing.T) {
-	redistest.Slow(t)
 	for _, n := range []int{1, 3} {
 		testLateRelease(t, fmt.Sprint("nodes=", n), n, func(r *fixture, cfg distlock.Config, _ *distlock.Locker) *distlock.Locker {
 			cfg.NodeTimeout = 10 * time.Second
@@ -182,8 +147,7 @@ func TestALateReleaseWakesWaiters(t *testing.T) {
 }
 
 func testLateRelease(t *testing.T, name string, n int, newWaiter func(*fixture, distlock.Config, *distlock.Locker) *distlock.Locker) {
-	t.Run(name, func(t *testing.T) {
-		t.Parallel()
+	redistest.RunVirtual(t, name, func(t *testing.T) {
 		r := newFixture(t, n)
 		cfg := distlock.Config{TTL: time.Hour, MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour}
 		l := r.locker(cfg)

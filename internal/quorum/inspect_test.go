@@ -1,8 +1,6 @@
 package quorum_test
 
 import (
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,67 +9,45 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/redlock"
 )
 
 func TestInspectReturnsTheFencingTokenAfterRepairs(t *testing.T) {
-	r := newFixture(t, 3)
-	l := r.locker(busyMachine)
-	h, err := l.Acquire(background, "k")
-	require.NoError(t, err)
-	r.requireEverywhere(h) // or the first DEL could leave the lease with a minority
-	for node := range 2 {
-		r.servers[node].Do("DEL", "k")
-		require.NoError(t, h.Extend(background, 0))
-		r.servers[node].Await(func() bool { return r.value(node) == h.Token() })
-	}
-	status, err := l.Inspect(background, "k")
-	require.NoError(t, err)
-	require.Equal(t, h.FencingToken(), status.FencingToken)
-	require.NoError(t, h.Release(background))
-}
-
-// TestIsLockedWhileTheOwnerChangesAndANodeHangs inspects a lock whose owner changes. The nodes
-// may report different owners, and the hung one cannot decide.
-func TestIsLockedWhileTheOwnerChangesAndANodeHangs(t *testing.T) {
-	r := newFixture(t, 5)
-	r.freeze(4)
-	worker, observer := newLocker(r.t, r.newClients(), distlock.Config{}), newLocker(r.t, r.newClients(), busyMachine)
-	var stop atomic.Bool
-	var work sync.WaitGroup
-	work.Go(func() {
-		for !stop.Load() {
-			if h, err := worker.WaitForLock(background, "k", time.Minute); err == nil {
-				_ = h.Release(background) // the result is not part of this test
-			}
-		}
-	})
-	for range 300 {
-		_, err := observer.IsLocked(background, "k")
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		l := r.locker(generous)
+		h, err := l.Acquire(background, "k")
 		require.NoError(t, err)
-	}
-	stop.Store(true)
-	work.Wait()
-	r.thaw(4)
+		r.requireEverywhere(h) // or the first DEL could leave the lease with a minority
+		for node := range 2 {
+			r.servers[node].Do("DEL", "k")
+			require.NoError(t, h.Extend(background, 0))
+			r.servers[node].Await(func() bool { return r.value(node) == h.Token() })
+		}
+		status, err := l.Inspect(background, "k")
+		require.NoError(t, err)
+		require.Equal(t, h.FencingToken(), status.FencingToken)
+		require.NoError(t, h.Release(background))
+	})
 }
 
 // TestIsLockedWaitsForADecidingNode makes two nodes disagree until the lease ends.
 func TestIsLockedWaitsForADecidingNode(t *testing.T) {
-	servers := redistest.StartN(t, 3)
-	distant := redistest.NewProxy(t, servers[2].Addr())
-	distant.Delay(20 * time.Millisecond)
-	l, err := redlock.New([]redis.UniversalClient{servers[0].Client(), servers[1].Client(), distant.Client()},
-		distlock.Config{NodeTimeout: 10 * time.Second, TTL: time.Minute})
-	require.NoError(t, err)
-	h, err := l.Acquire(background, "k")
-	require.NoError(t, err)
-	servers[2].Await(func() bool { return servers[2].Do("GET", "k") == h.Token() })
-	servers[1].Do("DEL", "k")
-	for range 5 {
-		locked, err := l.IsLocked(background, "k")
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		distant := redistest.NewProxy(t, servers[2].Addr())
+		distant.Delay(20 * time.Millisecond)
+		l := newLocker(t, []redis.UniversalClient{servers[0].Client(), servers[1].Client(), distant.Client()},
+			distlock.Config{NodeTimeout: 10 * time.Second, TTL: time.Minute})
+		h, err := l.Acquire(background, "k")
 		require.NoError(t, err)
-		require.True(t, locked)
-	}
-	require.NoError(t, h.Release(background))
-	require.NoError(t, l.Close())
+		servers[2].Await(func() bool { return servers[2].Do("GET", "k") == h.Token() })
+		servers[1].Do("DEL", "k")
+		for range 5 {
+			locked, err := l.IsLocked(background, "k")
+			require.NoError(t, err)
+			require.True(t, locked)
+		}
+		require.NoError(t, h.Release(background))
+		require.NoError(t, l.Close())
+	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/google/uuid"
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -28,7 +27,7 @@ import (
 
 // A faultyNode is an embedded server whose network has a fault between strike and heal.
 type faultyNode struct {
-	*miniredis.Miniredis
+	*redistest.Mini
 	run     *faultyRun
 	strikes atomic.Int64
 	held    atomic.Int64 // requests that the fault is handling
@@ -96,7 +95,7 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 	r.ended, r.end = context.WithCancel(t.Context())
 	servers, clients := redistest.Minis(t, nodes)
 	for i, server := range servers {
-		n := &faultyNode{Miniredis: server, run: r}
+		n := &faultyNode{Mini: server, run: r}
 		if i >= faulty {
 			r.healthy = append(r.healthy, n)
 			continue
@@ -132,10 +131,10 @@ func (n *faultyNode) isStruck(request []string, fault networkFault) bool {
 	return n.strikes.Add(1) == 1 || !fault.firstOnly
 }
 
-// strike begins the fault for a script.
+// strike begins the fault for a script. It loads the scripts, because NOSCRIPT would hide the fault.
 func (r *faultyRun) strike(script *scripts.Script) {
 	for _, n := range r.faulty {
-		for _, s := range []*scripts.Script{script, scripts.Release, scripts.Unshare} { // NOSCRIPT would hide the fault
+		for _, s := range []*scripts.Script{script, scripts.Acquire, scripts.Release, scripts.Unshare} {
 			require.NoError(r.t, n.do("script", "load", s.Source))
 		}
 	}
@@ -147,23 +146,18 @@ func (n *faultyNode) do(request ...string) error {
 	for i, word := range request {
 		args[i] = word
 	}
-	client := redis.NewClient(&redis.Options{Addr: n.Addr(), ReadTimeout: time.Minute})
+	client := redistest.NewClient(n.run.t, n.Addr())
 	defer client.Close()
 	return client.Do(background, args...).Err()
 }
 
 // hold returns a lease that every node has.
-func (r *faultyRun) hold() (h *distlock.Handle) {
-	require.Eventually(r.t, func() bool {
-		if !h.IsHeld() {
-			h, _ = r.l.TryAcquire(background, "k")
-		}
-		if !slices.ContainsFunc(slices.Concat(r.faulty, r.healthy), func(n *faultyNode) bool { return n.value() != h.Token() }) {
-			return h.IsHeld()
-		}
-		_ = h.Extend(background, 0) // on a busy machine a node may need a repair
-		return false
-	}, time.Minute, 2*time.Millisecond)
+func (r *faultyRun) hold() *distlock.Handle {
+	h, err := r.l.TryAcquire(background, "k")
+	require.NoError(r.t, err)
+	for _, n := range slices.Concat(r.faulty, r.healthy) {
+		require.Eventually(r.t, func() bool { return n.value() == h.Token() }, time.Second, time.Millisecond)
+	}
 	return h
 }
 
@@ -188,8 +182,7 @@ func (r *faultyRun) lock(ctx context.Context, opts ...distlock.Option) {
 	_ = h.Release(background)
 }
 
-// isStruck reports whether the fault strikes soon. On a busy machine a request may be given up before it
-// leaves.
+// isStruck reports whether the fault strikes soon.
 func (r *faultyRun) isStruck() bool {
 	select {
 	case <-r.struck.Done():
@@ -240,7 +233,7 @@ var operations = map[string]operation{
 		_ = h.Release(background)
 	}},
 	"a hand-over": {run: func(r *faultyRun) {
-		// Ask the Store, because a Locker hands over only a young lease, and the machine may be busy.
+		// Ask the Store, because a Locker hands over only to a waiter.
 		next := distlock.Request{Key: "k", Token: "next", TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
 		req, granted := next, make(chan distlock.Result, 1)
 		req.Token, req.Successor = r.hold().Token(), new(next)
@@ -264,9 +257,7 @@ var operations = map[string]operation{
 		h := r.hold()
 		r.strike(scripts.Complete)
 		time.Sleep(time.Millisecond) // the period is over, so the key is deleted
-		for errors.Is(h.Complete(background, time.Millisecond), distlock.ErrUnavailable) {
-			r.heal() // the machine is busy
-		}
+		require.NoError(r.t, h.Complete(background, time.Millisecond))
 	}},
 	"the copy of a success": {minorityOnly: true, run: func(r *faultyRun) {
 		r.setOnHealthy(anotherSuccess)
@@ -276,21 +267,16 @@ var operations = map[string]operation{
 }
 
 func TestNoLostOrLateMessageLeavesALease(t *testing.T) {
-	t.Parallel()
 	for name, op := range operations {
 		for faultName, fault := range networkFaults {
 			for _, size := range []struct{ faulty, nodes int }{{1, 1}, {1, 3}, {2, 3}} {
 				if op.minorityOnly && 2*size.faulty > size.nodes {
 					continue
 				}
-				t.Run(fmt.Sprintf("%s/%s/%d of %d", name, faultName, size.faulty, size.nodes), func(t *testing.T) {
-					t.Parallel()
-					var r *faultyRun
-					for tries := 0; r == nil || !r.isStruck(); tries++ {
-						require.Less(t, tries, 30, "the fault never strikes")
-						r = newFaultyRun(t, size.nodes, size.faulty, fault)
-						op.run(r)
-					}
+				redistest.RunVirtual(t, fmt.Sprintf("%s/%s/%d of %d", name, faultName, size.faulty, size.nodes), func(t *testing.T) {
+					r := newFaultyRun(t, size.nodes, size.faulty, fault)
+					op.run(r)
+					require.True(t, r.isStruck(), "the fault never strikes")
 					r.heal()
 					_ = r.l.Close() // waits for the clean-up, so that the late requests come after it
 					r.end()

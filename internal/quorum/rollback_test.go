@@ -51,13 +51,11 @@ func refuseWithOneLate(t *testing.T, r *fixture) (l *distlock.Locker, answer fun
 }
 
 func TestALateGrantIsRolledBackBeforeCloseReturns(t *testing.T) {
-	r := newFixture(t, 3)
-	l, answer := refuseWithOneLate(t, r)
-	answer()
-	began := time.Now()
-	if err := l.Close(); err != nil {
-		require.Greater(t, time.Since(began), time.Second, err) // only a slow machine is an excuse
-		return
-	}
-	require.Empty(t, r.value(2))
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		l, answer := refuseWithOneLate(t, r)
+		answer()
+		require.NoError(t, l.Close())
+		require.Empty(t, r.value(2))
+	})
 }

@@ -20,33 +20,35 @@ import (
 var longLease = distlock.Config{TTL: time.Minute, NodeTimeout: 25 * time.Second, RetryDelay: time.Millisecond, NoWakeups: true}
 
 func TestASplitVoteDoesNotWaitForANodeThatWasSilentBefore(t *testing.T) {
-	r := newFixture(t, 3)
-	cfg := longLease
-	silent := make(chan struct{}, 16)
-	cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
-		if e.Vote.Outcome == distlock.Unreachable {
-			silent <- struct{}{}
-		}
-	}}
-	l := r.locker(cfg)
-	r.freeze(2)
-	h, err := l.TryAcquire(background, "warm", distlock.WithTTL(2*time.Second)) // TryAcquire waits up to half the TTL for the frozen node
-	require.NoError(t, err)
-	<-silent
-	_ = h.Release(background) // the lease may have ended
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		cfg := longLease
+		silent := make(chan struct{}, 16)
+		cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
+			if e.Vote.Outcome == distlock.Unreachable {
+				silent <- struct{}{}
+			}
+		}}
+		l := r.locker(cfg)
+		r.freeze(2)
+		h, err := l.TryAcquire(background, "warm", distlock.WithTTL(2*time.Second)) // TryAcquire waits up to half the TTL for the frozen node
+		require.NoError(t, err)
+		<-silent
+		_ = h.Release(background) // the lease may have ended
 
-	r.servers[1].Do("SET", "k", "another", "PX", time.Minute.Milliseconds())
-	start := time.Now()
-	_, err = l.TryAcquire(background, "k")
-	require.ErrorIs(t, err, distlock.ErrHeld)
-	require.Less(t, time.Since(start), cfg.NodeTimeout/2)
+		r.servers[1].Do("SET", "k", "another", "PX", time.Minute.Milliseconds())
+		start := time.Now()
+		_, err = l.TryAcquire(background, "k")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		require.Less(t, time.Since(start), cfg.NodeTimeout/2)
+	})
 }
 
 // TestAnOrphanedKeyAndASlowNodeDoNotBlockTheLock has an orphaned key on one node. The lock can be
 // acquired on the other two if the slow one is waited for.
 func TestAnOrphanedKeyAndASlowNodeDoNotBlockTheLock(t *testing.T) {
 	for name, left := range map[string]time.Duration{"older": 50 * time.Second, "of a longer lease": time.Hour} {
-		t.Run(name, func(t *testing.T) {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			r := newFixture(t, 3)
 			cfg := longLease
 			cfg.NoWakeups = false // as by default
@@ -63,11 +65,8 @@ func TestAnOrphanedKeyAndASlowNodeDoNotBlockTheLock(t *testing.T) {
 // TestAFreeLockThatCannotBeGrantedCausesNoHotLoop has a majority that reports a free lock, but one
 // of its nodes cannot grant it. Each failed attempt releases keys, which notifies the other waiters.
 func TestAFreeLockThatCannotBeGrantedCausesNoHotLoop(t *testing.T) {
-	redistest.Slow(t)
-	t.Parallel()
 	for _, of := range []struct{ nodes, waiters int }{{3, 1}, {3, 5}, {4, 5}} {
-		t.Run(fmt.Sprintf("%d on %d nodes", of.waiters, of.nodes), func(t *testing.T) {
-			t.Parallel()
+		redistest.RunVirtual(t, fmt.Sprintf("%d on %d nodes", of.waiters, of.nodes), func(t *testing.T) {
 			r, waiters := newFixture(t, of.nodes), of.waiters
 			r.servers[0].Do("SET", "k", "orphaned", "PX", time.Minute.Milliseconds())
 			r.servers[2].Do("LPUSH", "{k}:fence", "malformed")
@@ -76,7 +75,7 @@ func TestAFreeLockThatCannotBeGrantedCausesNoHotLoop(t *testing.T) {
 			for range waiters {
 				ctx, cancel := context.WithCancel(t.Context())
 				waitTwoSeconds := sync.OnceFunc(func() { time.AfterFunc(2*time.Second, cancel) })
-				cfg := busyMachine
+				cfg := generous
 				cfg.Trace = &distlock.Trace{Waiting: func(e distlock.Event) {
 					attempts.Add(1)
 					if errors.Is(e.Err, distlock.ErrHeld) {

@@ -13,9 +13,11 @@ import (
 
 // A Locker pauses for the waiters of other processes only if its Store says that they poll.
 func TestWaitersPollOnlyBehindARing(t *testing.T) {
-	_, clients := redistest.Minis(t, 1)
-	ring := redis.NewRing(&redis.RingOptions{})
-	defer ring.Close()
-	require.True(t, quorum.New([]redis.UniversalClient{ring}, distlock.Config{}).Polls())
-	require.False(t, quorum.New([]redis.UniversalClient{clients[0]}, distlock.Config{}).Polls())
+	redistest.Virtual(t, func(t *testing.T) {
+		_, clients := redistest.Minis(t, 1)
+		ring := redistest.NewRing(&redis.RingOptions{})
+		defer ring.Close()
+		require.True(t, quorum.New([]redis.UniversalClient{ring}, distlock.Config{}).Polls())
+		require.False(t, quorum.New([]redis.UniversalClient{clients[0]}, distlock.Config{}).Polls())
+	})
 }

@@ -50,10 +50,8 @@ func (p *pausing) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 }
 
 func TestLateGrantsAreNoLease(t *testing.T) {
-	redistest.Slow(t)
-	// Not parallel, because it changes the clock of the process.
 	for name, n := range map[string]int{"one node": 1, "three nodes": 3, "five nodes": 5} {
-		t.Run(name, func(t *testing.T) {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
 			r := newFixture(t, n)
 			p := &pausing{}
 			clients := make([]redis.UniversalClient, n)
@@ -75,7 +73,7 @@ func TestLateGrantsAreNoLease(t *testing.T) {
 			}
 			clock.SimulateSuspend(longTimeout.TTL)
 			r.expire()
-			second, err := r.locker(busyMachine).Acquire(background, "k")
+			second, err := r.locker(generous).Acquire(background, "k")
 			require.NoError(t, err)
 
 			p.mu.Lock()
@@ -92,7 +90,6 @@ func TestLateGrantsAreNoLease(t *testing.T) {
 }
 
 func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
-	t.Parallel()
 	onEachSize(t, func(t *testing.T, r *fixture) {
 		l := r.locker(longTimeout)
 		r.warmUp(l)
@@ -103,20 +100,22 @@ func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
 		h, err := l.Acquire(background, "k")
 		require.NoError(t, err)
 		// 60 s from the first request, minus 0.6 s and 2 ms for drift.
-		require.WithinDuration(t, before.Add(59398*time.Millisecond), h.ValidUntil(), time.Second)
+		require.WithinDuration(t, before.Add(59398*time.Millisecond), h.ValidUntil(), 0)
 		require.NoError(t, h.Release(background))
 		r.requireGone()
 	})
 }
 
 func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
-	r := newFixture(t, 3) // not parallel, because it changes the clock of the process
-	h, err := r.locker(busyMachine).Acquire(background, "k", distlock.WithAutoExtend())
-	require.NoError(t, err)
-	clock.SimulateSuspend(time.Minute)
-	require.False(t, h.IsHeld())
-	require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
-	<-h.Done()
-	require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-	r.requireGone()
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		h, err := r.locker(generous).Acquire(background, "k", distlock.WithAutoExtend())
+		require.NoError(t, err)
+		clock.SimulateSuspend(time.Minute)
+		require.False(t, h.IsHeld())
+		require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
+		<-h.Done()
+		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
+		r.requireGone()
+	})
 }

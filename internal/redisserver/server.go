@@ -19,6 +19,9 @@ import (
 	"github.com/lilith/distlock/internal/resp"
 )
 
+// Program is the name of the server's executable on the PATH.
+const Program = "redis-server"
+
 // StartTimeout is how long a server may take to start.
 const StartTimeout = 30 * time.Second
 

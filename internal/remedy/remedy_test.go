@@ -52,6 +52,7 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{topology.Sentinel, fmt.Errorf("%w: %w", transport.ErrUnconfirmed, noAnswer), "MinReplicas"},
 		{topology.Plain, answer("ERR unknown command `WAIT`, with args beginning with: `1`"), "MinReplicas"},
 		{topology.Sentinel, &transport.TimeoutError{Missing: transport.NoConnection, Cause: redis.ErrPoolTimeout}, "ReadTimeout"},
+		{topology.Plain, noAnswer, "the server hangs, is busy or is far away: check it, or raise Config.NodeTimeout"},
 		{topology.Sentinel, noAnswer, "each Sentinel"},
 		{topology.Sentinel, noAnswer, "retry or raise Config.NodeTimeout"},
 		{topology.Plain, &transport.ReplicasError{}, "ReadTimeout, half of which caps WAIT"},

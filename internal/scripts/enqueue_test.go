@@ -6,12 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // Queue entries of waiting processes.
@@ -159,28 +154,4 @@ func TestTheScoreIsTheStartOfTheWait(t *testing.T) {
 		score := int64(s.client.ZScore(context.Background(), queue, caller).Val())
 		r.match(now{}, score+time.Hour.Microseconds(), "score")
 	})
-}
-
-func TestAUserWithoutPEXPIRELeavesNoQueue(t *testing.T) {
-	redisServer := redistest.Start(t)
-	redisServer.Do("ACL", "SETUSER", "limited", "on", ">pw", "~*", "+@all", "-pexpire")
-	limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
-	defer limited.Close()
-	r := &runner{T: t, server: server{client: limited}}
-	err, _ := r.eval(enqueue(0)).(error)
-	require.True(t, remedy.IsPermissionError(err), "%v", err)
-	require.Empty(t, redisServer.Do("KEYS", "*"))
-}
-
-func TestAProcessIsQueuedByItsOwnClockUnlessThatIsWrong(t *testing.T) {
-	client := redistest.Start(t).Client()
-	// Redis's time is replaced, so that the test needs no quick machine.
-	const now, waited = 1_800_000_000_000_000, 5_000_000
-	source := "local real = redis; local redis = {pcall = real.pcall, call = function(command, ...) " +
-		"if command == 'TIME' then return {'1800000000', '0'} end return real.call(command, ...) end}\n" + scripts.Enqueue.Source
-	for skew, used := range map[int64]int64{0: 0, -20_000: -20_000, 20_000: 20_000, -20_001: 0, 3_600_000_000: 0} {
-		err := client.Eval(t.Context(), source, []string{lock, queue}, caller, waited, 60_000, scripts.TryIfFree, now-waited+skew).Err()
-		require.NoError(t, err)
-		require.EqualValues(t, now-waited+used, int64(client.ZScore(t.Context(), queue, caller).Val()), "skew %d", skew)
-	}
 }

@@ -3,9 +3,11 @@ package scripts_test
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -131,4 +133,14 @@ func (r *runner) tryForeignData(c call, key string) {
 			}
 		}
 	}
+}
+
+var longNumber = regexp.MustCompile(`\b\d{6,9}\b`)
+
+// summarize prints a reply, with times in ms rounded to five minutes.
+func summarize(reply any) string {
+	return longNumber.ReplaceAllStringFunc(fmt.Sprint(reply), func(ms string) string {
+		d, _ := time.ParseDuration(ms + "ms")
+		return d.Round(5 * time.Minute).String()
+	})
 }

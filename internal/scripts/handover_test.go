@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // handOver is a call with fencing. The holder's TTL is long and the successor's is short.
@@ -184,40 +183,4 @@ func TestLateCopiesOfHandOversChangeNothing(t *testing.T) {
 		r.expect(5, acquire("d", long, 0))
 		require.Empty(t, r.keysWithoutExpiry())
 	})
-}
-
-func TestAHandOverNeedsNoMemoryOnAFullNode(t *testing.T) {
-	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
-	r.do(set(lock, own, long)...)
-	r.do(set(fence, 41, long)...)
-	for _, c := range queued(long, first) {
-		r.do(c...)
-	}
-	r.do("CONFIG", "SET", "maxmemory", 1)
-	r.expect([]any{1, 42}, handOver(own, successor, scripts.BuryIfMissing, 0))
-	r.match(successor, r.do("GET", lock), "lock")
-	r.expect(failed("OOM"), enqueue(0))
-	r.expect(1, releaseAndNotify(successor, caller))
-}
-
-func TestALeaseCanEndOnAFullNode(t *testing.T) {
-	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
-	for _, c := range []call{release(own, scripts.BuryAlways), complete(long), complete(0), alone(complete(long)), copySuccess(), recordSuccess(own)} {
-		r.do("CONFIG", "SET", "maxmemory", 0)
-		r.do("FLUSHALL")
-		r.do(set(lock, own, long)...)
-		r.do("CONFIG", "SET", "maxmemory", 1)
-		r.expect(1, c)
-	}
-}
-
-func TestAReplicaRefusesToWrite(t *testing.T) {
-	replica := redistest.Start(t)
-	r := &runner{T: t, server: server{client: replica.Client()}}
-	r.do(set(lock, own, long)...)
-	replica.Demote()
-	for _, c := range []call{handOver(own, successor, scripts.BuryIfMissing, 0), releaseAndNotify(own, caller), enqueue(0)} {
-		r.expect(failed("READONLY"), c)
-	}
-	r.match(own, r.do("GET", lock), "lock")
 }

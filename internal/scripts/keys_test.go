@@ -1,16 +1,13 @@
 package scripts_test
 
 import (
-	"context"
 	"math/rand/v2"
 	"strconv"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // braceKeys have braces that are a hash tag, or look like one.
@@ -85,28 +82,6 @@ func requireOneSlot(t *testing.T, key, token string) {
 		require.Equal(t, scripts.Slot(key), scripts.Slot(name), "%q and %q", key, name)
 		for _, other := range names[:i] {
 			require.NotEqual(t, other, name)
-		}
-	}
-}
-
-// TestSlotsMatchRedis asks a server in Cluster mode for the slots of keys and their companions.
-func TestSlotsMatchRedis(t *testing.T) {
-	client := redistest.Start(t, "--cluster-enabled", "yes").Client()
-	keys := append([]string{"123456789", "foo"}, braceKeys...)
-	random := rand.New(rand.NewPCG(3, 4))
-	for range 2000 {
-		keys = append(keys, randomKey(random))
-	}
-	for _, key := range keys {
-		pipe := client.Pipeline()
-		slots := []*redis.IntCmd{pipe.ClusterKeySlot(context.Background(), key)}
-		for _, name := range companions(key, key) {
-			slots = append(slots, pipe.ClusterKeySlot(context.Background(), name))
-		}
-		_, err := pipe.Exec(context.Background())
-		require.NoError(t, err)
-		for _, slot := range slots {
-			require.EqualValues(t, scripts.Slot(key), slot.Val(), "%q", key)
 		}
 	}
 }

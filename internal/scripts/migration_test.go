@@ -1,18 +1,19 @@
+//go:build integration
+
 package scripts_test
 
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // A placement is a call with keys of its own, each of which is missing, on the source of a migration
@@ -58,16 +59,6 @@ func prefixed(prefix string, keys []string) (all []string) {
 	return all
 }
 
-var longNumber = regexp.MustCompile(`\b\d{6,9}\b`)
-
-// summarize prints a reply, with times in ms rounded to five minutes.
-func summarize(reply any) string {
-	return longNumber.ReplaceAllStringFunc(fmt.Sprint(reply), func(ms string) string {
-		d, _ := time.ParseDuration(ms + "ms")
-		return d.Round(5 * time.Minute).String()
-	})
-}
-
 // While its slot moves, a script either is refused before it runs, or has the same reply and effect
 // as on a plain server. A script with one key is never refused.
 func TestNoScriptFailsHalfwayWhileItsSlotMoves(t *testing.T) {
@@ -81,7 +72,7 @@ func TestNoScriptFailsHalfwayWhileItsSlotMoves(t *testing.T) {
 	moving := &runner{T: t, server: server{client: connect(0)}, target: connect(1)}
 	var all []placement
 	calls := maps.Clone(everyCall)
-	if redistest.Race { // it cannot see into Redis, and each further key triples the placements
+	if !tier.Long { // each further key triples the placements
 		maps.DeleteFunc(calls, func(_ string, c call) bool { return len(c.keys) > 4 })
 	}
 	for _, name := range slices.Sorted(maps.Keys(calls)) {

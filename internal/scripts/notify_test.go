@@ -1,14 +1,6 @@
 package scripts_test
 
-import (
-	"testing"
-
-	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
-)
+import "github.com/lilith/distlock/internal/scripts"
 
 // releaseAndNotify is a release that notifies the next waiting process, except for the entry.
 func releaseAndNotify(token, except string) call {
@@ -141,32 +133,4 @@ var notifyScenarios = []scenario{
 		want:       outcome{reply: 1, queue: queueOf(short, first)},
 		again:      &outcome{reply: 0, tombstone: text("", short), queue: queueOf(short, first)},
 	},
-}
-
-func TestReleaseNeedsNoPermissionsToTheQueue(t *testing.T) {
-	redisServer := redistest.Start(t)
-	for _, c := range []struct {
-		permissions []any
-		want        int
-	}{
-		{[]any{"-publish"}, 1},
-		{[]any{"resetchannels"}, 1},
-		{[]any{"-@sortedset"}, 1},
-		{[]any{"-zrem"}, 2}, // the entry stays, and its process is notified
-		{[]any{"-zrange"}, 1},
-		{[]any{"-@pubsub", "-@sortedset", "resetchannels"}, 1},
-	} {
-		t.Run(c.permissions[0].(string), func(t *testing.T) {
-			redisServer.Do(append([]any{"ACL", "SETUSER", "limited", "reset", "on", ">pw", "~*", "&*", "+@all"}, c.permissions...)...)
-			r := &runner{T: t, server: server{client: redisServer.Client()}}
-			r.do("FLUSHALL")
-			for _, c := range append(queued(short, first, onCluster), set(lock, own, long)) {
-				r.do(c...)
-			}
-			limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
-			defer limited.Close()
-			(&runner{T: t, server: server{client: limited}}).expect(c.want, releaseAndNotify(own, caller))
-			require.EqualValues(t, 0, r.do("EXISTS", lock))
-		})
-	}
 }

@@ -2,13 +2,9 @@ package scripts_test
 
 import (
 	"strings"
-	"testing"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 var recognize = call{script: scripts.Recognize, keys: []string{lock}}
@@ -38,12 +34,4 @@ func recognizeScenarios() (all []scenario) {
 	add("a token without an expiry is no lock", 0, text(other, noExpiry), command{"SET", lock, other})
 	add("a list is no lock", 0, list(long), setList(lock, long)...)
 	return all
-}
-
-func TestRecognizeDoesNotReadALargeValue(t *testing.T) {
-	s := redistest.Start(t)
-	s.Do(set(lock, strings.Repeat("x", 1<<20), long)...)
-	r := &runner{T: t, server: server{client: s.Client()}}
-	r.expect([]any{0, lock}, recognize)
-	require.NotContains(t, s.Do("INFO", "commandstats"), "cmdstat_get:")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // TestScripts runs every scenario on miniredis, on redis-server, and on redis-server with the
@@ -42,12 +43,16 @@ type server struct {
 	prelude string
 }
 
+// onEachServer runs a test on miniredis, and with the tag integration also on real servers.
 func onEachServer(t *testing.T, test func(t *testing.T, s server)) {
 	t.Run("miniredis", func(t *testing.T) {
 		client := redis.NewClient(&redis.Options{Addr: miniredis.RunT(t).Addr()})
 		t.Cleanup(func() { _ = client.Close() })
 		test(t, server{client: client})
 	})
+	if !tier.Integration {
+		return
+	}
 	t.Run("redis", func(t *testing.T) { test(t, server{client: redistest.Start(t).Client(), isRedis: true}) })
 	t.Run("redis with the numbers of 7.2.4", func(t *testing.T) {
 		test(t, server{client: redistest.Start(t).Client(), isRedis: true, prelude: exponents})
@@ -75,17 +80,6 @@ const exponents = `local redis = (function(real)
   return setmetatable({call = wrap(real.call), pcall = wrap(real.pcall)}, {__index = real})
 end)(redis)
 `
-
-func TestRedisRejectsExponents(t *testing.T) {
-	r := &runner{T: t, server: server{client: redistest.Start(t).Client(), prelude: exponents}}
-	setFor := func(ms string) call {
-		source := "return redis.call('SET', KEYS[1], 893700000, 'PX', " + ms + ")"
-		return call{script: &scripts.Script{Source: source}, keys: []string{lock}}
-	}
-	r.expect(failed("ERR value is not an integer"), setFor("900000000"))
-	r.expect("OK", setFor("90000000"))
-	r.match("893700000", r.do("GET", lock), "value")
-}
 
 // The lock of all scenarios, and the tokens of the caller, of another holder, and of the holder
 // after a hand-over.
@@ -190,20 +184,6 @@ func TestServersAnswerNOSCRIPTForAnUnknownScript(t *testing.T) {
 		err := s.client.EvalSha(context.Background(), scripts.Inspect.SHA, []string{lock, fence}).Err()
 		require.True(t, redis.HasErrorPrefix(err, "NOSCRIPT"), "%v", err)
 	})
-}
-
-// TestAnErrorIsNoFreeLock uses a user that may write the key but not read it.
-func TestAnErrorIsNoFreeLock(t *testing.T) {
-	redisServer := redistest.Start(t)
-	redisServer.Do("ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", "-get")
-	limited := redis.NewClient(&redis.Options{Addr: redisServer.Addr(), Username: "limited", Password: "pw"})
-	defer limited.Close()
-	redisServer.Do(set(lock, other, long)...)
-	for _, c := range []call{acquire(own, short, 0), extend(own, short), accept(own, 9), release(own, scripts.BuryIfMissing), inspect} {
-		err := limited.Eval(context.Background(), c.script.Source, c.keys, c.args...).Err()
-		require.Error(t, err, c.script.Name)
-	}
-	require.Equal(t, other, redisServer.Do("GET", lock))
 }
 
 func TestScriptsWorkOnEachOthersKeys(t *testing.T) {

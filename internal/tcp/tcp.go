@@ -11,24 +11,29 @@ import (
 	"time"
 )
 
-// A Listener is a server on a free port of 127.0.0.1.
+// A Listener is a server that owns its connections.
 type Listener struct {
 	socket     net.Listener
 	closeConns context.CancelFunc
 	running    sync.WaitGroup
 }
 
-// Listen starts a server that calls serve in a goroutine for each connection, and closes the
-// connection when serve returns.
+// Listen starts a server on a free port of 127.0.0.1. It calls serve in a goroutine for each
+// connection, and closes the connection when serve returns.
 func Listen(serve func(net.Conn)) (*Listener, error) {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
+	return Serve(socket, serve), nil
+}
+
+// Serve is [Listen] for a listener that the caller has opened.
+func Serve(socket net.Listener, serve func(net.Conn)) *Listener {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &Listener{socket: socket, closeConns: cancel}
 	l.running.Go(func() { l.accept(ctx, serve) })
-	return l, nil
+	return l
 }
 
 func (l *Listener) accept(ctx context.Context, serve func(net.Conn)) {

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/bench/internal/peer"
-	"github.com/lilith/distlock/bench/internal/servertest"
 )
 
 const ttl = 10 * time.Second
@@ -21,24 +20,6 @@ var (
 		peer.AutoPipelinedScripts, peer.Queued,
 	}
 )
-
-func TestEachContestantLocksOnOneNode(t *testing.T) {
-	addrs := servertest.Addrs(servertest.Start(t, 1))
-	for _, c := range append(oneNodeOnly, anyNodes...) {
-		t.Run(c.Name, func(t *testing.T) {
-			require.NoError(t, peer.CheckExclusion(t.Context(), c, peer.Settings{Addrs: addrs, TTL: ttl}))
-		})
-	}
-}
-
-func TestEachContestantLocksOnThreeNodes(t *testing.T) {
-	addrs := servertest.Addrs(servertest.Start(t, 3))
-	for _, c := range anyNodes {
-		t.Run(c.Name, func(t *testing.T) {
-			require.NoError(t, peer.CheckExclusion(t.Context(), c, peer.Settings{Addrs: addrs, TTL: ttl}))
-		})
-	}
-}
 
 func TestCheckExclusionRejectsALockThatDoesNotExclude(t *testing.T) {
 	c := peer.Contestant{Name: "nothing", Open: func(peer.Settings, int) ([]peer.Locker, error) {

@@ -1,4 +1,4 @@
-// Package servertest starts redis-server processes for a test, or skips it.
+// Package servertest starts redis-server processes for a test.
 package servertest
 
 import (
@@ -7,20 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/bench/internal/server"
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/test/tier"
 )
-
-// Require skips the test if redis-server is not installed. With DISTLOCK_REDIS=require in the
-// environment the test fails instead.
-func Require(tb testing.TB) {
-	tb.Helper()
-	redisserver.Require(tb)
-}
 
 // Start starts n servers, and closes them when the test ends.
 func Start(tb testing.TB, n int) []*server.Server {
 	tb.Helper()
-	Require(tb)
+	tier.RequireRedis(tb)
 	servers := make([]*server.Server, n)
 	for i := range servers {
 		s, err := server.Start(server.Options{})

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -95,7 +95,7 @@ func TestEverySingleFault(t *testing.T) {
 		require.NotEmpty(t, w.holders, "no work has run")
 		plans := w.longerPlans()
 		for i, faults := range plans {
-			if !redistest.Race || i%23 == 0 { // the race detector is slow, and needs no more
+			if !tier.Race || i%23 == 0 { // the race detector is slow, and needs no more
 				p.try(t, faults)
 			}
 		}
@@ -106,14 +106,14 @@ func TestEverySingleFault(t *testing.T) {
 func TestPairsOfFaults(t *testing.T) {
 	every, _ := strconv.Atoi(os.Getenv("DISTLOCK_PAIRS"))
 	if every <= 0 {
-		t.Skip("takes long: DISTLOCK_PAIRS=1 tries every pair, and DISTLOCK_PAIRS=N every Nth")
+		t.Skip("needs a share: DISTLOCK_PAIRS=1 tries every pair, and DISTLOCK_PAIRS=N every Nth")
 	}
 	forEachProgram(t, func(t *testing.T, p *program) {
 		var pairs []plan
 		for _, faults := range p.try(t, nil).longerPlans() { // all single faults first, as their plans are shorter
 			pairs = append(pairs, p.try(t, faults).longerPlans()...)
 		}
-		for i := int(redistest.Seed(t) % uint64(every)); i < len(pairs); i += every {
+		for i := int(tier.Seed(t) % uint64(every)); i < len(pairs); i += every {
 			p.try(t, pairs[i])
 		}
 		t.Logf("%d of %d pairs", len(pairs)/every, len(pairs))

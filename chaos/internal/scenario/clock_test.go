@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenario_test
 
 import (
@@ -8,7 +10,6 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // A node ends a lease by its own clock. If two quorums have only one node in common, one wrong clock
@@ -54,7 +55,6 @@ func TestAServersOwnClockThatJumpsForwardMakesTwoHolders(t *testing.T) {
 
 // A node's clock runs faster than DriftFactor allows for.
 func TestAClockFasterThanDriftFactorMakesTwoHolders(t *testing.T) {
-	redistest.Slow(t)
 	onEachCluster(t, func(t *testing.T, s *fixture) {
 		s.requireTwoHoldersAfter(func(node int, _ time.Duration) error {
 			// So much faster that most of the lease remains for its holder when the key expires on the

@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenario_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // Scenarios that no lease can prevent: a holder acts after its lease has ended, because it was
@@ -26,7 +27,6 @@ func TestAHolderPausedBetweenCheckAndWriteIsRefusedByTheFence(t *testing.T) {
 
 // The first holder checks its lease, and its write is delayed on the network.
 func TestAWriteDelayedOnTheNetworkIsRefusedByTheFence(t *testing.T) {
-	redistest.Slow(t)
 	onEachCluster(t, func(t *testing.T, s *fixture) {
 		var fenced history.Register
 		var unfenced history.Ledger

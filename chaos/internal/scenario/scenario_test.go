@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenario_test
 
 import (
@@ -6,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -20,14 +23,15 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
 
 func TestMain(m *testing.M) {
-	logging.Disable()                  // unreachable nodes are expected
-	_ = flag.Set("test.parallel", "4") // the tests wait more than they compute
+	_ = os.Setenv("DISTLOCK_REDIS", "require") // or chaos.Processes would skip
+	logging.Disable()                          // unreachable nodes are expected
+	_ = flag.Set("test.parallel", "4")         // the tests wait more than they compute
 	goleak.VerifyTestMain(m)
 }
 
@@ -131,8 +135,7 @@ func TestAllScenariosEndAsTheManualSays(t *testing.T) {
 		t.Run(fmt.Sprintf("%s/nodes=%d", c.name, c.nodes), func(t *testing.T) {
 			t.Parallel()
 			if c.name == "processes" {
-				redistest.Slow(t)
-				redistest.Require(t)
+				tier.RequireRedis(t)
 			}
 			requireOutcomes(t, setupOf(t, c.start, c.nodes, roomy), usualOutcomes(c.nodes))
 		})

@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenario_test
 
 import (
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // aheadSource is a library that changes the wall clock of a server. The offset in seconds is in a
@@ -73,7 +76,7 @@ func ownClocks(t *testing.T, n int) *fixture {
 	if err != nil {
 		t.Skip("needs a C compiler (apt-get install gcc libc6-dev), to set the clocks of Redis servers")
 	}
-	requireServers(t)
+	tier.RequireRedis(t)
 	dir := t.TempDir()
 	source, library := filepath.Join(dir, "ahead.c"), filepath.Join(dir, "ahead.so")
 	require.NoError(t, os.WriteFile(source, []byte(aheadSource), 0o600))
@@ -107,11 +110,4 @@ func (s *fixture) requireAhead(node int, by time.Duration) {
 		require.NoError(s.t, err)
 		return time.Unix(seconds, 0).After(time.Now().Add(by - 10*time.Second))
 	}, 20*time.Second, 5*time.Millisecond)
-}
-
-// requireServers skips the test if redis-server is not installed, or fails it, as chaos.Processes
-// does.
-func requireServers(t *testing.T) {
-	t.Helper()
-	require.NoError(t, chaos.Processes(t, 1).Close())
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server_test
 
 import (
@@ -15,6 +17,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestHealEndsAllFaults(t *testing.T) {
@@ -144,7 +147,7 @@ func TestCloseClosesTheClients(t *testing.T) {
 
 func TestOptionsDir(t *testing.T) {
 	t.Parallel()
-	chaos.Processes(t, 1) // skips the test without redis-server
+	tier.RequireRedis(t)
 	dir := t.TempDir()
 	for range 2 {
 		c, err := chaos.StartProcesses(2, chaos.ClusterOptions{Dir: dir})

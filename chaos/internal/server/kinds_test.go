@@ -1,3 +1,5 @@
+//go:build integration
+
 package server_test
 
 import (
@@ -11,7 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -25,7 +27,7 @@ func TestAllKindsOnEmbeddedNodes(t *testing.T) {
 
 func TestAllKindsOnProcesses(t *testing.T) {
 	t.Parallel()
-	redistest.Require(t)
+	tier.RequireRedis(t)
 	c, err := chaos.StartProcesses(3, chaos.ClusterOptions{TLS: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })

@@ -1,7 +1,10 @@
+//go:build integration
+
 package server_test
 
 import (
 	"flag"
+	"os"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -10,7 +13,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	logging.Disable()                  // connections to nodes fail on purpose
-	_ = flag.Set("test.parallel", "8") // the tests mostly wait
+	_ = os.Setenv("DISTLOCK_REDIS", "require") // or chaos.Processes would skip
+	logging.Disable()                          // connections to nodes fail on purpose
+	_ = flag.Set("test.parallel", "8")         // the tests mostly wait
 	redistest.VerifyNoLeaks(m)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server_test
 
 import (
@@ -10,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/single"
 )
 
@@ -132,7 +135,7 @@ func TestTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "processes" {
-				chaos.Processes(t, 1) // skips the test without redis-server
+				tier.RequireRedis(t)
 			}
 			c, err := start()
 			require.NoError(t, err)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server_test
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // randomFault calls a random method of a node. It ignores errors, because some calls are not possible in
@@ -65,7 +67,7 @@ func TestConcurrentFaultsAreHealed(t *testing.T) {
 					})
 				}
 				for stream := range uint64(2) {
-					r := rand.New(rand.NewPCG(redistest.Seed(t), stream))
+					r := rand.New(rand.NewPCG(tier.Seed(t), stream))
 					faults.Go(func() {
 						for range 60 {
 							randomFault(t.Context(), r, n)

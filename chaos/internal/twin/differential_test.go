@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/internal/twin"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // start is the node's clock at the beginning of a program.
@@ -168,7 +168,7 @@ func class(err error) string {
 func TestTwinAgreesWithMiniredis(t *testing.T) {
 	t.Parallel()
 	m := newMiniPair(t)
-	for seed := range uint64(redistest.Rounds(450)) {
+	for seed := range uint64(tier.Rounds(450)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { m.run(t, randomBytes(seed)) })
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package twin_test
 
 import (
@@ -6,7 +8,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -173,24 +174,4 @@ func TestLoadingIsThatOfRedis(t *testing.T) {
 		require.ErrorContains(t, err, "LOADING ", s)
 		require.EqualError(t, want, strings.Replace(err.Error(), "Valkey", "Redis", 1), s)
 	}
-}
-
-func TestFailWithLastsUntilFail(t *testing.T) {
-	n := twin.New("run", start)
-	n.FailWith("ERR old {command}", "get")
-	_, err := n.Do(start, []any{"GET", "k"})
-	require.EqualError(t, err, "ERR old get")
-	require.True(t, redis.HasErrorPrefix(err, "old get"))
-	_, err = n.Do(start, []any{"set", "k", "v"})
-	require.NoError(t, err)
-	n.FailWith("BUSY")
-	_, err = n.Do(start, []any{"set", "k", "v"})
-	require.EqualError(t, err, "BUSY")
-	n.Restart(start+time.Second, twin.Kept)
-	_, err = n.Do(start, []any{"get", "k"})
-	require.EqualError(t, err, "BUSY", "a restart does not end it")
-	n.Fail(nil)
-	value, err := n.Do(start+time.Second, []any{"get", "k"})
-	require.NoError(t, err)
-	require.Equal(t, "v", value)
 }

@@ -189,3 +189,23 @@ func TestMisuseIsNotAnErrorReply(t *testing.T) {
 	}
 	require.Panics(t, func() { twin.New("not a run_id", 0) })
 }
+
+func TestFailWithLastsUntilFail(t *testing.T) {
+	n := twin.New("run", start)
+	n.FailWith("ERR old {command}", "get")
+	_, err := n.Do(start, []any{"GET", "k"})
+	require.EqualError(t, err, "ERR old get")
+	require.True(t, redis.HasErrorPrefix(err, "old get"))
+	_, err = n.Do(start, []any{"set", "k", "v"})
+	require.NoError(t, err)
+	n.FailWith("BUSY")
+	_, err = n.Do(start, []any{"set", "k", "v"})
+	require.EqualError(t, err, "BUSY")
+	n.Restart(start+time.Second, twin.Kept)
+	_, err = n.Do(start, []any{"get", "k"})
+	require.EqualError(t, err, "BUSY", "a restart does not end it")
+	n.Fail(nil)
+	value, err := n.Do(start+time.Second, []any{"get", "k"})
+	require.NoError(t, err)
+	require.Equal(t, "v", value)
+}

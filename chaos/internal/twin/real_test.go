@@ -1,9 +1,13 @@
+//go:build integration
+
 package twin_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +19,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/internal/twin"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // tolerance is how much later than the twin's the server's clock may be read. Only numbers that
@@ -217,7 +222,7 @@ func (p *redisPair) sameKeys() {
 func TestTwinAgreesWithRedis(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t)
-	for seed := range uint64(redistest.Rounds(300)) {
+	for seed := range uint64(tier.Rounds(300)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { newRedisPair(t, server).run(randomBytes(seed)) })
 	}
 }
@@ -226,5 +231,60 @@ func TestLuaConvertsNumbersAsRedisDoes(t *testing.T) {
 	p := newRedisPair(t, redistest.Start(t))
 	for _, number := range []string{"0", "010", "1.5", "-7", "0x10", "1e3", "99999999999999", "1767225600123456", "inf", "-inf"} {
 		p.step(plain("EVAL", "return {tostring(tonumber(ARGV[1])), string.format('%.0f', ARGV[1])}", 0, number))
+	}
+}
+
+// TestAWireSendsTheBytesOfRedis sends the same commands to a Redis and to a wire.
+func TestAWireSendsTheBytesOfRedis(t *testing.T) {
+	server := redistest.Start(t)
+	conn, err := net.Dial("tcp", server.Addr())
+	require.NoError(t, err)
+	defer conn.Close()
+	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+
+	var sent [][]string
+	w := twin.NewWire(func(words []string) { sent = append(sent, words) }, nil, nil)
+	requireSame := func(want string) {
+		t.Helper()
+		got := make([]byte, len(want))
+		_, err := io.ReadFull(conn, got)
+		require.NoError(t, err)
+		require.Equal(t, want, string(got))
+	}
+	for _, words := range [][]string{
+		{"SUBSCRIBE", "a", "b"},
+		{"ssubscribe", "c"},
+		{"subscribe", "a"},
+		{"ping"},
+		{"PING", "payload"},
+		{"get", "k"},
+		{"unsubscribe", "b"},
+		{"unsubscribe", "none"},
+		{"sunsubscribe"},
+
+		{"unsubscribe"},
+		{"ssubscribe", "c"},
+		{"unsubscribe"},
+		{"subscribe", "e"},
+	} {
+		request := "*" + strconv.Itoa(len(words)) + "\r\n"
+		for _, word := range words {
+			request += "$" + strconv.Itoa(len(word)) + "\r\n" + word + "\r\n"
+		}
+		for i := range request { // a byte at a time
+			_, err := w.Write([]byte(request[i : i+1]))
+			require.NoError(t, err)
+		}
+		require.Equal(t, words, sent[len(sent)-1])
+		_, err := conn.Write([]byte(request))
+		require.NoError(t, err)
+		requireSame(w.Carry(words))
+	}
+	for _, publish := range []string{"publish", "spublish"} {
+		channel := map[string]string{"publish": "e", "spublish": "c"}[publish]
+		require.EqualValues(t, 1, server.Do(publish, channel, "message"))
+		require.True(t, w.Hears(channel, publish == "spublish"))
+		require.False(t, w.Hears(channel, publish == "publish"))
+		requireSame(twin.Message(channel, "message", publish == "spublish"))
 	}
 }

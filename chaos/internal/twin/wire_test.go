@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/internal/twin"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // A pubSubServer is the server of some wires. It executes each command a millisecond after it was
@@ -118,59 +116,4 @@ func TestASubscriptionFailsIfDialFails(t *testing.T) {
 	sub := client.Subscribe(t.Context())
 	defer sub.Close()
 	require.ErrorIs(t, sub.Subscribe(t.Context(), "channel"), refused)
-}
-
-// TestAWireSendsTheBytesOfRedis sends the same commands to a Redis and to a wire.
-func TestAWireSendsTheBytesOfRedis(t *testing.T) {
-	server := redistest.Start(t)
-	conn, err := net.Dial("tcp", server.Addr())
-	require.NoError(t, err)
-	defer conn.Close()
-	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
-
-	var sent [][]string
-	w := twin.NewWire(func(words []string) { sent = append(sent, words) }, nil, nil)
-	requireSame := func(want string) {
-		t.Helper()
-		got := make([]byte, len(want))
-		_, err := io.ReadFull(conn, got)
-		require.NoError(t, err)
-		require.Equal(t, want, string(got))
-	}
-	for _, words := range [][]string{
-		{"SUBSCRIBE", "a", "b"},
-		{"ssubscribe", "c"},
-		{"subscribe", "a"},
-		{"ping"},
-		{"PING", "payload"},
-		{"get", "k"},
-		{"unsubscribe", "b"},
-		{"unsubscribe", "none"},
-		{"sunsubscribe"},
-
-		{"unsubscribe"},
-		{"ssubscribe", "c"},
-		{"unsubscribe"},
-		{"subscribe", "e"},
-	} {
-		request := "*" + strconv.Itoa(len(words)) + "\r\n"
-		for _, word := range words {
-			request += "$" + strconv.Itoa(len(word)) + "\r\n" + word + "\r\n"
-		}
-		for i := range request { // a byte at a time
-			_, err := w.Write([]byte(request[i : i+1]))
-			require.NoError(t, err)
-		}
-		require.Equal(t, words, sent[len(sent)-1])
-		_, err := conn.Write([]byte(request))
-		require.NoError(t, err)
-		requireSame(w.Carry(words))
-	}
-	for _, publish := range []string{"publish", "spublish"} {
-		channel := map[string]string{"publish": "e", "spublish": "c"}[publish]
-		require.EqualValues(t, 1, server.Do(publish, channel, "message"))
-		require.True(t, w.Hears(channel, publish == "spublish"))
-		require.False(t, w.Hears(channel, publish == "publish"))
-		requireSame(twin.Message(channel, "message", publish == "spublish"))
-	}
 }

@@ -5,8 +5,6 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -79,24 +77,13 @@ func TestMain(m *testing.M) {
 	redistest.VerifyNoLeaks(m)
 }
 
-// TestConformance runs all cases on all kinds of Locker.
+// TestConformance runs all cases on all kinds of Locker, on virtual time.
 func TestConformance(t *testing.T) {
-	for name, open := range fixtures() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := open(t)
-			for _, c := range cases {
-				t.Run(c.name, func(t *testing.T) {
-					for _, client := range f.clients {
-						require.NoError(t, client.FlushAll(background).Err())
-					}
-					if f.server != nil {
-						f = inMemory()
-					}
-					c.run(t, f)
-				})
-			}
-		})
+	for _, c := range cases {
+		redistest.RunVirtual(t, "memory/"+c.name, func(t *testing.T) { c.run(t, inMemory()) })
+		for name, nodes := range sizes {
+			redistest.RunVirtual(t, name+"/"+c.name, func(t *testing.T) { c.run(t, onRedis(t, nodes)) })
+		}
 	}
 }
 

@@ -1,3 +1,3 @@
 // Package conformance is the table of what every Locker does, whatever its Store: memory, single,
-// and redlock on three and five nodes, each on miniredis and on real servers. It has only tests.
+// and redlock on three and five nodes, on virtual time and on real servers. It has only tests.
 package conformance

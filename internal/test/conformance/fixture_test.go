@@ -2,12 +2,9 @@ package conformance_test
 
 import (
 	"cmp"
-	"fmt"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
@@ -22,13 +19,15 @@ import (
 type fixture struct {
 	nodes   []node
 	clients []redis.UniversalClient // of the nodes; none for package memory
-	minis   []*miniredis.Miniredis  // behind the clients, if they are no real servers
 	server  *memory.Server          // nil for Redis
 }
 
-func onRedis(clients []redis.UniversalClient) fixture {
-	f := fixture{clients: clients}
-	for _, c := range clients {
+// sizes has the number of nodes for each kind of Locker on Redis.
+var sizes = map[string]int{"single": 1, "redlock x 3": 3, "redlock x 5": 5}
+
+func onRedis(t *testing.T, nodes int) fixture {
+	f := fixture{clients: redistest.Clients(redistest.StartN(t, nodes))}
+	for _, c := range f.clients {
 		f.nodes = append(f.nodes, redisNode{c})
 	}
 	return f
@@ -89,43 +88,4 @@ func (f fixture) requireEverywhere(t *testing.T, key, value string) {
 	}, 10*time.Second, time.Millisecond, "a node does not have %q at %q", value, key)
 }
 
-// letKeysExpire makes time pass on miniredis until the test ends, as it does on a real server.
-func (f fixture) letKeysExpire(t *testing.T) {
-	const step = 20 * time.Millisecond
-	var clock sync.WaitGroup
-	t.Cleanup(clock.Wait)
-	clock.Go(func() {
-		for {
-			select {
-			case <-time.After(step):
-			case <-t.Context().Done():
-				return
-			}
-			for _, m := range f.minis {
-				m.FastForward(step)
-			}
-		}
-	})
-}
-
 func (f fixture) majority() int { return len(f.nodes)/2 + 1 }
-
-func fixtures() map[string]func(t *testing.T) fixture {
-	all := map[string]func(t *testing.T) fixture{"memory": func(*testing.T) fixture { return inMemory() }}
-	for _, n := range []int{1, 3, 5} {
-		name := fmt.Sprintf("redlock x %d", n)
-		if n == 1 {
-			name = "single"
-		}
-		all[name+" on miniredis"] = func(t *testing.T) fixture {
-			minis, clients := redistest.Minis(t, n)
-			f := onRedis(clients)
-			f.minis = minis
-			return f
-		}
-		all[name+" on Redis"] = func(t *testing.T) fixture {
-			return onRedis(redistest.Clients(redistest.StartN(t, n)))
-		}
-	}
-	return all
-}

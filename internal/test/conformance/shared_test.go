@@ -131,7 +131,6 @@ func start(t *testing.T, l *distlock.Locker, opts ...distlock.Option) <-chan *di
 // the Lockers of one are closed before the other begins: a slow minority may still have their requests.
 func readersAndWritersTakeTurns(polls bool) func(*testing.T, fixture) {
 	return func(t *testing.T, f fixture) {
-		f.letKeysExpire(t) // the record of a wait may arrive after its removal
 		cfg := distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: polls, RetryDelay: 10 * time.Millisecond}
 		readers, writers := f.locker(t, cfg), f.locker(t, cfg)
 		reading := f.read(t, readers)
@@ -165,7 +164,6 @@ func readersAndWritersTakeTurns(polls bool) func(*testing.T, fixture) {
 }
 
 func aWriterGivesUp(t *testing.T, f fixture) {
-	f.letKeysExpire(t) // the record of a wait may arrive after its removal
 	readers, writers := f.locker(t, notifiedOnly), f.locker(t, notifiedOnly)
 	f.read(t, readers)
 	_, err := writers.TryAcquire(background, "k")
@@ -183,7 +181,6 @@ func aWriterGivesUp(t *testing.T, f fixture) {
 }
 
 func readersNeverOverlapAWriter(t *testing.T, f fixture) {
-	f.letKeysExpire(t)  // the record of a wait may arrive after its removal
 	const writer = 1000 // what a writer adds to inside; a reader adds 1
 	var inside atomic.Int32
 	work := func(weight int32) func(context.Context) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // slowStore is a fakeStore with random delays before and after each request.
@@ -156,10 +156,10 @@ func (s *resource) leave() {
 
 // TestAWaiterTakesAFewKiB measures the memory of a waiter without that of a goroutine that waits for a channel.
 func TestAWaiterTakesAFewKiB(t *testing.T) {
-	if redistest.Race {
+	if tier.Race {
 		t.Skip("the race detector uses additional memory: run go test without -race")
 	}
-	if !redistest.Optimized() {
+	if !tier.Optimized() {
 		t.Skip("stack frames differ without inlining: run go test without -gcflags=-l")
 	}
 	const waiters = 4000

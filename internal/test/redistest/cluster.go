@@ -25,7 +25,7 @@ func StartCluster(tb testing.TB, masters, spares int, args ...string) *Cluster {
 	c := &Cluster{Nodes: StartN(tb, masters+spares, append([]string{"--cluster-enabled", "yes"}, args...)...)}
 	var processes []*redisserver.Server
 	for _, n := range c.Nodes {
-		processes = append(processes, n.process)
+		processes = append(processes, n.process.(*redisserver.Server))
 	}
 	owner := func(slot int) int { return max(0, slot-(redisserver.Slots-masters)) }
 	require.NoError(tb, redisserver.FormCluster(context.Background(), processes, owner))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // Pair acquires and releases a free lock.
@@ -21,10 +22,10 @@ func Pair(tb testing.TB, l *distlock.Locker) {
 // Allocations returns how many allocations acquiring and releasing a free lock takes,
 // go-redis's included.
 func Allocations(tb testing.TB, l *distlock.Locker) float64 {
-	if Race {
+	if tier.Race {
 		tb.Skip("the race detector allocates besides: go test without -race")
 	}
-	if !Optimized() {
+	if !tier.Optimized() {
 		tb.Skip("built without inlining, allocations are others: go test without -gcflags=-l")
 	}
 	for range 200 { // connections, scripts, goroutines and their stacks
@@ -38,19 +39,6 @@ func Allocations(tb testing.TB, l *distlock.Locker) float64 {
 	}
 	return least
 }
-
-// Optimized reports whether the compiler inlines: if not, allocations and frames are
-// others.
-//
-//go:noinline
-func Optimized() bool {
-	return testing.AllocsPerRun(10, func() { sink = *escaping(sink) }) == 0
-}
-
-var sink int
-
-// escaping allocates, unless it is inlined.
-func escaping(i int) *int { return &i }
 
 var calls = regexp.MustCompile(`cmdstat_(\w+):calls=(\d+)`)
 

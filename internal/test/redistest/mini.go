@@ -9,27 +9,36 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// A Mini is an embedded server whose keys a test can read and change without a connection.
+type Mini struct {
+	*miniredis.Miniredis
+	addr string
+}
+
+// Addr returns host:port, also on virtual time.
+func (m *Mini) Addr() string { return m.addr }
+
 // Minis starts n embedded servers whose keys expire by the clock, and a client in
 // default settings for each. They end with the test.
-func Minis(tb testing.TB, n int) ([]*miniredis.Miniredis, []redis.UniversalClient) {
+func Minis(tb testing.TB, n int) ([]*Mini, []redis.UniversalClient) {
 	tb.Helper()
-	servers := make([]*miniredis.Miniredis, n)
+	servers := make([]*Mini, n)
 	clients := make([]redis.UniversalClient, n)
 	for i := range servers {
-		m := miniredis.NewMiniRedis()
-		m.ClockTTL(true)
-		fips140.WithoutEnforcement(func() { require.NoError(tb, m.Start()) }) // it names scripts by SHA-1
-		tb.Cleanup(m.Close)
-		servers[i] = m
-		clients[i] = NewClient(tb, m.Addr())
+		servers[i] = startMini(tb)
+		clients[i] = NewClient(tb, servers[i].Addr())
 	}
 	return servers, clients
 }
 
-// NewClient returns a client in go-redis's default settings, closed with the test.
-func NewClient(tb testing.TB, addr string) *redis.Client {
-	tb.Helper()
-	c := redis.NewClient(&redis.Options{Addr: addr})
-	tb.Cleanup(func() { _ = c.Close() })
-	return c
+func startMini(tb testing.TB) *Mini {
+	if isVirtual() {
+		s := startVirtual(tb)
+		return &Mini{s.mini, s.Addr()}
+	}
+	m := miniredis.NewMiniRedis()
+	m.ClockTTL(true)
+	fips140.WithoutEnforcement(func() { require.NoError(tb, m.Start()) }) // it names scripts by SHA-1
+	tb.Cleanup(m.Close)
+	return &Mini{m, m.Addr()}
 }

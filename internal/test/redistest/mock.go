@@ -2,6 +2,7 @@ package redistest
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock/internal/resp"
 	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/test/memnet"
 )
 
 // An Answer returns the reply to a request, in the Redis protocol. The first word of a
@@ -45,7 +47,7 @@ func NewMock(tb testing.TB, answer func(request []string) string) (addr string) 
 func NewFilter(tb testing.TB, target string, answer Answer) (addr string) {
 	tb.Helper()
 	return listen(tb, func(client net.Conn) {
-		server, err := net.Dial("tcp", target)
+		server, err := Dial(context.Background(), "tcp", target)
 		if err != nil {
 			return
 		}
@@ -90,8 +92,14 @@ func copyValues(to io.Writer, from *bufio.Scanner) {
 // listen starts a server that calls serve for each connection. It ends with the test.
 func listen(tb testing.TB, serve func(net.Conn)) (addr string) {
 	tb.Helper()
-	l, err := tcp.Listen(serve)
-	require.NoError(tb, err)
+	var l *tcp.Listener
+	if isVirtual() {
+		l = tcp.Serve(memnet.Listen(memnet.NewAddr()), serve)
+	} else {
+		var err error
+		l, err = tcp.Listen(serve)
+		require.NoError(tb, err)
+	}
 	tb.Cleanup(l.Close)
 	return l.Addr()
 }

@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"context"
 	"crypto/tls"
 	"maps"
 	"net"
@@ -122,7 +123,7 @@ func (p *Proxy) Reset() {
 func (p *Proxy) serve(client net.Conn) {
 	// The handshake of TCP takes a round trip before the first byte leaves the client.
 	established := time.Now().Add(2 * p.latency)
-	server, err := net.Dial("tcp", p.target)
+	server, err := Dial(context.Background(), "tcp", p.target)
 	if err != nil {
 		tcp.Reset(client)
 		return

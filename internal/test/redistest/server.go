@@ -1,10 +1,8 @@
-// Package redistest gives tests real redis-server processes that they can freeze,
-// kill and bring back, and a TCP proxy that spoils what passes through it.
+// Package redistest gives tests servers that they can freeze, kill and bring back, and a proxy that
+// spoils what passes through it.
 //
-// A test that asks for a server where none is installed is skipped, and says how
-// to run it; with DISTLOCK_REDIS=require in the environment, as in .ci/run, it
-// fails. Servers listen on free ports of 127.0.0.1, are children of the test and
-// are killed when it ends.
+// Inside [Virtual], a server is a miniredis in memory. Elsewhere it is a redis-server process on a free
+// port of 127.0.0.1, which only a test with the tag integration may start. Servers end with their test.
 package redistest
 
 import (
@@ -17,31 +15,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/test/memnet"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
-// A Server is a redis-server process.
+// A Server is a redis-server process, or its stand-in on virtual time.
 type Server struct {
 	tb      testing.TB
-	process *redisserver.Server
+	process process
 	kept    []string // the arguments that Configure has added for restarts
 }
 
-// Require skips the test where no redis-server is installed, or fails it where one
-// is required.
-func Require(tb testing.TB) {
-	tb.Helper()
-	redisserver.Require(tb)
-}
-
-// Thorough reports whether every test has to run, as in .ci/run.
-func Thorough() bool { return redisserver.Required() }
-
-// Slow skips a test that takes long, unless every test has to run.
-func Slow(tb testing.TB) {
-	tb.Helper()
-	if !Thorough() {
-		tb.Skip("takes long: DISTLOCK_REDIS=require runs it")
-	}
+// A process has those methods of [redisserver.Server] that also work on virtual time.
+type process interface {
+	Addr() string
+	Port() int
+	Suspend() error
+	Resume() error
+	Kill()
+	Restart(args ...string) error
 }
 
 // Start starts a server without persistence, with args besides.
@@ -52,7 +44,11 @@ func Start(tb testing.TB, args ...string) *Server {
 
 func start(tb testing.TB, config string, args []string) *Server {
 	tb.Helper()
-	Require(tb)
+	if isVirtual() {
+		require.Empty(tb, args, "a server on virtual time has no settings")
+		return &Server{tb: tb, process: startVirtual(tb)}
+	}
+	tier.RequireRedis(tb)
 	process, err := redisserver.Start(redisserver.Options{Dir: tb.TempDir(), Config: config, Args: args})
 	require.NoError(tb, err)
 	tb.Cleanup(process.Close)
@@ -78,6 +74,9 @@ func StartSentinel(tb testing.TB, config string) *Server {
 // ClosedAddr returns host:port of a port that the test has reserved, and on which nothing listens.
 func ClosedAddr(tb testing.TB) string {
 	tb.Helper()
+	if isVirtual() {
+		return memnet.NewAddr().String()
+	}
 	port, err := redisserver.ReservePort()
 	require.NoError(tb, err)
 	tb.Cleanup(port.Release)
@@ -93,7 +92,7 @@ func (s *Server) Client() *redis.Client { return NewClient(s.tb, s.Addr()) }
 // Do runs a command and requires that it succeeds; a missing key is nil.
 func (s *Server) Do(args ...any) any {
 	s.tb.Helper()
-	c := redis.NewClient(&redis.Options{Addr: s.Addr()})
+	c := newClient(&redis.Options{Addr: s.Addr()})
 	defer c.Close()
 	v, err := c.Do(context.Background(), args...).Result()
 	if errors.Is(err, redis.Nil) {
@@ -105,7 +104,7 @@ func (s *Server) Do(args ...any) any {
 
 // Try runs a command that may fail.
 func (s *Server) Try(args ...any) error {
-	c := redis.NewClient(&redis.Options{Addr: s.Addr()})
+	c := newClient(&redis.Options{Addr: s.Addr()})
 	defer c.Close()
 	return c.Do(context.Background(), args...).Err()
 }
@@ -113,7 +112,11 @@ func (s *Server) Try(args ...any) error {
 // Await waits until the condition holds.
 func (s *Server) Await(condition func() bool) {
 	s.tb.Helper()
-	require.Eventually(s.tb, condition, 20*time.Second, 5*time.Millisecond)
+	for began := time.Now(); !condition(); {
+		waited := time.Since(began)
+		require.Less(s.tb, waited, 20*time.Second, "the condition never holds")
+		time.Sleep(min(2*time.Millisecond+waited/10, 100*time.Millisecond)) // a long wait needs few polls
+	}
 }
 
 // Freeze stops the process: its sockets accept, and nothing answers. It needs Unix.

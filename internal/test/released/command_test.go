@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package released_test
 
@@ -54,7 +54,6 @@ type process struct {
 // start runs the command with args, in a directory of its own.
 func start(t *testing.T, env []string, args ...string) *process {
 	t.Helper()
-	redistest.Slow(t) // it builds the command
 	path, err := build()
 	require.NoError(t, err)
 	p := &process{t: t, cmd: exec.Command(path, args...)}
@@ -284,7 +283,6 @@ func TestCheckKeepsItsFlagsAndFields(t *testing.T) {
 }
 
 func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
-	redistest.Slow(t)
 	config := filepath.Join(t.TempDir(), "sentinel.conf")
 	master := strings.Replace(redistest.Start(t).Addr(), ":", " ", 1)
 	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+master+" 1\n"), 0o600))
@@ -355,4 +353,17 @@ func TestPermitsReadersAndListKeepTheirFlagsAndFields(t *testing.T) {
 	requireFields(t, job, map[string]any{"since_success_ms": 0.0})
 
 	require.Equal(t, []string{"0\n", "0\n", "1\n"}, []string{reader.endsWith(0), first.endsWith(0), second.endsWith(0)})
+}
+
+func TestRunKeepsVerboseAndStatusTheAgeOfALease(t *testing.T) {
+	nodes, flags := startNodes(t, 1)
+	lock, now := join(flags, []string{"--key", "job", "--node-timeout", "10s"}), time.Now()
+	nodes[0].SetTime(now)
+	start(t, nil, join([]string{"run", "--verbose", "--keep", "--ttl", "1h"}, lock, []string{"--", "true"})...).endsWith(0)
+	nodes[0].SetTime(now.Add(time.Minute))
+	nodes[0].FastForward(time.Minute)
+
+	var report any
+	require.NoError(t, json.Unmarshal([]byte(start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)), &report))
+	requireFields(t, report, map[string]any{"held_ms": 0.0})
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package released_test
 
 // This package does not compile if a released name is missing.

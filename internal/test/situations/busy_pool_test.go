@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -15,7 +17,6 @@ import (
 // Workers that wait for jobs with BLPOP use all connections of the client that the locks use.
 // Redis is idle. Each call has to work, or its error has to name the pool.
 func TestLocksWorkWhileThePoolIsBusy(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		const size = 3

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -5,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,8 +22,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// This file has the parts of rules 7 to 9 in DESIGN.md that the explorer cannot see: go-redis's pools, and
-// tens of thousands of leases.
+// This file has the parts of rules 7 to 9 in DESIGN.md that the explorer cannot see: go-redis's pools.
 
 // acquisitions has a call of each kind that needs a new lock.
 func acquisitions(l *distlock.Locker) []func(ctx context.Context, key string) error {
@@ -146,30 +146,4 @@ func TestARequestThatWaitsForAConnectionTakesNoLockAfterItsCallerHasLeft(t *test
 		_ = l.Close() // waits for the requests, and fails if the machine is too slow
 		require.Zero(t, copies("late:*", d.masters...)+copies("{late:*}:fence", d.masters...), "each grant leaves a counter")
 	})
-}
-
-func TestTwentyThousandLeasesOutlastAPause(t *testing.T) {
-	if os.Getenv("DISTLOCK_LONG") == "" {
-		t.Skip("takes both cores for two minutes: set DISTLOCK_LONG=1")
-	}
-	const leases, ttl, pause = 20_000, 30 * time.Second, 6 * time.Second
-	for _, kind := range []string{"plain", "redlock"} {
-		t.Run(kind, func(t *testing.T) {
-			d := startDeployment(t, kind, false)
-			l := d.locker(t, distlock.Config{TTL: ttl}, clientOptions{})
-			handles := make([]*distlock.Handle, leases)
-			var calls sync.WaitGroup
-			for i, began := 0, time.Now(); i < leases; i++ {
-				time.Sleep(time.Until(began.Add(ttl / 3 / leases * time.Duration(i))))
-				calls.Go(func() { handles[i], _ = l.Acquire(background, fmt.Sprint("shard:", i), distlock.WithAutoExtend()) })
-			}
-			calls.Wait()
-			time.AfterFunc(pause, freeze(t, d.masters...))
-			time.Sleep(pause + ttl)
-			for _, h := range handles {
-				calls.Go(func() { assert.NoError(t, h.Release(background)) })
-			}
-			calls.Wait()
-		})
-	}
 }

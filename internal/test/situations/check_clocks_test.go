@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -57,9 +59,6 @@ func TestCheckFindsAReplicaWhoseClockDiffers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"plain", "Ring", "Cluster", "Sentinel"} {
 		t.Run(kind, func(t *testing.T) {
-			if kind != "plain" {
-				redistest.Slow(t)
-			}
 			t.Parallel()
 			d, cfg := startDeployment(t, kind, true), replicatedConfig(5*time.Second)
 			require.Empty(t, clockFindings(t, cfg, d.clients(t, clientOptions{})...))

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -49,7 +51,6 @@ func cron(t *testing.T, distlock, node, line string) (mail string, code int) {
 // The same crontab is on several machines. A machine that had nothing to do sends no mail and
 // reports no failure. A job that fails does both, whatever its exit code is.
 func TestCronReportsFailuresAndNothingElse(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	distlock, node := buildCommand(t), "redis://"+server.Addr()
@@ -81,7 +82,6 @@ func TestCronReportsFailuresAndNothingElse(t *testing.T) {
 // distlock is the first process of a container, and so the parent of all orphans in it. It forwards SIGTERM,
 // and keeps the lock until all processes have ended.
 func TestTheFirstProcessOfAContainer(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	namespace := []string{"unshare", "--pid", "--fork", "--mount-proc", "--kill-child"}
 	if out, err := exec.Command(namespace[0], append(namespace[1:], "true")...).CombinedOutput(); err != nil {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -73,7 +75,7 @@ func lockerWithFullPools(t *testing.T, d *deployment, o clientOptions) (*distloc
 		}
 		require.NoError(t, err)
 		require.NoError(t, client.Ping(background).Err())
-		fillPools(t, client.(*redis.Client), idleConns)
+		redistest.FillPools(t, client.(*redis.Client), idleConns)
 	}
 	l := newLocker(t, distlock.Config{TTL: time.Hour, NodeTimeout: time.Second}, clients...)
 	h := mustLock(t, l, "held")
@@ -101,7 +103,7 @@ func TestNoPipeliningOutlivesAPoolOfDeadConnections(t *testing.T) {
 	link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
 	client := redis.NewClient(&redis.Options{Addr: link.Addr(), PoolSize: idleConns, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
-	fillPools(t, client, idleConns)
+	redistest.FillPools(t, client, idleConns)
 	l := newLocker(t, distlock.Config{TTL: time.Hour, NodeTimeout: time.Second, NoPipelining: true}, client)
 	h := mustLock(t, l, "held")
 	link.DropOpen()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -101,7 +103,6 @@ func startDeployment(t *testing.T, kind string, replicated bool) *deployment {
 
 // inParallel runs a slow test once for each name.
 func inParallel(t *testing.T, names []string, test func(t *testing.T, name string)) {
-	redistest.Slow(t)
 	t.Parallel()
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {

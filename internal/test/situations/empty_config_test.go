@@ -1,8 +1,9 @@
+//go:build integration
+
 package situations_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -70,58 +71,6 @@ func TestEveryCallOutlastsAPauseOfRedis(t *testing.T) {
 		for name, err := range results {
 			require.NoError(t, err, name)
 		}
-	})
-}
-
-func TestPatienceEndsWithTheReadTimeoutTheTTLTheContextAndClose(t *testing.T) {
-	onKinds(t, []string{"plain", "redlock"}, func(t *testing.T, d *deployment) {
-		hour := distlock.Config{TTL: time.Hour} // a call that ignores its limit outlasts testTimeout
-		quick, slow, closed := d.locker(t, hour, clientOptions{ReadTimeout: time.Second}), d.locker(t, hour, slowClient), d.locker(t, hour, slowClient)
-		h := mustLock(t, slow, "release")
-		freeze(t, d.masters...)
-		ctx, cancel := context.WithTimeout(background, time.Second)
-		defer cancel()
-		start := time.Now()
-		results := startAll(map[string]func() error{
-			"ReadTimeout":        func() error { return second(quick.Acquire(background, "k")) },
-			"TTL":                func() error { return second(slow.Acquire(background, "ttl", distlock.WithTTL(2*time.Second))) },
-			"context":            func() error { return second(slow.Acquire(ctx, "context")) },
-			"context of Release": func() error { return h.Release(ctx) },
-			"Close":              func() error { return second(closed.TryAcquire(background, "k")) },
-		})
-		<-ctx.Done()
-		_ = closed.Close() // fails if the machine is too slow
-		for limit, err := range results {
-			require.True(t, errors.Is(err, distlock.ErrUnavailable) || errors.Is(err, distlock.ErrClosed), "%s: %v", limit, err)
-			require.Less(t, time.Since(start), testTimeout, limit)
-		}
-	})
-}
-
-func TestAHungMinorityGetsNoPatience(t *testing.T) {
-	onKinds(t, []string{"redlock"}, func(t *testing.T, d *deployment) {
-		l := d.locker(t, distlock.Config{TTL: time.Hour}, slowClient)
-		d.masters[1].Do("SET", "split", "another", "EX", 3600)
-		freeze(t, d.masters[2])
-		start := time.Now()
-		require.ErrorIs(t, second(l.TryAcquire(background, "split")), distlock.ErrHeld)
-		for name, err := range startAll(everyCall(t, l)) {
-			require.NoError(t, err, name)
-		}
-		require.Less(t, time.Since(start), testTimeout)
-	})
-}
-
-func TestALeaseOnABareMajorityOutlastsAPauseOfOneOfItsNodes(t *testing.T) {
-	onKinds(t, []string{"redlock"}, func(t *testing.T, d *deployment) {
-		d.masters[0].Do("SET", "k", "another", "EX", 3600)
-		l := d.locker(t, distlock.Config{}, slowClient)
-		h := mustLock(t, l, "k")
-		time.AfterFunc(1500*time.Millisecond, freeze(t, d.masters[1]))
-		first := inBackground(func() error { return h.Extend(background, 0) })
-		time.Sleep(500 * time.Millisecond) // the node counts as silent by now
-		require.NoError(t, h.Extend(background, 0))
-		require.NoError(t, <-first)
 	})
 }
 

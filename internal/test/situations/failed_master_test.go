@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -5,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -15,21 +18,20 @@ import (
 // locks have to work, and a lease that was held has to be renewed before it ends. go-redis
 // may ask a frozen master for the slots first, and waits for its ReadTimeout of 3 s each time.
 func TestLocksMoveToTheNewMaster(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	for name, c := range map[string]struct {
-		fail  func(*redistest.Server)
-		bound time.Duration
-	}{
-		"killed": {(*redistest.Server).Kill, 5 * time.Second},
-		"frozen": {(*redistest.Server).Freeze, testTimeout},
+	for name, fail := range map[string]func(*redistest.Server){
+		"killed": (*redistest.Server).Kill, "frozen": (*redistest.Server).Freeze,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster := redistest.StartCluster(t, 3, 1, "--cluster-node-timeout", "1000")
 			master, replica := cluster.Nodes[0], cluster.Nodes[3]
 			cluster.Replicate(replica, master)
-			l := newLocker(t, distlock.Config{TTL: 30 * time.Second}, cluster.Client(t))
+			// The client never reloads its slots by itself, so the library has to ask for that.
+			client := closedAfterCheck(t, redis.NewClusterClient(&redis.ClusterOptions{
+				Addrs: []string{master.Addr(), cluster.Nodes[1].Addr()}, ClusterStateReloadInterval: never,
+			}))
+			l := newLocker(t, distlock.Config{TTL: 30 * time.Second}, client)
 			h, err := l.WaitForLock(background, "export", testTimeout, distlock.WithAutoExtend())
 			require.NoError(t, err)
 			t.Cleanup(func() { _ = h.Release(background) }) // ends the renewals
@@ -37,20 +39,14 @@ func TestLocksMoveToTheNewMaster(t *testing.T) {
 			require.NoError(t, err)
 			cluster.AwaitReplication()
 
-			c.fail(master)
+			fail(master)
 			before := h.Info().Extensions
 			t.Cleanup(master.Thaw)
 			cluster.AwaitFailover(replica)
 			recovered := time.Now()
 
 			// TryAcquire has no subscription, so it does not notice the failure early.
-			err = tryOnce(l, "new")
-			for err != nil && time.Since(recovered) < c.bound {
-				err = tryOnce(l, "new")
-			}
-			if err != nil {
-				t.Errorf("a new lock, within %v after the failover: %v", c.bound, err)
-			}
+			await(t, "a new lock", func() bool { return tryOnce(l, "new") == nil })
 			err = released.Release(background)
 			for errors.Is(err, distlock.ErrUnavailable) && time.Since(recovered) < 2*testTimeout {
 				err = released.Release(background)

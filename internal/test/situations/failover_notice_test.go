@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -15,14 +18,9 @@ import (
 )
 
 // A server announces maintenance and then stops answering. On such a notice go-redis raises
-// its timeouts to ten seconds. Calls have to end by NodeTimeout all the same.
-func TestCallsEndInTimeAfterAMaintenanceNotice(t *testing.T) {
-	redistest.Slow(t)
+// its timeouts, here to an hour. Calls have to end all the same.
+func TestCallsEndAfterAMaintenanceNotice(t *testing.T) {
 	t.Parallel()
-	const (
-		timeout = time.Second
-		bound   = 6 * time.Second // for a loaded machine; less than the ten seconds of go-redis
-	)
 	for _, notice := range []string{"MOVING", "MIGRATING", "FAILING_OVER"} {
 		for _, c := range []struct{ nodes, silent int }{{1, 1}, {3, 1}, {3, 3}} {
 			t.Run(fmt.Sprintf("%s from %d of %d", notice, c.silent, c.nodes), func(t *testing.T) {
@@ -35,9 +33,10 @@ func TestCallsEndInTimeAfterAMaintenanceNotice(t *testing.T) {
 					if i < c.silent {
 						addr = announcingServer(t, addr, notice)
 					}
-					clients = append(clients, redistest.NewClient(t, addr))
+					relaxed := &maintnotifications.Config{RelaxedTimeout: never}
+					clients = append(clients, redistest.Connect(t, &redis.Options{Addr: addr, MaintNotificationsConfig: relaxed}))
 				}
-				l := newLocker(t, distlock.Config{NodeTimeout: timeout}, clients...)
+				l := newLocker(t, distlock.Config{NodeTimeout: time.Second}, clients...)
 				h, err := l.TryAcquire(background, "held") // its reply comes with the notice
 				require.NoError(t, err)
 				for _, s := range servers { // the call has returned at a majority, and the extension needs each other node
@@ -62,10 +61,9 @@ func TestCallsEndInTimeAfterAMaintenanceNotice(t *testing.T) {
 					{"inspect", func() error { _, err := l.Inspect(background, "held"); return err }},
 					{"release", func() error { return h.Release(background) }},
 				} {
-					start := time.Now()
-					err := call.run()
-					require.Less(t, time.Since(start), bound, call.name)
-					check(err)
+					result := inBackground(call.run)
+					await(t, call.name, func() bool { return len(result) > 0 })
+					check(<-result)
 				}
 			})
 		}

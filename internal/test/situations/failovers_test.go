@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -5,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 const (
@@ -214,10 +216,7 @@ func (g *ledger) startLoad(t *testing.T, lockers ...*distlock.Locker) (awaitProg
 }
 
 func TestMinReplicasKeepsOneOwnerInFailovers(t *testing.T) {
-	rounds := 1
-	if os.Getenv("DISTLOCK_LONG") != "" {
-		rounds = 20
-	}
+	rounds := tier.Size(1, 20)
 	cases := []string{"Sentinel planned", "Sentinel SIGKILL", "Cluster planned", "Cluster SIGKILL"}
 	inParallel(t, cases, func(t *testing.T, name string) {
 		topology, cause, _ := strings.Cut(name, " ")

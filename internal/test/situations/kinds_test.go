@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -278,7 +280,6 @@ func TestAFreshNodeAbstainsForReadersAndPermits(t *testing.T) {
 }
 
 func TestANodeGrantsReadersAndPermitsAfterItsRestartGuard(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	cfg := distlock.Config{TTL: 3 * time.Second, RestartGuard: 3 * time.Second, NodeTimeout: 2 * time.Second}
 	l := newLocker(t, cfg, redistest.Start(t).Client())

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -20,7 +22,6 @@ import (
 // A program takes a lock for each order, by a name that is used once. However a lock ends, the keys
 // that remain in Redis must be small and expire soon.
 func TestEndedLocksLeaveLittleBehind(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	const (
 		locks    = 50

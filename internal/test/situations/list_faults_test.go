@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -144,7 +146,6 @@ func TestListNeedsEachMaster(t *testing.T) {
 }
 
 func TestListScansAMasterThatImportsItsFirstSlot(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 1, 1, clusterArgs...)
 	if cluster.Nodes[0].Try("CLUSTER", "SHARDS") != nil {
@@ -160,7 +161,6 @@ func TestListScansAMasterThatImportsItsFirstSlot(t *testing.T) {
 }
 
 func TestListWorksAfterAClusterHasReplacedAMaster(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 3, 1, append([]string{"--cluster-node-timeout", "1000"}, clusterArgs...)...)
 	master, replica := cluster.Nodes[0], cluster.Nodes[3]

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -180,7 +182,6 @@ func TestListTransfersNoForeignValue(t *testing.T) {
 
 // Lists follow each other for longer than the TTL, however fast the machine is.
 func TestLeasesAreRenewedDuringALongList(t *testing.T) {
-	redistest.Slow(t)
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		const locks, ttl = 20_000, 3 * time.Second
 		fillWithLocks(locks, servers...)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -84,4 +86,15 @@ func lockOnce(l *distlock.Locker, key string) error {
 		return err
 	}
 	return h.Release(background)
+}
+
+func second[T any](_ T, err error) error { return err }
+
+func tryOnce(l *distlock.Locker, key string) error {
+	h, err := l.TryAcquire(background, key)
+	if err != nil {
+		return err
+	}
+	_ = h.Release(background) // a loaded machine may answer too late
+	return nil
 }

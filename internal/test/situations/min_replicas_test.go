@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -93,7 +95,6 @@ func testReleaseWithoutReplicas(t *testing.T, d *deployment) {
 }
 
 func TestALeaseOutlivesAReplicaThatLagsBehindNodeTimeout(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	master := redistest.Start(t, "--repl-diskless-sync-delay", "0")
 	replication := redistest.NewProxy(t, master.Addr())

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -27,7 +29,6 @@ type wrongSetup struct {
 }
 
 func TestEveryErrorNamesTheNodeTheCauseAndTheRemedy(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for name, c := range mergeSetups(permissionSetups(t), keySetups(t), stateSetups(t), connectionSetups(t)) {
 		t.Run(name, func(t *testing.T) {

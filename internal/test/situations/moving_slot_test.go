@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -22,7 +24,6 @@ import (
 // the source redirects requests for missing keys. A request for several keys gets
 // TRYAGAIN if some of them are missing.
 func TestLocksWorkWhileTheirSlotMoves(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 1, 1)
 	plain := cluster.Client(t)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -15,17 +17,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // A job starts at the same times on three machines whose clocks differ a little. It runs once each time,
 // whether it takes no time or half of the period.
 func TestAJobOfSeveralMachinesRunsOnceEachTime(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	rounds := 4
-	if os.Getenv("DISTLOCK_SITUATIONS") == "long" {
-		rounds = 200
-	}
+	rounds := tier.Size(4, 200)
 	distlock := buildCommand(t)
 	for name, part := range map[string]time.Duration{"a short job": 0, "a long job": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +59,7 @@ func (c *crontab) run(t *testing.T, rounds int) (runs int, inTime bool) {
 	var busy atomic.Bool
 	var machines sync.WaitGroup
 	start := time.Now()
-	random := rand.New(rand.NewPCG(redistest.Seed(t), 0))
+	random := rand.New(rand.NewPCG(tier.Seed(t), 0))
 	for round := range rounds {
 		for range 3 {
 			behind := time.Duration(random.Int64N(int64(c.interval * 3 / 20))) // the machine's clock
@@ -88,7 +87,6 @@ func (c *crontab) run(t *testing.T, rounds int) (runs int, inTime bool) {
 
 // If a machine dies during the job, a waiting machine replaces it long before the period ends.
 func TestADeadMachineIsReplacedWithinItsPeriod(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	distlock, node := buildCommand(t), "redis://"+server.Addr()

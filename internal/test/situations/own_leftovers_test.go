@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -16,7 +18,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // An outage breaks each connection that sends a request about leftoverKey.
@@ -94,7 +95,6 @@ func testOwnLeftover(t *testing.T, d *deployment, failed string) {
 // The servers execute the first attempts after their callers have given up. The test is not
 // parallel because it keeps the processors busy.
 func TestABurstAfterAPauseMeetsNoOwner(t *testing.T) {
-	redistest.Slow(t)
 	d := startDeployment(t, "redlock", false)
 	l := d.locker(t, distlock.Config{TTL: time.Hour}, clientOptions{})
 	mustLock(t, l, "warm-up") // the servers cache the script

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -32,7 +34,6 @@ func requireRejected(t *testing.T, text string, clients ...redis.UniversalClient
 
 // Retries do not help against a wrong configuration, so each call fails at once.
 func TestAWrongConfigurationIsRejectedAtOnce(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	server := redistest.Start(t)
 	server.Do("ACL", "SETUSER", "no-keys", "on", ">secret", "~other:*", "+@all")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -17,7 +19,6 @@ import (
 
 // A Cluster refuses a script whose keys are in different slots. A group has no such limit.
 func TestAGroupSpansTheSlotsAndMastersOfACluster(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	cluster := redistest.StartCluster(t, 2, 0)
 	const far = 924 // its key is in slot 16383, the only one of the second master

@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -35,7 +37,6 @@ func TestALeaseOutlivesAnswersSlowerThanNodeTimeout(t *testing.T) {
 // The time that a request spends in the process's own queue does not count against NodeTimeout.
 // The cases run one at a time because each keeps the processors busy.
 func TestABurstOfLocksOnlyTakesLonger(t *testing.T) {
-	redistest.Slow(t)
 	for _, c := range []struct {
 		kind         string
 		calls        int
@@ -60,28 +61,27 @@ func TestABurstOfLocksOnlyTakesLonger(t *testing.T) {
 	}
 }
 
-func TestCallsToAHungNodeEndInTime(t *testing.T) {
+// The clients have no timeout, so only the library can end a call. The error names the limit that did.
+func TestCallsToAHungNodeEndOnEachKindOfClient(t *testing.T) {
 	const timeout = 300 * time.Millisecond
 	onKinds(t, commonKinds, func(t *testing.T, d *deployment) {
 		cfg := distlock.Config{TTL: time.Hour, NodeTimeout: timeout}
-		l := d.locker(t, cfg, clientOptions{ReadTimeout: testTimeout})
+		l := d.locker(t, cfg, clientOptions{ReadTimeout: -1})
 		h := mustLock(t, l, "held")
 		thaw := freeze(t, d.masters...)
 		acquire := func() error { return tryOnce(l, "job") }
-		var took []time.Duration
 		for _, call := range []func() error{
 			acquire, acquire, acquire,
 			func() error { return second(l.Inspect(background, "job")) },
 			func() error { return h.Extend(background, 0) },
 			func() error { return h.Release(background) },
 		} {
-			began := time.Now()
-			require.ErrorIs(t, call(), distlock.ErrUnavailable)
-			took = append(took, time.Since(began))
+			result := inBackground(call)
+			await(t, "the call ends", func() bool { return len(result) > 0 })
+			err := <-result
+			require.ErrorIs(t, err, distlock.ErrUnavailable)
+			require.ErrorContains(t, err, "within 300ms")
 		}
-		// Load can delay any call, so only the fastest one is held to a tight bound.
-		require.Less(t, slices.Max(took), testTimeout/2, took)
-		require.Less(t, slices.Min(took[1:]), 2*timeout, took)
 		thaw()
 		mustLock(t, l, "job")
 		mustLock(t, l, "held")
@@ -91,7 +91,6 @@ func TestCallsToAHungNodeEndInTime(t *testing.T) {
 // Queues and pools may fill up, but then the process must stop growing. The test measures the whole
 // process, so it does not run in parallel.
 func TestAHungNodeCostsBoundedGoroutinesAndMemory(t *testing.T) {
-	redistest.Slow(t)
 	const callers, rounds, keySize = 20, 20, 4 << 10 // long keys make retained requests visible
 	var lockers []*distlock.Locker
 	var masters []*redistest.Server

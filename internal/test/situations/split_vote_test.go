@@ -1,3 +1,5 @@
+//go:build integration
+
 package situations_test
 
 import (
@@ -17,7 +19,6 @@ import (
 // Several machines start a nightly job at the same moment, and each tries once to get the
 // lock on a quorum. The votes may split, but one machine has to run the job.
 func TestOneOfSeveralMachinesRunsTheJob(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
 	for _, c := range []struct{ machines, nodes int }{{5, 3}, {7, 3}, {5, 5}, {7, 5}} {
 		t.Run(fmt.Sprintf("%d machines, %d nodes", c.machines, c.nodes), func(t *testing.T) {

@@ -1,9 +1,10 @@
+//go:build integration
+
 package situations_test
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,17 +15,14 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // One process waits for many keys at the same time. A few connections to each node have to
 // serve all of them, and each release has to wake its waiter.
 func TestWaitersOfManyKeysShareConnections(t *testing.T) {
-	redistest.Slow(t)
 	t.Parallel()
-	keys := 300
-	if os.Getenv("DISTLOCK_SITUATIONS") == "long" {
-		keys = 2000
-	}
+	keys := tier.Size(300, 2000)
 	t.Run("a Cluster", func(t *testing.T) {
 		t.Parallel()
 		cluster := redistest.StartCluster(t, 1, 0)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rolling_test
 
 import (
@@ -13,6 +15,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // The versions: the working tree, and the released commits, named for the format of their keys.
@@ -25,7 +29,8 @@ const (
 )
 
 var (
-	released     = []string{format1, format2, format3, "a012ded", "8107580", latest}
+	// The long run adds the versions between the first of format 3 and the latest.
+	released     = append([]string{format1, format2, format3, latest}, tier.Size(nil, []string{"a012ded", "8107580"})...)
 	sinceFormat2 = released[1:]
 	sinceFormat3 = released[2:]
 )
@@ -48,7 +53,7 @@ const root = "../../../.."
 
 // buildWorkers builds the worker of each version, once for all tests.
 var buildWorkers = sync.OnceValue(func() error {
-	err := run(root, "go", "build", "-o", workerPath(current), "./internal/test/released/rolling/worker")
+	err := run(root, "go", "build", "-tags=integration", "-o", workerPath(current), "./internal/test/released/rolling/worker")
 	for _, commit := range released {
 		err = errors.Join(err, buildReleased(commit))
 	}
@@ -67,7 +72,8 @@ func buildReleased(commit string) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"build", "-o", workerPath(commit), filepath.Join(worker, "main.go")}
+	const quickly = "-gcflags=github.com/lilith/distlock/...=-l -dwarf=false" // in a third of the time
+	args := []string{"build", quickly, "-ldflags=-w", "-o", workerPath(commit), filepath.Join(worker, "main.go")}
 	if slices.Contains(sinceFormat3, commit) {
 		args = append(args, filepath.Join(worker, "format3.go"))
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rolling_test
 
 import (

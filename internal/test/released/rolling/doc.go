@@ -4,5 +4,5 @@
 // read locks, and a lease can move between them.
 //
 // The released versions are built from the history of the repository, so the tests run only with
-// DISTLOCK_REDIS=require.
+// the tag integration.
 package rolling

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rolling_test
 
 import (
@@ -55,7 +57,6 @@ func (s *servers) awaitWaiter(key string) {
 // onEach runs a test on one node, on a quorum and on a Cluster, with each of the old versions
 // before and after the current one.
 func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers, first, second string)) {
-	redistest.Slow(t)
 	require.NoError(t, buildWorkers())
 	for name, start := range map[string]func(*testing.T) *servers{
 		"one node":    func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 1)} },

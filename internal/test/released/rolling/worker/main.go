@@ -1,3 +1,5 @@
+//go:build integration
+
 // Command worker takes and releases locks as told on its standard input. The tests build it from
 // the tree and from each released commit. So it looks up the names of format 2 at run time, and
 // has those of format 3 in a file that the builds of earlier commits leave out.

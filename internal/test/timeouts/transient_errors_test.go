@@ -1,7 +1,6 @@
-package situations_test
+package timeouts_test
 
 import (
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -36,26 +35,21 @@ var passing = []string{
 
 // A waiting call and a renewal retry until the error has passed.
 func TestErrorsThatPassAreRetried(t *testing.T) {
-	t.Parallel()
-	server := redistest.Start(t)
-	for i, message := range passing {
-		t.Run(message, func(t *testing.T) {
-			t.Parallel()
+	for _, message := range passing {
+		redistest.RunVirtual(t, message, func(t *testing.T) {
 			var failures atomic.Int64 // requests that are still to fail
-			addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+			addr := redistest.NewFilter(t, redistest.Start(t).Addr(), func(request []string, forward func([]string) string) string {
 				if redistest.IsScript(request) && failures.Add(-1) >= 0 {
 					return "-" + message + "\r\n"
 				}
 				return forward(request)
 			})
 			// go-redis retries some of the errors itself, which is not the subject.
-			client := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1})
-			t.Cleanup(func() { _ = client.Close() })
+			client := redistest.Connect(t, &redis.Options{Addr: addr, MaxRetries: -1})
 			l := newLocker(t, distlock.Config{TTL: 6 * time.Second, NodeTimeout: 2 * time.Second}, client)
-			key := strings.Repeat("k", i+1)
 
 			failures.Store(3)
-			h, err := l.WaitForLock(background, key, testTimeout, distlock.WithAutoExtend())
+			h, err := l.WaitForLock(background, "job", testTimeout, distlock.WithAutoExtend())
 			require.NoError(t, err, "acquire")
 			until := h.ValidUntil()
 			failures.Store(1)

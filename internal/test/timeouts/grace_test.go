@@ -1,4 +1,4 @@
-package situations_test
+package timeouts_test
 
 import (
 	"context"
@@ -13,10 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// The test compares the next owner's start with ValidUntil and not with the end of the context, because
-// a busy machine may delay a timer. The tests on virtual time show that the two agree.
-func TestAHolderThatIsCutOffFromRealServersHasItsGrace(t *testing.T) {
-	t.Parallel()
+func TestAHolderThatIsCutOffHasItsGrace(t *testing.T) {
 	const grace = 2 * time.Second
 	withGrace := distlock.WithGrace(grace)
 	type work = func(context.Context) error
@@ -59,9 +56,10 @@ func TestAHolderThatIsCutOffFromRealServersHasItsGrace(t *testing.T) {
 						p.HoldAll()
 						defer p.Heal()
 					}
+					ended := make(chan time.Time, 1)
+					context.AfterFunc(ctx, func() { ended <- time.Now() })
 					assert.NoError(t, second(next.WaitForLock(background, key, testTimeout)), key)
-					assert.GreaterOrEqual(t, time.Since(distlock.FromContext(ctx).ValidUntil()), grace, key)
-					<-ctx.Done()
+					assert.GreaterOrEqual(t, time.Since(<-ended), grace, key)
 					return context.Cause(ctx)
 				})
 				assert.ErrorIs(t, err, distlock.ErrLost, key)

@@ -1,0 +1,62 @@
+package redistest
+
+import (
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/tier"
+)
+
+// Virtual runs a test on virtual time, with the real go-redis. In it, the servers of this package are
+// miniredis, and all connections are in memory. Create clients with [Connect] or the methods named
+// Client. A timeout then takes no real time, and ends at the same instant on every machine. Backoffs
+// and the order of goroutines stay random.
+//
+// go-redis shares a pool of timers among all clients, and a timer must not enter or leave virtual
+// time. So the test must not be parallel, and each test of its package that uses go-redis on real
+// time must be: package testing starts parallel tests after all others have ended.
+func Virtual(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	if !tier.Race { // One thread and fewer collections halve the processor time.
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+		defer debug.SetGCPercent(debug.SetGCPercent(800))
+	}
+	emptyPools()
+	defer emptyPools()
+	synctest.Test(t, func(t *testing.T) {
+		// Idle workers and go-redis's last dials end in this time. A goroutine that outlasts it has
+		// leaked, and synctest fails the test.
+		t.Cleanup(func() { time.Sleep(2 * time.Minute) })
+		test(t)
+	})
+}
+
+// RunVirtual runs a subtest with [Virtual]. A test that is on virtual time already cannot have subtests.
+func RunVirtual(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { Virtual(t, test) })
+}
+
+// emptyPools empties each sync.Pool. An item survives one collection.
+func emptyPools() {
+	runtime.GC()
+	runtime.GC()
+}
+
+// isVirtual reports whether the caller runs on virtual time, which has no monotonic reading.
+func isVirtual() bool { return !strings.Contains(time.Now().String(), " m=") }
+
+// Took returns how long f takes. It fails on real time, where the result would depend on the machine.
+func Took(tb testing.TB, f func()) time.Duration {
+	tb.Helper()
+	require.True(tb, isVirtual(), "durations are asserted only on virtual time")
+	began := time.Now()
+	f()
+	return time.Since(began)
+}

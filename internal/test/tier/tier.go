@@ -1,0 +1,82 @@
+// Package tier tells a test in which tier it runs. What a test needs decides its tier, and build tags
+// choose the tiers of a run. Each tier includes those before it.
+//
+//	go test ./...                          virtual time, and tests that only compute
+//	go test -tags integration ./...        processes, terminals and real servers
+//	go test -tags integration,long ...     minutes of time; .ci/long runs these tests in parts
+//
+// A test of a later tier is in a file with that tier's tag. This package is for tests that run in
+// several tiers, with more cases in the later ones.
+package tier
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/redisserver"
+)
+
+// How the tests were built. As constants in tagged files, these would have the compiler translate
+// every package of tests again for each tier.
+var (
+	Integration = builtWith("-tags", "integration")
+	Long        = builtWith("-tags", "long")
+	Race        = builtWith("-race", "true")
+)
+
+func builtWith(flag, value string) bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == flag && slices.Contains(strings.Split(s.Value, ","), value)
+	})
+}
+
+// Size returns usual, or long in the long run.
+func Size[T any](usual, long T) T {
+	if Long {
+		return long
+	}
+	return usual
+}
+
+// Rounds returns how many of n random cases a test runs: all in the long run, and otherwise a sixth.
+func Rounds(n int) int { return Size(max(n/6, 1), n) }
+
+// Seed returns the seed for a test's random choices: DISTLOCK_SEED, or 1 if that is not set.
+func Seed(tb testing.TB) uint64 {
+	tb.Helper()
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("DISTLOCK_SEED"), "1"), 10, 64)
+	require.NoError(tb, err, "DISTLOCK_SEED")
+	tb.Logf("DISTLOCK_SEED=%d", seed)
+	return seed
+}
+
+// Optimized reports whether the compiler inlines: if not, allocations and frames are
+// others.
+//
+//go:noinline
+func Optimized() bool {
+	return testing.AllocsPerRun(10, func() { sink = *escaping(sink) }) == 0
+}
+
+var sink int
+
+// escaping allocates, unless it is inlined.
+func escaping(i int) *int { return &i }
+
+// RequireRedis fails a test that cannot start redis-server. It also fails in the default tier, whose
+// result must not depend on what is installed.
+func RequireRedis(tb testing.TB) {
+	tb.Helper()
+	require.True(tb, Integration, "a test that starts redis-server needs the build tag integration")
+	_, err := exec.LookPath(redisserver.Program)
+	require.NoError(tb, err, "install redis-server, or leave out -tags integration")
+}
