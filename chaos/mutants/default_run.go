@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -9,9 +10,14 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // safety are the invariants whose violation the default run of "distlock chaos" has to report.
@@ -39,19 +45,34 @@ func blindBugs() (all []Mutant) {
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
 // reports the given share of them at least.
 func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) {
-	found := 0
-	for _, m := range mutants {
-		switch reported, err := r.tryDefaultRun(m, seed); {
-		case err != nil:
-			fmt.Printf("ERROR     %s: %v\n", m.Name, err)
-			exit = 2
-		case !reported:
-			fmt.Printf("missed    %s\n", m.Name)
-		default:
-			fmt.Printf("found     %s\n", m.Name)
-			found++
-		}
+	program, err := r.compile("./cmd/distlock", "build")
+	if err != nil {
+		fmt.Println("ERROR    ", err)
+		return 2
 	}
+	found := 0
+	var mu sync.Mutex
+	var runs errgroup.Group
+	runs.SetLimit(min(runtime.NumCPU(), 2)) // a run takes most of a core
+	for _, m := range mutants {
+		runs.Go(func() error {
+			reported, err := tryDefaultRun(program, m, seed)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err != nil:
+				fmt.Printf("ERROR     %s: %v\n", m.Name, err)
+				exit = 2
+			case !reported:
+				fmt.Printf("missed    %s\n", m.Name)
+			default:
+				fmt.Printf("found     %s\n", m.Name)
+				found++
+			}
+			return nil
+		})
+	}
+	_ = runs.Wait()
 	fmt.Printf("the default run reported %d of %d planted bugs\n", found, len(mutants))
 	if float64(found) < share*float64(len(mutants)) {
 		exit = max(exit, 1)
@@ -63,12 +84,10 @@ var progressWithViolations = regexp.MustCompile(`  violations [1-9]`)
 
 // tryDefaultRun reports whether "distlock chaos", with the bug, exits with the code for a
 // violation. To save time, it interrupts a run whose progress shows one.
-func (r *runner) tryDefaultRun(m Mutant, seed uint64) (reported bool, err error) {
-	program, err := r.compile("./cmd/distlock", "build")
-	if err != nil {
-		return false, err
-	}
-	run := exec.Command(program, "chaos", "--seed", strconv.FormatUint(seed, 10), "--report", "")
+func tryDefaultRun(program string, m Mutant, seed uint64) (reported bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	run := exec.CommandContext(ctx, program, "chaos", "--seed", strconv.FormatUint(seed, 10), "--report", "")
 	run.Env = append(os.Environ(), bugVariable+"="+m.Name)
 	output, err := run.StdoutPipe()
 	if err == nil {
@@ -85,6 +104,9 @@ func (r *runner) tryDefaultRun(m Mutant, seed uint64) (reported bool, err error)
 	const exitViolation = 1
 	if err := run.Wait(); !errors.As(err, new(*exec.ExitError)) {
 		return false, err
+	}
+	if ctx.Err() != nil {
+		return false, errors.New("the run hangs")
 	}
 	return run.ProcessState.ExitCode() == exitViolation, nil
 }

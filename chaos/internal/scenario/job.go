@@ -103,6 +103,8 @@ func (j *job) work(ctx context.Context) error {
 		j.toldAt, j.cause = time.Now(), context.Cause(ctx)
 		close(j.told)
 		return nil // so that only the library reports a loss
+	case <-j.a.s.ctx.Done(): // The library may have failed to end ctx, and the stage waits for its jobs.
+		return j.a.s.ctx.Err()
 	}
 }
 

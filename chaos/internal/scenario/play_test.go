@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/report"
 )
 
@@ -83,5 +84,18 @@ func TestTrialsGoOnUntilThereAreEnoughOrTheOvertimeEnds(t *testing.T) {
 		trials.add(2, &stage{end: missed})
 		time.Sleep(overtime)
 		require.False(t, begins())
+	})
+}
+
+func TestAPlayEndsAlthoughTheLibraryNeverStopsItsJob(t *testing.T) {
+	neverCancels := func(ctx context.Context, _ *distlock.Locker, _ string, work func(context.Context) error, _ ...distlock.Option) error {
+		return work(context.WithoutCancel(ctx))
+	}
+	synctest.Test(t, func(t *testing.T) {
+		r := scenario{"job", func(s *stage) {
+			(&actor{s: s}).begin(neverCancels, "k")
+			s.violated("I10", "the work was not told to stop")
+		}}.run(t.Context(), &Setup{})
+		require.Equal(t, report.Broken, r.Outcome)
 	})
 }
