@@ -35,7 +35,7 @@ func buildWithBug(t *testing.T, file, old, new string) (binary string) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(edited+".json", overlay, 0o600))
 	binary = filepath.Join(dir, "distlock")
-	out, err := exec.Command("go", "build", "-overlay", edited+".json", "-o", binary, ".").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-overlay", edited+".json", "-o", binary, ".").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return binary
 }

@@ -141,7 +141,7 @@ func newShell(t *testing.T, addresses []string) *shell {
 	for name, script := range tools {
 		require.NoError(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\nset -eu\n"+script+"\n"), 0o700))
 	}
-	output, err := exec.Command("go", "-C", root, "build", "-o", filepath.Join(bin, "distlock.real"), "./cmd/distlock").CombinedOutput()
+	output, err := exec.Command("go", "-C", root, "build", "-ldflags=-w", "-o", filepath.Join(bin, "distlock.real"), "./cmd/distlock").CombinedOutput()
 	require.NoError(t, err, string(output))
 	repository, err := filepath.Abs(root)
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ func flagOf(t *testing.T, line, name string) time.Duration {
 func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
-	output, err := exec.Command("go", "-C", root, "build", "-o", bin, "./cmd/distlock").CombinedOutput()
+	output, err := exec.Command("go", "-C", root, "build", "-ldflags=-w", "-o", bin, "./cmd/distlock").CombinedOutput()
 	require.NoError(t, err, string(output))
 	local := strings.NewReplacer(
 		"/usr/local/bin/distlock", bin+"/distlock", "/usr/local/bin/report", "true", "/usr/local/bin/worker", "true",

@@ -54,7 +54,7 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
-	output, err := exec.Command("go", "-C", root, "build", "-o", dir, "./cmd/distlock").CombinedOutput()
+	output, err := exec.Command("go", "-C", root, "build", "-ldflags=-w", "-o", dir, "./cmd/distlock").CombinedOutput()
 	require.NoError(t, err, string(output))
 	t.Setenv("PATH", dir)
 

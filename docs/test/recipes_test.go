@@ -161,7 +161,7 @@ func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
 func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
 	tier.RequireRedis(t)
 	service := filepath.Join(t.TempDir(), "service")
-	built, err := exec.Command("go", "-C", root, "build", "-o", service, "./examples/service").CombinedOutput()
+	built, err := exec.Command("go", "-C", root, "build", "-ldflags=-w", "-o", service, "./examples/service").CombinedOutput()
 	require.NoError(t, err, string(built))
 	settings, commands := recipe(t, "Sentinel")
 	site := behindSentinel(t, settings)

@@ -24,7 +24,7 @@ import (
 // build builds the command once for all tests.
 var build = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(buildDir, "distlock")
-	out, err := exec.Command("go", "build", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
 	if err != nil {
 		return "", errors.New(string(out))
 	}

@@ -24,7 +24,7 @@ import (
 func buildCommand(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "distlock")
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-buildvcs=false", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }
