@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestAQuorumIsTheSmallestMajority(t *testing.T) {
@@ -184,23 +185,7 @@ func TestTheTallyAgreesWithANaiveCount(t *testing.T) {
 			}
 		}
 	}
-	for size := 1; size <= 4; size++ {
+	for size := 1; size <= tier.Size(5, 7); size++ {
 		every(size, nil)
 	}
-}
-
-func FuzzTally(f *testing.F) {
-	f.Add(uint8(5), []byte{0, 1, 2, 3, 4})
-	f.Add(uint8(7), []byte{0, 0, 0})
-	f.Add(uint8(4), []byte{0, 0, 1, 1})
-	f.Fuzz(func(t *testing.T, size uint8, votes []byte) {
-		n := 1 + int(size)%7
-		got := make([]int, 0, n)
-		for _, v := range votes[:min(len(votes), n)] {
-			got = append(got, int(v)%quorum.NumBallots)
-		}
-		for kind := range quorum.NumKinds {
-			requireSameAsNaive(t, n, kind, got)
-		}
-	})
 }
