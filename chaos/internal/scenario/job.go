@@ -41,6 +41,15 @@ func withOnce(period time.Duration) recipe {
 	}
 }
 
+// reentering re-enters the lease h.
+func reentering(h *distlock.Handle) recipe {
+	return func(ctx context.Context, l *distlock.Locker, key string, fn work, _ ...distlock.Option) error {
+		held, cancel := h.Context(ctx)
+		defer cancel()
+		return l.Do(held, key, fn, distlock.WithReentry())
+	}
+}
+
 // forever is longer than a play.
 const forever = 365 * 24 * time.Hour
 

@@ -43,7 +43,8 @@ func readers(s *stage) {
 
 var errJob = errors.New("the job failed")
 
-// once checks that a job runs again after a failure, and not after a success.
+// once checks that a job runs again after a failure, and not after a success. A run that has lost its key
+// is no success.
 func once(s *stage) {
 	s.describe("a job of Once fails, and then succeeds")
 	a, b, run := s.actor("first"), s.actor("second"), withOnce(time.Hour+2*s.ttl)
@@ -65,6 +66,11 @@ func once(s *stage) {
 		s.violated("I14", "the job ran again within the period of a success")
 	}
 	s.must(last.awaitReturn(), "the call of Once")
+	lost := a.takeEverywhere()
+	s.delete("lock", s.everyNode())
+	if lost.Complete(s.ctx, s.ttl) == nil { // On a busy machine, a late copy of the acquisition can restore the key.
+		s.late("I14", s.cfg.NodeTimeout, "a run whose key was deleted counted as a success")
+	}
 	s.pass("it ran again after the failure, and not after a success")
 }
 
@@ -72,8 +78,14 @@ func once(s *stage) {
 func leaseMoved(s *stage) {
 	s.describe("a lease moves to another process, and again too late")
 	holder, heir, rival := s.actor("holder"), s.actor("heir"), s.actor("rival")
-	info, err := holder.takeEverywhere().Detach()
+	h := holder.takeEverywhere()
+	nested := holder.begin(reentering(h), "lock")
+	s.await(s.patience(), nested.isPastItsWait)
+	info, err := h.Detach()
 	s.must(err, "Detach")
+	if nested.awaitReturn() == nil {
+		s.violated("I10", "a nested call returned no error although its lease was detached")
+	}
 	moved, err := heir.Resume(s.ctx, info)
 	s.must(err, "Resume")
 	s.step("holder detaches %q, and heir resumes it", "lock")
