@@ -11,11 +11,11 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func TestMain(m *testing.M) {
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	_ = os.Setenv("DISTLOCK_REDIS", "require") // or chaos.Processes would skip
 	logging.Disable()                          // unreachable nodes are expected
 	_ = flag.Set("test.parallel", "4")         // the tests wait more than they compute
-	goleak.VerifyTestMain(m)
+	redistest.VerifyNoLeaks(m)
 }
 
 const ms = time.Millisecond

@@ -23,8 +23,11 @@ func Close(tb testing.TB, locker io.Closer) {
 // library end after a second, go-redis dials for a second after its client is closed, and on a busy machine
 // a worker needs many seconds to fail the requests of a full queue.
 func VerifyNoLeaks(m *testing.M, options ...goleak.Option) {
-	goleak.VerifyTestMain(patientMain{m, options}, options...)
+	goleak.VerifyTestMain(Patient(m, options...), options...)
 }
+
+// Patient returns m with the wait of [VerifyNoLeaks], for a TestMain that needs goleak.Cleanup.
+func Patient(m *testing.M, options ...goleak.Option) goleak.TestingM { return patientMain{m, options} }
 
 type patientMain struct {
 	*testing.M
