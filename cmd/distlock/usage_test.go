@@ -94,6 +94,7 @@ func TestOnlyTheCommandThatWasMeantIsSuggested(t *testing.T) {
 }
 
 func TestAdviceLeadsToWhatWasMeant(t *testing.T) {
+	t.Chdir(t.TempDir()) // chaos tries whether it can write its report here
 	node := " --node redis://" + redistest.ClosedAddr(t) + " "
 	for _, c := range []struct{ line, want, misleading string }{
 		{"run" + node + "--key k --timeout 5 -- job", "use --wait", ""},
