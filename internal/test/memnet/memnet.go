@@ -46,6 +46,9 @@ func Dial(addr string) (net.Conn, error) {
 	return nil, opError("dial", os.NewSyscallError("connect", syscall.ECONNREFUSED))
 }
 
+// Pipe returns the two ends of a connection that needs no listener.
+func Pipe() (client, server net.Conn) { return newPair(NewAddr(), NewAddr()) }
+
 func opError(op string, err error) error { return &net.OpError{Op: op, Net: "tcp", Err: err} }
 
 type listener struct {

@@ -1,0 +1,77 @@
+package compare
+
+// A Figure is something that a program or an operator can measure. Its value is its name in reports.
+type Figure string
+
+// The figures. Smaller is better, except for Successes.
+const (
+	Successes   Figure = "calls that succeed"
+	Failures    Figure = "calls that fail"
+	WrongErrors Figure = "errors without the right sentinel"
+	LostLeases  Figure = "leases lost"
+	Orphans     Figure = "seconds of locks without an owner"
+
+	MeanCall    Figure = "seconds of the mean call"
+	LongestCall Figure = "seconds of the longest call"
+	Close       Figure = "seconds of the mean Close"
+	OwnCommand  Figure = "seconds of the program's slowest GET"
+	TakeOver    Figure = "seconds from a leader's exit to the next leader"
+
+	NextGrant   Figure = "seconds from the trouble's end to a grant"
+	NextRenewal Figure = "seconds from the trouble's end to the last overdue renewal"
+	LossSignal  Figure = "seconds from the trouble's end to the last signal of a loss"
+
+	Requests     Figure = "requests"
+	Commands     Figure = "commands"
+	ErrorReplies Figure = "error replies"
+	Connections  Figure = "connections"
+)
+
+// Figures are the result of one play. A figure that the play could not measure is missing.
+type Figures map[Figure]float64
+
+// A tolerance says which difference a user would notice: one that exceeds both the factor and the amount.
+type tolerance struct {
+	factor, amount float64
+	isCost         bool // the figure may grow with the number of calls that succeed
+	isWait         bool // the figure may grow if calls wait and succeed, instead of failing early
+}
+
+var tolerances = map[Figure]tolerance{
+	Successes:   {factor: 1.15, amount: 1.5},
+	Failures:    {factor: 1.25, amount: 0.5},
+	WrongErrors: {factor: 1.25, amount: 0.5},
+	LostLeases:  {factor: 1.1, amount: 0.5},
+	Orphans:     {factor: 1.5, amount: 1.5},
+
+	MeanCall:    {factor: 1.3, amount: 0.02, isWait: true},
+	LongestCall: {factor: 1.3, amount: 0.3, isWait: true},
+	Close:       {factor: 1.3, amount: 0.1},
+	OwnCommand:  {factor: 1.5, amount: 0.3},
+	TakeOver:    {factor: 1.5, amount: 0.2},
+
+	NextGrant:   {factor: 1.5, amount: 0.5},
+	NextRenewal: {factor: 1.5, amount: 1}, // the library promises about a second
+	LossSignal:  {factor: 1.5, amount: 1},
+
+	Requests:     {factor: 1.3, amount: 20, isCost: true},
+	Commands:     {factor: 1.3, amount: 100, isCost: true},
+	ErrorReplies: {factor: 1.5, amount: 8},
+	Connections:  {factor: 1.5, amount: 15},
+}
+
+// isWorse reports whether a user who knows before would notice that f is worse in after.
+func (f Figure) isWorse(before, after Figures) bool {
+	was, hadIt := before[f]
+	is, hasIt := after[f]
+	t := tolerances[f]
+	switch {
+	case !hadIt || !hasIt, t.isWait && after[Failures] < before[Failures] && after[Successes] > before[Successes]:
+		return false
+	case f == Successes:
+		was, is = is, was
+	case t.isCost:
+		was *= max(1, after[Successes]/max(before[Successes], 1))
+	}
+	return is > was*t.factor && is > was+t.amount
+}

@@ -1,0 +1,152 @@
+// Play is the program that .ci/compare builds twice. It uses only the library's public API, over the
+// real go-redis, on virtual time. With -serve it plays the situations that its input names. Otherwise it
+// starts both builds with -serve, and compares their figures.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"maps"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/lilith/distlock/chaos/internal/compare"
+)
+
+var (
+	serves   = flag.Bool("serve", false, "play the situations that the input names")
+	baseline = flag.String("baseline", "", "the other build of this program")
+	commit   = flag.String("commit", "", "the commit of that build's library")
+	seed     = flag.Uint64("seed", 1, "chooses the sample of situations")
+	noTrades = flag.Bool("no-trades", false, "also report what is worse on purpose")
+)
+
+// space lists some values several times, because most programs run with those.
+var space = compare.Space{
+	compare.Program:    slices.Sorted(maps.Keys(programs)),
+	compare.Trouble:    troubles,
+	compare.Length:     {"0.7s", "3s", "15s", "33s"},
+	compare.Struck:     {"minority", "all", "all"},
+	compare.Deployment: append(slices.Sorted(maps.Keys(deployments)), "one", "one"),
+	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
+}
+
+func main() {
+	log.SetFlags(0)
+	if flag.Parse(); *serves {
+		testing.Main(nil, []testing.InternalTest{{Name: "Serve", F: serve}}, nil, nil) // only a test can have virtual time
+	}
+	situations, minRounds := space.Sample(*seed), 1
+	if flag.NArg() > 0 {
+		situations, minRounds = nil, 12
+	}
+	for _, name := range flag.Args() {
+		situations = append(situations, must(space.Parse(name)))
+	}
+	worse := judgeAll(situations, minRounds)
+	if fmt.Printf("%d of %d situations are worse than at %.7s\n", worse, len(situations), *commit); worse > 0 {
+		os.Exit(1)
+	}
+}
+
+// judgeAll prints the situations that are worse, and returns their number.
+func judgeAll(situations []compare.Situation, minRounds int) int64 {
+	var next, worse atomic.Int64
+	var judges sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		judges.Go(func() {
+			before, after := startPlayer(*baseline), startPlayer(must(os.Executable()))
+			defer before.stop()
+			defer after.stop()
+			for i := next.Add(1); int(i) <= len(situations); i = next.Add(1) {
+				s := situations[i-1]
+				trades := compare.TradesFor(*commit, s)
+				if *noTrades {
+					trades = nil
+				}
+				findings := compare.Judge(minRounds, trades, func(round int) (_, _ compare.Figures) {
+					return before.play(s, round), after.play(s, round)
+				})
+				if len(findings) > 0 {
+					worse.Add(1)
+					fmt.Print(report(s, findings))
+				}
+			}
+		})
+	}
+	judges.Wait()
+	return worse.Load()
+}
+
+func report(s compare.Situation, findings []compare.Finding) string {
+	text := fmt.Sprintf("worse: bash .ci/compare %.7s %v\n", *commit, s)
+	for _, f := range findings {
+		text += fmt.Sprintf("\t%s: %.2f, was %.2f\n", f.Figure, f.After, f.Before)
+	}
+	return text
+}
+
+// serve answers each line of its input, a situation and a round, with a line of figures. All plays share
+// one synctest bubble, because go-redis pools timers across clients.
+func serve(t *testing.T) {
+	logging.Disable()
+	synctest.Test(t, func(*testing.T) {
+		for input := bufio.NewReader(os.Stdin); ; {
+			var name string
+			var round int
+			if _, err := fmt.Fscanln(input, &name, &round); err != nil {
+				os.Exit(0)
+			}
+			fmt.Printf("%s\n", must(json.Marshal(play(must(space.Parse(name)), round))))
+		}
+	})
+}
+
+// A player is a process that runs serve.
+type player struct {
+	*exec.Cmd
+	input  io.WriteCloser
+	output *json.Decoder
+}
+
+func startPlayer(program string) player {
+	cmd := exec.Command(program, "-serve")
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1", "GOGC=800"), os.Stderr
+	p := player{cmd, must(cmd.StdinPipe()), json.NewDecoder(must(cmd.StdoutPipe()))}
+	return must(p, cmd.Start())
+}
+
+// play returns the figures of one round. A library that spins, or holds a mutex across I/O, stops virtual
+// time. Its process then prints its goroutines, and the comparison fails.
+func (p player) play(s compare.Situation, round int) (figures compare.Figures) {
+	defer time.AfterFunc(2*time.Minute, func() { _ = p.Process.Signal(syscall.SIGQUIT) }).Stop()
+	must(fmt.Fprintln(p.input, s, round))
+	if err := p.output.Decode(&figures); err != nil {
+		log.Fatalf("%s did not finish round %d of %v: %v", p.Path, round, s, err)
+	}
+	return figures
+}
+
+func (p player) stop() { _, _ = p.input.Close(), p.Wait() }
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Print(err)
+		os.Exit(2)
+	}
+	return value
+}

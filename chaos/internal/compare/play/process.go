@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+const near = 300 * time.Microsecond
+
+// deployments have the round trips from the first process to each node. Those of the next process are
+// rotated by one node, so that processes disagree about which nodes are quick.
+var deployments = map[string][]time.Duration{
+	"one":          {near},
+	"three":        {near, near, near},
+	"one-distant":  {near, near, 100 * ms},
+	"regions":      {near, 30 * ms, 30 * ms},
+	"five-distant": {8 * ms, 10 * ms, 12 * ms, 16 * ms, 20 * ms},
+}
+
+// A setting is what a program has changed in the library and in go-redis.
+type setting struct {
+	distlock.Config
+	readTimeout  time.Duration
+	grace        time.Duration
+	idle         int // connections in each of the client's two pools
+	extraLockers int // on the same clients
+}
+
+var settings = map[string]setting{
+	"defaults":         {},
+	"read-timeout":     {readTimeout: time.Second},
+	"idle-connections": {idle: 8},
+	"many-retries":     {Config: distlock.Config{MaxRetries: 20, MaxRetryDelay: 100 * ms}, readTimeout: time.Second},
+	"node-timeout":     {Config: distlock.Config{NodeTimeout: 150 * ms}},
+	"no-wakeups":       {Config: distlock.Config{NoWakeups: true}},
+	"short-ttl":        {Config: distlock.Config{TTL: 6 * time.Second}},
+	"grace":            {grace: 10 * time.Second},
+	"two-lockers":      {extraLockers: 1},
+}
+
+// A process has clients of its own, and the Lockers on them.
+type process struct {
+	w       *world
+	clients []redis.UniversalClient
+	lockers []*distlock.Locker
+	turns   atomic.Int64
+	exited  atomic.Bool
+}
+
+// newProcess starts a process, which exits at the end of the play unless it does so earlier.
+func (w *world) newProcess() *process {
+	p := &process{w: w}
+	w.mu.Lock()
+	rotation := len(w.processes)
+	w.processes = append(w.processes, p)
+	w.mu.Unlock()
+	for i, s := range w.servers {
+		roundTrip := w.roundTrips[(i+rotation)%len(w.servers)]
+		p.clients = append(p.clients, redis.NewClient(&redis.Options{
+			Addr:        fmt.Sprint("node-", i),
+			Dialer:      func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, roundTrip) },
+			ReadTimeout: w.setting.readTimeout,
+			PoolSize:    20, // the default on two cores
+
+			// These options save processor time. The last one also keeps virtual time from standing still.
+			Protocol: 2, DisableIdentity: true,
+			ReadBufferSize: 1024, WriteBufferSize: 1024, PipelineReadBufferSize: 1024, PipelineWriteBufferSize: 1024,
+			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+		}))
+	}
+	if time.Now().Before(w.begins) {
+		p.fillPools()
+	}
+	for range 1 + w.setting.extraLockers {
+		if len(p.clients) == 1 {
+			p.lockers = append(p.lockers, must(single.New(p.clients[0], w.setting.Config)))
+		} else {
+			p.lockers = append(p.lockers, must(redlock.New(p.clients, w.setting.Config)))
+		}
+	}
+	return p
+}
+
+// fillPools leaves idle connections, as a burst of the program's own commands does.
+func (p *process) fillPools() {
+	var commands sync.WaitGroup
+	for _, c := range p.clients {
+		for range p.w.setting.idle {
+			commands.Go(func() { c.Ping(background) })
+			commands.Go(func() {
+				_, _ = c.Pipelined(background, func(pipe redis.Pipeliner) error { return pipe.Ping(background).Err() })
+			})
+		}
+	}
+	commands.Wait()
+}
+
+// locker returns the Lockers of the process in turn.
+func (p *process) locker() *distlock.Locker { return p.lockers[int(p.turns.Add(1))%len(p.lockers)] }
+
+// exit closes the Lockers and then the clients, as the manual advises.
+func (p *process) exit() {
+	if p.exited.Swap(true) {
+		return
+	}
+	began := time.Now()
+	for _, l := range p.lockers {
+		_ = l.Close()
+	}
+	p.w.average(compare.Close, time.Since(began))
+	for _, c := range p.clients {
+		_ = c.Close()
+	}
+}

@@ -1,0 +1,215 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/compare"
+)
+
+// programs are the ways in which people use locks. The play ends when the goroutines of world.running have.
+var programs = map[string]func(*world){
+	"rare":    rareCalls,
+	"stream":  streamOfKeys,
+	"handles": handlesByHand,
+	"rush":    rushOnOneKey,
+	"turns":   turnsOnOneKey,
+	"readers": readersAndWriters,
+	"once":    scheduledJobs,
+	"leader":  func(w *world) { leadersAndStandbys(w, 1) },
+	"permits": func(w *world) { leadersAndStandbys(w, 2) },
+	"leases":  manyLeases,
+	"exits":   shortLivedProcesses,
+}
+
+// ownKeys begins each key that only one call ever wants, so that ErrHeld is wrong.
+const ownKeys = "own:"
+
+func ownKey(i int) string { return fmt.Sprint(ownKeys, i) }
+
+// every starts f at each interval, from shortly before the trouble until shortly after it. A busy program
+// rests in the middle of a long trouble, which saves processor time.
+func (w *world) every(interval time.Duration, f func(i int)) {
+	w.running.Go(func() {
+		time.Sleep(time.Until(w.begins.Add(-time.Second)))
+		for i := 0; time.Since(w.ends) < 2*time.Second+interval; i++ {
+			if interval > time.Second || time.Since(w.begins) < 2*time.Second || time.Until(w.ends) < 6*time.Second {
+				w.running.Go(func() { f(i) })
+			}
+			time.Sleep(interval)
+		}
+	})
+}
+
+func (w *world) options(more ...distlock.Option) []distlock.Option {
+	return append(more, distlock.WithGrace(w.setting.grace))
+}
+
+func (w *world) threeProcesses() []*process {
+	return []*process{w.newProcess(), w.newProcess(), w.newProcess()}
+}
+
+// workFor returns work that takes d, unless its context ends.
+func workFor(d time.Duration) func(context.Context) error {
+	return func(ctx context.Context) error {
+		sleep(ctx, d)
+		return ctx.Err()
+	}
+}
+
+// do measures a call of Do.
+func (p *process) do(ctx context.Context, key string, work time.Duration, options ...distlock.Option) {
+	p.w.call(func() error { return p.locker().Do(ctx, key, workFor(work), p.w.options(options...)...) })
+}
+
+// rareCalls is a handler that gets few requests, and gives each of them little time.
+func rareCalls(w *world) {
+	p := w.newProcess()
+	p.do(background, "first", 0)
+	w.every(1700*ms, func(i int) {
+		ctx, cancel := context.WithTimeout(background, 140*ms)
+		defer cancel()
+		p.do(ctx, ownKey(i), 0)
+	})
+}
+
+// streamOfKeys locks each order, and reads from Redis through the same client.
+func streamOfKeys(w *world) {
+	p := w.newProcess()
+	w.every(60*ms, func(i int) { p.do(background, ownKey(i), 5*ms) })
+	if trouble := w.servers[0].trouble; trouble == pause || trouble == slow || trouble == lagging { // reads work
+		w.every(250*ms, func(int) {
+			began := time.Now()
+			p.clients[0].Get(background, "price")
+			w.longest(compare.OwnCommand, time.Since(began))
+		})
+	}
+}
+
+// handlesByHand makes the calls that have no retries.
+func handlesByHand(w *world) {
+	p := w.newProcess()
+	w.every(400*ms, func(i int) {
+		w.call(func() error {
+			h, err := p.locker().TryAcquire(background, ownKey(i), w.options()...)
+			if err != nil {
+				return err
+			}
+			w.running.Go(func() {
+				time.Sleep(500 * ms)
+				w.call(func() error { return h.Extend(background, 0) })
+				time.Sleep(500 * ms)
+				w.call(func() error { return h.Release(background) })
+			})
+			return nil
+		})
+	})
+}
+
+// rushOnOneKey has three times as many calls as the lock can serve.
+func rushOnOneKey(w *world) {
+	processes := w.threeProcesses()
+	w.every(50*ms, func(i int) { processes[i%3].do(background, "product", 150*ms, distlock.WithWait(time.Second)) })
+}
+
+// turnsOnOneKey has bursts of calls for one key, which the lock can serve. Some wait long, and some have
+// only their retries.
+func turnsOnOneKey(w *world) {
+	for i, p := range w.threeProcesses() {
+		w.every(time.Second, func(int) { p.do(background, "account", 15*ms) })
+		w.every(time.Second, func(int) {
+			for range 1 + i {
+				p.do(background, "account", 15*ms, distlock.WithWait(8*time.Second))
+			}
+		})
+	}
+}
+
+// readersAndWriters has writers that lock a group of keys.
+func readersAndWriters(w *world) {
+	processes, wait := w.threeProcesses(), distlock.WithWait(4*time.Second)
+	w.every(300*ms, func(i int) { processes[i%2].do(background, "catalog", 400*ms, distlock.WithShared(), wait) })
+	w.every(time.Second, func(int) {
+		work := func(ctx context.Context, _ *distlock.Group) error { return workFor(50 * ms)(ctx) }
+		w.call(func() error {
+			return processes[2].locker().DoAll(background, []string{"authors", "catalog"}, work, w.options(wait)...)
+		})
+	})
+}
+
+// scheduledJobs starts each job on three machines at the same time.
+func scheduledJobs(w *world) {
+	for _, p := range w.threeProcesses() {
+		w.every(4*time.Second, func(i int) {
+			w.call(func() error {
+				options := w.options(distlock.WithWait(20 * time.Second))
+				_, err := p.locker().Once(background, fmt.Sprint("job:", i), time.Hour, workFor(1200*ms), options...)
+				return err
+			})
+		})
+	}
+}
+
+// leadersAndStandbys has three standbys. Well after the trouble, one leader steps down.
+func leadersAndStandbys(w *world, leaders int) {
+	ctx, cancel := context.WithDeadline(background, w.ends.Add(20*time.Second))
+	defer cancel()
+	stepDown, steppedDown := time.After(time.Until(w.ends.Add(15*time.Second))), make(chan time.Time, 1)
+	lead := func(ctx context.Context) error {
+		select {
+		case at := <-steppedDown:
+			w.longest(compare.TakeOver, time.Since(at))
+		default:
+		}
+		select {
+		case <-stepDown:
+			steppedDown <- time.Now()
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	for range leaders + 3 {
+		p := w.newProcess()
+		w.running.Go(func() { _ = p.locker().Lead(ctx, "leader", lead, w.options(distlock.WithPermits(leaders))...) })
+		time.Sleep(50 * ms)
+	}
+	if <-ctx.Done(); len(steppedDown) > 0 {
+		w.longest(compare.TakeOver, time.Since(<-steppedDown))
+	}
+}
+
+// manyLeases holds the locks of its shards for long, and takes more of them in the trouble.
+func manyLeases(w *world) {
+	p := w.newProcess()
+	for i := range 40 {
+		w.running.Go(func() {
+			if i >= 20 {
+				time.Sleep(time.Until(w.begins.Add(ms)))
+			}
+			var h *distlock.Handle
+			options := w.options(distlock.WithAutoExtend(), distlock.WithWait(10*time.Second))
+			if w.call(func() (err error) { h, err = p.locker().Acquire(background, ownKey(i), options...); return err }) {
+				select {
+				case <-h.Done():
+				case <-time.After(time.Until(w.ends.Add(w.renewal + 2*time.Second))):
+				}
+				_ = h.Release(background)
+			}
+		})
+	}
+}
+
+// shortLivedProcesses lock, work, close and exit. One works from the start until its lease is lost.
+func shortLivedProcesses(w *world) {
+	w.every(900*ms, func(i int) {
+		p := w.newProcess()
+		defer p.exit()
+		p.do(background, ownKey(2*i), 0)
+		p.do(background, ownKey(2*i+1), 300*ms)
+	})
+	p := w.newProcess()
+	defer p.exit()
+	_ = p.locker().Do(background, "service", workFor(time.Until(w.ends.Add(w.renewal))), w.options()...)
+}

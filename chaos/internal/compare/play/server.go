@@ -1,0 +1,286 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/chaos/internal/twin"
+	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/test/memnet"
+)
+
+// The troubles of a server.
+const (
+	none     = "none"
+	refused  = "refused"  // it refuses connections, and keeps its data
+	restart  = "restart"  // a proxy closes each connection, and the server comes back empty
+	hang     = "hang"     // it reads nothing, and afterwards all that was sent
+	pause    = "pause"    // it holds back scripts, and serves reads
+	dropped  = "dropped"  // the network drops all traffic, and forgets the connections
+	loading  = "loading"  // it replies with errors
+	slow     = "slow"     // it takes slowScript for each script, one after the other
+	bursts   = "bursts"   // replies arrive once in each burstPeriod, as in a throttled process
+	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
+	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
+
+	slowScript  = 40 * time.Millisecond
+	burstPeriod = 300 * time.Millisecond
+)
+
+var troubles = []string{none, refused, restart, hang, pause, dropped, loading, slow, bursts, failover, lagging}
+
+// maxRequests ends a hot loop, which would take minutes of real time. The servers then stop answering.
+const maxRequests = 50_000
+
+// A server is a simulated Redis with its network.
+type server struct {
+	w       *world
+	trouble string // from w.begins to w.ends
+
+	mu     sync.Mutex
+	node   *twin.Node
+	links  map[*link]bool
+	freeAt time.Time // when a slow server has run the scripts that it has got
+}
+
+// A link is the server's end of a connection.
+type link struct {
+	net.Conn
+	oneWay  time.Duration
+	opened  time.Time
+	node    *twin.Node // guarded by server.mu, as is channel
+	channel string     // that the client has subscribed to
+}
+
+func nodeTime() time.Duration { return time.Duration(time.Now().UnixNano()) }
+
+func newServer(w *world, trouble string) *server {
+	s := &server{w: w, trouble: trouble, node: twin.New("master", nodeTime()), links: make(map[*link]bool)}
+	s.node.Published = s.publish
+	time.AfterFunc(time.Until(w.begins), s.beginTrouble)
+	time.AfterFunc(time.Until(w.ends), s.endTrouble)
+	return s
+}
+
+// suffers reports whether the server has the given trouble now.
+func (s *server) suffers(trouble string) bool {
+	return s.trouble == trouble && time.Since(s.w.begins) >= 0 && time.Until(s.w.ends) > 0
+}
+
+func (s *server) beginTrouble() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch s.trouble {
+	case restart:
+		s.node.Restart(nodeTime(), twin.Lost)
+		fallthrough
+	case refused:
+		for l := range s.links {
+			_ = l.Close()
+		}
+	case loading:
+		s.node.Fail(twin.Loading)
+	case failover:
+		s.node.Fail(twin.ReadOnly)
+	}
+}
+
+func (s *server) endTrouble() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.node.Fail(nil); s.trouble == failover {
+		replica := twin.New("replica", nodeTime())
+		replica.Fail(twin.ReadOnly)
+		for l := range s.links {
+			l.node = replica
+		}
+	}
+}
+
+// dial connects a client that is roundTrip away.
+func (s *server) dial(ctx context.Context, roundTrip time.Duration) (net.Conn, error) {
+	if !sleep(ctx, roundTrip) {
+		return nil, ctx.Err()
+	}
+	if s.suffers(refused) {
+		return memnet.Dial(memnet.NewAddr().String()) // nothing listens there
+	}
+	s.w.add(compare.Connections, 1)
+	client, conn := memnet.Pipe()
+	if _, isPooled := ctx.Deadline(); !isPooled { // see redistest.Dial
+		context.AfterFunc(ctx, func() { _ = client.Close() })
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &link{Conn: conn, oneWay: roundTrip / 2, opened: time.Now(), node: s.node}
+	s.links[l] = true
+	go s.serve(l)
+	return client, nil
+}
+
+// isDead reports whether the network has forgotten l.
+func (s *server) isDead(l *link) bool {
+	return s.trouble == dropped && time.Since(s.w.begins) >= 0 && l.opened.Before(s.w.ends)
+}
+
+// serve answers the requests of one connection. A client sends nothing while it waits for replies, so
+// one goroutine can play both directions of the network.
+func (s *server) serve(l *link) {
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.links, l)
+		_ = l.Close()
+	}()
+	for {
+		requests := l.read()
+		if time.Sleep(l.oneWay); requests == nil || s.suffers(restart) || s.suffers(refused) {
+			return
+		}
+		scripts := 0
+		for _, words := range requests {
+			if strings.HasPrefix(words[0], "eval") {
+				scripts++
+			}
+		}
+		if s.isDead(l) || s.w.add(compare.Requests, float64(scripts)) > maxRequests {
+			continue
+		}
+		time.Sleep(time.Until(s.runsAt(scripts)))
+		var replies []byte
+		for _, words := range requests {
+			replies = append(replies, s.run(l, words)...)
+		}
+		time.Sleep(s.replyTime(l))
+		_, _ = l.Write(replies)
+	}
+}
+
+// read returns the requests that the client has written together, or nil at the end of the connection.
+func (l *link) read() (requests [][]string) {
+	var data []byte
+	for chunk := make([]byte, 1024); ; {
+		n, err := l.Read(chunk)
+		if err != nil {
+			return nil
+		}
+		data = append(data, chunk[:n]...)
+		for words, length := resp.ParseRequest(data); length > 0; words, length = resp.ParseRequest(data) {
+			requests, data = append(requests, words), data[length:]
+		}
+		if len(data) == 0 {
+			return requests
+		}
+	}
+}
+
+// runsAt returns when the server runs a pipeline that arrives now and has so many scripts.
+func (s *server) runsAt(scripts int) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.suffers(hang), s.suffers(pause) && scripts > 0:
+		return s.w.ends
+	case s.suffers(slow) && scripts > 0:
+		backlog := max(time.Until(s.freeAt), 0) + time.Duration(scripts)*slowScript
+		s.freeAt = time.Now().Add(min(backlog, time.Until(s.w.ends)))
+		return s.freeAt
+	}
+	return time.Now()
+}
+
+// replyTime returns how long a reply takes that the server sends now.
+func (s *server) replyTime(l *link) time.Duration {
+	if s.suffers(bursts) {
+		return l.oneWay + burstPeriod - time.Since(s.w.begins)%burstPeriod
+	}
+	return l.oneWay
+}
+
+// run returns the reply to one request.
+func (s *server) run(l *link, words []string) string {
+	if words[0] == "wait" {
+		return s.waitForReplica(time.Duration(must(strconv.Atoi(words[2]))) * time.Millisecond)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch words[0] {
+	case "hello":
+		return resp.Array()
+	case "subscribe":
+		l.channel = words[1]
+		return encode([]any{"subscribe", l.channel, int64(1)})
+	case "ping":
+		return "+PONG\r\n"
+	case "get":
+		return encode(nil)
+	}
+	args := make([]any, len(words))
+	for i, word := range words {
+		args[i] = word
+	}
+	before := l.node.Commands()
+	value, err := l.node.Do(nodeTime(), args)
+	s.w.add(compare.Commands, float64(1+l.node.Commands()-before))
+	if err != nil && !errors.Is(err, redis.Nil) {
+		s.w.add(compare.ErrorReplies, 1)
+		value = err
+	}
+	return encode(value)
+}
+
+func (s *server) waitForReplica(timeout time.Duration) string {
+	if s.suffers(lagging) {
+		if time.Sleep(min(timeout, time.Until(s.w.ends))); s.suffers(lagging) {
+			return encode(int64(0))
+		}
+	}
+	return encode(int64(1))
+}
+
+// publish is called by a script, so s.mu is held.
+func (s *server) publish(channel, message string, _ bool) (receivers int) {
+	for l := range s.links {
+		if l.channel == channel && l.node == s.node {
+			if receivers++; !s.isDead(l) {
+				time.AfterFunc(s.replyTime(l), func() { _, _ = l.Write([]byte(twin.Message(channel, message, false))) })
+			}
+		}
+	}
+	return receivers
+}
+
+// keys returns the keys that the master has.
+func (s *server) keys() []twin.Key {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.node.Keys(nodeTime())
+}
+
+// encode returns a reply of a twin.Node in the Redis protocol.
+func encode(value any) string {
+	switch v := value.(type) {
+	case int64:
+		return fmt.Sprintf(":%d\r\n", v)
+	case string:
+		return fmt.Sprintf("$%d\r\n%s\r\n", len(v), v)
+	case error:
+		return fmt.Sprintf("-%v\r\n", v)
+	case []any:
+		text := fmt.Sprintf("*%d\r\n", len(v))
+		for _, element := range v {
+			text += encode(element)
+		}
+		return text
+	}
+	return "$-1\r\n"
+}

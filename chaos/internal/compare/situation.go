@@ -1,0 +1,88 @@
+// Package compare finds the situations in which one build of the library does worse than another.
+//
+// Fixed limits cannot see that a correction for one kind of trouble has made another kind worse. So
+// .ci/compare builds the program in ./play twice, and both builds play the same situations. This package
+// chooses the situations and judges the figures. It knows nothing of locks, and stores no figures.
+package compare
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// The dimensions of a situation.
+const (
+	Program = iota
+	Trouble
+	Length
+	Struck
+	Deployment
+	Setting
+	dimensions
+)
+
+// A Situation has one value of each dimension.
+type Situation [dimensions]string
+
+func (s Situation) String() string { return strings.Join(s[:], "/") }
+
+// A Space has the values of each dimension. A value that is listed twice is chosen twice as often.
+type Space [dimensions][]string
+
+// Parse is the inverse of Situation.String.
+func (sp Space) Parse(name string) (Situation, error) {
+	values := strings.Split(name, "/")
+	if len(values) != dimensions {
+		return Situation{}, fmt.Errorf("%q is not program/trouble/length/struck/deployment/setting", name)
+	}
+	for d, value := range values {
+		if !slices.Contains(sp[d], value) {
+			return Situation{}, fmt.Errorf("%q is none of %q", value, slices.Compact(slices.Clone(sp[d])))
+		}
+	}
+	return Situation(values), nil
+}
+
+// Sample returns situations in which each program meets each trouble for each length, and in which
+// each pair of values occurs. The seed decides the rest.
+func (sp Space) Sample(seed uint64) []Situation {
+	random := rand.New(rand.NewPCG(seed, 0))
+	var sample []Situation
+	add := func(s Situation) {
+		for d, value := range s {
+			if value == "" {
+				s[d] = sp[d][random.IntN(len(sp[d]))]
+			}
+		}
+		sample = append(sample, s)
+	}
+	for _, s := range sp.product(Program, Trouble, Length) {
+		add(s)
+	}
+	for a := range dimensions {
+		for b := range a {
+			for _, pair := range sp.product(a, b) {
+				if !slices.ContainsFunc(sample, func(s Situation) bool { return s[a] == pair[a] && s[b] == pair[b] }) {
+					add(pair)
+				}
+			}
+		}
+	}
+	return sample
+}
+
+// product returns all combinations of the given dimensions, and leaves the other dimensions empty.
+func (sp Space) product(of ...int) []Situation {
+	if len(of) == 0 {
+		return []Situation{{}}
+	}
+	var all []Situation
+	for _, s := range sp.product(of[1:]...) {
+		for _, s[of[0]] = range sp[of[0]] {
+			all = append(all, s)
+		}
+	}
+	return all
+}
