@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -49,7 +50,7 @@ func (a *acquisition) countFailure(res Result) {
 func (a *acquisition) failedAttempt() retry.Attempt {
 	return retry.Attempt{
 		Cause: a.last.cause(), Start: a.current.term.Start, NodeTimeout: a.limit.NodeTimeout,
-		Remaining: a.last.Remaining, Jitter: a.current.jitter, Unchosen: a.current.handOvers > 0,
+		Remaining: a.last.Remaining, Jitter: a.current.jitter, Unchosen: a.current.handOvers > 0, FailedFast: a.last.failedFast(),
 	}
 }
 
@@ -127,4 +128,31 @@ const pollDelay = 120 * time.Millisecond
 func (a *acquisition) polls() bool {
 	isHeld := a.last.cause() == retry.Held || a.last.cause() == retry.Split
 	return a.inQueue && isHeld && a.l.cfg.filled.maxRetryDelay != 0 && (a.l.polls || a.last.Poll)
+}
+
+// awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. The
+// attempts of a call share half of its TTL for that.
+func (a *acquisition) awaitAdmission() bool {
+	store, ok := a.l.store.(healthStore)
+	if !ok {
+		return true
+	}
+	// After this silence, a request to a node that hangs still ends within four node timeouts.
+	timeout := a.limit.NodeTimeout
+	d := health.Demand{Within: max(3*timeout, min(a.limit.Patience, a.l.readTimeout)), Silence: timeout * 5 / 2}
+	if deadline, ok := a.ctx.Deadline(); ok {
+		d.Within = min(d.Within, time.Until(deadline))
+	}
+	return store.Admit(a.ctx, a.l.open, a.redisKey, d, max(a.ttl/2-clock.Since(a.called), timeout))
+}
+
+// retryAfterRecovery ends the backoff of the queue's head when the nodes are back, unless stop is called
+// first. A call with a schedule keeps it, or it would use up its retries too soon.
+func (a *acquisition) retryAfterRecovery() (stop func()) {
+	store, ok := a.l.store.(healthStore)
+	if !ok || a.last.cause() != retry.Unanswered || a.last.Remaining > 0 || a.hasSchedule() {
+		return func() {}
+	}
+	earliest := clock.Now().Add(retry.MinEarlyDelay)
+	return store.AfterRecovery(a.redisKey, false, func() { a.l.queues.WakeAt(a.redisKey, earliest) })
 }

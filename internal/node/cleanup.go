@@ -35,7 +35,7 @@ type leftover struct {
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
 type cleanup struct {
 	n       *Node
-	closing chan struct{} // closed when Node.CloseBy begins
+	closing chan struct{} // closed when CloseAll begins
 	closed  chan struct{} // closed when it gives up: one more attempt, and the end
 
 	mu        sync.Mutex

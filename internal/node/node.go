@@ -6,12 +6,16 @@ package node
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
@@ -81,7 +85,15 @@ func (n *Node) Client() *topology.Client { return n.client }
 func (n *Node) MinReplicas() int { return n.minReplicas }
 
 // Silent reports whether the server of key left its last request unanswered.
-func (n *Node) Silent(key string) bool { return n.sender.IsSilent(key) }
+func (n *Node) Silent(key string) bool { return n.sender.State(key).IsSilent() }
+
+// IsHealthy reports whether the server of key has served its last request, and its replicas too.
+func (n *Node) IsHealthy(key string) bool {
+	return n.sender.State(key) == health.Healthy && !n.sender.LacksReplicas(key)
+}
+
+// Sender returns what delivers the node's requests, and knows the health of its servers.
+func (n *Node) Sender() *transport.Sender { return n.sender }
 
 // Vote returns the reply as users of the library see it.
 func (n *Node) Vote(r Reply) distlock.Vote {
@@ -95,31 +107,52 @@ func (n *Node) Vote(r Reply) distlock.Vote {
 // CloseTime leaves a margin below the two seconds that Locker.Close promises.
 const CloseTime = 1900 * time.Millisecond
 
-// Close is CloseBy for a node whose keys block locks.
-func (n *Node) Close() error { return n.CloseBy(time.Now().Add(CloseTime), n.HasLeftovers) }
+// Close is CloseAll for a lone node.
+func (n *Node) Close() error { return CloseAll([]*Node{n}, time.Now().Add(CloseTime)) }
 
-// CloseBy ends the node's background work. Until shortly before the deadline, it waits for answers and for
-// the clean-up. For a silent server it does so only while blocksLocks returns true. It returns an error if
-// answers are still expected at the deadline.
-func (n *Node) CloseBy(deadline time.Time, blocksLocks func() bool) error {
+// CloseAll ends the background work of the nodes of one Locker. Until shortly before the deadline, it waits
+// for them to settle. It returns an error if answers are still expected at the deadline.
+func CloseAll(nodes []*Node, deadline time.Time) error {
 	const lastAnswers = 100 * time.Millisecond
-	close(n.cleanup.closing)
-	n.subs.close(time.Until(deadline) / 4)
-	for ; time.Until(deadline) > lastAnswers; time.Sleep(time.Millisecond) {
-		expects := n.sender.ExpectsAnswers() // first: a release that fails becomes a leftover
-		if key, isLeft := n.cleanup.latestKey(); !expects && (!isLeft || n.Silent(key) && !blocksLocks()) {
-			break
-		}
+	var unsubscribing sync.WaitGroup
+	for _, n := range nodes {
+		close(n.cleanup.closing)
+		unsubscribing.Go(func() { n.subs.close(time.Until(deadline) / 4) })
 	}
-	close(n.cleanup.closed)
-	if !n.sender.Close(time.Until(deadline)) {
-		return fmt.Errorf("distlock: close: requests to %s are still in flight; they end when go-redis gives up", n.name)
+	unsubscribing.Wait()
+	for time.Until(deadline) > lastAnswers && !areSettled(nodes) {
+		time.Sleep(time.Millisecond)
 	}
-	return nil
+	var closing errgroup.Group
+	for _, n := range nodes {
+		closing.Go(func() error {
+			if close(n.cleanup.closed); n.sender.Close(time.Until(deadline)) {
+				return nil
+			}
+			return fmt.Errorf("distlock: close: requests to %s are still in flight; they end when go-redis gives up", n.name)
+		})
+	}
+	return closing.Wait()
 }
 
-// HasLeftovers reports whether the clean-up has keys to delete.
-func (n *Node) HasLeftovers() bool {
-	_, isLeft := n.cleanup.latestKey()
-	return isLeft
+// areSettled reports whether no answer is expected, and no clean-up is worth a wait. The clean-up of a server
+// in trouble is worth one only while the other nodes could not grant the lock.
+func areSettled(nodes []*Node) bool {
+	var keys []string
+	var clean []*Node
+	for _, n := range nodes {
+		expects := n.sender.ExpectsAnswers() // first: a release that fails becomes a leftover
+		switch key, isLeft := n.cleanup.latestKey(); {
+		case expects, isLeft && n.sender.State(key) == health.Healthy:
+			return false
+		case isLeft:
+			keys = append(keys, key)
+		default:
+			clean = append(clean, n)
+		}
+	}
+	for _, key := range keys {
+		clean = slices.DeleteFunc(clean, func(n *Node) bool { return n.sender.State(key) != health.Healthy })
+	}
+	return len(clean) >= majority.Of(len(nodes))
 }

@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/diagnose"
-	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -55,15 +53,4 @@ func (s *Store) ReadTimeout() (longest time.Duration) {
 func (s *Store) Close() error { return s.CloseBy(time.Now().Add(node.CloseTime)) }
 
 // CloseBy is Close with another deadline.
-func (s *Store) CloseBy(deadline time.Time) error {
-	var nodes errgroup.Group
-	for _, n := range s.nodes {
-		nodes.Go(func() error { return n.CloseBy(deadline, s.leftoversBlockLocks) })
-	}
-	return nodes.Wait()
-}
-
-func (s *Store) leftoversBlockLocks() bool {
-	clean := slices.DeleteFunc(slices.Clone(s.nodes), (*node.Node).HasLeftovers)
-	return len(clean) < majority.Of(len(s.nodes))
-}
+func (s *Store) CloseBy(deadline time.Time) error { return node.CloseAll(s.nodes, deadline) }

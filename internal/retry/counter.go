@@ -32,6 +32,7 @@ type Attempt struct {
 	NodeTimeout time.Duration
 	Remaining   time.Duration // until the nodes can grant the lock; 0 if unknown
 	Jitter      Jitter
+	FailedFast  bool // Unanswered, because of errors and not of a timeout
 	Unchosen    bool // a hand-over, or another request that is not one of the call's own tries
 }
 
@@ -40,15 +41,15 @@ type Attempt struct {
 // Callers that start together can split the vote, which leaves the lock free. They retry after
 // short random pauses for a limited time, the split window, and these attempts are not counted.
 //
-// Unanswered attempts in a row are an outage. They share one patience, or each retry would wait for a
-// hung node as long as the first attempt did.
+// Attempts in a row that time out are an outage. They share one patience, or each retry would wait for a
+// hung node as long as the first attempt did. Attempts that fail fast use up retries, but no patience.
 type Counter struct {
 	Failures int // attempts that count against Config.MaxRetries
 
 	splitSince  clock.Instant // start of the first of consecutive split votes, or 0
 	outageSince clock.Instant // start of the first attempt of the outage, or 0
 	inWindow    bool          // the latest attempt ended within the split window
-	unanswered  bool          // the latest attempt that the call made itself got no answer
+	unanswered  bool          // the latest attempt that the call made itself has timed out
 }
 
 // Record notes the failed attempt a, and reports whether it counts as a failure.
@@ -58,7 +59,7 @@ func (c *Counter) Record(a Attempt) (counts bool) {
 	} else if c.splitSince == 0 {
 		c.splitSince = a.Start
 	}
-	if c.unanswered = a.Cause == Unanswered; c.unanswered {
+	if c.unanswered = a.Cause == Unanswered && !a.FailedFast; c.unanswered {
 		c.outageSince = cmp.Or(c.outageSince, a.Start)
 	} else {
 		c.outageSince = 0

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/lilith/distlock/internal/health"
 )
 
 // This file bounds how long a caller waits for a request. It changes no result.
@@ -17,13 +19,16 @@ var ErrTimeout = errors.New("no answer in time")
 // server gets one and a quarter in all. That leaves a margin for late timers below the four, and one
 // and a half, that Config.NodeTimeout promises. Patience only lengthens the wait.
 func (r *Request) deadline() instant {
-	health := &r.queue.health
+	status := r.queue.health.Status()
 	if r.state == queued && !r.unawaited {
 		// A queue that advances costs no time, unless renewals keep passing r.
-		r.since = max(r.since, min(health.latest().answeredAt, instant(r.queue.renewalsFillSince.Load())))
+		r.since = max(r.since, min(status.AnsweredAt, instant(r.queue.renewalsFillSince.Load())))
+	}
+	if r.flight != nil && status.AnsweredAt > r.since && !status.HasAnswered(r.since) {
+		r.Waited = 0 // The server is working off earlier requests of this process, so the call has not waited in vain.
 	}
 	wait := longestWait(r.Timeout)
-	if health.isSilentAt(r.since) {
+	if status.At(r.since).IsSilent() {
 		wait = r.Timeout * 5 / 4
 	}
 	return r.since + max(wait, r.patience()-r.Waited)
@@ -37,7 +42,8 @@ func TimeoutWithin(d time.Duration) time.Duration { return d / 7 * 2 }
 // patience returns Patience, as far as the client would wait. r.mu must be held.
 func (r *Request) patience() time.Duration { return min(r.Patience, r.queue.readTimeout) }
 
-// Hurry ends the Patience of r.
+// Hurry limits the wait for r to the node timeout. Call it once a majority has voted, so that a slow
+// node does not delay the caller.
 func (r *Request) Hurry() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,26 +51,38 @@ func (r *Request) Hurry() {
 }
 
 // Poll returns how long a caller may sleep before it polls again, or 0 if the time for r is over.
-// If the answer is overdue, Poll has r sent on other connections.
+// If the answer is overdue, Poll looks for another connection.
 func (r *Request) Poll() time.Duration {
 	r.mu.Lock()
-	q, f, patience := r.queue, r.flight, r.patience()
-	now, deadline := q.sender.now(), r.deadline()
-	mayResend := r.state == sending && f != nil && !r.resent && !q.health.hangsSince(r.since)
+	q, f := r.queue, r.flight
+	now, deadline, overdue := q.sender.now(), r.deadline(), r.overdueAt()
 	r.mu.Unlock()
-	if q.health.isSilentAt(now) {
+	if q.state().IsSilent() {
 		q.sender.client.ReloadSlots() // so that a retry finds the new master
 	}
-
 	next := min(deadline, now+r.Timeout)
-	if mayResend && now < deadline {
-		if overdue := f.overdueAt(r.Timeout, patience); now < overdue {
-			next = min(next, overdue)
-		} else {
-			f.resend()
-		}
+	if now < overdue {
+		next = min(next, overdue)
+	} else if now < deadline {
+		q.probe(f, r)
 	}
 	return max(next-now, 0)
+}
+
+// overdueAt returns when r should be tried on another connection. r.mu must be held.
+func (r *Request) overdueAt() instant {
+	switch f := r.flight; {
+	case r.state != sending || f == nil:
+		return never
+	case !f.isWritten() && r.queue.health.Status().AnsweredAt == 0:
+		return never // No login has succeeded yet, so this one may only be slow.
+	case !f.isWritten():
+		return f.Began + health.ProbeInterval
+	case r.resent:
+		return max(f.overdueAt(r.Timeout, r.patience()), f.Began+health.ProbeInterval)
+	default:
+		return f.overdueAt(r.Timeout, r.patience())
+	}
 }
 
 // Unawaited says that no caller waits for r. From now on its time in the queue counts, so that a slow
@@ -113,6 +131,10 @@ func (e *TimeoutError) Error() string {
 	return text
 }
 
+// Timeout reports whether the server hangs. It does not if the time has run out while go-redis was
+// repeating a dial that is refused.
+func (e *TimeoutError) Timeout() bool { return e.Cause == nil || stateAfter(e.Cause) == health.Hanging }
+
 // Unwrap returns e.Cause.
 func (e *TimeoutError) Unwrap() error { return e.Cause }
 
@@ -130,7 +152,7 @@ func (r *Request) limit() (time.Duration, LimitBy) {
 // timeoutError says how far r has come within limit. r.mu must be held.
 func (r *Request) timeoutError(limit time.Duration, by LimitBy) error {
 	q, err := r.queue, &TimeoutError{Missing: NoAnswer, Limit: limit, LimitBy: by}
-	switch cause := q.health.latest().connectErr; {
+	switch cause := q.health.Status().DialErr; {
 	case r.resent || r.flight != nil && r.flight.isWritten():
 	case cause != nil:
 		err.Missing, err.Cause = NoConnection, cause

@@ -30,6 +30,9 @@ func (e *ReplicasError) Error() string {
 	return fmt.Sprintf("%d of %d replicas confirmed the write within %v", e.Confirmed, e.Wanted.Count, e.Wanted.Within)
 }
 
+// Timeout reports that the request has used up the time that it had.
+func (*ReplicasError) Timeout() bool { return true }
+
 // RedisError implements redis.Error.
 func (*ReplicasError) RedisError() {}
 

@@ -23,11 +23,11 @@ func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
 					require.Less(t, took, limit)
 					require.Greater(t, took, limit*2/3)
 				}
-				require.True(t, s.IsSilent("job"))
+				require.True(t, s.State("job").IsSilent())
 				s.takes(0, time.Millisecond)
 				res, _ := s.start(t).wait()
 				require.NoError(t, res.Err)
-				require.False(t, s.IsSilent("job"))
+				require.False(t, s.State("job").IsSilent())
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
 			res, took := r.wait()
 			require.Error(t, res.Err)
 			require.Equal(t, c.want, took)
-			require.EqualValues(t, 1, r.resendings.Load(), "another connection is still tried early")
+			require.EqualValues(t, max(1, took/time.Second), r.resendings.Load(), "one probe a second")
 		})
 	}
 }
@@ -122,6 +122,9 @@ func TestACancellationBlamesTheServerOnlyWhileItIsFailing(t *testing.T) {
 		s.takes(0, timeout/2)
 		require.NotEqual(t, context.Canceled, cancelled())
 		time.Sleep(time.Minute)
-		require.Equal(t, context.Canceled, cancelled(), "the failure is old news")
+		require.NotEqual(t, context.Canceled, cancelled(), "a failure stays known until an answer")
+		s.fails.Store(false)
+		s.start(t).wait()
+		require.Equal(t, context.Canceled, cancelled())
 	})
 }

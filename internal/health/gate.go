@@ -1,0 +1,69 @@
+package health
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+)
+
+// A Gate holds back new attempts while a server is overloaded. The zero value is empty.
+//
+// The newest attempt goes first. In the order of arrival, each would get its turn just when its caller's
+// time is over.
+type Gate struct {
+	mu      sync.Mutex
+	waiting list.List // of chan struct{}, newest first
+}
+
+// gatePoll is how often the newest attempt looks for room. It is short beside targetDelay.
+const gatePoll = 2 * time.Millisecond
+
+// IsCrowded reports whether attempts are waiting.
+func (g *Gate) IsCrowded() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.waiting.Len() > 0
+}
+
+// Wait reports whether hasRoom has returned true before ctx has ended. Only the newest caller asks it.
+func (g *Gate) Wait(ctx context.Context, hasRoom func() bool) bool {
+	turn := make(chan struct{}, 1)
+	g.mu.Lock()
+	place := g.waiting.PushFront(turn)
+	g.mu.Unlock()
+	defer g.leave(place)
+	for ctx.Err() == nil {
+		var poll <-chan time.Time
+		if g.isNewest(place) {
+			if hasRoom() {
+				return true
+			}
+			poll = time.After(gatePoll)
+		}
+		select {
+		case <-poll:
+		case <-turn:
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+func (g *Gate) isNewest(place *list.Element) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.waiting.Front() == place
+}
+
+// leave removes a caller, and wakes the newest of the others.
+func (g *Gate) leave(place *list.Element) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.waiting.Remove(place); g.waiting.Len() > 0 {
+		select {
+		case g.waiting.Front().Value.(chan struct{}) <- struct{}{}:
+		default:
+		}
+	}
+}
