@@ -78,7 +78,10 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 			return h.invalid(op, ErrReleased, nil)
 		}
 	}
-	r := h.lease.BeginRelease()
+	r, waited := h.beginRelease(ctx, period)
+	if r.InFlight != nil {
+		return &OperationError{Key: h.key, Op: op, prefix: h.l.cfg.KeyPrefix, verdict: ErrUnavailable}
+	}
 	if !r.Needed {
 		if r.Lost && period > 0 {
 			return h.tooLate(op, nil)
@@ -86,7 +89,7 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 		return nil
 	}
 	sent := time.Now()
-	err := h.sendRelease(ctx, op, r, patient)
+	err := h.sendRelease(ctx, op, r, patient, waited)
 
 	// These hooks come after the request, because a Release within them would wait for it.
 	if r.JustLost {
@@ -96,8 +99,39 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 	return err
 }
 
+// beginRelease is Lease.BeginRelease. If another release is in flight, it waits no longer for that than it
+// would for a request of its own, and also returns the time that it has waited.
+func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r lease.Release, waited time.Duration) {
+	if r = h.lease.BeginRelease(); r.InFlight == nil {
+		return r, 0
+	}
+	began := clock.Now()
+	patience, cancel := context.WithTimeout(ctx, min(h.releasePatience(period), h.l.readTimeout))
+	defer cancel()
+	least, cancelLeast := context.WithTimeout(context.Background(), h.l.cfg.nodeTimeoutFor(h.ttl)*5/2)
+	defer cancelLeast() // A request of its own would take the rest of four node timeouts.
+	for _, limit := range []context.Context{least, patience} {
+		for r.InFlight != nil && limit.Err() == nil {
+			select {
+			case <-r.InFlight:
+				r = h.lease.BeginRelease()
+			case <-limit.Done():
+			}
+		}
+	}
+	return r, clock.Since(began)
+}
+
+// releasePatience returns the patience of a release, or of a completion if period is not 0.
+func (h *Handle) releasePatience(period time.Duration) time.Duration {
+	if period > 0 {
+		return h.patienceWithinLease(h.ttl)
+	}
+	return h.l.cfg.Patience(h.ttl)
+}
+
 // sendRelease sends the request r and records its outcome, also if a hook panics.
-func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, patient bool) error {
+func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, patient bool, waited time.Duration) error {
 	outcome := lease.Failed
 	defer h.l.calls.leave(h.l.calls.enter(h.l.open))
 	defer func() { h.lease.FinishRelease(outcome) }()
@@ -108,18 +142,15 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
 		Shared:      h.mode.Shared,
 		Repeated:    r.Repeated,
+		Waited:      waited,
 		Wake:        !h.l.cfg.NoWakeups,
 		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
 	}
 	if h.permit > 0 {
 		req.PermitOf = h.redisKey
 	}
-	switch {
-	case !patient || r.Lost: // after a loss, the caller must not wait for an answer that changes nothing
-	case r.Period > 0:
-		req.Patience, req.Context = h.patienceWithinLease(h.ttl), ctx
-	default:
-		req.Patience, req.Context = h.l.cfg.Patience(h.ttl), ctx
+	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
+		req.Patience, req.Context = h.releasePatience(r.Period), ctx
 	}
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in

@@ -48,6 +48,7 @@ func TestASecondReleaseWaitsForTheFirstAndRepeatsOnlyAFailedOne(t *testing.T) {
 			h.End(errReleased, 0)
 			require.True(t, h.BeginRelease().Needed)
 			time.AfterFunc(time.Second, func() { h.FinishRelease(outcome) })
+			<-h.BeginRelease().InFlight
 			require.Equal(t, want, h.BeginRelease())
 			require.Equal(t, time.Second, h.age())
 		})
