@@ -79,7 +79,9 @@ func (a *acquisition) retryDelay(limit time.Duration) time.Duration {
 func (a *acquisition) backoff() (delay, fallback time.Duration) {
 	b, failed := a.l.cfg.backoff(), a.failedAttempt()
 	if a.expectsNotification() {
-		b.Max = notifiedDelay
+		if b.Max = notifiedDelay; clock.Since(a.called) > longWait {
+			failed.Jitter /= 8 // Such waiters have drifted apart already, and jitter only adds polls.
+		}
 	}
 	if delay = a.counter.Delay(b, failed); a.reliesOnNotification() {
 		b.First = notifiedDelay
@@ -92,6 +94,9 @@ func (a *acquisition) backoff() (delay, fallback time.Duration) {
 
 // notifiedDelay leaves 100 ms for the request, so that a lost notification costs less than a second.
 const notifiedDelay = 900 * time.Millisecond
+
+// longWait is the time after which a waiter counts as a standby.
+const longWait = 3 * time.Second
 
 // expectsNotification reports whether the call waits for a holder that will notify, without a schedule.
 func (a *acquisition) expectsNotification() bool {

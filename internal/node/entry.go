@@ -11,9 +11,9 @@ import (
 
 // This file keeps the entry of a subscribed process in the node's queue of waiters for a key.
 
-// trustInEntry is how long a process counts on its entry unless it learns of its removal. If a
-// notification is lost, the first attempt after this time enters the process again.
-const trustInEntry = 250 * time.Millisecond
+// A process counts on its entry unless it learns of its removal. In case a notification was lost, it enters
+// again after half of the time that it has waited, within these limits. So a long wait costs little.
+const minTrust, maxTrust = 250 * time.Millisecond, 10 * time.Second
 
 // Enqueue enters this process into the node's queue for the key, and notifies it at once if the lock is
 // free. It does not wait. Until the process is subscribed it does nothing, as subscribing enqueues all.
@@ -79,7 +79,7 @@ func (sub *Subscription) WasNotified() bool {
 // trustEntry is called with of.mu held when an entry is sent. At the answer it would be too late, because a
 // notification may overtake that.
 func (sub *Subscription) trustEntry() {
-	sub.queuedUntil, sub.notified = clock.Now().Add(trustInEntry), false
+	sub.queuedUntil, sub.notified = clock.Now().Add(min(max(clock.Since(sub.since)/2, minTrust), maxTrust)), false
 }
 
 // beginEntry returns the subscription of key if an acquisition should enter the process into the node's
