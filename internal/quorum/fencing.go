@@ -3,7 +3,6 @@ package quorum
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -96,10 +95,7 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	accept := s.newElection(req, onLock)
 	accept.onVote = nil // the hook has had the votes of the first phase
 	for i, r := range grant.replies {
-		if isMissing(r) {
-			r.Err = errors.New("not awaited: a majority had granted the lock")
-		}
-		if r.Outcome != distlock.Granted {
+		if r.Outcome != distlock.Granted && !isMissing(r) {
 			accept.add(i, r)
 		}
 	}
@@ -109,11 +105,13 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	for i, r := range grant.replies {
 		if r.Outcome == distlock.Granted {
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
+		} else if isMissing(r) { // Otherwise the failure of one node of a bare majority would fail the call.
+			accept.start(ctx, i, node.AcceptAfter(&second, token, grant.exchanges[i], accept.isOpen))
 		}
 	}
 	accept.wait(ctx)
 	res := accept.result()
-	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent }
+	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent && r.Owner != req.Token }
 	if res.Verdict == distlock.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
 		res.Verdict = distlock.Unanswered // nodes have lost the key, but nobody else has it
 	}
