@@ -28,21 +28,14 @@ func (n *Node) needsReplicas(reply Reply) bool {
 // writes in order, so those that confirm have w. That holds also if the operation was redirected,
 // split or repeated without a write, and if the master has changed since.
 func (x *Exchange) confirm(reply Reply, w written) Reply {
-	n := x.node
-	if !n.needsReplicas(reply) {
+	if !x.node.needsReplicas(reply) {
 		return reply
 	}
-	key := x.first.Keys()[w.key]
-	if n.client.IsSharded() {
-		key = x.storedKey(w.key) // the client's hooks do not see this request
-	}
-	patience := (min(x.call.patience, 4*time.Second) - x.call.waited) / 2 // replicas pause as masters do
-	replicas := transport.Replicas{Count: n.minReplicas, Within: max(x.call.timeout, w.minWait, patience)}
 	script := scripts.Confirm
 	if owner.IsShared(w.value) {
 		script = scripts.ExtendShare
 	}
-	switch res := x.step(script.EvalOn(key, w.value, millis(w.ttl)), replicas); {
+	switch res := x.step(script.EvalOn(x.keyForReplicas(w.key), w.value, millis(w.ttl)), x.replicas(w.minWait)); {
 	case res.Err != nil:
 		reply = x.failed(res.Err)
 	case res.Value != int64(1):
@@ -52,4 +45,18 @@ func (x *Exchange) confirm(reply Reply, w written) Reply {
 	}
 	reply.MaySet = true
 	return reply
+}
+
+// keyForReplicas returns the i-th key of the first step, for a step that waits for replicas.
+func (x *Exchange) keyForReplicas(i int) string {
+	if x.node.client.IsSharded() {
+		return x.storedKey(i) // the client's hooks do not see this request
+	}
+	return x.first.Keys()[i]
+}
+
+// replicas returns how a step waits for replicas, which get at least minWait.
+func (x *Exchange) replicas(minWait time.Duration) transport.Replicas {
+	patience := (min(x.call.patience, 4*time.Second) - x.call.waited) / 2 // replicas pause as masters do
+	return transport.Replicas{Count: x.node.minReplicas, Within: max(x.call.timeout, minWait, patience)}
 }

@@ -48,13 +48,14 @@ const (
 // Start makes the call and returns at once. answer gets the reply exactly once, however late it
 // comes, and must not block. It runs on another goroutine, or on this one if the queue is full.
 func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange {
+	c = n.rehearsed(c)
 	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
 	x.prepare(&x.first, c.op.eval(n), x)
 	x.first.Direct = c.direct
 	if e, is := c.op.(*extend); is && e.expires > 0 {
 		e.rank(x)
-	} else if c.sets != nil && c.sets.waits {
-		c.sets.contend(x)
+	} else if a, is := c.op.(*acquire); is && a.waits {
+		a.contend(x)
 	}
 	x.current.Store(&x.first)
 	n.sender.Send(&x.first)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -11,10 +12,16 @@ type extend struct {
 	base    scripts.Eval
 	effect  written
 	expires time.Duration // of a renewal: the rest of the lease
+	minLeft time.Duration // see ExtendUnlessStale
+	held    func() bool
 }
 
 // Extend lengthens the lease.
-func Extend(req *distlock.Request) *Call {
+func Extend(req *distlock.Request) *Call { return ExtendUnlessStale(req, 0) }
+
+// ExtendUnlessStale is like Extend, but a node whose key has less than minLeft takes the request for stale.
+// Such a node may also have missed an earlier extension, so it is asked again if the lease is still held.
+func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 	keys := append(make([]string, 0, 2), req.Key)
 	if req.FencingToken > 0 {
 		keys = append(keys, scripts.FenceKey(req.Key))
@@ -26,6 +33,8 @@ func Extend(req *distlock.Request) *Call {
 	e := &extend{base: script.Eval(keys, req.Token, millis(req.TTL)), effect: written{value: req.Token, ttl: req.TTL}}
 	if req.Resume {
 		e.base = e.base.With(scripts.OnlyExpiring)
+	} else {
+		e.minLeft, e.held = minLeft, req.Held
 	}
 	if req.OnLate != nil {
 		// Replicas may lag, and a late answer to a renewal still counts.
@@ -50,12 +59,31 @@ func (e *extend) finish(x *Exchange, reply Reply) Reply {
 	return reply
 }
 
-func (e *extend) eval(*Node) scripts.Eval { return e.base }
+func (e *extend) eval(*Node) scripts.Eval {
+	if e.minLeft > 0 {
+		return e.base.With(scripts.None, millis(e.minLeft))
+	}
+	return e.base
+}
 
-func (*extend) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+var errStale = errors.New("the extension arrived after the lease had ended")
+
+func (*extend) parse(_ *Node, answer any) Reply {
+	if answer == "stale" {
+		return Reply{Err: errStale}
+	}
+	return parseOwnership(answer)
+}
 
 func (*extend) split(x *Exchange, e scripts.Eval) (any, error) { return x.run(e.OnFirstKey()) }
 
-func (*extend) needsMore(n *Node, reply Reply) bool { return n.needsReplicas(reply) }
+func (*extend) needsMore(n *Node, reply Reply) bool {
+	return errors.Is(reply.Err, errStale) || n.needsReplicas(reply)
+}
 
-func (e *extend) follow(x *Exchange, reply Reply) Reply { return x.confirm(reply, e.effect) }
+func (e *extend) follow(x *Exchange, reply Reply) Reply {
+	if errors.Is(reply.Err, errStale) && e.held() {
+		reply = x.do(&extend{base: e.base})
+	}
+	return x.confirm(reply, e.effect)
+}

@@ -23,6 +23,8 @@ if redis.call('EXISTS', KEYS[1], KEYS[2] or KEYS[1]) > 0 then
   --#include lib/holder.lua
   owner, err = holder(KEYS[1])
   if owner and owner ~= ARGV[1] then
+    --#include lib/master.lua
+    requireMaster(KEYS[2] or KEYS[1])
     return err or {'refused', redis.call('PTTL', KEYS[1]), owner}
   end
   if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then

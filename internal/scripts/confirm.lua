@@ -8,6 +8,8 @@
 
 local left = redis.call('PTTL', KEYS[1])
 if left <= 0 or redis.pcall('GET', KEYS[1]) ~= ARGV[1] then
+  --#include lib/master.lua
+  requireMaster(KEYS[1])
   return 0
 end
 return redis.call('PEXPIRE', KEYS[1], string.format('%.0f', math.max(left, tonumber(ARGV[2]))))

@@ -28,6 +28,9 @@ func (e Eval) With(args ...string) Eval {
 // OnFirstKey returns e without its other keys.
 func (e Eval) OnFirstKey() Eval { return e.script.EvalOn(e.Key(), e.Args()...) }
 
+// Script returns the script that e runs.
+func (e Eval) Script() *Script { return e.script }
+
 // Key returns the first key, which chooses the server.
 func (e Eval) Key() string { return e.words[0].(string) }
 

@@ -2,23 +2,33 @@
 --
 -- KEYS  1 lock   2 fencing counter (left out without fencing, and while a Cluster moves the slot)
 -- ARGV  1 token  2 TTL in ms  3 'only-expiring' to refuse a key without an expiry, which may be foreign
---       data that a caller has named (may be left out)
+--       data that a caller has named; or 'none'   4 the PTTL below which the request is stale
+--       (3 and 4 may be left out)
 --
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
--- another token owns it.
+-- another token owns it. A stale request returns 'stale' and changes nothing: it may have waited in a
+-- server that hung, and its process may have exited since.
 
 --#include lib/retention.lua
 --#include lib/holder.lua
 --#include lib/counter.lua
 
 local owner = holder(KEYS[1])
+if owner ~= ARGV[1] then
+  --#include lib/master.lua
+  requireMaster(KEYS[1])
+end
 if not owner then
   return 0
 end
 if owner ~= ARGV[1] or ARGV[3] == 'only-expiring' and redis.call('PTTL', KEYS[1]) == -1 then
   return {'refused', redis.call('PTTL', KEYS[1]), owner}
 end
-if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
+local left = redis.call('PTTL', KEYS[1])
+if ARGV[4] and left < tonumber(ARGV[4]) then
+  return 'stale'
+end
+if left < tonumber(ARGV[2]) then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
 if KEYS[2] and readCounter(KEYS[2]) > 0 then

@@ -16,6 +16,10 @@ local owner, lockErr = holder(KEYS[1])
 if lockErr then
   return lockErr
 end
+if not owner and ARGV[1] == 'need-success' then -- the caller has just got the lock
+  --#include lib/master.lua
+  requireMaster(KEYS[1])
+end
 local since = -1
 if KEYS[3] then
   local _, age, foreign = readSuccess(KEYS[3])

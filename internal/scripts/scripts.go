@@ -46,6 +46,7 @@ var (
 	Enqueue   = newScript("enqueue")
 	Inspect   = newScript("inspect")
 	Confirm   = newScript("confirm")
+	Rehearse  = newScript("rehearse")
 	Raise     = newScript("raise")
 	Claim     = newScript("claim")
 	Success   = newScript("success")

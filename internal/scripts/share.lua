@@ -11,10 +11,12 @@
 --#include lib/guard.lua
 --#include lib/holder.lua
 --#include lib/leases.lua
+--#include lib/master.lua
 
 local now, last = readLeases(KEYS[1])
 if not now then
   local owner, err = holder(KEYS[1])
+  requireMaster(KEYS[2] or KEYS[1])
   return err or {'refused', redis.call('PTTL', KEYS[1]), owner or ''}
 end
 if KEYS[2] and redis.call('EXISTS', KEYS[2]) == 1 then
@@ -25,6 +27,7 @@ local again = endOf(KEYS[1], ARGV[1]) > now
 if not again and KEYS[3] and ARGV[3] ~= 'overtake' then
   local writersNow, writersLast = readLeases(KEYS[3])
   if writersNow and writersLast > writersNow and endOf(KEYS[1], ARGV[3]) <= now then
+    requireMaster(KEYS[2])
     return {'deferred', writersLast - writersNow}
   end
 end
