@@ -5,11 +5,15 @@ import (
 	"time"
 )
 
-// A Network has the delays that a proxy adds to replies. The zero value adds none.
+// A Network has the delays that a proxy adds. The zero value adds none.
 type Network struct {
 	Base     time.Duration // of each reply
 	Tail     time.Duration // added to some replies
 	TailPart float64       // part of the replies with Tail, from 0 to 1
+
+	// Cost makes the server slow: the proxy passes one request of any kind in this time, in the order
+	// of arrival and for all connections together. A connection keeps the Cost that it started with.
+	Cost time.Duration
 }
 
 // draw returns a random delay.

@@ -29,7 +29,7 @@ func NewProxy(target string, network Network) (*Proxy, error) {
 	if os.Getenv(relayVariable) != "" {
 		return nil, errors.New("a proxy was started by a program that does not call server.Relay first")
 	}
-	program, err := executable()
+	program, err := Executable()
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"net/rpc"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lilith/distlock/internal/resp"
 	"github.com/lilith/distlock/internal/tcp"
 )
 
@@ -93,6 +95,7 @@ type relay struct {
 	mu      sync.Mutex
 	network Network
 	delays  []time.Duration
+	free    time.Time // when the last queued request is due, if requests have a Cost
 }
 
 // maxDelays bounds the number of recorded durations. Later ones are not recorded.
@@ -126,7 +129,47 @@ func (r *relay) serve(client net.Conn) {
 			_, _ = client.Write(data) // the other direction notices a closed connection
 		}
 	}
-	tcp.Join(client, server, func() { tcp.Copy(client, forwardRequest) }, func() { tcp.CopyQueued(server, queueReply) })
+	tcp.Join(client, server, func() { r.copyRequests(client, forwardRequest) }, func() { tcp.CopyQueued(server, queueReply) })
+}
+
+// maxQueued bounds the requests of one connection that wait for their turn. More stay in the socket.
+const maxQueued = 1 << 12
+
+// copyRequests forwards the requests of one connection, each after its Cost.
+func (r *relay) copyRequests(client net.Conn, forward func([]byte) error) {
+	r.mu.Lock()
+	cost := r.network.Cost
+	r.mu.Unlock()
+	if cost == 0 {
+		tcp.Copy(client, forward)
+		return
+	}
+	type request struct {
+		data []byte
+		due  time.Time
+	}
+	queue := make(chan request, maxQueued)
+	go func() {
+		defer close(queue)
+		for requests := resp.NewScanner(client); requests.Scan(); {
+			queue <- request{bytes.Clone(requests.Bytes()), r.reserve(cost)}
+		}
+	}()
+	for next := range queue {
+		time.Sleep(time.Until(next.due))
+		_ = forward(next.data) // the other direction notices a closed connection
+	}
+}
+
+// reserve returns when a request that arrives now is due.
+func (r *relay) reserve(cost time.Duration) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now := time.Now(); r.free.Before(now) {
+		r.free = now
+	}
+	r.free = r.free.Add(cost)
+	return r.free
 }
 
 func (r *relay) draw() time.Duration {

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// executable returns a path of this program that works even if its file was replaced.
-func executable() (string, error) { return "/proc/self/exe", nil }
+// Executable returns a path of this program that works even if its file was replaced.
+func Executable() (string, error) { return "/proc/self/exe", nil }
 
 // A timer lets one goroutine sleep on a timerfd. Go's timers fire up to 1 ms late in an idle
 // process. nanosleep occupies a thread for each connection, and switching between those threads

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// executable returns the path of this program.
-func executable() (string, error) { return os.Executable() }
+// Executable returns the path of this program.
+func Executable() (string, error) { return os.Executable() }
 
 // A timer lets one goroutine sleep.
 type timer struct{}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock/bench/internal/server"
 	"github.com/lilith/distlock/bench/internal/servertest"
+	"github.com/lilith/distlock/internal/resp"
 )
 
 func client(t *testing.T, addr string) *redis.Client {
@@ -128,4 +129,29 @@ func TestAProxyAddsTheTailToReplies(t *testing.T) {
 	delays, err := p.Delays()
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, delays[0], 2*time.Millisecond)
+}
+
+func TestEachRequestOfEachConnectionPaysTheCost(t *testing.T) {
+	const conns, cost = 4, 10 * time.Millisecond
+	s := servertest.Start(t, 1)[0]
+	p, err := server.NewProxy(s.Addr(), server.Network{Cost: cost})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, p.Close()) })
+	began := time.Now()
+	var replies []*bufio.Scanner
+	for range conns {
+		conn, err := net.Dial("tcp", p.Addr())
+		require.NoError(t, err)
+		defer conn.Close()
+		_, err = conn.Write([]byte(resp.Array("set", "k", "v") + resp.Array("eval", "return 1", "0")))
+		require.NoError(t, err)
+		replies = append(replies, bufio.NewScanner(conn))
+	}
+	for _, lines := range replies {
+		for _, want := range []string{"+OK", ":1"} {
+			require.True(t, lines.Scan())
+			require.Equal(t, want, lines.Text())
+		}
+	}
+	require.GreaterOrEqual(t, time.Since(began), 2*conns*cost)
 }
