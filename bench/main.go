@@ -22,11 +22,13 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/server"
 )
 
 func main() {
 	server.Relay()
+	contest.Caller()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
 	os.Exit(execute(ctx, os.Args, os.Stdout, os.Stderr))

@@ -5,10 +5,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/server"
 )
 
 func TestMain(m *testing.M) {
 	server.Relay()
+	contest.Caller()
 	goleak.VerifyTestMain(m)
 }

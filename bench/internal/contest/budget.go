@@ -18,6 +18,9 @@ type Budget struct {
 	// Outage is how long nodes hang under a stream of calls. Such a turn may take that much beyond Limit.
 	Outage time.Duration `json:"outage,omitempty"`
 
+	// Deadline is that of each call under overload. Such a turn takes five times as long.
+	Deadline time.Duration `json:"deadline,omitempty"`
+
 	// Limit cancels the turn of a contestant that hangs, for instance because it waits for a lost
 	// message.
 	Limit time.Duration `json:"limit"`
@@ -35,12 +38,12 @@ var (
 	Full = Budget{
 		Rounds: 13, Warmup: 100, Ops: 300, Window: 250 * time.Millisecond,
 		MaxTurn: 3 * time.Second, Sections: 300, Locks: 10_000, Lease: 10 * time.Second, Limit: 30 * time.Second,
-		Outage: 20 * time.Second,
+		Outage: 20 * time.Second, Deadline: time.Second,
 	}
 	Quick = Budget{
 		Rounds: 3, Warmup: 20, Ops: 100, Window: 100 * time.Millisecond,
 		MaxTurn: time.Second, Sections: 60, Locks: 1000, Lease: time.Second, Limit: 15 * time.Second,
-		Outage: 2 * time.Second,
+		Outage: 2 * time.Second, Deadline: 200 * time.Millisecond,
 	}
 )
 

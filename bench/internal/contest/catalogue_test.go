@@ -13,7 +13,7 @@ import (
 var tiny = contest.Budget{
 	Rounds: 1, Warmup: 2, Ops: 3, Window: 5 * time.Millisecond, MaxTurn: 2 * time.Second,
 	Sections: 6, Locks: 40, Limit: 10 * time.Second, SocketTimeout: 500 * time.Millisecond, Seed: 1,
-	Lease: 500 * time.Millisecond, Outage: 100 * time.Millisecond,
+	Lease: 500 * time.Millisecond, Outage: 100 * time.Millisecond, Deadline: 30 * time.Millisecond,
 }
 
 // requireValues requires that a contestant has an error, or a value for each metric.
@@ -41,12 +41,12 @@ func TestWorkloadNamesAreUnique(t *testing.T) {
 	}
 }
 
-func TestTheFullRunTakesLessThanTwentyFiveMinutes(t *testing.T) {
+func TestTheFullRunTakesLessThanThirtyFiveMinutes(t *testing.T) {
 	total := time.Duration(0)
 	for _, w := range contest.Catalogue() {
 		require.Positive(t, w.Estimate(contest.Full), w.Name)
 		require.Less(t, w.Estimate(contest.Quick), w.Estimate(contest.Full), w.Name)
 		total += w.Estimate(contest.Full)
 	}
-	require.Less(t, total, 25*time.Minute)
+	require.Less(t, total, 35*time.Minute)
 }

@@ -6,11 +6,13 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
 
+	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/server"
 )
 
 func TestMain(m *testing.M) {
 	server.Relay()
+	contest.Caller()
 	logging.Disable() // go-redis would log each node that a workload kills
 	goleak.VerifyTestMain(m)
 }

@@ -102,13 +102,13 @@ func (r *run) prepare(ctx context.Context, c peer.Contestant) {
 	}
 	e := &Entrant{Contestant: c, Lockers: lockers, Cluster: r.cluster, Key: c.Name + ":warm"}
 	r.entrants[len(r.entrants)-1] = e
-	entry.fail(r.warmUp(ctx, e, r.b.Warmup))
+	entry.fail(warmUp(ctx, e, r.b))
 }
 
 // warmUp runs some operations, so that clients connect, servers cache scripts, and stacks grow.
-func (r *run) warmUp(ctx context.Context, e *Entrant, pairs int) error {
-	each := max(2, pairs/len(e.Lockers))
-	return bounded(ctx, r.b.Limit, func(ctx context.Context) error {
+func warmUp(ctx context.Context, e *Entrant, b Budget) error {
+	each := max(2, b.Warmup/len(e.Lockers))
+	return bounded(ctx, b.Limit, func(ctx context.Context) error {
 		for _, l := range e.Lockers {
 			for i := range each {
 				lock, err := l.Acquire(ctx, e.Key+strconv.Itoa(i))
@@ -145,7 +145,7 @@ func (r *run) reconnect(ctx context.Context) {
 	for i, e := range r.entrants {
 		if e != nil {
 			e.Key = e.Contestant.Name + ":again"
-			r.entries[i].fail(r.warmUp(ctx, e, r.b.Warmup))
+			r.entries[i].fail(warmUp(ctx, e, r.b))
 		}
 	}
 }

@@ -64,6 +64,7 @@ type Point struct {
 type Drawings struct {
 	Latency  bool // distributions of the latencies
 	Timeline bool // when each worker held the lock
+	Loads    bool // successes by the offered load
 }
 
 // A Metric is one number that a turn yields.

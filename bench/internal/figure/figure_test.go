@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,7 +53,7 @@ func TestEveryWorkloadHasFigures(t *testing.T) {
 	}
 	chapters := len(contest.Chapters(resulttest.Catalogue()))
 	require.Equal(t, chapters, kinds["bars"])
-	for _, kind := range []string{"curve", "latency", "timeline"} {
+	for _, kind := range []string{"curve", "latency", "loads", "timeline"} {
 		require.Positive(t, kinds[kind], kind)
 	}
 }
@@ -102,6 +103,24 @@ func TestResultsWithoutValuesHaveNoFigures(t *testing.T) {
 	figures, err := figure.All([]*contest.Result{r})
 	require.NoError(t, err)
 	require.Empty(t, figures)
+}
+
+func TestFiguresShowACollapseToZero(t *testing.T) {
+	all := resulttest.Catalogue()
+	r := all[slices.IndexFunc(all, func(r *contest.Result) bool { return r.Workload.Draw.Loads })]
+	for _, e := range r.Entries {
+		for _, values := range e.Values {
+			clear(values)
+		}
+	}
+	r.Entries[1].Values = nil // this contestant has failed
+	figures, err := figure.All([]*contest.Result{r})
+	require.NoError(t, err)
+	require.Len(t, figures, 2)
+	for _, f := range figures {
+		require.NotContains(t, string(f.SVG), "NaN", f.File)
+		require.Contains(t, textOf(t, f.SVG), "\n0/s\n", f.File)
+	}
 }
 
 func TestBarsAcceptZeroAndNegativeValues(t *testing.T) {

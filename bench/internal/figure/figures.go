@@ -23,6 +23,7 @@ func All(results []*contest.Result) ([]Figure, error) {
 	for _, chapter := range contest.Chapters(results) {
 		d.chapter = chapter.Name
 		d.add("", "bars", chapter.Name, chapter.Name+": medians and quartiles")(Bars(chapter.Name, chapter.Results))
+		d.add("", "loads", chapter.Name, "calls that succeed in time, by offered load")(Loads(chapter.Results))
 		for _, curve := range curves(chapter.Results) {
 			name := curve[0].Workload.Series.Curve
 			d.add("", "curve", name, name)(Curve(curve))

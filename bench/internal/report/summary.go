@@ -50,6 +50,16 @@ var comparisons = []comparison{
 		metrics: []string{contest.PeakGoroutines, contest.PeakBytes, contest.UntilNormal, contest.KeysLeft},
 	},
 	{
+		title: "Overload",
+		about: "Calls arrive at a multiple of the capacity, and succeed if they finish their work within 1 s in a complete run.\n" +
+			"Cells: successes at 4× · at 2× · at 0.5× · at 4× ÷ the best of these · requests a success and node at 4× · at 0.5×.\n" +
+			"Without any success, the requests are the total for a node. Each turn has new servers.",
+		metrics: []string{
+			contest.Load(4).Of(contest.InTime), contest.Load(2).Of(contest.InTime), contest.Load(0.5).Of(contest.InTime),
+			contest.ShareOfBest, contest.Load(4).Of(contest.PerSuccess), contest.Load(0.5).Of(contest.PerSuccess),
+		},
+	},
+	{
 		title: "Memory",
 		about: "One Locker holds many locks, or has many waiters for one key: 10,000 in a complete run.\n" +
 			"Cells: memory of a lock, or of a waiter besides its goroutine · requests a second of all waiters.",

@@ -1,0 +1,11 @@
+package contest
+
+type (
+	Calls = traffic
+	Tally = tally
+)
+
+var (
+	RunTraffic     = traffic.run
+	OverloadValues = overloadValues
+)
