@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/health"
 )
 
 const (
@@ -30,6 +31,7 @@ type leftover struct {
 	key, token string
 	ttl        time.Duration
 	until      clock.Instant // then it is dropped, because its key has expired
+	wasTried   bool
 }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
@@ -93,16 +95,17 @@ func (c *cleanup) run() {
 	}
 }
 
-// take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a
-// silent master wait for the others. If there are none, the goroutine must end.
+// take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a server
+// in trouble wait for the others, and only one of them is a repeat. If there are none, the goroutine must end.
 func (c *cleanup) take(final bool) []leftover {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Now()
 	var batch []leftover
-	for _, evenSilent := range []bool{final, true} {
+	for _, inTrouble := range []bool{false, true} {
 		c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool {
-			if len(batch) >= cleanupBatch && !final || !evenSilent && c.n.Silent(l.key) {
+			isFull := len(batch) >= cleanupBatch || inTrouble && l.wasTried && len(batch) > 0
+			if !final && (isFull || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
 				return false
 			}
 			if now.Before(l.until) && c.n.mayHave(l.token) {
@@ -133,6 +136,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	for i, r := range replies {
 		hopeless := r.Rejected && !isLoginError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
 		if r.Outcome == distlock.Unreachable && !hopeless {
+			batch[i].wasTried = true
 			left = append(left, batch[i])
 		}
 	}

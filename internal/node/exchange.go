@@ -66,8 +66,16 @@ func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange
 func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]) }
 
 // IsWanted implements [transport.Receiver]. The release in a hand-over that is dropped fails, and is repeated.
+//
+// A short lease may be released before a distant node has run its acquisition. That stays wanted for a moment,
+// or the node would never get the script's source. The tombstone of the release refuses it.
 func (x *Exchange) IsWanted() bool {
-	return x.call.sets == nil || !x.node.hasGivenUp(x.call.sets.token)
+	a := x.call.sets
+	if a == nil {
+		return true
+	}
+	use := x.node.records.of(a.token).use
+	return use == inUse || use == released && time.Since(x.began) < min(4*x.call.timeout, a.ttl/2)
 }
 
 // MayCopy implements [transport.Receiver].
@@ -82,9 +90,6 @@ func (x *Exchange) MayCopy() bool {
 // Receive implements [transport.Receiver], for the first step.
 func (x *Exchange) Receive(res transport.Result) {
 	x.delivery, x.words = res.Delivery, res.Words
-	if res.Delivery == transport.NotSent && x.call.sets != nil {
-		x.node.records.note(x.call.sets.token, record{requests: unsent})
-	}
 	if x.mustSplit(x.call.op, res.Err) {
 		x.node.sender.Go(func() { x.conclude(x.interpret(x.call.op, res)) })
 	} else {
@@ -123,6 +128,8 @@ func (x *Exchange) deliver(reply Reply) {
 	if reply.Outcome == distlock.Granted || reply.MaySet {
 		state = mayHaveSet
 		x.cleanUpLateGrant()
+	} else if reply.Outcome == distlock.Unreachable && x.call.sets != nil {
+		x.node.records.note(x.call.sets.token, record{requests: unsent})
 	}
 	x.answer(reply)
 	x.state.Store(state) // only after delivery: otherwise Wait could return before the reply is stored

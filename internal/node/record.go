@@ -25,7 +25,7 @@ type requests uint8
 
 const (
 	sentOnce requests = iota // as far as is known
-	unsent                   // none has left, so the node needs no clean-up
+	unsent                   // none has left, or the node has replied with an error, so it needs no clean-up
 	copied                   // a copy or a repair may still arrive, so the release must leave a tombstone
 )
 

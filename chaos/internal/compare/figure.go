@@ -51,8 +51,8 @@ var tolerances = map[Figure]tolerance{
 	TakeOver:    {factor: 1.5, amount: 0.2},
 
 	NextGrant:   {factor: 1.5, amount: 0.5},
-	NextRenewal: {factor: 1.5, amount: 1}, // the library promises about a second
-	LossSignal:  {factor: 1.5, amount: 1},
+	NextRenewal: {factor: 1.5, amount: 0.5},
+	LossSignal:  {factor: 1.5, amount: 0.5},
 
 	Requests:     {factor: 1.3, amount: 20, isCost: true},
 	Commands:     {factor: 1.3, amount: 100, isCost: true},

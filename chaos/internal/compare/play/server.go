@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha1"
 	"errors"
 	"fmt"
 	"net"
@@ -49,7 +50,8 @@ type server struct {
 	mu     sync.Mutex
 	node   *twin.Node
 	links  map[*link]bool
-	freeAt time.Time // when a slow server has run the scripts that it has got
+	misses map[string]float64 // NOSCRIPT replies since each script was last loaded, by its hash
+	freeAt time.Time          // when a slow server has run the scripts that it has got
 }
 
 // A link is the server's end of a connection.
@@ -65,7 +67,7 @@ func nodeTime() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
 func newServer(w *world, trouble string) *server {
 	s := &server{w: w, trouble: trouble, node: twin.New("master", nodeTime()), links: make(map[*link]bool)}
-	s.node.Published = s.publish
+	s.misses, s.node.Published = make(map[string]float64), s.publish
 	time.AfterFunc(time.Until(w.begins), s.beginTrouble)
 	time.AfterFunc(time.Until(w.ends), s.endTrouble)
 	return s
@@ -234,6 +236,14 @@ func (s *server) run(l *link, words []string) string {
 	if err != nil && !errors.Is(err, redis.Nil) {
 		s.w.add(compare.ErrorReplies, 1)
 		value = err
+	}
+	// The errors that make a client load a script are no fault.
+	if redis.HasErrorPrefix(err, "NOSCRIPT") {
+		s.misses[words[1]]++
+	} else if words[0] == "eval" {
+		hash := fmt.Sprintf("%x", sha1.Sum([]byte(words[1])))
+		s.w.add(compare.ErrorReplies, -s.misses[hash])
+		delete(s.misses, hash)
 	}
 	return encode(value)
 }
