@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -12,10 +11,24 @@ import (
 
 // try asks for the lock without joining the queue. It stops at the first attempt that counts as a
 // failure, so it retries only after split votes.
-func (a *acquisition) try() *Handle {
+func (a *acquisition) try() (h *Handle) {
+	// Once must learn of a success, and so needs a result of its own.
+	shares := !a.mode.AdmitsSeveral() && !a.l.cfg.NoPipelining && !a.stop.OnCompleted
 	for {
-		if h := a.attempt(); h != nil || a.isOver() || a.lastCounted {
+		if shares && a.l.queues.AwaitRunoff(a.ctx, a.redisKey, a.called, a.limit.NodeTimeout) {
+			a.last, a.lastCounted, a.checkedAt = &Result{Verdict: Denied}, true, clock.Now()
+			return nil
+		}
+		if h = a.attempt(); h != nil || a.isOver() || a.lastCounted {
 			return h
+		}
+		if shares {
+			end := a.l.queues.BeginRunoff(a.redisKey)
+			if end == nil {
+				continue
+			}
+			shares = false
+			defer func() { end(a.heldAt(h)) }()
 		}
 		select {
 		case <-time.After(a.retryDelay(maxTTL)):
@@ -23,6 +36,17 @@ func (a *acquisition) try() *Handle {
 		case <-a.l.open.Done():
 		}
 	}
+}
+
+// heldAt returns a time at or after which the call has got the lock h or found it held, or 0.
+func (a *acquisition) heldAt(h *Handle) clock.Instant {
+	if h != nil {
+		return clock.Now()
+	}
+	if cause := a.last.cause(); cause == retry.Held || cause == retry.Split && a.lastCounted {
+		return a.checkedAt
+	}
+	return 0
 }
 
 // isOver reports whether no further attempt is allowed or can help.
@@ -133,22 +157,6 @@ const pollDelay = 120 * time.Millisecond
 func (a *acquisition) polls() bool {
 	isHeld := a.last.cause() == retry.Held || a.last.cause() == retry.Split
 	return a.inQueue && isHeld && a.l.cfg.filled.maxRetryDelay != 0 && (a.l.polls || a.last.Poll)
-}
-
-// awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. The
-// attempts of a call share half of its TTL for that.
-func (a *acquisition) awaitAdmission() bool {
-	store, ok := a.l.store.(healthStore)
-	if !ok {
-		return true
-	}
-	// After this silence, a request to a node that hangs still ends within four node timeouts.
-	timeout := a.limit.NodeTimeout
-	d := health.Demand{Within: max(3*timeout, min(a.limit.Patience, a.l.readTimeout)), Silence: timeout * 5 / 2}
-	if deadline, ok := a.ctx.Deadline(); ok {
-		d.Within = min(d.Within, time.Until(deadline))
-	}
-	return store.Admit(a.ctx, a.l.open, a.redisKey, d, max(a.ttl/2-clock.Since(a.called), timeout))
 }
 
 // retryAfterRecovery ends the backoff of the queue's head when the nodes are back, unless stop is called

@@ -19,11 +19,11 @@ type Gate struct {
 // gatePoll is how often the newest attempt looks for room. It is short beside targetDelay.
 const gatePoll = 2 * time.Millisecond
 
-// IsCrowded reports whether attempts are waiting.
-func (g *Gate) IsCrowded() bool {
+// Waiting returns how many attempts are waiting.
+func (g *Gate) Waiting() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.waiting.Len() > 0
+	return g.waiting.Len()
 }
 
 // Wait reports whether hasRoom has returned true before ctx has ended. Only the newest caller asks it.

@@ -121,13 +121,13 @@ func (s *Server) Answer(p Pipeline, now Instant, roundTrip time.Duration, state 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := &s.status
+	s.load.measure(p, now, roundTrip, st.Slowest, s.Gate.Waiting() > 0)
 	st.answering, st.silent, st.silentFrom, st.DialErr = state, Hanging, Never, nil
 	st.AnsweredAt, st.RoundTrip, st.Quickest = now, roundTrip, min(cmp.Or(st.Quickest, roundTrip), roundTrip)
 	if roundTrip >= st.Slowest || now-st.slowestAt > time.Second {
 		st.Slowest, st.slowestAt = roundTrip, now
 	}
 	s.probedAt = -Never
-	s.load.measure(p, roundTrip)
 }
 
 // Fail records that p has ended without an answer. The new state is Hanging or Unreachable. If the server

@@ -1,9 +1,7 @@
 package quorum
 
 import (
-	"context"
 	"slices"
-	"time"
 
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
@@ -30,27 +28,17 @@ func (s *Store) AfterRecovery(key string, probes bool, wake func()) (stop func()
 	}
 }
 
-// Admit holds a new attempt for key back while the nodes are overloaded. It returns false if the given time
-// is over, or ctx or open ends first. All nodes get the same attempts: if each chose its own, few attempts
-// would have a majority.
-func (s *Store) Admit(ctx, open context.Context, key string, d health.Demand, atMost time.Duration) bool {
-	gate := s.nodes[0].Sender().Gate(key)
-	if d.IsCrowded = gate.IsCrowded(); s.hasRoom(key, d) {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, atMost)
-	defer cancel()
-	defer context.AfterFunc(open, cancel)()
-	d.IsCrowded = true
-	return gate.Wait(ctx, func() bool { return s.hasRoom(key, d) })
-}
+// Gate returns where attempts for key wait while the nodes are overloaded. That of the first node serves for
+// all: if each node chose its own attempts, few would have a majority.
+func (s *Store) Gate(key string) *health.Gate { return s.nodes[0].Sender().Gate(key) }
 
-// hasRoom reports whether no node is overloaded, or a majority can grant a lock without those that are.
-func (s *Store) hasRoom(key string, d health.Demand) bool {
-	isOverloaded := func(n *node.Node) bool { return !n.Sender().HasRoom(key, d) }
-	if !slices.ContainsFunc(s.nodes, isOverloaded) {
-		return true
+// IsTooBusy reports whether the rule holds for a node, and the others could not grant the lock without it.
+func (s *Store) IsTooBusy(key string, rule health.Rule, d health.Demand) bool {
+	d.AtGate = s.Gate(key).Waiting()
+	isBusy := func(n *node.Node) bool { return n.Sender().IsTooBusy(key, rule, d) }
+	if !slices.ContainsFunc(s.nodes, isBusy) {
+		return false
 	}
-	others := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node.Node) bool { return isOverloaded(n) || !n.IsHealthy(key) })
-	return len(others) >= majority.Of(len(s.nodes))
+	others := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node.Node) bool { return isBusy(n) || !n.IsHealthy(key) })
+	return len(others) < majority.Of(len(s.nodes))
 }

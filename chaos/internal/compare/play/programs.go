@@ -11,17 +11,18 @@ import (
 
 // programs are the ways in which people use locks. The play ends when the goroutines of world.running have.
 var programs = map[string]func(*world){
-	"rare":    rareCalls,
-	"stream":  streamOfKeys,
-	"handles": handlesByHand,
-	"rush":    rushOnOneKey,
-	"turns":   turnsOnOneKey,
-	"readers": readersAndWriters,
-	"once":    scheduledJobs,
-	"leader":  func(w *world) { leadersAndStandbys(w, 1) },
-	"permits": func(w *world) { leadersAndStandbys(w, 2) },
-	"leases":  manyLeases,
-	"exits":   shortLivedProcesses,
+	"rare":      rareCalls,
+	"stream":    streamOfKeys,
+	"deadlines": callsWithDeadlines,
+	"handles":   handlesByHand,
+	"rush":      rushOnOneKey,
+	"turns":     turnsOnOneKey,
+	"readers":   readersAndWriters,
+	"once":      scheduledJobs,
+	"leader":    func(w *world) { leadersAndStandbys(w, 1) },
+	"permits":   func(w *world) { leadersAndStandbys(w, 2) },
+	"leases":    manyLeases,
+	"exits":     shortLivedProcesses,
 }
 
 // ownKeys begins each key that only one call ever wants, so that ErrHeld is wrong.
@@ -86,6 +87,16 @@ func streamOfKeys(w *world) {
 			w.longest(compare.OwnCommand, time.Since(began))
 		})
 	}
+}
+
+// callsWithDeadlines has twice as many calls as a slow server can serve, and each has one try.
+func callsWithDeadlines(w *world) {
+	p := w.newProcess()
+	w.every(w.scriptTime, func(i int) {
+		ctx, cancel := context.WithTimeout(background, time.Second)
+		defer cancel()
+		p.do(ctx, ownKey(i), 0, distlock.WithWait(0))
+	})
 }
 
 // handlesByHand makes the calls that have no retries.

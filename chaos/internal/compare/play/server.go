@@ -28,12 +28,11 @@ const (
 	pause    = "pause"    // it holds back scripts, and serves reads
 	dropped  = "dropped"  // the network drops all traffic, and forgets the connections
 	loading  = "loading"  // it replies with errors
-	slow     = "slow"     // it takes slowScript for each script, one after the other
+	slow     = "slow"     // it takes world.scriptTime for each script, one after the other
 	bursts   = "bursts"   // replies arrive once in each burstPeriod, as in a throttled process
 	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
 
-	slowScript  = 40 * time.Millisecond
 	burstPeriod = 300 * time.Millisecond
 )
 
@@ -154,7 +153,7 @@ func (s *server) serve(l *link) {
 				scripts++
 			}
 		}
-		if s.isDead(l) || s.w.add(compare.Requests, float64(scripts)) > maxRequests {
+		if s.w.add(compare.Requests, float64(scripts)) > maxRequests || s.isDead(l) {
 			continue
 		}
 		time.Sleep(time.Until(s.runsAt(scripts)))
@@ -193,7 +192,7 @@ func (s *server) runsAt(scripts int) time.Time {
 	case s.suffers(hang), s.suffers(pause) && scripts > 0:
 		return s.w.ends
 	case s.suffers(slow) && scripts > 0:
-		backlog := max(time.Until(s.freeAt), 0) + time.Duration(scripts)*slowScript
+		backlog := max(time.Until(s.freeAt), 0) + time.Duration(scripts)*s.w.scriptTime
 		s.freeAt = time.Now().Add(min(backlog, time.Until(s.w.ends)))
 		return s.freeAt
 	}

@@ -28,6 +28,7 @@ type world struct {
 	servers      []*server
 	begins, ends time.Time     // the trouble
 	renewal      time.Duration // the documented time between two renewals
+	scriptTime   time.Duration // of a slow server
 	running      sync.WaitGroup
 
 	mu        sync.Mutex
@@ -40,10 +41,13 @@ type world struct {
 
 // play plays one round. Both builds get the same random numbers in it.
 func play(s compare.Situation, round int) compare.Figures {
-	w := newWorld(s, round)
+	return newWorld(s, round).run(programs[s[compare.Program]])
+}
+
+func (w *world) run(program func(*world)) compare.Figures {
 	uuid.SetRand(w)
 	w.running.Go(w.countOrphans)
-	programs[s[compare.Program]](w)
+	program(w)
 	w.running.Wait()
 	for _, p := range w.processes {
 		w.running.Go(p.exit)
@@ -55,7 +59,7 @@ func play(s compare.Situation, round int) compare.Figures {
 
 func newWorld(s compare.Situation, round int) *world {
 	w := &world{
-		setting: settings[s[compare.Setting]], roundTrips: deployments[s[compare.Deployment]],
+		setting: settings[s[compare.Setting]], roundTrips: deployments[s[compare.Deployment]], scriptTime: 40 * ms,
 		random:  rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, s, round))),
 		samples: make(map[compare.Figure]float64), renewedAt: make(map[string]time.Time),
 		figures: compare.Figures{

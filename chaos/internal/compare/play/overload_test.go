@@ -1,0 +1,101 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+)
+
+// A caller makes the i-th call of a test.
+type caller func(p *process, i int, work func(context.Context) error)
+
+// offer starts calls at the given rate for as long as the trouble lasts. It returns how many a second have
+// done their work within a second, after a warm-up.
+func offer(t *testing.T, situation string, processes int, rate float64, call caller) float64 {
+	const warmUp = 3 * time.Second
+	var served atomic.Int64
+	random := rand.New(rand.NewPCG(1, 0))
+	var counted time.Duration
+	playWith(t, situation, func(w *world) {
+		w.scriptTime, counted = 5*ms, w.ends.Sub(w.begins)-warmUp
+		for range processes {
+			w.newProcess().do(background, "first", 0)
+		}
+		time.Sleep(time.Until(w.begins))
+		for i := 0; time.Until(w.ends) > 0; i++ {
+			arrived := time.Now()
+			w.running.Go(func() {
+				call(w.processes[i%processes], i, func(ctx context.Context) error {
+					inTime := sleep(ctx, 20*ms) && time.Since(arrived) <= time.Second
+					if inTime && time.Since(w.begins) > warmUp && time.Until(w.ends) > 0 {
+						served.Add(1)
+					}
+					return nil
+				})
+			})
+			time.Sleep(time.Duration(2 * random.Float64() * float64(time.Second) / rate))
+		}
+	})
+	return float64(served.Load()) / counted.Seconds()
+}
+
+// callsOf returns calls of Do that end at a deadline, unless that is 0. Without a key, each has its own.
+func callsOf(key string, deadline time.Duration, options ...distlock.Option) caller {
+	return func(p *process, i int, work func(context.Context) error) {
+		ctx, cancel := context.WithTimeout(background, cmp.Or(deadline, time.Hour))
+		defer cancel()
+		_ = p.locker().Do(ctx, cmp.Or(key, ownKey(i)), work, options...)
+	}
+}
+
+func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
+	const capacity = 100.0 // two scripts of 5 ms
+	for name, c := range map[string]struct {
+		deployment string
+		processes  int
+		call       caller
+	}{
+		"deadlines":                {"one", 1, callsOf("", time.Second)},
+		"no deadlines":             {"one", 1, callsOf("", 0)},
+		"readers":                  {"one", 1, callsOf("", time.Second, distlock.WithShared())},
+		"single tries on a quorum": {"regions", 1, callsOf("", time.Second, distlock.WithWait(0))},
+		"several processes":        {"one", 5, callsOf("", time.Second)},
+	} {
+		require.Greater(t, offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call), 0.8*capacity, name)
+	}
+}
+
+func TestNoCallIsRefusedBecauseOfASlowNetworkOrMinority(t *testing.T) {
+	const rate = 400.0
+	for _, situation := range []string{"rare/bursts/8s/all/regions/defaults", "rare/slow/8s/minority/three/defaults"} {
+		require.Greater(t, offer(t, situation, 1, rate, callsOf("", time.Second)), 0.9*rate, situation)
+	}
+}
+
+func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
+	const situation = "rare/none/8s/all/regions/defaults" // a lease and a round trip take 50 ms
+	wait := distlock.WithWait(900 * ms)
+	for name, c := range map[string]struct {
+		call  caller
+		least float64
+	}{
+		"waits":        {callsOf("k", 0, wait), 14},
+		"deadlines":    {callsOf("k", time.Second, distlock.WithWait(time.Minute)), 14},
+		"single tries": {callsOf("k", 0, distlock.WithWait(0)), 8},
+		"permits":      {callsOf("k", 0, wait, distlock.WithPermits(2)), 10},
+		"groups": {func(p *process, _ int, work func(context.Context) error) {
+			_ = p.locker().DoAll(background, []string{"a", "b"}, func(ctx context.Context, _ *distlock.Group) error { return work(ctx) }, wait)
+		}, 8},
+	} {
+		served := offer(t, situation, 3, 200, c.call)
+		t.Log(name, served)
+		require.Greater(t, served, c.least, name)
+	}
+}

@@ -1,0 +1,50 @@
+package queue
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// This file serves callers that do not wait, and so join no queue. On a quorum their attempts can split the
+// vote. If each of them tried again, and new ones kept arriving, the vote would stay split. So one caller of
+// the process tries again, and the others take its result.
+
+// A runoff is the series of attempts with which one caller settles a split vote.
+type runoff struct {
+	done chan struct{}
+
+	// heldAt is a time at or after which the lock was found held, or 0. It may be read once done is closed.
+	heldAt clock.Instant
+}
+
+// BeginRunoff makes the caller the one that tries again for key. It returns nil if another caller is. Otherwise
+// the caller must call end with a time at or after which the lock was held, by itself or another, or with 0.
+func (t *Table[C, R]) BeginRunoff(key string) (end func(heldAt clock.Instant)) {
+	r := &runoff{done: make(chan struct{})}
+	if _, isTaken := t.runoffs.LoadOrStore(key, r); isTaken {
+		return nil
+	}
+	return func(heldAt clock.Instant) {
+		t.runoffs.Delete(key)
+		r.heldAt = heldAt
+		close(r.done)
+	}
+}
+
+// AwaitRunoff waits for the runoff of another caller, if there is one, but no longer than atMost. It reports
+// whether the lock has been held at some time since the call that began at called.
+func (t *Table[C, R]) AwaitRunoff(ctx context.Context, key string, called clock.Instant, atMost time.Duration) bool {
+	found, ok := t.runoffs.Load(key)
+	if !ok {
+		return false
+	}
+	select {
+	case <-found.(*runoff).done:
+		return !found.(*runoff).heldAt.Before(called)
+	case <-time.After(atMost):
+	case <-ctx.Done():
+	}
+	return false
+}
