@@ -107,7 +107,7 @@ func (x *Exchange) CopyRan() {
 // cleanUpLateGrant releases a lock that was set after its token had been given up. The tombstone may
 // have expired while the request waited for a connection.
 func (x *Exchange) cleanUpLateGrant() {
-	if a := x.call.sets; a != nil && time.Since(x.began) > x.call.timeout && x.node.hasGivenUp(a.token) {
+	if a := x.call.sets; a != nil && time.Since(x.began) > x.call.timeout && !x.IsWanted() {
 		x.node.abandon(leftover{ctx: x.ctx, key: a.key, token: a.token, ttl: a.ttl})
 	}
 }

@@ -95,7 +95,6 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 		}, 8},
 	} {
 		served := offer(t, situation, 3, 200, c.call)
-		t.Log(name, served)
 		require.Greater(t, served, c.least, name)
 	}
 }

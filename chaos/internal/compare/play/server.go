@@ -5,6 +5,7 @@ import (
 	"crypto/sha1"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -144,7 +145,7 @@ func (s *server) serve(l *link) {
 	}()
 	for {
 		requests := l.read()
-		if time.Sleep(l.oneWay); requests == nil || s.suffers(restart) || s.suffers(refused) {
+		if requests == nil || s.suffers(restart) || s.suffers(refused) {
 			return
 		}
 		scripts := 0
@@ -166,22 +167,21 @@ func (s *server) serve(l *link) {
 	}
 }
 
-// read returns the requests that the client has written together, or nil at the end of the connection.
+// read returns the requests that the client has written together, when they arrive. It returns nil at the end
+// of the connection.
 func (l *link) read() (requests [][]string) {
-	var data []byte
-	for chunk := make([]byte, 1024); ; {
-		n, err := l.Read(chunk)
-		if err != nil {
-			return nil
-		}
-		data = append(data, chunk[:n]...)
-		for words, length := resp.ParseRequest(data); length > 0; words, length = resp.ParseRequest(data) {
-			requests, data = append(requests, words), data[length:]
-		}
-		if len(data) == 0 {
-			return requests
-		}
+	first := make([]byte, 1)
+	_ = l.SetReadDeadline(time.Time{})
+	if _, err := l.Read(first); err != nil {
+		return nil
 	}
+	_ = l.SetReadDeadline(time.Now().Add(l.oneWay))
+	rest, _ := io.ReadAll(l)
+	data := append(first, rest...)
+	for words, length := resp.ParseRequest(data); length > 0; words, length = resp.ParseRequest(data) {
+		requests, data = append(requests, words), data[length:]
+	}
+	return requests
 }
 
 // runsAt returns when the server runs a pipeline that arrives now and has so many scripts.
