@@ -40,7 +40,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "request-is-written-after-its-caller-has-left", Breaks: "rule 8, nothing is left",
-		File: "internal/transport/flight.go", Old: "args[1] = nothing", New: "",
+		File: "internal/transport/flight.go", Old: `args[0], args[1] = "eval", nothing`, New: "",
 		Test: explorer + "outage-deadlines",
 	},
 	{
@@ -55,7 +55,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "close-tries-each-key-once", Breaks: "rule 8, nothing is left",
-		File: "internal/node/node.go", Old: "(!isLeft || n.Silent(key)", New: "(isLeft || !isLeft || n.Silent(key)",
+		File: "internal/node/node.go", Old: "return len(clean) >= majority.Of(len(nodes))", New: "return len(clean) >= 0*majority.Of(1)",
 		Test: explorer + "outage-group",
 	},
 	{
@@ -64,13 +64,28 @@ var forService = []Mutant{
 		Test: pairs + "outage-once",
 	},
 	{
+		Name: "failure-is-forgotten", Breaks: "rule 5, a true result",
+		File: "internal/transport/request.go", Old: "status.At(now).IsSilent()", New: "false",
+		Test: explorer + "outage-rare-calls",
+	},
+	{
+		Name: "backoff-outlasts-the-outage", Breaks: "rule 7, progress",
+		File: "internal/lease/timer.go", Old: "r.next = min(r.next, t)", New: "",
+		Test: explorer + "outage-long-lease",
+	},
+	{
+		Name: "close-waits-for-a-minority", Breaks: "rule 8, nothing is left",
+		File: "internal/node/node.go", Old: "isLeft && n.sender.State(key) == health.Healthy", New: "isLeft",
+		Test: explorer + "outage-of-a-minority",
+	},
+	{
 		Name: "renewals-do-not-back-off", Breaks: "rule 9, no more load",
 		File: "internal/lease/timer.go", Old: "r.failures++", New: "",
 		Test: explorer + "outage-once",
 	},
 	{
 		Name: "workers-take-the-whole-pool", Breaks: "rule 9, no more load",
-		File: "internal/transport/pool.go", Old: "return min(max(n, 1), maxWorkers)", New: "return maxWorkers",
+		File: "internal/transport/queue.go", Old: "busy == 1 ||", New: "busy <= maxWorkers ||",
 		Test: "./internal/test/situations TestTheProgramsOwnCommandsNeverWaitForAConnection",
 	},
 }

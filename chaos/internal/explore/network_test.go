@@ -24,6 +24,9 @@ type link struct {
 	downUntil    time.Duration // connections are refused
 	stalledUntil time.Duration // requests are held back
 	heldUntil    time.Duration // replies are held back
+
+	answered time.Duration // when the node last did
+	isSilent bool          // a request has failed since
 }
 
 // A request is one script on its way to a node and back. Without a fault it runs at once, and is answered a
@@ -80,10 +83,11 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{})}
 		time.Sleep(time.Duration(w.outage.connects.Load()) - w.now()) // go-redis reads the arguments only then
 		if r.script != "wait" && !r.readScript() {
-			if !strings.HasPrefix(r.source, "--") { // a comment in place of the hash cancels a request
-				w.post(func() { w.hasLoadedScripts = true })
-			}
+			w.post(func() { w.hasLoadedScripts = true })
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
+		}
+		if r.script != "wait" && !strings.Contains(r.source, "\n") { // a lone comment takes the place of a cancelled script
+			return twin.Answer(cmd, nil, redis.Nil)
 		}
 		r.isUnwanted = p.hasFailed(r.newToken())
 		w.post(func() { w.arrived = append(w.arrived, r) })
@@ -153,7 +157,7 @@ func (w *world) sendArrived() {
 	for _, wait := range w.arrived {
 		if wait.script == "wait" { // it follows a script that only confirms, in one pipeline
 			i := slices.IndexFunc(w.arrived, func(r *request) bool {
-				return r.link() == wait.link() && r.wait == nil && (r.script == "confirm" || r.script == "extend_share")
+				return r.link() == wait.link() && r.wait == nil && slices.Contains([]string{"confirm", "extend_share", "rehearse"}, r.script)
 			})
 			if i < 0 { // the script was not known
 				wait.answer(int64(0), nil)
@@ -190,8 +194,12 @@ func (w *world) send(r *request) {
 	}
 	w.checkIsWanted(r)
 	w.checkLoad(r)
+	w.checkRenewalIsPrompt(r)
 	w.takeStep(step{w, r.node, r})
 
+	if sent < w.outage.resetsUntil {
+		r.delay, r.breaks = forever, 400*ms // as long as go-redis repeats a dial
+	}
 	runsAfter := r.node.serve(max(r.delay, l.stalledUntil-sent, w.outage.pausedUntil-sent))
 	answersAfter := cmp.Or(r.breaks, max(runsAfter+ms, l.heldUntil-sent))
 	for c := range r.process.calls {
@@ -211,6 +219,10 @@ func (w *world) send(r *request) {
 			if c.metAnError = c.metAnError || err != nil; err == nil && answersAfter <= c.longestRequest() {
 				c.answeredTime += min(answersAfter, w.now()-c.began)
 			}
+		}
+		l.isSilent = r.breaks > 0 && r.report == nil && (l.isSilent || l.answered <= sent)
+		if !l.isSilent {
+			l.answered = w.now()
 		}
 		r.answer(value, err)
 	})
@@ -235,6 +247,12 @@ func (w *world) execute(r *request) (value any, err error) {
 	}
 	if w.now() < w.outage.refusesUntil {
 		r.refusal = w.outage.refusal
+	}
+	if strings.HasPrefix(r.script, "extend") {
+		w.token(r.argv[0]).isOverdue = r.refusal != nil
+	}
+	if n.isLoading {
+		r.refusal = twin.Error(twin.Loading.Text)
 	}
 	if r.refusal != nil {
 		w.logf("%v: %v", r, r.refusal)

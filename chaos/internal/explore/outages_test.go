@@ -16,6 +16,7 @@ type outage struct {
 
 	pausedUntil  time.Duration // requests wait in the nodes' sockets
 	connects     atomic.Int64  // until this time, new requests wait for a connection
+	resetsUntil  time.Duration // connections break, and no request runs
 	refusesUntil time.Duration
 	refusal      error
 }
@@ -132,6 +133,25 @@ var outagePrograms = []*program{
 	{name: "outage-group", nodes: 1, faults: outageFaults, play: func(w *world) {
 		p := w.process()
 		p.doAll([]lock{j, k}, stopsSlowly(20*ms))
+		p.shutDown()
+	}},
+	{name: "outage-long-lease", nodes: 1, faults: outageFaults, play: func(w *world) {
+		w.process().do(k, works(3*ttl), withTTL(5*ttl))
+	}},
+	{name: "outage-rare-calls", nodes: 1, faults: outageFaults, play: func(w *world) {
+		p := w.process()
+		w.apply(func() { w.outage.resetsUntil = w.beginOutage(longOutage) })
+		for range 3 {
+			p.do(k, briefly, withDeadline(100*ms))
+			time.Sleep(2500 * ms)
+		}
+	}},
+	{name: "outage-of-a-minority", nodes: 3, faults: outageFaults, play: func(w *world) {
+		p := w.process()
+		p.do(k, func(context.Context) error {
+			w.apply(func() { w.nodes[2].isLoading = true })
+			return nil
+		})
 		p.shutDown()
 	}},
 	{name: "outage-many-leases", nodes: 1, faults: outageFaults, pausesOnly: true, play: func(w *world) {

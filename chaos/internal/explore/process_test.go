@@ -102,6 +102,7 @@ func (p *process) shutDown() {
 		if w.now()-began > closeTime {
 			w.violate("rule 6: Close has taken %v", w.now()-began)
 		}
+		w.checkCloseIsPrompt(w.now() - began)
 		for i := range p.links {
 			p.links[i].downUntil = forever
 		}

@@ -96,6 +96,7 @@ type node struct {
 
 	released      map[string]time.Duration // when it ran the release of each token
 	excludedUntil time.Duration            // by the restart guard
+	isLoading     bool                     // for the whole run
 	slotMoves     bool                     // a Cluster moves the slot of the keys
 
 	serviceTime time.Duration // of each request

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -33,7 +34,8 @@ func (w *world) checkResult(c *call, err error) {
 
 // Rule 5, a true result: if the work ended within its lease, the call returns what the work returned.
 // ErrHeld means that another owner had the key. ErrUnavailable means that a node failed or that an answer
-// was overdue, so a cancellation alone is none.
+// was overdue, so a cancellation alone is none. But a deadline is not the whole error while a lone node is
+// known to fail.
 func (w *world) checkTrueResult(c *call, err error) {
 	_, isUnrecorded := errors.AsType[*distlock.OperationError](err) // the success of Once
 	isWorks := errors.Is(err, c.workErr) || isUnrecorded || c.retries == unlimited && errors.Is(err, c.ctx.Err())
@@ -44,7 +46,15 @@ func (w *world) checkTrueResult(c *call, err error) {
 		w.violate("rule 5: no other owner has had the key, but the call returns %v", err)
 	case errors.Is(err, distlock.ErrUnavailable) && w.hasOutages() && w.outage.until == 0:
 		w.violate("rule 5: no node has failed, but the call returns %v", err)
+	case errors.Is(err, context.DeadlineExceeded) && c.wasKnownToFail() && !errors.Is(err, distlock.ErrUnavailable):
+		w.violate("rule 5: the node is known to fail, but the call returns %v", err)
 	}
+}
+
+// wasKnownToFail reports whether a lone node has failed a request, and has answered none during c.
+func (c *call) wasKnownToFail() bool {
+	l := c.process.links
+	return c.retries != unlimited && len(l) == 1 && l[0].isSilent && l[0].answered < c.began
 }
 
 // noteOwners tells each call whether a node has its key for somebody else.
@@ -120,6 +130,25 @@ func (w *world) checkLeaseOutlasts(c *call) {
 	}
 }
 
+// Rule 7 for a renewal: if it is overdue when an outage ends, it is sent within about a second.
+func (w *world) checkRenewalIsPrompt(r *request) {
+	if !w.hasOutages() || !strings.HasPrefix(r.script, "extend") || r.node.serviceTime > 0 {
+		return
+	}
+	t := w.token(r.argv[0])
+	if late := w.now() - w.outage.until; t.isOverdue && late > time.Second+prompt {
+		w.violate("rule 7: %v comes %v after the outage", r, late)
+	}
+	t.isOverdue = false
+}
+
+// Rule 8, the other side: Close does not wait for a failing minority, whose keys block no lock.
+func (w *world) checkCloseIsPrompt(took time.Duration) {
+	if len(w.plan) == 0 && took > prompt {
+		w.violate("rule 8: a majority is well, but Close has taken %v", took)
+	}
+}
+
 // Rule 8, nothing is left: soon after the program and the faults have ended, each node that has set a key
 // has been sent its release. After outages the key is gone within a second, unless its process has called
 // Close and exited before it could reach the nodes.
@@ -130,7 +159,7 @@ func (w *world) checkNothingIsLeft(quiet time.Duration) bool {
 		isLeft, limit := t.setOn&^t.releasedOn != 0, ttl/2
 		if w.hasOutages() {
 			isStored := func(n *node) bool {
-				return lastEnd(n.stored, func(e entry) bool { return e.isLock() && e.value == value }) > w.now()
+				return !n.isLoading && lastEnd(n.stored, func(e entry) bool { return e.isLock() && e.value == value }) > w.now()
 			}
 			isLeft, limit = slices.ContainsFunc(w.nodes, isStored) && !w.isBeyondClose(value), time.Second
 		}

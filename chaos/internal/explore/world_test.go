@@ -69,6 +69,7 @@ type token struct {
 	recorded                      time.Duration             // when a node last recorded its success
 	asked                         time.Duration             // when its first request was sent
 	extensions                    [maxNodes][]time.Duration // when each was sent, by node
+	isOverdue                     bool                      // its latest renewal has met an outage
 	isDetached                    bool
 }
 

@@ -1,0 +1,66 @@
+package compare_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos/internal/compare"
+)
+
+type figures = compare.Figures
+
+func judge(trades []compare.Trade, before, after figures) []compare.Finding {
+	return compare.Judge(1, trades, func(int) (_, _ figures) { return before, after })
+}
+
+func TestASampleHasEachPairOfValues(t *testing.T) {
+	space := compare.Space{{"a", "b"}, {"c"}, {"d"}, {"e", "f"}, {"g", "h", "i"}, {"j", "k", "l", "m"}}
+	pairs := make(map[[2]string]bool)
+	for _, s := range space.Sample(1) {
+		parsed, err := space.Parse(s.String())
+		require.NoError(t, err)
+		for a := range s {
+			for b := range a {
+				pairs[[2]string{parsed[a], parsed[b]}] = true
+			}
+		}
+	}
+	require.Len(t, pairs, (13*13-4-1-1-4-9-16)/2)
+	for _, name := range []string{"", "a/c/d/e/g", "a/c/d/e/g/x"} {
+		_, err := space.Parse(name)
+		require.Error(t, err, name)
+	}
+}
+
+func TestOnlyADifferenceThatAUserWouldNoticeIsReported(t *testing.T) {
+	before := figures{compare.Successes: 100, compare.Requests: 200}
+	require.Equal(t, []compare.Finding{{Figure: compare.Requests, Before: 200, After: 400}},
+		judge(nil, before, figures{compare.Successes: 100, compare.Requests: 400}))
+	require.Len(t, judge(nil, before, figures{compare.Successes: 50}), 1)
+	require.Empty(t, judge(nil, before, figures{compare.Successes: 99, compare.Requests: 210}))
+	require.Empty(t, judge(nil, before, figures{compare.Successes: 200, compare.Requests: 400}), "the same for each call")
+}
+
+func TestATradeAllowsOnlyItsFiguresWithinItsBound(t *testing.T) {
+	trades := []compare.Trade{{Figures: []compare.Figure{compare.Requests}, Factor: 2}}
+	before := figures{compare.Requests: 200, compare.Connections: 20}
+	require.Empty(t, judge(trades, before, figures{compare.Requests: 400}))
+	require.Len(t, judge(trades, before, figures{compare.Requests: 401, compare.Connections: 40}), 2)
+	require.Empty(t, compare.TradesFor("another commit", compare.Situation{"stream", "hang"}))
+}
+
+func TestChanceIsNotReportedButFrequentHarmIs(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	play := func(chance float64) figures {
+		if random.Float64() < chance {
+			return figures{compare.LostLeases: 1}
+		}
+		return figures{compare.LostLeases: 0}
+	}
+	for range 10_000 {
+		require.Empty(t, compare.Judge(1, nil, func(int) (_, _ figures) { return play(0.5), play(0.5) }))
+	}
+	require.Len(t, compare.Judge(12, nil, func(int) (_, _ figures) { return play(0), play(0.7) }), 1)
+}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// The comparison accepts whatever the last release does. These limits are documented, or follow from the rules.
+func TestFiguresStayWithinTheirLimits(t *testing.T) {
+	for _, c := range []struct {
+		situation string
+		figure    compare.Figure
+		most      float64
+	}{
+		{"leader/dropped/3s/all/one/defaults", compare.NextRenewal, 1.3},
+		{"permits/dropped/8s/all/three/defaults", compare.NextRenewal, 1.3},
+		{"leases/loading/8s/all/three/defaults", compare.NextRenewal, 1.3},
+		{"leader/restart/8s/all/one/defaults", compare.LossSignal, 1.3},
+		{"leases/failover/0.7s/all/one/idle-connections", compare.LostLeases, 0},
+		{"rare/refused/15s/all/one/defaults", compare.WrongErrors, 1},
+		{"exits/refused/3s/all/one/many-retries", compare.Failures, 0},
+		{"exits/loading/8s/minority/three/defaults", compare.Close, 0.05},
+		{"exits/lagging/8s/minority/three/defaults", compare.Close, 0.05},
+		{"exits/restart/0.7s/all/regions/defaults", compare.Orphans, 0},
+		{"stream/pause/8s/all/one/two-lockers", compare.OwnCommand, 0.01},
+		{"stream/none/3s/all/one-distant/defaults", compare.ErrorReplies, 0},
+		{"permits/none/33s/all/one/defaults", compare.Requests, 400},
+	} {
+		figures := playWith(t, c.situation, nil)
+		require.Contains(t, figures, c.figure, c.situation)
+		assert.LessOrEqual(t, figures[c.figure], c.most, "%s: %s", c.situation, c.figure)
+	}
+}
+
+var kinds = map[string]distlock.Option{"plain": distlock.WithPermits(1), "permit": distlock.WithPermits(2), "reader": distlock.WithShared()}
+
+func TestARenewalThatWaitedInAHungServerDoesNotKeepTheLockOfAnExitedProcess(t *testing.T) {
+	for name, kind := range kinds {
+		playWith(t, "rare/hang/15s/all/three/grace", func(w *world) {
+			p := w.newProcess()
+			w.running.Go(func() { p.do(background, "job", time.Hour, kind) })
+			time.Sleep(time.Until(w.begins.Add(time.Second)))
+			p.exit()
+			time.Sleep(30*time.Second - w.renewal)
+			_, err := w.newProcess().locker().TryAcquire(background, "job")
+			assert.NoError(t, err, name)
+		})
+	}
+}
+
+func TestANodeThatHasMissedARenewalAcceptsTheNext(t *testing.T) {
+	for name, kind := range kinds {
+		figures := playWith(t, "rare/loading/3s/minority/three/defaults", func(w *world) {
+			p := w.newProcess()
+			time.AfterFunc(time.Until(w.ends), func() { _ = p.clients[1].Close() })
+			p.do(background, "job", 2*time.Minute, kind)
+		})
+		assert.Zero(t, figures[compare.LostLeases], name)
+	}
+}
+
+func TestAFormerMasterDoesNotEndALease(t *testing.T) {
+	for name, kind := range kinds {
+		figures := playWith(t, "rare/failover/3s/all/one/idle-connections", func(w *world) {
+			p := w.newProcess()
+			time.Sleep(time.Until(w.ends.Add(ms)))
+			p.do(background, "job", time.Minute, kind)
+		})
+		assert.EqualValues(t, 1, figures[compare.Successes], name)
+	}
+}
+
+func TestWaitersDoNotLookLikeAnOwnerWhileAReplicaIsMissing(t *testing.T) {
+	for name, kind := range kinds {
+		figures := playWith(t, "rare/lagging/33s/all/one/defaults", func(w *world) {
+			time.Sleep(time.Until(w.begins))
+			for _, p := range w.threeProcesses() {
+				w.running.Go(func() { p.do(background, "job", 0, kind, distlock.WithWait(time.Minute)) })
+			}
+			time.Sleep(10 * time.Second) // each has met the fault once
+			for l := w.newProcess().locker(); time.Until(w.ends) > time.Second; time.Sleep(300 * ms) {
+				assert.False(t, must(l.IsLocked(background, "job")), name)
+			}
+		})
+		assert.EqualValues(t, 3, figures[compare.Successes], name)
+	}
+}
+
+func TestAReleaseKeepsItsBoundBehindAnother(t *testing.T) {
+	playWith(t, "rare/hang/15s/all/one/defaults", func(w *world) {
+		h := must(w.newProcess().locker().Acquire(background, "job"))
+		time.Sleep(time.Until(w.begins))
+		for _, limit := range []time.Duration{time.Hour, time.Hour, 100 * ms} {
+			w.running.Go(func() {
+				ctx, cancel := context.WithTimeout(background, limit)
+				defer cancel()
+				took := redistest.Took(t, func() { assert.ErrorIs(t, h.Release(ctx), distlock.ErrUnavailable) })
+				assert.Less(t, took, min(limit, 5*time.Second)+800*ms)
+			})
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestALateGrantOutlastsTheLossOfANodeThatHasGranted(t *testing.T) {
+	figures := playWith(t, "rare/hang/3s/all/regions/defaults", func(w *world) {
+		p := w.newProcess()
+		p.do(background, "first", time.Second)
+		time.AfterFunc(time.Until(w.ends.Add(5*ms)), func() { _ = p.clients[0].Close() })
+		time.Sleep(time.Until(w.begins))
+		p.do(background, "job", 0, distlock.WithWait(0))
+	})
+	require.Zero(t, figures[compare.Failures])
+}

@@ -1,0 +1,140 @@
+package health_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/lilith/distlock/internal/health"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const ms = time.Millisecond
+
+// An event happens to a server at now.
+type event func(s *health.Server, now health.Instant)
+
+func answer(state health.State) event {
+	return func(s *health.Server, now health.Instant) { s.Answer(s.Begin(now-ms, 1), now, ms, state) }
+}
+
+func failure(state health.State) event {
+	return func(s *health.Server, now health.Instant) { s.Fail(s.Begin(now-ms, 1), now, nil, state) }
+}
+
+func TestEachEventLeadsToItsState(t *testing.T) {
+	const healthy, failing, hanging, unreachable = health.Healthy, health.Failing, health.Hanging, health.Unreachable
+	enter := []event{answer(healthy), answer(failing), failure(hanging), failure(unreachable)}
+	for name, c := range map[string]struct {
+		event event
+		to    []health.State // from each state
+	}{
+		"nothing":           {func(*health.Server, health.Instant) {}, []health.State{healthy, failing, hanging, unreachable}},
+		"a reply":           {answer(healthy), []health.State{healthy, healthy, healthy, healthy}},
+		"an error reply":    {answer(failing), []health.State{failing, failing, failing, failing}},
+		"an overdue answer": {(*health.Server).Expect, []health.State{hanging, hanging, hanging, unreachable}},
+		"a timeout":         {failure(hanging), []health.State{hanging, hanging, hanging, hanging}},
+		"a refused dial":    {failure(unreachable), []health.State{unreachable, unreachable, unreachable, unreachable}},
+	} {
+		for from, want := range c.to {
+			s := health.NewServer()
+			enter[from](s, time.Second)
+			c.event(s, time.Minute)
+			require.Equal(t, want, s.Status().At(time.Hour), "%s in state %d", name, from)
+		}
+	}
+}
+
+func TestADeadConnectionIsNotTheFaultOfAServerThatAnswers(t *testing.T) {
+	s := health.NewServer()
+	dead := s.Begin(0, 1)
+	answer(health.Healthy)(s, time.Second)
+	s.Fail(dead, 5*time.Second, nil, health.Hanging)
+	require.Equal(t, health.Healthy, s.Status().At(time.Hour))
+}
+
+func TestOneCallerInEachIntervalMayProbeOrRetry(t *testing.T) {
+	s := health.NewServer()
+	probes, retries := 0, 0
+	for now := time.Second; now < 11*time.Second; now += ms {
+		if s.ClaimProbe(now, true) {
+			probes++
+		}
+		if s.ClaimRetry(now) == 0 {
+			retries++
+		}
+	}
+	require.Equal(t, []int{10, 10}, []int{probes, retries})
+	require.False(t, s.ClaimProbe(time.Minute, false))
+	answer(health.Healthy)(s, time.Minute)
+	require.True(t, s.ClaimProbe(time.Minute, false))
+}
+
+func TestEachSuccessWakesTwoSleepersOnce(t *testing.T) {
+	var sleepers health.Sleepers
+	var woken []int
+	for i := range 6 {
+		if remove := sleepers.Add(func() { woken = append(woken, i) }); i == 1 {
+			remove()
+		}
+	}
+	sleepers.Wake(1)
+	require.Equal(t, []int{0, 2}, woken)
+	sleepers.Wake(100)
+	require.Equal(t, []int{0, 2, 3, 4, 5}, woken)
+}
+
+func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
+	for name, c := range map[string]struct {
+		alone, loaded   time.Duration // the round trips of one request and of forty
+		queued          int
+		within, silence time.Duration
+		delays, sheds   bool
+	}{
+		"a quick server":                {ms, 2 * ms, 10_000, time.Second, 0, false, false},
+		"a distant server":              {200 * ms, 200 * ms, 10_000, time.Second, 0, false, false},
+		"a short backlog":               {5 * ms, 200 * ms, 10, time.Second, 0, false, false},
+		"a long backlog":                {5 * ms, 200 * ms, 100, time.Second, 0, true, false},
+		"a backlog beyond the deadline": {5 * ms, 200 * ms, 300, time.Second, 0, true, true},
+		"a patient caller":              {5 * ms, 200 * ms, 300, time.Minute, 0, true, false},
+		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false, false},
+	} {
+		s := health.NewServer()
+		s.Answer(s.Begin(0, 1), c.alone, c.alone, health.Healthy)
+		now := c.alone + c.loaded
+		s.Answer(s.Begin(c.alone, 40), now, c.loaded, health.Healthy)
+		d := health.Demand{Within: c.within, Silence: time.Second, Queued: c.queued}
+		require.Equal(t, c.delays, health.Delays(s, now+c.silence, d), name)
+		require.Equal(t, c.sheds, health.Sheds(s, now+c.silence, d), name)
+	}
+}
+
+func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var gate health.Gate
+		var room atomic.Bool
+		admitted := make(chan int)
+		for i, limit := range []time.Duration{time.Hour, time.Hour, time.Second} {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			go func() {
+				if gate.Wait(ctx, func() bool { return room.Swap(false) }) {
+					admitted <- i
+				}
+			}()
+			synctest.Wait()
+		}
+		time.Sleep(2 * time.Second)
+		for _, want := range []int{1, 0} {
+			room.Store(true)
+			require.Equal(t, want, <-admitted)
+		}
+		require.Zero(t, gate.Waiting())
+	})
+}
