@@ -139,7 +139,8 @@ type OperationError struct {
 
 	prefix    string // Config.KeyPrefix
 	verdict   error  // nil if the context alone has ended the request
-	isLate    bool   // the nodes have answered too late to confirm a success
+	detail    string
+	isLate    bool // the nodes have answered too late to confirm a success
 	context   []error
 	inspected string // of a listing: the key whose inspection failed, and that Votes are about
 }
@@ -157,6 +158,9 @@ func (e *OperationError) Error() string {
 		parts = append(parts, "Redis did not confirm the success in time")
 	} else if e.verdict != nil {
 		parts = append(parts, verdictText(e.verdict, e.Votes))
+	}
+	if e.detail != "" {
+		parts = append(parts, e.detail)
 	}
 	if e.inspected != "" {
 		parts = append(parts, fmt.Sprintf("it is unknown whether %q is held", shortKey(e.prefix+e.inspected)))

@@ -16,37 +16,47 @@ const overloaded = "not sent: Redis or this process is overloaded"
 // longSilence is how long a server that is only busy may take from one answer to the next.
 const longSilence = time.Second
 
-// sheds reports whether a new call fails at once, because the calls before it need more than its time.
-func (l *Locker) sheds(ctx context.Context, key string) bool {
+// shed returns the error of a new call that fails at once, because the calls before it need more than its
+// time. Otherwise it returns nil. Once and Lead wait through any trouble, so they are never shed.
+func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called clock.Instant) error {
 	deadline, hasDeadline := ctx.Deadline()
 	store, ok := l.store.(healthStore)
-	return hasDeadline && ok && ctx.Err() == nil &&
-		store.IsTooBusy(l.cfg.KeyPrefix+key, health.Sheds, health.Demand{Within: time.Until(deadline), Silence: longSilence})
+	if !hasDeadline || !ok || ctx.Err() != nil || o.stop.Rejections != nil ||
+		!store.IsTooBusy(l.cfg.KeyPrefix+key, health.ShouldShed, health.Demand{TimeLeft: time.Until(deadline), MaxSilence: longSilence}) {
+		return nil
+	}
+	err := &AcquisitionError{Key: key, prefix: l.cfg.KeyPrefix, verdict: ErrUnavailable, detail: overloaded}
+	l.traceGaveUp(ctx, key, o.ttl, called, err)
+	return err
 }
 
-// awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. The
-// attempts of a call share half of its TTL for that.
+// awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. In
+// lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
 func (a *acquisition) awaitAdmission() bool {
 	store, ok := a.l.store.(healthStore)
 	if !ok {
 		return true
 	}
 	timeout := a.limit.NodeTimeout
-	d := health.Demand{Within: min(a.limit.Patience, a.l.readTimeout), Silence: longSilence}
+	d := health.Demand{TimeLeft: min(a.limit.Patience, a.l.readTimeout), MaxSilence: longSilence}
 	if a.limit.Patience == 0 { // After this silence, a request to a node that hangs still ends within four node timeouts.
-		d = health.Demand{Within: 3 * timeout, Silence: timeout * 5 / 2}
+		d = health.Demand{TimeLeft: 3 * timeout, MaxSilence: timeout * 5 / 2}
 	}
+	patience := d.TimeLeft - a.limit.Waited(clock.Since(a.called))
 	hasRoom := func() bool {
 		if deadline, ok := a.ctx.Deadline(); ok {
-			d.Within = min(d.Within, time.Until(deadline))
+			d.TimeLeft = min(d.TimeLeft, time.Until(deadline))
 		}
-		return !store.IsTooBusy(a.redisKey, health.Delays, d)
+		return !store.IsTooBusy(a.redisKey, health.ShouldDelay, d)
 	}
 	if hasRoom() {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, max(a.ttl/2-clock.Since(a.called), timeout))
+	ctx, cancel := context.WithTimeout(a.ctx, a.ttl/2)
 	defer cancel()
 	defer context.AfterFunc(a.l.open, cancel)()
-	return store.Gate(a.redisKey).Wait(ctx, hasRoom)
+	return store.Gate(a.redisKey).Wait(ctx, patience, hasRoom)
 }
+
+// wasNotAdmitted reports whether the latest attempt has waited in vain for overloaded nodes.
+func (a *acquisition) wasNotAdmitted() bool { return a.last != nil && a.last.detail == overloaded }

@@ -80,7 +80,9 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 	}
 	r, waited := h.beginRelease(ctx, period)
 	if r.InFlight != nil {
-		return &OperationError{Key: h.key, Op: op, prefix: h.l.cfg.KeyPrefix, verdict: ErrUnavailable}
+		return &OperationError{
+			Key: h.key, Op: op, prefix: h.l.cfg.KeyPrefix, verdict: ErrUnavailable, detail: "an earlier call is still waiting for its answer",
+		}
 	}
 	if !r.Needed {
 		if r.Lost && period > 0 {

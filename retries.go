@@ -15,8 +15,7 @@ func (a *acquisition) try() (h *Handle) {
 	// Once must learn of a success, and so needs a result of its own.
 	shares := !a.mode.AdmitsSeveral() && !a.l.cfg.NoPipelining && !a.stop.OnCompleted
 	for {
-		if shares && a.l.queues.AwaitRunoff(a.ctx, a.redisKey, a.called, a.limit.NodeTimeout) {
-			a.last, a.lastCounted, a.checkedAt = &Result{Verdict: Denied}, true, clock.Now()
+		if shares && a.sharesRunoff() {
 			return nil
 		}
 		if h = a.attempt(); h != nil || a.isOver() || a.lastCounted {
@@ -38,20 +37,32 @@ func (a *acquisition) try() (h *Handle) {
 	}
 }
 
-// heldAt returns a time at or after which the call has got the lock h or found it held, or 0.
-func (a *acquisition) heldAt(h *Handle) clock.Instant {
+// sharesRunoff waits while another call settles a split vote for the key, and reports whether its result is also
+// that of this call.
+func (a *acquisition) sharesRunoff() bool {
+	res, isHeld := a.l.queues.AwaitRunoff(a.ctx, a.redisKey, a.called, a.limit.NodeTimeout)
+	if isHeld {
+		a.last, a.lastCounted, a.checkedAt = res, true, clock.Now()
+	}
+	return isHeld
+}
+
+// heldAt returns a time at or after which the call has got the lock h or found it held, or 0. The Result is for
+// other calls.
+func (a *acquisition) heldAt(h *Handle) (clock.Instant, *Result) {
 	if h != nil {
-		return clock.Now()
+		return clock.Now(), &Result{Verdict: Denied}
 	}
 	if cause := a.last.cause(); cause == retry.Held || cause == retry.Split && a.lastCounted {
-		return a.checkedAt
+		return a.checkedAt, a.last
 	}
-	return 0
+	return 0, nil
 }
 
 // isOver reports whether no further attempt is allowed or can help.
 func (a *acquisition) isOver() bool {
-	return a.stop.Stops(a.last.cause()) || a.ctx.Err() != nil || a.l.isClosed()
+	isSurplus := a.wasNotAdmitted() && (a.limit.Retries != retry.Unlimited || a.limit.IsWaitOver())
+	return isSurplus || a.stop.Stops(a.last.cause()) || a.ctx.Err() != nil || a.l.isClosed()
 }
 
 // countFailure records that the current attempt has failed with res.

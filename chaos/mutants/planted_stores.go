@@ -72,7 +72,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "forgotten-script-is-an-error", Breaks: "I9",
-		File: "internal/transport/resend.go", Old: `"NOSCRIPT"`, New: `"NEVER"`,
+		File: "internal/transport/errors.go", Old: `"NOSCRIPT"`, New: `"NEVER"`,
 		Test: simulation,
 	},
 	{
@@ -124,7 +124,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "late-grant-stays", Breaks: "I4",
-		File: "internal/node/exchange.go", Old: "&& x.node.hasGivenUp(a.token)", New: "&& false",
+		File: "internal/node/exchange.go", Old: "&& !x.IsWanted()", New: "&& false",
 		Test: "./internal/test/situations TestARequestThatWasGivenUpIsCleanedUpHoweverLateItArrives",
 	},
 	{

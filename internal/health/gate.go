@@ -3,6 +3,7 @@ package health
 import (
 	"container/list"
 	"context"
+	"math"
 	"sync"
 	"time"
 )
@@ -26,13 +27,16 @@ func (g *Gate) Waiting() int {
 	return g.waiting.Len()
 }
 
-// Wait reports whether hasRoom has returned true before ctx has ended. Only the newest caller asks it.
-func (g *Gate) Wait(ctx context.Context, hasRoom func() bool) bool {
+// Wait reports whether hasRoom has returned true before ctx has ended. Of the callers that wait, only the
+// newest calls it. After the time patience, a caller stays only while the crowd does not grow. So a burst only
+// takes longer, and lasting overload fails its surplus in time.
+func (g *Gate) Wait(ctx context.Context, patience time.Duration, hasRoom func() bool) bool {
 	turn := make(chan struct{}, 1)
 	g.mu.Lock()
 	place := g.waiting.PushFront(turn)
 	g.mu.Unlock()
 	defer g.leave(place)
+	review, crowd := time.After(patience-targetDelay), math.MaxInt
 	for ctx.Err() == nil {
 		var poll <-chan time.Time
 		if g.isNewest(place) {
@@ -44,6 +48,11 @@ func (g *Gate) Wait(ctx context.Context, hasRoom func() bool) bool {
 		select {
 		case <-poll:
 		case <-turn:
+		case <-review:
+			if g.Waiting() > crowd {
+				return false
+			}
+			review, crowd = time.After(targetDelay), g.Waiting()
 		case <-ctx.Done():
 		}
 	}

@@ -21,11 +21,11 @@ const ms = time.Millisecond
 type event func(s *health.Server, now health.Instant)
 
 func answer(state health.State) event {
-	return func(s *health.Server, now health.Instant) { s.Answer(s.Begin(now-ms, 1), now, ms, state) }
+	return func(s *health.Server, now health.Instant) { s.RecordAnswer(s.Begin(now-ms, 1), now, ms, state) }
 }
 
 func failure(state health.State) event {
-	return func(s *health.Server, now health.Instant) { s.Fail(s.Begin(now-ms, 1), now, nil, state) }
+	return func(s *health.Server, now health.Instant) { s.RecordNoAnswer(s.Begin(now-ms, 1), now, nil, state) }
 }
 
 func TestEachEventLeadsToItsState(t *testing.T) {
@@ -38,7 +38,7 @@ func TestEachEventLeadsToItsState(t *testing.T) {
 		"nothing":           {func(*health.Server, health.Instant) {}, []health.State{healthy, failing, hanging, unreachable}},
 		"a reply":           {answer(healthy), []health.State{healthy, healthy, healthy, healthy}},
 		"an error reply":    {answer(failing), []health.State{failing, failing, failing, failing}},
-		"an overdue answer": {(*health.Server).Expect, []health.State{hanging, hanging, hanging, unreachable}},
+		"an overdue answer": {(*health.Server).ExpectAnswerBy, []health.State{hanging, hanging, hanging, unreachable}},
 		"a timeout":         {failure(hanging), []health.State{hanging, hanging, hanging, hanging}},
 		"a refused dial":    {failure(unreachable), []health.State{unreachable, unreachable, unreachable, unreachable}},
 	} {
@@ -55,7 +55,7 @@ func TestADeadConnectionIsNotTheFaultOfAServerThatAnswers(t *testing.T) {
 	s := health.NewServer()
 	dead := s.Begin(0, 1)
 	answer(health.Healthy)(s, time.Second)
-	s.Fail(dead, 5*time.Second, nil, health.Hanging)
+	s.RecordNoAnswer(dead, 5*time.Second, nil, health.Hanging)
 	require.Equal(t, health.Healthy, s.Status().At(time.Hour))
 }
 
@@ -84,9 +84,9 @@ func TestEachSuccessWakesTwoSleepersOnce(t *testing.T) {
 			remove()
 		}
 	}
-	sleepers.Wake(1)
+	sleepers.RecordSuccesses(1)
 	require.Equal(t, []int{0, 2}, woken)
-	sleepers.Wake(100)
+	sleepers.RecordSuccesses(100)
 	require.Equal(t, []int{0, 2, 3, 4, 5}, woken)
 }
 
@@ -106,12 +106,19 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false, false},
 	} {
 		s := health.NewServer()
-		s.Answer(s.Begin(0, 1), c.alone, c.alone, health.Healthy)
-		now := c.alone + c.loaded
-		s.Answer(s.Begin(c.alone, 40), now, c.loaded, health.Healthy)
-		d := health.Demand{Within: c.within, Silence: time.Second, Queued: c.queued}
-		require.Equal(t, c.delays, health.Delays(s, now+c.silence, d), name)
-		require.Equal(t, c.sheds, health.Sheds(s, now+c.silence, d), name)
+		s.RecordAnswer(s.Begin(0, 1), c.alone, c.alone, health.Healthy)
+		now := c.alone
+		d := health.Demand{TimeLeft: c.within, MaxSilence: time.Second, Queued: c.queued}
+		require.False(t, health.ShouldShed(s, now, d), "a burst")
+		for i := 1; i <= 20; i++ {
+			roundTrip := c.alone + (c.loaded-c.alone)*time.Duration(i)/20
+			now += 20 * ms
+			s.RecordAnswer(s.Begin(now-roundTrip, 2*i), now, roundTrip, health.Healthy)
+		}
+		require.False(t, health.ShouldDelay(s, now, d), "a burst")
+		now += 100 * ms
+		require.Equal(t, c.delays, health.ShouldDelay(s, now+c.silence, d), name)
+		require.Equal(t, c.sheds, health.ShouldShed(s, now+c.silence, d), name)
 	}
 }
 
@@ -124,7 +131,7 @@ func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			go func() {
-				if gate.Wait(ctx, func() bool { return room.Swap(false) }) {
+				if gate.Wait(ctx, time.Hour, func() bool { return room.Swap(false) }) {
 					admitted <- i
 				}
 			}()

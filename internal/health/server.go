@@ -48,31 +48,32 @@ type Server struct {
 	Sleepers Sleepers
 	Gate     Gate
 
-	mu       sync.Mutex
-	status   Status
-	load     load
-	sentAt   Instant // of the latest pipeline, or of the latest ClaimRetry
-	probedAt Instant // of the latest probe since the latest answer, or -Never
+	mu        sync.Mutex
+	status    Status
+	load      load
+	nextProbe Instant // the earliest time to repeat a probe; 0 if there has been none since the latest answer
 }
 
 // A Status is a snapshot of a Server.
 type Status struct {
-	// The server is in the state answering before silentFrom, and in the state silent from then on.
+	// The state is whileAnswering before silentFrom, and whileSilent from then on.
 	// silentFrom may be in the future, so that an answer becomes overdue without a timer.
-	answering, silent State
-	silentFrom        Instant
+	whileAnswering, whileSilent State
+	silentFrom                  Instant
 
 	DialErr    error         // why the latest request had no connection; nil after an answer
+	SentAt     Instant       // of the latest pipeline, or of the latest ClaimRetry
+	FailedAt   Instant       // of the latest pipeline without an answer
 	AnsweredAt Instant       // of the latest answer; 0 if there has been none
 	RoundTrip  time.Duration // of the latest answer
-	Quickest   time.Duration // of the round trips since the latest failure, so without load; 0 if there is none
-	Slowest    time.Duration // of the round trips in about the last second with answers
+	Quickest   time.Duration // the shortest round trip since the latest failure; 0 if there is none
+	Slowest    time.Duration // the longest round trip in the second before the latest answer
 	slowestAt  Instant
 }
 
 // NewServer returns a Server that is Healthy.
 func NewServer() *Server {
-	return &Server{status: Status{silent: Hanging, silentFrom: Never}, probedAt: -Never}
+	return &Server{status: Status{whileSilent: Hanging, silentFrom: Never}}
 }
 
 // Status returns what is known now.
@@ -85,9 +86,9 @@ func (s *Server) Status() Status {
 // At returns the state at t. A silence that an answer has ended is forgotten.
 func (s Status) At(t Instant) State {
 	if t < s.silentFrom {
-		return s.answering
+		return s.whileAnswering
 	}
-	return s.silent
+	return s.whileSilent
 }
 
 // HasAnswered reports whether the latest answer is to a request that was written at t or later.
@@ -95,49 +96,49 @@ func (s Status) HasAnswered(t Instant) bool { return s.AnsweredAt > 0 && s.Answe
 
 // A Pipeline identifies requests that were sent together.
 type Pipeline struct {
-	Began Instant
-
+	Began   Instant
+	Backlog int // the requests that were unanswered then, with its own
 	last    int // how many requests the server has been sent in all, up to the end of this pipeline
-	backlog int // how many of those were unanswered when it began
 }
 
-// Begin records that a pipeline of so many requests is about to be sent. Answer or Fail must follow.
+// Begin records that a pipeline of so many requests is about to be sent. RecordAnswer or RecordNoAnswer must follow.
 func (s *Server) Begin(now Instant, requests int) Pipeline {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sentAt, s.load.sent = now, s.load.sent+requests
-	return Pipeline{Began: now, last: s.load.sent, backlog: s.load.backlog()}
+	s.status.SentAt, s.load.sent = now, s.load.sent+requests
+	return Pipeline{Began: now, last: s.load.sent, Backlog: s.load.backlog()}
 }
 
-// Expect makes the server silent from t on, unless it answers before.
-func (s *Server) Expect(t Instant) {
+// ExpectAnswerBy makes the server silent from t on, unless it answers before.
+func (s *Server) ExpectAnswerBy(t Instant) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.silentFrom = min(s.status.silentFrom, t)
 }
 
-// Answer records the server's answer to p. The new state is Healthy or Failing.
-func (s *Server) Answer(p Pipeline, now Instant, roundTrip time.Duration, state State) {
+// RecordAnswer records the server's answer to p. The new state is Healthy or Failing.
+func (s *Server) RecordAnswer(p Pipeline, now Instant, roundTrip time.Duration, state State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := &s.status
 	s.load.measure(p, now, roundTrip, st.Slowest, s.Gate.Waiting() > 0)
-	st.answering, st.silent, st.silentFrom, st.DialErr = state, Hanging, Never, nil
+	st.whileAnswering, st.whileSilent, st.silentFrom, st.DialErr = state, Hanging, Never, nil
 	st.AnsweredAt, st.RoundTrip, st.Quickest = now, roundTrip, min(cmp.Or(st.Quickest, roundTrip), roundTrip)
 	if roundTrip >= st.Slowest || now-st.slowestAt > time.Second {
 		st.Slowest, st.slowestAt = roundTrip, now
 	}
-	s.probedAt = -Never
+	s.nextProbe = 0
 }
 
-// Fail records that p has ended without an answer. The new state is Hanging or Unreachable. If the server
-// has answered on another connection since p began, only that of p was at fault, and nothing changes.
-func (s *Server) Fail(p Pipeline, now Instant, dialErr error, state State) {
+// RecordNoAnswer records that p has ended without an answer. The new state is Hanging or Unreachable. If the server
+// has answered on another connection since p began, the fault was in the connection of p, and the state stays.
+func (s *Server) RecordNoAnswer(p Pipeline, now Instant, dialErr error, state State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.load.done = max(s.load.done, p.last)
 	if st := &s.status; st.AnsweredAt <= p.Began {
-		st.silent, st.silentFrom, st.DialErr, st.Quickest = state, min(st.silentFrom, now), dialErr, 0
+		st.whileSilent, st.silentFrom, st.DialErr, st.Quickest = state, min(st.silentFrom, now), dialErr, 0
+		st.FailedAt = now
 	}
 }
 
@@ -147,10 +148,10 @@ func (s *Server) Fail(p Pipeline, now Instant, dialErr error, state State) {
 func (s *Server) ClaimProbe(now Instant, mayRepeat bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now < s.probedAt+ProbeInterval || s.probedAt != -Never && !mayRepeat {
+	if now < s.nextProbe || s.nextProbe != 0 && !mayRepeat {
 		return false
 	}
-	s.probedAt = now
+	s.nextProbe = now + ProbeInterval
 	return true
 }
 
@@ -159,9 +160,9 @@ func (s *Server) ClaimProbe(now Instant, mayRepeat bool) bool {
 func (s *Server) ClaimRetry(now Instant) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	wait := max(s.sentAt+ProbeInterval-now, 0)
+	wait := max(s.status.SentAt+ProbeInterval-now, 0)
 	if wait == 0 {
-		s.sentAt = now
+		s.status.SentAt = now
 	}
 	return wait
 }

@@ -29,8 +29,8 @@ func (s *Sleepers) Add(wake func()) (remove func()) {
 	}
 }
 
-// Wake wakes as many sleepers as the given number of successful requests allows.
-func (s *Sleepers) Wake(successes int) {
+// RecordSuccesses wakes as many sleepers as the given number of successful requests allows.
+func (s *Sleepers) RecordSuccesses(successes int) {
 	var woken []func()
 	s.mu.Lock()
 	for s.wakes.Len() > 0 && len(woken) < successes*wakesPerSuccess {

@@ -102,14 +102,18 @@ func (c *cleanup) take(final bool) []leftover {
 	defer c.mu.Unlock()
 	now := clock.Now()
 	var batch []leftover
+	asked := make(map[*redis.Client]bool)
 	for _, inTrouble := range []bool{false, true} {
 		c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool {
-			isFull := len(batch) >= cleanupBatch || inTrouble && l.wasTried && len(batch) > 0
-			if !final && (isFull || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
+			if !final && len(batch) >= cleanupBatch {
+				return false
+			}
+			server, _ := c.n.client.ServerOf(l.key)
+			if !final && (inTrouble && l.wasTried && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
 				return false
 			}
 			if now.Before(l.until) && c.n.mayHave(l.token) {
-				batch = append(batch, l)
+				batch, asked[server] = append(batch, l), true
 			}
 			return true
 		})

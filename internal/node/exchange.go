@@ -32,6 +32,11 @@ type Exchange struct {
 	current atomic.Pointer[transport.Request] // the latest step
 	state   atomic.Int32
 	undo    atomic.Pointer[func()] // see IfItMayHaveSet
+	next    atomic.Pointer[func()] // see afterReply
+
+	// These are from the reply, and may be read once state has left pending.
+	isGranted bool
+	counter   int64
 
 	// These belong to the goroutine that handles the latest result.
 	delivery transport.Delivery // of all steps so far, the one with the most doubt
@@ -68,14 +73,15 @@ func (x *Exchange) storedKey(i int) string { return fmt.Sprintf("%s", x.words[i]
 // IsWanted implements [transport.Receiver]. The release in a hand-over that is dropped fails, and is repeated.
 //
 // A short lease may be released before a distant node has run its acquisition. That stays wanted for a moment,
-// or the node would never get the script's source. The tombstone of the release refuses it.
+// or the node would never get the script's source. The tombstone of the release refuses it, except on a
+// Cluster that moves the slot.
 func (x *Exchange) IsWanted() bool {
 	a := x.call.sets
 	if a == nil {
 		return true
 	}
 	use := x.node.records.of(a.token).use
-	return use == inUse || use == released && time.Since(x.began) < min(4*x.call.timeout, a.ttl/2)
+	return use == inUse || use == released && !x.node.mayBeCluster() && time.Since(x.began) < min(4*x.call.timeout, a.ttl/2)
 }
 
 // MayCopy implements [transport.Receiver].
@@ -131,9 +137,24 @@ func (x *Exchange) deliver(reply Reply) {
 	} else if reply.Outcome == distlock.Unreachable && x.call.sets != nil {
 		x.node.records.note(x.call.sets.token, record{requests: unsent})
 	}
+	x.isGranted, x.counter = reply.Outcome == distlock.Granted, reply.Counter
 	x.answer(reply)
 	x.state.Store(state) // only after delivery: otherwise Wait could return before the reply is stored
 	x.decideUndo()
+	x.runNext()
+}
+
+// afterReply calls next once, when x has its reply. It does not wait, and next must not block.
+func (x *Exchange) afterReply(next func()) {
+	if x.next.Store(&next); x.state.Load() != pending {
+		x.runNext()
+	}
+}
+
+func (x *Exchange) runNext() {
+	if next := x.next.Swap(nil); next != nil {
+		(*next)()
+	}
 }
 
 // IfItMayHaveSet calls undo once, unless the reply to the acquisition x comes within the given time and says
@@ -230,7 +251,8 @@ func (x *Exchange) run(e scripts.Eval) (answer any, err error) {
 // step waits for the result without a limit: the caller's wait is bounded by Wait, and the number of
 // requests that hang by the transport.
 func (x *Exchange) step(e scripts.Eval, replicas transport.Replicas) transport.Result {
-	step, receiver := &transport.Request{Replicas: replicas}, stepReceiver{x, make(chan transport.Result, 1)}
+	step := &transport.Request{Replicas: replicas, Expires: x.first.Expires}
+	receiver := stepReceiver{x, make(chan transport.Result, 1)}
 	x.prepare(step, e, receiver)
 	step.Waited += time.Since(x.began) // the steps share one patience
 	x.node.sender.Send(step)

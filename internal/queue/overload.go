@@ -48,10 +48,11 @@ func (c *Caller) end(now clock.Instant) clock.Instant {
 	return end
 }
 
-// preferTimeLeft replaces a head whose time is nearly over, if the queue is overloaded.
+// preferTimeLeft replaces a head whose time is nearly over, if the queue is overloaded. In an outage
+// preferLongerTimeout chooses the head instead, or the two would replace it in turn without a backoff.
 func (q *queue[C, R]) preferTimeLeft(now clock.Instant) {
 	hasTime := func(w *Waiter[C, R]) bool { return w.end.Sub(now) >= q.overload.margin }
-	if q.overload.isActive(now) && !hasTime(q.head) {
+	if q.overload.isActive(now) && q.last.Cause != retry.Unanswered && !hasTime(q.head) {
 		q.replaceHead(hasTime)
 	}
 }
@@ -60,7 +61,7 @@ func (q *queue[C, R]) preferTimeLeft(now clock.Instant) {
 // instead of making a last attempt. Readers never do, because a lock that is free would admit all of them.
 func (w *Waiter[C, R]) sharesLastAttempt(now clock.Instant) bool {
 	q, mode := w.queue, w.caller.Mode
-	isFresh := now.Sub(cmp.Or(q.spent.askingSince(), now)) < 4*w.caller.NodeTimeout
+	isFresh := now.Sub(cmp.Or(q.spent.askingSince(), q.spent.endedAt)) < 4*w.caller.NodeTimeout
 	hasResult := q.last.Cause != retry.None && q.last.Cause != retry.Completed && isFresh
 	return hasResult && q.head != w && !mode.Shared && q.overload.expired > max(mode.Permits, fewExpiries)
 }

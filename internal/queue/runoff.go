@@ -12,39 +12,41 @@ import (
 // the process tries again, and the others take its result.
 
 // A runoff is the series of attempts with which one caller settles a split vote.
-type runoff struct {
+type runoff[R any] struct {
 	done chan struct{}
 
 	// heldAt is a time at or after which the lock was found held, or 0. It may be read once done is closed.
 	heldAt clock.Instant
+	result R // for the errors of the other callers
 }
 
 // BeginRunoff makes the caller the one that tries again for key. It returns nil if another caller is. Otherwise
 // the caller must call end with a time at or after which the lock was held, by itself or another, or with 0.
-func (t *Table[C, R]) BeginRunoff(key string) (end func(heldAt clock.Instant)) {
-	r := &runoff{done: make(chan struct{})}
+func (t *Table[C, R]) BeginRunoff(key string) (end func(heldAt clock.Instant, result R)) {
+	r := &runoff[R]{done: make(chan struct{})}
 	if _, isTaken := t.runoffs.LoadOrStore(key, r); isTaken {
 		return nil
 	}
-	return func(heldAt clock.Instant) {
+	return func(heldAt clock.Instant, result R) {
 		t.runoffs.Delete(key)
-		r.heldAt = heldAt
+		r.heldAt, r.result = heldAt, result
 		close(r.done)
 	}
 }
 
 // AwaitRunoff waits for the runoff of another caller, if there is one, but no longer than atMost. It reports
 // whether the lock has been held at some time since the call that began at called.
-func (t *Table[C, R]) AwaitRunoff(ctx context.Context, key string, called clock.Instant, atMost time.Duration) bool {
+func (t *Table[C, R]) AwaitRunoff(ctx context.Context, key string, called clock.Instant, atMost time.Duration) (result R, held bool) {
 	found, ok := t.runoffs.Load(key)
 	if !ok {
-		return false
+		return result, false
 	}
+	r := found.(*runoff[R])
 	select {
-	case <-found.(*runoff).done:
-		return !found.(*runoff).heldAt.Before(called)
+	case <-r.done:
+		return r.result, !r.heldAt.Before(called)
 	case <-time.After(atMost):
 	case <-ctx.Done():
 	}
-	return false
+	return result, false
 }

@@ -106,12 +106,13 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 		if r.Outcome == distlock.Granted {
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
 		} else if isMissing(r) { // Otherwise the failure of one node of a bare majority would fail the call.
-			accept.start(ctx, i, node.AcceptAfter(&second, token, grant.exchanges[i], accept.isOpen))
+			count := func(r node.Reply) { accept.add(i, r) }
+			accept.exchanges[i] = s.nodes[i].AcceptAfter(grant.exchanges[i], &second, token, accept.isOpen, count)
 		}
 	}
 	accept.wait(ctx)
 	res := accept.result()
-	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent && r.Owner != req.Token }
+	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent }
 	if res.Verdict == distlock.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
 		res.Verdict = distlock.Unanswered // nodes have lost the key, but nobody else has it
 	}

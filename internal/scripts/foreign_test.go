@@ -33,6 +33,7 @@ var everyCall = map[string]call{
 	"notify the next":            notifyNext(),
 	"confirm":                    confirm(lock, own, week),
 	"confirm a success":          confirm(success, own, 0),
+	"rehearse":                   {scripts.Rehearse, own, []string{lock}, []any{own, short}},
 	"inspect":                    inspect,
 	"recognize":                  recognize,
 	"raise":                      raise(-50, short),

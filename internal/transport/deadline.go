@@ -24,7 +24,7 @@ func (r *Request) deadline() instant {
 		// A queue that advances costs no time, unless renewals keep passing r.
 		r.since = max(r.since, min(status.AnsweredAt, instant(r.queue.renewalsFillSince.Load())))
 	}
-	if r.flight != nil && status.AnsweredAt > r.since && !status.HasAnswered(r.since) {
+	if r.flight != nil && r.flight.Backlog >= burst && status.AnsweredAt > r.since && !status.HasAnswered(r.since) {
 		r.Waited = 0 // The server is working off earlier requests of this process, so the call has not waited in vain.
 	}
 	wait := longestWait(r.Timeout)
@@ -92,6 +92,13 @@ func (r *Request) Unawaited() {
 	defer r.mu.Unlock()
 	r.deadline() // brings since up to date
 	r.unawaited, r.Patience = true, 0
+}
+
+// Await undoes Unawaited.
+func (r *Request) Await(patience time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unawaited, r.Patience = false, patience
 }
 
 // A TimeoutError says that the time for a request is over, and what was missing then.

@@ -98,33 +98,39 @@ func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
 			res, took := r.wait()
 			require.Error(t, res.Err)
 			require.Equal(t, c.want, took)
-			require.EqualValues(t, max(1, took/time.Second), r.resendings.Load(), "one probe a second")
+			require.EqualValues(t, 1, r.resendings.Load(), "another connection is still tried early")
 		})
 	}
 }
 
-func TestACancellationBlamesTheServerOnlyWhileItIsFailing(t *testing.T) {
+func TestTheEndOfAContextBlamesTheServerOnlyWhileItIsFailing(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
-		cancelled := func() error {
+		expired := func() error {
 			c := s.start(t)
 			time.Sleep(timeout / 10)
-			return c.GiveUp(context.Canceled).Err
+			return c.GiveUp(context.DeadlineExceeded).Err
 		}
 		s.takes(0, forever)
-		require.Equal(t, context.Canceled, cancelled())
+		require.Equal(t, context.DeadlineExceeded, expired())
 		time.Sleep(timeout)
-		require.ErrorContains(t, cancelled(), "no answer")
+		require.ErrorContains(t, expired(), "no answer")
 
 		time.Sleep(2 * forever)
 		s.fails.Store(true)
 		s.takes(0, time.Millisecond)
 		s.start(t).wait()
 		s.takes(0, timeout/2)
-		require.NotEqual(t, context.Canceled, cancelled())
+		require.NotEqual(t, context.DeadlineExceeded, expired())
 		time.Sleep(time.Minute)
-		require.NotEqual(t, context.Canceled, cancelled(), "a failure stays known until an answer")
+		require.NotEqual(t, context.DeadlineExceeded, expired(), "a failure stays known until an answer")
+		time.Sleep(time.Minute)
+		ctx, cancel := context.WithCancel(t.Context())
+		c := newCall(ctx)
+		s.Send(&c.Request)
+		cancel()
+		require.Equal(t, context.Canceled, c.GiveUp(ctx.Err()).Err, "but an old one is not blamed for a cancellation")
 		s.fails.Store(false)
 		s.start(t).wait()
-		require.Equal(t, context.Canceled, cancelled())
+		require.Equal(t, context.DeadlineExceeded, expired())
 	})
 }

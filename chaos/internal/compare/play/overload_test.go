@@ -74,7 +74,9 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 
 func TestNoCallIsRefusedBecauseOfASlowNetworkOrMinority(t *testing.T) {
 	const rate = 400.0
-	for _, situation := range []string{"rare/bursts/8s/all/regions/defaults", "rare/slow/8s/minority/three/defaults"} {
+	for _, situation := range []string{
+		"rare/bursts/8s/all/regions/defaults", "rare/slow/8s/minority/three/defaults",
+	} {
 		require.Greater(t, offer(t, situation, 1, rate, callsOf("", time.Second)), 0.9*rate, situation)
 	}
 }
@@ -97,4 +99,10 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 		served := offer(t, situation, 3, 200, c.call)
 		require.Greater(t, served, c.least, name)
 	}
+}
+
+// A delay that grows looks like a backlog at first.
+func TestCallsSucceedAgainSoonAfterTheNetworkHasBecomeSlow(t *testing.T) {
+	const rate = 200.0
+	require.Greater(t, offer(t, "rare/detour/33s/all/one/defaults", 1, rate, callsOf("", time.Second)), 0.85*rate)
 }

@@ -45,6 +45,7 @@ var settings = map[string]setting{
 	"many-retries":     {Config: distlock.Config{MaxRetries: 20, MaxRetryDelay: 100 * ms}, readTimeout: time.Second},
 	"node-timeout":     {Config: distlock.Config{NodeTimeout: 150 * ms}},
 	"no-wakeups":       {Config: distlock.Config{NoWakeups: true}},
+	"no-pipelining":    {Config: distlock.Config{NoPipelining: true}},
 	"short-ttl":        {Config: distlock.Config{TTL: 6 * time.Second}},
 	"grace":            {grace: 10 * time.Second},
 	"two-lockers":      {extraLockers: 1},

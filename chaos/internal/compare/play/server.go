@@ -31,13 +31,15 @@ const (
 	loading  = "loading"  // it replies with errors
 	slow     = "slow"     // it takes world.scriptTime for each script, one after the other
 	bursts   = "bursts"   // replies arrive once in each burstPeriod, as in a throttled process
+	detour   = "detour"   // the network's delay grows to detourDelay, in three seconds
 	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
 
+	detourDelay = 300 * time.Millisecond
 	burstPeriod = 300 * time.Millisecond
 )
 
-var troubles = []string{none, refused, restart, hang, pause, dropped, loading, slow, bursts, failover, lagging}
+var troubles = []string{none, refused, restart, hang, pause, dropped, loading, slow, bursts, detour, failover, lagging}
 
 // maxRequests ends a hot loop, which would take minutes of real time. The servers then stop answering.
 const maxRequests = 50_000
@@ -203,6 +205,9 @@ func (s *server) runsAt(scripts int) time.Time {
 func (s *server) replyTime(l *link) time.Duration {
 	if s.suffers(bursts) {
 		return l.oneWay + burstPeriod - time.Since(s.w.begins)%burstPeriod
+	}
+	if s.suffers(detour) {
+		return l.oneWay + min(time.Since(s.w.begins)/10, detourDelay)
 	}
 	return l.oneWay
 }
