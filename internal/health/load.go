@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"runtime/metrics"
 	"time"
 )
 
@@ -134,7 +135,10 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		l.shedsBelow = 0
 	}
 	l.crowdedSince = cmp.Or(l.crowdedSince, now)
-	if now-s.status.AnsweredAt > d.MaxSilence {
+	if silence := now - s.status.AnsweredAt; min(silence, now-l.crowdedSince) > d.TimeLeft/8 && isProcessSwamped() {
+		l.shedsUntil, l.shedsBelow = now+time.Second, max(l.shedsBelow, 2*d.TimeLeft)
+		return true
+	} else if silence > d.MaxSilence {
 		return false
 	}
 	isSlow := s.isSlowedByBacklog(d) || s.status.RoundTrip > d.TimeLeft/2
@@ -160,4 +164,13 @@ func (l *load) timeFor(requests int) time.Duration { return time.Duration(reques
 // only a backlog keeps it busy.
 func (l *load) allowedDelay(wanted time.Duration, d Demand) time.Duration {
 	return min(max(wanted, 2*l.baseRoundTrip, min(2*l.trialBase, d.TimeLeft/2)), d.TimeLeft/4*3)
+}
+
+// isProcessSwamped reports whether so many goroutines wait for a processor that answers stay unread. No round trip
+// can show that, and the server would only seem to hang.
+func isProcessSwamped() bool {
+	const many = 64
+	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(runnable)
+	return runnable[0].Value.Kind() == metrics.KindUint64 && runnable[0].Value.Uint64() > many
 }
