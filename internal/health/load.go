@@ -111,7 +111,11 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	defer s.mu.Unlock()
 	l, ahead := &s.load, s.load.backlog()+d.Queued
 	isBusy := now-s.status.AnsweredAt <= d.MaxSilence && (d.AtGate > 0 || s.isSlowedByBacklog(d))
-	if !isBusy || ahead < minBacklog || l.timeFor(ahead-1) < l.allowedDelay(d.target(), d) {
+	wanted := d.target()
+	if d.AtGate == 0 {
+		wanted *= 3 // The Gate closes only well above its target, because a slow network may be the cause.
+	}
+	if !isBusy || ahead < minBacklog || l.timeFor(ahead-1) < l.allowedDelay(wanted, d) {
 		l.slowSince = 0
 		return false
 	}

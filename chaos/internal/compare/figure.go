@@ -68,6 +68,8 @@ func (f Figure) isWorse(before, after Figures) bool {
 	switch {
 	case !hadIt || !hasIt, t.isWait && after[Failures] < before[Failures] && after[Successes] > before[Successes]:
 		return false
+	case f == NextGrant && after[LostLeases] < before[LostLeases]: // the lock has stayed with its holder
+		return false
 	case f == Successes:
 		was, is = is, was
 	case t.isCost:

@@ -25,23 +25,27 @@ var trades = []Trade{
 		"While logins hang, one probe a second opens a connection. So a lease is renewed within a second of the outage.",
 	},
 	{
-		both, `^(readers|turns|once)/dropped/`, []Figure{Requests, Commands}, 3, 0,
-		"Callers that used to fail on dead connections now get through, and wait for each other.",
+		both, `^(readers|turns|once)/(dropped/|hang/.*/no-pipelining)`, []Figure{Requests, Commands}, 3, 0,
+		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
-		both, `/no-wakeups$`, []Figure{Commands}, 1.6, 0,
-		"A refusal takes one more command, which shows that the server is a master.",
+		both, `/no-wakeups$`, []Figure{Commands, Connections}, 1.6, 0,
+		"A refusal takes one more command, which fails on a replica. go-redis then opens a new connection.",
 	},
 	{
-		both, `/slow/`, []Figure{LongestCall}, 1, 15,
-		"In overload the newest attempt goes first, so that most calls are quick. The others wait up to half of their TTL.",
+		both, `/slow/`, []Figure{LongestCall}, 1, 6,
+		"In overload the newest attempt goes first, so that it is served in time. Older ones wait longer.",
 	},
 	{
 		both, `^rush/bursts/`, []Figure{Successes}, 1.4, 0,
 		"Callers share a last attempt. Their own attempts could find the lock free before its notification had come.",
 	},
+	{
+		both, `^exits/lagging/.*/node-timeout$`, []Figure{Failures}, 1, 3,
+		"A call ends after MaxRetries. The clean-up of its own unconfirmed grants used to wake it for further attempts.",
+	},
 
-	// f080778 has made these trades, and documents them.
+	// f080778 had made these trades already.
 	{
 		older, `/(hang|pause|dropped|lagging)/.*/(many-retries|read-timeout)$`, []Figure{Failures, Successes}, 2, 100,
 		"The retries of a call on a server that hangs share one ReadTimeout.",
@@ -51,12 +55,24 @@ var trades = []Trade{
 		"A deadline that ends before the first failure is known does not blame Redis.",
 	},
 	{
-		older, `^(rare|deadlines)/(bursts|slow)/`, []Figure{WrongErrors}, 1, 25,
+		older, `^(rare|deadlines)/(bursts|slow|detour)/`, []Figure{WrongErrors}, 1, 25,
 		"Nor does one that ends while Redis keeps answering.",
 	},
 	{
 		older, `/all/|/one/`, []Figure{Close}, 1, 1,
 		"Close repeats a release for up to two seconds if the key would block the lock.",
+	},
+	{
+		older, `^exits/(loading|failover)/.*/(all|one)/`, []Figure{ErrorReplies}, 2, 0,
+		"Those repeats get errors.",
+	},
+	{
+		older, `/pause/`, []Figure{Connections}, 2, 0,
+		"A server that hangs gets one request on each connection, so that callers can withdraw the others.",
+	},
+	{
+		older, `^leases/(slow/.*/no-pipelining|dropped/.*/two-lockers)$`, []Figure{MeanCall, NextRenewal}, 1, 3,
+		"A third of the client's pool is left to the program.",
 	},
 	{
 		older, ``, []Figure{NextRenewal, LossSignal}, 1, 1.2,
