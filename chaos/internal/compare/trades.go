@@ -59,11 +59,11 @@ var trades = []Trade{
 		"Nor does one that ends while Redis keeps answering.",
 	},
 	{
-		older, `/all/|/one/`, []Figure{Close}, 1, 1,
+		older, `/(majority|all|one)/`, []Figure{Close}, 1, 1,
 		"Close repeats a release for up to two seconds if the key would block the lock.",
 	},
 	{
-		older, `^exits/(loading|failover)/.*/(all|one)/`, []Figure{ErrorReplies}, 2, 0,
+		older, `^exits/(loading|failover)/.*/(majority|all|one)/`, []Figure{ErrorReplies}, 2, 0,
 		"Those repeats get errors.",
 	},
 	{

@@ -77,9 +77,11 @@ func newWorld(s compare.Situation, round int) *world {
 	random, length := rand.New(w.random), must(time.ParseDuration(s[compare.Length]))
 	w.begins = time.Now().Add(2*w.renewal - time.Duration(random.Int64N(int64(400*ms))))
 	w.ends = w.begins.Add(time.Duration(float64(length) * (0.85 + 0.3*random.Float64())))
-	for i := range w.roundTrips {
+	n := len(w.roundTrips)
+	struck := map[string]int{"minority": max(n/2, 1), "majority": n/2 + 1, "all": n} // a lone node is always struck
+	for i := range n {
 		trouble := s[compare.Trouble]
-		if s[compare.Struck] == "minority" && i >= max(len(w.roundTrips)/2, 1) { // a lone node is always struck
+		if i >= struck[s[compare.Struck]] {
 			trouble = none
 		}
 		w.servers = append(w.servers, newServer(w, trouble))
