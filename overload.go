@@ -11,7 +11,7 @@ import (
 // This file keeps calls from nodes that have more requests than they can answer in time. It can delay or fail
 // a call, but cannot grant a lock. Package health has the rules.
 
-const overloaded = "not sent: Redis or this process is overloaded"
+const overloaded = "Redis or this process is overloaded"
 
 // longSilence is how long a server that is only busy may take from one answer to the next.
 const longSilence = time.Second
@@ -21,8 +21,11 @@ const longSilence = time.Second
 func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called clock.Instant) error {
 	deadline, hasDeadline := ctx.Deadline()
 	store, ok := l.store.(healthStore)
-	if !hasDeadline || !ok || ctx.Err() != nil || o.stop.Rejections != nil ||
-		!store.IsTooBusy(l.cfg.KeyPrefix+key, health.ShouldShed, health.Demand{TimeLeft: time.Until(deadline), MaxSilence: longSilence}) {
+	if !hasDeadline || !ok || ctx.Err() != nil || o.stop.Rejections != nil {
+		return nil
+	}
+	d := health.Demand{TimeLeft: time.Until(deadline), MaxSilence: longSilence}
+	if !store.IsTooBusy(l.cfg.KeyPrefix+key, health.ShouldShed, d) {
 		return nil
 	}
 	err := &AcquisitionError{Key: key, prefix: l.cfg.KeyPrefix, verdict: ErrUnavailable, detail: overloaded}
@@ -32,10 +35,10 @@ func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called
 
 // awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. In
 // lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
-func (a *acquisition) awaitAdmission() bool {
+func (a *acquisition) awaitAdmission() (isAdmitted, hasWaited bool) {
 	store, ok := a.l.store.(healthStore)
 	if !ok {
-		return true
+		return true, false
 	}
 	timeout := a.limit.NodeTimeout
 	d := health.Demand{TimeLeft: min(a.limit.Patience, a.l.readTimeout), MaxSilence: longSilence}
@@ -50,12 +53,15 @@ func (a *acquisition) awaitAdmission() bool {
 		return !store.IsTooBusy(a.redisKey, health.ShouldDelay, d)
 	}
 	if hasRoom() {
-		return true
+		return true, false
 	}
 	ctx, cancel := context.WithTimeout(a.ctx, a.ttl/2)
 	defer cancel()
 	defer context.AfterFunc(a.l.open, cancel)()
-	return store.Gate(a.redisKey).Wait(ctx, patience, hasRoom)
+	if store.Gate(a.redisKey).Wait(ctx, patience, hasRoom) {
+		return true, true
+	}
+	return a.ctx.Err() == nil && !a.l.isClosed() && !store.IsTooBusy(a.redisKey, health.ShouldRefuse, d), true
 }
 
 // wasNotAdmitted reports whether the latest attempt has waited in vain for overloaded nodes.

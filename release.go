@@ -81,7 +81,8 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 	r, waited := h.beginRelease(ctx, period)
 	if r.InFlight != nil {
 		return &OperationError{
-			Key: h.key, Op: op, prefix: h.l.cfg.KeyPrefix, verdict: ErrUnavailable, detail: "an earlier call is still waiting for its answer",
+			Key: h.key, Op: op, prefix: h.l.cfg.KeyPrefix, verdict: ErrUnavailable,
+			detail: "an earlier call is still waiting for its answer",
 		}
 	}
 	if !r.Needed {

@@ -55,7 +55,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "close-tries-each-key-once", Breaks: "rule 8, nothing is left",
-		File: "internal/node/node.go", Old: "return len(clean) >= majority.Of(len(nodes))", New: "return len(clean) >= 0*majority.Of(1)",
+		File: "internal/node/node.go", Old: "len(clean) >= ", New: "len(nodes) >= ",
 		Test: explorer + "outage-group",
 	},
 	{

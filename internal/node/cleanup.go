@@ -80,7 +80,7 @@ func (c *cleanup) run() {
 		case <-c.closed:
 			final = true
 		}
-		batch := c.take(final)
+		batch := c.take(closing == nil, final)
 		if len(batch) == 0 {
 			return
 		}
@@ -96,8 +96,9 @@ func (c *cleanup) run() {
 }
 
 // take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a server
-// in trouble wait for the others, and only one of them is a repeat. If there are none, the goroutine must end.
-func (c *cleanup) take(final bool) []leftover {
+// in trouble wait for the others, and only one of them is a repeat. During Close all are, because a server that
+// hangs will run only what was written before the process exits. If there are none, the goroutine must end.
+func (c *cleanup) take(isClosing, final bool) []leftover {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Now()
@@ -109,7 +110,7 @@ func (c *cleanup) take(final bool) []leftover {
 				return false
 			}
 			server, _ := c.n.client.ServerOf(l.key)
-			if !final && (inTrouble && l.wasTried && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
+			if !final && (inTrouble && !isClosing && l.wasTried && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
 				return false
 			}
 			if now.Before(l.until) && c.n.mayHave(l.token) {

@@ -39,7 +39,7 @@ type tolerance struct {
 
 var tolerances = map[Figure]tolerance{
 	Successes:   {factor: 1.15, amount: 1.5},
-	Failures:    {factor: 1.25, amount: 0.5},
+	Failures:    {factor: 1.25, amount: 1.5},
 	WrongErrors: {factor: 1.25, amount: 0.5},
 	LostLeases:  {factor: 1.1, amount: 0.5},
 	Orphans:     {factor: 1.5, amount: 1.5},

@@ -25,12 +25,16 @@ var trades = []Trade{
 		"While logins hang, one probe a second opens a connection. So a lease is renewed within a second of the outage.",
 	},
 	{
-		both, `^(readers|turns|once)/(dropped/|hang/.*/no-pipelining)`, []Figure{Requests, Commands}, 3, 0,
+		both, `^(readers|turns|once)/dropped/|^once/hang/`, []Figure{Requests, Commands}, 3, 0,
 		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
-		both, `/no-wakeups$`, []Figure{Commands, Connections}, 1.6, 0,
-		"A refusal takes one more command, which fails on a replica. go-redis then opens a new connection.",
+		both, `/no-wakeups$`, []Figure{Commands}, 1.6, 0,
+		"A refusal takes one more command, which shows that the server is a master.",
+	},
+	{
+		both, `/failover/.*/no-wakeups$`, []Figure{ErrorReplies, Connections}, 3, 0,
+		"That command fails on a replica, and go-redis then opens a new connection.",
 	},
 	{
 		both, `/slow/`, []Figure{LongestCall}, 1, 6,
@@ -41,8 +45,20 @@ var trades = []Trade{
 		"Callers share a last attempt. Their own attempts could find the lock free before its notification had come.",
 	},
 	{
-		both, `^exits/lagging/.*/node-timeout$`, []Figure{Failures}, 1, 3,
-		"A call ends after MaxRetries. The clean-up of its own unconfirmed grants used to wake it for further attempts.",
+		both, `^exits/(lagging|failover)/`, []Figure{Failures}, 1, 3,
+		"A call is through its MaxRetries sooner, because it makes no futile repeats and is not woken by its own clean-up.",
+	},
+	{
+		both, `^deadlines/slow/3s/|^stream/slow/.*/(read-timeout|many-retries)$`, []Figure{Failures}, 1, 20,
+		"Some attempts that are held back would have been served, because the server happens to recover.",
+	},
+	{
+		both, `/lagging/`, []Figure{MeanCall}, 1, 0.1,
+		"While replicas are missing, an attempt takes a round trip more, so that it does not look like an owner.",
+	},
+	{
+		both, `^exits/.*/(majority|all|one)/`, []Figure{Close}, 1, 0.3,
+		"Close also waits for the release after a probe, and until a healthy majority is clean.",
 	},
 
 	// f080778 had made these trades already.

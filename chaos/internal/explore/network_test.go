@@ -157,7 +157,8 @@ func (w *world) sendArrived() {
 	for _, wait := range w.arrived {
 		if wait.script == "wait" { // it follows a script that only confirms, in one pipeline
 			i := slices.IndexFunc(w.arrived, func(r *request) bool {
-				return r.link() == wait.link() && r.wait == nil && slices.Contains([]string{"confirm", "extend_share", "rehearse"}, r.script)
+				return r.link() == wait.link() && r.wait == nil &&
+					slices.Contains([]string{"confirm", "extend_share", "rehearse"}, r.script)
 			})
 			if i < 0 { // the script was not known
 				wait.answer(int64(0), nil)

@@ -40,7 +40,9 @@ func TestFiguresStayWithinTheirLimits(t *testing.T) {
 	}
 }
 
-var kinds = map[string]distlock.Option{"plain": distlock.WithPermits(1), "permit": distlock.WithPermits(2), "reader": distlock.WithShared()}
+var kinds = map[string]distlock.Option{
+	"plain": distlock.WithPermits(1), "permit": distlock.WithPermits(2), "reader": distlock.WithShared(),
+}
 
 func TestARenewalThatWaitedInAHungServerDoesNotKeepTheLockOfAnExitedProcess(t *testing.T) {
 	for name, kind := range kinds {

@@ -93,7 +93,8 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 		"single tries": {callsOf("k", 0, distlock.WithWait(0)), 8},
 		"permits":      {callsOf("k", 0, wait, distlock.WithPermits(2)), 10},
 		"groups": {func(p *process, _ int, work func(context.Context) error) {
-			_ = p.locker().DoAll(background, []string{"a", "b"}, func(ctx context.Context, _ *distlock.Group) error { return work(ctx) }, wait)
+			fn := func(ctx context.Context, _ *distlock.Group) error { return work(ctx) }
+			_ = p.locker().DoAll(background, []string{"a", "b"}, fn, wait)
 		}, 8},
 	} {
 		served := offer(t, situation, 3, 200, c.call)
