@@ -31,7 +31,7 @@ type leftover struct {
 	key, token string
 	ttl        time.Duration
 	until      clock.Instant // then it is dropped, because its key has expired
-	wasTried   bool
+	wasSent    bool          // a release of it has left the queue
 }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
@@ -80,7 +80,7 @@ func (c *cleanup) run() {
 		case <-c.closed:
 			final = true
 		}
-		batch := c.take(closing == nil, final)
+		batch := c.take(final)
 		if len(batch) == 0 {
 			return
 		}
@@ -96,9 +96,8 @@ func (c *cleanup) run() {
 }
 
 // take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a server
-// in trouble wait for the others, and only one of them is a repeat. During Close all are, because a server that
-// hangs will run only what was written before the process exits. If there are none, the goroutine must end.
-func (c *cleanup) take(isClosing, final bool) []leftover {
+// in trouble wait for the others, and only one of them is a repeat. If there are none, the goroutine must end.
+func (c *cleanup) take(final bool) []leftover {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Now()
@@ -110,7 +109,7 @@ func (c *cleanup) take(isClosing, final bool) []leftover {
 				return false
 			}
 			server, _ := c.n.client.ServerOf(l.key)
-			if !final && (inTrouble && !isClosing && l.wasTried && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
+			if !final && (inTrouble && l.wasSent && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
 				return false
 			}
 			if now.Before(l.until) && c.n.mayHave(l.token) {
@@ -141,7 +140,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	for i, r := range replies {
 		hopeless := r.Rejected && !isLoginError(r.Err) || errors.Is(r.Err, redis.ErrClosed) // passwords rotate
 		if r.Outcome == distlock.Unreachable && !hopeless {
-			batch[i].wasTried = true
+			batch[i].wasSent = batch[i].wasSent || r.wasSent
 			left = append(left, batch[i])
 		}
 	}

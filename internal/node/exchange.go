@@ -196,7 +196,7 @@ func (n *Node) Skip(ctx context.Context, c *Call) Reply {
 // finish adds to a reply what follows from the delivery of its scripts.
 func (x *Exchange) finish(reply Reply, d transport.Delivery) Reply {
 	reply.MaySet = x.call.sets != nil && (reply.MaySet || d.MayStillRun())
-	reply.Resent = d == transport.Copied
+	reply.wasSent, reply.Resent = d != transport.NotSent, d == transport.Copied
 	reply.HeldAlready = reply.HeldAlready && !reply.Resent
 	reply.Arrived = time.Now()
 	reply.Latency = reply.Arrived.Sub(x.began)

@@ -44,6 +44,7 @@ type Reply struct {
 	Arrived   time.Time
 	Err       error
 
+	wasSent   bool   // a request of the call has left the queue
 	token     string // behind Owner: the same, or that of one of the readers
 	storedKey string // of Enqueue and recognize: the key as the client's hooks left it
 
