@@ -179,7 +179,7 @@ func leadersAndStandbys(w *world, leaders int) {
 			steppedDown <- time.Now()
 		case <-ctx.Done():
 		}
-		return nil
+		return ctx.Err()
 	}
 	for range leaders + 3 {
 		p := w.newProcess()
