@@ -101,13 +101,17 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	}
 	accept.onVote = req.OnVote
 	second := *req
-	second.Waited += time.Since(grant.began) // both phases share one patience
+	second.Waited += time.Since(grant.began)   // both phases share one patience
+	proposal := node.Accept(&second, token, 0) // for all nodes that have not granted token itself
 	for i, r := range grant.replies {
-		if r.Outcome == distlock.Granted {
+		switch {
+		case r.Outcome == distlock.Granted && r.Counter == token:
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
-		} else if isMissing(r) { // Otherwise the failure of one node of a bare majority would fail the call.
+		case r.Outcome == distlock.Granted:
+			accept.start(ctx, i, proposal)
+		case isMissing(r): // Otherwise the failure of one node of a bare majority would fail the call.
 			count := func(r node.Reply) { accept.add(i, r) }
-			accept.exchanges[i] = s.nodes[i].AcceptAfter(grant.exchanges[i], &second, token, accept.isOpen, count)
+			accept.exchanges[i] = s.nodes[i].AcceptAfter(grant.exchanges[i], proposal, token, accept.isOpen, count)
 		}
 	}
 	accept.wait(ctx)
