@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"runtime/metrics"
 	"time"
 )
 
@@ -14,29 +13,31 @@ type Demand struct {
 	Queued     int           // requests that have passed the Gate, and wait for a connection
 }
 
-// target returns the round trip that the caller wants. A quarter of its time leaves the rest for a second
-// phase, the work and the release.
+// target returns the round trip that the Gate aims at for this caller. A quarter of the caller's time leaves the
+// rest for a second phase, the work and the release.
 func (d Demand) target() time.Duration { return min(targetDelay, d.TimeLeft/4) }
+
+// limit returns the longest round trip that is of any use to this caller.
+func (d Demand) limit() time.Duration { return d.TimeLeft / 4 * 3 }
 
 // A Rule decides whether a server is too busy for an attempt: [ShouldDelay], [ShouldRefuse] or [ShouldShed].
 type Rule func(s *Server, now Instant, d Demand) bool
 
 // ShouldDelay reports whether the attempt should wait at the Gate.
+//
+// The Gate has a hysteresis. It closes only when the backlog has been far above the target for a moment, because
+// a burst or a slow network may be the cause. It then holds the backlog at the target until no attempt waits.
 func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l, ahead := &s.load, s.load.backlog()+d.Queued
-	isBusy := now-s.status.AnsweredAt <= d.MaxSilence && (d.AtGate > 0 || s.isSlowedByBacklog(d))
-	wanted := d.target()
-	if d.AtGate == 0 {
-		wanted *= 3 // The Gate closes only well above its target, because a slow network may be the cause.
+	l := &s.load
+	s.shedder.isCrowded.update(now, l.allAhead(d) >= minToShed) // Calls without a deadline skip ShouldShed.
+	isClosed, isAnswering := d.AtGate > 0, now-s.status.AnsweredAt <= d.MaxSilence
+	if isClosed {
+		return l.isTooLong.update(now, isAnswering && l.exceeds(d.target(), d))
 	}
-	if !isBusy || ahead < minBacklog || l.timeFor(ahead-1) < l.allowedDelay(wanted, d) {
-		l.slowSince = 0
-		return false
-	}
-	l.slowSince = cmp.Or(l.slowSince, now)
-	return d.AtGate > 0 || now-l.slowSince > d.target()/4
+	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(3*d.target(), d))
+	return isTooLong && l.isTooLong.age(now) > d.target()/4
 }
 
 // ShouldRefuse reports whether an attempt that has waited at the Gate in vain should fail. It should not if the
@@ -44,40 +45,7 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.load.timeFor(s.load.allAhead(d)) > d.TimeLeft*3/4
-}
-
-// ShouldShed decides whether a new call is surplus, and fails at once. Shedding begins when the requests before
-// a call need longer than it has. From then on, only enough calls wait for the server to stay busy. A wait in
-// vain costs nearly as much processor time as a lock, so it would take the capacity of a throttled process.
-func ShouldShed(s *Server, now Instant, d Demand) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := &s.load
-	ahead := l.allAhead(d)
-	if ahead < minToShed {
-		l.crowdedSince = 0
-		return false
-	}
-	if now > l.shedsUntil {
-		l.shedsBelow = 0
-	}
-	l.crowdedSince = cmp.Or(l.crowdedSince, now)
-	if silence := now - s.status.AnsweredAt; min(silence, now-l.crowdedSince) > d.TimeLeft/8 && isProcessSwamped() {
-		l.shedsUntil, l.shedsBelow = now+time.Second, max(l.shedsBelow, 2*d.TimeLeft)
-		return true
-	} else if silence > d.MaxSilence {
-		return false
-	}
-	isSlow := s.isSlowedByBacklog(d) || s.status.RoundTrip > d.TimeLeft/2
-	if isSlow && now-l.crowdedSince > d.TimeLeft/8 && l.timeFor(ahead) > d.TimeLeft {
-		l.shedsBelow = max(l.shedsBelow, 2*d.TimeLeft)
-	}
-	if d.TimeLeft > l.shedsBelow || l.timeFor(ahead) < min(l.allowedDelay(d.TimeLeft/4, d), d.TimeLeft/2) {
-		return false
-	}
-	l.shedsUntil = now + time.Second
-	return true
+	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
 }
 
 // isSlowedByBacklog reports whether the latest round trip is on its way to the caller's target, and not because
@@ -89,17 +57,29 @@ func (s *Server) isSlowedByBacklog(d Demand) bool {
 // allAhead counts all requests that wait. An attempt at the Gate counts twice, because it also needs a release.
 func (l *load) allAhead(d Demand) int { return l.backlog() + d.Queued + 2*d.AtGate }
 
+// exceeds reports whether the requests that have passed the Gate would delay one more for longer than wanted.
+func (l *load) exceeds(wanted time.Duration, d Demand) bool {
+	ahead := l.backlog() + d.Queued
+	return ahead >= minBacklog && l.timeFor(ahead-1) >= l.allowedDelay(wanted, d)
+}
+
 // allowedDelay returns the round trip that a backlog may cause. A distant server gets more than wanted, because
 // only a backlog keeps it busy.
 func (l *load) allowedDelay(wanted time.Duration, d Demand) time.Duration {
-	return min(max(wanted, 2*l.baseRoundTrip, min(2*l.trialBase, d.TimeLeft/2)), d.TimeLeft/4*3)
+	return min(max(wanted, 2*l.baseRoundTrip, min(2*l.trialBase, d.TimeLeft/2)), d.limit())
 }
 
-// isProcessSwamped reports whether so many goroutines wait for a processor that answers stay unread. No round trip
-// can show that, and the server would only seem to hang.
-func isProcessSwamped() bool {
-	const many = 64
-	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-	metrics.Read(runnable)
-	return runnable[0].Value.Kind() == metrics.KindUint64 && runnable[0].Value.Uint64() > many
+// A condition remembers since when it has been true without a break. A burst or one late answer also looks like
+// overload, but only for a moment.
+type condition struct{ since Instant }
+
+// update records and returns isTrue.
+func (c *condition) update(now Instant, isTrue bool) bool {
+	if c.since = cmp.Or(c.since, now); !isTrue {
+		c.since = 0
+	}
+	return isTrue
 }
+
+// age returns for how long the condition has been true.
+func (c *condition) age(now Instant) time.Duration { return now - cmp.Or(c.since, now) }

@@ -122,6 +122,24 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 	}
 }
 
+func TestANetworkThatIsSuddenlyThreeTimesAsSlowDelaysNoAttempt(t *testing.T) {
+	s := health.NewServer()
+	s.RecordAnswer(s.Begin(0, 1), 80*ms, 80*ms, health.Healthy)
+	s.RecordAnswer(s.Begin(80*ms, 16), 160*ms, 80*ms, health.Healthy)
+	s.RecordAnswer(s.Begin(160*ms, 16), 410*ms, 250*ms, health.Healthy)
+	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 50}
+	require.False(t, health.ShouldDelay(s, 410*ms, d) || health.ShouldDelay(s, 510*ms, d))
+}
+
+func TestABurstIsNotShedBecauseOfAnEarlierOne(t *testing.T) {
+	s := health.NewServer()
+	burst := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
+	require.False(t, health.ShouldShed(s, time.Second, burst))
+	require.False(t, health.ShouldDelay(s, time.Minute, health.Demand{TimeLeft: time.Second}))
+	s.RecordAnswer(s.Begin(time.Hour-200*ms, 40), time.Hour, 200*ms, health.Healthy)
+	require.False(t, health.ShouldShed(s, time.Hour, burst))
+}
+
 func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var gate health.Gate

@@ -22,13 +22,7 @@ type load struct {
 	helpedAt     Instant       // when a shorter backlog last seemed to shorten the round trip
 	trialBase    time.Duration // a higher base, which counts in full once it has emptied the Gate; or 0
 
-	// A burst or one late answer also looks like overload, but only for a moment.
-	slowSince    Instant // since when each new attempt has found the backlog too long, or 0
-	crowdedSince Instant // since when minToShed requests have been waiting, or 0
-
-	// Until shedsUntil, ShouldShed applies to calls that have no more time than shedsBelow.
-	shedsUntil Instant
-	shedsBelow time.Duration
+	isTooLong condition // each new attempt has found the backlog too long
 }
 
 // A sample is a round trip and the backlog at its start.
@@ -39,10 +33,9 @@ type sample struct {
 
 const (
 	minBacklog  = 2                      // requests that may always be in flight
-	minToShed   = 256                    // requests that may always wait
 	targetDelay = 200 * time.Millisecond // the round trip that the Gate aims at
 
-	jumpFactor   = 4  // a round trip that grows by more at once shows a pause or a slow network, and no backlog
+	jumpFactor   = 2  // a round trip that grows by more at once shows a pause or a slow network, and no backlog
 	baseDecay    = 32 // a quick answer lowers the base by this fraction of the difference
 	relearnAfter = 500 * time.Millisecond
 )

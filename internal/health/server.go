@@ -51,6 +51,7 @@ type Server struct {
 	mu        sync.Mutex
 	status    Status
 	load      load
+	shedder   shedder
 	nextProbe Instant // the earliest time to repeat a probe; 0 if there has been none since the latest answer
 }
 
