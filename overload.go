@@ -16,6 +16,23 @@ const overloaded = "Redis or this process is overloaded"
 // longSilence is how long a server that is only busy may take from one answer to the next.
 const longSilence = time.Second
 
+// A healthStore is the Store for Redis, as far as it deals with servers in trouble.
+type healthStore interface {
+	// IsTooBusy reports whether the rule holds for nodes that an attempt for key needs.
+	IsTooBusy(key string, rule health.Rule, d health.Demand) bool
+
+	// Gate returns where attempts for key wait while the nodes are overloaded.
+	Gate(key string) *health.Gate
+
+	// AfterRecovery calls wake when a request for key that has failed may succeed again, unless stop is
+	// called first. With probes it also does so when it is the caller's turn to find that out.
+	AfterRecovery(key string, probes bool, wake func()) (stop func())
+
+	// ExtendUnlessStale is like Extend. But a request that finds less than minLeft of the key's TTL takes
+	// effect only if req.Held is true afterwards.
+	ExtendUnlessStale(ctx context.Context, req Request, minLeft time.Duration) Result
+}
+
 // shed returns the error of a new call that fails at once, because the calls before it need more than its
 // time. Otherwise it returns nil. Once and Lead wait through any trouble, so they are never shed.
 func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called clock.Instant) error {
@@ -65,4 +82,4 @@ func (a *acquisition) awaitAdmission() (isAdmitted, hasWaited bool) {
 }
 
 // wasNotAdmitted reports whether the latest attempt has waited in vain for overloaded nodes.
-func (a *acquisition) wasNotAdmitted() bool { return a.last != nil && a.last.detail == overloaded }
+func (a *acquisition) wasNotAdmitted() bool { return a.last != nil && a.last.isSurplus }

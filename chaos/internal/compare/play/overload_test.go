@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -68,7 +70,8 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 		"single tries on a quorum": {"regions", 1, callsOf("", time.Second, distlock.WithWait(0))},
 		"several processes":        {"one", 5, callsOf("", time.Second)},
 	} {
-		require.Greater(t, offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call), 0.8*capacity, name)
+		served := offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call)
+		require.Greater(t, served, 0.8*capacity, name)
 	}
 }
 
@@ -106,4 +109,27 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 func TestCallsSucceedAgainSoonAfterTheNetworkHasBecomeSlow(t *testing.T) {
 	const rate = 200.0
 	require.Greater(t, offer(t, "rare/detour/33s/all/one/defaults", 1, rate, callsOf("", time.Second)), 0.85*rate)
+}
+
+func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
+	var closed, blamed atomic.Int64
+	var shed, invalid error
+	const last = 1200
+	offer(t, "rare/slow/8s/all/one/defaults", 1, 400, func(p *process, i int, work func(context.Context) error) {
+		if i == last {
+			ctx, cancel := context.WithTimeout(background, time.Second)
+			defer cancel()
+			_, shed = p.locker().Acquire(ctx, "k")
+			_, invalid = p.locker().Acquire(ctx, strings.Repeat("k", 60_000), distlock.WithPermits(1000))
+			_ = p.locker().Close()
+		} else if err := p.locker().Do(background, ownKey(i), work); i < last && errors.Is(err, distlock.ErrClosed) {
+			if closed.Add(1); strings.Contains(err.Error(), "overloaded") {
+				blamed.Add(1)
+			}
+		}
+	})
+	require.ErrorContains(t, shed, "overloaded")
+	require.ErrorContains(t, invalid, "with 1000 permits")
+	require.Greater(t, closed.Load(), int64(100))
+	require.Zero(t, blamed.Load())
 }
