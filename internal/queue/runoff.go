@@ -36,7 +36,9 @@ func (t *Table[C, R]) BeginRunoff(key string) (end func(heldAt clock.Instant, re
 
 // AwaitRunoff waits for the runoff of another caller, if there is one, but no longer than atMost. It reports
 // whether the lock has been held at some time since the call that began at called.
-func (t *Table[C, R]) AwaitRunoff(ctx context.Context, key string, called clock.Instant, atMost time.Duration) (result R, held bool) {
+func (t *Table[C, R]) AwaitRunoff(
+	ctx context.Context, key string, called clock.Instant, atMost time.Duration,
+) (result R, held bool) {
 	found, ok := t.runoffs.Load(key)
 	if !ok {
 		return result, false

@@ -29,7 +29,8 @@ var proxyFailures = []string{
 	"Connection refused", "Connection timed out", "Operation timed out", "Connection reset by peer", "Broken pipe",
 	"Host is down", "No route to host", "Host is unreachable", "Network is unreachable", "Network unreachable",
 	// Predixy (Response.cpp), and Codis (proxy/backend.go, proxy/forward.go)
-	"no server avaliable", "no server connection avaliable", "server connection close", "deliver request fail", //nolint:misspell // sic
+	"no server avaliable", "no server connection avaliable", //nolint:misspell // sic
+	"server connection close", "deliver request fail",
 	"handle response, backend conn", "handle request, slot is not ready",
 }
 

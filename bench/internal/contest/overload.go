@@ -55,7 +55,8 @@ var bottlenecks = []bottleneck{
 	{
 		name: "process", title: "a throttled process",
 		about: "Each call has its own key and works for 1 ms. The process runs on one core for 10 ms of each 100 (SIGSTOP). " +
-			"The capacity is measured once for all libraries: what 64 goroutines complete in such a process with a plain SET NX lock.",
+			"The capacity is measured once for all libraries: " +
+			"what 64 goroutines complete in such a process with a plain SET NX lock.",
 		traffic: traffic{Lockers: 1, Work: time.Millisecond, Throttled: true},
 	},
 }

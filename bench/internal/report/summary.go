@@ -52,7 +52,8 @@ var comparisons = []comparison{
 	{
 		title: "Overload",
 		about: "Calls arrive at a multiple of the capacity, and succeed if they finish their work within 1 s in a complete run.\n" +
-			"Cells: successes at 4× · at 2× · at 0.5× · at 4× ÷ the best of these · requests a success and node at 4× · at 0.5×.\n" +
+			"Cells: successes at 4× · at 2× · at 0.5× · at 4× ÷ the best of these · " +
+			"requests a success and node at 4× · at 0.5×.\n" +
 			"Without any success, the requests are the total for a node. Each turn has new servers.",
 		metrics: []string{
 			contest.Load(4).Of(contest.InTime), contest.Load(2).Of(contest.InTime), contest.Load(0.5).Of(contest.InTime),
