@@ -66,7 +66,7 @@ func (e *extend) eval(*Node) scripts.Eval {
 	return e.base
 }
 
-var errStale = errors.New("the extension arrived after the lease had ended")
+var errStale = errors.New("the extension arrived too late")
 
 func (*extend) parse(_ *Node, answer any) Reply {
 	if answer == "stale" {
@@ -83,7 +83,19 @@ func (*extend) needsMore(n *Node, reply Reply) bool {
 
 func (e *extend) follow(x *Exchange, reply Reply) Reply {
 	if errors.Is(reply.Err, errStale) && e.held() {
-		reply = x.do(&extend{base: e.base})
+		reply = e.repeat(x)
 	}
 	return x.confirm(reply, e.effect)
+}
+
+// repeat sends a stale extension again, without its limit. A server that has hung answers several renewals of a
+// lease together, and one repeat is enough for them.
+func (e *extend) repeat(x *Exchange) Reply {
+	if isRenewal := e.expires > 0; isRenewal {
+		if _, isUnderWay := x.node.repeats.LoadOrStore(e.effect.value, nil); isUnderWay {
+			return Reply{Err: errStale}
+		}
+		defer x.node.repeats.Delete(e.effect.value)
+	}
+	return x.do(&extend{base: e.base})
 }

@@ -1,6 +1,9 @@
 package node
 
-import "github.com/lilith/distlock/internal/scripts"
+import (
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
+)
 
 // A rehearsal replaces an acquisition while the node's replicas are known to be missing. An acquisition would
 // keep the key until its wait for them has failed, and other callers would take that key for an owner.
@@ -15,10 +18,15 @@ func (n *Node) rehearsed(c *Call) *Call {
 	return c
 }
 
-func (r rehearsal) eval(*Node) scripts.Eval { return r.evalOn(r.acquire.key) }
+func (r rehearsal) eval(*Node) scripts.Eval {
+	if a := r.acquire; owner.IsShared(a.token) {
+		return r.evalOn(a.key, scripts.TombstoneKey(a.key, a.token))
+	}
+	return r.evalOn(r.acquire.key)
+}
 
-func (r rehearsal) evalOn(key string) scripts.Eval {
-	return scripts.Rehearse.EvalOn(key, r.acquire.token, millis(r.acquire.ttl))
+func (r rehearsal) evalOn(keys ...string) scripts.Eval {
+	return scripts.Rehearse.Eval(keys, r.acquire.token, millis(r.acquire.ttl))
 }
 
 // parse never returns a vote, because only the acquisition may. Absent means that the lock is free.
@@ -27,9 +35,13 @@ func (rehearsal) parse(_ *Node, answer any) Reply { return Reply{Absent: answer 
 func (rehearsal) needsMore(_ *Node, reply Reply) bool { return reply.Err == nil }
 
 // follow acquires once the replicas are back. If the lock is held, it does so at once, to learn by whom.
+//
+// A reader always waits for the replicas, and writes to a key of its own for that. Otherwise it would join
+// readers that are not confirmed either, and together they would keep the lock.
 func (r rehearsal) follow(x *Exchange, reply Reply) Reply {
-	if reply.Absent {
-		if res := x.step(r.evalOn(x.keyForReplicas(0)), x.replicas(0)); res.Err != nil {
+	if reply.Absent || owner.IsShared(r.acquire.token) {
+		key := x.keyForReplicas(len(x.first.Keys()) - 1)
+		if res := x.step(r.evalOn(key), x.replicas(0)); res.Err != nil {
 			return x.failed(res.Err)
 		}
 	}
