@@ -2,6 +2,7 @@ package distlock
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -38,7 +39,8 @@ type healthStore interface {
 func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called clock.Instant) error {
 	deadline, hasDeadline := ctx.Deadline()
 	store, ok := l.store.(healthStore)
-	if !hasDeadline || !ok || ctx.Err() != nil || o.stop.Rejections != nil {
+	isOnceOrLead := o.stop.Rejections != nil
+	if !hasDeadline || !ok || ctx.Err() != nil || isOnceOrLead {
 		return nil
 	}
 	d := health.Demand{TimeLeft: time.Until(deadline), MaxSilence: longSilence}
@@ -50,36 +52,79 @@ func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called
 	return err
 }
 
-// awaitAdmission waits while the nodes are overloaded, and reports whether the call may ask them. In
+// An admission is the result of a wait for overloaded nodes.
+type admission uint8
+
+const (
+	undecided admission = iota
+	admittedAtOnce
+	admittedLate
+	notAdmitted
+)
+
+// ifAdmitted returns ask(permit) once the nodes have time for an attempt. The wait comes first, so it does not
+// shorten the lease. All requests of the attempt are admitted together, or its first ones could be wasted.
+func (a *acquisition) ifAdmitted(permit int, ask func(permit int) Result) (res Result) {
+	decision := a.admission
+	if a.admission = undecided; decision == undecided {
+		decision = a.awaitAdmission()
+	}
+	if decision == notAdmitted {
+		a.current = attempt{number: a.attempts, permit: permit}
+		a.prepare(&a.current) // Hooks and the backoff need a start and a token.
+	} else {
+		res = ask(permit)
+	}
+	// The wait is to blame for a deadline, but not for a cancellation.
+	if decision != admittedAtOnce && res.Verdict == Unanswered {
+		if ended := a.ctx.Err(); errors.Is(ended, context.DeadlineExceeded) || ended == nil && decision == notAdmitted {
+			res.detail, res.isSurplus = overloaded, true
+		}
+	}
+	return res
+}
+
+// awaitAdmission waits while the nodes are overloaded, and decides whether the call may ask them. In
 // lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
-func (a *acquisition) awaitAdmission() (isAdmitted, hasWaited bool) {
+func (a *acquisition) awaitAdmission() admission {
 	store, ok := a.l.store.(healthStore)
 	if !ok {
-		return true, false
+		return admittedAtOnce
 	}
 	timeout := a.limit.NodeTimeout
 	d := health.Demand{TimeLeft: min(a.limit.Patience, a.l.readTimeout), MaxSilence: longSilence}
 	if a.limit.Patience == 0 { // After this silence, a request to a node that hangs still ends within four node timeouts.
 		d = health.Demand{TimeLeft: 3 * timeout, MaxSilence: timeout * 5 / 2}
 	}
-	patience := d.TimeLeft - a.limit.Waited(clock.Since(a.called))
-	hasRoom := func() bool {
+	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage())
+	holds := func(rule health.Rule) bool {
 		if deadline, ok := a.ctx.Deadline(); ok {
 			d.TimeLeft = min(d.TimeLeft, time.Until(deadline))
 		}
-		return !store.IsTooBusy(a.redisKey, health.ShouldDelay, d)
+		return store.IsTooBusy(a.redisKey, rule, d)
 	}
-	if hasRoom() {
-		return true, false
+	if !holds(health.ShouldDelay) {
+		return admittedAtOnce
 	}
 	ctx, cancel := context.WithTimeout(a.ctx, a.ttl/2)
 	defer cancel()
 	defer context.AfterFunc(a.l.open, cancel)()
-	if store.Gate(a.redisKey).Wait(ctx, patience, hasRoom) {
-		return true, true
+	if store.Gate(a.redisKey).Wait(ctx, d, patience, holds) ||
+		a.ctx.Err() == nil && !a.l.isClosed() && !holds(health.ShouldRefuse) {
+		return admittedLate
 	}
-	return a.ctx.Err() == nil && !a.l.isClosed() && !store.IsTooBusy(a.redisKey, health.ShouldRefuse, d), true
+	return notAdmitted
 }
 
 // wasNotAdmitted reports whether the latest attempt has waited in vain for overloaded nodes.
 func (a *acquisition) wasNotAdmitted() bool { return a.last != nil && a.last.isSurplus }
+
+// admitTogether makes one decision for the next attempts of a group, because a part of its keys is of no use.
+func admitTogether(batch []*acquisition) {
+	if len(batch) > 1 {
+		decision := batch[0].awaitAdmission()
+		for _, a := range batch {
+			a.admission = decision
+		}
+	}
+}

@@ -17,6 +17,9 @@ type Demand struct {
 // rest for a second phase, the work and the release.
 func (d Demand) target() time.Duration { return min(targetDelay, d.TimeLeft/4) }
 
+// moment returns for how long a trend must last before it decides about this caller.
+func (d Demand) moment() time.Duration { return d.TimeLeft / 8 }
+
 // limit returns the longest round trip that is of any use to this caller.
 func (d Demand) limit() time.Duration { return d.TimeLeft / 4 * 3 }
 
@@ -25,8 +28,9 @@ type Rule func(s *Server, now Instant, d Demand) bool
 
 // ShouldDelay reports whether the attempt should wait at the Gate.
 //
-// The Gate has a hysteresis. It closes only when the backlog has been far above the target for a moment, because
-// a burst or a slow network may be the cause. It then holds the backlog at the target until no attempt waits.
+// The Gate has a hysteresis. It closes only when the backlog has exceeded maxDelay or the caller's limit for a
+// moment, because a burst, a pool of workers or a slow network may be the cause. It then holds the backlog at the
+// target until no attempt waits.
 func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -36,26 +40,25 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	if isClosed {
 		return l.isTooLong.update(now, isAnswering && l.exceeds(d.target(), d))
 	}
-	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(3*d.target(), d))
+	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(maxDelay, d))
 	return isTooLong && l.isTooLong.age(now) > d.target()/4
 }
 
-// ShouldRefuse reports whether an attempt that has waited at the Gate in vain should fail. It should not if the
-// server can soon serve all that wait: newer attempts have only kept passing it.
+// ShouldRefuse reports whether the server could not answer in time if the Gate let all attempts through.
 func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
 }
 
-// isSlowedByBacklog reports whether the latest round trip is on its way to the caller's target, and not because
-// of the distance. A backlog grows further until its answers come, so this holds early. s.mu must be held.
+// isSlowedByBacklog reports whether the latest round trip is longer than the distance explains. A quarter of the
+// target is enough, because an answer shows only the backlog of one round trip ago. s.mu must be held.
 func (s *Server) isSlowedByBacklog(d Demand) bool {
 	return s.status.RoundTrip > max(d.target()/4, s.load.baseRoundTrip*3/2)
 }
 
-// allAhead counts all requests that wait. An attempt at the Gate counts twice, because it also needs a release.
-func (l *load) allAhead(d Demand) int { return l.backlog() + d.Queued + 2*d.AtGate }
+// allAhead counts all requests that wait.
+func (l *load) allAhead(d Demand) int { return l.backlog() + d.Queued + d.AtGate }
 
 // exceeds reports whether the requests that have passed the Gate would delay one more for longer than wanted.
 func (l *load) exceeds(wanted time.Duration, d Demand) bool {

@@ -3,9 +3,11 @@ package health
 import (
 	"container/list"
 	"context"
-	"math"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/lilith/distlock/internal/clock"
 )
 
 // A Gate holds back new attempts while a server is overloaded. The zero value is empty.
@@ -13,6 +15,8 @@ import (
 // The newest attempt goes first. In the order of arrival, each would get its turn just when its caller's
 // time is over.
 type Gate struct {
+	gaveUp atomic.Int64 // attempts whose patience has ended
+
 	mu      sync.Mutex
 	waiting list.List // of chan struct{}, newest first
 }
@@ -27,20 +31,25 @@ func (g *Gate) Waiting() int {
 	return g.waiting.Len()
 }
 
-// Wait reports whether hasRoom has returned true before ctx has ended. Of the callers that wait, only the
-// newest calls it. After the time patience, a caller stays only while the crowd does not grow. So a burst only
-// takes longer, and lasting overload fails its surplus in time.
-func (g *Gate) Wait(ctx context.Context, patience time.Duration, hasRoom func() bool) bool {
+// Wait reports whether the attempt may be sent, before ctx has ended. holds applies a rule to the servers.
+//
+// The newest caller waits for room. Newer attempts could pass the others for ever, so each caller reviews its
+// place at intervals:
+//
+//   - It goes ahead if the servers can serve the whole crowd in time, as with a burst or a pool of workers.
+//     Unless its deadline is near, it first makes sure that the crowd has stopped growing.
+//   - It gives up if the crowd is still growing at the end of its patience.
+func (g *Gate) Wait(ctx context.Context, d Demand, patience time.Duration, holds func(Rule) bool) bool {
 	turn := make(chan struct{}, 1)
 	g.mu.Lock()
 	place := g.waiting.PushFront(turn)
 	g.mu.Unlock()
 	defer g.leave(place)
-	review, crowd := time.After(patience-targetDelay), math.MaxInt
+	began, crowd, review := clock.Now(), g.crowd(), time.Tick(max(d.moment(), gatePoll))
 	for ctx.Err() == nil {
 		var poll <-chan time.Time
 		if g.isNewest(place) {
-			if hasRoom() {
+			if !holds(ShouldDelay) {
 				return true
 			}
 			poll = time.After(gatePoll)
@@ -49,15 +58,24 @@ func (g *Gate) Wait(ctx context.Context, patience time.Duration, hasRoom func() 
 		case <-poll:
 		case <-turn:
 		case <-review:
-			if g.Waiting() > crowd {
+			before := crowd
+			crowd = g.crowd()
+			isGrowing, isUrgent := crowd > before, d.TimeLeft < patience
+			if (!isGrowing || isUrgent) && !holds(ShouldRefuse) {
+				return true
+			}
+			if isGrowing && clock.Since(began)+d.moment() > patience {
+				g.gaveUp.Add(1)
 				return false
 			}
-			review, crowd = time.After(targetDelay), g.Waiting()
 		case <-ctx.Done():
 		}
 	}
 	return false
 }
+
+// crowd includes the attempts that have given up, so that it keeps growing in lasting overload.
+func (g *Gate) crowd() int64 { return int64(g.Waiting()) + g.gaveUp.Load() }
 
 func (g *Gate) isNewest(place *list.Element) bool {
 	g.mu.Lock()

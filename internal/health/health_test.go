@@ -100,9 +100,9 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 		"a quick server":                {ms, 2 * ms, 10_000, time.Second, 0, false, false},
 		"a distant server":              {200 * ms, 200 * ms, 10_000, time.Second, 0, false, false},
 		"a short backlog":               {5 * ms, 200 * ms, 10, time.Second, 0, false, false},
-		"a long backlog":                {5 * ms, 200 * ms, 150, time.Second, 0, true, false},
+		"a long backlog":                {5 * ms, 200 * ms, 200, time.Second, 0, true, false},
 		"a backlog beyond the deadline": {5 * ms, 200 * ms, 300, time.Second, 0, true, true},
-		"a patient caller":              {5 * ms, 200 * ms, 300, time.Minute, 0, true, false},
+		"a patient caller":              {5 * ms, 200 * ms, 400, time.Minute, 0, true, false},
 		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false, false},
 	} {
 		s := health.NewServer()
@@ -149,7 +149,7 @@ func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			go func() {
-				if gate.Wait(ctx, time.Hour, func() bool { return room.Swap(false) }) {
+				if gate.Wait(ctx, health.Demand{TimeLeft: time.Hour}, time.Hour, func(health.Rule) bool { return !room.Swap(false) }) {
 					admitted <- i
 				}
 			}()

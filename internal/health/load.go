@@ -20,7 +20,7 @@ type load struct {
 	// While attempts wait at the Gate, recent is a moving average, and peak is its value at the longest backlog.
 	recent, peak sample
 	helpedAt     Instant       // when a shorter backlog last seemed to shorten the round trip
-	trialBase    time.Duration // a higher base, which counts in full once it has emptied the Gate; or 0
+	trialBase    time.Duration // a higher base that is being tried, or 0; it becomes the base if the Gate empties
 
 	isTooLong condition // each new attempt has found the backlog too long
 }
@@ -32,8 +32,9 @@ type sample struct {
 }
 
 const (
-	minBacklog  = 2                      // requests that may always be in flight
-	targetDelay = 200 * time.Millisecond // the round trip that the Gate aims at
+	minBacklog  = 2                       // requests that may always be in flight
+	targetDelay = 200 * time.Millisecond  // the round trip that the Gate aims at
+	maxDelay    = 1500 * time.Millisecond // the round trip at which the Gate closes at the latest
 
 	jumpFactor   = 2  // a round trip that grows by more at once shows a pause or a slow network, and no backlog
 	baseDecay    = 32 // a quick answer lowers the base by this fraction of the difference

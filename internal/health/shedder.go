@@ -33,9 +33,9 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		sh.maxTimeLeft = 0
 	}
 
-	moment, silence := d.TimeLeft/8, now-s.status.AnsweredAt
-	isLasting := sh.isCrowded.age(now) > moment
-	isSwamped := isLasting && silence > moment && isProcessSwamped()
+	silence := now - s.status.AnsweredAt
+	isLasting := sh.isCrowded.age(now) > d.moment()
+	isSwamped := isLasting && silence > d.moment() && isProcessSwamped()
 	if !isSwamped && silence > d.MaxSilence {
 		return false // The server hangs, and may answer everything at once when it is back.
 	}
@@ -45,8 +45,8 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		sh.maxTimeLeft = max(sh.maxTimeLeft, 2*d.TimeLeft) // Calls with the same timeout differ in their time left.
 	}
 
-	keepsServerBusy := min(s.load.allowedDelay(d.TimeLeft/4, d), d.TimeLeft/2)
-	isSurplus := isSwamped || d.TimeLeft <= sh.maxTimeLeft && wait >= keepsServerBusy
+	usefulWait := min(s.load.allowedDelay(d.TimeLeft/4, d), d.TimeLeft/2)
+	isSurplus := isSwamped || d.TimeLeft <= sh.maxTimeLeft && wait >= usefulWait
 	if isSurplus {
 		sh.shedAt = now
 	}
