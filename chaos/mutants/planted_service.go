@@ -26,7 +26,7 @@ var forService = []Mutant{
 	{
 		Name: "pause-uses-up-the-retries", Breaks: "rule 7, progress",
 		File: "internal/retry/limit.go", Old: "min(l.Patience, readTimeout)", New: "0",
-		Test: explorer + "outage",
+		Test: locker + "TestACallThatRunsOutOfRetriesBehindOneThatYieldsHasATryOfItsOwn",
 	},
 	{
 		Name: "proxy-without-a-server-rejects", Breaks: "rule 7, progress",

@@ -9,13 +9,17 @@ const (
 	Failures    Figure = "calls that fail"
 	WrongErrors Figure = "errors without the right sentinel"
 	LostLeases  Figure = "leases lost"
+	LeadersGone Figure = "calls of Lead that give up"
 	Orphans     Figure = "seconds of locks without an owner"
 
 	MeanCall    Figure = "seconds of the mean call"
+	MeanGrant   Figure = "seconds of the mean wait for a lock"
+	MeanFailure Figure = "seconds of the mean call that fails"
+	Overtime    Figure = "seconds of a call beyond its time limit"
 	LongestCall Figure = "seconds of the longest call"
 	Close       Figure = "seconds of the mean Close"
 	OwnCommand  Figure = "seconds of the program's slowest GET"
-	TakeOver    Figure = "seconds from a leader's exit to the next leader"
+	TakeOver    Figure = "seconds for which a lock is free while a caller wants it"
 
 	NextGrant   Figure = "seconds from the trouble's end to a grant"
 	NextRenewal Figure = "seconds from the trouble's end to the last overdue renewal"
@@ -42,17 +46,21 @@ var tolerances = map[Figure]tolerance{
 	Failures:    {factor: 1.25, amount: 1.5},
 	WrongErrors: {factor: 1.25, amount: 0.5},
 	LostLeases:  {factor: 1.1, amount: 0.5},
+	LeadersGone: {factor: 1, amount: 0.5},
 	Orphans:     {factor: 1.5, amount: 1.5},
 
 	MeanCall:    {factor: 1.3, amount: 0.02, isWait: true},
-	LongestCall: {factor: 1.3, amount: 0.3, isWait: true},
+	MeanGrant:   {factor: 1.3, amount: 0.01, isWait: true},
+	MeanFailure: {factor: 1.3, amount: 0.03, isWait: true},
+	Overtime:    {factor: 1.3, amount: 0.03},
+	LongestCall: {factor: 1.3, amount: 0.05, isWait: true},
 	Close:       {factor: 1.3, amount: 0.1},
 	OwnCommand:  {factor: 1.5, amount: 0.3},
-	TakeOver:    {factor: 1.5, amount: 0.2},
+	TakeOver:    {factor: 1.3, amount: 0.015, isWait: true},
 
-	NextGrant:   {factor: 1.5, amount: 0.5},
-	NextRenewal: {factor: 1.5, amount: 0.5},
-	LossSignal:  {factor: 1.5, amount: 0.5},
+	NextGrant:   {factor: 1.5, amount: 0.3},
+	NextRenewal: {factor: 1.5, amount: 0.3},
+	LossSignal:  {factor: 1.5, amount: 0.3},
 
 	Requests:     {factor: 1.3, amount: 20, isCost: true},
 	Commands:     {factor: 1.3, amount: 100, isCost: true},

@@ -45,8 +45,9 @@ func (sp Space) Parse(name string) (Situation, error) {
 	return Situation(values), nil
 }
 
-// Sample returns situations in which each program meets each trouble for each length, and in which
-// each pair of values occurs. The seed decides the rest.
+// Sample returns situations in which each pair of values occurs. Each program meets each trouble for every second
+// length. It also runs with each setting and the first trouble, which should be none, because trouble drowns
+// small delays. The seed decides the rest.
 func (sp Space) Sample(seed uint64) []Situation {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var sample []Situation
@@ -58,7 +59,16 @@ func (sp Space) Sample(seed uint64) []Situation {
 		}
 		sample = append(sample, s)
 	}
-	for _, s := range sp.product(Program, Trouble, Length) {
+	for _, s := range sp.product(Program, Trouble) {
+		if lengths := sp[Length]; s[Trouble] != sp[Trouble][0] {
+			for i := random.IntN(2); i < len(lengths); i += 2 {
+				s[Length] = lengths[i]
+				add(s)
+			}
+		}
+	}
+	for _, s := range sp.product(Program, Setting) {
+		s[Trouble], s[Length] = sp[Trouble][0], sp[Length][0]
 		add(s)
 	}
 	for a := range dimensions {

@@ -70,15 +70,39 @@ var trades = []Trade{
 	},
 	{
 		both, `/lagging/`,
-		[]Figure{MeanCall},
-		1, 0.1,
-		"While replicas are missing, an attempt takes a round trip more, so that it does not look like an owner.",
+		[]Figure{MeanCall, MeanGrant, TakeOver},
+		1, 1,
+		"After replicas were missing, an attempt first waits for them without the key, so that it does not look like an owner.",
 	},
 	{
-		both, `^exits/.*/(majority|all|one)/`,
+		both, `^exits/.*/(majority|all|last-hung|one)/`,
 		[]Figure{Close},
 		1, 0.3,
 		"Close also waits for the release after a probe, and until a healthy majority is clean.",
+	},
+	{
+		both, `^ttls/|^leases/.*/last-empty/`,
+		[]Figure{Requests, Commands, ErrorReplies, Connections},
+		5, 0,
+		"A renewal that is overdue is tried once or twice a second, so that it succeeds within a second of the outage.",
+	},
+	{
+		both, `^(hot|flood)/.*/one-distant/`,
+		[]Figure{Requests, Commands},
+		2.2, 0,
+		"A distant node runs the acquisition of a short lease, instead of getting a request that fails.",
+	},
+	{
+		both, `/(failover|loading)/`,
+		[]Figure{TakeOver},
+		1, 0.3,
+		"A waiter does not subscribe while its attempts get errors, and a former master's refusal is now an error.",
+	},
+	{
+		both, `/(refused|restart|loading|failover)/.*/many-retries$`,
+		[]Figure{MeanCall, MeanFailure, LongestCall},
+		2, 0,
+		"A call whose attempts fail fast uses all its retries.",
 	},
 
 	// f080778 had made these trades already.

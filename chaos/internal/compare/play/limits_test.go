@@ -86,6 +86,7 @@ func TestWaitersDoNotLookLikeAnOwnerWhileAReplicaIsMissing(t *testing.T) {
 			time.Sleep(time.Until(w.begins))
 			for _, p := range w.threeProcesses() {
 				w.running.Go(func() { p.do(background, "job", 0, kind, distlock.WithWait(time.Minute)) })
+				time.Sleep(700 * ms)
 			}
 			time.Sleep(10 * time.Second) // each has met the fault once
 			for l := w.newProcess().locker(); time.Until(w.ends) > time.Second; time.Sleep(300 * ms) {
@@ -121,4 +122,25 @@ func TestALateGrantOutlastsTheLossOfANodeThatHasGranted(t *testing.T) {
 		p.do(background, "job", 0, distlock.WithWait(0))
 	})
 	require.Zero(t, figures[compare.Failures])
+}
+
+func TestAShortLeaseOutlastsDeadConnectionsInBothPools(t *testing.T) {
+	figures := playWith(t, "rare/dropped/3s/all/three/short-ttl", func(w *world) {
+		w.setting.idle = 8
+		w.newProcess().do(background, "job", 20*time.Second)
+	})
+	require.Zero(t, figures[compare.LostLeases])
+}
+
+func TestASingleTrySucceedsOnceTheReplicaIsBack(t *testing.T) {
+	for name, kind := range kinds {
+		figures := playWith(t, "rare/lagging/8s/all/one/defaults", func(w *world) {
+			p := w.newProcess()
+			for _, at := range []time.Time{w.begins, w.ends} {
+				time.Sleep(time.Until(at))
+				p.do(background, "job", 0, kind, distlock.WithWait(0))
+			}
+		})
+		assert.EqualValues(t, 1, figures[compare.Successes], name)
+	}
 }

@@ -40,7 +40,7 @@ var space = compare.Space{
 	compare.Program:    slices.Sorted(maps.Keys(programs)),
 	compare.Trouble:    troubles,
 	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s"},
-	compare.Struck:     {"minority", "majority", "all"},
+	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},
 	compare.Deployment: append(slices.Sorted(maps.Keys(deployments)), "one", "one"),
 	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
 }

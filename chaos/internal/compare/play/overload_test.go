@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/compare"
 )
 
 // A caller makes the i-th call of a test.
@@ -57,6 +59,22 @@ func callsOf(key string, deadline time.Duration, options ...distlock.Option) cal
 	}
 }
 
+// groupsOf is like callsOf, for groups of four keys.
+func groupsOf(key string, deadline time.Duration, options ...distlock.Option) caller {
+	return func(p *process, i int, work func(context.Context) error) {
+		ctx, cancel := context.WithTimeout(background, deadline)
+		defer cancel()
+		k := cmp.Or(key, ownKey(i))
+		fn := func(ctx context.Context, _ *distlock.Group) error { return work(ctx) }
+		_ = p.locker().DoAll(ctx, []string{k + "a", k + "b", k + "c", k + "d"}, fn, options...)
+	}
+}
+
+func TestASlowServerWastesNoTimeOnPartsOfGroups(t *testing.T) {
+	const capacity = 25.0
+	require.Greater(t, offer(t, "rare/slow/15s/all/one/defaults", 1, 4*capacity, groupsOf("", time.Second)), 0.8*capacity)
+}
+
 func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 	const capacity = 100.0 // two scripts of 5 ms
 	for name, c := range map[string]struct {
@@ -91,14 +109,12 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 		call  caller
 		least float64
 	}{
-		"waits":        {callsOf("k", 0, wait), 14},
-		"deadlines":    {callsOf("k", time.Second, distlock.WithWait(time.Minute)), 14},
-		"single tries": {callsOf("k", 0, distlock.WithWait(0)), 8},
-		"permits":      {callsOf("k", 0, wait, distlock.WithPermits(2)), 10},
-		"groups": {func(p *process, _ int, work func(context.Context) error) {
-			fn := func(ctx context.Context, _ *distlock.Group) error { return work(ctx) }
-			_ = p.locker().DoAll(background, []string{"a", "b"}, fn, wait)
-		}, 8},
+		"waits":                  {callsOf("k", 0, wait), 14},
+		"deadlines":              {callsOf("k", time.Second, distlock.WithWait(time.Minute)), 14},
+		"single tries":           {callsOf("k", 0, distlock.WithWait(0)), 8},
+		"permits":                {callsOf("k", 0, wait, distlock.WithPermits(2)), 10},
+		"groups":                 {groupsOf("k", time.Hour, wait), 8},
+		"single tries of groups": {groupsOf("k", time.Hour, distlock.WithWait(0)), 4},
 	} {
 		served := offer(t, situation, 3, 200, c.call)
 		require.Greater(t, served, c.least, name)
@@ -123,7 +139,7 @@ func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
 			_, invalid = p.locker().Acquire(ctx, strings.Repeat("k", 60_000), distlock.WithPermits(1000))
 			_ = p.locker().Close()
 		} else if err := p.locker().Do(background, ownKey(i), work); i < last && errors.Is(err, distlock.ErrClosed) {
-			if closed.Add(1); strings.Contains(err.Error(), "overloaded") {
+			if closed.Add(1); errors.Is(err, distlock.ErrUnavailable) {
 				blamed.Add(1)
 			}
 		}
@@ -132,4 +148,23 @@ func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
 	require.ErrorContains(t, invalid, "with 1000 permits")
 	require.Greater(t, closed.Load(), int64(100))
 	require.Zero(t, blamed.Load())
+}
+
+// A worker that comes back is always the newest caller, and must not starve the others.
+func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
+	for _, c := range []struct {
+		deployment string
+		workers    int
+		deadline   time.Duration
+	}{
+		{"one", 100, time.Second}, {"one", 150, 2 * time.Second}, {"one", 200, 2 * time.Second},
+		{"one", 450, time.Hour}, {"regions", 150, 2 * time.Second},
+	} {
+		figures := playWith(t, "rare/slow/15s/all/"+c.deployment+"/defaults", func(w *world) {
+			w.scriptTime = 5 * ms
+			poolOfWorkers(w, c.workers, c.deadline)
+		})
+		assert.Zero(t, figures[compare.Failures], "%+v", c)
+		assert.Greater(t, figures[compare.Successes], 500.0, "%+v", c)
+	}
 }

@@ -34,8 +34,9 @@ type setting struct {
 	distlock.Config
 	readTimeout  time.Duration
 	grace        time.Duration
-	idle         int // connections in each of the client's two pools
-	extraLockers int // on the same clients
+	idle         int  // connections in each of the client's two pools
+	extraLockers int  // on the same clients
+	firstPolls   bool // the first process has NoWakeups
 }
 
 var settings = map[string]setting{
@@ -45,6 +46,8 @@ var settings = map[string]setting{
 	"many-retries":     {Config: distlock.Config{MaxRetries: 20, MaxRetryDelay: 100 * ms}, readTimeout: time.Second},
 	"node-timeout":     {Config: distlock.Config{NodeTimeout: 150 * ms}},
 	"no-wakeups":       {Config: distlock.Config{NoWakeups: true}},
+	"mixed-wakeups":    {firstPolls: true},
+	"slow-retries":     {Config: distlock.Config{RetryDelay: time.Second, MaxRetryDelay: 5 * time.Second}},
 	"no-pipelining":    {Config: distlock.Config{NoPipelining: true}},
 	"short-ttl":        {Config: distlock.Config{TTL: 6 * time.Second}},
 	"grace":            {grace: 10 * time.Second},
@@ -58,6 +61,8 @@ type process struct {
 	lockers []*distlock.Locker
 	turns   atomic.Int64
 	exited  atomic.Bool
+
+	hasCrashed atomic.Bool // nothing that the process sends arrives
 }
 
 // newProcess starts a process, which exits at the end of the play unless it does so earlier.
@@ -71,7 +76,7 @@ func (w *world) newProcess() *process {
 		roundTrip := w.roundTrips[(i+rotation)%len(w.servers)]
 		p.clients = append(p.clients, redis.NewClient(&redis.Options{
 			Addr:        fmt.Sprint("node-", i),
-			Dialer:      func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, roundTrip) },
+			Dialer:      func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, p, roundTrip) },
 			ReadTimeout: w.setting.readTimeout,
 			PoolSize:    20, // the default on two cores
 
@@ -84,11 +89,13 @@ func (w *world) newProcess() *process {
 	if time.Now().Before(w.begins) {
 		p.fillPools()
 	}
+	config := w.setting.Config
+	config.NoWakeups = config.NoWakeups || w.setting.firstPolls && rotation == 0
 	for range 1 + w.setting.extraLockers {
 		if len(p.clients) == 1 {
-			p.lockers = append(p.lockers, must(single.New(p.clients[0], w.setting.Config)))
+			p.lockers = append(p.lockers, must(single.New(p.clients[0], config)))
 		} else {
-			p.lockers = append(p.lockers, must(redlock.New(p.clients, w.setting.Config)))
+			p.lockers = append(p.lockers, must(redlock.New(p.clients, config)))
 		}
 	}
 	return p
@@ -120,7 +127,9 @@ func (p *process) exit() {
 	for _, l := range p.lockers {
 		_ = l.Close()
 	}
-	p.w.average(compare.Close, time.Since(began))
+	if !p.hasCrashed.Load() {
+		p.w.average(compare.Close, time.Since(began))
+	}
 	for _, c := range p.clients {
 		_ = c.Close()
 	}

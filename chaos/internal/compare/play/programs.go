@@ -23,6 +23,18 @@ var programs = map[string]func(*world){
 	"permits":   func(w *world) { leadersAndStandbys(w, 2) },
 	"leases":    manyLeases,
 	"exits":     shortLivedProcesses,
+	"ttls":      leasesOfManyLengths,
+	"workers":   func(w *world) { poolOfWorkers(w, 18, 2*time.Second) },
+	"flood":     floodOfKeys,
+
+	// These are in contention.go.
+	"releases": waitersForARelease,
+	"expiries": waitersForAnExpiry,
+	"crashes":  waitersThatCrash,
+	"retries":  callsWithOnlyTheirRetries,
+	"timeouts": waitsThatRunOut,
+	"races":    racesForAFreeKey,
+	"hot":      loopsOnOneKey,
 }
 
 // ownKeys begins each key that only one call ever wants, so that ErrHeld is wrong.
@@ -99,6 +111,25 @@ func callsWithDeadlines(w *world) {
 	})
 }
 
+// poolOfWorkers has workers that make one call after the other, so a slow server gets fewer calls.
+func poolOfWorkers(w *world, workers int, deadline time.Duration) {
+	p := w.newProcess()
+	p.do(background, "first", 0)
+	time.Sleep(time.Until(w.begins))
+	for worker := range workers {
+		w.running.Go(func() {
+			for i := worker; time.Until(w.ends) > 0 && time.Since(w.begins) < 6*deadline; i += workers {
+				next := time.After(800 * ms) // Quicker calls would only cost processor time.
+				ctx, cancel := context.WithTimeout(background, deadline)
+				p.do(ctx, ownKey(i), 20*ms, distlock.WithWait(0))
+				cancel()
+				<-next
+			}
+		})
+		time.Sleep(w.scriptTime)
+	}
+}
+
 // handlesByHand makes the calls that have no retries.
 func handlesByHand(w *world) {
 	p := w.newProcess()
@@ -111,6 +142,7 @@ func handlesByHand(w *world) {
 			w.running.Go(func() {
 				time.Sleep(500 * ms)
 				w.call(func() error { return h.Extend(background, 0) })
+				w.call(func() error { _, err := p.locker().Inspect(background, h.Key()); return err })
 				time.Sleep(500 * ms)
 				w.call(func() error { return h.Release(background) })
 			})
@@ -171,7 +203,7 @@ func leadersAndStandbys(w *world, leaders int) {
 	lead := func(ctx context.Context) error {
 		select {
 		case at := <-steppedDown:
-			w.longest(compare.TakeOver, time.Since(at))
+			w.average(compare.TakeOver, time.Since(at))
 		default:
 		}
 		select {
@@ -183,11 +215,15 @@ func leadersAndStandbys(w *world, leaders int) {
 	}
 	for range leaders + 3 {
 		p := w.newProcess()
-		w.running.Go(func() { _ = p.locker().Lead(ctx, "leader", lead, w.options(distlock.WithPermits(leaders))...) })
+		w.running.Go(func() {
+			if err := p.locker().Lead(ctx, "leader", lead, w.options(distlock.WithPermits(leaders))...); err != nil && ctx.Err() == nil {
+				w.add(compare.LeadersGone, 1)
+			}
+		})
 		time.Sleep(50 * ms)
 	}
 	if <-ctx.Done(); len(steppedDown) > 0 {
-		w.longest(compare.TakeOver, time.Since(<-steppedDown))
+		w.average(compare.TakeOver, time.Since(<-steppedDown))
 	}
 }
 
@@ -223,4 +259,31 @@ func shortLivedProcesses(w *world) {
 	p := w.newProcess()
 	defer p.exit()
 	_ = p.locker().Do(background, "service", workFor(time.Until(w.ends.Add(w.renewal))), w.options()...)
+}
+
+// leasesOfManyLengths has quiet holders, each in its own process. Their leases would end at various times after
+// the trouble, so each delay of a renewal loses some of them.
+func leasesOfManyLengths(w *world) {
+	time.Sleep(time.Until(w.begins.Add(-400 * ms)))
+	for i, spare := range steps(40*ms, 4*time.Second, 10) {
+		p, ttl := w.newProcess(), time.Until(w.ends)*101/100+spare
+		w.running.Go(func() { _ = p.locker().Do(background, ownKey(i), workFor(ttl+time.Second), distlock.WithTTL(ttl)) })
+	}
+}
+
+// floodOfKeys has so many calls in a short time that some may be shed.
+func floodOfKeys(w *world) {
+	p := w.newProcess()
+	p.do(background, "first", 0)
+	time.Sleep(time.Until(w.begins))
+	for i := range 600 / len(w.servers) {
+		w.running.Go(func() {
+			ctx, cancel := context.WithTimeout(background, 2*time.Second)
+			defer cancel()
+			p.do(ctx, ownKey(i), 0)
+		})
+		if i%20 == 19 {
+			time.Sleep(50 * ms)
+		}
+	}
 }

@@ -34,12 +34,17 @@ const (
 	detour   = "detour"   // the network's delay grows to detourDelay, in three seconds
 	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
+	denied   = "denied"   // it rejects scripts, as after a change of permissions
+	deaf     = "deaf"     // it serves scripts, but closes each connection that subscribes
+	flush    = "flush"    // it loses its data at the beginning
 
 	detourDelay = 300 * time.Millisecond
 	burstPeriod = 300 * time.Millisecond
 )
 
-var troubles = []string{none, refused, restart, hang, pause, dropped, loading, slow, bursts, detour, failover, lagging}
+var troubles = []string{
+	none, refused, restart, hang, pause, dropped, loading, slow, bursts, detour, failover, lagging, denied, deaf, flush,
+}
 
 // maxRequests ends a hot loop, which would take minutes of real time. The servers then stop answering.
 const maxRequests = 50_000
@@ -59,6 +64,7 @@ type server struct {
 // A link is the server's end of a connection.
 type link struct {
 	net.Conn
+	from    *process
 	oneWay  time.Duration
 	opened  time.Time
 	node    *twin.Node // guarded by server.mu, as is channel
@@ -87,10 +93,16 @@ func (s *server) beginTrouble() {
 	case restart:
 		s.node.Restart(nodeTime(), twin.Lost)
 		fallthrough
-	case refused:
+	case refused, deaf:
 		for l := range s.links {
-			_ = l.Close()
+			if s.trouble != deaf || l.channel != "" {
+				_ = l.Close()
+			}
 		}
+	case flush:
+		s.node.Restart(nodeTime(), twin.Lost)
+	case denied:
+		s.node.Fail(twin.NoPermission)
 	case loading:
 		s.node.Fail(twin.Loading)
 	case failover:
@@ -111,21 +123,23 @@ func (s *server) endTrouble() {
 }
 
 // dial connects a client that is roundTrip away.
-func (s *server) dial(ctx context.Context, roundTrip time.Duration) (net.Conn, error) {
+func (s *server) dial(ctx context.Context, from *process, roundTrip time.Duration) (net.Conn, error) {
 	if !sleep(ctx, roundTrip) {
 		return nil, ctx.Err()
 	}
 	if s.suffers(refused) {
 		return memnet.Dial(memnet.NewAddr().String()) // nothing listens there
 	}
-	s.w.add(compare.Connections, 1)
+	if !from.hasCrashed.Load() {
+		s.w.add(compare.Connections, 1)
+	}
 	client, conn := memnet.Pipe()
 	if _, isPooled := ctx.Deadline(); !isPooled { // see redistest.Dial
 		context.AfterFunc(ctx, func() { _ = client.Close() })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := &link{Conn: conn, oneWay: roundTrip / 2, opened: time.Now(), node: s.node}
+	l := &link{Conn: conn, from: from, oneWay: roundTrip / 2, opened: time.Now(), node: s.node}
 	s.links[l] = true
 	go s.serve(l)
 	return client, nil
@@ -147,7 +161,7 @@ func (s *server) serve(l *link) {
 	}()
 	for {
 		requests := l.read()
-		if requests == nil || s.suffers(restart) || s.suffers(refused) {
+		if requests == nil || s.suffers(restart) || s.suffers(refused) || s.suffers(deaf) && requests[0][0] == "subscribe" {
 			return
 		}
 		scripts := 0
@@ -156,7 +170,7 @@ func (s *server) serve(l *link) {
 				scripts++
 			}
 		}
-		if s.w.add(compare.Requests, float64(scripts)) > maxRequests || s.isDead(l) {
+		if l.from.hasCrashed.Load() || s.w.add(compare.Requests, float64(scripts)) > maxRequests || s.isDead(l) {
 			continue
 		}
 		time.Sleep(time.Until(s.runsAt(scripts)))

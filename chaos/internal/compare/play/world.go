@@ -64,7 +64,7 @@ func newWorld(s compare.Situation, round int) *world {
 		samples: make(map[compare.Figure]float64), renewedAt: make(map[string]time.Time),
 		figures: compare.Figures{
 			compare.Successes: 0, compare.Failures: 0, compare.WrongErrors: 0, compare.LostLeases: 0, compare.Orphans: 0,
-			compare.ErrorReplies: 0,
+			compare.ErrorReplies: 0, compare.LeadersGone: 0,
 		},
 	}
 	w.setting.Trace = &distlock.Trace{Acquired: w.onAcquired, Extended: w.onExtended, Ended: w.onEnded}
@@ -77,16 +77,24 @@ func newWorld(s compare.Situation, round int) *world {
 	random, length := rand.New(w.random), must(time.ParseDuration(s[compare.Length]))
 	w.begins = time.Now().Add(2*w.renewal - time.Duration(random.Int64N(int64(400*ms))))
 	w.ends = w.begins.Add(time.Duration(float64(length) * (0.85 + 0.3*random.Float64())))
-	n := len(w.roundTrips)
-	struck := map[string]int{"minority": max(n/2, 1), "majority": n/2 + 1, "all": n} // a lone node is always struck
-	for i := range n {
-		trouble := s[compare.Trouble]
-		if i >= struck[s[compare.Struck]] {
-			trouble = none
-		}
-		w.servers = append(w.servers, newServer(w, trouble))
+	for i := range w.roundTrips {
+		w.servers = append(w.servers, newServer(w, troubleOf(s, i, len(w.roundTrips))))
 	}
 	return w
+}
+
+// troubleOf returns the trouble of the i-th of n nodes. A lone node is always struck. With "last-empty" and
+// "last-hung", the trouble strikes a minority, and the last node has another one, so the minority is needed.
+func troubleOf(s compare.Situation, i, n int) string {
+	switch struck := s[compare.Struck]; {
+	case i < max(n/2, 1), struck == "majority" && i == n/2, struck == "all":
+		return s[compare.Trouble]
+	case i == n-1 && struck == "last-empty":
+		return flush
+	case i == n-1 && struck == "last-hung":
+		return hang
+	}
+	return none
 }
 
 // Read gives the library the random bits of its tokens, from which it also takes its jitter.
@@ -127,22 +135,27 @@ func (w *world) call(f func() error) bool {
 		w.add(compare.Successes, 1)
 		return true
 	}
-	if w.add(compare.Failures, 1); !hasRightSentinel(err) {
+	w.average(compare.MeanFailure, time.Since(began))
+	if w.add(compare.Failures, 1); !w.hasRightSentinel(err) {
 		w.add(compare.WrongErrors, 1)
 	}
 	return false
 }
 
 // hasRightSentinel reports whether a program can tell from err what has happened.
-func hasRightSentinel(err error) bool {
+func (w *world) hasRightSentinel(err error) bool {
+	if errors.Is(err, distlock.ErrRejected) {
+		return w.servers[0].trouble == denied
+	}
 	failed, is := errors.AsType[*distlock.AcquisitionError](err)
 	if !is {
-		return !errors.Is(err, distlock.ErrRejected)
+		return true
 	}
 	return errors.Is(err, distlock.ErrUnavailable) || errors.Is(err, distlock.ErrHeld) && !strings.HasPrefix(failed.Key, ownKeys)
 }
 
 func (w *world) onAcquired(e distlock.Event) {
+	w.average(compare.MeanGrant, e.Elapsed)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.renewedAt[e.Token] = time.Now()
