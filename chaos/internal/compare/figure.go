@@ -54,7 +54,7 @@ var tolerances = map[Figure]tolerance{
 	MeanFailure: {factor: 1.3, amount: 0.03, isWait: true},
 	Overtime:    {factor: 1.3, amount: 0.03},
 	LongestCall: {factor: 1.3, amount: 0.05, isWait: true},
-	Close:       {factor: 1.3, amount: 0.1},
+	Close:       {factor: 1.3, amount: 0.05},
 	OwnCommand:  {factor: 1.5, amount: 0.3},
 	TakeOver:    {factor: 1.3, amount: 0.015, isWait: true},
 
@@ -65,7 +65,7 @@ var tolerances = map[Figure]tolerance{
 	Requests:     {factor: 1.3, amount: 20, isCost: true},
 	Commands:     {factor: 1.3, amount: 100, isCost: true},
 	ErrorReplies: {factor: 1.5, amount: 8},
-	Connections:  {factor: 1.5, amount: 15},
+	Connections:  {factor: 1.4, amount: 10},
 }
 
 // isWorse reports whether a user who knows before would notice that f is worse in after.

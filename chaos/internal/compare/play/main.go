@@ -35,9 +35,9 @@ var (
 	noTrades = flag.Bool("no-trades", false, "also report what is worse on purpose")
 )
 
-// space lists some values several times, because most programs run with those.
+// space lists some values several times, because they are common, or cheap to play.
 var space = compare.Space{
-	compare.Program:    slices.Sorted(maps.Keys(programs)),
+	compare.Program:    append(slices.Sorted(maps.Keys(programs)), "rare", "quiet", "exits"),
 	compare.Trouble:    troubles,
 	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s"},
 	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},

@@ -24,6 +24,7 @@ var programs = map[string]func(*world){
 	"leases":    manyLeases,
 	"exits":     shortLivedProcesses,
 	"ttls":      leasesOfManyLengths,
+	"quiet":     quietProcesses,
 	"workers":   func(w *world) { poolOfWorkers(w, 18, 2*time.Second) },
 	"flood":     floodOfKeys,
 
@@ -133,14 +134,14 @@ func poolOfWorkers(w *world, workers int, deadline time.Duration) {
 // handlesByHand makes the calls that have no retries.
 func handlesByHand(w *world) {
 	p := w.newProcess()
-	w.every(400*ms, func(i int) {
+	w.every(250*ms, func(i int) {
 		w.call(func() error {
 			h, err := p.locker().TryAcquire(background, ownKey(i), w.options()...)
 			if err != nil {
 				return err
 			}
 			w.running.Go(func() {
-				time.Sleep(500 * ms)
+				time.Sleep(time.Second)
 				w.call(func() error { return h.Extend(background, 0) })
 				w.call(func() error { _, err := p.locker().Inspect(background, h.Key()); return err })
 				time.Sleep(500 * ms)
@@ -285,5 +286,28 @@ func floodOfKeys(w *world) {
 		if i%20 == 19 {
 			time.Sleep(50 * ms)
 		}
+	}
+}
+
+// quietProcesses each make one call in the trouble, so no later request tells them that it is over.
+func quietProcesses(w *world) {
+	time.Sleep(time.Until(w.begins.Add(-time.Second)))
+	for i := range 8 {
+		w.running.Go(func() {
+			l := w.newProcess().locker()
+			h, err := l.Acquire(background, ownKey(i), distlock.WithTTL(time.Minute))
+			if err != nil {
+				return
+			}
+			time.Sleep(time.Until(w.begins.Add(ms + w.ends.Sub(w.begins)*time.Duration(i)/8)))
+			switch i % 4 {
+			case 0, 2:
+				w.call(func() error { return h.Release(background) })
+			case 1:
+				w.call(func() error { return h.Extend(background, 0) })
+			case 3:
+				w.call(func() error { _, err := l.Acquire(background, ownKey(-i)); return err })
+			}
+		})
 	}
 }
