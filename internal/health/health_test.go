@@ -63,7 +63,7 @@ func TestOneCallerInEachIntervalMayProbeOrRetry(t *testing.T) {
 	s := health.NewServer()
 	probes, retries := 0, 0
 	for now := time.Second; now < 11*time.Second; now += ms {
-		if s.ClaimProbe(now, true) {
+		if s.ClaimProbe(now, time.Second, true) {
 			probes++
 		}
 		if s.ClaimRetry(now) == 0 {
@@ -71,9 +71,9 @@ func TestOneCallerInEachIntervalMayProbeOrRetry(t *testing.T) {
 		}
 	}
 	require.Equal(t, []int{10, 10}, []int{probes, retries})
-	require.False(t, s.ClaimProbe(time.Minute, false))
+	require.False(t, s.ClaimProbe(time.Minute, time.Second, false))
 	answer(health.Healthy)(s, time.Minute)
-	require.True(t, s.ClaimProbe(time.Minute, false))
+	require.True(t, s.ClaimProbe(time.Minute, time.Second, false))
 }
 
 func TestEachSuccessWakesTwoSleepersOnce(t *testing.T) {

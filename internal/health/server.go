@@ -48,11 +48,11 @@ type Server struct {
 	Sleepers Sleepers
 	Gate     Gate
 
-	mu        sync.Mutex
-	status    Status
-	load      load
-	shedder   shedder
-	nextProbe Instant // the earliest time to repeat a probe; 0 if there has been none since the latest answer
+	mu       sync.Mutex
+	status   Status
+	load     load
+	shedder  shedder
+	probedAt Instant // 0 if there has been no probe since the latest answer
 }
 
 // A Status is a snapshot of a Server.
@@ -128,7 +128,7 @@ func (s *Server) RecordAnswer(p Pipeline, now Instant, roundTrip time.Duration, 
 	if roundTrip >= st.Slowest || now-st.slowestAt > time.Second {
 		st.Slowest, st.slowestAt = roundTrip, now
 	}
-	s.nextProbe = 0
+	s.probedAt = 0
 }
 
 // RecordNoAnswer records that p has ended without an answer. The new state is Hanging or Unreachable. If the server
@@ -144,15 +144,15 @@ func (s *Server) RecordNoAnswer(p Pipeline, now Instant, dialErr error, state St
 }
 
 // ClaimProbe reports whether the caller may look for a connection that works, for all requests that are
-// overdue. The first probe since an answer may go at once. Further probes go once in each ProbeInterval, and
-// only if mayRepeat is true.
-func (s *Server) ClaimProbe(now Instant, mayRepeat bool) bool {
+// overdue. The first probe since an answer may go at once. A further probe may go once the interval has passed,
+// and only if mayRepeat is true.
+func (s *Server) ClaimProbe(now Instant, interval time.Duration, mayRepeat bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now < s.nextProbe || s.nextProbe != 0 && !mayRepeat {
+	if s.probedAt != 0 && (!mayRepeat || now-s.probedAt < interval) {
 		return false
 	}
-	s.nextProbe = now + ProbeInterval
+	s.probedAt = now
 	return true
 }
 

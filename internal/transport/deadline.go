@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -179,4 +180,11 @@ func (r *Request) restartClock() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.since = r.queue.sender.now()
+}
+
+// atMostPatience shortens a delay that r could not wait for, as with the last renewals of a lease.
+func (r *Request) atMostPatience(delay time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return min(cmp.Or(r.Patience, delay), delay)
 }
