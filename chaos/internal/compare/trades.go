@@ -21,21 +21,21 @@ type Trade struct {
 // trades is emptied at a release.
 var trades = []Trade{
 	{
-		both, `/(hang|dropped)/`,
+		both, `/(hang|dropped|last-hung)/`,
 		[]Figure{Connections},
 		4, 0,
 		"While logins hang, one probe a second opens a connection. So a lease is renewed within a second of the outage.",
 	},
 	{
-		both, `^(readers|turns|once)/dropped/|^once/hang/`,
+		both, `^(readers|turns|once|races|quiet|expiries|crashes)/dropped/|^(once|quiet)/hang/`,
 		[]Figure{Requests, Commands},
 		3, 0,
 		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
-		both, `/no-wakeups$`,
+		both, `/no-wakeups$|^(races|timeouts)/(refused|restart|failover|pause)/`,
 		[]Figure{Commands},
-		1.6, 0,
+		1.8, 0,
 		"A refusal takes one more command, which shows that the server is a master.",
 	},
 	{
@@ -70,14 +70,14 @@ var trades = []Trade{
 	},
 	{
 		both, `/lagging/`,
-		[]Figure{MeanCall, MeanGrant, TakeOver},
-		1, 1,
+		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver},
+		1.5, 1,
 		"After replicas were missing, an attempt first waits for them without the key, so that it does not look like an owner.",
 	},
 	{
 		both, `^exits/.*/(majority|all|last-hung|one)/`,
 		[]Figure{Close},
-		1, 0.3,
+		1, 0.6,
 		"Close also waits for the release after a probe, and until a healthy majority is clean.",
 	},
 	{
@@ -94,38 +94,50 @@ var trades = []Trade{
 	},
 	{
 		both, `/(failover|loading)/`,
-		[]Figure{TakeOver},
-		1, 0.3,
+		[]Figure{TakeOver, MeanGrant, MeanCall},
+		1, 0.6,
 		"A waiter does not subscribe while its attempts get errors, and a former master's refusal is now an error.",
 	},
 	{
-		both, `/(refused|restart|loading|failover)/.*/many-retries$`,
-		[]Figure{MeanCall, MeanFailure, LongestCall},
+		both, `/(refused|restart|loading|failover)/.*/(many|slow)-retries$|^workers/refused/`,
+		[]Figure{MeanCall, MeanFailure, LongestCall, Connections},
 		2, 0,
 		"A call whose attempts fail fast uses all its retries.",
+	},
+	{
+		both, `^(timeouts|once|stream)/lagging/`,
+		[]Figure{WrongErrors, Requests, Commands, Connections},
+		1.7, 4,
+		"The wait for replicas without the key is two more requests, and a short deadline can end before the first answer.",
+	},
+	{
+		both, `^(expiries|crashes)/(pause|hang)/`,
+		[]Figure{TakeOver},
+		1, 0.2,
+		"Overdue requests are no longer all copied. In return, a waiter may be a moment later after a pause.",
 	},
 
 	// f080778 had made these trades already.
 	{
-		older, `/(hang|pause|dropped|lagging)/.*/(many-retries|read-timeout)$`,
+		older, `/(hang|pause|dropped|lagging)/.*/(many-retries|slow-retries|read-timeout)$`,
 		[]Figure{Failures, Successes},
 		2, 100,
 		"The retries of a call on a server that hangs share one ReadTimeout.",
 	},
 	{
-		older, `^(rare|deadlines)/`,
+		older, `^(rare|deadlines|timeouts)/`,
 		[]Figure{WrongErrors},
 		1, 2,
 		"A deadline that ends before the first failure is known does not blame Redis.",
 	},
 	{
-		older, `^(rare|deadlines)/(bursts|slow|detour)/`,
+		older, `^(rare|deadlines|timeouts)/(bursts|slow|detour)/`,
 		[]Figure{WrongErrors},
 		1, 25,
 		"Nor does one that ends while Redis keeps answering.",
 	},
 	{
-		older, `/(majority|all|one)/`,
+		older, `/(majority|all|last-hung|one)/`,
 		[]Figure{Close},
 		1, 1,
 		"Close repeats a release for up to two seconds if the key would block the lock.",
@@ -153,6 +165,30 @@ var trades = []Trade{
 		[]Figure{NextRenewal, LossSignal},
 		1, 1.2,
 		"A server that fails is asked once a second, and not ten times a second for each lease.",
+	},
+	{
+		older, `^ttls/.*/slow-retries$|^leases/dropped/.*/idle-connections$`,
+		[]Figure{LostLeases, NextRenewal},
+		1, 2,
+		"For the same reason, a lease can be lost that ends just after the outage, and dead connections are used up later.",
+	},
+	{
+		older, `/lagging/|^(rush/failover|handles/refused|crashes/denied)/`,
+		[]Figure{MeanCall, MeanFailure, LongestCall},
+		1, 1.5,
+		"A call that fails has waited longer for replicas or for a node that might still answer.",
+	},
+	{
+		older, `^(hot/none|releases/flush)/`,
+		[]Figure{LongestCall, TakeOver},
+		1.4, 0.1,
+		"A waiter relies on its place in the queue, and polls less.",
+	},
+	{
+		older, `^leases/slow/0.7s/`,
+		[]Figure{Connections},
+		2, 0,
+		"A server that is slow for a moment is treated like one that hangs.",
 	},
 }
 
