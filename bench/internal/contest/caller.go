@@ -55,7 +55,7 @@ func serveJob(ctx context.Context, text string) error {
 	if err := json.Unmarshal([]byte(text), &j); err != nil {
 		return err
 	}
-	known := append(onOne(), onMany()...)
+	known := slices.Concat(onOne(), onMany(), []peer.Contestant{peer.RedsyncEager})
 	i := slices.IndexFunc(known, func(c peer.Contestant) bool { return c.Name == j.Contestant })
 	if i < 0 {
 		return fmt.Errorf("unknown contestant %q", j.Contestant)

@@ -74,6 +74,9 @@ func overloads() []*Workload {
 			if n == 1 {
 				contestants[2] = peer.Redislock
 			}
+			if limit.traffic.OneKey { // The delay between retries decides how much of the time a key is in use.
+				contestants = append(contestants, peer.RedsyncEager)
+			}
 			for _, call := range []struct{ name, title string }{{"wait", "waiting calls"}, {"try", "single tries"}} {
 				o := &overload{limit, n}
 				o.traffic.Try = call.name == "try"
