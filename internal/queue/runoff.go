@@ -15,7 +15,7 @@ import (
 type runoff[R any] struct {
 	done chan struct{}
 
-	// heldAt is a time at or after which the lock was found held, or 0. It may be read once done is closed.
+	// The lock was found held at heldAt or later; 0 means that it was not. Read it once done is closed.
 	heldAt clock.Instant
 	result R // for the errors of the other callers
 }
