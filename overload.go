@@ -52,7 +52,7 @@ func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called
 	return err
 }
 
-// An admission is the result of a wait for overloaded nodes.
+// An admission is the result of a wait for overloaded nodes. A larger one is worse.
 type admission uint8
 
 const (
@@ -119,12 +119,20 @@ func (a *acquisition) awaitAdmission() admission {
 // wasNotAdmitted reports whether the latest attempt has waited in vain for overloaded nodes.
 func (a *acquisition) wasNotAdmitted() bool { return a.last != nil && a.last.isSurplus }
 
-// admitTogether makes one decision for the next attempts of a group, because a part of its keys is of no use.
-func admitTogether(batch []*acquisition) {
-	if len(batch) > 1 {
-		decision := batch[0].awaitAdmission()
-		for _, a := range batch {
-			a.admission = decision
+// admitTogether decides about the next attempts of a group, because a part of its keys is of no use. It waits
+// once at the gate of each shard.
+func (l *Locker) admitTogether(batch []*acquisition) {
+	store, ok := l.store.(healthStore)
+	if !ok || len(batch) < 2 {
+		return
+	}
+	decision, passed := admittedAtOnce, make(map[*health.Gate]bool)
+	for _, a := range batch {
+		if gate := store.Gate(a.redisKey); !passed[gate] && decision != notAdmitted {
+			decision, passed[gate] = max(decision, a.awaitAdmission()), true
 		}
+	}
+	for _, a := range batch {
+		a.admission = decision
 	}
 }
