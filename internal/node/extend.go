@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -89,13 +90,15 @@ func (e *extend) follow(x *Exchange, reply Reply) Reply {
 }
 
 // repeat sends a stale extension again, without its limit. A server that has hung answers several renewals of a
-// lease together, and one repeat is enough for them.
+// lease together, and one repeat is enough for them. A repeat that is overdue does not hold up the next one.
 func (e *extend) repeat(x *Exchange) Reply {
 	if isRenewal := e.expires > 0; isRenewal {
-		if _, isUnderWay := x.node.repeats.LoadOrStore(e.effect.value, nil); isUnderWay {
+		now := clock.Now()
+		if sent, has := x.node.repeats.LoadOrStore(e.effect.value, now); has && now.Sub(sent.(clock.Instant)) < x.call.timeout {
 			return Reply{Err: errStale}
 		}
-		defer x.node.repeats.Delete(e.effect.value)
+		x.node.repeats.Store(e.effect.value, now)
+		defer x.node.repeats.CompareAndDelete(e.effect.value, now)
 	}
 	return x.do(&extend{base: e.base})
 }

@@ -34,7 +34,7 @@ type Node struct {
 	subs        subscriptions
 	records     records
 	renewals    sync.Map // the first unanswered *Exchange, by the token of its lease
-	repeats     sync.Map // the tokens whose stale renewal is being repeated
+	repeats     sync.Map // when the unanswered repeat of a stale renewal was sent, by its token
 }
 
 // New returns the nodes of one Locker, one for each client.

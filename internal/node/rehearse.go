@@ -18,15 +18,10 @@ func (n *Node) rehearsed(c *Call) *Call {
 	return c
 }
 
-func (r rehearsal) eval(*Node) scripts.Eval {
-	if a := r.acquire; owner.IsShared(a.token) {
-		return r.evalOn(a.key, scripts.TombstoneKey(a.key, a.token))
-	}
-	return r.evalOn(r.acquire.key)
-}
+func (r rehearsal) eval(*Node) scripts.Eval { return r.evalOn(r.acquire.key) }
 
-func (r rehearsal) evalOn(keys ...string) scripts.Eval {
-	return scripts.Rehearse.Eval(keys, r.acquire.token, millis(r.acquire.ttl))
+func (r rehearsal) evalOn(key string) scripts.Eval {
+	return scripts.Rehearse.EvalOn(key, r.acquire.token, millis(r.acquire.ttl))
 }
 
 // parse never returns a vote, because only the acquisition may. Absent means that the lock is free.
@@ -39,8 +34,11 @@ func (rehearsal) needsMore(_ *Node, reply Reply) bool { return reply.Err == nil 
 // A reader always waits for the replicas, and writes to a key of its own for that. Otherwise it would join
 // readers that are not confirmed either, and together they would keep the lock.
 func (r rehearsal) follow(x *Exchange, reply Reply) Reply {
-	if reply.Absent || owner.IsShared(r.acquire.token) {
-		key := x.keyForReplicas(len(x.first.Keys()) - 1)
+	if isReader := owner.IsShared(r.acquire.token); reply.Absent || isReader {
+		key := x.keyForReplicas(0)
+		if isReader {
+			key = scripts.TombstoneKey(key, r.acquire.token)
+		}
 		if res := x.step(r.evalOn(key), x.replicas(0)); res.Err != nil {
 			return x.failed(res.Err)
 		}

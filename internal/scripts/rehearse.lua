@@ -1,7 +1,7 @@
 -- rehearse: if the lock is free, write to it and leave it free. A WAIT on this connection then shows whether
 -- replicas would confirm a grant, and no other caller sees an owner meanwhile.
 --
--- KEYS  1 lock, or a reader's tombstone   2 that tombstone, only for the client's hooks to name (optional)
+-- KEYS  1 lock, or a reader's tombstone
 -- ARGV  1 token  2 TTL in ms
 --
 -- Returns 1 if it has written, and 0 if the key exists.
