@@ -114,7 +114,7 @@ var trades = []Trade{
 		both, `^(expiries|crashes)/(pause|hang)/`,
 		[]Figure{TakeOver},
 		1, 0.2,
-		"Overdue requests are no longer all copied. In return, a waiter may be a moment later after a pause.",
+		"Only one overdue request is copied, so a waiter may be a moment later after a pause.",
 	},
 
 	// f080778 had made these trades already.

@@ -157,8 +157,11 @@ func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
 		workers    int
 		deadline   time.Duration
 	}{
-		{"one", 100, time.Second}, {"one", 150, 2 * time.Second}, {"one", 200, 2 * time.Second},
-		{"one", 450, time.Hour}, {"regions", 150, 2 * time.Second},
+		{"one", 100, time.Second},
+		{"one", 150, 2 * time.Second},
+		{"one", 200, 2 * time.Second},
+		{"one", 450, time.Hour},
+		{"regions", 150, 2 * time.Second},
 	} {
 		figures := playWith(t, "rare/slow/15s/all/"+c.deployment+"/defaults", func(w *world) {
 			w.scriptTime = 5 * ms

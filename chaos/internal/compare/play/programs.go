@@ -217,7 +217,8 @@ func leadersAndStandbys(w *world, leaders int) {
 	for range leaders + 3 {
 		p := w.newProcess()
 		w.running.Go(func() {
-			if err := p.locker().Lead(ctx, "leader", lead, w.options(distlock.WithPermits(leaders))...); err != nil && ctx.Err() == nil {
+			err := p.locker().Lead(ctx, "leader", lead, w.options(distlock.WithPermits(leaders))...)
+			if err != nil && ctx.Err() == nil {
 				w.add(compare.LeadersGone, 1)
 			}
 		})
