@@ -163,3 +163,17 @@ func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 		require.Zero(t, gate.Waiting())
 	})
 }
+
+// A throttled process reads some answers at once, and the others after its next pause.
+func TestOneQuickAnswerDoesNotEndTheShedding(t *testing.T) {
+	s := health.NewServer()
+	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
+	s.RecordAnswer(s.Begin(0, 1), 100*ms, 100*ms, health.Healthy)
+	require.False(t, health.ShouldShed(s, 100*ms, d), "a burst")
+	s.RecordAnswer(s.Begin(100*ms, 40), 500*ms, 400*ms, health.Healthy)
+	require.True(t, health.ShouldShed(s, 500*ms, d))
+	s.RecordAnswer(s.Begin(500*ms, 40), 501*ms, ms, health.Healthy)
+	require.True(t, health.ShouldShed(s, 501*ms, d))
+	s.RecordAnswer(s.Begin(1500*ms, 40), 1501*ms, ms, health.Healthy)
+	require.False(t, health.ShouldShed(s, 1501*ms, d), "a second without a slow answer")
+}

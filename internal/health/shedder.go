@@ -45,6 +45,8 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		sh.maxTimeLeft = max(sh.maxTimeLeft, 2*d.TimeLeft) // Calls with the same timeout differ in their time left.
 	}
 
+	// A throttled process reads some answers at once, so the latest one alone would let a flood of calls in.
+	wait = max(wait, s.status.Slowest)
 	usefulWait := min(s.load.allowedDelay(d.TimeLeft/4, d), d.TimeLeft/2)
 	isSurplus := isSwamped || d.TimeLeft <= sh.maxTimeLeft && wait >= usefulWait
 	if isSurplus {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -56,7 +57,7 @@ var bottlenecks = []bottleneck{
 		name: "process", title: "a throttled process",
 		about: "Each call has its own key and works for 1 ms. The process runs on one core for 10 ms of each 100 (SIGSTOP). " +
 			"The capacity is measured once for all libraries: " +
-			"what 64 goroutines complete in such a process with a plain SET NX lock.",
+			"what 64 goroutines complete with a plain SET NX lock, as the median of three such processes.",
 		traffic: traffic{Lockers: 1, Work: time.Millisecond, Throttled: true},
 	},
 }
@@ -114,30 +115,37 @@ type overload struct {
 	nodes int
 }
 
-// measure offers all Loads at the same time, each from its own process to its own servers.
+// measure offers all Loads at the same time.
 func (o *overload) measure(ctx context.Context, e *Entrant, b Budget) (Sample, error) {
 	window := countedDeadlines * b.Deadline
 	if o.capacity == 0 {
-		t, err := o.offer(ctx, peer.ByHand, b, closedLoop, 0)
+		tallies, err := o.offerAll(ctx, peer.ByHand, b, func(Load) float64 { return closedLoop })
 		if err != nil {
 			return Sample{}, fmt.Errorf("measure the capacity: %w", err)
 		}
-		o.capacity = float64(max(1, t.Locks)) / window.Seconds()
+		slices.SortFunc(tallies, func(a, b tally) int { return a.Locks - b.Locks })
+		o.capacity = float64(max(1, tallies[len(tallies)/2].Locks)) / window.Seconds()
 	}
-	tallies, errs := make([]tally, len(Loads)), make([]error, len(Loads))
-	var all sync.WaitGroup
-	for i, l := range Loads {
-		// Throttled processes run in different parts of the period, so they do not compete for cores.
-		offset := throttlePeriod * time.Duration(i) / time.Duration(len(Loads))
-		all.Go(func() { tallies[i], errs[i] = o.offer(ctx, e.Contestant, b, float64(l)*o.capacity, offset) })
-	}
-	all.Wait()
-	if err := errors.Join(errs...); err != nil {
+	tallies, err := o.offerAll(ctx, e.Contestant, b, func(l Load) float64 { return float64(l) * o.capacity })
+	if err != nil {
 		return Sample{}, err
 	}
 	values := overloadValues(tallies, o.nodes, window)
 	values[Capacity] = o.capacity
 	return Sample{Values: values}, nil
+}
+
+// offerAll returns a tally for each of the Loads. Each is offered by its own process to its own servers.
+func (o *overload) offerAll(ctx context.Context, c peer.Contestant, b Budget, rateOf func(Load) float64) ([]tally, error) {
+	tallies, errs := make([]tally, len(Loads)), make([]error, len(Loads))
+	var all sync.WaitGroup
+	for i, l := range Loads {
+		// Throttled processes run in different parts of the period, so they do not compete for cores.
+		offset := throttlePeriod * time.Duration(i) / time.Duration(len(Loads))
+		all.Go(func() { tallies[i], errs[i] = o.offer(ctx, c, b, rateOf(l), offset) })
+	}
+	all.Wait()
+	return tallies, errors.Join(errs...)
 }
 
 // offer measures one rate on new servers, so that no backlog or key of an earlier turn counts.
