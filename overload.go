@@ -67,7 +67,7 @@ const (
 func (a *acquisition) ifAdmitted(permit int, ask func(permit int) Result) (res Result) {
 	decision := a.admission
 	if a.admission = undecided; decision == undecided {
-		decision = a.awaitAdmission()
+		decision = a.awaitAdmission(0)
 	}
 	if decision == notAdmitted {
 		a.current = attempt{number: a.attempts, permit: permit}
@@ -86,7 +86,8 @@ func (a *acquisition) ifAdmitted(permit int, ask func(permit int) Result) (res R
 
 // awaitAdmission waits while the nodes are overloaded, and decides whether the call may ask them. In
 // lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
-func (a *acquisition) awaitAdmission() admission {
+// waited is what other gates have taken of those times.
+func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	store, ok := a.l.store.(healthStore)
 	if !ok {
 		return admittedAtOnce
@@ -96,7 +97,7 @@ func (a *acquisition) awaitAdmission() admission {
 	if a.limit.Patience == 0 { // After this silence, a request to a node that hangs still ends within four node timeouts.
 		d = health.Demand{TimeLeft: 3 * timeout, MaxSilence: timeout * 5 / 2}
 	}
-	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage())
+	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage()) - waited
 	holds := func(rule health.Rule) bool {
 		if deadline, ok := a.ctx.Deadline(); ok {
 			d.TimeLeft = min(d.TimeLeft, time.Until(deadline))
@@ -106,7 +107,7 @@ func (a *acquisition) awaitAdmission() admission {
 	if !holds(health.ShouldDelay) {
 		return admittedAtOnce
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, a.ttl/2)
+	ctx, cancel := context.WithTimeout(a.ctx, a.ttl/2-waited)
 	defer cancel()
 	defer context.AfterFunc(a.l.open, cancel)()
 	if store.Gate(a.redisKey).Wait(ctx, d, patience, holds) ||
@@ -126,10 +127,10 @@ func (l *Locker) admitTogether(batch []*acquisition) {
 	if !ok || len(batch) < 2 {
 		return
 	}
-	decision, passed := admittedAtOnce, make(map[*health.Gate]bool)
+	decision, passed, began := admittedAtOnce, make(map[*health.Gate]bool), clock.Now()
 	for _, a := range batch {
 		if gate := store.Gate(a.redisKey); !passed[gate] && decision != notAdmitted {
-			decision, passed[gate] = max(decision, a.awaitAdmission()), true
+			decision, passed[gate] = max(decision, a.awaitAdmission(clock.Since(began))), true
 		}
 	}
 	for _, a := range batch {

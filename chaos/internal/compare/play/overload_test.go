@@ -4,17 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/single"
 )
 
 // A caller makes the i-th call of a test.
@@ -170,4 +174,35 @@ func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
 		assert.Zero(t, figures[compare.Failures], "%+v", c)
 		assert.Greater(t, figures[compare.Successes], 500.0, "%+v", c)
 	}
+}
+
+func TestAGroupWaitsNoLongerForSeveralShardsThanForOne(t *testing.T) {
+	figures := playWith(t, "rare/slow/33s/all/five-distant/short-ttl", func(w *world) {
+		p, shards := w.newProcess(), make(map[string]string)
+		for i := range p.clients {
+			shards[strconv.Itoa(i)] = strconv.Itoa(i)
+		}
+		ring := redis.NewRing(&redis.RingOptions{
+			Addrs: shards, HeartbeatFrequency: time.Hour,
+			NewClient: func(o *redis.Options) *redis.Client { return p.clients[must(strconv.Atoi(o.Addr))].(*redis.Client) },
+		})
+		l, oneTry := must(single.New(ring, w.setting.Config)), distlock.WithWait(0)
+		p.clients, p.lockers = append(p.clients, ring), append(p.lockers, l)
+		time.Sleep(time.Until(w.begins))
+		for i := 0; time.Since(w.begins) < 20*time.Second; i++ {
+			w.running.Go(func() { _ = l.Do(background, ownKey(i), workFor(0), oneTry) })
+			if i%50 == 0 {
+				keys := strings.Fields(strings.ReplaceAll("a# b# c# d# e# f# g# h#", "#", strconv.Itoa(i)))
+				work := func(context.Context, *distlock.Group) error { return nil }
+				w.running.Go(func() {
+					if began, err := time.Now(), l.DoAll(background, keys, work, oneTry); strings.Contains(fmt.Sprint(err), "overloaded") {
+						w.longest(compare.LongestCall, time.Since(began))
+					}
+				})
+			}
+			time.Sleep(10 * ms)
+		}
+	})
+	require.Contains(t, figures, compare.LongestCall)
+	require.LessOrEqual(t, figures[compare.LongestCall], 3.1, "half of the TTL")
 }
