@@ -181,6 +181,9 @@ func (x *Exchange) Unawaited() { x.current.Load().Unawaited() }
 func (x *Exchange) GiveUp(reason error) Reply {
 	step := x.current.Load()
 	res := step.GiveUp(reason)
+	if _, lacksReplicas := x.call.op.(rehearsal); lacksReplicas && errors.Is(res.Err, context.DeadlineExceeded) {
+		res.Err = transport.ErrUnconfirmed
+	}
 	if !errors.Is(reason, res.Err) {
 		res.Err = x.node.explain(res.Err, x.first.Key())
 	}

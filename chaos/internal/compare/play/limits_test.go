@@ -144,3 +144,17 @@ func TestASingleTrySucceedsOnceTheReplicaIsBack(t *testing.T) {
 		assert.EqualValues(t, 1, figures[compare.Successes], name)
 	}
 }
+
+func TestAShortDeadlineBlamesAReplicaThatIsKnownToBeMissing(t *testing.T) {
+	playWith(t, "rare/lagging/15s/all/one/defaults", func(w *world) {
+		w.roundTrips = []time.Duration{100 * ms}
+		p := w.newProcess()
+		time.Sleep(time.Until(w.begins))
+		p.do(background, "job", 0, distlock.WithWait(0))
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(background, 50*ms)
+		defer cancel()
+		_, err := p.locker().TryAcquire(ctx, "job")
+		assert.ErrorIs(t, err, distlock.ErrUnavailable)
+	})
+}
