@@ -18,37 +18,100 @@ type Trade struct {
 	Reason string
 }
 
-// trades is emptied at a release.
+// trades is emptied at a release. The trades are grouped by the change that has caused them.
 var trades = []Trade{
+	// A lease is renewed within a second of the end of an outage.
 	{
 		both, `/(hang|dropped|last-hung)/`,
 		[]Figure{Connections},
 		4, 0,
-		"While logins hang, one probe a second opens a connection. So a lease is renewed within a second of the outage.",
+		"While logins hang, one probe a second opens a connection.",
 	},
 	{
-		both, `^(readers|turns|once|races|quiet|expiries|crashes)/dropped/|^(once|quiet)/hang/`,
+		both, `^(readers|once|races|quiet|expiries|crashes)/dropped/|^once/hang/|^quiet/(hang|.*/last-hung)/`,
 		[]Figure{Requests, Commands},
 		3, 0,
 		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
-		both, `/no-wakeups$|^(races|timeouts)/(refused|restart|failover|pause)/`,
+		both, `^ttls/|^leases/.*/last-empty/`,
+		[]Figure{Requests, Commands, ErrorReplies, Connections},
+		3.5, 0,
+		"A renewal that is overdue is tried once or twice a second.",
+	},
+	{
+		both, `^(expiries|crashes)/(pause|hang)/|^hot/.*/last-hung/`,
+		[]Figure{TakeOver, NextGrant},
+		1, 0.3,
+		"Only one overdue request is copied, so a waiter may be a moment later after a hang.",
+	},
+
+	// A former master decides nothing.
+	{
+		both, `/no-wakeups$|^(races|timeouts)/(refused|restart|failover|pause)/|^turns/restart/.*/no-pipelining$`,
 		[]Figure{Commands},
 		1.8, 0,
-		"A refusal takes one more command, which shows that the server is a master.",
+		"A refusal takes one more command. Waiters also refuse each other more often, because they wake together after an outage.",
 	},
 	{
-		both, `/failover/.*/no-wakeups$`,
-		[]Figure{ErrorReplies, Connections},
-		3, 0,
-		"That command fails on a replica, and go-redis then opens a new connection.",
+		both, `^(releases|rush)/failover/.*/last-`,
+		[]Figure{TakeOver, MeanCall, MeanFailure},
+		2, 0.1,
+		"A read-only node's refusal is an error, so a call waits for the vote of a distant or hung node.",
+	},
+
+	// A missing replica does not look like an owner.
+	{
+		both, `/lagging/`,
+		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver},
+		1.5, 0.5,
+		"After replicas were missing, an attempt first waits for them without the key.",
 	},
 	{
-		both, `/slow/`,
-		[]Figure{LongestCall},
-		1, 6,
-		"In overload the newest attempt goes first, so that it is served in time. Older ones wait longer.",
+		both, `^(timeouts|once|stream|turns)/lagging/`,
+		[]Figure{WrongErrors, Requests, Commands, Connections},
+		2, 4,
+		"That wait is two more requests. A short deadline can end before the first wait has failed.",
+	},
+
+	// A call keeps its retries, and Close waits for the right releases.
+	{
+		both, `/(refused|restart|failover)/.*/(many|slow)-retries$|^quiet/refused/.*/read-timeout$`,
+		[]Figure{MeanCall, MeanFailure, LongestCall, Connections},
+		2.2, 0,
+		"A call whose attempts fail fast uses all its retries.",
+	},
+	{
+		both, `^exits/.*/(majority|all|last-hung|one)/`,
+		[]Figure{Close},
+		1, 0.7,
+		"Close also waits for the release after a probe, and until a healthy majority is clean.",
+	},
+	{
+		both, `^exits/loading/3s/all/.*/two-lockers$`,
+		[]Figure{Orphans},
+		1, 16,
+		"A Locker without keys closes at once, so its process may exit before an outage of more than two seconds is over.",
+	},
+
+	// Overload fails only the surplus, and a healthy quorum counts no errors.
+	{
+		both, `^deadlines/slow/3s/`,
+		[]Figure{Failures},
+		1, 20,
+		"Some attempts that are held back would have been served, because the server happens to recover.",
+	},
+	{
+		both, `^flood/slow/3s/.*/no-pipelining$`,
+		[]Figure{Failures, Successes},
+		1, 200,
+		"The same holds for calls that are shed.",
+	},
+	{
+		both, `^releases/slow/33s/`,
+		[]Figure{TakeOver},
+		2, 1,
+		"A slow server now serves the waiters, slowly. Those that get nothing until it has recovered count as prompt.",
 	},
 	{
 		both, `^rush/bursts/`,
@@ -57,108 +120,48 @@ var trades = []Trade{
 		"Callers share a last attempt. Their own attempts could find the lock free before its notification had come.",
 	},
 	{
-		both, `^exits/(lagging|failover)/`,
-		[]Figure{Failures},
-		1, 3,
-		"A call is through its MaxRetries sooner, because it makes no futile repeats and is not woken by its own clean-up.",
-	},
-	{
-		both, `^deadlines/slow/3s/|^stream/slow/.*/(read-timeout|many-retries)$`,
-		[]Figure{Failures},
-		1, 20,
-		"Some attempts that are held back would have been served, because the server happens to recover.",
-	},
-	{
-		both, `/lagging/`,
-		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver},
-		1.5, 1,
-		"After replicas were missing, an attempt first waits for them without the key, so that it does not look like an owner.",
-	},
-	{
-		both, `^exits/.*/(majority|all|last-hung|one)/`,
-		[]Figure{Close},
-		1, 0.6,
-		"Close also waits for the release after a probe, and until a healthy majority is clean.",
-	},
-	{
-		both, `^ttls/|^leases/.*/last-empty/`,
-		[]Figure{Requests, Commands, ErrorReplies, Connections},
-		5, 0,
-		"A renewal that is overdue is tried once or twice a second, so that it succeeds within a second of the outage.",
-	},
-	{
-		both, `^(hot|flood)/.*/one-distant/`,
+		both, `^hot/.*/one-distant/`,
 		[]Figure{Requests, Commands},
-		2.2, 0,
+		1.6, 0,
 		"A distant node runs the acquisition of a short lease, instead of getting a request that fails.",
-	},
-	{
-		both, `/(failover|loading)/`,
-		[]Figure{TakeOver, MeanGrant, MeanCall},
-		1, 0.6,
-		"A waiter does not subscribe while its attempts get errors, and a former master's refusal is now an error.",
-	},
-	{
-		both, `/(refused|restart|loading|failover)/.*/(many|slow)-retries$|^workers/refused/`,
-		[]Figure{MeanCall, MeanFailure, LongestCall, Connections},
-		2, 0,
-		"A call whose attempts fail fast uses all its retries.",
-	},
-	{
-		both, `^(timeouts|once|stream)/lagging/`,
-		[]Figure{WrongErrors, Requests, Commands, Connections},
-		1.7, 4,
-		"The wait for replicas without the key is two more requests, and a short deadline can end before the first answer.",
-	},
-	{
-		both, `^(expiries|crashes)/(pause|hang)/`,
-		[]Figure{TakeOver},
-		1, 0.2,
-		"Only one overdue request is copied, so a waiter may be a moment later after a pause.",
 	},
 
 	// f080778 had made these trades already.
 	{
-		older, `/(hang|pause|dropped|lagging)/.*/(many-retries|slow-retries|read-timeout)$`,
-		[]Figure{Failures, Successes},
-		2, 100,
+		older, `/(dropped|lagging)/.*/(many|slow)-retries$`,
+		[]Figure{Failures},
+		1.5, 20,
 		"The retries of a call on a server that hangs share one ReadTimeout.",
 	},
 	{
-		older, `^(rare|deadlines|timeouts)/`,
+		older, `^(rare|timeouts)/`,
 		[]Figure{WrongErrors},
 		1, 2,
 		"A deadline that ends before the first failure is known does not blame Redis.",
 	},
 	{
-		older, `^(rare|deadlines|timeouts)/(bursts|slow|detour)/`,
+		older, `^(rare|timeouts)/(bursts|slow|detour)/`,
 		[]Figure{WrongErrors},
 		1, 25,
 		"Nor does one that ends while Redis keeps answering.",
 	},
 	{
-		older, `/(majority|all|last-hung|one)/`,
+		older, `^exits/.*/(majority|all|last-hung|one)/`,
 		[]Figure{Close},
 		1, 1,
 		"Close repeats a release for up to two seconds if the key would block the lock.",
 	},
 	{
-		older, `^exits/(loading|failover)/.*/(majority|all|one)/`,
+		older, `^exits/loading/`,
 		[]Figure{ErrorReplies},
 		2, 0,
 		"Those repeats get errors.",
 	},
 	{
-		older, `/pause/`,
+		older, `/pause/|^(flood|leases)/slow/`,
 		[]Figure{Connections},
 		2, 0,
-		"A server that hangs gets one request on each connection, so that callers can withdraw the others.",
-	},
-	{
-		older, `^leases/(slow/.*/no-pipelining|dropped/.*/two-lockers)$`,
-		[]Figure{MeanCall, NextRenewal},
-		1, 3,
-		"A third of the client's pool is left to the program.",
+		"A server that seems to hang gets one request on each connection, so that callers can withdraw the others.",
 	},
 	{
 		older, ``,
@@ -173,7 +176,7 @@ var trades = []Trade{
 		"For the same reason, a lease can be lost that ends just after the outage, and dead connections are used up later.",
 	},
 	{
-		older, `/lagging/|^(rush/failover|handles/refused|crashes/denied)/`,
+		older, `/lagging/|^crashes/denied/`,
 		[]Figure{MeanCall, MeanFailure, LongestCall},
 		1, 1.5,
 		"A call that fails has waited longer for replicas or for a node that might still answer.",
@@ -185,10 +188,10 @@ var trades = []Trade{
 		"A waiter relies on its place in the queue, and polls less.",
 	},
 	{
-		older, `^leases/slow/0.7s/`,
-		[]Figure{Connections},
-		2, 0,
-		"A server that is slow for a moment is treated like one that hangs.",
+		older, `^(permits/restart|crashes/pause)/3s/`,
+		[]Figure{NextGrant, MeanGrant},
+		1.5, 2,
+		"A waiter backs off in an outage. A reader may also wait for a writer that has crashed in it.",
 	},
 }
 
