@@ -41,9 +41,9 @@ type cleanup struct {
 	closed  chan struct{} // closed when it gives up: one more attempt, and the end
 
 	mu        sync.Mutex
-	leftovers []leftover // oldest first
-	running   bool
-	latest    string // the key that was added last
+	leftovers []leftover    // oldest first
+	running   chan struct{} // closed when the goroutine ends; nil if there is none
+	latest    string        // the key that was added last
 }
 
 func (c *cleanup) init(n *Node) {
@@ -63,8 +63,8 @@ func (c *cleanup) add(left ...leftover) {
 		}
 		c.leftovers, c.latest = append(c.leftovers, l), l.key
 	}
-	if !c.running && len(c.leftovers) > 0 {
-		c.running = true
+	if c.running == nil && len(c.leftovers) > 0 {
+		c.running = make(chan struct{})
 		go c.run()
 	}
 }
@@ -122,7 +122,8 @@ func (c *cleanup) take(final bool) []leftover {
 		}
 	}
 	if len(batch) == 0 {
-		c.leftovers, c.running = nil, false
+		close(c.running)
+		c.leftovers, c.running = nil, nil
 	}
 	return batch
 }
@@ -151,5 +152,16 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 func (c *cleanup) latestKey() (key string, isLeft bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.latest, c.running
+	return c.latest, c.running != nil
+}
+
+// close starts the final attempt. The Sender's Close waits for its answers unless the server is silent, because a
+// server that has failed the latest attempt may have recovered since.
+func (c *cleanup) close() {
+	close(c.closed)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if running := c.running; running != nil {
+		c.n.sender.Go(func() { <-running })
+	}
 }

@@ -127,7 +127,7 @@ func CloseAll(nodes []*Node, deadline time.Time) error {
 	var closing errgroup.Group
 	for _, n := range nodes {
 		closing.Go(func() error {
-			if close(n.cleanup.closed); n.sender.Close(time.Until(deadline)) {
+			if n.cleanup.close(); n.sender.Close(time.Until(deadline)) {
 				return nil
 			}
 			return fmt.Errorf("distlock: close: requests to %s are still in flight; they end when go-redis gives up", n.name)
