@@ -87,6 +87,7 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
 		if r.script != "wait" && !strings.Contains(r.source, "\n") { // a lone comment takes the place of a cancelled script
+			w.post(func() { r.link().answered, r.link().isSilent = w.now(), false })
 			return twin.Answer(cmd, nil, redis.Nil)
 		}
 		r.isUnwanted = p.hasFailed(r.newToken())
