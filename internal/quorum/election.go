@@ -147,12 +147,12 @@ func (e *election) close(verdict distlock.Verdict) {
 	close(e.done)
 }
 
-// silentGrace is the least time that nodes in trouble get to decide a split vote.
+// silentGrace is the least time that silent nodes get to decide a split vote.
 const silentGrace = 2 * time.Millisecond
 
 // mayEndEarly reports whether the election may wait only briefly for the remaining nodes. A majority must
-// have answered, and no vote must be expected of the others, unless graceTime is set or a node has yielded.
-// Waiting for them would leave the lock unused for a node timeout whenever two callers split the vote.
+// have answered, and the others must be silent, unless graceTime is set or a node has yielded. Waiting for a
+// silent node would leave the lock unused for a node timeout whenever two callers split the vote.
 func (e *election) mayEndEarly() bool {
 	if e.waitsForSilent || e.tally.got[yes]+e.tally.got[no] < majority.Of(e.tally.size) {
 		return false
@@ -161,20 +161,11 @@ func (e *election) mayEndEarly() bool {
 		return true
 	}
 	for i, n := range e.nodes {
-		if isMissing(e.replies[i]) && e.expectsVoteOf(n) {
+		if isMissing(e.replies[i]) && !n.Silent(e.key) {
 			return false
 		}
 	}
 	return true
-}
-
-// expectsVoteOf reports whether n is likely to vote. A node that rejects writes or lacks replicas cannot grant a
-// lock, but may still serve other requests.
-func (e *election) expectsVoteOf(n *node.Node) bool {
-	if isAcquisition := e.tally.subject == onLock && e.certain == nil; isAcquisition {
-		return n.IsHealthy(e.key)
-	}
-	return !n.Silent(e.key)
 }
 
 func (e *election) endGrace() {

@@ -77,8 +77,6 @@ func (r *Request) overdueAt() instant {
 		return never
 	case !f.isWritten() && r.queue.health.Status().AnsweredAt == 0:
 		return never // No login has succeeded yet, so this one may only be slow.
-	case !f.isWritten() && r.queue.state() == health.Unreachable:
-		return never // go-redis is repeating a dial that is refused, and a copy would only delay the error.
 	case !f.isWritten():
 		return f.Began + health.ProbeInterval
 	case r.resent:

@@ -34,6 +34,12 @@ var trades = []Trade{
 		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
+		both, `^(handles|quiet|workers)/refused/.*/five-distant/`,
+		[]Figure{MeanCall, MeanFailure, LongestCall},
+		2, 0,
+		"A call whose dials are refused for a second also waits for a probe. The next dial might hang, as in a reboot.",
+	},
+	{
 		both, `^ttls/|^leases/.*/last-empty/`,
 		[]Figure{Requests, Commands, ErrorReplies, Connections},
 		3.5, 0,
@@ -54,9 +60,9 @@ var trades = []Trade{
 		"A refusal takes one more command. Waiters also refuse each other more often, because they wake together after an outage.",
 	},
 	{
-		both, `^(releases|rush)/failover/.*/last-`,
-		[]Figure{TakeOver, MeanCall, MeanFailure},
-		2, 0.1,
+		both, `^(readers|releases|rush)/failover/.*/last-`,
+		[]Figure{TakeOver, MeanGrant, MeanCall, MeanFailure, LongestCall},
+		2, 0.2,
 		"A read-only node's refusal is an error, so a call waits for the vote of a distant or hung node.",
 	},
 

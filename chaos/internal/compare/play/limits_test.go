@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/compare"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/single"
 )
 
 // The comparison accepts whatever the last release does. These limits are documented, or follow from the rules.
@@ -156,5 +157,18 @@ func TestAShortDeadlineBlamesAReplicaThatIsKnownToBeMissing(t *testing.T) {
 		defer cancel()
 		_, err := p.locker().TryAcquire(ctx, "job")
 		assert.ErrorIs(t, err, distlock.ErrUnavailable)
+	})
+}
+
+func TestANodeWhoseReplicaIsBackDecidesASplitVote(t *testing.T) {
+	playWith(t, "rare/lagging/8s/minority/three/defaults", func(w *world) {
+		w.roundTrips = []time.Duration{30 * ms, near, near}
+		p := w.newProcess()
+		time.Sleep(time.Until(w.begins))
+		p.do(background, "first", 0)
+		time.Sleep(time.Until(w.ends.Add(time.Second)))
+		must(must(single.New(p.clients[1], distlock.Config{})).TryAcquire(background, "job"))
+		_, err := p.locker().TryAcquire(background, "job")
+		assert.NoError(t, err)
 	})
 }
