@@ -2,6 +2,8 @@ package health_test
 
 import (
 	"context"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -165,15 +167,36 @@ func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 }
 
 // A throttled process reads some answers at once, and the others after its next pause.
-func TestOneQuickAnswerDoesNotEndTheShedding(t *testing.T) {
-	s := health.NewServer()
-	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
-	s.RecordAnswer(s.Begin(0, 1), 100*ms, 100*ms, health.Healthy)
-	require.False(t, health.ShouldShed(s, 100*ms, d), "a burst")
-	s.RecordAnswer(s.Begin(100*ms, 40), 500*ms, 400*ms, health.Healthy)
-	require.True(t, health.ShouldShed(s, 500*ms, d))
-	s.RecordAnswer(s.Begin(500*ms, 40), 501*ms, ms, health.Healthy)
-	require.True(t, health.ShouldShed(s, 501*ms, d))
-	s.RecordAnswer(s.Begin(1500*ms, 40), 1501*ms, ms, health.Healthy)
-	require.False(t, health.ShouldShed(s, 1501*ms, d), "a second without a slow answer")
+func TestOneQuickAnswerEndsTheSheddingUnlessTheProcessWasSwamped(t *testing.T) {
+	for _, isSwamped := range []bool{false, true} {
+		s := health.NewServer()
+		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
+		s.RecordAnswer(s.Begin(0, 1), 100*ms, 100*ms, health.Healthy)
+		require.False(t, health.ShouldShed(s, 100*ms, d), "a burst")
+		s.RecordAnswer(s.Begin(100*ms, 40), 500*ms, 400*ms, health.Healthy)
+		require.True(t, health.ShouldShed(s, 500*ms, d))
+		if isSwamped {
+			whileSwamped(func() { require.True(t, health.ShouldShed(s, 700*ms, d)) })
+		}
+		s.RecordAnswer(s.Begin(700*ms, 40), 701*ms, ms, health.Healthy)
+		require.Equal(t, isSwamped, health.ShouldShed(s, 701*ms, d))
+		s.RecordAnswer(s.Begin(1600*ms, 40), 1601*ms, ms, health.Healthy)
+		require.False(t, health.ShouldShed(s, 1601*ms, d), "a second without a slow answer")
+	}
+}
+
+// whileSwamped calls f while many goroutines wait for a processor.
+func whileSwamped(f func()) {
+	var isOver atomic.Bool
+	var spinners sync.WaitGroup
+	defer spinners.Wait()
+	defer isOver.Store(true)
+	for range 200 + runtime.GOMAXPROCS(0) {
+		spinners.Go(func() {
+			for !isOver.Load() {
+				runtime.Gosched()
+			}
+		})
+	}
+	f()
 }

@@ -13,6 +13,7 @@ import (
 type shedder struct {
 	isCrowded   condition     // at least minToShed requests are waiting
 	shedAt      Instant       // when the latest call was shed
+	swampedAt   Instant       // when the process was last found swamped, or 0
 	maxTimeLeft time.Duration // calls with more time are not shed; 0 while shedding is off
 }
 
@@ -45,8 +46,12 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		sh.maxTimeLeft = max(sh.maxTimeLeft, 2*d.TimeLeft) // Calls with the same timeout differ in their time left.
 	}
 
-	// A throttled process reads some answers at once, so the latest one alone would let a flood of calls in.
-	wait = max(wait, s.status.Slowest)
+	if isSwamped {
+		sh.swampedAt = now
+	} else if sh.swampedAt != 0 && now-sh.swampedAt < shedMemory {
+		// A throttled process reads some answers at once, so the latest one alone would let a flood of calls in.
+		wait = max(wait, s.status.Slowest)
+	}
 	usefulWait := min(s.load.allowedDelay(d.TimeLeft/4, d), d.TimeLeft/2)
 	isSurplus := isSwamped || d.TimeLeft <= sh.maxTimeLeft && wait >= usefulWait
 	if isSurplus {

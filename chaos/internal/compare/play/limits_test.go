@@ -164,11 +164,14 @@ func TestANodeWhoseReplicaIsBackDecidesASplitVote(t *testing.T) {
 	playWith(t, "rare/lagging/8s/minority/three/defaults", func(w *world) {
 		w.roundTrips = []time.Duration{30 * ms, near, near}
 		p := w.newProcess()
-		time.Sleep(time.Until(w.begins))
-		p.do(background, "first", 0)
+		for _, at := range []time.Time{time.Now(), w.begins.Add(ms)} {
+			time.Sleep(time.Until(at))
+			p.do(background, "first", 0)
+		}
 		time.Sleep(time.Until(w.ends.Add(time.Second)))
-		must(must(single.New(p.clients[1], distlock.Config{})).TryAcquire(background, "job"))
-		_, err := p.locker().TryAcquire(background, "job")
+		p.lockers = append(p.lockers, must(single.New(p.clients[1], distlock.Config{})))
+		must(p.lockers[1].TryAcquire(background, "job"))
+		_, err := p.lockers[0].TryAcquire(background, "job")
 		assert.NoError(t, err)
 	})
 }
