@@ -41,8 +41,7 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 		return false // The server hangs, and may answer everything at once when it is back.
 	}
 	wait := s.load.timeFor(ahead)
-	isSlow := s.isSlowedByBacklog(d) || s.status.RoundTrip > d.TimeLeft/2
-	if isSwamped || isLasting && isSlow && wait > d.TimeLeft {
+	if isSwamped || isLasting && s.isSlowedByBacklog(d) && wait > d.TimeLeft {
 		sh.maxTimeLeft = max(sh.maxTimeLeft, 2*d.TimeLeft) // Calls with the same timeout differ in their time left.
 	}
 

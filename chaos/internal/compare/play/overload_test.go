@@ -206,3 +206,9 @@ func TestAGroupWaitsNoLongerForSeveralShardsThanForOne(t *testing.T) {
 	require.Contains(t, figures, compare.LongestCall)
 	require.LessOrEqual(t, figures[compare.LongestCall], 3.1, "half of the TTL")
 }
+
+// The round trip exceeds half of the deadline, but a shorter backlog would not shorten it.
+func TestAHighRateIsNotShedBecauseRepliesComeInBursts(t *testing.T) {
+	const rate = 1000.0
+	require.Greater(t, offer(t, "rare/bursts/8s/all/one/defaults", 1, rate, callsOf("", 500*ms)), 0.6*rate)
+}
