@@ -7,7 +7,7 @@
 //	go -C bench run . --from report/results.json   the committed run, into bench/report-committed
 //	go -C bench run . --list                       lists the workloads
 //
-// Only bench/report is committed. It has the summary, two figures and the results of one complete run.
+// Only bench/report is committed. It has the summary, three figures and the results of one complete run.
 //
 // It is a separate module, so that users of the library do not depend on its peers.
 package main

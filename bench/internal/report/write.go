@@ -36,7 +36,9 @@ func (r *Record) Write(dir string) error {
 }
 
 // CommittedFigures are the figures that the manual shows.
-var CommittedFigures = []string{"curve-locks-a-second-by-goroutines-one-node.svg", "latency-network-5.svg"}
+var CommittedFigures = []string{
+	"curve-locks-a-second-by-goroutines-one-node.svg", "latency-network-5.svg", "loads-overload.svg",
+}
 
 // WriteCommitted writes the files that the repository keeps to dir, which must exist: the summary
 // as its report, the CommittedFigures, and the results, from which Write can produce the rest.
