@@ -74,7 +74,7 @@ var trades = []Trade{
 		"After replicas were missing, an attempt first waits for them without the key.",
 	},
 	{
-		both, `^(timeouts|once|stream|turns)/lagging/`,
+		both, `^(timeouts|once|stream|turns|hot)/lagging/`,
 		[]Figure{WrongErrors, Requests, Commands, Connections},
 		2, 4,
 		"That wait is two more requests. A short deadline can end before the first wait has failed.",
@@ -188,7 +188,7 @@ var trades = []Trade{
 		"A call that fails has waited longer for replicas or for a node that might still answer.",
 	},
 	{
-		older, `^(hot/none|releases/flush)/`,
+		older, `^(hot/none|releases/flush|expiries/loading)/`,
 		[]Figure{LongestCall, TakeOver},
 		1.4, 0.1,
 		"A waiter relies on its place in the queue, and polls less.",
