@@ -34,7 +34,7 @@ var trades = []Trade{
 		"Probes are requests, and the callers that they get through then wait for each other.",
 	},
 	{
-		both, `^(handles|quiet|workers)/refused/.*/five-distant/`,
+		both, `^(handles|quiet|workers)/refused/.*/(five-distant|regions)/`,
 		[]Figure{MeanCall, MeanFailure, LongestCall},
 		2, 0,
 		"A call whose dials are refused for a second also waits for a probe. The next dial might hang, as in a reboot.",

@@ -307,7 +307,9 @@ func quietProcesses(w *world) {
 			case 1:
 				w.call(func() error { return h.Extend(background, 0) })
 			case 3:
-				w.call(func() error { _, err := l.Acquire(background, ownKey(-i)); return err })
+				if w.call(func() (err error) { h, err = l.Acquire(background, ownKey(-i)); return err }) {
+					_ = h.Release(background) // or the success would count as a lost lease
+				}
 			}
 		})
 	}
