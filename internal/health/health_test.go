@@ -142,6 +142,25 @@ func TestABurstIsNotShedBecauseOfAnEarlierOne(t *testing.T) {
 	require.False(t, health.ShouldShed(s, time.Hour, burst))
 }
 
+func TestAnAnswerThatOvertakesOthersDoesNotOpenTheGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := health.NewServer()
+		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 60, AtGate: 1}
+		s.RecordAnswer(s.Begin(0, 80), 400*ms, 400*ms, health.Healthy) // 5 ms for each request
+		go s.Gate.Wait(t.Context(), d, time.Hour, func(health.Rule) bool { return true })
+		synctest.Wait()
+
+		s.Begin(400*ms, 7)
+		s.RecordAnswer(s.Begin(400*ms, 1), 405*ms, 5*ms, health.Healthy)
+		require.True(t, health.ShouldDelay(s, 405*ms, d))
+
+		for now := 406 * ms; now < 410*ms; now += ms {
+			s.RecordAnswer(s.Begin(now-ms, 40), now, ms, health.Healthy)
+		}
+		require.False(t, health.ShouldDelay(s, 410*ms, d), "the server has recovered")
+	})
+}
+
 func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var gate health.Gate

@@ -14,7 +14,6 @@ type load struct {
 	// a dead connection leave the backlog when a later one is answered.
 	sent, done int
 
-	perRequest    time.Duration // the latest round trip, divided by the backlog that it has worked off
 	baseRoundTrip time.Duration // without a backlog, so sending less would not shorten it
 
 	// While attempts wait at the Gate, recent is a moving average, and peak is its value at the longest backlog.
@@ -46,7 +45,7 @@ func (l *load) backlog() int { return l.sent - l.done }
 // measure records the answer to p. slowest is the longest of the recent round trips before it. isLimited says
 // that attempts wait at the Gate.
 func (l *load) measure(p Pipeline, now Instant, roundTrip, slowest time.Duration, isLimited bool) {
-	l.done, l.perRequest = max(l.done, p.last), roundTrip/time.Duration(p.Backlog)
+	l.done = max(l.done, p.last)
 	hasJumped := roundTrip > jumpFactor*slowest && float64(p.Backlog) <= 2*l.recent.backlog+minBacklog
 	if base := l.baseRoundTrip; roundTrip < base {
 		// The base falls slowly while some answers are slow, so that jitter does not look like load.
@@ -80,4 +79,10 @@ func (l *load) checkLimitHelps(now Instant, latest sample) {
 	}
 }
 
-func (l *load) timeFor(requests int) time.Duration { return time.Duration(requests) * l.perRequest }
+// timeFor returns how long the server needs for so many requests.
+//
+// One answer is not enough to open the Gate on. A pipeline that has overtaken others, or was written when a long one
+// was nearly done, makes the server seem many times as fast, and the whole crowd would be admitted.
+func (l *load) timeFor(requests int) time.Duration {
+	return time.Duration(float64(l.recent.roundTrip) * float64(requests) / max(l.recent.backlog, 1))
+}
