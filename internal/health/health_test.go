@@ -19,15 +19,22 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const ms = time.Millisecond
 
+// write begins a pipeline that gets a connection at once.
+func write(s *health.Server, now health.Instant, requests int) *health.Pipeline {
+	p := s.Begin(now, requests)
+	s.RecordWrite(&p)
+	return &p
+}
+
 // An event happens to a server at now.
 type event func(s *health.Server, now health.Instant)
 
 func answer(state health.State) event {
-	return func(s *health.Server, now health.Instant) { s.RecordAnswer(s.Begin(now-ms, 1), now, ms, state) }
+	return func(s *health.Server, now health.Instant) { s.RecordAnswer(write(s, now-ms, 1), now, ms, state) }
 }
 
 func failure(state health.State) event {
-	return func(s *health.Server, now health.Instant) { s.RecordNoAnswer(s.Begin(now-ms, 1), now, nil, state) }
+	return func(s *health.Server, now health.Instant) { s.RecordNoAnswer(write(s, now-ms, 1), now, nil, state) }
 }
 
 func TestEachEventLeadsToItsState(t *testing.T) {
@@ -55,7 +62,7 @@ func TestEachEventLeadsToItsState(t *testing.T) {
 
 func TestADeadConnectionIsNotTheFaultOfAServerThatAnswers(t *testing.T) {
 	s := health.NewServer()
-	dead := s.Begin(0, 1)
+	dead := write(s, 0, 1)
 	answer(health.Healthy)(s, time.Second)
 	s.RecordNoAnswer(dead, 5*time.Second, nil, health.Hanging)
 	require.Equal(t, health.Healthy, s.Status().At(time.Hour))
@@ -108,14 +115,14 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false, false},
 	} {
 		s := health.NewServer()
-		s.RecordAnswer(s.Begin(0, 1), c.alone, c.alone, health.Healthy)
+		s.RecordAnswer(write(s, 0, 1), c.alone, c.alone, health.Healthy)
 		now := c.alone
 		d := health.Demand{TimeLeft: c.within, MaxSilence: time.Second, Queued: c.queued}
 		require.False(t, health.ShouldShed(s, now, d), "a burst")
 		for i := 1; i <= 20; i++ {
 			roundTrip := c.alone + (c.loaded-c.alone)*time.Duration(i)/20
 			now += 20 * ms
-			s.RecordAnswer(s.Begin(now-roundTrip, 2*i), now, roundTrip, health.Healthy)
+			s.RecordAnswer(write(s, now-roundTrip, 2*i), now, roundTrip, health.Healthy)
 		}
 		require.False(t, health.ShouldDelay(s, now, d), "a burst")
 		now += 100 * ms
@@ -126,9 +133,9 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 
 func TestANetworkThatIsSuddenlyThreeTimesAsSlowDelaysNoAttempt(t *testing.T) {
 	s := health.NewServer()
-	s.RecordAnswer(s.Begin(0, 1), 80*ms, 80*ms, health.Healthy)
-	s.RecordAnswer(s.Begin(80*ms, 16), 160*ms, 80*ms, health.Healthy)
-	s.RecordAnswer(s.Begin(160*ms, 16), 410*ms, 250*ms, health.Healthy)
+	s.RecordAnswer(write(s, 0, 1), 80*ms, 80*ms, health.Healthy)
+	s.RecordAnswer(write(s, 80*ms, 16), 160*ms, 80*ms, health.Healthy)
+	s.RecordAnswer(write(s, 160*ms, 16), 410*ms, 250*ms, health.Healthy)
 	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 50}
 	require.False(t, health.ShouldDelay(s, 410*ms, d) || health.ShouldDelay(s, 510*ms, d))
 }
@@ -138,24 +145,44 @@ func TestABurstIsNotShedBecauseOfAnEarlierOne(t *testing.T) {
 	burst := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
 	require.False(t, health.ShouldShed(s, time.Second, burst))
 	require.False(t, health.ShouldDelay(s, time.Minute, health.Demand{TimeLeft: time.Second}))
-	s.RecordAnswer(s.Begin(time.Hour-200*ms, 40), time.Hour, 200*ms, health.Healthy)
+	s.RecordAnswer(write(s, time.Hour-200*ms, 40), time.Hour, 200*ms, health.Healthy)
 	require.False(t, health.ShouldShed(s, time.Hour, burst))
+}
+
+func TestRequestsThatWaitForALoginStayInTheBacklogUntilTheyEnd(t *testing.T) {
+	for name, end := range map[string]func(*health.Server, *health.Pipeline){
+		"an answer": func(s *health.Server, p *health.Pipeline) {
+			s.RecordWrite(p)
+			s.RecordAnswer(p, time.Second, 500*ms, health.Healthy)
+		},
+		"an answer whose write was hidden": func(s *health.Server, p *health.Pipeline) {
+			s.RecordAnswer(p, time.Second, 0, health.Healthy)
+		},
+		"a failed login": func(s *health.Server, p *health.Pipeline) { s.RecordNoAnswer(p, time.Second, nil, health.Hanging) },
+	} {
+		s := health.NewServer()
+		loggingIn := s.Begin(0, 100)
+		s.RecordAnswer(write(s, 0, 10), 50*ms, 50*ms, health.Healthy)
+		require.True(t, health.ShouldRefuse(s, 50*ms, health.Demand{TimeLeft: 400 * ms}), "100 requests need 500 ms")
+		end(s, &loggingIn)
+		require.Equal(t, 1, s.Begin(time.Second, 1).Backlog, name)
+	}
 }
 
 func TestAnAnswerThatOvertakesOthersDoesNotOpenTheGate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := health.NewServer()
 		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 60, AtGate: 1}
-		s.RecordAnswer(s.Begin(0, 80), 400*ms, 400*ms, health.Healthy) // 5 ms for each request
+		s.RecordAnswer(write(s, 0, 80), 400*ms, 400*ms, health.Healthy) // 5 ms for each request
 		go s.Gate.Wait(t.Context(), d, time.Hour, func(health.Rule) bool { return true })
 		synctest.Wait()
 
-		s.Begin(400*ms, 7)
-		s.RecordAnswer(s.Begin(400*ms, 1), 405*ms, 5*ms, health.Healthy)
+		write(s, 400*ms, 7)
+		s.RecordAnswer(write(s, 400*ms, 1), 405*ms, 5*ms, health.Healthy)
 		require.True(t, health.ShouldDelay(s, 405*ms, d))
 
 		for now := 406 * ms; now < 410*ms; now += ms {
-			s.RecordAnswer(s.Begin(now-ms, 40), now, ms, health.Healthy)
+			s.RecordAnswer(write(s, now-ms, 40), now, ms, health.Healthy)
 		}
 		require.False(t, health.ShouldDelay(s, 410*ms, d), "the server has recovered")
 	})
@@ -190,16 +217,16 @@ func TestOneQuickAnswerEndsTheSheddingUnlessTheProcessWasSwamped(t *testing.T) {
 	for _, isSwamped := range []bool{false, true} {
 		s := health.NewServer()
 		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
-		s.RecordAnswer(s.Begin(0, 1), 100*ms, 100*ms, health.Healthy)
+		s.RecordAnswer(write(s, 0, 1), 100*ms, 100*ms, health.Healthy)
 		require.False(t, health.ShouldShed(s, 100*ms, d), "a burst")
-		s.RecordAnswer(s.Begin(100*ms, 40), 500*ms, 400*ms, health.Healthy)
+		s.RecordAnswer(write(s, 100*ms, 40), 500*ms, 400*ms, health.Healthy)
 		require.True(t, health.ShouldShed(s, 500*ms, d))
 		if isSwamped {
 			whileSwamped(func() { require.True(t, health.ShouldShed(s, 700*ms, d)) })
 		}
-		s.RecordAnswer(s.Begin(700*ms, 40), 701*ms, ms, health.Healthy)
+		s.RecordAnswer(write(s, 700*ms, 40), 701*ms, ms, health.Healthy)
 		require.Equal(t, isSwamped, health.ShouldShed(s, 701*ms, d))
-		s.RecordAnswer(s.Begin(1600*ms, 40), 1601*ms, ms, health.Healthy)
+		s.RecordAnswer(write(s, 1600*ms, 40), 1601*ms, ms, health.Healthy)
 		require.False(t, health.ShouldShed(s, 1601*ms, d), "a second without a slow answer")
 	}
 }

@@ -1,6 +1,9 @@
 package health
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // load estimates how many requests a server can answer in a given time.
 //
@@ -10,9 +13,13 @@ import "time"
 //
 // As in TCP Vegas, a backlog shows in a round trip that exceeds the base round trip.
 type load struct {
-	// sent counts all requests. done counts those up to the newest pipeline that has ended, so requests on
-	// a dead connection leave the backlog when a later one is answered.
-	sent, done int
+	// written counts all requests that have got a connection. done counts those up to the newest pipeline that
+	// has ended, so requests on a dead connection leave the backlog when a later one is answered.
+	written, done int
+
+	// unwritten counts the requests that wait for a connection. A login on a busy server takes several round
+	// trips, so later pipelines overtake these requests, and their answers say nothing about them.
+	unwritten int
 
 	baseRoundTrip time.Duration // without a backlog, so sending less would not shorten it
 
@@ -40,20 +47,32 @@ const (
 	relearnAfter = 500 * time.Millisecond
 )
 
-func (l *load) backlog() int { return l.sent - l.done }
+func (l *load) backlog() int { return l.unwritten + l.written - l.done }
+
+// write puts p behind all requests that were written before.
+func (l *load) write(p *Pipeline) {
+	l.unwritten, l.written = l.unwritten-p.unwritten, l.written+p.unwritten
+	p.unwritten, p.position, p.last = 0, l.written-l.done, l.written
+}
+
+// end removes p from the backlog.
+func (l *load) end(p *Pipeline) {
+	l.unwritten, l.done, p.unwritten = l.unwritten-p.unwritten, max(l.done, p.last), 0
+}
 
 // measure records the answer to p. slowest is the longest of the recent round trips before it. isLimited says
 // that attempts wait at the Gate.
-func (l *load) measure(p Pipeline, now Instant, roundTrip, slowest time.Duration, isLimited bool) {
-	l.done = max(l.done, p.last)
-	hasJumped := roundTrip > jumpFactor*slowest && float64(p.Backlog) <= 2*l.recent.backlog+minBacklog
+func (l *load) measure(p *Pipeline, now Instant, roundTrip, slowest time.Duration, isLimited bool) {
+	l.end(p)
+	backlog := cmp.Or(p.position, p.Backlog) // A hook of the client can hide the write.
+	hasJumped := roundTrip > jumpFactor*slowest && float64(backlog) <= 2*l.recent.backlog+minBacklog
 	if base := l.baseRoundTrip; roundTrip < base {
 		// The base falls slowly while some answers are slow, so that jitter does not look like load.
 		l.baseRoundTrip = min(base-(base-roundTrip)/baseDecay, max(slowest, roundTrip))
-	} else if !isLimited && (p.Backlog <= minBacklog || hasJumped) {
+	} else if !isLimited && (backlog <= minBacklog || hasJumped) {
 		l.baseRoundTrip = roundTrip
 	}
-	if latest := (sample{roundTrip, float64(p.Backlog)}); isLimited {
+	if latest := (sample{roundTrip, float64(backlog)}); isLimited {
 		l.checkLimitHelps(now, latest)
 	} else {
 		l.recent, l.peak, l.helpedAt = latest, latest, now

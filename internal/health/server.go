@@ -99,15 +99,26 @@ func (s Status) HasAnswered(t Instant) bool { return s.AnsweredAt > 0 && s.Answe
 type Pipeline struct {
 	Began   Instant
 	Backlog int // the requests that were unanswered then, with its own
-	last    int // how many requests the server has been sent in all, up to the end of this pipeline
+
+	// Server.mu guards these fields.
+	unwritten int // its requests while it waits for a connection, and then 0
+	position  int // the requests that the server had to answer when it was written, with its own
+	last      int // how many requests have been written in all, up to the end of this pipeline
 }
 
 // Begin records that a pipeline of so many requests is about to be sent. RecordAnswer or RecordNoAnswer must follow.
 func (s *Server) Begin(now Instant, requests int) Pipeline {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.SentAt, s.load.sent = now, s.load.sent+requests
-	return Pipeline{Began: now, last: s.load.sent, Backlog: s.load.backlog()}
+	s.status.SentAt, s.load.unwritten = now, s.load.unwritten+requests
+	return Pipeline{Began: now, Backlog: s.load.backlog(), unwritten: requests}
+}
+
+// RecordWrite records that p has got a connection, and so takes its place in the server's backlog.
+func (s *Server) RecordWrite(p *Pipeline) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.load.write(p)
 }
 
 // ExpectAnswerBy makes the server silent from t on, unless it answers before.
@@ -118,7 +129,7 @@ func (s *Server) ExpectAnswerBy(t Instant) {
 }
 
 // RecordAnswer records the server's answer to p. The new state is Healthy or Failing.
-func (s *Server) RecordAnswer(p Pipeline, now Instant, roundTrip time.Duration, state State) {
+func (s *Server) RecordAnswer(p *Pipeline, now Instant, roundTrip time.Duration, state State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := &s.status
@@ -133,10 +144,10 @@ func (s *Server) RecordAnswer(p Pipeline, now Instant, roundTrip time.Duration, 
 
 // RecordNoAnswer records that p has ended without an answer. The new state is Hanging or Unreachable. If the server
 // has answered on another connection since p began, the fault was in the connection of p, and the state stays.
-func (s *Server) RecordNoAnswer(p Pipeline, now Instant, dialErr error, state State) {
+func (s *Server) RecordNoAnswer(p *Pipeline, now Instant, dialErr error, state State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.load.done = max(s.load.done, p.last)
+	s.load.end(p)
 	if st := &s.status; st.AnsweredAt <= p.Began {
 		st.whileSilent, st.silentFrom, st.DialErr, st.Quickest = state, min(st.silentFrom, now), dialErr, 0
 		st.FailedAt = now

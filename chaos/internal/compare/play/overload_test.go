@@ -97,6 +97,31 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 	}
 }
 
+// A new connection of go-redis takes several round trips, and each waits behind the backlog.
+func TestASlowServerServesItsCapacitySoonAlthoughLoginsAreSlowToo(t *testing.T) {
+	const capacity, rounds = 100, 4
+	var served atomic.Int64 // in the third second of each round
+	for round := range uint64(rounds) {
+		playWith(t, "rare/slow/8s/all/one/defaults", func(w *world) {
+			w.scriptTime, w.loginSteps = 5*ms, 3
+			p, random := w.newProcess(), rand.New(rand.NewPCG(round, 0))
+			work := func(context.Context) error {
+				if time.Since(w.begins).Truncate(time.Second) == 2*time.Second {
+					served.Add(1)
+				}
+				return nil
+			}
+			time.Sleep(time.Until(w.begins))
+			p.do(background, "first", 0)
+			for i := 0; time.Since(w.begins) < 3*time.Second; i++ {
+				w.running.Go(func() { callsOf("", time.Second)(p, i, work) })
+				time.Sleep(time.Duration(2 * random.Float64() * float64(time.Second) / (4 * capacity)))
+			}
+		})
+	}
+	require.Greater(t, served.Load()/rounds, int64(capacity/2))
+}
+
 func TestNoCallIsRefusedBecauseOfASlowNetworkOrMinority(t *testing.T) {
 	const rate = 400.0
 	for _, situation := range []string{

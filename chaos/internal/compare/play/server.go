@@ -173,6 +173,11 @@ func (s *server) serve(l *link) {
 		if l.from.hasCrashed.Load() || s.w.add(compare.Requests, float64(scripts)) > maxRequests || s.isDead(l) {
 			continue
 		}
+		if requests[0][0] == "hello" && s.suffers(slow) {
+			for range s.w.loginSteps {
+				time.Sleep(time.Until(s.runsAt(1)))
+			}
+		}
 		time.Sleep(time.Until(s.runsAt(scripts)))
 		var replies []byte
 		for _, words := range requests {

@@ -29,6 +29,7 @@ type world struct {
 	begins, ends time.Time     // the trouble
 	renewal      time.Duration // the documented time between two renewals
 	scriptTime   time.Duration // of a slow server
+	loginSteps   int           // how often a login waits behind the scripts of a slow server
 	running      sync.WaitGroup
 
 	mu        sync.Mutex
