@@ -87,11 +87,11 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
 		if r.script != "wait" && !strings.Contains(r.source, "\n") { // a lone comment takes the place of a cancelled script
-			w.post(func() { r.link().answered, r.link().isSilent = w.now(), false })
-			return twin.Answer(cmd, nil, redis.Nil)
+			w.post(func() { w.answerCancelled(r) })
+		} else {
+			r.isUnwanted = p.hasFailed(r.newToken())
+			w.post(func() { w.arrived = append(w.arrived, r) })
 		}
-		r.isUnwanted = p.hasFailed(r.newToken())
-		w.post(func() { w.arrived = append(w.arrived, r) })
 		select {
 		case <-r.answered:
 			return cmd.Err()
@@ -110,6 +110,17 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 		return anyClient{UniversalClient: client}
 	}
 	return client
+}
+
+// answerCancelled answers a script that does nothing, unless no request reaches the node.
+func (w *world) answerCancelled(r *request) {
+	l := r.link()
+	if w.now() < max(l.downUntil, w.outage.resetsUntil) {
+		r.answer(nil, syscall.ECONNREFUSED)
+		return
+	}
+	l.answered, l.isSilent = w.now(), false
+	r.answer(nil, redis.Nil)
 }
 
 // anyClient seems to wrap two clients. The library cannot tell its kind, so it expects the errors of a Cluster.
