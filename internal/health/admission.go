@@ -11,6 +11,10 @@ type Demand struct {
 	MaxSilence time.Duration // a server that has not answered for this long is idle or hangs, and is not busy
 	AtGate     int           // attempts that wait at the Gate
 	Queued     int           // requests that have passed the Gate, and wait for a connection
+
+	// QueuedRounds is how many round trips the Queued requests need if each connection carries one request. The
+	// backlog then stays in this process, and no round trip shows it. It is 0 with pipelines.
+	QueuedRounds int
 }
 
 // target returns the round trip that the Gate aims at for this caller. A quarter of the caller's time leaves the
@@ -36,8 +40,8 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	defer s.mu.Unlock()
 	l := &s.load
 	s.shedder.isCrowded.update(now, l.allAhead(d) >= minToShed) // Calls without a deadline skip ShouldShed.
-	isClosed, isAnswering := d.AtGate > 0, now-s.status.AnsweredAt <= d.MaxSilence
-	if isClosed {
+	isAnswering := now-s.status.AnsweredAt <= d.MaxSilence
+	if l.isLimited = d.AtGate > 0; l.isLimited {
 		return l.isTooLong.update(now, isAnswering && l.exceeds(d.target(), d))
 	}
 	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(maxDelay, d))
@@ -51,10 +55,12 @@ func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
 }
 
-// isSlowedByBacklog reports whether the latest round trip is longer than the distance explains. A quarter of the
-// target is enough, because an answer shows only the backlog of one round trip ago. s.mu must be held.
+// isSlowedByBacklog reports whether the latest round trip is longer than the distance explains, or the queue
+// alone takes the caller's time. A quarter of the target is enough, because an answer shows only the backlog of one
+// round trip ago. s.mu must be held.
 func (s *Server) isSlowedByBacklog(d Demand) bool {
-	return s.status.RoundTrip > max(d.target()/4, s.load.baseRoundTrip*3/2)
+	roundTrip := s.status.RoundTrip
+	return roundTrip > max(d.target()/4, s.load.baseRoundTrip*3/2) || time.Duration(d.QueuedRounds)*roundTrip > d.TimeLeft
 }
 
 // allAhead counts all requests that wait.

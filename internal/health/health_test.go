@@ -21,9 +21,10 @@ const ms = time.Millisecond
 
 // write begins a pipeline that gets a connection at once.
 func write(s *health.Server, now health.Instant, requests int) *health.Pipeline {
-	p := s.Begin(now, requests)
-	s.RecordWrite(&p)
-	return &p
+	p := new(health.Pipeline)
+	s.Begin(p, now, requests)
+	s.RecordWrite(p)
+	return p
 }
 
 // An event happens to a server at now.
@@ -149,7 +150,7 @@ func TestABurstIsNotShedBecauseOfAnEarlierOne(t *testing.T) {
 	require.False(t, health.ShouldShed(s, time.Hour, burst))
 }
 
-func TestRequestsThatWaitForALoginStayInTheBacklogUntilTheyEnd(t *testing.T) {
+func TestRequestsThatWaitForALoginStayInTheBacklogUntilItEndsOrHangs(t *testing.T) {
 	for name, end := range map[string]func(*health.Server, *health.Pipeline){
 		"an answer": func(s *health.Server, p *health.Pipeline) {
 			s.RecordWrite(p)
@@ -158,34 +159,36 @@ func TestRequestsThatWaitForALoginStayInTheBacklogUntilTheyEnd(t *testing.T) {
 		"an answer whose write was hidden": func(s *health.Server, p *health.Pipeline) {
 			s.RecordAnswer(p, time.Second, 0, health.Healthy)
 		},
+		"an answer many round trips later": func(s *health.Server, _ *health.Pipeline) {
+			s.RecordAnswer(write(s, 500*ms, 10), 550*ms, 50*ms, health.Healthy)
+		},
 		"a failed login": func(s *health.Server, p *health.Pipeline) { s.RecordNoAnswer(p, time.Second, nil, health.Hanging) },
 	} {
 		s := health.NewServer()
-		loggingIn := s.Begin(0, 100)
+		var loggingIn health.Pipeline
+		s.Begin(&loggingIn, 0, 100)
 		s.RecordAnswer(write(s, 0, 10), 50*ms, 50*ms, health.Healthy)
 		require.True(t, health.ShouldRefuse(s, 50*ms, health.Demand{TimeLeft: 400 * ms}), "100 requests need 500 ms")
 		end(s, &loggingIn)
-		require.Equal(t, 1, s.Begin(time.Second, 1).Backlog, name)
+		require.Equal(t, 1, write(s, time.Second, 1).Backlog, name)
 	}
 }
 
+// The server's own Gate stays empty, as on all nodes of a quorum but the first.
 func TestAnAnswerThatOvertakesOthersDoesNotOpenTheGate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := health.NewServer()
-		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 60, AtGate: 1}
-		s.RecordAnswer(write(s, 0, 80), 400*ms, 400*ms, health.Healthy) // 5 ms for each request
-		go s.Gate.Wait(t.Context(), d, time.Hour, func(health.Rule) bool { return true })
-		synctest.Wait()
+	s := health.NewServer()
+	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 60, AtGate: 1}
+	s.RecordAnswer(write(s, 0, 80), 400*ms, 400*ms, health.Healthy) // 5 ms for each request
+	require.True(t, health.ShouldDelay(s, 400*ms, d))
 
-		write(s, 400*ms, 7)
-		s.RecordAnswer(write(s, 400*ms, 1), 405*ms, 5*ms, health.Healthy)
-		require.True(t, health.ShouldDelay(s, 405*ms, d))
+	write(s, 400*ms, 7)
+	s.RecordAnswer(write(s, 400*ms, 1), 405*ms, 5*ms, health.Healthy)
+	require.True(t, health.ShouldDelay(s, 405*ms, d))
 
-		for now := 406 * ms; now < 410*ms; now += ms {
-			s.RecordAnswer(write(s, now-ms, 40), now, ms, health.Healthy)
-		}
-		require.False(t, health.ShouldDelay(s, 410*ms, d), "the server has recovered")
-	})
+	for now := 406 * ms; now < 410*ms; now += ms {
+		s.RecordAnswer(write(s, now-ms, 40), now, ms, health.Healthy)
+	}
+	require.False(t, health.ShouldDelay(s, 410*ms, d), "the server has recovered")
 }
 
 func TestTheGateAdmitsTheNewestFirst(t *testing.T) {

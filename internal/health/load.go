@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -17,13 +18,16 @@ type load struct {
 	// has ended, so requests on a dead connection leave the backlog when a later one is answered.
 	written, done int
 
-	// unwritten counts the requests that wait for a connection. A login on a busy server takes several round
-	// trips, so later pipelines overtake these requests, and their answers say nothing about them.
-	unwritten int
+	// connecting has the pipelines that wait for a connection. A login on a busy server takes several round
+	// trips, so later pipelines overtake them. They leave the backlog only if the login seems to hang.
+	connecting []*Pipeline
 
 	baseRoundTrip time.Duration // without a backlog, so sending less would not shorten it
 
-	// While attempts wait at the Gate, recent is a moving average, and peak is its value at the longest backlog.
+	// isLimited says that the latest attempt has found the Gate closed. On a quorum, that may be the Gate of another Server.
+	isLimited bool
+
+	// While the Gate is closed, recent is a moving average, and peak is its value at the longest backlog.
 	recent, peak sample
 	helpedAt     Instant       // when a shorter backlog last seemed to shorten the round trip
 	trialBase    time.Duration // a higher base that is being tried, or 0; it becomes the base if the Gate empties
@@ -42,37 +46,46 @@ const (
 	targetDelay = 200 * time.Millisecond  // the round trip that the Gate aims at
 	maxDelay    = 1500 * time.Millisecond // the round trip at which the Gate closes at the latest
 
-	jumpFactor   = 2  // a round trip that grows by more at once shows a pause or a slow network, and no backlog
-	baseDecay    = 32 // a quick answer lowers the base by this fraction of the difference
-	relearnAfter = 500 * time.Millisecond
+	loginRoundTrips = 4  // a login that takes more seems to hang
+	jumpFactor      = 2  // a round trip that grows by more at once shows a pause or a slow network, and no backlog
+	baseDecay       = 32 // a quick answer lowers the base by this fraction of the difference
+	relearnAfter    = 500 * time.Millisecond
 )
 
-func (l *load) backlog() int { return l.unwritten + l.written - l.done }
+func (l *load) backlog() int {
+	requests := l.written - l.done
+	for _, p := range l.connecting {
+		requests += p.requests
+	}
+	return requests
+}
 
 // write puts p behind all requests that were written before.
 func (l *load) write(p *Pipeline) {
-	l.unwritten, l.written = l.unwritten-p.unwritten, l.written+p.unwritten
-	p.unwritten, p.position, p.last = 0, l.written-l.done, l.written
+	l.connecting = slices.DeleteFunc(l.connecting, func(c *Pipeline) bool { return c == p })
+	l.written += p.requests
+	p.position, p.last = l.written-l.done, l.written
 }
 
 // end removes p from the backlog.
 func (l *load) end(p *Pipeline) {
-	l.unwritten, l.done, p.unwritten = l.unwritten-p.unwritten, max(l.done, p.last), 0
+	l.connecting = slices.DeleteFunc(l.connecting, func(c *Pipeline) bool { return c == p })
+	l.done = max(l.done, p.last)
 }
 
-// measure records the answer to p. slowest is the longest of the recent round trips before it. isLimited says
-// that attempts wait at the Gate.
-func (l *load) measure(p *Pipeline, now Instant, roundTrip, slowest time.Duration, isLimited bool) {
+// measure records the answer to p. slowest is the longest of the recent round trips before it.
+func (l *load) measure(p *Pipeline, now Instant, roundTrip, slowest time.Duration) {
 	l.end(p)
+	l.connecting = slices.DeleteFunc(l.connecting, func(c *Pipeline) bool { return p.Began-c.Began > loginRoundTrips*roundTrip })
 	backlog := cmp.Or(p.position, p.Backlog) // A hook of the client can hide the write.
 	hasJumped := roundTrip > jumpFactor*slowest && float64(backlog) <= 2*l.recent.backlog+minBacklog
 	if base := l.baseRoundTrip; roundTrip < base {
 		// The base falls slowly while some answers are slow, so that jitter does not look like load.
 		l.baseRoundTrip = min(base-(base-roundTrip)/baseDecay, max(slowest, roundTrip))
-	} else if !isLimited && (backlog <= minBacklog || hasJumped) {
+	} else if !l.isLimited && (backlog <= minBacklog || hasJumped) {
 		l.baseRoundTrip = roundTrip
 	}
-	if latest := (sample{roundTrip, float64(backlog)}); isLimited {
+	if latest := (sample{roundTrip, float64(backlog)}); l.isLimited {
 		l.checkLimitHelps(now, latest)
 	} else {
 		l.recent, l.peak, l.helpedAt = latest, latest, now

@@ -101,17 +101,17 @@ type Pipeline struct {
 	Backlog int // the requests that were unanswered then, with its own
 
 	// Server.mu guards these fields.
-	unwritten int // its requests while it waits for a connection, and then 0
-	position  int // the requests that the server had to answer when it was written, with its own
-	last      int // how many requests have been written in all, up to the end of this pipeline
+	requests int
+	position int // the requests that the server had to answer when it was written, with its own
+	last     int // how many requests have been written in all, up to the end of this pipeline
 }
 
-// Begin records that a pipeline of so many requests is about to be sent. RecordAnswer or RecordNoAnswer must follow.
-func (s *Server) Begin(now Instant, requests int) Pipeline {
+// Begin records that p, with so many requests, is about to be sent. RecordAnswer or RecordNoAnswer must follow.
+func (s *Server) Begin(p *Pipeline, now Instant, requests int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.SentAt, s.load.unwritten = now, s.load.unwritten+requests
-	return Pipeline{Began: now, Backlog: s.load.backlog(), unwritten: requests}
+	*p = Pipeline{Began: now, Backlog: s.load.backlog() + requests, requests: requests}
+	s.status.SentAt, s.load.connecting = now, append(s.load.connecting, p)
 }
 
 // RecordWrite records that p has got a connection, and so takes its place in the server's backlog.
@@ -133,7 +133,7 @@ func (s *Server) RecordAnswer(p *Pipeline, now Instant, roundTrip time.Duration,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := &s.status
-	s.load.measure(p, now, roundTrip, st.Slowest, s.Gate.Waiting() > 0)
+	s.load.measure(p, now, roundTrip, st.Slowest)
 	st.whileAnswering, st.whileSilent, st.silentFrom, st.DialErr = state, Hanging, Never, nil
 	st.AnsweredAt, st.RoundTrip, st.Quickest = now, roundTrip, min(cmp.Or(st.Quickest, roundTrip), roundTrip)
 	if roundTrip >= st.Slowest || now-st.slowestAt > time.Second {

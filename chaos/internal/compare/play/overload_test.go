@@ -97,6 +97,14 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 	}
 }
 
+func TestASlowServerServesItsCapacityWithoutPipelines(t *testing.T) {
+	const capacity = 100.0
+	for _, load := range []float64{1.5, 4} {
+		served := offer(t, "rare/slow/15s/all/one/no-pipelining", 1, load*capacity, callsOf("", time.Second))
+		require.Greater(t, served, 0.8*capacity, "at %g times the load", load)
+	}
+}
+
 // A new connection of go-redis takes several round trips, and each waits behind the backlog.
 func TestASlowServerServesItsCapacitySoonAlthoughLoginsAreSlowToo(t *testing.T) {
 	const capacity, rounds = 100, 4
