@@ -17,6 +17,8 @@ const (
 	MeanFailure Figure = "seconds of the mean call that fails"
 	Overtime    Figure = "seconds of a call beyond its time limit"
 	LongestCall Figure = "seconds of the longest call"
+	AfterWork   Figure = "seconds from the end of the work until Do returns"
+	AfterLoss   Figure = "seconds from the loss of a lease until Do returns"
 	Close       Figure = "seconds of the mean Close"
 	OwnCommand  Figure = "seconds of the program's slowest GET"
 	TakeOver    Figure = "seconds for which a lock is free while a caller wants it"
@@ -54,6 +56,8 @@ var tolerances = map[Figure]tolerance{
 	MeanFailure: {factor: 1.3, amount: 0.03, isWait: true},
 	Overtime:    {factor: 1.3, amount: 0.03},
 	LongestCall: {factor: 1.3, amount: 0.05, isWait: true},
+	AfterWork:   {factor: 1.3, amount: 0.05, isWait: true},
+	AfterLoss:   {factor: 1.3, amount: 0.1},
 	Close:       {factor: 1.3, amount: 0.05},
 	OwnCommand:  {factor: 1.5, amount: 0.3},
 	TakeOver:    {factor: 1.3, amount: 0.015, isWait: true},

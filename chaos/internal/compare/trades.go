@@ -24,7 +24,7 @@ var trades = []Trade{
 	{
 		both, `/(hang|dropped|last-hung)/`,
 		[]Figure{Connections},
-		4, 0,
+		5, 0,
 		"While logins hang, one probe a second opens a connection.",
 	},
 	{
@@ -40,6 +40,12 @@ var trades = []Trade{
 		"A call whose dials are refused for a second also waits for a probe. The next dial might hang, as in a reboot.",
 	},
 	{
+		both, `^workers/refused/3s/`,
+		[]Figure{Successes},
+		1, 8,
+		"Probes are dials too. After PoolSize failed dials, go-redis tries only once a second, so it gets there a moment sooner.",
+	},
+	{
 		both, `^ttls/|^leases/.*/last-empty/`,
 		[]Figure{Requests, Commands, ErrorReplies, Connections},
 		3.5, 0,
@@ -50,6 +56,20 @@ var trades = []Trade{
 		[]Figure{TakeOver, NextGrant},
 		1, 0.3,
 		"Only one overdue request is copied, so a waiter may be a moment later after a hang.",
+	},
+	{
+		both, `/lossy/`,
+		[]Figure{Successes, MeanCall, MeanGrant, TakeOver},
+		1.7, 0,
+		"A late answer also delays the next copy unless other answers are quick, because the process may be throttled.",
+	},
+
+	// A late renewal does not keep the lock of a process that has exited.
+	{
+		both, `^leases/flaky/`,
+		[]Figure{LostLeases},
+		2, 0,
+		"A node that has missed a renewal takes the next one for late and is asked again, so two requests in a row must succeed.",
 	},
 
 	// A former master decides nothing.
@@ -102,7 +122,7 @@ var trades = []Trade{
 
 	// Overload fails only the surplus, and a healthy quorum counts no errors.
 	{
-		both, `^deadlines/slow/3s/`,
+		both, `^deadlines/slow/3s/|^stream/slow/.*/read-timeout$`,
 		[]Figure{Failures},
 		1, 20,
 		"Some attempts that are held back would have been served, because the server happens to recover.",
@@ -130,6 +150,12 @@ var trades = []Trade{
 		[]Figure{Requests, Commands},
 		1.6, 0,
 		"A distant node runs the acquisition of a short lease, instead of getting a request that fails.",
+	},
+	{
+		both, `/denied/.*/majority/one-distant/`,
+		[]Figure{Requests, Commands},
+		5, 0,
+		"It also runs and undoes an acquisition that the near nodes have rejected.",
 	},
 
 	// f080778 had made these trades already.

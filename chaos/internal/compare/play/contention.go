@@ -50,7 +50,7 @@ func (p *process) takeOver(key string, d time.Duration, options ...distlock.Opti
 	p.w.call(func() error {
 		return p.locker().Do(background, key, func(context.Context) error {
 			late := time.Since(free)
-			if sinceTrouble := time.Since(p.w.ends); sinceTrouble > 0 {
+			if sinceTrouble := time.Since(p.w.latestEpisode().ends); sinceTrouble > 0 {
 				late = min(late, sinceTrouble)
 			}
 			p.w.average(compare.TakeOver, max(late, 0))
@@ -114,6 +114,30 @@ func callsWithOnlyTheirRetries(w *world) {
 			for range 1 + i%4/3*2 { // Each fourth key has a queue.
 				w.running.Go(func() { waiter.do(background, key, 0) })
 			}
+		}
+	})
+}
+
+// waitersBehindTheirOwnProcess has callers of one Locker that start together. The first one gets the lock. Each
+// second lease then moves to another process, whose release this Locker does not see.
+func waitersBehindTheirOwnProcess(w *world) {
+	p, other := w.newProcess(), w.newProcess()
+	w.trials(steps(100*ms, 4*time.Second, 10), func(i int, key string, d time.Duration) {
+		w.running.Go(func() {
+			if time.Sleep(near / 2); i%3 == 0 {
+				p.do(background, key, 0)
+			} else {
+				p.takeOver(key, d)
+			}
+		})
+		h, err := p.locker().Acquire(background, key)
+		if err == nil && i%2 == 0 {
+			info, _ := h.Detach() // If this fails, so does Resume.
+			h, err = other.locker().Resume(background, info)
+		}
+		if err == nil {
+			time.Sleep(d)
+			_ = h.Release(background)
 		}
 	})
 }

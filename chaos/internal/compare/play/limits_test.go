@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +25,7 @@ func TestFiguresStayWithinTheirLimits(t *testing.T) {
 	}{
 		{"leader/dropped/3s/all/one/defaults", compare.NextRenewal, 1.3},
 		{"permits/dropped/8s/all/three/defaults", compare.NextRenewal, 1.3},
+		{"stream/dropped/3s/all/one/idle-connections", compare.NextGrant, 1.3},
 		{"leases/loading/8s/all/three/defaults", compare.NextRenewal, 1.3},
 		{"leader/restart/8s/all/one/defaults", compare.LossSignal, 1.3},
 		{"leases/failover/0.7s/all/one/idle-connections", compare.LostLeases, 0},
@@ -39,6 +42,29 @@ func TestFiguresStayWithinTheirLimits(t *testing.T) {
 		require.Contains(t, figures, c.figure, c.situation)
 		assert.LessOrEqual(t, figures[c.figure], c.most, "%s: %s", c.situation, c.figure)
 	}
+}
+
+// A lossSwitch replaces the random numbers of a lossy server. Setting it loses the next pipeline.
+type lossSwitch struct{ atomic.Bool }
+
+func (s *lossSwitch) Uint64() uint64 {
+	if s.Swap(false) {
+		return 0
+	}
+	return 1
+}
+
+func TestOneLateAnswerDoesNotDelayTheNextProbeWhileOtherAnswersAreQuick(t *testing.T) {
+	figures := playWith(t, "rare/lossy/8s/all/one/defaults", func(w *world) {
+		var losesNext lossSwitch
+		w.servers[0].random = rand.New(&losesNext)
+		p := w.newProcess()
+		w.every(50*ms, func(i int) {
+			losesNext.Store(i == 22 || i == 52) // The first one's answer comes just before the second.
+			p.do(background, ownKey(i), 0)
+		})
+	})
+	require.InDelta(t, 0.4, figures[compare.LongestCall], 0.25, "one or two node timeouts")
 }
 
 var kinds = map[string]distlock.Option{

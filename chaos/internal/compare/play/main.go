@@ -13,6 +13,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"sync"
@@ -32,6 +33,7 @@ var (
 	baseline = flag.String("baseline", "", "the other build of this program")
 	commit   = flag.String("commit", "", "the commit of that build's library")
 	seed     = flag.Uint64("seed", 1, "chooses the sample of situations")
+	only     = flag.String("only", "", "play only the situations of the sample that match this regular expression")
 	noTrades = flag.Bool("no-trades", false, "also report what is worse on purpose")
 )
 
@@ -39,7 +41,7 @@ var (
 var space = compare.Space{
 	compare.Program:    append(slices.Sorted(maps.Keys(programs)), "rare", "quiet", "exits"),
 	compare.Trouble:    troubles,
-	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s"},
+	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s", recurring},
 	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},
 	compare.Deployment: append(slices.Sorted(maps.Keys(deployments)), "one", "one"),
 	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
@@ -50,7 +52,9 @@ func main() {
 	if flag.Parse(); *serves {
 		testing.Main(nil, []testing.InternalTest{{Name: "Serve", F: serve}}, nil, nil) // only a test can have virtual time
 	}
-	situations, minRounds := space.Sample(*seed), 1
+	wanted := must(regexp.Compile(*only))
+	isUnwanted := func(s compare.Situation) bool { return !wanted.MatchString(s.String()) }
+	situations, minRounds := slices.DeleteFunc(space.Sample(*seed), isUnwanted), 1
 	if flag.NArg() > 0 {
 		situations, minRounds = nil, 12
 	}

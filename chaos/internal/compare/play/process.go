@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -35,6 +36,7 @@ type setting struct {
 	readTimeout  time.Duration
 	grace        time.Duration
 	idle         int  // connections in each of the client's two pools
+	maxConns     int  // PoolSize and MaxActiveConns, without a pool for pipelines
 	extraLockers int  // on the same clients
 	firstPolls   bool // the first process has NoWakeups
 }
@@ -43,6 +45,7 @@ var settings = map[string]setting{
 	"defaults":         {},
 	"read-timeout":     {readTimeout: time.Second},
 	"idle-connections": {idle: 8},
+	"small-pool":       {maxConns: 3},
 	"many-retries":     {Config: distlock.Config{MaxRetries: 20, MaxRetryDelay: 100 * ms}, readTimeout: time.Second},
 	"node-timeout":     {Config: distlock.Config{NodeTimeout: 150 * ms}},
 	"no-wakeups":       {Config: distlock.Config{NoWakeups: true}},
@@ -75,10 +78,12 @@ func (w *world) newProcess() *process {
 	for i, s := range w.servers {
 		roundTrip := w.roundTrips[(i+rotation)%len(w.servers)]
 		p.clients = append(p.clients, redis.NewClient(&redis.Options{
-			Addr:        fmt.Sprint("node-", i),
-			Dialer:      func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, p, roundTrip) },
-			ReadTimeout: w.setting.readTimeout,
-			PoolSize:    20, // the default on two cores
+			Addr:             fmt.Sprint("node-", i),
+			Dialer:           func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, p, roundTrip) },
+			ReadTimeout:      w.setting.readTimeout,
+			PoolSize:         cmp.Or(w.setting.maxConns, 20), // 20 is the default on two cores
+			MaxActiveConns:   w.setting.maxConns,
+			PipelinePoolSize: -w.setting.maxConns,
 
 			// These options save processor time. The last one also keeps virtual time from standing still.
 			Protocol: 2, DisableIdentity: true,

@@ -26,6 +26,7 @@ var programs = map[string]func(*world){
 	"ttls":      leasesOfManyLengths,
 	"quiet":     quietProcesses,
 	"workers":   func(w *world) { poolOfWorkers(w, 18, 2*time.Second) },
+	"batch":     batchOfLeases,
 	"flood":     floodOfKeys,
 
 	// These are in contention.go.
@@ -35,6 +36,7 @@ var programs = map[string]func(*world){
 	"retries":  callsWithOnlyTheirRetries,
 	"timeouts": waitsThatRunOut,
 	"races":    racesForAFreeKey,
+	"convoy":   waitersBehindTheirOwnProcess,
 	"hot":      loopsOnOneKey,
 }
 
@@ -75,7 +77,24 @@ func workFor(d time.Duration) func(context.Context) error {
 
 // do measures a call of Do.
 func (p *process) do(ctx context.Context, key string, work time.Duration, options ...distlock.Option) {
-	p.w.call(func() error { return p.locker().Do(ctx, key, workFor(work), p.w.options(options...)...) })
+	p.w.call(func() error { return p.work(ctx, key, work, p.w.options(options...)...) })
+}
+
+// work calls Do, and measures only what follows the work.
+func (p *process) work(ctx context.Context, key string, d time.Duration, options ...distlock.Option) error {
+	var ended time.Time
+	figure := compare.AfterWork
+	err := p.locker().Do(ctx, key, func(held context.Context) error {
+		if !sleep(held, d) && ctx.Err() == nil {
+			figure = compare.AfterLoss
+		}
+		ended = time.Now()
+		return held.Err()
+	}, options...)
+	if !ended.IsZero() {
+		p.w.average(figure, time.Since(ended))
+	}
+	return err
 }
 
 // rareCalls is a handler that gets few requests, and gives each of them little time.
@@ -260,7 +279,7 @@ func shortLivedProcesses(w *world) {
 	})
 	p := w.newProcess()
 	defer p.exit()
-	_ = p.locker().Do(background, "service", workFor(time.Until(w.ends.Add(w.renewal))), w.options()...)
+	_ = p.work(background, "service", time.Until(w.ends.Add(w.renewal)), w.options()...)
 }
 
 // leasesOfManyLengths has quiet holders, each in its own process. Their leases would end at various times after
@@ -269,7 +288,7 @@ func leasesOfManyLengths(w *world) {
 	time.Sleep(time.Until(w.begins.Add(-400 * ms)))
 	for i, spare := range steps(40*ms, 4*time.Second, 10) {
 		p, ttl := w.newProcess(), time.Until(w.ends)*101/100+spare
-		w.running.Go(func() { _ = p.locker().Do(background, ownKey(i), workFor(ttl+time.Second), distlock.WithTTL(ttl)) })
+		w.running.Go(func() { _ = p.work(background, ownKey(i), ttl+time.Second, distlock.WithTTL(ttl)) })
 	}
 }
 
@@ -287,6 +306,23 @@ func floodOfKeys(w *world) {
 		if i%20 == 19 {
 			time.Sleep(50 * ms)
 		}
+	}
+}
+
+// batchOfLeases releases many locks in the trouble and does not wait long, so the clean-up has most of the work.
+func batchOfLeases(w *world) {
+	p := w.newProcess()
+	for i := range 1000 / len(w.servers) / len(w.servers) { // A quorum would cost too much processor time.
+		w.running.Go(func() {
+			h, err := p.locker().Acquire(background, ownKey(i), distlock.WithTTL(time.Until(w.ends)+time.Minute))
+			if err != nil {
+				return
+			}
+			time.Sleep(time.Until(w.begins.Add(ms)))
+			ctx, cancel := context.WithTimeout(background, 100*ms)
+			defer cancel()
+			w.call(func() error { return h.Release(ctx) })
+		})
 	}
 }
 

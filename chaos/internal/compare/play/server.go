@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -29,8 +30,10 @@ const (
 	pause    = "pause"    // it holds back scripts, and serves reads
 	dropped  = "dropped"  // the network drops all traffic, and forgets the connections
 	loading  = "loading"  // it replies with errors
+	flaky    = "flaky"    // it does so for two scripts of three, as behind a proxy with failing backends
 	slow     = "slow"     // it takes world.scriptTime for each script, one after the other
 	bursts   = "bursts"   // replies arrive once in each burstPeriod, as in a throttled process
+	lossy    = "lossy"    // one pipeline in four arrives after retransmission
 	detour   = "detour"   // the network's delay grows to detourDelay, in three seconds
 	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
@@ -38,12 +41,14 @@ const (
 	deaf     = "deaf"     // it serves scripts, but closes each connection that subscribes
 	flush    = "flush"    // it loses its data at the beginning
 
-	detourDelay = 300 * time.Millisecond
-	burstPeriod = 300 * time.Millisecond
+	detourDelay    = 300 * time.Millisecond
+	retransmission = 1400 * time.Millisecond
+	burstPeriod    = 300 * time.Millisecond
 )
 
 var troubles = []string{
-	none, refused, restart, hang, pause, dropped, loading, slow, bursts, detour, failover, lagging, denied, deaf, flush,
+	none, refused, restart, hang, pause, dropped, loading, flaky, slow, bursts, lossy, detour,
+	failover, lagging, denied, deaf, flush,
 }
 
 // maxRequests ends a hot loop, which would take minutes of real time. The servers then stop answering.
@@ -52,9 +57,10 @@ const maxRequests = 50_000
 // A server is a simulated Redis with its network.
 type server struct {
 	w       *world
-	trouble string // from w.begins to w.ends
+	trouble string // during w.episodes
 
 	mu     sync.Mutex
+	random *rand.Rand
 	node   *twin.Node
 	links  map[*link]bool
 	misses map[string]float64 // NOSCRIPT replies since each script was last loaded, by its hash
@@ -76,14 +82,17 @@ func nodeTime() time.Duration { return time.Duration(time.Now().UnixNano()) }
 func newServer(w *world, trouble string) *server {
 	s := &server{w: w, trouble: trouble, node: twin.New("master", nodeTime()), links: make(map[*link]bool)}
 	s.misses, s.node.Published = make(map[string]float64), s.publish
-	time.AfterFunc(time.Until(w.begins), s.beginTrouble)
-	time.AfterFunc(time.Until(w.ends), s.endTrouble)
+	s.random = rand.New(rand.NewPCG(w.random.Uint64(), 0))
+	for _, e := range w.episodes {
+		time.AfterFunc(time.Until(e.begins), s.beginTrouble)
+		time.AfterFunc(time.Until(e.ends), s.endTrouble)
+	}
 	return s
 }
 
 // suffers reports whether the server has the given trouble now.
 func (s *server) suffers(trouble string) bool {
-	return s.trouble == trouble && time.Since(s.w.begins) >= 0 && time.Until(s.w.ends) > 0
+	return s.trouble == trouble && time.Until(s.w.latestEpisode().ends) > 0
 }
 
 func (s *server) beginTrouble() {
@@ -147,7 +156,7 @@ func (s *server) dial(ctx context.Context, from *process, roundTrip time.Duratio
 
 // isDead reports whether the network has forgotten l.
 func (s *server) isDead(l *link) bool {
-	return s.trouble == dropped && time.Since(s.w.begins) >= 0 && l.opened.Before(s.w.ends)
+	return s.trouble == dropped && l.opened.Before(s.w.latestEpisode().ends)
 }
 
 // serve answers the requests of one connection. A client sends nothing while it waits for replies, so
@@ -211,10 +220,12 @@ func (s *server) runsAt(scripts int) time.Time {
 	defer s.mu.Unlock()
 	switch {
 	case s.suffers(hang), s.suffers(pause) && scripts > 0:
-		return s.w.ends
+		return s.w.latestEpisode().ends
+	case s.suffers(lossy) && s.random.IntN(4) == 0:
+		return time.Now().Add(retransmission)
 	case s.suffers(slow) && scripts > 0:
 		backlog := max(time.Until(s.freeAt), 0) + time.Duration(scripts)*s.w.scriptTime
-		s.freeAt = time.Now().Add(min(backlog, time.Until(s.w.ends)))
+		s.freeAt = time.Now().Add(min(backlog, time.Until(s.w.latestEpisode().ends)))
 		return s.freeAt
 	}
 	return time.Now()
@@ -223,10 +234,10 @@ func (s *server) runsAt(scripts int) time.Time {
 // replyTime returns how long a reply takes that the server sends now.
 func (s *server) replyTime(l *link) time.Duration {
 	if s.suffers(bursts) {
-		return l.oneWay + burstPeriod - time.Since(s.w.begins)%burstPeriod
+		return l.oneWay + burstPeriod - time.Since(s.w.latestEpisode().begins)%burstPeriod
 	}
 	if s.suffers(detour) {
-		return l.oneWay + min(time.Since(s.w.begins)/10, detourDelay)
+		return l.oneWay + min(time.Since(s.w.latestEpisode().begins)/10, detourDelay)
 	}
 	return l.oneWay
 }
@@ -253,6 +264,10 @@ func (s *server) run(l *link, words []string) string {
 	for i, word := range words {
 		args[i] = word
 	}
+	if s.suffers(flaky) && s.random.IntN(3) > 0 {
+		s.w.add(compare.ErrorReplies, 1)
+		return encode(twin.Error(twin.Loading.Text))
+	}
 	before := l.node.Commands()
 	value, err := l.node.Do(nodeTime(), args)
 	s.w.add(compare.Commands, float64(1+l.node.Commands()-before))
@@ -273,7 +288,7 @@ func (s *server) run(l *link, words []string) string {
 
 func (s *server) waitForReplica(timeout time.Duration) string {
 	if s.suffers(lagging) {
-		if time.Sleep(min(timeout, time.Until(s.w.ends))); s.suffers(lagging) {
+		if time.Sleep(min(timeout, time.Until(s.w.latestEpisode().ends))); s.suffers(lagging) {
 			return encode(int64(0))
 		}
 	}

@@ -26,7 +26,8 @@ type world struct {
 	setting      setting
 	roundTrips   []time.Duration
 	servers      []*server
-	begins, ends time.Time     // the trouble
+	episodes     []episode     // of the trouble
+	begins, ends time.Time     // from the first episode to the last
 	renewal      time.Duration // the documented time between two renewals
 	scriptTime   time.Duration // of a slow server
 	loginSteps   int           // how often a login waits behind the scripts of a slow server
@@ -38,6 +39,35 @@ type world struct {
 	figures   compare.Figures
 	samples   map[compare.Figure]float64 // how many values each average has
 	renewedAt map[string]time.Time       // of each lease that is held, by its token
+}
+
+// An episode is a time in which the trouble lasts without a break.
+type episode struct{ begins, ends time.Time }
+
+// recurring is the length of a trouble that comes back. It shows backoffs and budgets that a recovery does not reset.
+const recurring = "recurring"
+
+// episodesOf returns the episodes of a trouble of the given length, stretched by a factor.
+func episodesOf(length string, begins time.Time, factor float64) (episodes []episode) {
+	const calm = 2500 * ms
+	if length == recurring {
+		length = "0.3s 0.7s 0.3s 35s 35s 0.7s 0.3s"
+	}
+	for text := range strings.FieldsSeq(length) {
+		ends := begins.Add(time.Duration(float64(must(time.ParseDuration(text))) * factor))
+		episodes, begins = append(episodes, episode{begins, ends}), ends.Add(calm)
+	}
+	return episodes
+}
+
+// latestEpisode returns the episode that has begun last, or the zero value.
+func (w *world) latestEpisode() (latest episode) {
+	for _, e := range w.episodes {
+		if time.Since(e.begins) >= 0 {
+			latest = e
+		}
+	}
+	return latest
 }
 
 // play plays one round. Both builds get the same random numbers in it.
@@ -75,9 +105,10 @@ func newWorld(s compare.Situation, round int) *world {
 	// The trouble begins just before the second renewal of a lease from the start of the play. Its length
 	// varies, so that no build wins only because one of its retries falls on the end.
 	w.renewal = (cmp.Or(w.setting.TTL, 30*time.Second) - w.setting.grace) / 3
-	random, length := rand.New(w.random), must(time.ParseDuration(s[compare.Length]))
+	random := rand.New(w.random)
 	w.begins = time.Now().Add(2*w.renewal - time.Duration(random.Int64N(int64(400*ms))))
-	w.ends = w.begins.Add(time.Duration(float64(length) * (0.85 + 0.3*random.Float64())))
+	w.episodes = episodesOf(s[compare.Length], w.begins, 0.85+0.3*random.Float64())
+	w.ends = w.episodes[len(w.episodes)-1].ends
 	for i := range w.roundTrips {
 		w.servers = append(w.servers, newServer(w, troubleOf(s, i, len(w.roundTrips))))
 	}
