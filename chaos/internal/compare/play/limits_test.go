@@ -26,6 +26,8 @@ func TestFiguresStayWithinTheirLimits(t *testing.T) {
 		{"leader/dropped/3s/all/one/defaults", compare.NextRenewal, 1.3},
 		{"permits/dropped/8s/all/three/defaults", compare.NextRenewal, 1.3},
 		{"stream/dropped/3s/all/one/idle-connections", compare.NextGrant, 1.3},
+		{"exits/dropped/3s/majority/one/idle-connections", compare.NextRenewal, 1.3},
+		{"expiries/refused/15s/majority/five-distant/read-timeout", compare.Requests, 2500},
 		{"leases/loading/8s/all/three/defaults", compare.NextRenewal, 1.3},
 		{"leader/restart/8s/all/one/defaults", compare.LossSignal, 1.3},
 		{"leases/failover/0.7s/all/one/idle-connections", compare.LostLeases, 0},
