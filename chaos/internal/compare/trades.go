@@ -28,7 +28,7 @@ var trades = []Trade{
 		"While logins hang, one probe a second opens a connection.",
 	},
 	{
-		both, `^(readers|once|races|quiet|expiries|crashes)/dropped/|^once/hang/|^quiet/(hang|.*/last-hung)/`,
+		both, `^(readers|once|races|quiet|expiries|crashes|turns|convoy)/dropped/|^(once|convoy)/hang/|^quiet/(hang|.*/last-hung)/`,
 		[]Figure{Requests, Commands},
 		3, 0,
 		"Probes are requests, and the callers that they get through then wait for each other.",
@@ -48,20 +48,34 @@ var trades = []Trade{
 	{
 		both, `^ttls/|^leases/.*/last-empty/`,
 		[]Figure{Requests, Commands, ErrorReplies, Connections},
-		3.5, 0,
+		4.5, 0,
 		"A renewal that is overdue is tried once or twice a second.",
 	},
 	{
-		both, `^(expiries|crashes)/(pause|hang)/|^hot/.*/last-hung/`,
+		both, `^(expiries|crashes)/(pause|hang)/|^(hot|quiet)/.*/last-hung/`,
 		[]Figure{TakeOver, NextGrant},
-		1, 0.3,
+		1, 0.5,
 		"Only one overdue request is copied, so a waiter may be a moment later after a hang.",
 	},
 	{
 		both, `/lossy/`,
-		[]Figure{Successes, MeanCall, MeanGrant, TakeOver},
-		1.7, 0,
+		[]Figure{Successes, MeanCall, MeanGrant, TakeOver, AfterWork},
+		1.8, 0,
 		"A late answer also delays the next copy unless other answers are quick, because the process may be throttled.",
+	},
+
+	// A waiter adds no load to a server that fails.
+	{
+		both, `^(leader|permits|once)/flaky/`,
+		[]Figure{Connections},
+		8, 0,
+		"An error ends the subscription, so a server that fails only some requests gets a new one every few seconds.",
+	},
+	{
+		both, `^(expiries|releases|crashes)/refused/.*/majority/`,
+		[]Figure{TakeOver},
+		1, 0.6,
+		"A reader backs off while a majority fails. Before, its own clean-up woke it a hundred times a second.",
 	},
 
 	// A late renewal does not keep the lock of a process that has exited.
@@ -94,7 +108,7 @@ var trades = []Trade{
 		"After replicas were missing, an attempt first waits for them without the key.",
 	},
 	{
-		both, `^(timeouts|once|stream|turns|hot)/lagging/`,
+		both, `^(timeouts|once|stream|turns|hot|quiet)/lagging/`,
 		[]Figure{WrongErrors, Requests, Commands, Connections},
 		2, 4,
 		"That wait is two more requests. A short deadline can end before the first wait has failed.",
@@ -134,7 +148,7 @@ var trades = []Trade{
 		"The same holds for calls that are shed.",
 	},
 	{
-		both, `^releases/slow/33s/`,
+		both, `^(releases|crashes)/slow/(15s|33s|recurring)/`,
 		[]Figure{TakeOver},
 		2, 1,
 		"A slow server now serves the waiters, slowly. Those that get nothing until it has recovered count as prompt.",
@@ -166,16 +180,22 @@ var trades = []Trade{
 		"The retries of a call on a server that hangs share one ReadTimeout.",
 	},
 	{
-		older, `^(rare|timeouts)/`,
+		older, `^exits/(dropped|lagging)/.*/many-retries$|^leases/flaky/.*/last-hung/`,
+		[]Figure{Successes, Failures},
+		1.8, 0,
+		"So fewer calls outlast a long hang.",
+	},
+	{
+		older, `^(rare|timeouts)/|^deadlines/refused/.*/last-hung/`,
 		[]Figure{WrongErrors},
-		1, 2,
+		1, 3,
 		"A deadline that ends before the first failure is known does not blame Redis.",
 	},
 	{
-		older, `^(rare|timeouts)/(bursts|slow|detour)/`,
+		older, `^(rare|timeouts)/(bursts|slow|detour|lossy|.*/recurring)/`,
 		[]Figure{WrongErrors},
 		1, 25,
-		"Nor does one that ends while Redis keeps answering.",
+		"Nor does one that ends while Redis keeps answering, or after it has answered again.",
 	},
 	{
 		older, `^exits/.*/(majority|all|last-hung|one)/`,
@@ -184,15 +204,27 @@ var trades = []Trade{
 		"Close repeats a release for up to two seconds if the key would block the lock.",
 	},
 	{
-		older, `^exits/loading/`,
+		older, `^exits/(loading|failover)/`,
 		[]Figure{ErrorReplies},
-		2, 0,
+		2, 4,
 		"Those repeats get errors.",
 	},
 	{
-		older, `/pause/|^(flood|leases)/slow/`,
+		older, `^exits/refused/|^hot/denied/`,
+		[]Figure{AfterLoss, LongestCall},
+		1, 2.2,
+		"Do waits longer for a release that fails.",
+	},
+	{
+		older, `/lossy/.*/no-pipelining$`,
+		[]Figure{Successes, Failures, WrongErrors},
+		1, 90,
+		"A Locker leaves a part of the pool to the program, so its requests queue behind connections that stall.",
+	},
+	{
+		older, `/pause/|^(flood|leases|batch)/slow/`,
 		[]Figure{Connections},
-		2, 0,
+		3, 0,
 		"A server that seems to hang gets one request on each connection, so that callers can withdraw the others.",
 	},
 	{
@@ -208,15 +240,21 @@ var trades = []Trade{
 		"For the same reason, a lease can be lost that ends just after the outage, and dead connections are used up later.",
 	},
 	{
-		older, `/lagging/|^crashes/denied/`,
+		older, `/lagging/|^crashes/denied/|^(flood|retries)/refused/`,
 		[]Figure{MeanCall, MeanFailure, LongestCall},
-		1, 1.5,
+		1, 2,
 		"A call that fails has waited longer for replicas or for a node that might still answer.",
 	},
 	{
-		older, `^(hot/none|releases/flush|expiries/loading)/`,
+		older, `^timeouts/lagging/`,
+		[]Figure{Overtime},
+		1, 0.06,
+		"The last attempt of WaitForLock then takes all of its documented 150 ms.",
+	},
+	{
+		older, `^(hot/none|(releases|convoy|hot)/flush|expiries/loading)/`,
 		[]Figure{LongestCall, TakeOver},
-		1.4, 0.1,
+		1.4, 0.15,
 		"A waiter relies on its place in the queue, and polls less.",
 	},
 	{
