@@ -166,6 +166,12 @@ var trades = []Trade{
 		"A distant node runs the acquisition of a short lease, instead of getting a request that fails.",
 	},
 	{
+		both, `^readers/.*/one-distant/`,
+		[]Figure{MeanGrant},
+		1, 0.1,
+		"Readers and writers then wait about a tenth longer for each other.",
+	},
+	{
 		both, `/denied/.*/majority/one-distant/`,
 		[]Figure{Requests, Commands},
 		5, 0,
