@@ -41,7 +41,8 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	l := &s.load
 	s.shedder.isCrowded.update(now, l.allAhead(d) >= minToShed) // Calls without a deadline skip ShouldShed.
 	isAnswering := now-s.status.AnsweredAt <= d.MaxSilence
-	if l.isLimited = d.AtGate > 0; l.isLimited {
+	if l.closedUntil = 0; d.AtGate > 0 {
+		l.closedUntil = now + time.Second // The newest attempt asks again long before, even in a throttled process.
 		return l.isTooLong.update(now, isAnswering && l.exceeds(d.target(), d))
 	}
 	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(maxDelay, d))
@@ -55,12 +56,12 @@ func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
 }
 
-// isSlowedByBacklog reports whether the latest round trip is longer than the distance explains, or the queue
-// alone takes the caller's time. A quarter of the target is enough, because an answer shows only the backlog of one
+// isSlowedByBacklog reports whether the queue alone takes the caller's time, or the latest round trip is longer than
+// the distance explains. A quarter of the target is enough, because an answer shows only the backlog of one
 // round trip ago. s.mu must be held.
 func (s *Server) isSlowedByBacklog(d Demand) bool {
 	roundTrip := s.status.RoundTrip
-	return roundTrip > max(d.target()/4, s.load.baseRoundTrip*3/2) || time.Duration(d.QueuedRounds)*roundTrip > d.TimeLeft
+	return time.Duration(d.QueuedRounds)*roundTrip > d.TimeLeft || roundTrip > max(d.target()/4, s.load.baseRoundTrip*3/2)
 }
 
 // allAhead counts all requests that wait.
@@ -68,8 +69,8 @@ func (l *load) allAhead(d Demand) int { return l.backlog() + d.Queued + d.AtGate
 
 // exceeds reports whether the requests that have passed the Gate would delay one more for longer than wanted.
 func (l *load) exceeds(wanted time.Duration, d Demand) bool {
-	ahead := l.backlog() + d.Queued
-	return ahead >= minBacklog && l.timeFor(ahead-1) >= l.allowedDelay(wanted, d)
+	// Logins alone never suffice, because only an answer can show that they hang.
+	return l.written-l.done+d.Queued >= minBacklog && l.timeFor(l.backlog()+d.Queued-1) >= l.allowedDelay(wanted, d)
 }
 
 // allowedDelay returns the round trip that a backlog may cause. A distant server gets more than wanted, because

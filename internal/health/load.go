@@ -19,13 +19,13 @@ type load struct {
 	written, done int
 
 	// connecting has the pipelines that wait for a connection. A login on a busy server takes several round
-	// trips, so later pipelines overtake them. They leave the backlog only if the login seems to hang.
+	// trips, so later pipelines overtake them. One whose login seems to hang is left out until it is written.
 	connecting []*Pipeline
 
 	baseRoundTrip time.Duration // without a backlog, so sending less would not shorten it
 
-	// isLimited says that the latest attempt has found the Gate closed. On a quorum, that may be the Gate of another Server.
-	isLimited bool
+	// Until closedUntil, attempts are known to wait at the Gate. On a quorum, that may be the Gate of another Server.
+	closedUntil Instant
 
 	// While the Gate is closed, recent is a moving average, and peak is its value at the longest backlog.
 	recent, peak sample
@@ -76,16 +76,17 @@ func (l *load) end(p *Pipeline) {
 // measure records the answer to p. slowest is the longest of the recent round trips before it.
 func (l *load) measure(p *Pipeline, now Instant, roundTrip, slowest time.Duration) {
 	l.end(p)
-	l.connecting = slices.DeleteFunc(l.connecting, func(c *Pipeline) bool { return p.Began-c.Began > loginRoundTrips*roundTrip })
+	isLimited, longestLogin := now < l.closedUntil, loginRoundTrips*roundTrip
+	l.connecting = slices.DeleteFunc(l.connecting, func(c *Pipeline) bool { return p.Began-c.Began > longestLogin })
 	backlog := cmp.Or(p.position, p.Backlog) // A hook of the client can hide the write.
 	hasJumped := roundTrip > jumpFactor*slowest && float64(backlog) <= 2*l.recent.backlog+minBacklog
 	if base := l.baseRoundTrip; roundTrip < base {
 		// The base falls slowly while some answers are slow, so that jitter does not look like load.
 		l.baseRoundTrip = min(base-(base-roundTrip)/baseDecay, max(slowest, roundTrip))
-	} else if !l.isLimited && (backlog <= minBacklog || hasJumped) {
+	} else if !isLimited && (backlog <= minBacklog || hasJumped) {
 		l.baseRoundTrip = roundTrip
 	}
-	if latest := (sample{roundTrip, float64(backlog)}); l.isLimited {
+	if latest := (sample{roundTrip, float64(backlog)}); isLimited {
 		l.checkLimitHelps(now, latest)
 	} else {
 		l.recent, l.peak, l.helpedAt = latest, latest, now
