@@ -5,12 +5,13 @@ type Figure string
 
 // The figures. Smaller is better, except for Successes.
 const (
-	Successes   Figure = "calls that succeed"
-	Failures    Figure = "calls that fail"
-	WrongErrors Figure = "errors without the right sentinel"
-	LostLeases  Figure = "leases lost"
-	LeadersGone Figure = "calls of Lead that give up"
-	Orphans     Figure = "seconds of locks without an owner"
+	Successes     Figure = "calls that succeed"
+	Failures      Figure = "calls that fail"
+	WrongErrors   Figure = "errors without the right sentinel"
+	LostLeases    Figure = "leases lost"
+	LeadersGone   Figure = "calls of Lead that give up"
+	LostSuccesses Figure = "successes of Once that are not recorded"
+	Orphans       Figure = "seconds of locks without an owner"
 
 	MeanCall    Figure = "seconds of the mean call"
 	MeanGrant   Figure = "seconds of the mean wait for a lock"
@@ -44,12 +45,13 @@ type tolerance struct {
 }
 
 var tolerances = map[Figure]tolerance{
-	Successes:   {factor: 1.15, amount: 1.5},
-	Failures:    {factor: 1.25, amount: 1.5},
-	WrongErrors: {factor: 1.25, amount: 0.5},
-	LostLeases:  {factor: 1.1, amount: 0.5},
-	LeadersGone: {factor: 1, amount: 0.5},
-	Orphans:     {factor: 1.5, amount: 1.5},
+	Successes:     {factor: 1.15, amount: 1.5},
+	Failures:      {factor: 1.25, amount: 1.5},
+	WrongErrors:   {factor: 1.25, amount: 0.5},
+	LostLeases:    {factor: 1.1, amount: 0.5},
+	LeadersGone:   {factor: 1, amount: 0.5},
+	LostSuccesses: {factor: 1, amount: 0.5},
+	Orphans:       {factor: 1.5, amount: 1.5},
 
 	MeanCall:    {factor: 1.3, amount: 0.02, isWait: true},
 	MeanGrant:   {factor: 1.3, amount: 0.01, isWait: true},

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -36,7 +35,7 @@ type setting struct {
 	readTimeout  time.Duration
 	grace        time.Duration
 	idle         int  // connections in each of the client's two pools
-	maxConns     int  // PoolSize and MaxActiveConns, without a pool for pipelines
+	maxConns     int  // MaxActiveConns, without a pool for pipelines
 	extraLockers int  // on the same clients
 	firstPolls   bool // the first process has NoWakeups
 }
@@ -81,7 +80,7 @@ func (w *world) newProcess() *process {
 			Addr:             fmt.Sprint("node-", i),
 			Dialer:           func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dial(ctx, p, roundTrip) },
 			ReadTimeout:      w.setting.readTimeout,
-			PoolSize:         cmp.Or(w.setting.maxConns, 20), // 20 is the default on two cores
+			PoolSize:         20, // the default on two cores
 			MaxActiveConns:   w.setting.maxConns,
 			PipelinePoolSize: -w.setting.maxConns,
 
@@ -93,6 +92,7 @@ func (w *world) newProcess() *process {
 	}
 	if time.Now().Before(w.begins) {
 		p.fillPools()
+		p.exhaustPools()
 	}
 	config := w.setting.Config
 	config.NoWakeups = config.NoWakeups || w.setting.firstPolls && rotation == 0
@@ -118,6 +118,19 @@ func (p *process) fillPools() {
 		}
 	}
 	commands.Wait()
+}
+
+// exhaustPools lets the program's own commands take all connections of a small pool, for a few moments before the trouble.
+func (p *process) exhaustPools() {
+	for _, c := range p.clients {
+		for range p.w.setting.maxConns {
+			p.w.running.Go(func() {
+				for time.Sleep(time.Until(p.w.begins.Add(-time.Second))); time.Until(p.w.begins) > 150*ms; time.Sleep(40 * ms) {
+					c.BLPop(background, time.Second, "jobs")
+				}
+			})
+		}
+	}
 }
 
 // locker returns the Lockers of the process in turn.

@@ -106,6 +106,18 @@ func rareCalls(w *world) {
 		defer cancel()
 		p.do(ctx, ownKey(i), 0)
 	})
+	// Just after the trouble, some such calls find an earlier caller of their key deep in its backoff.
+	time.Sleep(time.Until(w.begins.Add(ms)))
+	for i := range 4 {
+		p, key := w.newProcess(), fmt.Sprint("awaited:", i)
+		w.running.Go(func() { _ = p.locker().Do(background, key, workFor(0), distlock.WithWait(2*time.Minute)) })
+		w.running.Go(func() {
+			time.Sleep(time.Until(w.ends.Add(ms)))
+			ctx, cancel := context.WithTimeout(background, 300*ms)
+			defer cancel()
+			p.do(ctx, key, 0)
+		})
+	}
 }
 
 // streamOfKeys locks each order, and reads from Redis through the same client.
@@ -212,6 +224,24 @@ func scheduledJobs(w *world) {
 				return err
 			})
 		})
+	}
+	for i, early := range steps(200*ms, 1400*ms, 4) {
+		w.running.Go(func() { jobBeforeAShutdown(w, fmt.Sprint("last-job:", i), w.ends.Add(-early)) })
+	}
+}
+
+// jobBeforeAShutdown succeeds at the given time, when its process is told to stop. The next process must skip it.
+func jobBeforeAShutdown(w *world, key string, at time.Time) {
+	p := w.newProcess()
+	ctx, stop := context.WithDeadline(background, at)
+	defer stop()
+	succeed := func(ctx context.Context) error { <-ctx.Done(); return nil }
+	_, _ = p.locker().Once(ctx, key, time.Hour, succeed, distlock.WithTTL(5*time.Minute))
+	p.exit()
+	time.Sleep(time.Until(w.ends.Add(3 * time.Second)))
+	ran, err := w.newProcess().locker().Once(background, key, time.Hour, workFor(0), distlock.WithWait(0))
+	if ran || err != nil {
+		w.add(compare.LostSuccesses, 1)
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 	failover = "failover" // it is read-only; afterwards, the old connections lead to an empty replica
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
 	denied   = "denied"   // it rejects scripts, as after a change of permissions
-	deaf     = "deaf"     // it serves scripts, but closes each connection that subscribes
+	deaf     = "deaf"     // it serves scripts, but rejects subscriptions: by an error, or by closing the connection
 	flush    = "flush"    // it loses its data at the beginning
 
 	detourDelay    = 300 * time.Millisecond
@@ -170,7 +170,7 @@ func (s *server) serve(l *link) {
 	}()
 	for {
 		requests := l.read()
-		if requests == nil || s.suffers(restart) || s.suffers(refused) || s.suffers(deaf) && requests[0][0] == "subscribe" {
+		if requests == nil || s.suffers(restart) || s.suffers(refused) {
 			return
 		}
 		scripts := 0
@@ -247,12 +247,22 @@ func (s *server) run(l *link, words []string) string {
 	if words[0] == "wait" {
 		return s.waitForReplica(time.Duration(must(strconv.Atoi(words[2]))) * time.Millisecond)
 	}
+	if words[0] == "blpop" { // An element arrives soon.
+		time.Sleep(30 * ms)
+		return encode([]any{words[1], "job"})
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch words[0] {
 	case "hello":
 		return resp.Array()
 	case "subscribe":
+		if s.suffers(deaf) {
+			if s.random.IntN(2) == 0 {
+				_ = l.Close()
+			}
+			return encode(twin.Error("NOPERM this user has no permissions to access one of the channels used as arguments"))
+		}
 		l.channel = words[1]
 		return encode([]any{"subscribe", l.channel, int64(1)})
 	case "ping":
