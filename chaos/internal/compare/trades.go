@@ -216,6 +216,12 @@ var trades = []Trade{
 		"Those repeats get errors.",
 	},
 	{
+		older, `^once/`,
+		[]Figure{Close},
+		1, 0.9,
+		"Close also waits until a success of Once is recorded.",
+	},
+	{
 		older, `^exits/refused/|^hot/denied/`,
 		[]Figure{AfterLoss, LongestCall},
 		1, 2.2,
@@ -226,6 +232,12 @@ var trades = []Trade{
 		[]Figure{Successes, Failures, WrongErrors},
 		1, 90,
 		"A Locker leaves a part of the pool to the program, so its requests queue behind connections that stall.",
+	},
+	{
+		older, `/(detour|lagging)/.*/small-pool$`,
+		[]Figure{LongestCall},
+		2, 0,
+		"On a small pool, they also queue behind slow answers.",
 	},
 	{
 		older, `/pause/|^(flood|leases|batch)/slow/`,
