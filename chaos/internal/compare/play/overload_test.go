@@ -113,11 +113,11 @@ func TestASlowServerServesItsCapacitySoonAlthoughLoginsAreSlowToo(t *testing.T) 
 		playWith(t, "rare/slow/8s/all/one/defaults", func(w *world) {
 			w.scriptTime, w.loginSteps = 5*ms, 3
 			p, random := w.newProcess(), rand.New(rand.NewPCG(round, 0))
-			work := func(context.Context) error {
+			work := func(ctx context.Context) error {
 				if time.Since(w.begins).Truncate(time.Second) == 2*time.Second {
 					served.Add(1)
 				}
-				return nil
+				return ctx.Err()
 			}
 			time.Sleep(time.Until(w.begins))
 			p.do(background, "first", 0)
