@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 )
@@ -28,6 +29,8 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 	undo := *req
 	undo.Abandon, undo.Patience, undo.Wake = true, 0, rollbackWakes(req, grant.replies)
 	release := node.Release(&undo)
+	// The clean-up always notifies. While a majority fails fast, a reader would thus wake itself after each attempt.
+	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
 	var granted []*node.Node
 	for i, n := range s.nodes {
 		r := grant.replies[i]
@@ -40,7 +43,7 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 		case slices.Contains(done, n):
 		case r.Outcome == distlock.Granted:
 			granted = append(granted, n)
-		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered:
+		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered && (!mustNotWake || n.Silent(req.Key)):
 			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
 			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
@@ -55,6 +58,12 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 
 // mayHaveKey reports whether the node that gave r to an acquisition has its key, or may come to have it.
 func mayHaveKey(r node.Reply) bool { return r.Outcome == distlock.Granted || r.MaySet || isMissing(r) }
+
+// mayHaveMajority reports whether mayHaveKey holds for a majority of the nodes.
+func mayHaveMajority(replies []node.Reply) bool {
+	without := slices.DeleteFunc(slices.Clone(replies), mayHaveKey)
+	return len(replies)-len(without) >= majority.Of(len(replies))
+}
 
 // rollbackWakes reports whether the rollback of req notifies a waiter.
 //
