@@ -58,6 +58,12 @@ var trades = []Trade{
 		"Only one overdue request is copied, so a waiter may be a moment later after a hang.",
 	},
 	{
+		both, `^(expiries|crashes)/(bursts|.*/last-hung)/`,
+		[]Figure{TakeOver},
+		1, 0.1,
+		"Nor does a waiter's copy happen to find the lock free any more.",
+	},
+	{
 		both, `/lossy/`,
 		[]Figure{Successes, MeanCall, MeanGrant, TakeOver, AfterWork},
 		1.8, 0,
@@ -73,7 +79,7 @@ var trades = []Trade{
 	},
 	{
 		both, `^(expiries|releases|crashes)/refused/.*/majority/`,
-		[]Figure{TakeOver},
+		[]Figure{TakeOver, NextGrant},
 		1, 0.6,
 		"A reader backs off while a majority fails. Before, its own clean-up woke it a hundred times a second.",
 	},
