@@ -32,7 +32,14 @@ type leftover struct {
 	ttl        time.Duration
 	until      clock.Instant // then it is dropped, because its key has expired
 	wasSent    bool          // a release of it has left the queue
+
+	// release is a release that a busy server had yet to run when its caller left, or nil. Its reply ends this
+	// leftover, and adds another if the release has failed.
+	release *Exchange
 }
+
+func (l leftover) isInBacklog() bool { return l.release != nil && l.release.first.IsInBacklog() }
+func (l leftover) hasReply() bool    { return l.release != nil && l.release.state.Load() != pending }
 
 // A cleanup releases a node's leftovers in the background. One goroutine does so while there are any.
 type cleanup struct {
@@ -80,9 +87,12 @@ func (c *cleanup) run() {
 		case <-c.closed:
 			final = true
 		}
-		batch := c.take(final)
-		if len(batch) == 0 {
+		batch, isDone := c.take(final)
+		if isDone {
 			return
+		} else if len(batch) == 0 {
+			delay = cleanupDelay
+			continue
 		}
 		left := c.release(batch)
 		delay = min(max(2*delay, cleanupDelay), longest)
@@ -96,23 +106,22 @@ func (c *cleanup) run() {
 }
 
 // take returns the oldest leftovers that have not expired, or all for the final attempt. Those of a server
-// in trouble wait for the others, and only one of them is a repeat. If there are none, the goroutine must end.
-func (c *cleanup) take(final bool) []leftover {
+// in trouble wait for the others, and only one of them is a repeat. If isDone is true, the goroutine must end.
+func (c *cleanup) take(final bool) (batch []leftover, isDone bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Now()
-	var batch []leftover
 	asked := make(map[*redis.Client]bool)
 	for _, inTrouble := range []bool{false, true} {
 		c.leftovers = slices.DeleteFunc(c.leftovers, func(l leftover) bool {
-			if !final && len(batch) >= cleanupBatch {
+			if !final && (len(batch) >= cleanupBatch || l.isInBacklog()) {
 				return false
 			}
 			server, _ := c.n.client.ServerOf(l.key)
 			if !final && (inTrouble && l.wasSent && asked[server] || !inTrouble && c.n.sender.State(l.key) != health.Healthy) {
 				return false
 			}
-			if now.Before(l.until) && c.n.mayHave(l.token) {
+			if now.Before(l.until) && c.n.mayHave(l.token) && !l.hasReply() {
 				batch, asked[server] = append(batch, l), true
 			}
 			return true
@@ -121,11 +130,11 @@ func (c *cleanup) take(final bool) []leftover {
 			break
 		}
 	}
-	if len(batch) == 0 {
+	if isDone = len(batch) == 0 && len(c.leftovers) == 0; isDone {
 		close(c.running)
 		c.leftovers, c.running = nil, nil
 	}
-	return batch
+	return batch, isDone
 }
 
 // release returns the leftovers that the node did not release.

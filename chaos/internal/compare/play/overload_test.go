@@ -209,6 +209,19 @@ func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
 	}
 }
 
+// These calls end at their deadlines, while their releases are still in the server's backlog.
+func TestASlowServerGetsEachReleaseOnlyOnce(t *testing.T) {
+	for _, deployment := range []string{"one", "three"} {
+		var nodes int
+		figures := playWith(t, "rare/slow/15s/all/"+deployment+"/defaults", func(w *world) {
+			w.scriptTime, nodes = 5*ms, len(w.servers)
+			poolOfWorkers(w, 220, 2*time.Second)
+		})
+		assert.Less(t, figures[compare.Requests]/figures[compare.Successes]/float64(nodes), 2.25, deployment)
+		assert.Zero(t, figures[compare.Orphans], deployment)
+	}
+}
+
 func TestAGroupWaitsNoLongerForSeveralShardsThanForOne(t *testing.T) {
 	figures := playWith(t, "rare/slow/33s/all/five-distant/short-ttl", func(w *world) {
 		p, shards := w.newProcess(), make(map[string]string)
