@@ -97,10 +97,11 @@ func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	if a.limit.Patience == 0 { // After this silence, a request to a node that hangs still ends within four node timeouts.
 		d = health.Demand{TimeLeft: 3 * timeout, MaxSilence: timeout * 5 / 2}
 	}
+	d.NeedsReplicas, d.IsFenced = a.l.cfg.MinReplicas > 0, !a.l.cfg.NoFencing && !a.mode.Shared
 	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage()) - waited
 	holds := func(rule health.Rule) bool {
-		if deadline, ok := a.ctx.Deadline(); ok {
-			d.TimeLeft = min(d.TimeLeft, time.Until(deadline))
+		if deadline, ok := a.ctx.Deadline(); ok && time.Until(deadline) <= d.TimeLeft {
+			d.TimeLeft, d.HasDeadline = time.Until(deadline), true
 		}
 		return store.IsTooBusy(a.redisKey, rule, d)
 	}

@@ -15,6 +15,13 @@ type Demand struct {
 	// QueuedRounds is how many round trips the Queued requests need if each connection carries one request. The
 	// backlog then stays in this process, and no round trip shows it. It is 0 with pipelines.
 	QueuedRounds int
+
+	HasDeadline   bool // all round trips of the attempt must fit into TimeLeft, and not only each of them
+	NeedsReplicas bool // each phase takes a second round trip
+	IsFenced      bool // the grant needs a fencing token
+
+	// SecondPhaseAfter is how long the first phase may take before the attempt needs a second one, or 0.
+	SecondPhaseAfter time.Duration
 }
 
 // target returns the round trip that the Gate aims at for this caller. A quarter of the caller's time leaves the
@@ -24,8 +31,22 @@ func (d Demand) target() time.Duration { return min(targetDelay, d.TimeLeft/4) }
 // moment returns for how long a trend must last before it decides about this caller.
 func (d Demand) moment() time.Duration { return d.TimeLeft / 8 }
 
-// limit returns the longest round trip that is of any use to this caller.
-func (d Demand) limit() time.Duration { return d.TimeLeft / 4 * 3 }
+// limit returns the longest round trip that is of any use to this caller. One round trip may take three quarters of
+// the time, and several together nine tenths.
+func (d Demand) limit() time.Duration {
+	limit := d.TimeLeft / 4 * 3
+	if !d.HasDeadline {
+		return limit
+	}
+	phase := d.TimeLeft / 10 * 9
+	if d.SecondPhaseAfter > 0 {
+		phase = min(phase, max(d.SecondPhaseAfter, phase/2))
+	}
+	if d.NeedsReplicas {
+		return phase / 2
+	}
+	return min(limit, phase)
+}
 
 // A Rule decides whether a server is too busy for an attempt: [ShouldDelay], [ShouldRefuse] or [ShouldShed].
 type Rule func(s *Server, now Instant, d Demand) bool
@@ -53,6 +74,9 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if d.NeedsReplicas {
+		d.AtGate -= d.AtGate / 3 // Confirmations are a third of the requests, and the measured speed already allows for them.
+	}
 	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
 }
 

@@ -34,7 +34,9 @@ func (s *Store) Gate(key string) *health.Gate { return s.nodes[0].Sender().Gate(
 
 // IsTooBusy reports whether the rule holds for a node, and the others could not grant the lock without it.
 func (s *Store) IsTooBusy(key string, rule health.Rule, d health.Demand) bool {
-	d.AtGate = s.Gate(key).Waiting()
+	if d.AtGate = s.Gate(key).Waiting(); d.IsFenced && len(s.nodes) > 1 {
+		d.SecondPhaseAfter = node.MaxSkew // The nodes doubt an older hint.
+	}
 	isBusy := func(n *node.Node) bool { return n.Sender().IsTooBusy(key, rule, d) }
 	if !slices.ContainsFunc(s.nodes, isBusy) {
 		return false

@@ -211,14 +211,26 @@ func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
 
 // These calls end at their deadlines, while their releases are still in the server's backlog.
 func TestASlowServerGetsEachReleaseOnlyOnce(t *testing.T) {
-	for _, deployment := range []string{"one", "three"} {
-		var nodes int
-		figures := playWith(t, "rare/slow/15s/all/"+deployment+"/defaults", func(w *world) {
-			w.scriptTime, nodes = 5*ms, len(w.servers)
-			poolOfWorkers(w, 220, 2*time.Second)
+	figures := playWith(t, "rare/slow/15s/all/one/defaults", func(w *world) {
+		w.scriptTime = 5 * ms
+		poolOfWorkers(w, 220, 2*time.Second)
+	})
+	assert.Less(t, figures[compare.Requests]/figures[compare.Successes], 2.25)
+	assert.Zero(t, figures[compare.Orphans])
+}
+
+// A quorum needs a second phase once a request takes a second, and replicas always need a second request.
+func TestASlowServerServesItsCapacityIfAnAttemptTakesTwoRoundTrips(t *testing.T) {
+	for _, c := range []struct {
+		deployment string
+		replicas   int
+		capacity   float64 // in the 12 s of the play
+	}{{"three", 0, 1200}, {"one", 1, 800}} {
+		figures := playWith(t, "rare/slow/15s/all/"+c.deployment+"/defaults", func(w *world) {
+			w.scriptTime, w.setting.MinReplicas = 5*ms, c.replicas
+			poolOfWorkers(w, 600, 2*time.Second)
 		})
-		assert.Less(t, figures[compare.Requests]/figures[compare.Successes]/float64(nodes), 2.25, deployment)
-		assert.Zero(t, figures[compare.Orphans], deployment)
+		assert.Greater(t, figures[compare.Successes], 0.8*c.capacity, "%+v", c)
 	}
 }
 
