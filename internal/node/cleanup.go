@@ -32,6 +32,7 @@ type leftover struct {
 	ttl        time.Duration
 	until      clock.Instant // then it is dropped, because its key has expired
 	wasSent    bool          // a release of it has left the queue
+	isQuiet    bool          // its release notifies no waiter
 
 	// release is a release that a busy server had yet to run when its caller left, or nil. Its reply ends this
 	// leftover, and adds another if the release has failed.
@@ -142,7 +143,7 @@ func (c *cleanup) release(batch []leftover) (left []leftover) {
 	replies := doAll(context.Background(), len(batch), nil, func(i int, answer func(Reply)) *Exchange {
 		l := batch[i]
 		op := newRelease(&distlock.Request{
-			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: true,
+			Key: l.key, Token: l.token, TTL: l.ttl, NodeTimeout: cleanupTimeout, Abandon: true, Wake: !l.isQuiet,
 		})
 		op.isCleanup = true
 		return c.n.Start(l.ctx, &op.call, answer)

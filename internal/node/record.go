@@ -70,6 +70,11 @@ func (n *Node) Abandon(ctx context.Context, req *distlock.Request) {
 	n.Start(ctx, Release(&once), func(Reply) {})
 }
 
+// AbandonQuietly is Abandon for a failed attempt whose clean-up must notify no waiter.
+func (n *Node) AbandonQuietly(ctx context.Context, req *distlock.Request) {
+	n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL, isQuiet: true})
+}
+
 // abandon is Abandon for a token that the Locker has made.
 func (n *Node) abandon(l leftover) {
 	if n.mayHave(l.token) {

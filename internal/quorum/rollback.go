@@ -29,7 +29,7 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 	undo := *req
 	undo.Abandon, undo.Patience, undo.Wake = true, 0, rollbackWakes(req, grant.replies)
 	release := node.Release(&undo)
-	// The clean-up always notifies. While a majority fails fast, a reader would thus wake itself after each attempt.
+	// While a majority fails, a reader whose clean-up notifies would wake itself after each attempt.
 	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
 	var granted []*node.Node
 	for i, n := range s.nodes {
@@ -43,7 +43,9 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 		case slices.Contains(done, n):
 		case r.Outcome == distlock.Granted:
 			granted = append(granted, n)
-		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered && (!mustNotWake || n.Silent(req.Key)):
+		case grant.verdict == distlock.Unanswered && mustNotWake && !n.Silent(req.Key):
+			n.AbandonQuietly(ctx, req)
+		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered:
 			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
 			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
