@@ -97,11 +97,13 @@ func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	if a.limit.Patience == 0 { // After this silence, a request to a node that hangs still ends within four node timeouts.
 		d = health.Demand{TimeLeft: 3 * timeout, MaxSilence: timeout * 5 / 2}
 	}
-	d.NeedsReplicas, d.IsFenced = a.l.cfg.MinReplicas > 0, !a.l.cfg.NoFencing && !a.mode.Shared
+	d.NeedsReplicas, d.ReadsSuccess = a.l.cfg.MinReplicas > 0, a.stop.OnCompleted
+	d.IsFenced = !a.l.cfg.NoFencing && !a.mode.Shared
 	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage()) - waited
 	holds := func(rule health.Rule) bool {
-		if deadline, ok := a.ctx.Deadline(); ok && time.Until(deadline) <= d.TimeLeft {
-			d.TimeLeft, d.HasDeadline = time.Until(deadline), true
+		if deadline, ok := a.ctx.Deadline(); ok {
+			d.Deadline = time.Until(deadline)
+			d.TimeLeft = min(d.TimeLeft, d.Deadline)
 		}
 		return store.IsTooBusy(a.redisKey, rule, d)
 	}

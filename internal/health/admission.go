@@ -16,8 +16,10 @@ type Demand struct {
 	// backlog then stays in this process, and no round trip shows it. It is 0 with pipelines.
 	QueuedRounds int
 
-	HasDeadline   bool // all round trips of the attempt must fit into TimeLeft, and not only each of them
+	// Deadline is the time for all round trips before the work, or 0 if each has TimeLeft.
+	Deadline      time.Duration
 	NeedsReplicas bool // each phase takes a second round trip
+	ReadsSuccess  bool // Once takes a further round trip after the grant
 	IsFenced      bool // the grant needs a fencing token
 
 	// SecondPhaseAfter is how long the first phase may take before the attempt needs a second one, or 0.
@@ -31,21 +33,27 @@ func (d Demand) target() time.Duration { return min(targetDelay, d.TimeLeft/4) }
 // moment returns for how long a trend must last before it decides about this caller.
 func (d Demand) moment() time.Duration { return d.TimeLeft / 8 }
 
-// limit returns the longest round trip that is of any use to this caller. One round trip may take three quarters of
-// the time, and several together nine tenths.
-func (d Demand) limit() time.Duration {
-	limit := d.TimeLeft / 4 * 3
-	if !d.HasDeadline {
-		return limit
+// limit returns the longest round trip that is of any use to this caller.
+func (d Demand) limit() time.Duration { return d.TimeLeft / 4 * 3 }
+
+// limitOfEach is like limit, but all round trips before the work must also fit into nine tenths of the Deadline.
+func (d Demand) limitOfEach() time.Duration {
+	if d.Deadline <= 0 {
+		return d.limit()
 	}
-	phase := d.TimeLeft / 10 * 9
-	if d.SecondPhaseAfter > 0 {
-		phase = min(phase, max(d.SecondPhaseAfter, phase/2))
-	}
+	inPhase, further := 1, 0
 	if d.NeedsReplicas {
-		return phase / 2
+		inPhase = 2
 	}
-	return min(limit, phase)
+	if d.ReadsSuccess {
+		further = 1
+	}
+	within := func(phases int) time.Duration { return d.Deadline / 10 * 9 / time.Duration(phases*inPhase+further) }
+	limit := min(d.limit(), within(1))
+	if d.SecondPhaseAfter > 0 {
+		return min(limit, max(d.SecondPhaseAfter/time.Duration(inPhase), within(2)))
+	}
+	return limit
 }
 
 // A Rule decides whether a server is too busy for an attempt: [ShouldDelay], [ShouldRefuse] or [ShouldShed].
@@ -66,7 +74,11 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 		l.closedUntil = now + time.Second // The newest attempt asks again long before, even in a throttled process.
 		return l.isTooLong.update(now, isAnswering && l.exceeds(d.target(), d))
 	}
-	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(maxDelay, d))
+	longest := maxDelay
+	if each := d.limitOfEach(); s.status.RoundTrip > each {
+		longest = min(longest, each) // The estimate alone is too rough for this tighter limit.
+	}
+	isTooLong := l.isTooLong.update(now, isAnswering && s.isSlowedByBacklog(d) && l.exceeds(longest, d))
 	return isTooLong && l.isTooLong.age(now) > d.target()/4
 }
 
@@ -77,7 +89,7 @@ func ShouldRefuse(s *Server, _ Instant, d Demand) bool {
 	if d.NeedsReplicas {
 		d.AtGate -= d.AtGate / 3 // Confirmations are a third of the requests, and the measured speed already allows for them.
 	}
-	return s.load.timeFor(s.load.allAhead(d)) > d.limit()
+	return s.load.timeFor(s.load.allAhead(d)) > d.limitOfEach()
 }
 
 // isSlowedByBacklog reports whether the queue alone takes the caller's time, or the latest round trip is longer than
@@ -100,7 +112,8 @@ func (l *load) exceeds(wanted time.Duration, d Demand) bool {
 // allowedDelay returns the round trip that a backlog may cause. A distant server gets more than wanted, because
 // only a backlog keeps it busy.
 func (l *load) allowedDelay(wanted time.Duration, d Demand) time.Duration {
-	return min(max(wanted, 2*l.baseRoundTrip, min(2*l.trialBase, d.TimeLeft/2)), d.limit())
+	onTrial := min(2*l.trialBase, max(d.TimeLeft/2, l.trialBase*5/4)) // A trial without any room could not empty the Gate.
+	return min(max(wanted, 2*l.baseRoundTrip, onTrial), d.limit())
 }
 
 // A condition remembers since when it has been true without a break. A burst or one late answer also looks like

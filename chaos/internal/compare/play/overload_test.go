@@ -162,6 +162,8 @@ func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
 func TestCallsSucceedAgainSoonAfterTheNetworkHasBecomeSlow(t *testing.T) {
 	const rate = 200.0
 	require.Greater(t, offer(t, "rare/detour/33s/all/one/defaults", 1, rate, callsOf("", time.Second)), 0.85*rate)
+	tight := callsOf("", 450*ms) // The round trip is 300 ms.
+	require.Greater(t, offer(t, "rare/detour/33s/all/one/defaults", 1, 100, tight), 40.0)
 }
 
 func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
@@ -219,18 +221,40 @@ func TestASlowServerGetsEachReleaseOnlyOnce(t *testing.T) {
 	assert.Zero(t, figures[compare.Orphans])
 }
 
-// A quorum needs a second phase once a request takes a second, and replicas always need a second request.
+// A quorum needs a second phase once a request takes a second. Replicas and Once always need a second request.
 func TestASlowServerServesItsCapacityIfAnAttemptTakesTwoRoundTrips(t *testing.T) {
+	const warmUp, counted = 10 * time.Second, 12
 	for _, c := range []struct {
 		deployment string
 		replicas   int
-		capacity   float64 // in the 12 s of the play
-	}{{"three", 0, 1200}, {"one", 1, 800}} {
-		figures := playWith(t, "rare/slow/15s/all/"+c.deployment+"/defaults", func(w *world) {
+		isOnce     bool
+		capacity   float64
+	}{{"three", 0, false, 100}, {"one", 1, false, 66}, {"one", 0, true, 66}} {
+		var served atomic.Int64
+		playWith(t, "rare/slow/33s/all/"+c.deployment+"/defaults", func(w *world) {
 			w.scriptTime, w.setting.MinReplicas = 5*ms, c.replicas
-			poolOfWorkers(w, 600, 2*time.Second)
+			l, end := w.newProcess().locker(), w.begins.Add(warmUp+counted*time.Second)
+			work := func(ctx context.Context) error {
+				if time.Since(w.begins) > warmUp && time.Until(end) > 0 {
+					served.Add(1)
+				}
+				return ctx.Err()
+			}
+			time.Sleep(time.Until(w.begins))
+			for i := 0; time.Until(end) > 0; i++ {
+				w.running.Go(func() {
+					ctx, cancel := context.WithTimeout(background, 2*time.Second)
+					defer cancel()
+					if c.isOnce {
+						_, _ = l.Once(ctx, ownKey(i), time.Minute, work)
+					} else {
+						_ = l.Do(ctx, ownKey(i), work)
+					}
+				})
+				time.Sleep(time.Duration(float64(time.Second) / (2 * c.capacity)))
+			}
 		})
-		assert.Greater(t, figures[compare.Successes], 0.8*c.capacity, "%+v", c)
+		assert.Greater(t, float64(served.Load())/counted, 0.8*c.capacity, "%+v", c)
 	}
 }
 
