@@ -204,6 +204,8 @@ func verdictText(verdict error, votes []Vote) string {
 		return "a majority of nodes rejected the request permanently"
 	case len(votes) > 1:
 		return "too few nodes answered"
+	case len(votes) == 1 && isGuarded(votes[0]):
+		return "Redis is within its failover guard"
 	case len(votes) == 1 && votes[0].Outcome == Abstained:
 		return "Redis is within its restart guard"
 	}

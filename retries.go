@@ -113,6 +113,13 @@ func (a *acquisition) retryDelay(limit time.Duration) time.Duration {
 // case that is lost. fallback is then its ordinary delay if that is shorter, and otherwise 0.
 func (a *acquisition) backoff() (delay, fallback time.Duration) {
 	b, failed := a.l.cfg.backoff(), a.failedAttempt()
+	if a.l.cfg.FailoverGuard > 0 && failed.Cause == retry.Unanswered && a.limit.Retries == retry.Unlimited {
+		if failed.Remaining > 0 { // Delay ends with the guard.
+			b.First, b.Max, failed.Jitter = max(b.First, guardDelay), max(b.First, guardDelay), failed.Jitter/8
+		} else if !a.hasSchedule() {
+			b.Max = notifiedDelay // The guard starts only with an attempt, so each delay lengthens the outage.
+		}
+	}
 	if a.expectsNotification() {
 		if b.Max = notifiedDelay; clock.Since(a.called) > longWait {
 			failed.Jitter /= 8 // Such waiters have drifted apart already, and jitter only adds polls.
@@ -129,6 +136,10 @@ func (a *acquisition) backoff() (delay, fallback time.Duration) {
 
 // notifiedDelay leaves 100 ms for the request, so that a lost notification costs less than a second.
 const notifiedDelay = 900 * time.Millisecond
+
+// guardDelay is the longest sleep during a failover guard. If the master changes again meanwhile, only an attempt
+// starts the next guard.
+const guardDelay = 1700 * time.Millisecond
 
 // longWait is the time after which a waiter counts as a standby.
 const longWait = 3 * time.Second

@@ -44,7 +44,7 @@ type Server struct {
 }
 
 // Locker returns a Locker that shares the locks of s with all others. In a test, each can stand for a
-// process of its own. It ignores Config.MinReplicas and Config.NoPipelining.
+// process of its own. It ignores Config.MinReplicas and Config.NoPipelining, and never waits for a guard.
 func (s *Server) Locker(cfg distlock.Config) (*distlock.Locker, error) {
 	cfg.NoPipelining = false
 	return distlock.New(s.Store(), cfg)

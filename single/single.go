@@ -6,8 +6,9 @@
 //
 // Limits: a lock that the Redis forgets is lost. A restart without persistence, and a failover to a
 // replica that has not received the lock, can make two owners. Persistence covers restarts, and so
-// does Config.RestartGuard on a master without replicas. Config.MinReplicas covers failovers. A resource
-// that checks fencing tokens is safe from both, as long as the server's clock does not go back.
+// does Config.RestartGuard on a master without replicas. Config.MinReplicas with Config.FailoverGuard
+// covers both on a master with replicas. A resource that checks fencing tokens is safe from both,
+// as long as the server's clock does not go back.
 package single
 
 import (

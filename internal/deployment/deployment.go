@@ -6,6 +6,7 @@ package deployment
 import (
 	"slices"
 
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -35,10 +36,11 @@ type Protections uint8
 
 // The settings.
 const (
-	Persistence  Protections = 1 << iota // appendonly yes and appendfsync always
-	Guard                                // Config.RestartGuard
-	Confirmation                         // Config.MinReplicas is the number of replicas
-	NoEviction                           // maxmemory-policy noeviction, or no maxmemory
+	Persistence   Protections = 1 << iota // appendonly yes and appendfsync always
+	Guard                                 // Config.RestartGuard
+	Confirmation                          // Config.MinReplicas is the number of replicas
+	NoEviction                            // maxmemory-policy noeviction, or no maxmemory
+	FailoverGuard                         // Config.FailoverGuard, and Config.MinReplicas makes a majority
 )
 
 // A Row says what a deployment needs against an event.
@@ -51,17 +53,17 @@ type Row struct {
 
 // Table has a row for each event that can happen to a deployment.
 //
-// A guard only waits until the leases that a node has lost are over, and a success lasts longer. It is of no use
-// with replicas: a master that restarts empty empties them too, and one that is promoted then looks old to a new
-// process. The library has no guard for a Cluster.
+// A guard only waits until the leases that a node has lost are over, and a success lasts longer. The restart
+// guard is of no use with replicas: a master that restarts empty empties them too, and one that is promoted then
+// looks old to a new process.
 var Table = []Row{
 	{Single, Restart, Persistence, Guard},
 	{Single, Eviction, NoEviction, 0},
-	{Replicated, Restart, Persistence, 0},
-	{Replicated, Failover, Confirmation, 0},
+	{Replicated, Restart, Persistence, FailoverGuard},
+	{Replicated, Failover, Confirmation, FailoverGuard},
 	{Replicated, Eviction, NoEviction, 0},
-	{Cluster, Restart, Persistence, 0},
-	{Cluster, Failover, Confirmation, 0},
+	{Cluster, Restart, Persistence, FailoverGuard},
+	{Cluster, Failover, Confirmation, FailoverGuard},
 	{Cluster, Eviction, NoEviction, 0},
 	{Quorum, Restart, Persistence, Guard},
 	{Quorum, Eviction, NoEviction, 0},
@@ -73,6 +75,8 @@ type Server struct {
 
 	Replicas    int // that can be promoted
 	MinReplicas int // of the Config
+
+	HasFailoverGuard bool
 }
 
 // Kind returns the kind of deployment whose rows apply to the server.
@@ -88,13 +92,20 @@ func (s Server) Kind() Kind {
 	return Single
 }
 
-// Confirms returns Confirmation if each replica that can be promoted confirms each write, and otherwise 0.
-func (s Server) Confirms() Protections {
-	if s.MinReplicas < s.Replicas {
-		return 0
+// Confirms returns what the confirmations of replicas achieve: Confirmation if each replica that can be promoted
+// confirms each write, and FailoverGuard if that is set and a majority does.
+func (s Server) Confirms() (has Protections) {
+	if s.MinReplicas >= s.Replicas {
+		has |= Confirmation
 	}
-	return Confirmation
+	if s.HasFailoverGuard && s.MinReplicas >= ForMajority(s.Replicas) {
+		has |= FailoverGuard
+	}
+	return has
 }
+
+// ForMajority returns how many of the replicas make a majority of the servers together with their master.
+func ForMajority(replicas int) int { return majority.Of(1+replicas) - 1 }
 
 // Against returns the row for an event. If the event cannot happen to k, the row needs nothing.
 func (k Kind) Against(e Event) Row {
@@ -131,7 +142,7 @@ func (r Row) Loses(has Protections) Loss {
 type Values struct{ Guard, Replicas string }
 
 // Remedy returns what to set against the event, for a deployment that has the given settings. What suffices
-// comes first. Without a value for the guard, it does not offer one.
+// comes first. Without a value for the restart guard, it does not offer one. [OrFailoverGuard] may follow.
 func (r Row) Remedy(has Protections, v Values) wording.Message {
 	where := map[Kind]string{Replicated: ", also on the replicas", Cluster: " on all servers"}[r.Kind]
 	persist := "set appendonly to yes and appendfsync to always" + where
@@ -140,13 +151,27 @@ func (r Row) Remedy(has Protections, v Values) wording.Message {
 		return wording.Messagef("set maxmemory-policy to noeviction%s", where)
 	case r.Needs == Confirmation:
 		return wording.Messagef("set %s to %s", wording.MinReplicas, v.Replicas)
-	case r.Kind == Replicated:
+	case r.Kind == Replicated && has&FailoverGuard == 0:
 		return wording.Messagef("%s: a restart guard does not replace that", persist)
-	case r.ForLocks == 0 || has&Guard != 0 || v.Guard == "":
+	case r.ForLocks != Guard || has&Guard != 0 || v.Guard == "":
 		return wording.Messagef("%s", persist)
 	}
 	return wording.Messagef("%s; or, for locks but not for %s, set %s to %s", persist, wording.Once, wording.RestartGuard, v.Guard)
 }
+
+// OrFailoverGuard returns the alternative that follows a remedy for a master with so many replicas. guard is the
+// value to name. lacksTag means that the keys of a Cluster are not yet in one slot.
+func OrFailoverGuard(replicas int, guard string, lacksTag bool) wording.Message {
+	const text = "; or, for locks but not for %s, set %s to %d and %s to %s"
+	args := []any{wording.Once, wording.MinReplicas, ForMajority(replicas), wording.FailoverGuard, guard}
+	if lacksTag {
+		return wording.Messagef(text+", with a hash tag in %s", append(args, wording.KeyPrefix)...)
+	}
+	return wording.Messagef(text, args...)
+}
+
+// ThenLocksStop follows the remedy against a failover.
+const ThenLocksStop = "; locks then stop while a replica is down"
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.
 const InTheFile = "put a server's settings into its configuration file, too"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/topology"
@@ -47,6 +48,9 @@ type examination struct {
 type Report struct {
 	Findings  []distlock.Finding // the worst first
 	Forbidden *distlock.Finding  // the first one about a permission that locks need, or nil
+
+	// Guarded has advice for each server whose failover guard is running. That is no fault of the deployment.
+	Guarded []distlock.Finding
 
 	Replicas int // the most that a master has
 
@@ -86,6 +90,11 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Repo
 		for _, p := range e.probes {
 			r.Findings = append(r.Findings, p.findings...)
 			r.Forbidden = cmp.Or(r.Forbidden, p.forbidden)
+			if p.locked && errors.Is(p.abstention, health.ErrFailoverGuard) {
+				r.Guarded = append(r.Guarded, distlock.Finding{
+					Severity: distlock.Advice, Node: p.name, Problem: p.abstention.Error(), Remedy: "wait for that before you deploy",
+				})
+			}
 			if p.answered {
 				r.addLosses(p)
 				answered = append(answered, p)

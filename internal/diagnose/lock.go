@@ -46,8 +46,8 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	}
 	reply := do(node.Acquire(req))
 	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults
-		req.RestartGuard = 0
-		reply = do(node.Acquire(req))
+		p.abstention = reply.Err
+		reply = do(node.AcquireUnguarded(req))
 	}
 	maySet := reply.MaySet || reply.Outcome == distlock.Granted
 	req.TTL *= 2 // or an extension might write nothing

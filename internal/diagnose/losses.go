@@ -22,7 +22,7 @@ func (s *settings) connected() int { return int(s.number("connected_slaves")) }
 func (s *settings) server() deployment.Server {
 	server := deployment.Server{
 		Sharded: s.client.IsSharded(), InQuorum: s.inQuorum, HasSentinels: s.client.UsesSentinels(),
-		Replicas: s.connected(), MinReplicas: s.cfg.MinReplicas,
+		Replicas: s.connected(), MinReplicas: s.cfg.MinReplicas, HasFailoverGuard: s.cfg.FailoverGuard > 0,
 	}
 	// Sentinels and a Cluster can promote a replica that has lost its connection. A backlog shows that there was one.
 	if (server.HasSentinels || s.client.Kind == topology.Cluster) && s.info["repl_backlog_active"] == "1" {
@@ -56,7 +56,7 @@ func (s *settings) loses(e deployment.Event) deployment.Loss {
 func (s *settings) remedy(e deployment.Event) string {
 	v := deployment.Values{Replicas: strconv.Itoa(s.connected())}
 	if s.mayAdviseGuard() {
-		v.Guard = fmt.Sprintf("the longest TTL that any process uses, at least %v", s.cfg.TTL)
+		v.Guard = s.longestTTL()
 	}
 	return s.against(e).Remedy(s.protections(), v).In(s.words)
 }
@@ -64,8 +64,12 @@ func (s *settings) remedy(e deployment.Event) string {
 // describe returns what is lost, as the object of a sentence.
 func (s *settings) describe(loss deployment.Loss) string {
 	if loss == deployment.Successes {
+		guard := wording.RestartGuard
+		if s.cfg.FailoverGuard > 0 {
+			guard = wording.FailoverGuard
+		}
 		return s.words.Sprintf("successes of %s, so a job can run twice within its period; %s protects only locks",
-			wording.Once, wording.RestartGuard)
+			wording.Once, guard)
 	}
 	return s.words.Sprintf("locks that are held, and successes of %s", wording.Once)
 }
@@ -129,7 +133,7 @@ func (s *settings) againstRestart(fsync string) string {
 	if strings.HasSuffix(fsync, exceptInRewrites) {
 		return "set no-appendfsync-on-rewrite to no" + onTheServer
 	}
-	return s.remedy(deployment.Restart) + onTheServer
+	return s.remedy(deployment.Restart) + s.orFailoverGuard() + onTheServer
 }
 
 // checkAsMasters looks for replicas that would lose locks once they are promoted. If their master has the same
@@ -138,7 +142,7 @@ func (p *probe) checkAsMasters(replicas []replica) {
 	s := &p.settings
 	problem := func(r replica, setting string, event deployment.Event) string {
 		return fmt.Sprintf("%s on its replica %s: after a failover, %s loses %s",
-			setting, r.addr, event, s.describe(deployment.Locks))
+			setting, r.addr, event, s.describe(s.against(event).Loses(s.protections()&deployment.FailoverGuard)))
 	}
 	for _, r := range replicas {
 		p.doubtsReplicas = p.doubtsReplicas || r.err != nil || r.fsync != "always"
@@ -221,21 +225,29 @@ func (s *settings) checkReplicas() *distlock.Finding {
 			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr),
 			"enable WAIT and check again"+orElsewhere)
 	}
+	confirmAll := advice + deployment.ThenLocksStop
+	if connected > 1 { // With one replica, locks stop with the guard too.
+		confirmAll += s.orFailoverGuard()
+	}
 	switch {
 	case s.checkRole() != nil || s.info["connected_slaves"] == "": // only the replicas of a master count
 		return nil
+	case s.lacksReplicas() && s.cfg.FailoverGuard > 0:
+		return finding(distlock.Unsafe, state+"no lock is granted", "wait if a failover is under way; otherwise connect more replicas")
 	case s.lacksReplicas():
 		return finding(distlock.Unsafe, state+"no lock is granted", "wait if a failover is under way; "+
 			"otherwise connect more replicas, or "+advice+" and accept that a failover may lose locks")
 	case s.loses(deployment.Failover) == deployment.Nothing:
 		return nil
+	case s.cfg.FailoverGuard > 0:
+		return s.checkGuardedFailover(state)
 	case connected == 0:
 		return finding(distlock.Risky, state+"a replica that is not connected may be promoted, and "+forgets,
 			"connect its replicas, and check again")
 	case wanted == 0:
-		return finding(distlock.Risky, state+forgets, advice+"; locks then stop while a replica is down")
+		return finding(distlock.Risky, state+forgets, confirmAll)
 	}
 	return finding(distlock.Risky,
 		s.words.Sprintf("%sa failover may promote a replica that lacks a lock or a success of %s", state, wording.Once),
-		advice+"; locks then stop while a replica is down")
+		confirmAll)
 }

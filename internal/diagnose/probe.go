@@ -31,6 +31,7 @@ type probe struct {
 	wakeups  wakeups
 	findings []distlock.Finding
 
+	abstention     error             // why a guard has refused the trial lock, or nil
 	doubtsReplicas bool              // one of them is not known to have persistence
 	forbidden      *distlock.Finding // a copy of the finding about a permission that locks need, or nil
 }

@@ -28,7 +28,7 @@ type settings struct {
 	fsyncErr error
 
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
-	guardErr error // of INFO in a script, which RestartGuard needs; only tried if it may be advised
+	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised
 
 	clock
 	clockErr error
@@ -80,7 +80,8 @@ func (p *probe) tryRemedies(ctx context.Context, s *settings) {
 	if isAnswered(s.clockErr) && s.number("connected_slaves") > 0 && s.checkRole() == nil {
 		s.waitErr = p.send(ctx, p.server, redis.NewCmd(ctx, "wait", 0, 1)) // for no replica, so it returns at once
 	}
-	if isAnswered(s.clockErr) && s.mayAdviseGuard() && s.info["aof_enabled"] != "" && s.fsync != "always" {
+	lacksPersistence := s.info["aof_enabled"] != "" && s.fsync != "always"
+	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && (s.mayAdviseGuard() && lacksPersistence || s.mayAdviseFailoverGuard()) {
 		s.guardErr = p.eval(ctx, "redis.call('INFO', 'server') return 1", p.key)
 	}
 }

@@ -16,6 +16,8 @@ import (
 func (n *Node) explain(err error, key string) error {
 	explained := remedy.Explain(err, n.client, key)
 	switch {
+	case n.failover.length > 0 && redis.HasErrorPrefix(err, "CROSSSLOT"):
+		return &remedy.Error{Err: err, Remedy: remedy.ForMarkerInAnotherSlot}
 	case isLoginError(err):
 		return loginError{explained}
 	case errors.Is(err, redis.ErrClosed):

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
@@ -30,6 +31,7 @@ type Node struct {
 	sender      *transport.Sender
 	minReplicas int
 	guard       guard
+	failover    failoverGuard
 	cleanup     cleanup
 	subs        subscriptions
 	records     records
@@ -48,6 +50,7 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) []*Node {
 		n.sender = transport.New(n.client, transport.Options{
 			NoPipelining: cfg.NoPipelining, Confirms: cfg.MinReplicas > 0, OnlyNode: len(clients) == 1,
 		})
+		n.failover = failoverGuardOf(cfg)
 		n.records.byToken = make(map[string]record)
 		n.cleanup.init(n)
 		n.subs.init(n)
@@ -69,6 +72,9 @@ func Validate(client redis.UniversalClient, what string, cfg distlock.Config) er
 	case c.IsSharded() && cfg.RestartGuard > 0:
 		return &wording.Error{Kind: invalid, Message: wording.Messagef("%s is %v, but %s is a %T: the guard watches one server process; "+
 			"leave it 0, or give plain clients", wording.RestartGuard, cfg.RestartGuard, what, c.Inner)}
+	case c.IsSharded() && cfg.FailoverGuard > 0 && scripts.HashTag(cfg.KeyPrefix) == cfg.KeyPrefix:
+		return wording.Errorf(invalid, "%s is %v, but %s has no hash tag: on a Cluster or a Ring, the locks and the marker of the guard "+
+			"must be on one server; begin it with a tag, as in {myapp}:", wording.FailoverGuard, cfg.FailoverGuard, wording.KeyPrefix)
 	case c.Kind == topology.Unknown && cfg.MinReplicas > 0:
 		return fmt.Errorf("%w: Config.MinReplicas is %d, but %s is a %T: WAIT might go to another server than the "+
 			"lock; give a go-redis client, or a struct that embeds one", invalid, cfg.MinReplicas, what, client)

@@ -74,7 +74,7 @@ func majorityOwner(replies []node.Reply) (value string, held bool) {
 
 func hasYielded(r node.Reply) bool { return r.Owner == owner.Waiters }
 
-// freeIn returns how long the owners' leases, and the restart guards of nodes that abstain, keep an
+// freeIn returns how long the owners' leases, and the guards of nodes that abstain, keep an
 // attempt from a majority: 0 if unknown.
 func freeIn(replies []node.Reply) time.Duration {
 	granted := 0

@@ -24,7 +24,8 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 	e.ask(ctx, node.Survey(&req))
 	res := e.result()
 	if answered(e.replies) < majority.Of(len(s.nodes)) {
-		return res // Unanswered or Rejected
+		res.Remaining = freeIn(e.replies) // It is known if guards are in the way.
+		return res                        // Unanswered or Rejected
 	}
 	if res.Free, _ = freePermits(e.replies, req.Permits); len(res.Free) > 0 {
 		res.Verdict = distlock.Agreed

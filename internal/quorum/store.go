@@ -32,13 +32,16 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) *Store {
 // MinReplicas implements [distlock.Replicator].
 func (s *Store) MinReplicas() int { return s.nodes[0].MinReplicas() }
 
+// FailoverGuard returns for how long a new master grants no lock.
+func (s *Store) FailoverGuard() time.Duration { return s.nodes[0].FailoverGuard() }
+
 // Polls implements [distlock.Poller].
 func (s *Store) Polls() bool { return !slices.ContainsFunc(s.nodes, (*node.Node).CanNotify) }
 
 // Check implements [distlock.Checker].
 func (s *Store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
 	report, err := diagnose.Examine(ctx, s.nodes, cfg)
-	return report.Findings, err
+	return append(report.Findings, report.Guarded...), err
 }
 
 // ReadTimeout returns the longest time for which one of the clients waits for an answer.

@@ -14,7 +14,7 @@ type ballot uint8
 const (
 	yes         ballot = iota // granted, extended, released
 	no                        // refused
-	abstained                 // the node does not vote, because it restarted
+	abstained                 // the node does not vote, because it may have lost leases
 	rejecting                 // an error that a retry cannot fix
 	unreachable               // did not answer
 	ballots

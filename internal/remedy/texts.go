@@ -63,11 +63,17 @@ var answerRemedies = []rule{
 	{"scripts are disabled", say("the server runs no scripts: enable Lua")},
 	{
 		"not supported for scripts",
-		say("%s needs INFO in scripts, which this service refuses: leave the guard out", wording.RestartGuard),
+		say("%s and %s need INFO in scripts, which this service refuses: leave the guard out",
+			wording.RestartGuard, wording.FailoverGuard),
 	},
+	{"hides master_replid", say("%s cannot notice a failover of this server: leave the guard out", wording.FailoverGuard)},
 	{"is no lock: it has another type", say("%s, or delete it", wording.UseAnotherKey)},
 	{"reserves this name", say("%s, or delete it if no program needs it", wording.UseAnotherKey)},
 }
+
+// ForMarkerInAnotherSlot is the remedy for a Cluster behind one address, which New cannot recognize.
+var ForMarkerInAnotherSlot = say("this server has slots, so %s needs a hash tag in %s, as in {myapp}:",
+	wording.FailoverGuard, wording.KeyPrefix)
 
 var lacksWait = say("%[1]s needs the command WAIT: enable it, or leave %[1]s 0 and accept that a failover may lose locks",
 	wording.MinReplicas)

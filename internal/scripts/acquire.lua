@@ -3,13 +3,14 @@
 -- KEYS  1 lock   2 tombstone of this token   3 fencing counter (left out without fencing)
 --       2 and 3 are left out while a Cluster moves the slot
 -- ARGV  1 token  2 TTL in ms   3 hint for the fencing counter, see lib/raise.lua; 0 without fencing
---       4 and 5 see lib/guard.lua
+--       4 to 7 see lib/guard.lua
 --
 -- Returns the counter (0 without fencing) if the lock is granted, otherwise an array:
 --   {'again', counter}                    this token owns the lock already
 --   {'refused', PTTL of the lock, owner}  another token owns it; a PTTL of -1 is no expiry
 --   {'released'}                          this token was released before this request arrived
 --   {'abstained', run_id, uptime in s}    this node may have lost a lease in a restart
+--   {'guarded', ms}, {'alone', replicas}  or in a failover: see lib/failover.lua
 -- With a restart guard, a grant is {'granted', counter, run_id, uptime in s}, and 'again' also has
 -- the last two. A node that doubts the hint wraps its answer: {'doubted', its clock in µs, answer}.
 -- The counter is then 0 if there was none. A second run with the same token keeps the counter, and may

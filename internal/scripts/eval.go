@@ -25,6 +25,11 @@ func (e Eval) With(args ...string) Eval {
 	return e
 }
 
+// WithKey returns e with one more key.
+func (e Eval) WithKey(key string) Eval {
+	return Eval{e.script, slices.Insert(slices.Clip(e.words), e.keys, any(key)), e.keys + 1}
+}
+
 // OnFirstKey returns e without its other keys.
 func (e Eval) OnFirstKey() Eval { return e.script.EvalOn(e.Key(), e.Args()...) }
 

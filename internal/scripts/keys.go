@@ -27,6 +27,12 @@ func WritersKey(key string) string { return companion(key, ":distlock:writers") 
 // ReadersKey names the readers that wait for their turn: {key}:distlock:readers.
 func ReadersKey(key string) string { return companion(key, ":distlock:readers") }
 
+// GuardKey names the marker of the failover guard: prefix + distlock:guard:N. A process that needs fewer replicas
+// must not start the guard of the others, so each number has its own.
+func GuardKey(prefix string, minReplicas int) string {
+	return prefix + "distlock:guard:" + strconv.Itoa(minReplicas)
+}
+
 // PermitKey names a permit of a semaphore: key itself for permit 0, and {key}:distlock:permit:N for the
 // others. Each is a lock with companions of its own.
 func PermitKey(key string, permit int) string {

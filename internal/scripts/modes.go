@@ -14,6 +14,8 @@ const (
 	TryIfFreeOrDone = "if-free-or-done"
 	TryIfNew        = "if-new"
 
+	NoRestartGuard = "off" // lib/guard.lua
+
 	PassOn       = "pass-on"       // enqueue.lua
 	Yield        = "yield"         // contend.lua
 	OnlyExpiring = "only-expiring" // extend.lua

@@ -3,7 +3,7 @@
 // write. Each script
 //
 //   - decides and acts in one atomic step, and may run twice with the effect of once;
-//   - writes no key without an expiry;
+//   - writes no key without an expiry, except the marker of the failover guard;
 //   - changes no foreign data: a key whose content, or lack of an expiry, shows that the library
 //     did not write it;
 //   - needs no key again after deleting it, which a Cluster refuses while it moves the slot;
@@ -52,6 +52,8 @@ var (
 	Success   = newScript("success")
 	Survey    = newScript("survey")
 	Recognize = newScript("recognize")
+
+	InspectGuard = newScript("inspect_guard")
 
 	Share       = newScript("share")
 	ExtendShare = newScript("extend_share")

@@ -3,7 +3,7 @@
 -- KEYS  1 lock   2 tombstone of this token   3 waiting writers; 2 and 3 are left out while a Cluster
 --       moves the slot
 -- ARGV  1 token  2 TTL in ms   3 'overtake' to pass waiting writers; or the token of the reader's wait,
---       which does so if it has a reservation; or 'none'   4 and 5 see lib/guard.lua
+--       which does so if it has a reservation; or 'none'   4 to 7 see lib/guard.lua
 --
 -- Returns what acquire.lua does without fencing, or {'deferred', PTTL} if a writer waits. A second run
 -- with the same token changes nothing.

@@ -5,12 +5,13 @@ type Term string
 
 // The fields of distlock.Config.
 const (
-	KeyPrefix    Term = "Config.KeyPrefix"
-	MinReplicas  Term = "Config.MinReplicas"
-	NodeTimeout  Term = "Config.NodeTimeout"
-	Owner        Term = "Config.Owner"
-	RestartGuard Term = "Config.RestartGuard"
-	TTL          Term = "Config.TTL"
+	FailoverGuard Term = "Config.FailoverGuard"
+	KeyPrefix     Term = "Config.KeyPrefix"
+	MinReplicas   Term = "Config.MinReplicas"
+	NodeTimeout   Term = "Config.NodeTimeout"
+	Owner         Term = "Config.Owner"
+	RestartGuard  Term = "Config.RestartGuard"
+	TTL           Term = "Config.TTL"
 )
 
 // Once is the method of a Locker.

@@ -32,6 +32,7 @@ const (
 	idleFaults
 	slotFaults
 	outageFaults
+	failoverFaults
 )
 
 const (
@@ -92,7 +93,7 @@ var faults = slices.Concat([]*fault{
 			n.setClock(0)
 		}
 	}},
-}, outages, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
+}, outages, failovers, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
 
 // wrongClocks returns the faults that set a node's or the clients' clock wrong. Only one clock is ever wrong,
 // and that of a lone node does not go back once it has granted a lock.
@@ -143,7 +144,8 @@ func waitsForReplicas(s step) bool { return isRequest(s) && s.request.wait != ni
 
 func mayRestart(s step) bool { return s.request == nil || decides(s) }
 
-func hasReplicas(s step) bool { return len(s.node.replicas) > 0 && mayRestart(s) }
+// hasReplicas reports whether the program waits for both replicas. See failovers for one that does not.
+func hasReplicas(s step) bool { return len(s.node.replicas) > 1 && mayRestart(s) }
 
 func onQuorum(fits func(step) bool) func(step) bool {
 	return func(s step) bool { return len(s.w.nodes) > 1 && fits(s) }

@@ -254,7 +254,14 @@ func (r *request) answer(value any, err error) {
 
 // execute runs r on its node, notes what the node has seen, and checks the rules.
 func (w *world) execute(r *request) (value any, err error) {
+	master := r.node
+	if old := master.former; old != nil && r.process.index == 0 && w.now() < old.servesUntil {
+		r.node = old
+	}
 	n := r.node
+	if r.wait != nil {
+		r.wait.confirmed = min(r.wait.confirmed, n.connectedReplicas())
+	}
 	if n.refusesKeys(r.keys) {
 		r.refusal = twin.Error("TRYAGAIN Multiple keys request during rehashing of slot")
 	}
@@ -298,6 +305,9 @@ func (w *world) execute(r *request) (value any, err error) {
 		if r.wait != nil && i < r.wait.confirmed {
 			n.replicas[i] = n.stored
 		}
+	}
+	if n != master {
+		master.owe(n.replicas[0])
 	}
 	w.checkOthersKeys(r, before)
 	w.checkCounters(r, before)

@@ -21,6 +21,7 @@ import (
 
 // Rule 1, one owner: while work relies on a lease, a majority of the nodes has its token, and keeps it for
 // the grace beyond both now and ValidUntil. Two such majorities would share a node, so no leases overlap.
+// A failover guard covers leases that a master has lost, so the rule also compares the holders themselves.
 //
 // checkOneOwner returns when it must run again at the latest.
 func (w *world) checkOneOwner() (next time.Duration) {
@@ -34,6 +35,12 @@ func (w *world) checkOneOwner() (next time.Duration) {
 		}
 		if slices.ContainsFunc(w.holders, sharesLease) {
 			w.violate("rule 1: two holders rely on %s", h.Token())
+		}
+		conflicts := func(other *holder) bool {
+			return other.key == h.key && other.Token() != h.Token() && (!h.shared || !other.shared) && other.relies()
+		}
+		if !w.mayOverlap && slices.ContainsFunc(w.holders, conflicts) {
+			w.violate("rule 1: %s has two owners", h.key)
 		}
 		isLease := func(e entry) bool { return e.key == h.key && e.value == h.Token() && (h.shared || !e.isMember) }
 		safeUntil := w.majorityKeeps(isLease) - grace
@@ -66,7 +73,7 @@ func (w *world) majorityKeeps(matches func(entry) bool) time.Duration {
 }
 
 // Rule 2, no other owner's key: no request changes another owner's key or its fencing counter, or gets a key
-// from a node that its restart guard should exclude. before is what the node stored before r ran.
+// from a node that its guard should exclude. before is what the node stored before r ran.
 func (w *world) checkOthersKeys(r *request, before []entry) {
 	n := r.node
 	for _, e := range before {
@@ -80,7 +87,8 @@ func (w *world) checkOthersKeys(r *request, before []entry) {
 			w.violate("rule 2: %v has changed the fencing counter of %s", r, e.value)
 		}
 	}
-	if len(newLocks(before, n.stored)) > 0 && w.now() < n.excludedUntil {
+	endsOwnLease := r.script == "complete" && w.program.cfg.FailoverGuard > 0 // A new master may have that lease.
+	if len(newLocks(before, n.stored)) > 0 && w.now() < n.excludedUntil && !endsOwnLease {
 		w.violate("rule 2: %v has got a key from a node that may have forgotten a lease", r)
 	}
 }

@@ -91,11 +91,16 @@ type node struct {
 	replicas [][]entry // each has only what a WAIT has made sure of
 	taken    []entry   // by faults outside the guarantees
 
+	former      *node         // the master that this one has replaced, or nil
+	servesUntil time.Duration // of a former master: until then the first process still reaches it
+	aloneUntil  time.Duration // until then it has no replica
+	aloneFrom   time.Duration // of a former master: from then on it has no replica
+
 	// The snapshots from which it may come back.
 	beforeLastGrant, beforeLastRequest []entry
 
 	released      map[string]time.Duration // when it ran the release of each token
-	excludedUntil time.Duration            // by the restart guard
+	excludedUntil time.Duration            // by a guard
 	isLoading     bool                     // for the whole run
 	slotMoves     bool                     // a Cluster moves the slot of the keys
 
@@ -105,7 +110,7 @@ type node struct {
 
 func (w *world) newNode(index int) *node {
 	n := &node{w: w, index: index, replicas: make([][]entry, w.program.cfg.MinReplicas), released: make(map[string]time.Duration)}
-	n.server = twin.New(fmt.Sprint("run", index), n.clock()-time.Hour)
+	n.server, n.aloneFrom = twin.New(fmt.Sprint("run", index), n.clock()-time.Hour), forever
 	n.server.Published = func(channel, message string, sharded bool) (receivers int) {
 		for _, wire := range n.wires {
 			if wire.Hears(channel, sharded) {
@@ -136,6 +141,7 @@ func (n *node) serve(arrives time.Duration) time.Duration {
 // do runs a command, and reads all keys afterwards.
 func (n *node) do(args ...any) (any, error) {
 	defer n.read()
+	n.server.Replicas = n.connectedReplicas()
 	return n.server.Do(n.clock(), args)
 }
 
@@ -144,6 +150,9 @@ func (n *node) read() {
 	n.stored = nil
 	for _, k := range n.server.Keys(now) {
 		e := entry{key: k.Name, value: k.Value, deadline: k.Deadline, end: n.w.now() + onFastClock(k.Deadline+ms-now)}
+		if k.Deadline == 0 {
+			e.end = forever
+		}
 		if k.Type != "zset" {
 			n.stored = append(n.stored, e)
 			continue
@@ -177,7 +186,7 @@ func (n *node) current() []entry {
 // lose notes that a fault outside the guarantees is about to take keys from the node.
 func (n *node) lose() {
 	n.taken = append(n.taken, n.current()...)
-	n.w.hasLostKeys = true
+	n.w.hasLostKeys, n.w.mayOverlap = true, true
 }
 
 // restart starts a new process of the node, which has only the given entries.
@@ -202,10 +211,16 @@ func (n *node) failOver(replica int) {
 }
 
 func (n *node) replace(entries []entry) {
+	n.server.Restart(n.clock(), twin.Lost)
+	n.load(entries)
+}
+
+// load replaces the data of the node.
+func (n *node) load(entries []entry) {
 	n.w.hasLostCounters = true
 	clear(n.released)
 	now := n.clock()
-	n.server.Restart(now, twin.Lost)
+	_, _ = n.do("flushall")
 	for _, e := range entries {
 		left := e.deadline.Milliseconds() - now.Milliseconds()
 		if e.isMember {
@@ -213,7 +228,9 @@ func (n *node) replace(entries []entry) {
 		} else {
 			_, _ = n.do("set", e.key, e.value)
 		}
-		_, _ = n.do("pexpire", e.key, left)
+		if e.deadline != 0 {
+			_, _ = n.do("pexpire", e.key, left)
+		}
 	}
 	n.read()
 }

@@ -66,6 +66,9 @@ func (w *world) noteOwners() {
 		}
 		if !c.hasReturned && !c.metAnOwner {
 			c.metAnOwner = slices.ContainsFunc(w.nodes, func(n *node) bool {
+				if n.former != nil && slices.ContainsFunc(n.former.stored, isOthers) {
+					return true
+				}
 				return slices.ContainsFunc(n.stored, isOthers) || slices.ContainsFunc(n.taken, isOthers) // its owner may not know yet
 			})
 		}

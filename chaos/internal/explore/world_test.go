@@ -37,7 +37,8 @@ type world struct {
 	latestReply     time.Duration // the longest that a reply was under way
 	idled           time.Duration
 	idles           bool // the present pause is a long one
-	hasLostKeys     bool // to a fault outside the guarantees
+	hasLostKeys     bool // to a fault
+	mayOverlap      bool // that fault is outside the guarantees, or a restart
 	hasLostCounters bool
 	outage          outage
 

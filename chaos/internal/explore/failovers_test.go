@@ -1,0 +1,124 @@
+package explore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+)
+
+// This file has a master with two replicas, of which one confirms each write. node.replicas has that one. The other
+// one lags, so its data is one of the node's snapshots.
+
+var failovers = []*fault{
+	{"lagging-replica-promoted", failoverFaults, mayFailOver, func(s step) { s.node.promote(s.node.beforeLastGrant, 0, 0) }},
+	{"old-master-goes-on-serving", failoverFaults, mayFailOver, func(s step) { s.node.promote(s.node.beforeLastGrant, 0, forever) }},
+	{"replica-comes-over-late", failoverFaults, mayFailOver, func(s step) {
+		s.node.promote(s.node.current(), ttl+time.Second, ttl+3*time.Second)
+	}},
+	{"failover-and-back", failoverFaults, mayFailOver, func(s step) { s.node.server.Promote(); s.node.forget(s.node.beforeLastGrant) }},
+	{"flush", failoverFaults, mayRestart, func(s step) { s.node.forget(nil) }},
+}
+
+// mayFailOver reports whether the last failover is complete. Otherwise the next one could return to a master that
+// has not copied its successor's data, which the guarantee excludes.
+func mayFailOver(s step) bool { return mayRestart(s) && s.w.now() >= s.node.aloneUntil }
+
+// promote makes a replica with the given entries the master. The other replica stays with the old master for
+// comesOver, and the first process for serves.
+func (n *node) promote(entries []entry, comesOver, serves time.Duration) {
+	old, now := *n, n.w.now()
+	old.server, old.replicas, old.released = n.server.Clone(), slices.Clone(n.replicas), maps.Clone(n.released)
+	old.aloneFrom, old.servesUntil = now+comesOver, now+serves
+	n.former, n.aloneUntil = &old, now+comesOver
+	n.replace(nil) // It is another process.
+	n.forget(entries)
+}
+
+// forget leaves the master and its replicas with only the given entries.
+func (n *node) forget(entries []entry) {
+	if guard := n.w.program.cfg.FailoverGuard; guard > 0 {
+		n.excludedUntil = max(n.w.now(), n.aloneUntil) + onFastClock(guard)
+	}
+	n.w.hasLostKeys = true
+	n.owe(n.replicas[0])
+	n.load(entries)
+	n.replicas[0] = n.stored
+}
+
+// owe notes confirmed entries that the master may lack. Only its guard protects the leases among them.
+func (n *node) owe(confirmed []entry) {
+	for _, e := range confirmed {
+		if n.excludedUntil > 0 && e.isLock() && !strings.HasSuffix(e.value, completed) {
+			e.end = min(e.end, n.excludedUntil+ms)
+		}
+		n.taken = append(n.taken, e)
+	}
+}
+
+func (n *node) connectedReplicas() int {
+	if n.w.now() < n.aloneUntil || n.w.now() >= n.aloneFrom {
+		return 0
+	}
+	return len(n.replicas)
+}
+
+var failsOver = distlock.Config{MinReplicas: 1, FailoverGuard: ttl}
+
+var failoverPrograms = []*program{
+	{name: "failover", nodes: 1, cfg: failsOver, faults: failoverFaults, play: func(w *world) {
+		a, b := startsTheGuard(w), w.process()
+		for _, at := range []time.Duration{20 * ms, ttl - 700*ms, ttl + 1500*ms} {
+			w.start(at, func() { b.do(k, briefly, tries) })
+		}
+		a.do(k, func(ctx context.Context) error {
+			_ = distlock.FromContext(ctx).Extend(ctx, 2*ttl) // It is refused, as it would outlast the guard.
+			return works(ttl + 2*time.Second)(ctx)
+		}, tries)
+	}},
+	{name: "failover-kinds", nodes: 1, cfg: failsOver, faults: failoverFaults, notifies: true, play: func(w *world) {
+		a, b := startsTheGuard(w), w.process()
+		w.start(5*ms, func() {
+			b.do(reader, briefly, tries)
+			b.do(permit, briefly, tries)
+			b.do(k, briefly, withWait(time.Second))
+		})
+		a.once(k, 100*ms, works(50*ms), tries)
+	}},
+	{name: "failover-quorum", nodes: 3, cfg: failsOver, faults: failoverFaults, play: func(w *world) {
+		a, b := startsTheGuard(w), w.process(1, 2)
+		w.apply(func() { a.links[2].downUntil = forever })
+		w.start(20*ms, func() { b.do(k, briefly, withDeadline(4*ms)) })
+		a.do(k, works(30*ms), tries)
+	}},
+}
+
+// startsTheGuard returns a new process when the guard of its first use is over.
+func startsTheGuard(w *world) *process {
+	p := w.process()
+	p.do(j, briefly, tries)
+	time.Sleep(ttl + 10*ms)
+	return p
+}
+
+func TestEachFailoverGivesTwoOwnersWithoutTheGuard(t *testing.T) {
+	control := *failoverPrograms[0]
+	control.cfg.FailoverGuard = 0
+	plans := control.try(t, nil).longerPlans()
+	for _, f := range failovers {
+		require.True(t, slices.ContainsFunc(plans, func(faults plan) bool {
+			w := &world{program: &control, plan: faults}
+			if faults[0].fault == f {
+				synctest.Test(t, func(*testing.T) { w.run() })
+			}
+			return strings.Contains(w.violation, "has two owners")
+		}), f.name)
+	}
+}
