@@ -122,3 +122,27 @@ func TestEachFailoverGivesTwoOwnersWithoutTheGuard(t *testing.T) {
 		}), f.name)
 	}
 }
+
+func TestAWaiterSleepsThroughTheGuardAndWakesAtItsEnd(t *testing.T) {
+	for _, l := range []lock{k, reader, permit} {
+		for alone := time.Duration(0); alone < 12*time.Second; alone += 700 * ms {
+			var hasReplica time.Duration
+			var before, requests int
+			p := &program{nodes: 1, cfg: failsOver, notifies: true, hasNoDelays: true, play: func(w *world) {
+				waiter := startsTheGuard(w)
+				w.apply(func() {
+					w.nodes[0].promote(nil, alone, 0)
+					hasReplica = w.now() + alone
+					w.after(alone, func() { before = len(w.choices) })
+				})
+				waiter.do(l, func(context.Context) error {
+					w.apply(func() { requests = len(w.choices) - before })
+					return nil
+				}, withWait(time.Minute))
+			}}
+			w := p.try(t, nil)
+			require.Less(t, w.holders[0].began-hasReplica, ttl+time.Second)
+			require.LessOrEqual(t, requests, 7, "four during the guard, a search for a permit, the grant and its confirmation")
+		}
+	}
+}
