@@ -18,7 +18,7 @@ import (
 
 // This file has the deployments on which remedies are tried, and the events that happen to them.
 
-// trialPrefix keeps the keys of a Cluster on its first master, the only one with a replica.
+// trialPrefix keeps the keys of a Cluster on its first master, the only one with replicas.
 const trialPrefix = "{app}:"
 
 // A layout is the shape of a deployment, and the way in which its clients reach it.
@@ -45,13 +45,15 @@ func startTrialSite(t *testing.T, l layout, args ...string) *trialSite {
 	s := &trialSite{t: t, cfg: distlock.Config{KeyPrefix: trialPrefix, TTL: time.Hour, NodeTimeout: time.Second}}
 	s.topology = l.topology
 	if l.topology == "Cluster" {
-		c := redistest.StartCluster(t, 3, 1, slices.Concat(args, clusterArgs,
-			[]string{"--cluster-node-timeout", "1000", "--cluster-replica-validity-factor", "0"})...)
-		c.Replicate(c.Nodes[3], c.Nodes[0])
+		c := redistest.StartCluster(t, 3, l.replicas, slices.Concat(args, clusterArgs,
+			[]string{"--cluster-node-timeout", "1000", "--cluster-replica-validity-factor", "0", "--cluster-migration-barrier", "9"})...)
+		for _, replica := range c.Nodes[3:] {
+			c.Replicate(replica, c.Nodes[0])
+		}
 		for _, node := range c.Nodes {
 			node.Configure("cluster-replica-no-failover", "yes")
 		}
-		s.servers, s.masters, s.replicas = c.Nodes, []*redistest.Server{c.Nodes[0]}, []*redistest.Server{c.Nodes[3]}
+		s.servers, s.masters, s.replicas = c.Nodes, []*redistest.Server{c.Nodes[0]}, slices.Clone(c.Nodes[3:])
 		s.awaitReplicas()
 		return s
 	}
@@ -151,16 +153,32 @@ func (s *trialSite) restart(servers ...*redistest.Server) {
 // promote has the Sentinels or the Cluster promote the first replica: on an operator's command, or
 // because the master crashes.
 func (s *trialSite) promote(crash bool) {
-	old, heir := s.masters[0], s.replicas[0]
-	for _, other := range s.replicas[1:] { // the Sentinels would prefer the replica that has more
+	if crash {
+		s.promoteAfter(s.masters[0].Kill)
+	} else {
+		s.promoteAfter(nil)
+	}
+}
+
+// preferFirstReplica keeps the Sentinels from preferring a replica that has more.
+func (s *trialSite) preferFirstReplica() {
+	if s.topology == "Cluster" {
+		return
+	}
+	for _, other := range s.replicas[1:] {
 		other.Do("CONFIG", "SET", "replica-priority", 0)
 		s.await("the Sentinel knows the priority", func() bool {
 			replicas := s.sentinels[0].Do("SENTINEL", "REPLICAS", redistest.MasterName)
 			return strings.Contains(fmt.Sprint(replicas), "slave-priority:0")
 		})
 	}
-	if crash {
-		old.Kill()
+}
+
+// promoteAfter is promote for any fault of the master. Without one, an operator gives the command.
+func (s *trialSite) promoteAfter(fault func()) {
+	old, heir := s.masters[0], s.replicas[0]
+	if s.preferFirstReplica(); fault != nil {
+		fault()
 		defer s.allowFailover()()
 	}
 	var accepted time.Time // a failover may be refused or time out
@@ -168,7 +186,7 @@ func (s *trialSite) promote(crash bool) {
 		if heir.Reports("replication", "role:master") {
 			return true
 		}
-		if !crash && time.Since(accepted) > 5*time.Second && s.requestFailover() == nil {
+		if fault == nil && time.Since(accepted) > 5*time.Second && s.requestFailover() == nil {
 			accepted = time.Now()
 		}
 		return false

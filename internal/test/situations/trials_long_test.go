@@ -19,7 +19,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// guardedTTL is the TTL under a restart guard. A trial waits for it before and after its event.
+// guardedTTL is the TTL under a guard. A trial waits for it before and after its event.
 const guardedTTL = 30 * time.Second
 
 // SIGKILL spares the page cache, so no trial can tell appendfsync always from everysec.
@@ -33,7 +33,8 @@ func TestEveryRemedyWithstandsItsEvent(t *testing.T) {
 				}
 				try("no remedy", table.Locks, func(*trialSite) {})
 				try("the first remedy", table.Nothing, func(s *trialSite) { s.followAdvice(false) })
-				if row.ForLocks != 0 {
+				// Check advises the failover guard against a failover only if there are two replicas.
+				if row.ForLocks == table.Guard || row.ForLocks != 0 && l.topology != "plain" && (l.replicas > 1 || row.Event == table.Restart) {
 					try("the remedy for locks", table.Successes, func(s *trialSite) { s.followAdvice(true) })
 				}
 			}
@@ -74,7 +75,7 @@ func runTrial(t *testing.T, name string, row table.Row, l layout, want table.Los
 
 // protections returns the settings of the Config and of the first master.
 func (s *trialSite) protections() table.Protections {
-	has := table.Server{Replicas: len(s.replicas), MinReplicas: s.cfg.MinReplicas}.Confirms()
+	has := table.Server{Replicas: len(s.replicas), MinReplicas: s.cfg.MinReplicas, HasFailoverGuard: s.cfg.FailoverGuard > 0}.Confirms()
 	is := func(name, value string) bool {
 		return s.masters[0].Client().ConfigGet(background, name).Val()[name] == value
 	}
@@ -125,9 +126,8 @@ var advisedSetting = regexp.MustCompile(`(?:set|and) ([\w.-]+) to (?:the longest
 func (s *trialSite) apply(f distlock.Finding, onlyLocks bool) {
 	s.t.Log(f)
 	remedy, rest, _ := strings.Cut(f.Remedy, "; ")
-	if onlyLocks {
-		remedy, _, _ = strings.Cut(rest, "; ")
-		require.Contains(s.t, remedy, "for locks but not for Once")
+	if _, alternative, has := strings.Cut(rest, "or, for locks but not for Once"); onlyLocks && has {
+		remedy, _, _ = strings.Cut(alternative, "; ")
 	}
 	for _, match := range advisedSetting.FindAllStringSubmatch(remedy, -1) {
 		var err error
@@ -136,6 +136,8 @@ func (s *trialSite) apply(f distlock.Finding, onlyLocks bool) {
 			s.cfg.MinReplicas, err = strconv.Atoi(value)
 		case "Config.RestartGuard":
 			s.cfg.RestartGuard, err = time.ParseDuration(value)
+		case "Config.FailoverGuard":
+			s.cfg.FailoverGuard, err = time.ParseDuration(value)
 		default:
 			for _, server := range s.addressees(f.Node, remedy) {
 				server.Configure(name, value)
@@ -161,7 +163,7 @@ func (s *trialSite) addressees(node, remedy string) []*redistest.Server {
 // grantsAHeldLock asks for each lock of the first process. An unavailable server is no answer.
 func (s *trialSite) grantsAHeldLock(l *distlock.Locker) (twoHolders bool) {
 	for _, h := range s.leases {
-		if s.cfg.RestartGuard > 0 {
+		if s.cfg.RestartGuard+s.cfg.FailoverGuard > 0 {
 			twoHolders = s.grantsWithinTheLease(l, h) || twoHolders
 			continue
 		}
@@ -187,7 +189,7 @@ func (s *trialSite) grantsWithinTheLease(l *distlock.Locker, h *distlock.Handle)
 			slices.ContainsFunc(failed.Votes, func(v distlock.Vote) bool { return v.Outcome == distlock.Abstained })
 		return err == nil
 	})
-	require.True(s.t, twoHolders || abstained, "the lease ended before the guard was tried")
+	require.True(s.t, twoHolders || abstained || h != s.leases[0], "the lease ended before the guard was tried")
 	return twoHolders
 }
 

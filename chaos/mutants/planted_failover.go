@@ -1,0 +1,67 @@
+package main
+
+const (
+	failoverScript = "internal/scripts/lib/failover.lua"
+	markerScript   = "internal/scripts/lib/marker.lua"
+	situations     = "./internal/test/situations "
+)
+
+// inFailoverGuard has a bug for each step of the rule in design/failover.md.
+var inFailoverGuard = []Mutant{
+	{
+		Name: "failover-guard-ignored", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/guard.lua", Old: "if ARGV[6] then", New: "if ARGV[6] and not table.remove(KEYS) then",
+		Test: explorer + "failover-quorum",
+	},
+	{
+		Name: "failover-guard-not-for-readers", Breaks: "I15",
+		File: "internal/node/acquire.go", Old: "&& !a.isTrial }", New: "&& !a.isTrial && !owner.IsShared(a.token) }",
+		Test: explorer + "failover-kinds",
+	},
+	{
+		Name: "missing-marker-starts-no-guard", Breaks: "I1, one owner",
+		File: failoverScript, Old: "since = now", New: "since = isMarker > 0 and now or 0",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "marker-of-another-master-counts", Breaks: "I1, one owner",
+		File: markerScript, Old: "string.find(info, 'master_replid:' .. id, 1, true)", New: "id ~= 'none'",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "marker-has-the-run-id", Breaks: "I1, one owner",
+		File: markerScript, Old: "redis.call('INFO', 'replication')",
+		New:  "string.gsub(redis.call('INFO', 'server'), 'run_id', 'master_replid') .. redis.call('INFO', 'replication')",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "marker-from-the-future-counts", Breaks: "rule 7",
+		File: markerScript, Old: "since + 0 <= now and ", New: "",
+		Test: situations + "TestAMarkerFromTheFutureStartsTheGuardAgain",
+	},
+	{
+		Name: "guard-counts-without-replicas", Breaks: "I1, one owner",
+		File: failoverScript, Old: "replicas < needed", New: "false",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "lone-master-writes-no-marker", Breaks: "rule 7",
+		File: failoverScript, Old: "replicas < needed", New: "replicas < needed if isAlone then return {'alone', replicas} end",
+		Test: situations + "TestADemotedMasterAnswersReadOnlyInsteadOfAbstaining",
+	},
+	{
+		Name: "failover-guard-too-short", Breaks: "I1, one owner",
+		File: failoverScript, Old: "now <= since + guard", New: "now <= since + guard * 0.8",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "lease-outlasts-the-failover-guard", Breaks: "I1, one owner",
+		File: "config.go", Old: "ttl > c.FailoverGuard", New: "false",
+		Test: explorer + "failover",
+	},
+	{
+		Name: "no-failover-guard-while-the-slot-moves", Breaks: "I1, one owner",
+		File: "internal/node/acquire.go", Old: "return slotIsMoving, nil", New: "e = a.base",
+		Test: situations + "TestTheFailoverGuardCoversAMovingSlot",
+	},
+}
