@@ -34,6 +34,7 @@ func (o *Options) command() string {
 	addIf(o.Config.NodeTimeout != 0, "--node-timeout %v", o.Config.NodeTimeout)
 	addIf(o.given.guard, "--restart-guard %v", max(o.Guard, 0))
 	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
+	addIf(o.Config.FailoverGuard != 0, "--failover-guard %v", o.Config.FailoverGuard)
 	addIf(o.KeyPrefix != "", "--prefix %s", shell.Quote(o.KeyPrefix))
 	var names []string
 	for _, k := range o.Kinds {

@@ -33,7 +33,7 @@ type Options struct {
 	TTL      time.Duration // of most leases, default 800 ms
 
 	// Guard is Config.RestartGuard: at least TTL, or negative for none. The default is 5/4 of TTL, but none on
-	// a Cluster and in Report.Others.
+	// a Cluster, on existing servers with Config.FailoverGuard, and in Report.Others.
 	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
@@ -51,7 +51,8 @@ type Options struct {
 
 	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
 	// and Trace, and shortens RetryDelay and MaxRetryDelay if they are 0. On nodes that the run starts,
-	// MinReplicas is for the scenario failover alone, and at most 8.
+	// MinReplicas is for the scenario failover alone, and at most 8. FailoverGuard is only for that scenario,
+	// and for the check of existing servers, which a run never fails over.
 	Config distlock.Config
 
 	// Processes starts redis-server processes, and runs each client in a process of its own. The
@@ -150,7 +151,8 @@ func (o *Options) setDefaults() error {
 		return fmt.Errorf("chaos: Options.TTL is %v and Options.Duration is %v: leases must last 100ms at least, and the duration may not be negative", o.TTL, o.Duration)
 	}
 	switch _, isCluster := o.Client.(*redis.ClusterClient); {
-	case o.Guard == 0 && isCluster: // the library has no guard for one
+	case o.Guard == 0 && isCluster, // the library has no restart guard for one
+		o.Guard == 0 && o.hasServers() && o.Config.FailoverGuard > 0:
 		o.Guard = -1
 	case o.Guard == 0:
 		o.Guard = maxTTL(o.TTL, 0)
@@ -262,6 +264,10 @@ func (o *Options) kinds() []Kind {
 func (o *Options) lockerConfig() (distlock.Config, error) {
 	c := o.Config
 	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), nil
+	if _, err := c.Validate(); err != nil {
+		return c, err
+	}
+	c.FailoverGuard = 0 // Each play has a new prefix, and would only wait for the guard.
 	if !o.hasServers() {
 		c.MinReplicas = min(c.MinReplicas, 0) // the nodes have none; Validate refuses a negative number
 	}

@@ -126,8 +126,8 @@ func (o *Options) newReport(cfg distlock.Config, checked *serverCheck, stopped s
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped,
 		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas, RestartLoses: checked.restartLoses,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: o.Config.MinReplicas, KeyPrefix: o.KeyPrefix,
-		UsersTTL: o.given.ttl, RunsGuard: o.hasServers() && !o.given.guard, Doubts: checked.doubts(),
-		Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,
+		UsersTTL: o.given.ttl, RunsGuard: o.hasServers() && !o.given.guard && o.Config.FailoverGuard == 0, Doubts: checked.doubts(),
+		FailoverGuard: o.Config.FailoverGuard, Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,
 		Matrix: new(history.Matrix), History: new(history.History), OnlyScenarios: len(o.Scenarios) > 0,
 	}
 }

@@ -72,7 +72,7 @@ func (d *deployment) scenarioSetup() scenario.Setup {
 		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
 		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
 		NoReaders: d.checked.noReaders, Obstacle: d.checked.timelessDoubt(),
-		MinReplicas: o.Config.MinReplicas, Start: o.scenarioCluster, NewLocker: o.locker,
+		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard, Start: o.scenarioCluster, NewLocker: o.locker,
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.
 	setup.Config.KeyPrefix = strings.TrimSuffix(d.cfg.KeyPrefix, ":") + "-scenario:"

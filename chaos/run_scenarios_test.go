@@ -84,7 +84,7 @@ func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
 			o := chaos.Options{Processes: processes}
 			s := failoverOutcome(t, o)
 			require.Equal(t, report.NeedsSetting, s.Outcome, "%+v", s)
-			require.Equal(t, "two holders at once; one holder with the setting", s.Result)
+			require.Regexp(t, "^two holders at once; one holder with MinReplicas, and with FailoverGuard .*stopped locks for", s.Result)
 			require.Contains(t, s.Remedy, "MinReplicas")
 
 			o.Config.MinReplicas = 2
@@ -100,4 +100,16 @@ func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
 			require.Equal(t, report.Broken, s.Outcome, "%+v", s)
 		})
 	}
+}
+
+func TestTheScenarioFailoverFindsAGuardThatIsIgnored(t *testing.T) {
+	t.Parallel()
+	o := chaos.Options{Config: distlock.Config{MinReplicas: 1, FailoverGuard: time.Minute}}
+	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+		cfg.FailoverGuard = 0 // the bug
+		return single.New(clients[0], cfg)
+	})
+	s := failoverOutcome(t, o)
+	require.Equal(t, report.Broken, s.Outcome, "%+v", s)
+	require.Contains(t, s.Result, "in spite of the failover guard")
 }

@@ -55,6 +55,12 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		defaults, _ := distlock.Config{}.Validate()
 		anyRun.TTL = max(cfg.TTL, defaults.TTL)
 	}
+	if anyRun.FailoverGuard = o.Config.FailoverGuard; anyRun.FailoverGuard > 0 {
+		if err := redisnode.Validate(clients[0], "the client", anyRun); err != nil {
+			return serverCheck{}, reword.Error(err, wording.FromContext(ctx))
+		}
+		defer deleteOnAll(context.WithoutCancel(ctx), slices.Clone(clients), scripts.GuardKey(anyRun.KeyPrefix, cfg.MinReplicas))
+	}
 	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
 	examined, err := examineClients(ctx, clients, anyRun)
 	if err != nil {

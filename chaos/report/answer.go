@@ -20,8 +20,10 @@ type answer struct {
 	ToDo       []string
 
 	kind     deployment.Kind
-	unsafeIn []string        // the events that are known to lose locks
-	restart  deployment.Loss // what a restart loses, or may lose
+	unsafeIn []string               // the events that are known to lose locks
+	restart  deployment.Loss        // what a restart loses, or may lose
+	failover deployment.Loss        // what a failover loses
+	has      deployment.Protections // those of deployment.Server.Confirms
 }
 
 const (
@@ -85,7 +87,7 @@ func (a *answer) merge(other answer, nodes int) {
 func (r *Report) server() deployment.Server {
 	s := deployment.Server{Sharded: r.Topology == Cluster, InQuorum: len(r.Nodes) > 1, HasSentinels: r.Topology == Sentinel}
 	if r.Layer == "servers" { // otherwise MinReplicas is for the scenario failover alone
-		s.Replicas, s.MinReplicas = r.Replicas, r.MinReplicas
+		s.Replicas, s.MinReplicas, s.HasFailoverGuard = r.Replicas, r.MinReplicas, r.FailoverGuard > 0
 	}
 	return s
 }
@@ -93,7 +95,7 @@ func (r *Report) server() deployment.Server {
 // answer returns the answer for the report's own nodes.
 func (r *Report) answer() answer {
 	server := r.server()
-	a := answer{Deployment: r.Deployment(), kind: server.Kind()}
+	a := answer{Deployment: r.Deployment(), kind: server.Kind(), has: server.Confirms()}
 	// The report has all findings in full.
 	againstEviction := phrase.Remedy(a.kind, deployment.Eviction, deployment.Values{}) // on a replica it is only risky
 	isMinor := func(f Finding) bool { return !f.Unsafe() && !strings.HasPrefix(f.Remedy, againstEviction) }
@@ -101,7 +103,13 @@ func (r *Report) answer() answer {
 		remedy, _, _ := strings.Cut(f.Remedy, "; "+deployment.InTheFile)
 		a.addUnsafe("", phrase.Truncate(f.Problem, 2*textWidth)+": "+phrase.Truncate(remedy, 2*textWidth))
 	}
-	if a.kind.Against(deployment.Failover).Loses(server.Confirms()) == deployment.Locks {
+	switch a.failover = a.kind.Against(deployment.Failover).Loses(a.has); {
+	case a.failover == deployment.Successes:
+		a.ToDo = append(a.ToDo, failoverLosesSuccesses)
+	case a.failover == deployment.Locks && server.HasFailoverGuard:
+		a.addFailover(fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
+			deployment.ForMajority(r.Replicas)))
+	case a.failover == deployment.Locks:
 		remedy := phrase.SetMinReplicas(strconv.Itoa(r.Replicas))
 		if server.Sharded || server.InQuorum {
 			remedy += ", and each master needs that many"
@@ -109,6 +117,9 @@ func (r *Report) answer() answer {
 		a.addFailover(remedy)
 	}
 	a.addRestart(r)
+	if max(a.restart, a.failover) == deployment.Locks && r.Replicas > 0 && r.offersGuard() {
+		a.ToDo = append(a.ToDo, phrase.UseFailoverGuard(r.Replicas))
+	}
 	for _, s := range r.ownRows() {
 		isNew := !slices.ContainsFunc(a.ToDo, func(toDo string) bool { return strings.HasSuffix(toDo, phrase.Printable(s.Remedy)) })
 		if s.Outcome == NeedsSetting && s.Name != restartWithoutData && s.Name != randomFaults && isNew {
@@ -137,9 +148,17 @@ func (r *Report) answerWithReplicas(s *Scenario, violated bool) answer {
 	if s.Outcome == NeedsSetting {
 		a.addFailover(s.Remedy)
 	}
+	if r.FailoverGuard > 0 {
+		a.has, a.failover = deployment.FailoverGuard, deployment.Successes
+		a.ToDo = append(a.ToDo, fmt.Sprintf("keep at most %d replicas, so that MinReplicas makes a majority", 2*r.MinReplicas),
+			failoverLosesSuccesses)
+	}
 	a.addRestart(r)
-	if s.Outcome == Passed {
-		a.ToDo = append(a.ToDo, "against a failover, keep MinReplicas at the number of replicas")
+	if r.FailoverGuard == 0 {
+		if s.Outcome == Passed {
+			a.ToDo = append(a.ToDo, "against a failover, keep MinReplicas at the number of replicas")
+		}
+		a.ToDo = append(a.ToDo, phrase.UseFailoverGuard(2))
 	}
 	a.conclude(violated || s.Outcome == Broken, s.Outcome == NotRun)
 	return a
@@ -161,7 +180,10 @@ func (a *answer) addUnsafe(event deployment.Event, toDo string) {
 	a.unsafeIn, a.ToDo = append(a.unsafeIn, string(event)), append(a.ToDo, phrase.Printable(toDo))
 }
 
-const locksAndSuccesses = "locks and successes of Once: "
+const (
+	locksAndSuccesses      = "locks and successes of Once: "
+	failoverLosesSuccesses = "a failover loses successes of Once: make such jobs idempotent"
+)
 
 func (a *answer) addFailover(remedy string) {
 	a.addUnsafe(deployment.Failover, "a failover loses "+locksAndSuccesses+remedy)
@@ -169,9 +191,9 @@ func (a *answer) addFailover(remedy string) {
 
 // addRestart adds what a restart loses on a's kind of deployment, with the settings and the persistence of r.
 func (a *answer) addRestart(r *Report) {
-	var has deployment.Protections
+	has := a.has
 	if r.Guard > 0 || r.Seeds > 0 {
-		has = deployment.Guard
+		has |= deployment.Guard
 	}
 	a.restart = a.kind.Against(deployment.Restart).Loses(has)
 	isKnown := r.triedRestart() // on nodes that the run starts, which have no persistence
@@ -181,6 +203,9 @@ func (a *answer) addRestart(r *Report) {
 		}
 	}
 	switch remedy := r.againstRestart(a.kind); {
+	case a.restart == deployment.Successes && a.hasFailoverGuard():
+		remedy = a.kind.Against(deployment.Restart).Remedy(has, deployment.Values{}).In(nil)
+		a.ToDo = append(a.ToDo, "a restart without data loses successes of Once: "+remedy)
 	case a.restart == deployment.Successes && r.Layer == "servers" && !r.RunsGuard: // the user has the guard
 		remedy = phrase.Remedy(a.kind, deployment.Restart, deployment.Values{})
 		a.ToDo = append(a.ToDo, "a restart without data loses successes of Once: "+remedy)
@@ -202,15 +227,21 @@ func (r *Report) triedRestart() bool {
 
 // againstRestart returns the remedy for a restart without data, in terms of the user's TTL.
 func (r *Report) againstRestart(kind deployment.Kind) string {
-	offersGuard := func(f Finding) bool { return strings.Contains(f.Remedy, "for locks but not for") }
 	switch {
-	case r.RestartLoses == deployment.Locks.String() && !slices.ContainsFunc(r.Findings, offersGuard): // Check has tried it
+	case r.RestartLoses == deployment.Locks.String() && !r.offersGuard():
 		return phrase.Remedy(kind, deployment.Restart, deployment.Values{})
 	case r.UsersTTL:
 		return phrase.AgainstRestart(kind, r.TTL)
 	}
 	return phrase.AgainstRestart(kind, 0)
 }
+
+// offersGuard reports whether Check has tried a guard on the servers, and has advised it.
+func (r *Report) offersGuard() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Remedy, "for locks but not for") })
+}
+
+func (a *answer) hasFailoverGuard() bool { return a.has&deployment.FailoverGuard != 0 }
 
 // conclude sets the verdict.
 func (a *answer) conclude(violated, hasDoubts bool) {
@@ -224,6 +255,8 @@ func (a *answer) conclude(violated, hasDoubts bool) {
 		a.Verdict, a.Class = "inconclusive", NotRun
 	case a.restart == deployment.Locks:
 		a.Verdict, a.Class = "safe only if no node loses its data", NotRun
+	case max(a.restart, a.failover) == deployment.Successes && a.hasFailoverGuard():
+		a.Verdict, a.Class = "safe for locks with FailoverGuard, not for Once", Passed
 	case a.restart == deployment.Successes:
 		a.Verdict, a.Class = "safe for locks with RestartGuard (off by default), not for Once", Passed
 	default:

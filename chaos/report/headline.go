@@ -55,6 +55,8 @@ func (r *Report) headline() headline {
 		say = append(say, "Without the guard, a restart can give a lock two holders, and even with it repeat a job of Once")
 	case restart == deployment.Successes:
 		say = append(say, "A restart without data can still repeat a job of Once")
+	case slices.ContainsFunc(h.Answers, func(a answer) bool { return a.failover == deployment.Successes }):
+		say = append(say, "A failover can still repeat a job of Once")
 	}
 	if r.Layer == "servers" && conclusion == Safe {
 		say = append(say, fmt.Sprintf("No failover was tried, and MinReplicas is %d", r.MinReplicas))
@@ -175,6 +177,9 @@ func (r *Report) settings() string {
 	}
 	if r.MinReplicas > 0 {
 		all = append(all, fmt.Sprintf("MinReplicas %d", r.MinReplicas))
+	}
+	if r.FailoverGuard > 0 {
+		all = append(all, fmt.Sprintf("FailoverGuard %v", r.FailoverGuard))
 	}
 	if r.KeyPrefix != "" {
 		all = append(all, fmt.Sprintf("KeyPrefix %q", r.KeyPrefix))

@@ -35,11 +35,12 @@ type Report struct {
 	History   *history.History  `json:"history"`
 
 	// With TTL and Guard, the settings under which the conclusion holds.
-	NodeTimeout time.Duration `json:"nodeTimeout,omitempty"`
-	MinReplicas int           `json:"minReplicas,omitempty"`
-	KeyPrefix   string        `json:"keyPrefix,omitempty"`
-	Departures  []string      `json:"departures,omitempty"` // the other settings that are not the library's defaults
-	UsersTTL    bool          `json:"usersTTL,omitempty"`   // the user has chosen TTL, so that a remedy may name it
+	NodeTimeout   time.Duration `json:"nodeTimeout,omitempty"`
+	MinReplicas   int           `json:"minReplicas,omitempty"`
+	FailoverGuard time.Duration `json:"failoverGuard,omitempty"`
+	KeyPrefix     string        `json:"keyPrefix,omitempty"`
+	Departures    []string      `json:"departures,omitempty"` // the other settings that are not the library's defaults
+	UsersTTL      bool          `json:"usersTTL,omitempty"`   // the user has chosen TTL, so that a remedy may name it
 
 	RunsGuard bool `json:"runsGuard,omitempty"` // on existing servers: the run has chosen Guard, which the user's programs may lack
 

@@ -106,9 +106,17 @@ var Invariants = map[string]string{
 // Remedy returns what [deployment.Table] has against an event. It names each setting for programs and for
 // the command.
 func Remedy(kind deployment.Kind, event deployment.Event, v deployment.Values) string {
-	return kind.Against(event).Remedy(0, v).In(wording.Glossary{
-		wording.RestartGuard: "RestartGuard (--restart-guard)", wording.MinReplicas: "MinReplicas (--min-replicas)",
-	})
+	return kind.Against(event).Remedy(0, v).In(bothNames)
+}
+
+var bothNames = wording.Glossary{
+	wording.RestartGuard: "RestartGuard (--restart-guard)", wording.MinReplicas: "MinReplicas (--min-replicas)",
+}
+
+// UseFailoverGuard returns the alternative to the remedies for a master with so many replicas.
+func UseFailoverGuard(replicas int) string {
+	return fmt.Sprintf("or, for locks alone, with %s: set MinReplicas to %d and FailoverGuard (--failover-guard) to your longest TTL",
+		Plural(replicas, "replica"), deployment.ForMajority(replicas))
 }
 
 // AgainstRestart returns the remedy for a restart without data. ttl is the user's TTL, or 0 if it is not known.
@@ -123,5 +131,5 @@ func AgainstRestart(kind deployment.Kind, ttl time.Duration) string {
 // SetMinReplicas returns the remedy for a failover. replicas is their number, or "" if it is not known.
 func SetMinReplicas(replicas string) string {
 	v := deployment.Values{Replicas: cmp.Or(replicas, "the number of replicas")}
-	return Remedy(deployment.Replicated, deployment.Failover, v) + "; locks then stop while a replica is down"
+	return Remedy(deployment.Replicated, deployment.Failover, v) + deployment.ThenLocksStop
 }

@@ -31,16 +31,12 @@ func failover(s *stage) {
 		s.skip("independent masters have no replicas")
 	case s.ctx.Err() != nil:
 		s.miss("the run has ended")
+	case s.setup.FailoverGuard > 0:
+		s.guardedFailover()
 	}
 	// No lease expires during this play. A restart guard is no help: to a new client, the replica is old.
 	s.cfg.TTL, s.cfg.RestartGuard, s.cfg.MinReplicas = max(s.ttl, time.Minute, 10*s.cfg.NodeTimeout), 0, s.setup.MinReplicas
-	nodes := 1 + max(s.cfg.MinReplicas, 1)
-	var err error
-	if s.cluster, err = s.setup.StartReplicated(nodes); err != nil {
-		s.miss("the nodes did not start: %v", err)
-	}
-	s.followAll(oldMaster)
-	s.began = time.Now()
+	s.startReplicated(1 + max(s.cfg.MinReplicas, 1))
 	s.step("this play has a TTL of %v, and no restart guard", s.cfg.TTL)
 	holder, rival := s.enter("holder", span{oldMaster, oldMaster + 1}, 0), s.enter("rival", span{newMaster, newMaster + 1}, 0)
 	held := make(map[string]*distlock.Handle)
@@ -79,9 +75,19 @@ func failover(s *stage) {
 	for replicas := range 2 { // with two, one of them goes on confirming
 		remedied := *s.setup
 		remedied.MinReplicas = 1 + replicas
-		s.result.remedied, s.result.setting = append(s.result.remedied, &remedied), "the setting"
+		s.result.remedied, s.result.setting = append(s.result.remedied, &remedied), "MinReplicas"
 	}
+	s.result.remedied = append(s.result.remedied, s.setup.withFailoverGuard())
 	s.conclude(report.NeedsSetting, "two holders at once", phrase.SetMinReplicas(""))
+}
+
+func (s *stage) startReplicated(nodes int) {
+	var err error
+	if s.cluster, err = s.setup.StartReplicated(nodes); err != nil {
+		s.miss("the nodes did not start: %v", err)
+	}
+	s.followAll(oldMaster)
+	s.began = time.Now()
 }
 
 func (s *stage) promote() {

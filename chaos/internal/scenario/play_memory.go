@@ -67,11 +67,9 @@ func restartWithoutData(s *stage) {
 
 // needsGuard ends a play in which a restart has given a lock two holders.
 func (s *stage) needsGuard(overlap time.Duration) {
-	guarded := *s.setup
-	guarded.Config.TTL = min(guarded.Config.TTL, time.Second) // the play lasts for a lease
-	guarded.Config.NodeTimeout = min(guarded.Config.NodeTimeout, guarded.Config.TTL/2)
+	guarded := s.setup.withShortLease() // the play lasts for a lease
 	guarded.Config.RestartGuard = guarded.Config.TTL
-	s.result.remedied, s.result.setting = []*Setup{&guarded}, "RestartGuard" // these nodes have no persistence
+	s.result.remedied, s.result.setting = []*Setup{guarded}, "RestartGuard" // these nodes have no persistence
 	s.conclude(report.NeedsSetting, fmt.Sprintf("two holders at once, for %v", phrase.Duration(overlap)),
 		phrase.AgainstRestart(deployment.Server{InQuorum: s.n > 1}.Kind(), s.setup.UsersTTL))
 }

@@ -13,6 +13,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -129,10 +130,11 @@ type Setup struct {
 
 	NeededTrials int // of [Aimed]; if 0, by the number of nodes
 
-	// StartReplicated returns n nodes for [Failover], whose actors have MinReplicas. It is nil if the nodes
-	// have no replicas.
+	// StartReplicated returns n nodes for [Failover], whose actors have MinReplicas and FailoverGuard. It is nil
+	// if the nodes have no replicas.
 	StartReplicated func(n int) (*Cluster, error)
 	MinReplicas     int
+	FailoverGuard   time.Duration
 
 	NewLocker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
 
@@ -147,6 +149,7 @@ type Result struct {
 
 	remedied []*Setup // have a setting that Remedy names
 	setting  string   // as the result calls it
+	cost     string   // names a further setting that has helped, and what it has cost
 }
 
 // Run plays the scenarios of the setups, and returns the results of each in the order of [Names]. Those that
@@ -192,6 +195,7 @@ func (sc scenario) answer(ctx context.Context, setup *Setup) Result {
 	for _, remedied := range r.remedied {
 		switch second := sc.run(ctx, remedied); second.Outcome {
 		case report.Passed:
+			r.cost = cmp.Or(second.cost, r.cost)
 		case report.Broken:
 			return second
 		default:
@@ -201,6 +205,9 @@ func (sc scenario) answer(ctx context.Context, setup *Setup) Result {
 	}
 	if r.remedied != nil {
 		r.Result += "; one holder with " + r.setting
+		if r.cost != "" {
+			r.Result += ", and " + r.cost
+		}
 	}
 	return r
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/alicebob/miniredis/v2/server"
@@ -19,6 +20,7 @@ type replication struct {
 	mu       sync.Mutex // held while the data is copied
 	isMaster bool       // the server has or had replicas
 	replicas []*Embedded
+	count    atomic.Int64 // of replicas, for scripts, which must not wait for mu
 }
 
 // AddReplica makes r a replica of e, and replaces its data. Clients must not use r until RemoveReplica.
@@ -26,6 +28,7 @@ func (e *Embedded) AddReplica(ctx context.Context, r *Embedded) error {
 	e.replication.mu.Lock()
 	defer e.replication.mu.Unlock()
 	e.replication.isMaster, e.replication.replicas = true, append(e.replication.replicas, r)
+	e.replication.count.Add(1)
 	return e.copyTo(ctx, r)
 }
 
@@ -34,6 +37,7 @@ func (e *Embedded) RemoveReplica(r *Embedded) {
 	e.replication.mu.Lock()
 	defer e.replication.mu.Unlock()
 	e.replication.replicas = slices.DeleteFunc(e.replication.replicas, func(x *Embedded) bool { return x == r })
+	e.replication.count.Store(int64(len(e.replication.replicas)))
 }
 
 func (e *Embedded) copyTo(ctx context.Context, replicas ...*Embedded) error {
