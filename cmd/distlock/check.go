@@ -28,8 +28,9 @@ func newCheck() *cli.Command {
 Usage:
   distlock check --node URL [options]`,
 		Description: `The command takes a trial lock for a moment, and lists each problem with its
-remedy. Give the --prefix, --ttl, --restart-guard and --min-replicas that your
-locks use. "sound" holds for locks, and for the successes of run --once.
+remedy. Give the --prefix, --ttl, --min-replicas and guard that your locks use.
+"sound" holds for locks, and for the successes of run --once.
+The trial lock starts a --failover-guard, so run check before you deploy one.
 
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
@@ -52,6 +53,10 @@ Exit codes:
 				Category: connect.Faults, Name: "restart-guard", DefaultText: "off",
 				Usage: "the `TIME` for which your locks ignore a restarted server",
 			},
+			&cli.DurationFlag{
+				Category: connect.Faults, Name: "failover-guard", DefaultText: "off",
+				Usage: "the `TIME` for which your locks stop after a failover",
+			},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,
@@ -71,6 +76,9 @@ func check(ctx context.Context, cmd *cli.Command) error {
 		output.Message(cmd.Root().ErrWriter, "warning: --prefix is text, not a pattern: leave out the * unless your keys have one")
 	}
 	t.Config.TTL, t.Config.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
+	if t.Config.FailoverGuard = cmd.Duration("failover-guard"); t.Config.FailoverGuard > 0 && !cmd.IsSet("ttl") {
+		t.Config.TTL = min(t.Config.TTL, t.Config.FailoverGuard) // No Locker with this guard has a longer one.
+	}
 	conn, err := t.Open()
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
+	"github.com/lilith/distlock/internal/health"
 )
 
 // A job is a command to run under a lock.
@@ -168,7 +169,16 @@ func (j *job) acquireError(err error) error {
 	if e, ok := errors.AsType[*exit.Error](failure); ok && errors.Is(err, context.DeadlineExceeded) {
 		e.Text = strings.Replace(e.Text, "; "+context.DeadlineExceeded.Error(), fmt.Sprintf("; --wait %v is over", j.wait), 1)
 	}
+	if e, ok := errors.AsType[*exit.Error](failure); ok && j.wait <= j.Config.FailoverGuard && isGuarded(err) {
+		e.Text += "\nto outlast the guard, give a --wait that is longer than --failover-guard"
+	}
 	return failure
+}
+
+// isGuarded reports whether a server has refused an acquisition because of the failover guard.
+func isGuarded(err error) bool {
+	failed, ok := errors.AsType[*distlock.AcquisitionError](err)
+	return ok && slices.ContainsFunc(failed.Votes, func(v distlock.Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) })
 }
 
 // hold runs the command until it ends or the lease is lost.

@@ -21,12 +21,14 @@ const maxPermits = 1024
 var distlockCodes = []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost}
 
 func newRun(command []string) *cli.Command {
+	const guardUsage = "take no lock for `TIME` after a failover, which may lose locks; " +
+		"give at least the longest --ttl, --min-replicas, and a longer --wait (default: off)"
 	return &cli.Command{
 		Name:        "run",
 		Usage:       "run a command while holding a lock",
 		UsageText:   runUsage,
 		Description: runDescription,
-		Flags:       append(connect.Flags(), runFlags()...),
+		Flags:       slices.Concat(connect.Flags(), connect.GuardFlags(guardUsage), runFlags()),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			j, err := jobOf(cmd, command)
 			if err != nil {
@@ -107,6 +109,9 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 	t.Config.Owner = ownerOf(cmd)
 	t.Config.TTL = cmd.Duration("ttl")
 	t.Config.RestartGuard = cmd.Duration("restart-guard")
+	if err := t.ParseGuard(cmd); err != nil {
+		return nil, err
+	}
 	j := &job{
 		Target:      t,
 		wait:        cmd.Duration("wait"),

@@ -42,12 +42,17 @@ With run --permits, the state is that of permit 0, and a table has the others.
 A success counts for its whole period, but its age is known only for 1h45m.
 "held for" is the age of the lease, by its fencing token and the server's time.
 It is left out where the token does not tell, as for readers or a completed job.
+"no new locks" says why the failover guard keeps a server from granting a free
+key, and for how long. status does not start the guard.
 
 Exit codes:
   0   the state is known
   64  usage: a flag is missing or wrong
   69  unavailable: too few servers answered, or they rejected the request`,
-		Flags:  append(connect.Flags(), &cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}),
+		Flags: slices.Concat(
+			connect.Flags(), connect.GuardFlags("the `TIME` of your locks' failover guard (default: as stored in Redis)"),
+			[]cli.Flag{&cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}},
+		),
 		Action: status,
 	}
 }
@@ -57,6 +62,11 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if err := t.ParseGuard(cmd); err != nil {
+		return err
+	}
+	guard := t.Config.FailoverGuard
+	t.Config.FailoverGuard = min(guard, 0) // status takes no lock, so its TTL need not fit; Open refuses a negative guard
 	conn, err := t.Open()
 	if err != nil {
 		return err
@@ -64,10 +74,15 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	defer conn.Close()
 	permits := make(chan []permitReport, 1)
 	go func() { permits <- heldPermits(ctx, conn, t) }() // so that a server that hangs costs one timeout
+	guards := make(chan []*guardReport, 1)
+	go func() { guards <- readGuards(ctx, conn, t, guard) }()
 	st, inspectErr := conn.Inspect(ctx, t.Key)
 	r := newReport(t.Key, st, inspectErr)
 	r.HeldMS = millis(heldFor(ctx, conn, t, st))
 	r.Permits = <-permits
+	for i, g := range (<-guards)[:len(r.Nodes)] {
+		r.Nodes[i].Guard = g
+	}
 	if r.State == "free" && len(r.Permits) == 0 && r.SinceSuccessMS == 0 {
 		warnOfPattern(cmd, "key")
 	}
@@ -135,6 +150,8 @@ type nodeReport struct {
 	RemainingMS int64   `json:"remaining_ms"`
 	LatencyMS   float64 `json:"latency_ms"`
 	Error       string  `json:"error,omitempty"`
+
+	Guard *guardReport `json:"failover_guard,omitempty"`
 }
 
 func newReport(key string, st distlock.Status, inspectErr error) *statusReport {
@@ -193,6 +210,11 @@ func (r *statusReport) writeText(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "key\t%s\n", output.Quote(r.Key))
 	fmt.Fprintf(tw, "state\t%s\n", r.State)
+	for _, n := range r.Nodes {
+		if n.Guard != nil {
+			fmt.Fprintf(tw, "no new locks\t%s: %s\n", output.Quote(n.Node), n.Guard.Reason)
+		}
+	}
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job may run again after the remaining time")
 	}

@@ -34,7 +34,9 @@ var (
 	listen   = flag.String("listen", "127.0.0.1:8080", "the `address` for HTTP")
 	servers  = flag.String("redis", "", "the `addresses`, with commas between: one Redis, the Sentinels, or servers of a Cluster")
 	master   = flag.String("master", "", "the `name` of the master, if -redis names Sentinels")
-	replicas = flag.Int("replicas", -1, "the `number` of replicas of each master, or 0; required")
+	replicas = flag.Int("replicas", -1, "the `number` of replicas that confirm each lock: all, or 1 of 2 with -failover-guard; required")
+	guard    = flag.Duration("failover-guard", 0, "for how long a new master grants no lock; at least -ttl")
+	prefix   = flag.String("prefix", "myapp:", "the `start` of all keys; on a Cluster, -failover-guard needs one such as {myapp}:")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
 )
 
@@ -92,7 +94,8 @@ func run(ctx context.Context, w work) (err error) {
 	})
 	defer client.Close()
 	locker, err := single.New(client, distlock.Config{
-		KeyPrefix: "myapp:", Owner: fmt.Sprintf("%s/%d", host, os.Getpid()), TTL: *ttl, MinReplicas: *replicas,
+		KeyPrefix: *prefix, Owner: fmt.Sprintf("%s/%d", host, os.Getpid()), TTL: *ttl,
+		MinReplicas: *replicas, FailoverGuard: *guard,
 	})
 	if err != nil {
 		return err

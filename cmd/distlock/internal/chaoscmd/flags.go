@@ -22,6 +22,7 @@ func commonFlags() []cli.Flag {
 			Name: "restart-guard", DefaultText: "5/4 of the TTL; off on the 1 and 4 servers of a run without options",
 			Usage: "your Config.RestartGuard, a `TIME`; 0 for off, as in the library",
 		},
+		&cli.DurationFlag{Name: "failover-guard", Usage: "your Config.FailoverGuard, a `TIME`", DefaultText: "off"},
 		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`", DefaultText: "0"},
 		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
 		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},

@@ -66,7 +66,9 @@ func checkConflicts(cmd *cli.Command) error {
 	if cmd.IsSet("scenario") && cmd.Bool("simulate") {
 		return exit.Usagef("--scenario cannot be combined with --simulate, which has only random faults")
 	}
-	for _, name := range []string{"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "min-replicas", "prefix"} {
+	for _, name := range []string{
+		"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "failover-guard", "min-replicas", "prefix",
+	} {
 		if cmd.IsSet(name) && cmd.Bool("simulate") {
 			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
 		}
@@ -98,7 +100,9 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 		TTL:              cmd.Duration("ttl"),
 		Guard:            cmd.Duration("restart-guard"),
 		KeyPrefix:        cmd.String("prefix"),
-		Config:           distlock.Config{NodeTimeout: cmd.Duration("node-timeout"), MinReplicas: cmd.Int("min-replicas")},
+		Config: distlock.Config{
+			NodeTimeout: cmd.Duration("node-timeout"), MinReplicas: cmd.Int("min-replicas"), FailoverGuard: cmd.Duration("failover-guard"),
+		},
 	}
 	switch {
 	case cmd.IsSet("ttl") && (o.TTL < minTTL || o.TTL > maxTTL):

@@ -43,9 +43,12 @@ func (t *Target) Open() (_ *Conn, err error) {
 		}
 		at[addr] = i
 	}
-	if len(c.Clients) == 1 {
+	switch {
+	case t.Config.FailoverGuard > 0 && t.GuardPrefix != "":
+		c.Locker, err = t.newGuardedLocker(c.Clients)
+	case len(c.Clients) == 1:
 		c.Locker, err = single.New(c.Clients[0], t.Config)
-	} else {
+	default:
 		c.Locker, err = redlock.New(c.Clients, t.Config)
 	}
 	if err == nil && t.kind == sentinels {

@@ -64,6 +64,8 @@ type Target struct {
 	Key    string          // "" without --key
 	Config distlock.Config // a subcommand may set more fields before Open
 
+	GuardPrefix string // the start of Key under which the marker of the failover guard is: see ParseGuard
+
 	servers
 }
 

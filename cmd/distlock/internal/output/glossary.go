@@ -12,13 +12,14 @@ func Glossary() wording.Glossary {
 	const password = "the password in the URL, --password-file or DISTLOCK_PASSWORD, " +
 		"where spaces, line ends and quotation marks count"
 	return wording.Glossary{
-		wording.KeyPrefix:    "--key",
-		wording.MinReplicas:  "--min-replicas",
-		wording.NodeTimeout:  "--node-timeout",
-		wording.Once:         "--once",
-		wording.Owner:        "--owner",
-		wording.RestartGuard: "--restart-guard",
-		wording.TTL:          "--ttl",
+		wording.FailoverGuard: "--failover-guard",
+		wording.KeyPrefix:     "--key",
+		wording.MinReplicas:   "--min-replicas",
+		wording.NodeTimeout:   "--node-timeout",
+		wording.Once:          "--once",
+		wording.Owner:         "--owner",
+		wording.RestartGuard:  "--restart-guard",
+		wording.TTL:           "--ttl",
 
 		wording.ChaosClients:   "--clients",
 		wording.ChaosGuard:     "--restart-guard",
