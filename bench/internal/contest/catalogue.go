@@ -13,7 +13,7 @@ func Catalogue() []*Workload {
 	var all []*Workload
 	for _, part := range [][]*Workload{
 		uncontended(), oneCore(), remoteCaller(), network(), distinct(), remoteDistinct(),
-		redisCluster(), contended(), waiters(), faults(), outages(), overloads(), fsync(), memory(), renewal(),
+		redisCluster(), contended(), waiters(), faults(), outages(), overloads(), fsync(), replicas(), memory(), renewal(),
 	} {
 		all = append(all, part...)
 	}

@@ -3,6 +3,7 @@ package contest
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/bench/internal/peer"
@@ -13,6 +14,7 @@ import (
 type Cluster struct {
 	Servers  []*server.Server
 	Proxies  []*server.Proxy // one for each server, or none
+	replicas []*server.Server
 	settings peer.Settings
 }
 
@@ -37,6 +39,15 @@ func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
 		}
 		c.settings.Addrs = append(c.settings.Addrs, addr)
 	}
+	for range w.Replicas {
+		s, err := server.Start(w.Servers)
+		if err == nil {
+			c.replicas, err = append(c.replicas, s), s.Follow(ctx, c.Servers[0], len(c.replicas)+1)
+		}
+		if err != nil {
+			return nil, errors.Join(err, c.close())
+		}
+	}
 	if w.Servers.Cluster {
 		if err := server.FormCluster(ctx, c.Servers); err != nil {
 			return nil, errors.Join(err, c.close())
@@ -50,7 +61,7 @@ func (c *Cluster) close() error {
 	for _, p := range c.Proxies {
 		errs = errors.Join(errs, p.Close())
 	}
-	for _, s := range c.Servers {
+	for _, s := range slices.Concat(c.Servers, c.replicas) {
 		errs = errors.Join(errs, s.Close())
 	}
 	return errs
@@ -58,6 +69,9 @@ func (c *Cluster) close() error {
 
 // clear deletes the keys of earlier turns.
 func (c *Cluster) clear(ctx context.Context) error {
+	if len(c.replicas) > 0 {
+		return nil // A flush would start the failover guard again.
+	}
 	for _, s := range c.Servers {
 		if err := s.Clear(ctx); err != nil {
 			return err

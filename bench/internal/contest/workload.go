@@ -16,11 +16,12 @@ type Workload struct {
 	Short   string // title within the chapter
 	About   string // one or two sentences that describe the measurement
 
-	Nodes   int // number of servers
-	Servers server.Options
-	Network *server.Network // simulated by a proxy for each server; nil: no proxies
-	TTL     time.Duration   // 0: 10 s
-	Pinned  bool            // clients and servers share one core
+	Nodes    int // number of servers
+	Replicas int // of the first server
+	Servers  server.Options
+	Network  *server.Network // simulated by a proxy for each server; nil: no proxies
+	TTL      time.Duration   // 0: 10 s
+	Pinned   bool            // clients and servers share one core
 
 	DefaultRetries bool // see peer.Settings
 

@@ -16,6 +16,8 @@ import (
 type commands struct {
 	acquire func(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error)
 	release func(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error)
+
+	alone command // if not nil, it replaces acquire on a lone node
 }
 
 // A commander is a go-redis client or its AutoPipeliner.
@@ -49,18 +51,24 @@ var (
 var (
 	scriptCommands = commands{
 		acquire: func(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error) {
-			return runAcquire(ctx, c, []string{key, scripts.TombstoneKey(key, token), scripts.FenceKey(key)},
-				token, ttl.Milliseconds(), strconv.FormatInt(time.Now().UnixMicro(), 10))
+			return runFenced(ctx, c, key, token, ttl, strconv.FormatInt(time.Now().UnixMicro(), 10))
+		},
+		alone: func(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error) {
+			return runFenced(ctx, c, key, token, ttl, scripts.None) // The node's own clock gives the fencing token.
 		},
 		release: runRelease,
 	}
 	unfencedCommands = commands{
 		acquire: func(ctx context.Context, c commander, key, token string, ttl time.Duration) (bool, error) {
-			return runAcquire(ctx, c, []string{key, scripts.TombstoneKey(key, token)}, token, ttl.Milliseconds())
+			return runAcquire(ctx, c, []string{key, scripts.TombstoneKey(key, token)}, token, ttl.Milliseconds(), 0)
 		},
 		release: runRelease,
 	}
 )
+
+func runFenced(ctx context.Context, c commander, key, token string, ttl time.Duration, hint string) (bool, error) {
+	return runAcquire(ctx, c, []string{key, scripts.TombstoneKey(key, token), scripts.FenceKey(key)}, token, ttl.Milliseconds(), hint)
+}
 
 func runAcquire(ctx context.Context, c commander, keys []string, args ...any) (bool, error) {
 	v, err := acquireScript.Run(ctx, c, keys, args...).Result()

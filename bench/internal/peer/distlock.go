@@ -16,6 +16,17 @@ var Distlock = library("distlock", "this library, with fencing tokens", distlock
 // DistlockUnfenced is the library without fencing tokens, for comparison with peers that have none.
 var DistlockUnfenced = library("distlock, no fencing", "this library with Config.NoFencing", distlock.Config{NoFencing: true})
 
+// FailoverGuard is that of DistlockGuarded, and so its longest TTL.
+const FailoverGuard = 3 * time.Second
+
+// The library on a master with two replicas.
+var (
+	DistlockOneReplica  = library("distlock, MinReplicas 1", "this library, waiting for one replica", distlock.Config{MinReplicas: 1})
+	DistlockTwoReplicas = library("distlock, MinReplicas 2", "this library, waiting for two replicas", distlock.Config{MinReplicas: 2})
+	DistlockGuarded     = library("distlock, FailoverGuard", "this library with Config.FailoverGuard, waiting for one replica",
+		distlock.Config{MinReplicas: 1, FailoverGuard: FailoverGuard})
+)
+
 func library(name, about string, cfg distlock.Config) Contestant {
 	return Contestant{
 		Name: name, About: about,
@@ -30,9 +41,20 @@ func library(name, about string, cfg distlock.Config) Contestant {
 			if err != nil {
 				return nil, errors.Join(err, clients.Close())
 			}
-			return &libraryLocker{l, clients}, nil
+			locker := &libraryLocker{l, clients}
+			if cfg.FailoverGuard > 0 {
+				if err := outlastGuard(l); err != nil {
+					return nil, errors.Join(err, locker.Close())
+				}
+			}
+			return locker, nil
 		}),
 	}
+}
+
+// outlastGuard returns when the failover guard of the first use is over.
+func outlastGuard(l *distlock.Locker) error {
+	return l.Do(context.Background(), "guard", func(context.Context) error { return nil }, distlock.WithWait(time.Minute))
 }
 
 func newLibrary(clients pool, cfg distlock.Config) (*distlock.Locker, error) {

@@ -2,9 +2,10 @@ package peer
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // Minimal reference implementations. They have the lowest cost, because they do not handle
@@ -50,6 +51,9 @@ type referenceLocker struct {
 func newReference(s Settings, c commands, all, pipelined bool) (*referenceLocker, error) {
 	clients := newPool(s)
 	l := &referenceLocker{commands: c, clients: clients, ttl: s.TTL, need: len(clients)/2 + 1}
+	if len(clients) == 1 && c.alone != nil {
+		l.acquire = c.alone
+	}
 	l.await = l.need
 	if all {
 		l.await = len(clients)
@@ -90,7 +94,7 @@ func (l *referenceLocker) Acquire(ctx context.Context, key string) (Lock, error)
 
 // Try sends one request to each node. Without a majority it releases the keys that it got.
 func (l *referenceLocker) Try(ctx context.Context, key string) (Lock, error) {
-	lock := &referenceLock{l, key, rand.Text()}
+	lock := &referenceLock{l, key, uuid.NewString()}
 	if err := l.send(ctx, l.acquire, key, lock.token); err != nil {
 		_ = l.send(context.WithoutCancel(ctx), l.release, key, lock.token) // deletes the minority of keys
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -22,7 +23,7 @@ type Options struct {
 }
 
 func (o Options) args() []string {
-	args := []string{"--maxclients", "20000", "--tcp-backlog", "4096"}
+	args := []string{"--maxclients", "20000", "--tcp-backlog", "4096", "--repl-diskless-sync", "no"}
 	if o.FsyncAlways {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
@@ -67,6 +68,17 @@ func FormCluster(ctx context.Context, servers []*Server) error {
 		processes = append(processes, s.process)
 	}
 	return redisserver.FormCluster(ctx, processes, func(slot int) int { return slot * len(servers) / redisserver.Slots })
+}
+
+// Follow makes s a replica of master, and waits until that has so many replicas in sync.
+func (s *Server) Follow(ctx context.Context, master *Server, replicas int) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	err := s.admin.Do(ctx, "replicaof", "127.0.0.1", master.process.Port()).Err()
+	for inSync := int64(0); err == nil && inSync < int64(replicas); {
+		inSync, err = master.admin.Wait(ctx, replicas, 100*time.Millisecond).Result()
+	}
+	return err
 }
 
 // Addr returns the address as host:port.
