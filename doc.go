@@ -37,8 +37,8 @@
 // leases overlap only each other. The conditions are:
 //
 //   - Redis forgets no lease. Persistence covers restarts, and so does [Config].RestartGuard on masters
-//     without replicas. [Config].MinReplicas covers failovers. Eviction must be off. No default sees to
-//     any of that, and [Locker.Check] finds what is missing.
+//     without replicas. With replicas, [Config].FailoverGuard covers both restarts and failovers.
+//     Eviction must be off. No default sees to any of that, and [Locker.Check] finds what is missing.
 //   - Clocks do not jump, and drift by less than [Config].DriftFactor.
 //   - The clocks of a master and its replicas agree, and so do those of a Cluster.
 //

@@ -57,6 +57,9 @@ func TestEveryCronLineEndsByItselfAndReportsADeadRedis(t *testing.T) {
 	require.NotEmpty(t, lines)
 	for _, line := range lines {
 		require.Positive(t, flagOf(t, line, "timeout"), "a job that hangs stops all later runs: %s", line)
+		if guard := flagOf(t, line, "failover-guard"); guard > 0 {
+			require.Greater(t, flagOf(t, line, "wait"), guard+flagOf(t, line, "timeout"), "a failover skips the next run: %s", line)
+		}
 		if period := flagOf(t, line, "once"); period > 0 {
 			require.Greater(t, flagOf(t, line, "wait"), flagOf(t, line, "timeout"), "no machine takes over: %s", line)
 			require.Less(t, flagOf(t, line, "wait"), period, "runs pile up: %s", line)

@@ -17,9 +17,12 @@ func TestCheckChaosAndTheManualAgree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			for has := range deployment.NoEviction << 1 {
+			for has := range deployment.FailoverGuard << 1 {
 				if s.kind == deployment.Cluster && has&deployment.Guard != 0 || s.replicas == 0 && has&deployment.Confirmation != 0 {
 					continue // no lock would be granted
+				}
+				if has&deployment.FailoverGuard != 0 && s.replicas < 2 && has&deployment.Confirmation == 0 {
+					continue // MinReplicas would be 0
 				}
 				want := make(map[deployment.Event]deployment.Loss)
 				for _, row := range table {
@@ -29,9 +32,9 @@ func TestCheckChaosAndTheManualAgree(t *testing.T) {
 				}
 				cfg := s.apply(has)
 				findings := s.check(t, cfg)
-				require.Equal(t, want, lossesOfCheck(findings), "settings %04b: %v", has, findings)
+				require.Equal(t, want, lossesOfCheck(findings), "settings %05b: %v", has, findings)
 				summary := s.runChaos(t, cfg)
-				require.Equal(t, want, lossesOfChaos(t, summary), "settings %04b: %s", has, summary)
+				require.Equal(t, want, lossesOfChaos(t, summary), "settings %05b: %s", has, summary)
 			}
 		})
 	}

@@ -22,7 +22,7 @@ import (
 // manualsTable returns the rows of "What a deployment needs".
 func manualsTable(t *testing.T) (rows []deployment.Row) {
 	words := map[string]deployment.Protections{
-		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard,
+		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard, "`FailoverGuard`": deployment.FailoverGuard,
 		"`MinReplicas`": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
 	}
 	page := read(t, manual("production.md"))
@@ -108,6 +108,9 @@ func (s *site) apply(has deployment.Protections) distlock.Config {
 	if has&deployment.Confirmation != 0 {
 		cfg.MinReplicas = s.replicas
 	}
+	if has&deployment.FailoverGuard != 0 {
+		cfg.KeyPrefix, cfg.FailoverGuard = "{app}:", cfg.TTL
+	}
 	for _, server := range s.servers {
 		for name, value := range map[string]string{
 			"appendonly": appendOnly, "appendfsync": "always", "maxmemory": "1gb", "maxmemory-policy": policy,
@@ -131,6 +134,7 @@ func (s *site) check(t *testing.T, cfg distlock.Config) (findings []distlock.Fin
 	defer redistest.Close(t, l)
 	for range 20 {
 		findings, err = l.Check(t.Context())
+		findings = slices.DeleteFunc(findings, func(f distlock.Finding) bool { return strings.Contains(f.Problem, "locks resume in") })
 		if err == nil && !slices.ContainsFunc(findings, func(f distlock.Finding) bool { return !isAboutALoss(f.Problem) }) {
 			return findings
 		}
@@ -159,7 +163,7 @@ func lossesOfCheck(findings []distlock.Finding) map[deployment.Event]deployment.
 // runChaos plays one short scenario, and returns the summary of the report.
 func (s *site) runChaos(t *testing.T, cfg distlock.Config) string {
 	o := chaos.Options{Client: s.client, Scenarios: []string{"lease-moved"}, TTL: cfg.TTL, Guard: cfg.RestartGuard, Config: cfg}
-	if o.Guard == 0 {
+	if o.KeyPrefix = cfg.KeyPrefix; o.Guard == 0 {
 		o.Guard = -1
 	}
 	for i := 0; i < s.masters && s.client == nil; i++ {
@@ -186,6 +190,7 @@ func lossesOfChaos(t *testing.T, summary string) map[deployment.Event]deployment
 		loss  deployment.Loss
 	}{
 		{"a restart without data loses successes", deployment.Restart, deployment.Successes},
+		{"a failover loses successes", deployment.Failover, deployment.Successes},
 		{"a restart loses locks", deployment.Restart, deployment.Locks},
 		{"a failover loses locks", deployment.Failover, deployment.Locks},
 		{"set maxmemory-policy to noeviction", deployment.Eviction, deployment.Locks},

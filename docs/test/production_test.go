@@ -30,13 +30,17 @@ func newBehindSentinel(
 		SentinelPassword: sentinelPassword,
 		ReadTimeout:      time.Second, // a hung Sentinel stops locks for about four times as long
 	})
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MinReplicas: 2}) // all replicas of the master
+	locker, err := single.New(client, distlock.Config{
+		KeyPrefix:     "myapp:",
+		MinReplicas:   1,                // of two replicas
+		FailoverGuard: 30 * time.Second, // at least the longest TTL
+	})
 	return locker, client, err
 }
 
 func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.UniversalClient, error) {
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, Password: password})
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MinReplicas: 1}) // all replicas of each master
+	locker, err := single.New(client, distlock.Config{KeyPrefix: "{myapp}:", MinReplicas: 1, FailoverGuard: 30 * time.Second})
 	return locker, client, err
 }
 
@@ -56,6 +60,6 @@ func newManaged(addr, password string, authorities *x509.CertPool) (*distlock.Lo
 		Password:  password,
 		TLSConfig: &tls.Config{RootCAs: authorities}, // &tls.Config{} trusts those of the machine
 	})
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MinReplicas: 1}) // all replicas
+	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", MinReplicas: 1, FailoverGuard: 30 * time.Second})
 	return locker, client, err
 }

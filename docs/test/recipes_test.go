@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -31,6 +32,19 @@ type installation struct {
 	addresses []string // pairs: a name on the page, and what it is in the test
 	locker    *distlock.Locker
 	isManaged bool // Check cannot read all settings, and may say so
+
+	guarded *redistest.Server // the master, if the recipe has a failover guard
+}
+
+// endGuard makes the marker that a check has left look old. The recipe's client and command must share it.
+func (i installation) endGuard(t *testing.T) {
+	markers := i.guarded.Do("KEYS", "*distlock:guard:*").([]any)
+	require.Len(t, markers, 1)
+	i.guarded.Do("SET", markers[0], fmt.Sprintf("%.40s 1 30000", i.guarded.Do("GET", markers[0])))
+}
+
+func isAboutOnceAlone(f distlock.Finding) bool {
+	return f.Severity == distlock.Advice && strings.Contains(f.Problem, "FailoverGuard protects only locks")
 }
 
 // installations start the servers of each recipe with the given arguments.
@@ -44,11 +58,14 @@ var installations = map[string]func(t *testing.T, settings []string) installatio
 	},
 	"Sentinel": behindSentinel,
 	"Cluster": func(t *testing.T, settings []string) installation {
-		c := redistest.StartCluster(t, 1, 1, append(settings, "--cluster-announce-ip", "127.0.0.1", "--repl-diskless-sync-delay", "0")...)
+		c := redistest.StartCluster(t, 1, 2, append(settings, "--cluster-announce-ip", "127.0.0.1", "--repl-diskless-sync-delay", "0")...)
 		c.Replicate(c.Nodes[1], c.Nodes[0])
-		c.AwaitReplication()
+		c.Replicate(c.Nodes[2], c.Nodes[0])
+		c.Nodes[0].AwaitReplicas(2)
 		addr := c.Nodes[0].Addr()
-		return installation{addresses: []string{"cluster.example.com:6379", addr}, locker: closed(t)(newOnCluster([]string{addr}, ""))}
+		return installation{
+			addresses: []string{"cluster.example.com:6379", addr}, locker: closed(t)(newOnCluster([]string{addr}, "")), guarded: c.Nodes[0],
+		}
 	},
 	"A quorum": func(t *testing.T, settings []string) installation {
 		s := redistest.StartN(t, 3, settings...)
@@ -80,13 +97,13 @@ func behindSentinel(t *testing.T, settings []string) installation {
 	s[2].Follow(s[0])
 	s[0].AwaitReplicas(2)
 	addrs := redistest.StartSentinels(t, 3, s[0], time.Hour).Addrs()
-	return installation{locker: closed(t)(newBehindSentinel(redistest.MasterName, addrs, "", "")), addresses: []string{
+	return installation{guarded: s[0], locker: closed(t)(newBehindSentinel(redistest.MasterName, addrs, "", "")), addresses: []string{
 		"s1.example.com:26379", addrs[0], "s2.example.com:26379", addrs[1], "s3.example.com:26379", addrs[2],
 		"master_name=main", "master_name=" + redistest.MasterName, "-master main", "-master " + redistest.MasterName,
 	}}
 }
 
-// managed stands for a service with persistence: a master with TLS, a user and a replica.
+// managed stands for a service without persistence: a master with TLS, a user and two replicas.
 func managed(t *testing.T, _ []string) installation {
 	authority, err := certs.NewAuthority("docs")
 	require.NoError(t, err)
@@ -101,11 +118,13 @@ func managed(t *testing.T, _ []string) installation {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})), 0o600))
 
 	addr := redistest.ClosedAddr(t)
-	master := redistest.Start(t, "--appendonly", "yes", "--appendfsync", "always",
-		"--tls-port", portOf(addr), "--tls-cert-file", own, "--tls-key-file", own, "--tls-auth-clients", "no")
-	redistest.Start(t).Follow(master)
+	master := redistest.Start(t, "--tls-port", portOf(addr), "--tls-cert-file", own, "--tls-key-file", own, "--tls-auth-clients", "no")
+	for _, replica := range redistest.StartN(t, 2) {
+		replica.Follow(master)
+	}
+	master.AwaitReplicas(2)
 	master.Do("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
-	return installation{isManaged: true, locker: closed(t)(newManaged(addr, "secret", authority.Pool())), addresses: []string{
+	return installation{isManaged: true, guarded: master, locker: closed(t)(newManaged(addr, "secret", authority.Pool())), addresses: []string{
 		"managed.example.com:6379", addr, "ca.crt", ca, "distlock check", "DISTLOCK_PASSWORD=secret distlock check",
 	}}
 }
@@ -127,7 +146,7 @@ func recipe(t *testing.T, heading string) (settings, commands []string) {
 	return settings, commands
 }
 
-func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
+func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 	tier.RequireRedis(t)
 	require.Equal(t, len(installations), strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
 	for heading, install := range installations {
@@ -143,12 +162,14 @@ func TestCheckFindsNothingAfterEachRecipe(t *testing.T) {
 				var err error
 				findings, err = site.locker.Check(t.Context())
 				output = sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+" || echo unsafe")
-				if site.isManaged {
-					isSound = err == nil && !regexp.MustCompile(`(?m)^(unsafe|risky)`).MatchString(output) &&
-						!slices.ContainsFunc(findings, func(f distlock.Finding) bool { return f.Severity != distlock.Advice })
-				} else {
-					isSound = err == nil && len(findings) == 0 && strings.HasPrefix(output, "sound")
+				if site.guarded != nil {
+					site.endGuard(t)
+					findings = slices.DeleteFunc(findings, func(f distlock.Finding) bool {
+						return isAboutOnceAlone(f) || site.isManaged && f.Severity == distlock.Advice
+					})
 				}
+				hasOnlyAdvice := site.guarded != nil && !regexp.MustCompile(`(?m)^(unsafe|risky)`).MatchString(output)
+				isSound = err == nil && len(findings) == 0 && (hasOnlyAdvice || strings.HasPrefix(output, "sound"))
 			}
 			require.True(t, isSound, "Check: %v\nthe command: %s", findings, output)
 			ran, err := site.locker.Once(t.Context(), "report", time.Hour, func(context.Context) error { return nil })
@@ -166,12 +187,14 @@ func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
 	settings, commands := recipe(t, "Sentinel")
 	site := behindSentinel(t, settings)
 	sh := newShell(t, append(site.addresses, "go run ./examples/service", "exec "+service+" -listen 127.0.0.1:0"))
+	sh.run(t, t.TempDir(), commands[0])
+	site.endGuard(t)
 	cmd, log := sh.start(t, t.TempDir(), commands[1])
 	defer func() { t.Log(read(t, log)) }()
 	for _, message := range []string{"listening", "Redis checked", "leading"} {
 		require.Eventually(t, func() bool { return strings.Contains(read(t, log), message) }, 3*time.Minute, 10*time.Millisecond)
 	}
-	require.NotRegexp(t, `"finding".*(Once|Sentinel)`, read(t, log), "a finding is about the settings, not about a busy machine")
+	require.NotRegexp(t, `"finding".*(locks that are held|lacks a lock|Sentinel)`, read(t, log), "a finding is about the settings, not about a busy machine")
 
 	url := "http://" + regexp.MustCompile(`"address":"(.+?)"`).FindStringSubmatch(read(t, log))[1] + "/orders/42/ship"
 	defer http.DefaultClient.CloseIdleConnections()
