@@ -28,7 +28,8 @@ var trades = []Trade{
 		"While logins hang, one probe a second opens a connection.",
 	},
 	{
-		both, `^(readers|once|races|quiet|expiries|crashes|turns|convoy)/dropped/|^(once|convoy)/hang/|^quiet/(hang|.*/last-hung)/`,
+		both, `^(readers|once|races|quiet|expiries|crashes|turns|convoy|releases|rare|flood)/dropped/|` +
+			`^(once|convoy|rare|quiet)/hang/|^quiet/.*/last-hung/`,
 		[]Figure{Requests, Commands},
 		3, 0,
 		"Probes are requests, and the callers that they get through then wait for each other.",
@@ -46,7 +47,7 @@ var trades = []Trade{
 		"Probes are dials too. After PoolSize failed dials, go-redis tries only once a second, so it gets there a moment sooner.",
 	},
 	{
-		both, `^ttls/|^leases/.*/last-empty/`,
+		both, `^ttls/|^leases/(.*/last-empty|flaky|denied)/`,
 		[]Figure{Requests, Commands, ErrorReplies, Connections},
 		4.5, 0,
 		"A renewal that is overdue is tried once or twice a second.",
@@ -69,6 +70,30 @@ var trades = []Trade{
 		1.8, 0,
 		"A late answer also delays the next copy unless other answers are quick, because the process may be throttled.",
 	},
+	{
+		both, `^batch/lossy/`,
+		[]Figure{Failures},
+		2, 260,
+		"So more calls of Release with a short deadline leave their keys to the clean-up.",
+	},
+	{
+		both, `^ttls/refused/33s/`,
+		[]Figure{LostLeases},
+		1, 6,
+		"After PoolSize failed probes, go-redis dials only once a second. That loses leases that end within a second of a long outage.",
+	},
+	{
+		both, `^convoy/hang/8s/majority/one-distant/`,
+		[]Figure{Orphans, TakeOver, LongestCall, MeanGrant, MeanCall},
+		1, 22,
+		"The failed release of a resumed lease is not repeated in either version. Here one of its copies used to get through.",
+	},
+	{
+		both, `^flood/dropped/0.7s/.*/no-pipelining$`,
+		[]Figure{Requests, Commands, WrongErrors, Orphans},
+		50, 150,
+		"A probe gets a burst past dead connections, but too late for its deadlines. Before, those calls failed without a request.",
+	},
 
 	// A waiter adds no load to a server that fails.
 	{
@@ -82,6 +107,20 @@ var trades = []Trade{
 		[]Figure{TakeOver, NextGrant},
 		1, 0.6,
 		"A reader backs off while a majority fails. Before, its own clean-up woke it a hundred times a second.",
+	},
+	{
+		both, `^releases/loading/0.7s/`,
+		[]Figure{TakeOver},
+		1, 0.1,
+		"A waiter subscribes again only after an attempt that is answered.",
+	},
+
+	// All Lockers of a client leave a third of its pool to the program.
+	{
+		both, `^workers/dropped/.*/two-lockers$`,
+		[]Figure{Successes, Failures},
+		1, 18,
+		"If dead connections fill that share, two Lockers wait for the ReadTimeout instead of taking the program's connections.",
 	},
 
 	// A late renewal does not keep the lock of a process that has exited.
@@ -100,16 +139,28 @@ var trades = []Trade{
 		"A refusal takes one more command. Waiters also refuse each other more often, because they wake together after an outage.",
 	},
 	{
-		both, `^(readers|releases|rush)/failover/.*/last-`,
+		both, `^(readers|releases|rush|convoy|quiet|timeouts)/failover/.*/last-|^(readers|retries|crashes)/failover/.*/one-distant/`,
 		[]Figure{TakeOver, MeanGrant, MeanCall, MeanFailure, LongestCall},
 		2, 0.2,
 		"A read-only node's refusal is an error, so a call waits for the vote of a distant or hung node.",
+	},
+	{
+		both, `^flood/failover/.*/one-distant/no-pipelining$`,
+		[]Figure{MeanCall, MeanFailure, LongestCall},
+		1, 1.5,
+		"go-redis closes a connection after each such error, so a burst without pipelines queues for logins.",
+	},
+	{
+		both, `^expiries/failover/.*/last-empty/`,
+		[]Figure{Requests, Commands, Connections, ErrorReplies},
+		2, 0,
+		"Without the read-only node's refusal, no owner has a majority, and waiters retry as after a split vote.",
 	},
 
 	// A missing replica does not look like an owner.
 	{
 		both, `/lagging/`,
-		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver},
+		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver, AfterWork},
 		1.5, 0.5,
 		"After replicas were missing, an attempt first waits for them without the key.",
 	},
@@ -122,7 +173,7 @@ var trades = []Trade{
 
 	// A call keeps its retries, and Close waits for the right releases.
 	{
-		both, `/(refused|restart|failover)/.*/(many|slow)-retries$|^quiet/refused/.*/read-timeout$`,
+		both, `/(refused|restart|failover)/.*/(many|slow)-retries$|^(quiet|flood)/refused/.*/read-timeout$`,
 		[]Figure{MeanCall, MeanFailure, LongestCall, Connections},
 		2.2, 0,
 		"A call whose attempts fail fast uses all its retries.",
@@ -148,10 +199,16 @@ var trades = []Trade{
 		"Some attempts that are held back would have been served, because the server happens to recover.",
 	},
 	{
-		both, `^flood/slow/3s/.*/no-pipelining$`,
+		both, `^flood/slow/3s/.*/(no-pipelining|one/defaults)$`,
 		[]Figure{Failures, Successes},
-		1, 200,
+		1, 300,
 		"The same holds for calls that are shed.",
+	},
+	{
+		both, `^flood/slow/3s/`,
+		[]Figure{AfterWork},
+		1, 0.8,
+		"The shed calls would have had quick releases after the recovery, which lower the mean.",
 	},
 	{
 		both, `^(releases|crashes)/slow/(15s|33s|recurring)/`,
