@@ -180,6 +180,9 @@ func (r *Report) settings() string {
 	}
 	if r.FailoverGuard > 0 {
 		all = append(all, fmt.Sprintf("FailoverGuard %v", r.FailoverGuard))
+		if r.Layer != "servers" {
+			all[len(all)-1] += " in the scenario failover only"
+		}
 	}
 	if r.KeyPrefix != "" {
 		all = append(all, fmt.Sprintf("KeyPrefix %q", r.KeyPrefix))

@@ -258,7 +258,7 @@ A master with replicas, or a Cluster: UNSAFE in a failover or a restart
     appendfsync to always, also on the replicas: a restart guard does not
     replace that
   - or, for locks alone, with 2 replicas: set MinReplicas to 1 and FailoverGuard
-    (--failover-guard) to your longest TTL
+    (--failover-guard) to your longest TTL; a Cluster needs a hash tag
 A quorum of 4 or 5: UNSAFE in a restart
   - a restart loses locks and successes of Once: set appendonly to yes and
     appendfsync to always; or, for locks but not for Once, set RestartGuard

@@ -79,6 +79,9 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if t.Config.FailoverGuard = cmd.Duration("failover-guard"); t.Config.FailoverGuard > 0 && !cmd.IsSet("ttl") {
 		t.Config.TTL = min(t.Config.TTL, t.Config.FailoverGuard) // No Locker with this guard has a longer one.
 	}
+	if t.Config.FailoverGuard > 0 && cmd.IsSet("key") && !strings.HasSuffix(t.Key, ":") {
+		t.Config.KeyPrefix = t.UsualPrefix() // Start the guard that run uses for this key.
+	}
 	conn, err := t.Open()
 	if err != nil {
 		return err

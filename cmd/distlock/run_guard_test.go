@@ -36,6 +36,7 @@ func TestCheckStartsTheFailoverGuardForRunAndStatusShowsIt(t *testing.T) {
 
 	master.Do("SET", marker, fmt.Sprintf("%.40s 1 3600000", master.Do("GET", marker)))
 	require.NotContains(t, says("status", job), "guard")
+	require.NotContains(t, says("check", job, guard), "locks resume")
 	stdout, _ := runUnderLock(t, args(job, guard, "--wait", "1m"), `echo "$DISTLOCK_KEY"`).endsWith(0)
 	require.Equal(t, []string{"myapp:report:daily"}, stdout)
 	runUnderLock(t, args(job, guard, "--guard-prefix", "myapp:report:"), "echo ran").endsWith(exit.Unavailable)

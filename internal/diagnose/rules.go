@@ -82,6 +82,10 @@ func unreadable(what, command string, err error, remedy string) *distlock.Findin
 // checkHidden looks for fields of INFO without which other rules say nothing.
 func (s *settings) checkHidden() *distlock.Finding {
 	var fields, conditions []string
+	replicas := "%s is the number of its replicas"
+	if s.cfg.FailoverGuard > 0 {
+		replicas = "%s is at least half of its replicas"
+	}
 	for _, f := range []struct {
 		field, condition string
 		matters          bool
@@ -89,8 +93,8 @@ func (s *settings) checkHidden() *distlock.Finding {
 		{"role", "it is a master", true},
 		{"maxmemory", "its memory is not full", true},
 		{"maxmemory_policy", "maxmemory-policy is noeviction", true},
-		{"aof_enabled", "it keeps its data in a restart", true},
-		{"connected_slaves", s.words.Sprintf("%s is the number of its replicas", wording.MinReplicas), true},
+		{"aof_enabled", "it keeps its data in a restart", s.cfg.FailoverGuard == 0},
+		{"connected_slaves", s.words.Sprintf(replicas, wording.MinReplicas), true},
 		{"run_id", "no other node is the same server", s.inQuorum},
 		{"redis_version", "it is Redis 5 or later", true},
 	} {

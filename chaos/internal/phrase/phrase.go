@@ -115,8 +115,8 @@ var bothNames = wording.Glossary{
 
 // UseFailoverGuard returns the alternative to the remedies for a master with so many replicas.
 func UseFailoverGuard(replicas int) string {
-	return fmt.Sprintf("or, for locks alone, with %s: set MinReplicas to %d and FailoverGuard (--failover-guard) to your longest TTL",
-		Plural(replicas, "replica"), deployment.ForMajority(replicas))
+	return fmt.Sprintf("or, for locks alone, with %s: set MinReplicas to %d and FailoverGuard (--failover-guard) to your longest TTL; "+
+		"a Cluster needs a hash tag", Plural(replicas, "replica"), deployment.ForMajority(replicas))
 }
 
 // AgainstRestart returns the remedy for a restart without data. ttl is the user's TTL, or 0 if it is not known.

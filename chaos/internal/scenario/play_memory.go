@@ -24,7 +24,9 @@ func restartWithoutData(s *stage) {
 	default:
 		s.describe("two of the holder's nodes restart empty")
 	}
-	if s.setup.Existing {
+	if s.setup.Existing && s.setup.FailoverGuard > 0 {
+		s.skip("a run never restarts your servers; to FailoverGuard, a restart is like a failover")
+	} else if s.setup.Existing {
 		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
 	}
 	rivals := []*actor{s.actor("rival"), s.newcomer("newcomer")}

@@ -29,5 +29,7 @@ if not since then
   since = now
 end
 if now <= since + guard then
+  --#include lib/master.lua
+  requireMaster(KEYS[2] or KEYS[1]) -- A replica has its master's id and marker.
   return {'guarded', since + guard - now}
 end

@@ -134,6 +134,12 @@ func TestADemotedMasterAnswersReadOnlyInsteadOfAbstaining(t *testing.T) {
 	requireGuarded(t, tryOnce(l, "k"), "has 0 of 1 replicas")
 	s.Demote()
 	require.ErrorContains(t, tryOnce(l, "k"), "READONLY")
+
+	master := redistest.Start(t)
+	s.Follow(master)
+	requireGuarded(t, tryOnce(newLocker(t, guardedConfig(), master.Client()), "k"), "locks resume in")
+	master.AwaitReplica()
+	require.ErrorContains(t, tryOnce(l, "k"), "READONLY")
 }
 
 func TestABackupToolIsNoReplicaForTheFailoverGuard(t *testing.T) {

@@ -32,7 +32,7 @@ func GuardFlags(usage string) []cli.Flag {
 func (t *Target) ParseGuard(cmd *cli.Command) error {
 	t.Config.FailoverGuard, t.GuardPrefix = cmd.Duration("failover-guard"), cmd.String("guard-prefix")
 	if !cmd.IsSet("guard-prefix") {
-		t.GuardPrefix = usualPrefix(t.Key, t.kind == cluster)
+		t.GuardPrefix = t.UsualPrefix()
 	}
 	if !strings.HasPrefix(t.Key, t.GuardPrefix) {
 		return exit.Usagef("--key does not begin with --guard-prefix %s: give the whole key", output.Quote(t.GuardPrefix))
@@ -45,9 +45,10 @@ func (t *Target) MayHaveGuard() bool {
 	return t.kind != cluster || scripts.HashTag(t.GuardPrefix) != t.GuardPrefix
 }
 
-// usualPrefix returns key up to its first colon, or "" if it has none. A hash tag is not cut, and on a Cluster it is
+// UsualPrefix returns t.Key up to its first colon, or "" if it has none. A hash tag is not cut, and on a Cluster it is
 // always a part of the prefix, with a colon that follows it.
-func usualPrefix(key string, isCluster bool) string {
+func (t *Target) UsualPrefix() string {
+	key, isCluster := t.Key, t.kind == cluster
 	end := strings.IndexByte(key, ':') + 1
 	if tag, open := scripts.HashTag(key), strings.IndexByte(key, '{'); tag != key && (isCluster || open == 0 || open < end) {
 		afterTag := open + len(tag) + len("{}")
