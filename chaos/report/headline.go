@@ -179,10 +179,11 @@ func (r *Report) settings() string {
 		all = append(all, fmt.Sprintf("MinReplicas %d", r.MinReplicas))
 	}
 	if r.FailoverGuard > 0 {
-		all = append(all, fmt.Sprintf("FailoverGuard %v", r.FailoverGuard))
-		if r.Layer != "servers" {
-			all[len(all)-1] += " in the scenario failover only"
+		usedIn := "the scenario failover"
+		if r.Layer == "servers" {
+			usedIn = "the check"
 		}
+		all = append(all, fmt.Sprintf("FailoverGuard %v in %s only", r.FailoverGuard, usedIn))
 	}
 	if r.KeyPrefix != "" {
 		all = append(all, fmt.Sprintf("KeyPrefix %q", r.KeyPrefix))

@@ -39,7 +39,11 @@ func newBehindSentinel(
 }
 
 func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.UniversalClient, error) {
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, Password: password})
+	client := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs:       addrs,
+		Password:    password,
+		ReadTimeout: time.Second, // go-redis may ask a hung master for its successor, and waits that long
+	})
 	locker, err := single.New(client, distlock.Config{KeyPrefix: "{myapp}:", MinReplicas: 1, FailoverGuard: 30 * time.Second})
 	return locker, client, err
 }
