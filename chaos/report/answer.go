@@ -154,10 +154,12 @@ func (r *Report) answerWithReplicas(s *Scenario, violated bool) answer {
 			failoverLosesSuccesses)
 	}
 	a.addRestart(r)
-	if r.FailoverGuard == 0 {
-		if s.Outcome == Passed {
-			a.ToDo = append(a.ToDo, "against a failover, keep MinReplicas at the number of replicas")
-		}
+	switch {
+	case r.FailoverGuard > 0:
+	case s.Outcome == Passed:
+		a.ToDo = append(a.ToDo, "or, for locks alone, set FailoverGuard (--failover-guard) to the longest TTL",
+			"against a failover, keep MinReplicas at the number of replicas")
+	default:
 		a.ToDo = append(a.ToDo, phrase.UseFailoverGuard(2))
 	}
 	a.conclude(violated || s.Outcome == Broken, s.Outcome == NotRun)
