@@ -54,6 +54,7 @@ type lockerSettings struct {
 	TTL, RetryDelay, MaxRetryDelay, NodeTimeout, RestartGuard time.Duration
 	MaxRetries                                                int
 	DriftFactor                                               float64
+	FailoverGuard                                             time.Duration
 	MinReplicas                                               int
 	NoFencing, NoWakeups, NoPipelining                        bool
 }
@@ -66,7 +67,7 @@ func lockerSettingsOf(c distlock.Config) lockerSettings {
 		KeyPrefix: c.KeyPrefix, Owner: c.Owner, TTL: c.TTL, RetryDelay: c.RetryDelay, MaxRetryDelay: c.MaxRetryDelay,
 		NodeTimeout: c.NodeTimeout, RestartGuard: c.RestartGuard, MaxRetries: c.MaxRetries,
 		DriftFactor: c.DriftFactor, NoFencing: c.NoFencing, NoWakeups: c.NoWakeups,
-		MinReplicas: c.MinReplicas, NoPipelining: c.NoPipelining,
+		MinReplicas: c.MinReplicas, FailoverGuard: c.FailoverGuard, NoPipelining: c.NoPipelining,
 	}
 }
 
@@ -75,7 +76,7 @@ func (s lockerSettings) config() distlock.Config {
 		KeyPrefix: s.KeyPrefix, Owner: s.Owner, TTL: s.TTL, RetryDelay: s.RetryDelay, MaxRetryDelay: s.MaxRetryDelay,
 		NodeTimeout: s.NodeTimeout, RestartGuard: s.RestartGuard, MaxRetries: s.MaxRetries,
 		DriftFactor: s.DriftFactor, NoFencing: s.NoFencing, NoWakeups: s.NoWakeups,
-		MinReplicas: s.MinReplicas, NoPipelining: s.NoPipelining,
+		MinReplicas: s.MinReplicas, FailoverGuard: s.FailoverGuard, NoPipelining: s.NoPipelining,
 	}
 }
 
