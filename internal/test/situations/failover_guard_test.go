@@ -45,7 +45,9 @@ func (d *deployment) pastTheGuard(t *testing.T, cfg distlock.Config) *distlock.L
 	l := d.locker(t, cfg, clientOptions{})
 	requireGuarded(t, tryOnce(l, "first"), "locks resume in 1h0m0s")
 	for _, master := range d.masters {
-		await(t, "the marker", func() bool { return copies(marker, master) == 1 })
+		if len(d.masters) > 1 { // An attempt that a majority has decided may be withdrawn from the last node.
+			requireGuarded(t, tryOnce(newLocker(t, cfg, master.Client()), "first"), "locks resume in")
+		}
 		ageMarker(t, master, 3*time.Hour)
 	}
 	return l
