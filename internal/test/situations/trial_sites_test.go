@@ -278,10 +278,18 @@ func (s *trialSite) theOldMasterStillAnswers() {
 	s.begin()
 	old := s.masters[0]
 	l := s.process("first", old.Client())
-	old.Do("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
+	staying := []*redistest.Server{old}
+	if s.cfg.FailoverGuard > 0 { // The other replica confirms the writes of the old master.
+		staying = append(staying, s.replicas[1])
+	}
+	for _, server := range staying {
+		server.Do("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
+	}
 	s.promote(false)
 	s.writeWithoutOneReplica(l)
-	old.Do("ACL", "SETUSER", "default", "+@all")
+	for _, server := range staying {
+		server.Do("ACL", "SETUSER", "default", "+@all")
+	}
 	s.rejoin()
 }
 
