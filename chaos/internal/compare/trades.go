@@ -160,12 +160,18 @@ var trades = []Trade{
 	// A missing replica does not look like an owner.
 	{
 		both, `/lagging/`,
-		[]Figure{MeanCall, MeanGrant, LongestCall, TakeOver, AfterWork},
+		[]Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, AfterWork},
 		1.5, 0.5,
 		"After replicas were missing, an attempt first waits for them without the key.",
 	},
 	{
-		both, `^(timeouts|once|stream|turns|hot|quiet)/lagging/`,
+		both, `^(hot|once)/lagging/.*/regions/`,
+		[]Figure{Successes, LongestCall},
+		2, 0,
+		"Callers of one key each wait like that if they need the vote of that node.",
+	},
+	{
+		both, `^(timeouts|once|stream|turns|hot|quiet|races)/lagging/`,
 		[]Figure{WrongErrors, Requests, Commands, Connections},
 		2, 4,
 		"That wait is two more requests. A short deadline can end before the first wait has failed.",
@@ -217,7 +223,7 @@ var trades = []Trade{
 		"A slow server now serves the waiters, slowly. Those that get nothing until it has recovered count as prompt.",
 	},
 	{
-		both, `^rush/bursts/`,
+		both, `^rush/(bursts|pause)/`,
 		[]Figure{Successes},
 		1.4, 0,
 		"Callers share a last attempt. Their own attempts could find the lock free before its notification had come.",
@@ -333,7 +339,7 @@ var trades = []Trade{
 		"The last attempt of WaitForLock then takes all of its documented 150 ms.",
 	},
 	{
-		older, `^(hot/none|(releases|convoy|hot)/flush|expiries/loading)/`,
+		older, `^(hot/none|turns/deaf|(releases|convoy|hot)/flush|expiries/loading)/`,
 		[]Figure{LongestCall, TakeOver},
 		1.4, 0.15,
 		"A waiter relies on its place in the queue, and polls less.",
