@@ -110,7 +110,8 @@ type Pipeline struct {
 	last     int // how many requests have been written in all, up to the end of this pipeline
 }
 
-// Begin records that p, with so many requests, is about to be sent. RecordAnswer or RecordNoAnswer must follow.
+// Begin records that p, with so many requests, is about to be sent. Its answer, or the lack of
+// one, must be recorded.
 func (s *Server) Begin(p *Pipeline, now Instant, requests int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,6 +145,15 @@ func (s *Server) RecordAnswer(p *Pipeline, now Instant, roundTrip time.Duration,
 		st.Slowest, st.slowestAt = roundTrip, now
 	}
 	s.probedAt = 0
+}
+
+// RecordOvertakenAnswer records an answer to p that has come after the answer to a much later request, as when
+// TCP has retransmitted a packet. Its round trip is not the server's. If it counted, the next answer that is
+// overdue would get its probe later.
+func (s *Server) RecordOvertakenAnswer(p *Pipeline) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.load.end(p)
 }
 
 // RecordNoAnswer records that p has ended without an answer. The new state is Hanging or Unreachable. If the server

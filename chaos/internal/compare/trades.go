@@ -65,16 +65,10 @@ var trades = []Trade{
 		"Nor does a waiter's copy happen to find the lock free any more.",
 	},
 	{
-		both, `/lossy/`,
-		[]Figure{Successes, MeanCall, MeanGrant, TakeOver, AfterWork},
-		1.8, 0,
-		"A late answer also delays the next copy unless other answers are quick, because the process may be throttled.",
-	},
-	{
 		both, `^batch/lossy/`,
 		[]Figure{Failures},
 		2, 260,
-		"So more calls of Release with a short deadline leave their keys to the clean-up.",
+		"Overdue requests are copied only after the probe's answer, and both can stall. The clean-up then deletes the keys.",
 	},
 	{
 		both, `^ttls/refused/33s/`,

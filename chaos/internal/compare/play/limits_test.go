@@ -69,6 +69,21 @@ func TestOneLateAnswerDoesNotDelayTheNextProbeWhileOtherAnswersAreQuick(t *testi
 	require.InDelta(t, 0.4, figures[compare.LongestCall], 0.25, "one or two node timeouts")
 }
 
+func TestAnOvertakenAnswerDoesNotDelayTheNextProbeOfALoneCaller(t *testing.T) {
+	figures := playWith(t, "rare/lossy/8s/all/one/defaults", func(w *world) {
+		var losesNext lossSwitch
+		w.servers[0].random = rand.New(&losesNext)
+		p := w.newProcess()
+		p.do(background, "first", 0)
+		for i := range 3 { // Each call begins just after the late answer to the call before it.
+			time.Sleep(time.Until(w.begins.Add(time.Duration(i) * (retransmission + 50*ms))))
+			losesNext.Store(true)
+			p.do(background, ownKey(i), 0)
+		}
+	})
+	require.InDelta(t, 0.2, figures[compare.LongestCall], 0.05, "one node timeout")
+}
+
 var kinds = map[string]distlock.Option{
 	"plain": distlock.WithPermits(1), "permit": distlock.WithPermits(2), "reader": distlock.WithShared(),
 }
