@@ -17,9 +17,11 @@ local function readMarker(key)
 end
 
 -- countReplicas returns how many replicas are connected, or nil if INFO hides them. A tool that only reads
--- the data, such as redis-cli --rdb, announces no port and is none of the deployment's servers.
+-- the data, such as redis-cli --rdb, announces no port and is none of the deployment's servers. With
+-- dual-channel replication, Valkey counts a replica twice during a full sync.
 local function countReplicas(info)
   local connected = string.match(info, 'connected_slaves:(%d+)')
   local _, tools = string.gsub(info, ',port=0,', '')
-  return connected and connected - tools
+  local _, secondChannels = string.gsub(info, ',type=rdb%-channel', '')
+  return connected and connected - tools - secondChannels
 end
