@@ -20,6 +20,8 @@ func (n *Node) explain(err error, key string) error {
 		return &remedy.Error{Err: err, Remedy: remedy.ForMarkerInAnotherSlot}
 	case isLoginError(err):
 		return loginError{explained}
+	case n.failover.length > 0 && remedy.IsPermissionError(err):
+		return remedy.WithMarker(explained, key, n.failover.marker)
 	case errors.Is(err, redis.ErrClosed):
 		return closedError{explained}
 	}

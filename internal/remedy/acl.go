@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/shell"
 	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 var (
@@ -39,6 +40,7 @@ type Grant struct {
 	Keys, Channels bool // whether it has these patterns
 
 	user      string
+	marker    string // the key of the failover guard, if the patterns of the locks do not cover it
 	commands  []string
 	databases bool // it has alldbs; db=N would remove the user's other databases
 }
@@ -76,6 +78,9 @@ func (g Grant) Remedy(key string, common int) string {
 	if g.Keys {
 		words = append(words, keyPatterns(key, common)...)
 	}
+	if g.Keys && g.marker != "" {
+		words = append(words, "~"+escape(g.marker))
+	}
 	if g.Channels {
 		words = append(words, "&"+scripts.ChannelPrefix+"*")
 	}
@@ -94,6 +99,23 @@ func (g Grant) Remedy(key string, common int) string {
 		text += " " + shell.Quote(word)
 	}
 	return text
+}
+
+// WithMarker returns err, the result of [Explain] for key. If its remedy grants the lock's keys, it also grants
+// the marker of the failover guard, which a short KeyPrefix leaves outside of their patterns.
+func WithMarker(err error, key, marker string) error {
+	r, bare := Split(err)
+	if r.Grant == nil || strings.HasPrefix(marker, key[:programPart(key)]) {
+		return err
+	}
+	grant := *r.Grant
+	grant.marker = marker
+	return &Error{bare, grant.remedyFor(key)}
+}
+
+// remedyFor returns the Remedy for all locks of the program that has key.
+func (g Grant) remedyFor(key string) Remedy {
+	return Remedy{wording.Messagef("%s", g.Remedy(key, programPart(key))), &g}
 }
 
 // commandsOf returns the commands that locks, the client's login and its routing need.

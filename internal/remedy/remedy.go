@@ -99,8 +99,7 @@ func For(err error, c *topology.Client, key string) Remedy {
 	case IsPermissionError(err):
 		noWait, cancel := context.WithCancel(context.Background())
 		cancel()
-		grant := NewGrant(noWait, c, err)
-		return Remedy{wording.Messagef("%s", grant.Remedy(key, programPart(key))), &grant}
+		return NewGrant(noWait, c, err).remedyFor(key)
 	}
 	return answerRemedy(err, c)
 }
