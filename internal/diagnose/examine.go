@@ -90,7 +90,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Repo
 		for _, p := range e.probes {
 			r.Findings = append(r.Findings, p.findings...)
 			r.Forbidden = cmp.Or(r.Forbidden, p.forbidden)
-			if p.locked && errors.Is(p.abstention, health.ErrFailoverGuard) {
+			if errors.Is(p.abstention, health.ErrFailoverGuard) {
 				r.Guarded = append(r.Guarded, distlock.Finding{
 					Severity: distlock.Advice, Node: p.name, Problem: p.abstention.Error(), Remedy: "wait for that before you deploy",
 				})

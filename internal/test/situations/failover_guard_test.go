@@ -5,6 +5,7 @@ package situations_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -153,6 +154,55 @@ func TestABackupToolIsNoReplicaForTheFailoverGuard(t *testing.T) {
 	require.NoError(t, second(tool.Write([]byte("SYNC\r\n"))))
 	s.Await(func() bool { return s.Reports("replication", "connected_slaves:1") })
 	requireGuarded(t, tryOnce(newLocker(t, guardedConfig(), s.Client()), "k"), "has 0 of 1 replicas")
+}
+
+func TestAReplicaInAFullSyncCountsOnceForTheFailoverGuard(t *testing.T) {
+	t.Parallel()
+	servers, cfg, connections := redistest.StartN(t, 2), guardedConfig(), "connected_slaves:1"
+	master, replica := servers[0], servers[1]
+	for _, s := range servers {
+		if s.Try("CONFIG", "SET", "dual-channel-replication-enabled", "yes") == nil { // Valkey
+			connections = "connected_slaves:2"
+		}
+	}
+	master.Do("SET", "slow", "")
+	master.Do("CONFIG", "SET", "rdb-key-save-delay", time.Minute.Microseconds())
+	master.Do("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+	host, port, _ := strings.Cut(master.Addr(), ":")
+	replica.Do("REPLICAOF", host, port)
+	defer master.Do("FLUSHALL") // ends the child process that writes the snapshot
+	master.Await(func() bool { return master.Reports("replication", connections) })
+
+	cfg.MinReplicas = 2
+	requireGuarded(t, tryOnce(newLocker(t, cfg, master.Client()), "k"), "has 1 of 2 replicas")
+}
+
+func TestTheRemedyForAPermissionCoversTheMarkerOfTheFailoverGuard(t *testing.T) {
+	t.Parallel()
+	s, cfg := redistest.Start(t), guardedConfig()
+	s.Do("ACL", "SETUSER", "app", "on", ">secret", "~myapp:*", "~{myapp:*", "&*", "+@all")
+	restricted := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
+	t.Cleanup(func() { _ = restricted.Close() })
+	cfg.KeyPrefix = ""
+	l := newLocker(t, cfg, restricted)
+	err := tryOnce(l, "myapp:job")
+	require.ErrorIs(t, err, distlock.ErrRejected)
+
+	for _, pattern := range regexp.MustCompile(`~[^' ]+`).FindAllString(err.Error(), -1) {
+		s.Do("ACL", "SETUSER", "app", pattern)
+	}
+	requireGuarded(t, tryOnce(l, "myapp:job"), "has 0 of 1 replicas")
+}
+
+func TestCheckReportsARunningFailoverGuardAlsoIfNoReplicaConfirms(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2)
+	servers[1].Follow(servers[0])
+	servers[1].Freeze()
+	defer servers[1].Thaw()
+	await(t, "the finding", func() bool {
+		return strings.Contains(fmt.Sprint(check(t, guardedConfig(), servers[0].Client())), "locks resume in")
+	})
 }
 
 func TestTheFailoverGuardChangesNoForeignData(t *testing.T) {
