@@ -19,6 +19,7 @@ import (
 )
 
 func newCheck() *cli.Command {
+	const keyUsage = "another name for --prefix `PREFIX`; with --failover-guard, the --key of a run, whose guard then starts"
 	return &cli.Command{
 		Name:  "check",
 		Usage: "find server settings that make locks unsafe",
@@ -47,7 +48,7 @@ Exit codes:
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of your keys, for the trial lock"},
-			&cli.StringFlag{Name: "key", OnlyOnce: true, Usage: "another name for --prefix `PREFIX`"},
+			&cli.StringFlag{Name: "key", OnlyOnce: true, Usage: keyUsage},
 			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, DefaultText: "30s", Usage: "the `TIME` of your longest lease"},
 			&cli.DurationFlag{
 				Category: connect.Faults, Name: "restart-guard", DefaultText: "off",
