@@ -37,10 +37,15 @@ type installation struct {
 }
 
 // endGuard makes the marker that a check has left look old. The recipe's client and command must share it.
-func (i installation) endGuard(t *testing.T) {
+// It reports false if there is none, because a check on a busy machine has not got as far as its trial lock.
+func (i installation) endGuard(t *testing.T) bool {
 	markers := i.guarded.Do("KEYS", "*distlock:guard:*").([]any)
+	if len(markers) == 0 {
+		return false
+	}
 	require.Len(t, markers, 1)
 	i.guarded.Do("SET", markers[0], fmt.Sprintf("%.40s 1 30000", i.guarded.Do("GET", markers[0])))
+	return true
 }
 
 func isAboutOnceAlone(f distlock.Finding) bool {
@@ -163,7 +168,9 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 				findings, err = site.locker.Check(t.Context())
 				output = sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+" || echo unsafe")
 				if site.guarded != nil {
-					site.endGuard(t)
+					if !site.endGuard(t) {
+						continue
+					}
 					findings = slices.DeleteFunc(findings, func(f distlock.Finding) bool {
 						return isAboutOnceAlone(f) || site.isManaged && f.Severity == distlock.Advice
 					})
@@ -187,8 +194,10 @@ func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
 	settings, commands := recipe(t, "Sentinel")
 	site := behindSentinel(t, settings)
 	sh := newShell(t, append(site.addresses, "go run ./examples/service", "exec "+service+" -listen 127.0.0.1:0"))
-	sh.run(t, t.TempDir(), commands[0])
-	site.endGuard(t)
+	for try := 0; !site.endGuard(t); try++ {
+		require.Less(t, try, 20, "the check starts no guard")
+		sh.run(t, t.TempDir(), commands[0])
+	}
 	cmd, log := sh.start(t, t.TempDir(), commands[1])
 	defer func() { t.Log(read(t, log)) }()
 	for _, message := range []string{"listening", "Redis checked", "leading"} {

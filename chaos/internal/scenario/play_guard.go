@@ -34,6 +34,8 @@ func (s *stage) guardedFailover() {
 		s.stillHeld(control)
 		s.step("both hold %q now", "control")
 		_, err = rival.Acquire(s.ctx, "lock", distlock.WithWait(guard+s.patience()))
+	} else {
+		s.stillHeld(h) // A grant after the lease would show nothing about the guard.
 	}
 	if err != nil {
 		s.late("I9", s.patience(), "locks did not come back after the failover guard")
