@@ -141,6 +141,19 @@ func TestWaitersDoNotLookLikeAnOwnerWhileAReplicaIsMissing(t *testing.T) {
 	}
 }
 
+func TestCloseDoesNotWaitForARequestThatADeadConnectionHasSwallowed(t *testing.T) {
+	playWith(t, "rare/dropped/0.7s/minority/three/defaults", func(w *world) {
+		p := w.newProcess()
+		p.do(background, "first", 0)
+		time.Sleep(time.Until(w.ends))
+		for range 3 { // The other nodes decide, so nobody looks after the request on the first node's dead connection.
+			must(p.locker().IsLocked(background, "job"))
+			time.Sleep(250 * ms)
+		}
+		assert.Less(t, redistest.Took(t, func() { assert.NoError(t, p.locker().Close()) }), 10*ms)
+	})
+}
+
 func TestAReleaseKeepsItsBoundBehindAnother(t *testing.T) {
 	playWith(t, "rare/hang/15s/all/one/defaults", func(w *world) {
 		h := must(w.newProcess().locker().Acquire(background, "job"))
