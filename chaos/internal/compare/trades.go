@@ -59,22 +59,34 @@ var trades = []Trade{
 		"Only one overdue request is copied, so a waiter may be a moment later after a hang.",
 	},
 	{
-		both, `^(expiries|crashes)/(bursts|.*/last-hung)/`,
+		both, `^(expiries|crashes)/(bursts|.*/last-hung)/|^convoy/bursts/.*/mixed-wakeups$`,
 		[]Figure{TakeOver},
 		1, 0.1,
 		"Nor does a waiter's copy happen to find the lock free any more.",
 	},
 	{
+		both, `^flood/lossy/|/lossy/.*/no-pipelining$`,
+		[]Figure{Successes, MeanCall, MeanGrant, LongestCall},
+		1.8, 0,
+		"If several connections stall at once, only one gets a probe, and the others wait for its answer.",
+	},
+	{
 		both, `^batch/lossy/`,
 		[]Figure{Failures},
 		2, 260,
-		"Overdue requests are copied only after the probe's answer, and both can stall. The clean-up then deletes the keys.",
+		"So more calls of Release with a short deadline leave their keys to the clean-up.",
 	},
 	{
 		both, `^ttls/refused/33s/`,
 		[]Figure{LostLeases},
 		1, 6,
 		"After PoolSize failed probes, go-redis dials only once a second. That loses leases that end within a second of a long outage.",
+	},
+	{
+		both, `^ttls/refused/33s/`,
+		[]Figure{LossSignal},
+		1, 1,
+		"Those leases are also the last ones whose loss is signalled.",
 	},
 	{
 		both, `^convoy/hang/8s/majority/one-distant/`,
@@ -157,6 +169,12 @@ var trades = []Trade{
 		[]Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, AfterWork},
 		1.5, 0.5,
 		"After replicas were missing, an attempt first waits for them without the key.",
+	},
+	{
+		both, `/lagging/.*/slow-retries$`,
+		[]Figure{TakeOver},
+		1, 2,
+		"A waiter keeps the backoff that its program has set. Before, the clean-up of its own failed attempt woke it at once.",
 	},
 	{
 		both, `^(hot|once)/lagging/.*/regions/`,
