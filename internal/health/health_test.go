@@ -234,6 +234,17 @@ func TestOneQuickAnswerEndsTheSheddingUnlessTheProcessWasSwamped(t *testing.T) {
 	}
 }
 
+func TestABusyMomentShedsNoCallWhileNoAnswerIsDue(t *testing.T) {
+	s := health.NewServer()
+	d := health.Demand{TimeLeft: 2 * time.Second, MaxSilence: time.Second, Queued: 300}
+	s.RecordAnswer(write(s, 0, 1), 300*ms, 300*ms, health.Healthy) // the distance
+	require.False(t, health.ShouldShed(s, 300*ms, d), "a burst")
+	whileSwamped(func() {
+		require.False(t, health.ShouldShed(s, 600*ms, d))
+		require.True(t, health.ShouldShed(s, 900*ms, d))
+	})
+}
+
 // whileSwamped calls f while many goroutines wait for a processor.
 func whileSwamped(f func()) {
 	var isOver atomic.Bool

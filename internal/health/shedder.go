@@ -36,7 +36,8 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 
 	silence := now - s.status.AnsweredAt
 	isLasting := sh.isCrowded.age(now) > d.moment()
-	isSwamped := isLasting && silence > d.moment() && isProcessSwamped()
+	isAnswerDue := silence > max(d.moment(), s.load.baseRoundTrip*5/4) // Any process has busy moments.
+	isSwamped := isLasting && isAnswerDue && isProcessSwamped()
 	if !isSwamped && silence > d.MaxSilence {
 		return false // The server hangs, and may answer everything at once when it is back.
 	}
