@@ -34,6 +34,10 @@ func answer(state health.State) event {
 	return func(s *health.Server, now health.Instant) { s.RecordAnswer(write(s, now-ms, 1), now, ms, state) }
 }
 
+func overtaken(s *health.Server, now health.Instant) {
+	s.RecordOvertakenAnswer(write(s, now-time.Second, 1))
+}
+
 func failure(state health.State) event {
 	return func(s *health.Server, now health.Instant) { s.RecordNoAnswer(write(s, now-ms, 1), now, nil, state) }
 }
@@ -45,12 +49,13 @@ func TestEachEventLeadsToItsState(t *testing.T) {
 		event event
 		to    []health.State // from each state
 	}{
-		"nothing":           {func(*health.Server, health.Instant) {}, []health.State{healthy, failing, hanging, unreachable}},
-		"a reply":           {answer(healthy), []health.State{healthy, healthy, healthy, healthy}},
-		"an error reply":    {answer(failing), []health.State{failing, failing, failing, failing}},
-		"an overdue answer": {(*health.Server).ExpectAnswerBy, []health.State{hanging, hanging, hanging, unreachable}},
-		"a timeout":         {failure(hanging), []health.State{hanging, hanging, hanging, hanging}},
-		"a refused dial":    {failure(unreachable), []health.State{unreachable, unreachable, unreachable, unreachable}},
+		"nothing":            {func(*health.Server, health.Instant) {}, []health.State{healthy, failing, hanging, unreachable}},
+		"a reply":            {answer(healthy), []health.State{healthy, healthy, healthy, healthy}},
+		"an error reply":     {answer(failing), []health.State{failing, failing, failing, failing}},
+		"an overtaken reply": {overtaken, []health.State{healthy, failing, healthy, healthy}},
+		"an overdue answer":  {(*health.Server).ExpectAnswerBy, []health.State{hanging, hanging, hanging, unreachable}},
+		"a timeout":          {failure(hanging), []health.State{hanging, hanging, hanging, hanging}},
+		"a refused dial":     {failure(unreachable), []health.State{unreachable, unreachable, unreachable, unreachable}},
 	} {
 		for from, want := range c.to {
 			s := health.NewServer()
@@ -243,6 +248,14 @@ func TestABusyMomentShedsNoCallWhileNoAnswerIsDue(t *testing.T) {
 		require.False(t, health.ShouldShed(s, 600*ms, d))
 		require.True(t, health.ShouldShed(s, 900*ms, d))
 	})
+}
+
+func TestAPauseOfTheProcessDoesNotPassForDistanceWhenItIsSwamped(t *testing.T) {
+	s := health.NewServer()
+	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
+	s.RecordAnswer(write(s, 0, 1), 900*ms, 900*ms, health.Healthy)
+	require.False(t, health.ShouldShed(s, 900*ms, d), "a burst")
+	whileSwamped(func() { require.True(t, health.ShouldShed(s, 1200*ms, d)) })
 }
 
 // whileSwamped calls f while many goroutines wait for a processor.

@@ -139,21 +139,27 @@ func (s *Server) RecordAnswer(p *Pipeline, now Instant, roundTrip time.Duration,
 	defer s.mu.Unlock()
 	st := &s.status
 	s.load.measure(p, now, roundTrip, st.Slowest)
-	st.whileAnswering, st.whileSilent, st.silentFrom, st.DialErr = state, Hanging, Never, nil
+	s.endSilence()
+	st.whileAnswering = state
 	st.AnsweredAt, st.RoundTrip, st.Quickest = now, roundTrip, min(cmp.Or(st.Quickest, roundTrip), roundTrip)
 	if roundTrip >= st.Slowest || now-st.slowestAt > time.Second {
 		st.Slowest, st.slowestAt = roundTrip, now
 	}
-	s.probedAt = 0
 }
 
 // RecordOvertakenAnswer records an answer to p that has come after the answer to a much later request, as when
-// TCP has retransmitted a packet. Its round trip is not the server's. If it counted, the next answer that is
-// overdue would get its probe later.
+// TCP has retransmitted a packet. It ends a silence, but its round trip is not the server's. If that counted, the
+// next overdue request would get its probe later.
 func (s *Server) RecordOvertakenAnswer(p *Pipeline) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.load.end(p)
+	s.endSilence()
+}
+
+// endSilence records that the server has answered. s.mu must be held.
+func (s *Server) endSilence() {
+	s.status.whileSilent, s.status.silentFrom, s.status.DialErr, s.probedAt = Hanging, Never, nil, 0
 }
 
 // RecordNoAnswer records that p has ended without an answer. The new state is Hanging or Unreachable. If the server

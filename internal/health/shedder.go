@@ -36,7 +36,8 @@ func ShouldShed(s *Server, now Instant, d Demand) bool {
 
 	silence := now - s.status.AnsweredAt
 	isLasting := sh.isCrowded.age(now) > d.moment()
-	isAnswerDue := silence > max(d.moment(), s.load.baseRoundTrip*5/4) // Any process has busy moments.
+	// Any process has busy moments, so an answer must be due. The base is capped, because a pause also raises it.
+	isAnswerDue := silence > max(d.moment(), min(s.load.baseRoundTrip*5/4, d.TimeLeft/4))
 	isSwamped := isLasting && isAnswerDue && isProcessSwamped()
 	if !isSwamped && silence > d.MaxSilence {
 		return false // The server hangs, and may answer everything at once when it is back.

@@ -56,7 +56,7 @@ func (n *Node) Start(ctx context.Context, c *Call, answer func(Reply)) *Exchange
 	c = n.rehearsed(c)
 	x := &Exchange{node: n, call: c, ctx: ctx, began: time.Now(), answer: answer}
 	x.prepare(&x.first, c.op.eval(n), x)
-	x.first.Direct = c.direct
+	x.first.Direct, x.first.IsRead = c.direct, c.isRead
 	if e, is := c.op.(*extend); is && e.expires > 0 {
 		e.rank(x)
 	} else if a, is := c.op.(*acquire); is && a.waits {

@@ -141,7 +141,7 @@ func TestWaitersDoNotLookLikeAnOwnerWhileAReplicaIsMissing(t *testing.T) {
 	}
 }
 
-func TestCloseDoesNotWaitForARequestThatADeadConnectionHasSwallowed(t *testing.T) {
+func TestCloseDoesNotWaitForAReadThatADeadConnectionHasSwallowed(t *testing.T) {
 	playWith(t, "rare/dropped/0.7s/minority/three/defaults", func(w *world) {
 		p := w.newProcess()
 		p.do(background, "first", 0)
@@ -151,6 +151,26 @@ func TestCloseDoesNotWaitForARequestThatADeadConnectionHasSwallowed(t *testing.T
 			time.Sleep(250 * ms)
 		}
 		assert.Less(t, redistest.Took(t, func() { assert.NoError(t, p.locker().Close()) }), 10*ms)
+	})
+}
+
+func TestCloseWaitsForALateReleaseAlthoughALaterRequestHasItsAnswer(t *testing.T) {
+	playWith(t, "rare/lossy/8s/minority/three/defaults", func(w *world) {
+		var losesNext lossSwitch
+		w.servers[0].random = rand.New(&losesNext)
+		p := w.newProcess()
+		time.Sleep(time.Until(w.begins))
+		h := must(p.locker().Acquire(background, "job"))
+		time.Sleep(100 * ms)
+		losesNext.Store(true)
+		assert.NoError(t, h.Release(background))
+		time.Sleep(250 * ms)
+		must(p.locker().IsLocked(background, "other"))
+		time.Sleep(10 * ms)
+		p.exit()
+		for _, key := range w.servers[0].keys() {
+			assert.NotEqual(t, "job", key.Name)
+		}
 	})
 }
 
