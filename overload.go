@@ -7,7 +7,6 @@ import (
 
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/retry"
 )
 
 // This file keeps calls from nodes that have more requests than they can answer in time. It can delay or fail
@@ -86,7 +85,7 @@ func (a *acquisition) ifAdmitted(permit int, ask func(permit int) Result) (res R
 }
 
 // awaitAdmission waits while the nodes are overloaded, and decides whether the call may ask them. In
-// lasting overload it waits as long as its requests would, and during a burst for up to half of the TTL.
+// lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
 // waited is what other gates have taken of those times.
 func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	store, ok := a.l.store.(healthStore)
@@ -100,11 +99,7 @@ func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	}
 	d.NeedsReplicas, d.ReadsSuccess = a.l.cfg.MinReplicas > 0, a.stop.OnCompleted
 	d.IsFenced = !a.l.cfg.NoFencing && !a.mode.Shared
-	patience := d.TimeLeft
-	if a.limit.Retries != retry.Unlimited {
-		patience = max(patience, a.limit.Outage) // A wait in vain ends such a call, so it gets the time of all retries.
-	}
-	patience -= a.limit.Waited(a.counter.Outage()) + waited
+	patience := d.TimeLeft - a.limit.Waited(a.counter.Outage()) - waited
 	holds := func(rule health.Rule) bool {
 		if deadline, ok := a.ctx.Deadline(); ok {
 			d.Deadline = time.Until(deadline)

@@ -60,7 +60,7 @@ func (g *Gate) Wait(ctx context.Context, d Demand, patience time.Duration, holds
 		case <-review:
 			before := crowd
 			crowd = g.crowd()
-			isGrowing, isUrgent := crowd > before, d.Deadline > 0 && d.Deadline < patience
+			isGrowing, isUrgent := crowd > before, d.TimeLeft < patience
 			if (!isGrowing || isUrgent) && !holds(ShouldRefuse) {
 				return true
 			}

@@ -217,6 +217,12 @@ var trades = []Trade{
 		"Some attempts that are held back would have been served, because the server happens to recover.",
 	},
 	{
+		both, `^retries/slow/3s/.*/many-retries$`,
+		[]Figure{Failures, Successes},
+		1, 7,
+		"Such a call fails after one ReadTimeout, with retries left. Longer waits would get the calls with a deadline shed.",
+	},
+	{
 		both, `^flood/slow/3s/.*/(no-pipelining|one/defaults)$`,
 		[]Figure{Failures, Successes},
 		1, 300,

@@ -189,23 +189,6 @@ func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
 	require.Zero(t, blamed.Load())
 }
 
-func TestOverloadEndsNoCallBeforeItsRetriesWouldHave(t *testing.T) {
-	const capacity, least = 100.0, 1500 * ms // The retries of both settings may take about two seconds.
-	for _, setting := range []string{"many-retries", "node-timeout"} {
-		var surplus, early atomic.Int64
-		served := offer(t, "rare/slow/8s/all/one/"+setting, 1, 4*capacity, func(p *process, i int, work func(context.Context) error) {
-			if began, err := time.Now(), p.locker().Do(background, ownKey(i), work); strings.Contains(fmt.Sprint(err), "overloaded") {
-				if surplus.Add(1); time.Since(began) < least {
-					early.Add(1)
-				}
-			}
-		})
-		assert.Greater(t, served, 0.8*capacity, setting)
-		assert.Positive(t, surplus.Load(), setting)
-		assert.Zero(t, early.Load(), setting)
-	}
-}
-
 // A worker that comes back is always the newest caller, and must not starve the others.
 func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
 	for _, c := range []struct {
