@@ -84,6 +84,27 @@ func TestAnOvertakenAnswerDoesNotDelayTheNextProbeOfALoneCaller(t *testing.T) {
 	require.InDelta(t, 0.2, figures[compare.LongestCall], 0.05, "one node timeout")
 }
 
+func TestASlowShardBehindAProxyIsNotTakenForConnectionsThatStall(t *testing.T) {
+	const rounds = 6
+	var meanCall float64
+	for seed := range uint64(rounds) {
+		figures := playWith(t, "rare/none/15s/all/one/no-pipelining", func(w *world) {
+			w.slowKey = "slow:"
+			p, random := w.newProcess(), rand.New(rand.NewPCG(seed, 0))
+			for i := range 400 {
+				key := ownKey(i)
+				if i%4 == 0 {
+					key += w.slowKey
+				}
+				w.running.Go(func() { p.do(background, key, 20*ms) })
+				time.Sleep(time.Duration(random.Int64N(int64(50 * ms))))
+			}
+		})
+		meanCall += figures[compare.MeanCall] / rounds
+	}
+	require.Less(t, meanCall, 1.6, "needless copies take the connections, and double the usual second")
+}
+
 var kinds = map[string]distlock.Option{
 	"plain": distlock.WithPermits(1), "permit": distlock.WithPermits(2), "reader": distlock.WithShared(),
 }

@@ -43,6 +43,7 @@ const (
 
 	detourDelay    = 300 * time.Millisecond
 	retransmission = 1400 * time.Millisecond
+	slowShardDelay = 450 * time.Millisecond
 	burstPeriod    = 300 * time.Millisecond
 )
 
@@ -186,6 +187,9 @@ func (s *server) serve(l *link) {
 			for range s.w.loginSteps {
 				time.Sleep(time.Until(s.runsAt(1)))
 			}
+		}
+		if s.w.slowKey != "" && strings.Contains(fmt.Sprint(requests), s.w.slowKey) {
+			time.Sleep(slowShardDelay)
 		}
 		time.Sleep(time.Until(s.runsAt(scripts)))
 		var replies []byte

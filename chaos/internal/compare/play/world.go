@@ -31,6 +31,7 @@ type world struct {
 	renewal      time.Duration // the documented time between two renewals
 	scriptTime   time.Duration // of a slow server
 	loginSteps   int           // how often a login waits behind the scripts of a slow server
+	slowKey      string        // a pipeline with a key that contains it takes slowShardDelay, as behind a proxy
 	running      sync.WaitGroup
 
 	mu        sync.Mutex
