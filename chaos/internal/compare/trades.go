@@ -66,7 +66,7 @@ var trades = []Trade{
 	},
 	{
 		both, `^flood/lossy/|/lossy/.*/no-pipelining$`,
-		[]Figure{Successes, MeanCall, MeanGrant, LongestCall},
+		[]Figure{Successes, MeanCall, MeanGrant, LongestCall, AfterWork},
 		1.8, 0,
 		"If several connections stall at once, only one gets a probe, and the others wait for its answer.",
 	},
