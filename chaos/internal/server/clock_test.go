@@ -33,6 +33,20 @@ func TestKeysExpireEarlyAfterAClockJumpForward(t *testing.T) {
 	})
 }
 
+// The scripts rely on this: a set of readers that expired between ZADD and PEXPIRE would lose its new reader.
+func TestNoKeyExpiresWhileAScriptRuns(t *testing.T) {
+	t.Parallel()
+	onEach(t, func(t *testing.T, c *chaos.Cluster) {
+		const script = `
+			redis.call('SET', KEYS[1], '1', 'PX', '1')
+			for _ = 1, 5000 do redis.call('EXISTS', KEYS[1]) end
+			return redis.call('EXISTS', KEYS[1])`
+		n := c.Nodes()[0]
+		require.EqualValues(t, 1, do(t, n, "EVAL", script, 1, "k"))
+		require.Eventually(t, func() bool { return do(t, n, "GET", "k") == nil }, time.Minute, time.Millisecond)
+	})
+}
+
 func TestKeysExpireLateAfterAClockJumpBack(t *testing.T) {
 	t.Parallel()
 	onEach(t, func(t *testing.T, c *chaos.Cluster) {

@@ -123,7 +123,11 @@ func (e *Embedded) Start(ctx context.Context) error {
 	}
 	id := make([]byte, 20)
 	_, _ = rand.Read(id) // never fails
-	m.Server().SetPreHook(e.hook)
+	expiry := &expiryClock{m: m}
+	m.Server().SetPreHook(func(c *server.Peer, name string, args ...string) bool {
+		expiry.beforeCommand(c)
+		return e.hook(c, name, args...)
+	})
 	client := redis.NewClient(adminOptions(&redis.Options{Addr: m.Addr()}))
 	e.mu.Lock()
 	e.m, e.addr, e.client = m, m.Addr(), client
