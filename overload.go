@@ -37,24 +37,6 @@ type healthStore interface {
 	ExtendUnlessStale(ctx context.Context, req Request, minLeft time.Duration) Result
 }
 
-// shed returns the error of a new call that fails at once, because the calls before it need more than its
-// time. Otherwise it returns nil. Once and Lead wait through any trouble, so they are never shed.
-func (l *Locker) shed(ctx context.Context, key string, o *acquireOptions, called clock.Instant) error {
-	deadline, hasDeadline := ctx.Deadline()
-	store, ok := l.store.(healthStore)
-	isOnceOrLead := o.stop.Rejections != nil
-	if !hasDeadline || !ok || ctx.Err() != nil || isOnceOrLead {
-		return nil
-	}
-	d := health.Demand{TimeLeft: time.Until(deadline), MaxSilence: longSilence}
-	if !store.IsTooBusy(l.cfg.KeyPrefix+key, health.ShouldShed, d) {
-		return nil
-	}
-	err := &AcquisitionError{Key: key, prefix: l.cfg.KeyPrefix, verdict: ErrUnavailable, detail: overloaded, servers: l.serversOf(key)}
-	l.traceGaveUp(ctx, key, o.ttl, called, err)
-	return err
-}
-
 // An admission is the result of a wait for overloaded nodes. A larger one is worse.
 type admission uint8
 

@@ -56,7 +56,7 @@ func (d Demand) limitOfEach() time.Duration {
 	return limit
 }
 
-// A Rule decides whether a server is too busy for an attempt: [ShouldDelay], [ShouldRefuse] or [ShouldShed].
+// A Rule decides whether a server is too busy for an attempt: [ShouldDelay] or [ShouldRefuse].
 type Rule func(s *Server, now Instant, d Demand) bool
 
 // ShouldDelay reports whether the attempt should wait at the Gate.
@@ -68,7 +68,6 @@ func ShouldDelay(s *Server, now Instant, d Demand) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &s.load
-	s.shedder.isCrowded.update(now, l.allAhead(d) >= minToShed) // Calls without a deadline skip ShouldShed.
 	isAnswering := now-s.status.AnsweredAt <= d.MaxSilence
 	if l.closedUntil = 0; d.AtGate > 0 {
 		l.closedUntil = now + time.Second // The newest attempt asks again long before, even in a throttled process.

@@ -2,8 +2,6 @@ package health_test
 
 import (
 	"context"
-	"runtime"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -105,26 +103,25 @@ func TestEachSuccessWakesTwoSleepersOnce(t *testing.T) {
 	require.Equal(t, []int{0, 2, 3, 4, 5}, woken)
 }
 
-func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
+func TestOnlyABacklogThatSlowsTheServerDelays(t *testing.T) {
 	for name, c := range map[string]struct {
 		alone, loaded   time.Duration // the round trips of one request and of forty
 		queued          int
 		within, silence time.Duration
-		delays, sheds   bool
+		delays          bool
 	}{
-		"a quick server":                {ms, 2 * ms, 10_000, time.Second, 0, false, false},
-		"a distant server":              {200 * ms, 200 * ms, 10_000, time.Second, 0, false, false},
-		"a short backlog":               {5 * ms, 200 * ms, 10, time.Second, 0, false, false},
-		"a long backlog":                {5 * ms, 200 * ms, 200, time.Second, 0, true, false},
-		"a backlog beyond the deadline": {5 * ms, 200 * ms, 300, time.Second, 0, true, true},
-		"a patient caller":              {5 * ms, 200 * ms, 400, time.Minute, 0, true, false},
-		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false, false},
+		"a quick server":                {ms, 2 * ms, 10_000, time.Second, 0, false},
+		"a distant server":              {200 * ms, 200 * ms, 10_000, time.Second, 0, false},
+		"a short backlog":               {5 * ms, 200 * ms, 10, time.Second, 0, false},
+		"a long backlog":                {5 * ms, 200 * ms, 200, time.Second, 0, true},
+		"a backlog beyond the deadline": {5 * ms, 200 * ms, 300, time.Second, 0, true},
+		"a patient caller":              {5 * ms, 200 * ms, 400, time.Minute, 0, true},
+		"a server that hangs":           {5 * ms, 200 * ms, 300, time.Second, 2 * time.Second, false},
 	} {
 		s := health.NewServer()
 		s.RecordAnswer(write(s, 0, 1), c.alone, c.alone, health.Healthy)
 		now := c.alone
 		d := health.Demand{TimeLeft: c.within, MaxSilence: time.Second, Queued: c.queued}
-		require.False(t, health.ShouldShed(s, now, d), "a burst")
 		for i := 1; i <= 20; i++ {
 			roundTrip := c.alone + (c.loaded-c.alone)*time.Duration(i)/20
 			now += 20 * ms
@@ -133,7 +130,6 @@ func TestOnlyABacklogThatSlowsTheServerDelaysOrSheds(t *testing.T) {
 		require.False(t, health.ShouldDelay(s, now, d), "a burst")
 		now += 100 * ms
 		require.Equal(t, c.delays, health.ShouldDelay(s, now+c.silence, d), name)
-		require.Equal(t, c.sheds, health.ShouldShed(s, now+c.silence, d), name)
 	}
 }
 
@@ -144,15 +140,6 @@ func TestANetworkThatIsSuddenlyThreeTimesAsSlowDelaysNoAttempt(t *testing.T) {
 	s.RecordAnswer(write(s, 160*ms, 16), 410*ms, 250*ms, health.Healthy)
 	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 50}
 	require.False(t, health.ShouldDelay(s, 410*ms, d) || health.ShouldDelay(s, 510*ms, d))
-}
-
-func TestABurstIsNotShedBecauseOfAnEarlierOne(t *testing.T) {
-	s := health.NewServer()
-	burst := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
-	require.False(t, health.ShouldShed(s, time.Second, burst))
-	require.False(t, health.ShouldDelay(s, time.Minute, health.Demand{TimeLeft: time.Second}))
-	s.RecordAnswer(write(s, time.Hour-200*ms, 40), time.Hour, 200*ms, health.Healthy)
-	require.False(t, health.ShouldShed(s, time.Hour, burst))
 }
 
 func TestRequestsThatWaitForALoginStayInTheBacklogUntilItEndsOrHangs(t *testing.T) {
@@ -218,58 +205,4 @@ func TestTheGateAdmitsTheNewestFirst(t *testing.T) {
 		}
 		require.Zero(t, gate.Waiting())
 	})
-}
-
-// A throttled process reads some answers at once, and the others after its next pause.
-func TestOneQuickAnswerEndsTheSheddingUnlessTheProcessWasSwamped(t *testing.T) {
-	for _, isSwamped := range []bool{false, true} {
-		s := health.NewServer()
-		d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
-		s.RecordAnswer(write(s, 0, 1), 100*ms, 100*ms, health.Healthy)
-		require.False(t, health.ShouldShed(s, 100*ms, d), "a burst")
-		s.RecordAnswer(write(s, 100*ms, 40), 500*ms, 400*ms, health.Healthy)
-		require.True(t, health.ShouldShed(s, 500*ms, d))
-		if isSwamped {
-			whileSwamped(func() { require.True(t, health.ShouldShed(s, 700*ms, d)) })
-		}
-		s.RecordAnswer(write(s, 700*ms, 40), 701*ms, ms, health.Healthy)
-		require.Equal(t, isSwamped, health.ShouldShed(s, 701*ms, d))
-		s.RecordAnswer(write(s, 1600*ms, 40), 1601*ms, ms, health.Healthy)
-		require.False(t, health.ShouldShed(s, 1601*ms, d), "a second without a slow answer")
-	}
-}
-
-func TestABusyMomentShedsNoCallWhileNoAnswerIsDue(t *testing.T) {
-	s := health.NewServer()
-	d := health.Demand{TimeLeft: 2 * time.Second, MaxSilence: time.Second, Queued: 300}
-	s.RecordAnswer(write(s, 0, 1), 300*ms, 300*ms, health.Healthy) // the distance
-	require.False(t, health.ShouldShed(s, 300*ms, d), "a burst")
-	whileSwamped(func() {
-		require.False(t, health.ShouldShed(s, 600*ms, d))
-		require.True(t, health.ShouldShed(s, 900*ms, d))
-	})
-}
-
-func TestAPauseOfTheProcessDoesNotPassForDistanceWhenItIsSwamped(t *testing.T) {
-	s := health.NewServer()
-	d := health.Demand{TimeLeft: time.Second, MaxSilence: time.Second, Queued: 300}
-	s.RecordAnswer(write(s, 0, 1), 900*ms, 900*ms, health.Healthy)
-	require.False(t, health.ShouldShed(s, 900*ms, d), "a burst")
-	whileSwamped(func() { require.True(t, health.ShouldShed(s, 1200*ms, d)) })
-}
-
-// whileSwamped calls f while many goroutines wait for a processor.
-func whileSwamped(f func()) {
-	var isOver atomic.Bool
-	var spinners sync.WaitGroup
-	defer spinners.Wait()
-	defer isOver.Store(true)
-	for range 200 + runtime.GOMAXPROCS(0) {
-		spinners.Go(func() {
-			for !isOver.Load() {
-				runtime.Gosched()
-			}
-		})
-	}
-	f()
 }

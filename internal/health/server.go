@@ -51,7 +51,6 @@ type Server struct {
 	mu       sync.Mutex
 	status   Status
 	load     load
-	shedder  shedder
 	probedAt Instant // 0 if there has been no probe since the latest answer
 }
 
