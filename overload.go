@@ -69,9 +69,8 @@ func (a *acquisition) ifAdmitted(permit int, ask func(permit int) Result) (res R
 	return res
 }
 
-// awaitAdmission waits while the nodes are overloaded, and decides whether the call may ask them. In
-// lasting overload it waits as long as a request would, and during a burst for up to half of the TTL.
-// waited is what other gates have taken of those times.
+// awaitAdmission waits while the nodes are overloaded, and decides whether the call may ask them. It
+// waits for up to half of the TTL. waited is what other gates have taken of that time.
 func (a *acquisition) awaitAdmission(waited time.Duration) admission {
 	store, ok := a.l.store.(healthStore)
 	if !ok {

@@ -4,10 +4,7 @@ import (
 	"container/list"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/lilith/distlock/internal/clock"
 )
 
 // A Gate holds back new attempts while a server is overloaded. The zero value is empty.
@@ -15,8 +12,6 @@ import (
 // The newest attempt goes first. In the order of arrival, each would get its turn just when its caller's
 // time is over.
 type Gate struct {
-	gaveUp atomic.Int64 // attempts whose patience has ended
-
 	mu      sync.Mutex
 	waiting list.List // of chan struct{}, newest first
 }
@@ -34,18 +29,15 @@ func (g *Gate) Waiting() int {
 // Wait reports whether the attempt may be sent, before ctx has ended. holds applies a rule to the servers.
 //
 // The newest caller waits for room. Newer attempts could pass the others for ever, so each caller reviews its
-// place at intervals:
-//
-//   - It goes ahead if the servers can serve the whole crowd in time, as with a burst or a pool of workers.
-//     Unless its deadline is near, it first makes sure that the crowd has stopped growing.
-//   - It gives up if the crowd is still growing at the end of its patience.
+// place at intervals. It goes ahead if the servers can serve the whole crowd in time, as with a burst or a pool of
+// workers. Unless its deadline is near, it first makes sure that the crowd has stopped growing.
 func (g *Gate) Wait(ctx context.Context, d Demand, patience time.Duration, holds func(Rule) bool) bool {
 	turn := make(chan struct{}, 1)
 	g.mu.Lock()
 	place := g.waiting.PushFront(turn)
 	g.mu.Unlock()
 	defer g.leave(place)
-	began, crowd, review := clock.Now(), g.crowd(), time.Tick(max(d.moment(), gatePoll))
+	crowd, review := g.Waiting(), time.Tick(max(d.moment(), gatePoll))
 	for ctx.Err() == nil {
 		var poll <-chan time.Time
 		if g.isNewest(place) {
@@ -59,23 +51,16 @@ func (g *Gate) Wait(ctx context.Context, d Demand, patience time.Duration, holds
 		case <-turn:
 		case <-review:
 			before := crowd
-			crowd = g.crowd()
+			crowd = g.Waiting()
 			isGrowing, isUrgent := crowd > before, d.TimeLeft < patience
 			if (!isGrowing || isUrgent) && !holds(ShouldRefuse) {
 				return true
-			}
-			if isGrowing && clock.Since(began)+d.moment() > patience {
-				g.gaveUp.Add(1)
-				return false
 			}
 		case <-ctx.Done():
 		}
 	}
 	return false
 }
-
-// crowd includes the attempts that have given up, so that it keeps growing in lasting overload.
-func (g *Gate) crowd() int64 { return int64(g.Waiting()) + g.gaveUp.Load() }
 
 func (g *Gate) isNewest(place *list.Element) bool {
 	g.mu.Lock()
