@@ -367,3 +367,31 @@ func TestRunKeepsVerboseAndStatusTheAgeOfALease(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)), &report))
 	requireFields(t, report, map[string]any{"held_ms": 0.0})
 }
+
+// The tests from here on are for what 20d5a66 added.
+
+func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
+	start(t, nil, "chaos", "--failover-guard", "1m", "--no-scenarios", "--help").endsWith(0)
+
+	config := filepath.Join(t.TempDir(), "sentinel.conf")
+	master := redistest.Start(t)
+	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+strings.Replace(master.Addr(), ":", " ", 1)+" 1\n"), 0o600))
+	url := "redis://" + redistest.StartSentinel(t, config).Addr() + "?master_name=main"
+	server := []string{"--sentinel", url, "--node-timeout", "10s", "--min-replicas", "1", "--failover-guard", "1h"}
+	lock := join(server, []string{"--key", "my-job", "--guard-prefix", "my-"})
+	start(t, nil, join([]string{"check"}, server, []string{"--help"})...).endsWith(0)
+	start(t, nil, join([]string{"run"}, lock, []string{"--help"})...).endsWith(0)
+	status := func() map[string]any {
+		var report struct{ Nodes []map[string]any }
+		out := start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)
+		require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+		require.Len(t, report.Nodes, 1)
+		return report.Nodes[0]
+	}
+
+	node := status()
+	requireFields(t, node, map[string]any{"server": ""})
+	requireFields(t, node["missing_replicas"], map[string]any{"working": 0.0, "needed": 0.0})
+	redistest.Start(t).Follow(master)
+	requireFields(t, status()["failover_guard"], map[string]any{"reason": "", "remaining_ms": 0.0})
+}

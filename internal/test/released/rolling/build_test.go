@@ -25,12 +25,12 @@ const (
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
 	format3 = "cb0c885" // adds permits, readers and leases that move
-	latest  = "f080778" // still format 3
+	format4 = "20d5a66" // adds the marker of the failover guard; it is the latest version
 )
 
 var (
-	// The long run adds the versions between the first of format 3 and the latest.
-	released     = append([]string{format1, format2, format3, latest}, tier.Size(nil, []string{"a012ded", "8107580"})...)
+	// The long run adds the later versions of format 3.
+	released     = append([]string{format1, format2, format3, format4}, tier.Size(nil, []string{"a012ded", "8107580", "f080778"})...)
 	sinceFormat2 = released[1:]
 	sinceFormat3 = released[2:]
 )

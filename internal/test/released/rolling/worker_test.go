@@ -26,10 +26,11 @@ type worker struct {
 }
 
 // start starts a worker of a version that polls at the given interval.
-func (s *servers) start(t *testing.T, version string, poll time.Duration) *worker {
+func (s *servers) start(t *testing.T, version string, poll time.Duration, flags ...string) *worker {
 	t.Helper()
 	cmd := exec.Command(workerPath(version),
 		"-nodes", strings.Join(s.addrs(), ","), "-poll", poll.String(), fmt.Sprintf("-cluster=%t", s.cluster))
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe()
 	require.NoError(t, err)

@@ -1,8 +1,8 @@
 //go:build integration
 
 // Command worker takes and releases locks as told on its standard input. The tests build it from
-// the tree and from each released commit. So it looks up the names of format 2 at run time, and
-// has those of format 3 in a file that the builds of earlier commits leave out.
+// the tree and from each released commit. So it looks up the names of formats 2 and 4 at run time,
+// and has those of format 3 in a file that the builds of earlier commits leave out.
 //
 // Requests are lines, and so are answers:
 //
@@ -49,6 +49,7 @@ func main() {
 	nodes := flag.String("nodes", "", "addresses, separated by commas: one server, or a quorum")
 	cluster := flag.Bool("cluster", false, "the nodes are those of one Cluster")
 	poll := flag.Duration("poll", 100*time.Millisecond, "time between two attempts of a waiting call")
+	guard := flag.Duration("failover-guard", 0, "the failover guard, with one replica; it needs format 4")
 	flag.Parse()
 	cfg := distlock.Config{
 		RetryDelay: *poll, MaxRetryDelay: *poll, MaxRetries: distlock.RetryForever,
@@ -56,6 +57,11 @@ func main() {
 	}
 	if owner := reflect.ValueOf(&cfg).Elem().FieldByName("Owner"); owner.IsValid() { // not in ac75b9d
 		owner.SetString("worker")
+	}
+	if *guard > 0 {
+		cfg.TTL = *guard
+		reflect.ValueOf(&cfg).Elem().FieldByName("FailoverGuard").SetInt(int64(*guard))
+		reflect.ValueOf(&cfg).Elem().FieldByName("MinReplicas").SetInt(1)
 	}
 	locker, err := newLocker(strings.Split(*nodes, ","), *cluster, cfg)
 	if err != nil {

@@ -1,0 +1,42 @@
+//go:build integration
+
+package rolling_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+func TestOneVersionContinuesTheOthersFailoverGuard(t *testing.T) {
+	t.Parallel()
+	require.NoError(t, buildWorkers())
+	for _, order := range [][2]string{{format4, current}, {current, format4}} {
+		t.Run(order[0]+", then "+order[1], func(t *testing.T) {
+			t.Parallel()
+			const marker, guard = "distlock:guard:1", "-failover-guard=1h"
+			master := redistest.Start(t)
+			redistest.Start(t).Follow(master)
+			s := &servers{nodes: []*redistest.Server{master}}
+			first, second := s.start(t, order[0], often, guard), s.start(t, order[1], often, guard)
+
+			require.Contains(t, first.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			written := master.Do("GET", marker)
+			require.Contains(t, second.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			require.Equal(t, written, master.Do("GET", marker), "the guard has started again")
+
+			fields := strings.Fields(fmt.Sprint(written))
+			require.Len(t, fields, 3)
+			master.Do("SET", marker, fields[0]+" 1 "+fields[2]) // The guard began long ago.
+			held := second.acquire("job", time.Minute, 0)
+			first.requireAnswer("held", "acquire", "job", time.Minute, 0)
+			second.requireAnswer("ok", "release", "job")
+			require.Greater(t, first.acquire("job", time.Minute, 0).fence, held.fence)
+		})
+	}
+}
