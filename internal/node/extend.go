@@ -2,10 +2,12 @@ package node
 
 import (
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -15,6 +17,39 @@ type extend struct {
 	expires time.Duration // of a renewal: the rest of the lease
 	minLeft time.Duration // see ExtendUnlessStale
 	held    func() bool
+	resumes bool
+	grant   grant
+}
+
+// A grant tells a lease from those that came later, for lib/later.lua. At most one of its fields is set.
+type grant struct {
+	token int64         // the fencing token
+	age   time.Duration // the least time since the grant
+}
+
+func grantOf(req *distlock.Request) grant {
+	if req.FencingToken == 0 && req.Context != nil {
+		if since, has := req.Context.Value(owner.HeldSince{}).(clock.Instant); has {
+			return grant{age: clock.Since(since)}
+		}
+	}
+	return grant{token: req.FencingToken}
+}
+
+func (g grant) isKnown() bool { return g.token > 0 || g.age > 0 }
+
+// rule returns the arguments of lib/later.lua for n.
+func (g grant) rule(n *Node) (rule string, number int64) {
+	switch {
+	case g.token == 0 && n.inQuorum: // a hint may be ahead of the node's clock
+		return scripts.ByAge, (g.age - MaxSkew).Microseconds()
+	case g.token == 0:
+		return scripts.ByAge, g.age.Microseconds()
+	case n.inQuorum || n.minReplicas > 0: // an attempt that this node grants can still fail
+		return scripts.ByOwner, g.token
+	default:
+		return scripts.ByCounter, g.token
+	}
 }
 
 // Extend lengthens the lease.
@@ -23,8 +58,8 @@ func Extend(req *distlock.Request) *Call { return ExtendUnlessStale(req, 0) }
 // ExtendUnlessStale is like Extend, but a node whose key has less than minLeft takes the request for stale.
 // Such a node may also have missed an earlier extension, so it is asked again if the lease is still held.
 func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
-	keys := append(make([]string, 0, 2), req.Key)
-	if req.FencingToken > 0 {
+	keys, grant := append(make([]string, 0, 2), req.Key), grantOf(req)
+	if grant.isKnown() {
 		keys = append(keys, scripts.FenceKey(req.Key))
 	}
 	script := scripts.Extend
@@ -32,9 +67,8 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 		script = scripts.ExtendShare
 	}
 	e := &extend{base: script.Eval(keys, req.Token, millis(req.TTL)), effect: written{value: req.Token, ttl: req.TTL}}
-	if req.Resume {
-		e.base = e.base.With(scripts.OnlyExpiring)
-	} else {
+	e.resumes, e.grant = req.Resume, grant
+	if !req.Resume {
 		e.minLeft, e.held = minLeft, req.Held
 	}
 	if req.OnLate != nil {
@@ -60,11 +94,16 @@ func (e *extend) finish(x *Exchange, reply Reply) Reply {
 	return reply
 }
 
-func (e *extend) eval(*Node) scripts.Eval {
+func (e *extend) eval(n *Node) scripts.Eval {
+	mode, minLeft := modeIf(e.resumes, scripts.OnlyExpiring), scripts.None
 	if e.minLeft > 0 {
-		return e.base.With(scripts.None, millis(e.minLeft))
+		minLeft = millis(e.minLeft)
 	}
-	return e.base
+	if !e.grant.isKnown() {
+		return e.base.With(mode, minLeft)
+	}
+	rule, number := e.grant.rule(n)
+	return e.base.With(mode, minLeft, rule, strconv.FormatInt(number, 10))
 }
 
 var errStale = errors.New("the extension arrived too late")
@@ -100,5 +139,5 @@ func (e *extend) repeat(x *Exchange) Reply {
 		x.node.repeats.Store(e.effect.value, now)
 		defer x.node.repeats.CompareAndDelete(e.effect.value, now)
 	}
-	return x.do(&extend{base: e.base})
+	return x.do(&extend{base: e.base, grant: e.grant})
 }

@@ -2,8 +2,8 @@
 --
 -- KEYS  1 lock   2 fencing counter (left out without fencing, and while a Cluster moves the slot)
 -- ARGV  1 token  2 TTL in ms  3 'only-expiring' to refuse a key without an expiry, which may be foreign
---       data that a caller has named; or 'none'   4 the PTTL below which the request is stale
---       (3 and 4 may be left out)
+--       data that a caller has named; or 'none'   4 the PTTL below which the request is stale, or 'none'
+--       5 and 6 the rule and the number of lib/later.lua (3 to 6 may be left out)
 --
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
 -- another token owns it. A stale request returns 'stale' and changes nothing: it may have waited in a
@@ -16,7 +16,10 @@
 local owner = holder(KEYS[1])
 if owner ~= ARGV[1] then
   --#include lib/master.lua
-  requireMaster(KEYS[1])
+  --#include lib/later.lua
+  if not showsLaterGrant(owner, KEYS[2], ARGV[5], ARGV[6]) then
+    requireMaster(KEYS[1])
+  end
 end
 if not owner then
   return 0
@@ -25,7 +28,7 @@ if owner ~= ARGV[1] or ARGV[3] == 'only-expiring' and redis.call('PTTL', KEYS[1]
   return {'refused', redis.call('PTTL', KEYS[1]), owner}
 end
 local left = redis.call('PTTL', KEYS[1])
-if ARGV[4] and left < tonumber(ARGV[4]) then
+if ARGV[4] and ARGV[4] ~= 'none' and left < tonumber(ARGV[4]) then
   return 'stale'
 end
 if left < tonumber(ARGV[2]) then

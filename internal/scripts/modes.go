@@ -14,6 +14,11 @@ const (
 	TryIfFreeOrDone = "if-free-or-done"
 	TryIfNew        = "if-new"
 
+	// How lib/later.lua recognizes a later grant.
+	ByCounter = "by-counter"
+	ByOwner   = "by-owner"
+	ByAge     = "by-age"
+
 	NoRestartGuard = "off" // lib/guard.lua
 
 	PassOn       = "pass-on"       // enqueue.lua

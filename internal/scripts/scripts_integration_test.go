@@ -76,6 +76,66 @@ func TestAReplicaRefusesToWrite(t *testing.T) {
 	r.match(own, r.do("GET", lock), "lock")
 }
 
+func TestAReplicaRefusesAnExtensionOnlyIfItShowsALaterGrant(t *testing.T) {
+	replica := redistest.Start(t)
+	r := &runner{T: t, server: server{client: replica.Client()}}
+	const token, minute = 41, 60_000_000 // the second is in µs
+	now, readOnly := r.clock(), failed("READONLY")
+	with := func(c call, rule string, number int) call {
+		c.keys, c.args = []string{lock, fence}, append(c.args, scripts.None, scripts.None, rule, number)
+		return c
+	}
+	lone, voter := with(extend(own, long), scripts.ByCounter, token), with(extend(own, long), scripts.ByOwner, token)
+	resumed, shared := with(extend(own, long), scripts.ByAge, minute), with(extendShare(reader, long), scripts.ByAge, minute)
+	moving := lone
+	moving.keys = []string{lock}
+	const free, success = "", other + "/completed"
+	for name, c := range map[string]struct {
+		call    call
+		owner   string
+		counter any // nil for none
+		want    any
+	}{
+		"a later owner":                        {lone, other, token + 1, refused(long, other)},
+		"a later success":                      {lone, success, token + 1, refused(long, success)},
+		"a later owner that has released":      {lone, free, token + 1, 0},
+		"readers after the lease's own grant":  {lone, otherReader, token, refused(long, otherReader)},
+		"readers that may be earlier":          {lone, otherReader, token - 1, readOnly},
+		"an earlier owner":                     {lone, other, token - 1, readOnly},
+		"an owner with an equal counter":       {lone, other, token, readOnly},
+		"an owner without a counter":           {lone, other, nil, readOnly},
+		"foreign data for a counter":           {lone, other, "data", readOnly},
+		"a missed extension":                   {lone, free, token, readOnly},
+		"nothing":                              {lone, free, nil, readOnly},
+		"a moving slot":                        {moving, other, token + 1, readOnly},
+		"no rule":                              {extend(own, long), other, token + 1, readOnly},
+		"a later owner, on a quorum":           {voter, other, token + 1, refused(long, other)},
+		"a failed attempt, on a quorum":        {voter, free, token + 1, readOnly},
+		"a later owner, for a resumed lease":   {resumed, other, now, refused(long, other)},
+		"no owner, for a resumed lease":        {resumed, free, now, readOnly},
+		"a later writer, for a reader":         {shared, other, now, refused(long, other)},
+		"an earlier writer, for a reader":      {shared, other, now - 2*minute, readOnly},
+		"a counter that is ahead of the clock": {shared, other, now + 60*minute, readOnly},
+		"other readers, for a reader":          {shared, otherReader, now, readOnly},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := &runner{T: t, server: r.server}
+			r.do("REPLICAOF", "NO", "ONE")
+			r.do("FLUSHALL")
+			if c.owner == otherReader {
+				r.expect(0, share(otherReader, long, scripts.None))
+			} else if c.owner != free {
+				r.do(set(lock, c.owner, long)...)
+			}
+			if c.counter != nil {
+				r.do(set(fence, c.counter, long)...)
+			}
+			replica.Demote()
+			r.expect(c.want, c.call)
+		})
+	}
+}
+
 // TestSlotsMatchRedis asks a server in Cluster mode for the slots of keys and their companions.
 func TestSlotsMatchRedis(t *testing.T) {
 	client := redistest.Start(t, "--cluster-enabled", "yes").Client()
