@@ -8,6 +8,11 @@ var inStores = []Mutant{
 		Test: explorer + "two-nodes",
 	},
 	{
+		Name: "second-reply-of-a-node-counts", Breaks: "I1, one owner", Needs: "a transport that delivers a reply twice",
+		File: "internal/quorum/election.go", Old: "e.hasReplied[i] = true", New: "e.hasReplied[i] = false",
+		Test: "./internal/quorum TestAnElectionCountsEachNodeOnce",
+	},
+	{
 		Name: "abstention-counts-as-a-grant", Breaks: "I1, one owner",
 		File: "internal/quorum/tally.go", Old: "return abstained", New: "return yes",
 		Test: simulation,

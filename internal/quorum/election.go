@@ -34,6 +34,7 @@ type election struct {
 	mu          sync.Mutex
 	tally       tally
 	replies     []node.Reply // see isMissing
+	hasReplied  []bool       // for each node, also after the election is closed
 	allNodes    bool         // wait for every node, also if the verdict is certain
 	waitReports bool         // wait calls onVote for the replies that are missing now, and add does not
 	verdict     distlock.Verdict
@@ -55,6 +56,7 @@ func (s *Store) newElection(req *distlock.Request, on subject) *election {
 		repeated: req.Repeated, onVote: req.OnVote,
 		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: errNotAwaited}}, n),
 		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late
+		hasReplied:  make([]bool, n),
 		done:        make(chan struct{}),
 	}
 }
@@ -88,9 +90,15 @@ func (e *election) isOpen() bool {
 	return !e.closed
 }
 
-// add counts the reply of node i. Node.Start delivers exactly one reply, so no node counts twice.
+// add counts the first reply of node i, and ignores any further one. Node.Start delivers only one, but a
+// mistake there must not let a minority of the nodes grant or extend a lease.
 func (e *election) add(i int, r node.Reply) {
 	e.mu.Lock()
+	if e.hasReplied[i] {
+		e.mu.Unlock()
+		return
+	}
+	e.hasReplied[i] = true
 	late, reports := e.closed, e.onVote != nil && !e.waitReports && !r.IsWithdrawn()
 	if !late {
 		e.replies[i] = r

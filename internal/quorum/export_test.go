@@ -3,6 +3,7 @@ package quorum
 import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/node"
 )
 
 // NumBallots is the number of different ballots.
@@ -43,4 +44,26 @@ func count(size int, kind Kind, got []int) tally {
 func WakeQuorum(size int, wake func(released bool)) (notify func(token string), stop func()) {
 	w := &wakeQuorum{needed: majority.Of(size), wake: wake, ask: func() {}}
 	return w.onNotify, w.stop
+}
+
+// An Election is one that asks no node. The test hands it the replies.
+type Election struct{ e *election }
+
+// NewElection returns an open election of the nodes of s, with the hooks of req. onLateReply may be nil.
+func NewElection(s *Store, req distlock.Request, kind Kind, onLateReply func(int, node.Reply)) Election {
+	e := s.newElection(&req, kind)
+	e.onLateReply, e.onLateVerdict = onLateReply, req.OnLate
+	return Election{e}
+}
+
+// Add hands the election a reply of node i.
+func (e Election) Add(i int, outcome distlock.Outcome) { e.e.add(i, node.Reply{Outcome: outcome}) }
+
+// IsOpen reports whether a reply can still change the verdict.
+func (e Election) IsOpen() bool { return e.e.isOpen() }
+
+// End closes the election with the replies so far, and returns its result.
+func (e Election) End() distlock.Result {
+	e.e.endGrace()
+	return e.e.result()
 }

@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -119,7 +120,8 @@ func tell(ctx context.Context, nodes []*node.Node, call *node.Call, within time.
 	}
 	replied := make(chan struct{}, len(nodes))
 	for _, n := range nodes {
-		n.Start(ctx, call, func(node.Reply) { replied <- struct{}{} })
+		count := sync.OnceFunc(func() { replied <- struct{}{} })
+		n.Start(ctx, call, func(node.Reply) { count() })
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
