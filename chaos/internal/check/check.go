@@ -50,6 +50,9 @@ type checker struct {
 	clocks  *faultIndex // injections that change a node's clock
 	pauses  clientFaults
 	crashes clientFaults
+
+	nodeClocks map[string]nodeClock
+	began      time.Duration // the start of the first operation
 }
 
 func newChecker(h *history.History, l history.Limits) *checker {
@@ -58,8 +61,11 @@ func newChecker(h *history.History, l history.Limits) *checker {
 		leases:  make(map[string]*lease),
 		pauses:  clientFaultsOf(h, history.ClientPause),
 		crashes: clientFaultsOf(h, history.HolderCrash),
+
+		nodeClocks: nodeClocksOf(h), began: Forever,
 	}
 	for i := range h.Ops {
+		c.began = min(c.began, h.Ops[i].Start)
 		if h.Ops[i].Outcome == history.Done {
 			c.longest = max(c.longest, wholeMillis(h.Ops[i].TTL))
 		}

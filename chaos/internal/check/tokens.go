@@ -81,7 +81,8 @@ func (c *checker) checkRise(k *lockHistory) {
 // mayFall reports whether faults have ended the guarantee that later has a larger token than earlier. That
 // takes a loss of data between them, and wrong clocks:
 //
-//   - On a lone node, its clock has gone back.
+//   - On a lone node, its clock has gone back between them. Or the earlier token is still ahead of
+//     its clock: see isAheadOfClock.
 //   - On a quorum, several clocks are wrong. Or some clock is off, and the tokens are closer than a quorum
 //     can tell clocks apart.
 //
@@ -106,5 +107,24 @@ func (c *checker) mayFall(earlier, later *history.Op) bool {
 	delete(wrong, "")
 	isClose := earlier.Fencing-later.Fencing < (blindTime + 2*c.l.ClockError).Microseconds()
 	onQuorum := len(wrong) > 1 || isClose && (len(wrong) == 1 || c.l.ClockError > 0)
-	return isLost && (wentBack && c.l.Nodes <= 1 || onQuorum && c.l.Nodes != 1)
+	if isLost && onQuorum && c.l.Nodes != 1 {
+		return true
+	}
+	return c.l.Nodes <= 1 && (isLost && wentBack || c.isAheadOfClock(earlier, later, isLost))
+}
+
+// isAheadOfClock reports whether a lone node may have taken the token of later from a clock that was behind
+// the token of earlier. The counter must be lost or have expired, and the token may fall by no more than the
+// clock is behind.
+func (c *checker) isAheadOfClock(earlier, later *history.Op, isLost bool) bool {
+	for _, clock := range c.nodeClocks {
+		if !isLost && !clock.mayHaveExpired(earlier, later) {
+			continue
+		}
+		lead := clock.lead(earlier, later, c.began, c.l.Slack)
+		if lead >= 0 && max(earlier.Fencing-later.Fencing, 0) <= lead.Microseconds() {
+			return true
+		}
+	}
+	return false
 }

@@ -2,9 +2,11 @@ package check_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 )
@@ -47,6 +49,43 @@ func TestOnlyALossOfDataWithWrongClocksExcusesASmallerToken(t *testing.T) {
 	run(t, lone, []testCase{
 		{"a clock that went back", "", historyOf(a, b, loss, clock(history.ClockBackward, "n0"))},
 		{"one that went forward", "I2", historyOf(a, acquired("c2", "b", 200*ms, a.Fencing), loss, clock(history.ClockForward, "n0"))},
+	})
+}
+
+func TestALoneNodesTokenMayFallWhileTheEarlierOneIsAheadOfItsClock(t *testing.T) {
+	clock := func(f chaos.Fault, from, to time.Duration) history.Injection {
+		return history.Injection{Row: f.Row(), Fault: f.String(), Node: "n0", Start: from, End: to}
+	}
+	jump := func(by, at time.Duration) history.Injection { return clock(chaos.JumpClock{By: by}, at, at) }
+	first := with(acquired("c3", "first", 10*ms, 1), func(o *history.Op) { o.Key = "other" })
+	historyOf := func(events ...any) *history.History { return historyOf(append(events, first)...) }
+	a := acquired("c1", "a", 100*ms, 9_000_000)
+	fallen := func(by, at time.Duration) history.Op { return acquired("c2", "b", at, a.Fencing-by.Microseconds()) }
+	b, back := fallen(700*ms, 300*ms), jump(-time.Second, 50*ms)
+	loss := faultOf(history.KeysLost, history.KeptMemory, 250*ms, 250*ms)
+	failed := back
+	failed.Err = "the node is down"
+	quorum, lone := limits, limits
+	quorum.Nodes, lone.Nodes = 3, 1
+	run(t, lone, []testCase{
+		{"the clock is still behind", "", historyOf(a, b, loss, back)},
+		{"after two jumps", "", historyOf(a, b, loss, jump(-500*ms, 40*ms), jump(-500*ms, 50*ms))},
+		{"after a jump of several clocks", "", historyOf(a, b, loss, clock(chaos.JumpClocks{By: -time.Second}, 50*ms, 50*ms))},
+		{"a slow clock is behind for longer", "", historyOf(a, fallen(ms, 1200*ms), loss, back,
+			clock(chaos.SkewClock{Rate: 0.5}, 60*ms, 1060*ms))},
+		{"no loss", "I2", historyOf(a, b, back)},
+		{"no jump", "I2", historyOf(a, b, loss)},
+		{"a jump that failed", "I2", historyOf(a, b, loss, failed)},
+		{"a jump before the first operation", "I2", historyOf(a, b, loss, jump(-time.Second, 0))},
+		{"a jump after both", "I2", historyOf(a, b, loss, jump(-time.Second, 400*ms))},
+		{"the clock has caught up", "I2", historyOf(a, fallen(ms, 1200*ms), loss, back)},
+		{"the clock was set right", "I2", historyOf(a, b, loss, back, jump(time.Second, 200*ms))},
+		{"a fall by more than the clock is behind", "I2", historyOf(a, fallen(2*time.Second, 300*ms), loss, back)},
+		{"the counter has expired", "", historyOf(a, fallen(time.Second, 5*time.Minute), jump(-5*time.Minute-time.Second, 299*time.Second))},
+		{"the counter cannot have expired", "I2", historyOf(a, fallen(time.Second, 5*time.Minute), jump(-5*time.Minute-time.Second, time.Minute))},
+	})
+	run(t, quorum, []testCase{
+		{"one clock of a quorum", "I2", historyOf(a, fallen(5*time.Second, 300*ms), loss, jump(-10*time.Second, 50*ms))},
 	})
 }
 
