@@ -1,7 +1,9 @@
 package compare_test
 
 import (
+	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +14,7 @@ import (
 type figures = compare.Figures
 
 func judge(trades []compare.Trade, before, after figures) []compare.Finding {
-	return compare.Judge(1, trades, func(int) (_, _ figures) { return before, after })
+	return compare.Judge(1, compare.WithoutTrouble, trades, func(int) (_, _ figures) { return before, after })
 }
 
 func TestASampleHasEachPairOfValues(t *testing.T) {
@@ -60,7 +62,42 @@ func TestChanceIsNotReportedButFrequentHarmIs(t *testing.T) {
 		return figures{compare.LostLeases: 0}
 	}
 	for range 10_000 {
-		require.Empty(t, compare.Judge(1, nil, func(int) (_, _ figures) { return play(0.5), play(0.5) }))
+		require.Empty(t, compare.Judge(1, compare.WithoutTrouble, nil, func(int) (_, _ figures) { return play(0.5), play(0.5) }))
 	}
-	require.Len(t, compare.Judge(12, nil, func(int) (_, _ figures) { return play(0), play(0.7) }), 1)
+	require.Len(t, compare.Judge(12, compare.WithoutTrouble, nil, func(int) (_, _ figures) { return play(0), play(0.7) }), 1)
+}
+
+func TestInTroubleOnlyALargeDifferenceIsReported(t *testing.T) {
+	before := figures{
+		compare.Successes: 90, compare.Failures: 10, compare.LostLeases: 2, compare.WrongErrors: 1, compare.Orphans: 2,
+		compare.LeadersGone: 0, compare.MeanCall: 0.5, compare.Close: 1.5, compare.Requests: 200, compare.Connections: 20,
+	}
+	for f, c := range map[compare.Figure]struct{ allowed, reported float64 }{
+		compare.Successes: {60, 59}, compare.Failures: {25, 26}, compare.LostLeases: {3, 4}, compare.WrongErrors: {5, 6},
+		compare.Orphans: {10, 11}, compare.LeadersGone: {0, 1}, compare.MeanCall: {1.5, 1.6}, compare.Close: {3, 3.1},
+		compare.Requests: {400, 401},
+	} {
+		for value, findings := range map[float64]int{c.allowed: 0, c.reported: 1} {
+			after := maps.Clone(before)
+			after[f], after[compare.Connections] = value, 1000
+			require.Len(t, compare.Judge(1, compare.InTrouble, nil, func(int) (_, _ figures) { return before, after }), findings, f)
+		}
+	}
+}
+
+func TestTheSumsCatchManySmallLosses(t *testing.T) {
+	before := figures{compare.Successes: 100, compare.LostLeases: 100, compare.Requests: 100, compare.Connections: 100}
+	for f, c := range map[compare.Figure]struct{ allowed, reported float64 }{
+		compare.Successes: {99, 97}, compare.LostLeases: {104, 106}, compare.Requests: {114, 116}, compare.Connections: {114, 116},
+	} {
+		for value, holds := range map[float64]bool{c.allowed: true, c.reported: false} {
+			sums, after := compare.NewSums(), maps.Clone(before)
+			after[f] = value
+			sums.Add(before, after)
+			sums.Add(before, after)
+			text, hold := sums.Report()
+			require.Equal(t, holds, hold, text)
+			require.Equal(t, !holds, strings.Contains(text, "worse: sum of "+string(f)), text)
+		}
+	}
 }

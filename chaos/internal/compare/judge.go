@@ -24,7 +24,7 @@ const (
 
 // Judge plays rounds of one situation until it knows which figures are worse, beyond what the trades allow.
 // play returns the figures of both builds. No figure is dropped before minRounds.
-func Judge(minRounds int, trades []Trade, play func(round int) (before, after Figures)) []Finding {
+func Judge(minRounds int, tolerances Tolerances, trades []Trade, play func(round int) (before, after Figures)) []Finding {
 	var findings []Finding
 	var befores, afters []Figures
 	open, points := slices.Sorted(maps.Keys(tolerances)), make(map[Figure]float64)
@@ -32,10 +32,11 @@ func Judge(minRounds int, trades []Trade, play func(round int) (before, after Fi
 		before, after := play(round)
 		befores, afters = append(befores, before), append(afters, after)
 		open = slices.DeleteFunc(open, func(f Figure) bool {
+			isTraded := slices.ContainsFunc(trades, func(t Trade) bool { return t.allows(f, before, after) })
 			switch {
-			case f.isWorse(before, after) && !slices.ContainsFunc(trades, func(t Trade) bool { return t.allows(f, before, after) }):
+			case tolerances.isWorse(f, before, after) && !isTraded:
 				points[f] += ifWorse
-			case f.isWorse(after, before):
+			case tolerances.isWorse(f, after, before):
 				points[f] += ifBetter
 			default:
 				points[f] += ifEqual

@@ -61,16 +61,20 @@ func main() {
 	for _, name := range flag.Args() {
 		situations = append(situations, must(space.Parse(name)))
 	}
-	worse := judgeAll(situations, minRounds)
-	if fmt.Printf("%d of %d situations are worse than at %.7s\n", worse, len(situations), *commit); worse > 0 {
+	worse, sums := judgeAll(situations, minRounds)
+	text, sumsHold := sums.Report()
+	fmt.Printf("%s%d of %d situations are worse than at %.7s\n", text, worse, len(situations), *commit)
+	if isWholeSample := *only == "" && flag.NArg() == 0; worse > 0 || isWholeSample && !sumsHold {
 		os.Exit(1)
 	}
 }
 
-// judgeAll prints the situations that are worse, and returns their number.
-func judgeAll(situations []compare.Situation, minRounds int) int64 {
-	var next, worse atomic.Int64
+// judgeAll prints the situations that are worse, and returns their number and the sums.
+func judgeAll(situations []compare.Situation, minRounds int) (worse int, sums compare.Sums) {
+	var next atomic.Int64
+	var mu sync.Mutex
 	var judges sync.WaitGroup
+	sums = compare.NewSums()
 	for range runtime.GOMAXPROCS(0) {
 		judges.Go(func() {
 			before, after := startPlayer(*baseline), startPlayer(must(os.Executable()))
@@ -78,22 +82,38 @@ func judgeAll(situations []compare.Situation, minRounds int) int64 {
 			defer after.stop()
 			for i := next.Add(1); int(i) <= len(situations); i = next.Add(1) {
 				s := situations[i-1]
-				trades := compare.TradesFor(*commit, s)
-				if *noTrades {
-					trades = nil
-				}
-				findings := compare.Judge(minRounds, trades, func(round int) (_, _ compare.Figures) {
-					return before.play(s, round), after.play(s, round)
+				tolerances, trades := limitsOf(s)
+				findings := compare.Judge(minRounds, tolerances, trades, func(round int) (was, is compare.Figures) {
+					if was, is = before.play(s, round), after.play(s, round); round == 0 {
+						mu.Lock()
+						defer mu.Unlock()
+						sums.Add(was, is)
+					}
+					return was, is
 				})
 				if len(findings) > 0 {
-					worse.Add(1)
+					mu.Lock()
+					worse++
 					fmt.Print(report(s, findings))
+					mu.Unlock()
 				}
 			}
 		})
 	}
 	judges.Wait()
-	return worse.Load()
+	return worse, sums
+}
+
+// limitsOf returns what may be worse in s. No trade applies to a situation without trouble.
+func limitsOf(s compare.Situation) (compare.Tolerances, []compare.Trade) {
+	nodes := len(deployments[s[compare.Deployment]])
+	switch {
+	case troubleOf(s, 0, nodes) == none && troubleOf(s, nodes-1, nodes) == none:
+		return compare.WithoutTrouble, nil
+	case *noTrades:
+		return compare.InTrouble, nil
+	}
+	return compare.InTrouble, compare.TradesFor(*commit, s)
 }
 
 func report(s compare.Situation, findings []compare.Finding) string {

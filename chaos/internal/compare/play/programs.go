@@ -322,7 +322,7 @@ func leasesOfManyLengths(w *world) {
 	}
 }
 
-// floodOfKeys has so many calls in a short time that some may be shed.
+// floodOfKeys has more calls in a short time than a slow server can serve.
 func floodOfKeys(w *world) {
 	p := w.newProcess()
 	p.do(background, "first", 0)
