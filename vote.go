@@ -55,6 +55,8 @@ func (v Vote) format(outcome string) string {
 	var answer interface{ RedisError() } // implemented by the errors that a server answers
 	if isUnconfirmed(v) {
 		outcome = "unconfirmed"
+	} else if isOverloaded(v) {
+		outcome = "overloaded"
 	} else if v.Outcome == Unreachable && errors.As(v.Err, &answer) {
 		outcome = "error"
 	}
@@ -81,3 +83,6 @@ func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }
 
 // isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
 func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
+
+// isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
+func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }

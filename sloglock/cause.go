@@ -51,7 +51,7 @@ func causeOfVote(v distlock.Vote) cause {
 		return guard
 	case errors.As(v.Err, &reply):
 		return errorReply
-	case v.Outcome == distlock.Unreachable:
+	case v.Outcome == distlock.Unreachable && !errors.Is(v.Err, health.ErrOverloaded):
 		return noAnswer
 	}
 	return tooSlow

@@ -27,5 +27,5 @@ const (
 )
 
 func catalogue() []Mutant {
-	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, forExplorer, forService)
+	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, forExplorer, forService, forTransport)
 }

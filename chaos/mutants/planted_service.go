@@ -34,18 +34,18 @@ var forService = []Mutant{
 		Test: explorer + "outage-lead",
 	},
 	{
-		Name: "retries-of-renewals-go-first", Breaks: "rule 7, progress",
-		File: "internal/node/extend.go", Old: "!earlier.(*Exchange).first.IsUnderWay()", New: "earlier != nil",
+		Name: "renewals-go-by-age", Breaks: "rule 7, progress",
+		File: "internal/transport/order.go", Old: "r.sentAt + r.Expires - never", New: "r.sentAt",
 		Test: explorer + "outage-many-leases",
 	},
 	{
 		Name: "request-is-written-after-its-caller-has-left", Breaks: "rule 8, nothing is left",
-		File: "internal/transport/flight.go", Old: `args[0], args[1] = "eval", nothing`, New: "",
+		File: "internal/transport/command.go", Old: `args[0], args[1] = "eval", nothing`, New: "",
 		Test: explorer + "outage-deadlines",
 	},
 	{
 		Name: "proxy-error-proves-that-nothing-ran", Breaks: "rule 8, nothing is left",
-		File: "internal/transport/resend.go", Old: " && !IsProxyFailure(err)", New: "",
+		File: "internal/transport/errors.go", Old: " && !IsProxyFailure(err)", New: "",
 		Test: explorer + "outage",
 	},
 	{
@@ -65,12 +65,12 @@ var forService = []Mutant{
 	},
 	{
 		Name: "failure-is-forgotten", Breaks: "rule 5, a true result",
-		File: "internal/transport/request.go", Old: "status.At(now).IsSilent()", New: "false",
+		File: "internal/transport/deadline.go", Old: "r.lane.state(now).IsSilent()", New: "false",
 		Test: explorer + "outage-rare-calls",
 	},
 	{
 		Name: "backoff-outlasts-the-outage", Breaks: "rule 7, progress",
-		File: "internal/lease/timer.go", Old: "r.next = min(r.next, t)", New: "",
+		File: "internal/lease/timer.go", Old: ", maxRenewalDelay)", New: ")",
 		Test: explorer + "outage-long-lease",
 	},
 	{
@@ -84,8 +84,8 @@ var forService = []Mutant{
 		Test: explorer + "outage-once",
 	},
 	{
-		Name: "workers-take-the-whole-pool", Breaks: "rule 9, no more load",
-		File: "internal/transport/queue.go", Old: "busy == 1 ||", New: "busy <= maxWorkers ||",
+		Name: "flights-take-the-whole-pool", Breaks: "rule 9, no more load",
+		File: "internal/transport/pool.go", Old: "return min(o.PoolSize,", New: "return 10 * min(o.PoolSize,",
 		Test: "./internal/test/situations TestTheProgramsOwnCommandsNeverWaitForAConnection",
 	},
 }

@@ -114,7 +114,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner", Needs: "a Ring",
-		File: "internal/transport/flight.go", Old: "if lacksShards &&", New: "if false &&",
+		File: "internal/transport/command.go", Old: "if lacksShards &&", New: "if false &&",
 		Test: "./internal/test/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
 	},
 	{

@@ -18,7 +18,4 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) {
-	// Some examples do not close their Locker, whose goroutines then end when they have been idle for a while.
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/lilith/distlock/internal/transport.(*queue).work"))
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

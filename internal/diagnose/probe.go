@@ -76,7 +76,7 @@ func (p *probe) run(ctx context.Context) {
 
 // reach inspects the lock. That writes nothing, so a server that hangs is left without keys.
 func (p *probe) reach(ctx context.Context) node.Reply {
-	if p.client.Kind == topology.Unknown { // a panic on a worker of the node would end the program
+	if p.client.Kind == topology.Unknown { // a panic on a goroutine of the node would end the program
 		if err := p.eval(ctx, "return 1", p.key); !isAnswered(err) {
 			return node.Reply{Err: err}
 		}

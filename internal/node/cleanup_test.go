@@ -51,6 +51,7 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
 		requireGranted(t, n.Do(background, node.Inspect(request(""))))
+		server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 		server.Freeze()
 		require.Equal(t, distlock.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
 		for i := range 200 {

@@ -12,13 +12,13 @@ import (
 )
 
 type extend struct {
-	base    scripts.Eval
-	effect  written
-	expires time.Duration // of a renewal: the rest of the lease
-	minLeft time.Duration // see ExtendUnlessStale
-	held    func() bool
-	resumes bool
-	grant   grant
+	base      scripts.Eval
+	effect    written
+	isRenewal bool
+	minLeft   time.Duration // see ExtendUnlessStale
+	held      func() bool
+	resumes   bool
+	grant     grant
 }
 
 // A grant tells a lease from those that came later, for lib/later.lua. At most one of its fields is set.
@@ -73,25 +73,9 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 	}
 	if req.OnLate != nil {
 		// Replicas may lag, and a late answer to a renewal still counts.
-		e.expires, e.effect.minWait = 2*req.Patience, min(max(req.TTL/3, time.Second), 3*time.Second)
+		e.isRenewal, e.effect.minWait = true, min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	return &Call{op: e, limits: limitsOf(req)}
-}
-
-// rank lets the renewal x go before less urgent requests, unless the node has yet to answer an earlier one
-// of the lease. x then helps only if the master has changed, and must not delay the renewals of others.
-func (e *extend) rank(x *Exchange) {
-	if earlier, is := x.node.renewals.Load(e.effect.value); !is || !earlier.(*Exchange).first.IsUnderWay() {
-		x.first.Expires = e.expires
-		x.node.renewals.Store(e.effect.value, x)
-	}
-}
-
-func (e *extend) finish(x *Exchange, reply Reply) Reply {
-	if !x.first.IsUnderWay() {
-		x.node.renewals.CompareAndDelete(e.effect.value, x)
-	}
-	return reply
+	return &Call{op: e, limits: limitsOf(req), expires: leaseLeft(req)}
 }
 
 func (e *extend) eval(n *Node) scripts.Eval {
@@ -131,7 +115,7 @@ func (e *extend) follow(x *Exchange, reply Reply) Reply {
 // repeat sends a stale extension again, without its limit. A server that has hung answers several renewals of a
 // lease together, and one repeat is enough for them. A repeat that is overdue does not hold up the next one.
 func (e *extend) repeat(x *Exchange) Reply {
-	if isRenewal := e.expires > 0; isRenewal {
+	if e.isRenewal {
 		now := clock.Now()
 		if sent, has := x.node.repeats.LoadOrStore(e.effect.value, now); has && now.Sub(sent.(clock.Instant)) < x.call.timeout {
 			return Reply{Err: errStale}

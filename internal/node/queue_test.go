@@ -117,7 +117,7 @@ func TestARequestThatHangsDoesNotStopOthers(t *testing.T) {
 		t.Cleanup(func() { close(over) })
 		hanging := request("")
 		hanging.Key = "hangs"
-		for range 10 { // fewer than the client has connections
+		for range 7 { // fewer than a server gets flights
 			n.Start(background, node.Inspect(hanging), func(node.Reply) {})
 			<-arrived // alone in its pipeline
 			answered := make(chan node.Reply, 1)

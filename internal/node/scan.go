@@ -63,7 +63,7 @@ func (s *scan) run(ctx context.Context) Reply {
 	if s.outer, isPrefixed = strings.CutSuffix(probe.storedKey, s.prefix); !isPrefixed {
 		return rejection(errors.New("a hook of the client renames keys other than by a prefix, so SCAN cannot find them"))
 	}
-	masters, err := n.sender.Masters(ctx, s.limits.timeout, s.limits.patience)
+	masters, err := n.masters(ctx, s.limits)
 	if err != nil {
 		return n.failed(err, s.prefix)
 	}

@@ -41,7 +41,7 @@ func TestARequestThatAClientKeepsIsGivenUp(t *testing.T) {
 	})
 }
 
-// The test runs on virtual time, so no request expires and no further worker makes room while it fills the queue.
+// The test runs on virtual time, so no request expires and no further flight makes room while it fills the queue.
 func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -49,11 +49,11 @@ func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 		n := newNode(t, client)
 		defer close(client.end)
 		call := node.Inspect(request(""))
-		for _, requests := range []int{100, 1 << 16} { // more than there are workers, and as many as may wait
+		for _, requests := range []int{100, 1 << 16} { // more than there are flights, and as many as may wait
 			for range requests {
 				defer n.Start(background, call, func(node.Reply) {}).GiveUp(context.Canceled)
 			}
-			synctest.Wait() // each worker has taken its request
+			synctest.Wait() // each flight has taken its request
 		}
 		req := request("mine")
 		req.Successor = request("next")
@@ -73,7 +73,7 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 		client := &stuckClient{end: make(chan struct{})}
 		n := newNode(t, client)
 		defer close(client.end)
-		for range 1100 { // more than there are workers
+		for range 1100 { // more than there are flights
 			n.Start(background, node.Inspect(request("")), func(node.Reply) {})
 		}
 		r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
@@ -85,7 +85,7 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 	})
 }
 
-// A worker has the request, and sends it as soon as it knows the master.
+// A flight has the request, and sends it as soon as it knows the master.
 func TestAnAcquisitionThatWaitsForTheSlotsOfAClusterMaySetTheKey(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		asked, noteQuestion := context.WithCancel(t.Context())
@@ -100,7 +100,7 @@ func TestAnAcquisitionThatWaitsForTheSlotsOfAClusterMaySetTheKey(t *testing.T) {
 	})
 }
 
-// There are more grants than workers, so some requests for their confirmation have not left.
+// There are more grants than flights, so some requests for their confirmation have not left.
 func TestAGrantThatIsGivenUpBeforeItsConfirmationHasSetTheKey(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		const grants = 100

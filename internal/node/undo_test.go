@@ -39,7 +39,7 @@ func TestOnlyAnAcquisitionThatMayHaveSetTheLockIsUndone(t *testing.T) {
 					close(mayAnswer)
 				}
 				<-answered
-				require.NoError(t, n.Close()) // waits for the worker
+				require.NoError(t, n.Close()) // waits for the request
 				require.Equal(t, undone, calls.Load(), "%q", answer)
 			}
 		}

@@ -270,7 +270,7 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 func TestHowLongTheStoreWaits(t *testing.T) {
 	type nodes = [][]answer
 	const withoutPatience = 700 * ms // three and a half node timeouts
-	slowly := []answer{agrees.at(time.Second), agrees.at(time.Second)}
+	slowly := []answer{agrees.at(time.Second)}
 	hung := []answer{hangs, hangs}
 	for name, c := range map[string]struct {
 		call    method
@@ -288,7 +288,7 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 		"for the rollback of a grant":             {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
 		"for a rollback that hangs, only briefly": {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
 		"for both phases of an acquisition, with one patience": {
-			acquire, nodes{append(slowly, hangs), {{int64(2), time.Second}, {int64(2), time.Second}, hangs}}, 2*time.Second + ms,
+			acquire, nodes{append(slowly, hangs, hangs), {{int64(2), time.Second}, hangs, hangs}}, 2*time.Second + ms,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

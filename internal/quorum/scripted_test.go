@@ -25,9 +25,10 @@ import (
 type scriptedNode struct {
 	redistest.IdleHook
 
-	mu      sync.Mutex
-	answers []answer // in order; after them it agrees at once
-	asked   []string
+	mu        sync.Mutex
+	answers   []answer // in order; after them it agrees at once
+	asked     []string
+	busyUntil time.Time
 }
 
 type answer struct {
@@ -87,6 +88,11 @@ func (n *scriptedNode) ProcessPipelineHook(redis.ProcessPipelineHook) redis.Proc
 
 // next logs a script with its token, whether it must leave a tombstone and whether it notifies.
 func (n *scriptedNode) next(args []any) answer {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if strings.Contains(args[1].(string), "probe") { // It waits behind a slow answer, and passes a connection that hangs.
+		return agrees.at(max(time.Until(n.busyUntil), 0) + ms)
+	}
 	words := make([]string, len(args))
 	for i, arg := range args {
 		words[i] = fmt.Sprint(arg)
@@ -102,14 +108,15 @@ func (n *scriptedNode) next(args []any) answer {
 	if script != scripts.HandOver && slices.Contains(words, scripts.QueueKey("k")) {
 		entry += " notifies"
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.asked = append(n.asked, entry)
 	if len(n.answers) == 0 {
 		return agrees
 	}
 	a := n.answers[0]
 	n.answers = n.answers[1:]
+	if a.after < hour {
+		n.busyUntil = time.Now().Add(a.after)
+	}
 	return a
 }
 

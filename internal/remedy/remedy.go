@@ -90,6 +90,8 @@ func For(err error, c *topology.Client, key string) Remedy {
 		return find(tlsRemedies, text)
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
+	case errors.Is(err, health.ErrOverloaded):
+		return say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
 	case IsUnconfirmed(err):
 		return say("wait if a failover is under way; otherwise repair the replicas (see INFO replication), or "+
 			"lower %s and accept that a failover may lose locks; if they are slow or far away, "+

@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -9,207 +9,171 @@ import (
 	"github.com/lilith/distlock/internal/health"
 )
 
-// This file bounds how long a caller waits for a request. It changes no result.
+// This file bounds how long a caller waits for a request, and explains why it had no result in time. The
+// Sender's mutex must be held for the methods that are not exported.
 
 // ErrTimeout is the reason for GiveUp once Poll has returned 0.
 var ErrTimeout = errors.New("no answer in time")
 
-// deadline returns when the wait for r ends. r.mu must be held.
-//
-// A server gets one timeout to answer, and two and a half more for a new connection. A silent
-// server gets one and a quarter in all. That leaves a margin for late timers below the four, and one
-// and a half, that Config.NodeTimeout promises. Patience only lengthens the wait.
-func (r *Request) deadline() instant {
-	status := r.queue.health.Status()
-	if r.state == queued && !r.unawaited {
-		// A queue that advances costs no time, unless renewals keep passing r.
-		r.since = max(r.since, min(status.AnsweredAt, instant(r.queue.renewalsFillSince.Load())))
-	}
-	if r.flight != nil && r.flight.Backlog >= burst && status.AnsweredAt > r.since && !status.HasAnswered(r.since) {
-		r.Waited = 0 // The server is working off earlier requests of this process, so the call has not waited in vain.
-	}
-	wait := longestWait(r.Timeout)
-	if status.At(r.since).IsSilent() {
-		wait = r.Timeout * 5 / 4
-	}
-	return r.since + max(wait, r.patience()-r.Waited)
-}
-
-func longestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
+// LongestWait gives a server one timeout to answer, and two and a half more for a new connection. That leaves a margin
+// for late timers below the four timeouts that Config.NodeTimeout promises.
+func LongestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 
 // TimeoutWithin returns the longest Timeout with which the wait for a request ends within d.
 func TimeoutWithin(d time.Duration) time.Duration { return d / 7 * 2 }
 
-// patience returns Patience, as far as the client would wait. r.mu must be held.
-func (r *Request) patience() time.Duration { return min(r.Patience, r.queue.readTimeout) }
+// deadline returns when the wait for r ends.
+//
+// Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
+// one that is ahead of r. For an attempt that ends with its MaxDelay.
+func (r *Request) deadline() instant {
+	r.waitsSince = max(r.waitsSince, r.advancedAt())
+	wait := r.longestSilence()
+	if r.isAttempt() && !r.isFinished {
+		return min(r.waitsSince+wait, r.sentAt+max(wait, r.MaxDelay))
+	}
+	return r.waitsSince + wait
+}
+
+// advancedAt returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
+func (r *Request) advancedAt() instant {
+	switch {
+	case r.isUnawaited:
+		return 0 // A slow node of a quorum must build no backlog.
+	case r.isCopied:
+		return 0 // It could be stuck again and again while others are answered.
+	case r.flight != nil:
+		return r.flight.advancedAt
+	case r.Expires > 0:
+		return r.lane.answeredAt
+	}
+	return r.lane.advancedAt // Renewals could keep passing r.
+}
+
+// longestSilence returns how long r waits without an answer. Patience only lengthens that.
+func (r *Request) longestSilence() time.Duration {
+	wait := LongestWait(r.Timeout)
+	if r.toSilent && r.lane.answeredAt < r.sentAt {
+		wait = r.Timeout * 5 / 4 // Config.NodeTimeout promises one and a half.
+	}
+	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
+}
+
+// Poll returns how long a caller may sleep before it polls again, or 0 if the time for r is over.
+func (r *Request) Poll() time.Duration {
+	r.sender.mu.Lock()
+	defer r.sender.mu.Unlock()
+	return max(min(r.deadline()-r.sender.now(), r.Timeout), 0)
+}
 
 // Hurry limits the wait for r to the node timeout. Call it once a majority has voted, so that a slow
 // node does not delay the caller.
 func (r *Request) Hurry() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.sender.mu.Lock()
+	defer r.sender.mu.Unlock()
 	r.Patience = 0
 }
 
-// Poll returns how long a caller may sleep before it polls again, or 0 if the time for r is over.
-// If the answer is overdue, Poll looks for another connection.
-func (r *Request) Poll() time.Duration {
-	r.mu.Lock()
-	q, f := r.queue, r.flight
-	now, deadline, overdue := q.sender.now(), r.deadline(), r.overdueAt()
-	r.mu.Unlock()
-	if q.state().IsSilent() {
-		q.sender.client.ReloadSlots() // so that a retry finds the new master
-	}
-	next := min(deadline, now+r.Timeout)
-	if now < overdue {
-		next = min(next, overdue)
-	} else if now < deadline {
-		q.probe(f, r)
-	}
-	return max(next-now, 0)
-}
-
-// overdueAt returns when r should be tried on another connection. r.mu must be held.
-func (r *Request) overdueAt() instant {
-	switch f := r.flight; {
-	case r.state != sending || f == nil:
-		return never
-	case !f.isWritten() && r.queue.health.Status().AnsweredAt == 0:
-		return never // No login has succeeded yet, so this one may only be slow.
-	case !f.isWritten():
-		return f.Began + health.ProbeInterval
-	case r.resent:
-		return max(f.overdueAt(r.Timeout, r.patience()), f.Began+health.ProbeInterval)
-	default:
-		return f.overdueAt(r.Timeout, r.patience())
-	}
-}
-
-// Unawaited says that no caller waits for r. From now on its time in the queue counts, so that a slow
-// node of a quorum builds no backlog.
+// Unawaited says that no caller needs the answer to r. It is Hurry, and from now on the time behind other
+// requests counts too.
 func (r *Request) Unawaited() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.deadline() // brings since up to date
-	r.unawaited, r.Patience = true, 0
+	r.sender.mu.Lock()
+	defer r.sender.mu.Unlock()
+	r.deadline() // brings waitsSince up to date
+	r.isUnawaited, r.Patience = true, 0
 }
 
 // Await undoes Unawaited.
 func (r *Request) Await(patience time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.unawaited, r.Patience = false, patience
+	r.sender.mu.Lock()
+	defer r.sender.mu.Unlock()
+	r.isUnawaited, r.Patience = false, patience
 }
 
-// A TimeoutError says that the time for a request is over, and what was missing then.
-type TimeoutError struct {
-	Missing Missing
-	Limit   time.Duration
-	LimitBy LimitBy
-	Cause   error // why the last connection failed, or nil
-}
-
-// A Missing is what a request has waited for in vain.
-type Missing string
-
-// What can be missing.
-const (
-	NoAnswer         Missing = "no answer"
-	NoConnection     Missing = "no connection"
-	NoFreeConnection Missing = "no free connection"
-)
-
-// A LimitBy is the setting that has limited a wait, as its error names it.
-type LimitBy string
-
-// The settings.
-const (
-	ByNodeTimeout LimitBy = ""
-	ByReadTimeout LimitBy = " (the read timeout)"
-	ByContext     LimitBy = " (until the context ended)"
-	ByLease       LimitBy = " (half of the time that the lease has left)"
-)
-
-func (e *TimeoutError) Error() string {
-	text := fmt.Sprintf("%s within %v%s", e.Missing, e.Limit, e.LimitBy)
-	if e.Cause != nil {
-		text += ": " + e.Cause.Error()
+// blame returns the error for a caller that leaves because of reason. The end of its context blames the server only
+// if the answer is overdue. A deadline also does so if the server is known to be silent or overloaded.
+func (r *Request) blame(reason error, now instant) error {
+	if errors.Is(reason, ErrTimeout) {
+		return r.timeoutError(now, r.limit())
 	}
-	return text
-}
-
-// Timeout reports whether the server hangs. It does not if the time has run out while go-redis was
-// repeating a dial that is refused.
-func (e *TimeoutError) Timeout() bool { return e.Cause == nil || stateAfter(e.Cause) == health.Hanging }
-
-// Unwrap returns e.Cause.
-func (e *TimeoutError) Unwrap() error { return e.Cause }
-
-// limit returns the setting that ends the wait for r. r.mu must be held.
-func (r *Request) limit() (time.Duration, LimitBy) {
-	switch patience := r.patience(); {
-	case patience == r.queue.readTimeout:
-		return patience, ByReadTimeout
-	case patience > 0:
-		return patience.Round(time.Millisecond), ByLease
+	waited := now - r.sentAt
+	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.roundTrip, LongestWait(r.Timeout))) ||
+		r.Waited >= LongestWait(r.Timeout) // an earlier step of the call was
+	isInTrouble := r.lane.state(now).IsSilent() || r.isCrowdedOut(now)
+	if isOverdue || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
+		return r.timeoutError(now, TimeoutError{Limit: waited.Round(time.Millisecond), LimitBy: ByContext})
 	}
-	return r.Timeout, ByNodeTimeout
+	return reason
 }
 
-// timeoutError returns the error of r, whose time is over. A request that waits for replicas follows an answer
-// of the master, so it blames the replicas, unless the master has failed since. r.mu must be held.
-func (r *Request) timeoutError(limit time.Duration, by LimitBy) error {
-	err := r.whatIsMissing(limit, by)
-	if r.Replicas.Count > 0 && !r.hasMasterFailed() {
+// limit returns the setting that ends the wait for r.
+func (r *Request) limit() TimeoutError {
+	switch {
+	case r.Patience >= r.lane.readTimeout:
+		return TimeoutError{Limit: r.lane.readTimeout, LimitBy: ByReadTimeout}
+	case r.Patience > 0:
+		return TimeoutError{Limit: r.Patience.Round(time.Millisecond), LimitBy: ByLease}
+	}
+	return TimeoutError{Limit: r.Timeout, LimitBy: ByNodeTimeout}
+}
+
+// isCrowdedOut reports whether r has spent most of its time behind requests that the server has answered.
+func (r *Request) isCrowdedOut(now instant) bool {
+	advancedAt := max(r.waitsSince, r.advancedAt())
+	if r.flight == nil {
+		advancedAt = r.lane.answeredAt
+	}
+	return !r.isFinished && advancedAt-r.sentAt > now-advancedAt
+}
+
+// timeoutError returns the error of r, whose time is over at limit. A request that waits for replicas follows an
+// answer of the master, so it blames the replicas, unless the master has failed since.
+func (r *Request) timeoutError(now instant, limit TimeoutError) error {
+	if r.isCrowdedOut(now) {
+		return &TimeoutError{Missing: NoAnswer, Limit: (now - r.sentAt).Round(time.Millisecond), Cause: health.ErrOverloaded}
+	}
+	err := r.whatIsMissing(&limit)
+	if r.Replicas.Count > 0 && !r.hasMasterFailed(now) {
 		return fmt.Errorf("%w: %w", health.ErrUnconfirmed, err)
 	}
 	return err
 }
 
-// hasMasterFailed reports whether a dial has failed, or the master is late with the answer that it owes at the end of
-// WAIT. r.mu must be held.
-func (r *Request) hasMasterFailed() bool {
+// hasMasterFailed reports whether a dial has failed, or the master is late with the answer that it owes at the end of WAIT.
+func (r *Request) hasMasterFailed(now instant) bool {
 	const minDelay = 200 * time.Millisecond // Redis looks for expired waits ten times a second.
-	q, f, status := r.queue, r.flight, r.queue.health.Status()
-	if status.DialErr != nil || f == nil || !f.isWritten() {
-		return status.DialErr != nil
+	l, f := r.lane, r.flightAhead()
+	if l.dialErr != nil || r.stalls > 0 {
+		return true
 	}
-	sentAt := instant(f.writtenAt.Load())
-	if r.resent {
-		sentAt = r.since // f is only the latest copy.
-	}
-	return q.sender.now()-sentAt > min(f.replicas.Within, q.readTimeout/2)+status.RoundTrip+max(r.Timeout, minDelay)
+	delay := l.window.roundTrip + max(r.Timeout, minDelay)
+	return f != nil && f.isWritten && now > f.since+min(f.replicas.Within, l.readTimeout/2)+delay
 }
 
-// whatIsMissing says how far r has come within limit. r.mu must be held.
-func (r *Request) whatIsMissing(limit time.Duration, by LimitBy) error {
-	q, err := r.queue, &TimeoutError{Missing: NoAnswer, Limit: limit, LimitBy: by}
-	switch cause := q.health.Status().DialErr; {
-	case r.resent || r.flight != nil && r.flight.isWritten():
-	case cause != nil:
-		err.Missing, err.Cause = NoConnection, cause
-	case q.poolIsFull():
+// flightAhead returns the flight of r, or else the oldest one that r waits for, or nil.
+func (r *Request) flightAhead() *flight {
+	if r.flight == nil && len(r.lane.flights) > 0 {
+		return r.lane.flights[0]
+	}
+	return r.flight
+}
+
+// whatIsMissing completes err by how far r has come.
+func (r *Request) whatIsMissing(err *TimeoutError) error {
+	l, f := r.lane, r.flightAhead()
+	main, pipelines := l.pools()
+	isWritten := f != nil && f.isWritten
+	switch err.Missing = NoAnswer; {
+	case r.isCopied || r.flight != nil && isWritten:
+	case l.dialErr != nil:
+		err.Missing, err.Cause = NoConnection, l.dialErr
+	case main.inUse >= main.size && pipelines.inUse >= pipelines.size:
 		err.Missing = NoFreeConnection
 		return fmt.Errorf("%w: all of the client's connection pool is in use", err)
-	case r.state != sending:
+	case f == nil || isWritten:
 		return fmt.Errorf("%w to earlier requests, so this one was not sent", err)
 	default:
 		err.Missing = NoConnection
 	}
 	return err
-}
-
-// restartClock gives r its time anew, after an answer that asks for another request.
-func (r *Request) restartClock() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.since = r.queue.sender.now()
-}
-
-// atMostPatience shortens a delay that r could not wait for, as with the last renewals of a lease.
-func (r *Request) atMostPatience(delay time.Duration) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return min(cmp.Or(r.Patience, delay), delay)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding"
 	"io"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -31,9 +33,13 @@ type server struct {
 	*transport.Sender
 	replicas      transport.Replicas // of the requests that start from now on
 	login, answer atomic.Int64       // how long each takes, for pipelines that begin from now on
+	cost          atomic.Int64       // of each command, for all connections together
 	fails         atomic.Bool        // their connections break instead of answering
 
-	inFlight, commands, plain, cancellable atomic.Int64
+	inFlight, commands, probes, plain, cancellable atomic.Int64
+
+	mu     sync.Mutex
+	freeAt time.Time // when the server has run the commands that it has got
 }
 
 // withServer runs test on virtual time.
@@ -44,7 +50,7 @@ func withServer(t *testing.T, test func(*testing.T, *server)) {
 	client.AddHook(s)
 	synctest.Test(t, func(t *testing.T) {
 		s.Sender = transport.New(topology.Of(client), transport.Options{})
-		defer time.Sleep(3 * forever) // until the workers have ended
+		defer time.Sleep(3 * forever) // until the flights have ended
 		test(t, s)
 	})
 }
@@ -77,7 +83,11 @@ func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPip
 				wait.SetVal(1)
 				continue
 			}
-			s.commands.Add(1)
+			if strings.Contains(cmd.Args()[1].(string), "probe") {
+				s.probes.Add(1)
+			} else {
+				s.commands.Add(1)
+			}
 			if m, is := cmd.Args()[len(cmd.Args())-1].(encoding.BinaryMarshaler); is {
 				_, _ = m.MarshalBinary() // as go-redis does when it writes
 			}
@@ -87,9 +97,25 @@ func (s *server) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPip
 				cmd.(interface{ SetVal(any) }).SetVal(int64(1))
 			}
 		}
-		time.Sleep(time.Duration(answer))
+		time.Sleep(s.backlogAfter(len(cmds)) + time.Duration(answer))
 		return cmds[0].Err()
 	}
+}
+
+// backlogAfter adds commands to the backlog, and returns how long the server needs for all of it.
+func (s *server) backlogAfter(commands int) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	backlog := max(time.Until(s.freeAt), 0) + time.Duration(commands)*time.Duration(s.cost.Load())
+	s.freeAt = time.Now().Add(backlog)
+	return backlog
+}
+
+// pause makes the server answer nothing for d.
+func (s *server) pause(d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.freeAt = time.Now().Add(d)
 }
 
 // A call is a request and its receiver.
@@ -124,6 +150,42 @@ func (s *server) start(t *testing.T) *call {
 	c.Replicas = s.replicas
 	s.Send(&c.Request)
 	return c
+}
+
+// attempt makes an attempt with a deadline, and returns the error that its caller gets.
+func (s *server) attempt(deadline time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), deadline)
+	defer cancel()
+	c := newCall(ctx)
+	c.Patience, c.MaxDelay = time.Minute, time.Minute
+	s.Send(&c.Request)
+	select {
+	case res := <-c.result:
+		return res.Err
+	case <-ctx.Done():
+		return c.GiveUp(ctx.Err()).Err
+	}
+}
+
+// offer makes attempts at a rate for the given time. It returns how many have succeeded, and the last error.
+func (s *server) offer(rate int, lasts, deadline time.Duration) (served int, last error) {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for range int(lasts.Seconds() * float64(rate)) {
+		calls.Go(func() {
+			err := s.attempt(deadline)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				last = err
+			} else {
+				served++
+			}
+		})
+		time.Sleep(time.Second / time.Duration(rate))
+	}
+	calls.Wait()
+	return served, last
 }
 
 // wait returns the result that a caller gets, and after what time.

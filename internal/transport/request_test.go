@@ -3,12 +3,9 @@ package transport_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
@@ -19,12 +16,13 @@ func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
 				for _, limit := range []time.Duration{4 * timeout, timeout * 3 / 2, timeout * 3 / 2} {
 					res, took := s.start(t).wait()
 					require.ErrorContains(t, res.Err, text)
-					require.True(t, res.Delivery.MayStillRun())
+					require.Equal(t, limit == 4*timeout, res.Delivery.MayStillRun(), "only the first has left")
 					require.Less(t, took, limit)
 					require.Greater(t, took, limit*2/3)
 				}
 				require.True(t, s.State("job").IsSilent())
 				s.takes(0, time.Millisecond)
+				time.Sleep(2 * time.Second) // until a probe is due
 				res, _ := s.start(t).wait()
 				require.NoError(t, res.Err)
 				require.False(t, s.State("job").IsSilent())
@@ -45,43 +43,6 @@ func TestARequestGoesOnAfterItsCallerHasGivenUp(t *testing.T) {
 	})
 }
 
-func TestAnOverdueRequestIsSentOnAnotherConnection(t *testing.T) {
-	withServer(t, func(t *testing.T, s *server) {
-		s.takes(0, forever)
-		c := s.start(t)
-		synctest.Wait()
-		s.takes(timeout, timeout)
-		res, took := c.wait()
-		require.NoError(t, res.Err)
-		require.Equal(t, transport.Copied, res.Delivery)
-		require.Equal(t, 3*timeout, took)
-	})
-}
-
-func TestAServerThatStaysSlowGetsNoFurtherCopies(t *testing.T) {
-	withServer(t, func(t *testing.T, s *server) {
-		s.takes(0, timeout*3/2)
-		for range 10 {
-			res, _ := s.start(t).wait()
-			require.NoError(t, res.Err)
-		}
-		require.EqualValues(t, 11, s.commands.Load())
-	})
-}
-
-func TestOtherConnectionsAreTriedAlsoIfTheFirstCallerLeftEarly(t *testing.T) {
-	withServer(t, func(t *testing.T, s *server) {
-		s.takes(0, forever)
-		s.start(t)
-		time.Sleep(time.Minute)
-		c := s.start(t)
-		time.Sleep(timeout / 2)
-		s.takes(0, time.Millisecond)
-		res, _ := c.wait()
-		require.NoError(t, res.Err)
-	})
-}
-
 func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
 	const readTimeout = 5 * time.Second // go-redis's default
 	for _, c := range []struct{ patience, waited, want time.Duration }{
@@ -98,7 +59,7 @@ func TestPatienceLastsAsLongAsTheClientWouldWait(t *testing.T) {
 			res, took := r.wait()
 			require.Error(t, res.Err)
 			require.Equal(t, c.want, took)
-			require.EqualValues(t, 1, r.resendings.Load(), "another connection is still tried early")
+			require.Positive(t, s.probes.Load(), "another connection is still tried early")
 		})
 	}
 }

@@ -19,9 +19,8 @@ func Close(tb testing.TB, locker io.Closer) {
 	}
 }
 
-// VerifyNoLeaks runs the tests of a package, and fails if goroutines are left after a minute. Idle workers of the
-// library end after a second, go-redis dials for a second after its client is closed, and on a busy machine
-// a worker needs many seconds to fail the requests of a full queue.
+// VerifyNoLeaks runs the tests of a package, and fails if goroutines are left after a minute. go-redis dials for a
+// second after its client is closed, and on a busy machine the library needs many seconds to fail the requests of a full queue.
 func VerifyNoLeaks(m *testing.M, options ...goleak.Option) {
 	goleak.VerifyTestMain(Patient(m, options...), options...)
 }

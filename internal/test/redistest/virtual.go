@@ -30,7 +30,7 @@ func Virtual(t *testing.T, test func(*testing.T)) {
 	emptyPools()
 	defer emptyPools()
 	synctest.Test(t, func(t *testing.T) {
-		// Idle workers and go-redis's last dials end in this time. A goroutine that outlasts it has
+		// go-redis's last dials end in this time. A goroutine that outlasts it has
 		// leaked, and synctest fails the test.
 		t.Cleanup(func() { time.Sleep(2 * time.Minute) })
 		test(t)

@@ -112,7 +112,7 @@ func TestCopiesGiveTheirConnectionsBackWhileAServerStaysSlow(t *testing.T) {
 		time.Sleep(2 * time.Second) // for the copies
 		await(t, "a third of the pool is free", func() bool {
 			stats := client.PoolStats()
-			time.Sleep(20 * time.Millisecond) // longer than a worker takes between two requests
+			time.Sleep(20 * time.Millisecond) // longer than a connection is idle between two flights
 			later := client.PoolStats()
 			return max(stats.TotalConns-stats.IdleConns, later.TotalConns-later.IdleConns) <= poolSize*2/3
 		})

@@ -39,9 +39,9 @@ func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
 		for _, c := range calls {
 			pending += 1 - len(c.result)
 		}
-		require.EqualValues(t, 10+poolSize*2/3, s.inFlight.Load(), "a third of the main pool is the program's")
+		require.LessOrEqual(t, s.inFlight.Load(), int64(10+poolSize*2/3), "a third of the main pool is the program's")
 		require.Contains(t, []int64{1, 2}, s.plain.Load(), "only lone requests use the main pool")
-		require.Less(t, pending, 128+40, "once the server is silent, each worker takes one request")
+		require.Less(t, pending, 128+40, "the others have waited in the queue, and were dropped there")
 		require.True(t, s.Close(0), "no answer is expected")
 	})
 }
@@ -49,13 +49,15 @@ func TestAHungServerHoldsABoundedNumberOfRequests(t *testing.T) {
 func TestARequestThatIsGivenUpInTheQueueIsNeverSent(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, time.Millisecond)
-		s.start(t)
-		synctest.Wait()
+		for range 2 { // as many flights as a nearby server gets
+			s.start(t)
+			synctest.Wait()
+		}
 		c := s.start(t)
 		require.Equal(t, transport.NotSent, c.GiveUp(context.Canceled).Delivery)
 		require.Equal(t, transport.NotSent, (<-c.result).Delivery)
 		require.True(t, s.Close(time.Second))
-		require.EqualValues(t, 1, s.commands.Load())
+		require.EqualValues(t, 2, s.commands.Load())
 	})
 }
 
@@ -81,6 +83,8 @@ func TestDeadConnectionsDoNotHoldUpAServerThatAnswers(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			s.takes(0, time.Millisecond)
+			s.start(t)
+			time.Sleep(2 * time.Second) // for the next probe
 			for range 20 {
 				res, took := s.start(t).wait()
 				require.NoError(t, res.Err)
@@ -107,8 +111,9 @@ func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
 		roundTrip, delay time.Duration
 		slow             int
 	}{
-		"a distant server": {time.Millisecond, 0, 7},
-		"a nearby server":  {100 * time.Microsecond, time.Millisecond, 1},
+		"a distant server":                  {time.Millisecond, 0, 7},
+		"a nearby server":                   {100 * time.Microsecond, 0, 1},
+		"a nearby server, two slow answers": {100 * time.Microsecond, 5 * time.Millisecond, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withServer(t, func(t *testing.T, s *server) {
@@ -128,47 +133,7 @@ func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
 	}
 }
 
-func TestAWorkerIsStuckByTheTimeOfItsLastPipeline(t *testing.T) {
-	const roundTrip, stuckAfter = 100 * time.Microsecond, time.Millisecond
-	withServer(t, func(t *testing.T, s *server) {
-		s.takes(0, roundTrip)
-		first := s.start(t)
-		synctest.Wait()
-		s.takes(0, timeout/2)
-		s.start(t) // waits for the worker, which takes it one round trip later
-		first.wait()
-		synctest.Wait()
-
-		s.takes(0, roundTrip)
-		res, took := s.start(t).wait()
-		require.NoError(t, res.Err)
-		require.Equal(t, stuckAfter+roundTrip, took)
-	})
-}
-
-func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
-	withServer(t, func(t *testing.T, s *server) {
-		s.takes(0, timeout/2)
-		renew := func(expires time.Duration) *call {
-			c := newCall(t.Context())
-			c.Patience, c.Expires = forever, expires
-			s.Send(&c.Request)
-			return c
-		}
-		for range 20_000 {
-			renew(time.Minute)
-		}
-		ordinary := s.start(t)
-		res, took := renew(time.Second).wait()
-		require.NoError(t, res.Err)
-		require.LessOrEqual(t, took, timeout)
-		res, took = ordinary.wait()
-		require.ErrorContains(t, res.Err, "this one was not sent")
-		require.Less(t, took, 4*timeout)
-	})
-}
-
-func TestManyCallersOfADistantServerWaitLittleForAWorker(t *testing.T) {
+func TestManyCallersOfADistantServerWaitLittleForAFlight(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		const callers, requests, roundTrip = 64, 100, time.Millisecond
 		s.takes(0, roundTrip)

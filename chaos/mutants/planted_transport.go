@@ -1,0 +1,82 @@
+package main
+
+const inTransport = "./internal/transport "
+
+// forTransport has bugs in the three rules of the transport: order, window and probe.
+var forTransport = []Mutant{
+	{
+		Name: "newest-request-goes-first", Breaks: "rule 6, its own bound",
+		File: "internal/transport/order.go", Old: "r.sentAt - r.Waited", New: "-r.sentAt",
+		Test: inTransport + "TestAttemptsKeepTheirOrderWhileAllCanBeServed",
+	},
+	{
+		Name: "further-step-goes-last", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/order.go", Old: "r.sentAt - r.Waited", New: "r.sentAt",
+		Test: inTransport + "TestAFurtherStepGoesByTheAgeOfItsCall",
+	},
+	{
+		Name: "renewals-wait-behind-calls", Breaks: "rule 7, progress",
+		File: "internal/transport/order.go", Old: "r.Expires - never", New: "r.Expires",
+		Test: inTransport + "TestRenewalsGoFirstButLetOtherRequestsTimeOut",
+	},
+	{
+		Name: "late-attempt-keeps-its-turn", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/order.go", Old: "return r.isAttempt() &&", New: "return false &&",
+		Test: inTransport + "TestLateAttemptsLetNewerOnesPassInOverload",
+	},
+	{
+		Name: "nodes-pass-over-different-attempts", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/order.go", Old: "r.sentAt.Truncate(cohort)", New: "r.sentAt",
+		Test: "./chaos/internal/compare/play TestASlowServerServesItsCapacityAtFourTimesTheLoad",
+	},
+	{
+		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "w.roundTrip > w.target() ||", New: "false ||",
+		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
+	},
+	{
+		Name: "window-never-opens", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "|| fits > w.size", New: "",
+		Test: inTransport + "TestPausesOfTheServerFailNoAttempt",
+	},
+	{
+		Name: "distance-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "2*w.distance", New: "0",
+		Test: inTransport + "TestTheWindowOpensForADistantServer",
+	},
+	{
+		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "f.backlog <= minWindow &&", New: "false &&",
+		Test: inTransport + "TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow",
+	},
+	{
+		Name: "no-probe-is-sent", Breaks: "rule 7, progress",
+		File: "internal/transport/lane.go", Old: "l.isAwaited(now)", New: "false",
+		Test: inTransport + "TestARequestOnADeadConnectionIsCopiedAfterAProbe",
+	},
+	{
+		Name: "probe-tries-one-connection", Breaks: "rule 7, progress",
+		File: "internal/transport/probe.go", Old: "idle+1)", New: "1)",
+		Test: "./internal/test/timeouts TestCallsOutliveDeadIdleConnections",
+	},
+	{
+		Name: "pause-looks-like-a-dead-connection", Breaks: "rule 9, no more load",
+		File: "internal/transport/probe.go", Old: " && now-earlier.since > 2*(now-f.since)", New: "",
+		Test: inTransport + "TestAPauseOfTheServerCausesNoCopy",
+	},
+	{
+		Name: "hung-server-gets-new-attempts", Breaks: "rule 9, no more load",
+		File: "internal/transport/lane.go", Old: "case now >= l.overdueAt(),", New: "case false,",
+		Test: inTransport + "TestTheQueueWaitsWhileAnAnswerIsOverdue",
+	},
+	{
+		Name: "time-in-the-queue-counts", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/deadline.go", Old: "return r.lane.advancedAt", New: "return 0",
+		Test: inTransport + "TestAnAttemptWaitsForAServerThatAnswersUntilItsMaxDelay",
+	},
+	{
+		Name: "late-answer-is-a-second-result", Breaks: "rule 5, a true result",
+		File: "internal/transport/request.go", Old: "decides := !r.isFinished &&", New: "decides := true &&",
+		Test: inTransport + "TestALateAnswerIsNoSecondResult",
+	},
+}

@@ -1,0 +1,38 @@
+// Package health names the states of a Redis server, and the errors of one that grants no lock. It does not import
+// go-redis, so the root package can use it.
+package health
+
+import (
+	"errors"
+	"fmt"
+)
+
+// A State says how a server has behaved lately. Time alone never improves it: a failure stays known until the
+// server answers.
+type State uint8
+
+// The states.
+const (
+	Healthy     State = iota
+	Failing           // the server replies with errors, such as LOADING or READONLY
+	Hanging           // requests wait in vain: the server hangs, its connections are dead, or its replicas are missing
+	Unreachable       // requests fail before their timeout: connections are refused or reset
+)
+
+// IsSilent reports whether the server has left its latest request unanswered.
+func (s State) IsSilent() bool { return s >= Hanging }
+
+// These errors are of a server that is well, but grants no lock.
+var (
+	// ErrFailoverGuard says that the server is within its failover guard.
+	ErrFailoverGuard = errors.New("failover guard")
+
+	// ErrGuardLacksReplicas is an ErrFailoverGuard whose time starts only when replicas connect.
+	ErrGuardLacksReplicas = fmt.Errorf("%w", ErrFailoverGuard)
+
+	// ErrOverloaded says that a request has not got its turn in time, because of the other requests of its process.
+	ErrOverloaded = errors.New("other requests of this process go first")
+
+	// ErrUnconfirmed says that too few replicas had confirmed a write when the wait for them ended.
+	ErrUnconfirmed = errors.New("waiting for replicas to confirm the write")
+)

@@ -1,0 +1,102 @@
+package transport
+
+import (
+	"math/bits"
+	"slices"
+	"sort"
+	"time"
+)
+
+// The rule of order: whose turn is it?
+//
+// Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
+// in the connection pool of a plain lock. But if more attempts arrive than the server can run, the oldest would
+// always get its turn too late, and no call would succeed. So an attempt that is late lets the others pass. It
+// is not refused: it leaves when there is room, or fails at a limit of its own.
+
+// isFullFor reports whether the queue has no place for r. Renewals have extra ones, so that a flood loses no lease.
+func (l *lane) isFullFor(r *Request) bool {
+	const maxQueued = 1 << 16 // bounds the memory of a lane
+	return len(l.queue) >= 2*maxQueued || len(l.queue) >= maxQueued && r.Expires == 0
+}
+
+// rank returns the place of r in a queue. The lowest goes first.
+func (r *Request) rank() instant {
+	if r.Expires > 0 {
+		return r.sentAt + r.Expires - never // before all others
+	}
+	return r.sentAt - r.Waited
+}
+
+// enqueue adds a copy of r to the queue.
+func (l *lane) enqueue(r *Request) {
+	r.lane = l
+	r.copies++
+	if r.isAttempt() {
+		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
+	}
+	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
+	l.queue, l.passed = slices.Insert(l.queue, place, r), min(l.passed, place)
+	l.dispatch()
+}
+
+// isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
+// the queue is too long to be served in time anyway, r needs two more: for a further step of its call, and for the work.
+//
+// The nodes of a quorum must pass over the same attempts, or few would get a majority. So the attempts of a moment
+// form a cohort, which becomes late as a whole, and each node serves the oldest of each cohort. The newest cohort is
+// never late.
+func (l *lane) isLate(r *Request, now instant) bool {
+	needed := l.window.roundTrip
+	if needed+time.Duration(len(l.queue))*l.window.perRequest > r.usefulFor*7/8 {
+		needed *= 3
+	}
+	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
+	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
+	began := r.sentAt.Truncate(cohort)
+	return r.isAttempt() && began+cohort <= l.lastAttemptAt && began+r.usefulFor-now < needed
+}
+
+// take removes up to size requests from the queue. If late attempts get a turn, the newest go first, because they
+// have the most time left.
+func (l *lane) take(size int, now instant) []*Request {
+	if l.passed > 0 && !l.isLate(l.queue[l.passed-1], now) {
+		l.passed = 0 // The server has become quicker.
+	}
+	taken, late, next := make([]*Request, 0, min(size, len(l.queue))), l.queue[:l.passed], l.passed
+	for ; next < len(l.queue) && len(taken) < size; next++ {
+		if r := l.queue[next]; l.isLate(r, now) {
+			late = append(late, r)
+		} else if !r.dropIfUseless(now) {
+			taken = append(taken, r)
+		}
+	}
+	for ; len(late) > 0 && len(taken) < size; late = late[:len(late)-1] {
+		if r := late[len(late)-1]; !r.dropIfUseless(now) {
+			taken = append(taken, r)
+		}
+	}
+	gone := next - len(late)
+	copy(l.queue[gone:], late) // closes the gap
+	clear(l.queue[:gone])
+	l.queue, l.passed = l.queue[gone:], len(late)
+	return taken
+}
+
+// isUseless reports whether a further copy of r need not be sent.
+func (r *Request) isUseless(now instant) bool {
+	return r.isFinished || r.isWithdrawn || now >= r.deadline()
+}
+
+// dropIfUseless ends a queued copy of r and reports true, if that is useless. The caller removes it from the queue.
+func (r *Request) dropIfUseless(now instant) bool {
+	if !r.isUseless(now) {
+		return false
+	}
+	err := ErrUnwanted
+	if !r.isWithdrawn {
+		err = r.timeoutError(now, r.limit())
+	}
+	r.sender.Go(func() { r.finish(Result{Err: err}) }) // Receivers must not be called with the mutex held.
+	return true
+}

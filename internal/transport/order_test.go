@@ -1,0 +1,111 @@
+package transport_test
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/health"
+)
+
+func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		renew := func(expires time.Duration) *call {
+			c := newCall(t.Context())
+			c.Patience, c.Expires = forever, expires
+			s.Send(&c.Request)
+			return c
+		}
+		for range 20_000 {
+			renew(time.Minute)
+		}
+		ordinary := s.start(t)
+		res, took := renew(time.Second).wait()
+		require.NoError(t, res.Err)
+		require.LessOrEqual(t, took, timeout)
+		res, took = ordinary.wait()
+		require.ErrorIs(t, res.Err, health.ErrOverloaded)
+		require.Less(t, took, 4*timeout)
+	})
+}
+
+func TestAFloodOfCallsLeavesRoomForRenewals(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		var last *call
+		for range 70_000 {
+			last = s.start(t)
+			last.Unawaited()
+		}
+		require.ErrorIs(t, (<-last.result).Err, health.ErrOverloaded)
+		renewal := newCall(t.Context())
+		renewal.Expires = time.Second
+		s.Send(&renewal.Request)
+		require.NoError(t, (<-renewal.result).Err)
+	})
+}
+
+func TestAFurtherStepGoesByTheAgeOfItsCall(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		for range 10_000 {
+			s.start(t)
+		}
+		step := newCall(t.Context())
+		step.Waited = time.Millisecond
+		s.Send(&step.Request)
+		_, took := step.wait()
+		require.LessOrEqual(t, took, timeout)
+	})
+}
+
+func TestLateAttemptsLetNewerOnesPassInOverload(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		const capacity, seconds = 200, 10
+		s.cost.Store(int64(time.Second / capacity))
+		served, err := s.offer(4*capacity, seconds*time.Second, time.Second)
+		require.Greater(t, served, capacity*seconds*9/10)
+		require.ErrorIs(t, err, health.ErrOverloaded)
+	})
+}
+
+func TestAttemptsKeepTheirOrderWhileAllCanBeServed(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.cost.Store(int64(5 * time.Millisecond))
+		var workers sync.WaitGroup
+		for range 160 { // Each waits for 0.8 s.
+			workers.Go(func() {
+				for range 20 {
+					if err := s.attempt(time.Second); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		workers.Wait()
+	})
+}
+
+func TestAnAttemptWaitsForAServerThatAnswersUntilItsMaxDelay(t *testing.T) {
+	for maxDelay, isServed := range map[time.Duration]bool{15 * time.Second: true, 8 * time.Second: false} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.cost.Store(int64(time.Millisecond))
+			for range 10_000 {
+				s.start(t)
+			}
+			c := newCall(t.Context())
+			c.Patience, c.MaxDelay = maxDelay, maxDelay
+			s.Send(&c.Request)
+			res, took := c.wait()
+			if isServed {
+				require.NoError(t, res.Err)
+			} else {
+				require.ErrorIs(t, res.Err, health.ErrOverloaded)
+				require.Equal(t, maxDelay, took)
+			}
+		})
+	}
+}

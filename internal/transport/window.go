@@ -1,0 +1,73 @@
+package transport
+
+import (
+	"cmp"
+	"time"
+)
+
+// The rule of the window: how many requests may be in flight?
+//
+// As many as the server answers in an eighth of its callers' time. A request cannot be taken back, so a longer
+// backlog in the server would bring answers that nobody waits for, and each late grant would need a release. The
+// other requests wait in the queue, where their callers can withdraw them.
+//
+// A slow answer can also come from the network or from a pause. So the window allows for the distance, and
+// opens again within a few round trips.
+type window struct {
+	size     int // requests
+	answered int // requests, in all
+
+	callersTime time.Duration // of the latest attempts that were answered
+	roundTrip   time.Duration // of the latest answer, from when its request was written
+	perRequest  time.Duration // that round trip, divided by the requests that were answered in it
+	distance    time.Duration // the part of a round trip that a smaller window would not save
+	quickest    time.Duration // the shortest round trip
+}
+
+const (
+	// minWindow requests are too few to be the cause of a slow answer.
+	minWindow = 8
+
+	// firstWindow serves a burst to a distant server in a few round trips, and does not swamp a slow one.
+	firstWindow = 128
+
+	maxWindow = farFlights * maxPipeline
+
+	// maxGrowth limits what one answer can prove: a flight may be quick because it has passed others.
+	maxGrowth = 4
+
+	// smoothing is about how many quick answers it takes to forget a longer distance.
+	smoothing = 16
+
+	// usualTime is go-redis's default ReadTimeout. It stands in for the callers' time until an attempt is answered.
+	usualTime = 5 * time.Second
+)
+
+// target returns the round trip that the window aims at. A distant server gets twice its distance, or the window
+// could not grow. That ends at three quarters of the callers' time, because the backlog of other processes also
+// looks like distance.
+func (w *window) target() time.Duration {
+	return max(w.callersTime/8, min(2*w.distance, w.callersTime*3/4))
+}
+
+// recordAnswer adapts the window to the answer to f.
+func (w *window) recordAnswer(f *flight, now instant) {
+	w.answered += len(f.requests)
+	w.callersTime = cmp.Or(f.callersTime, w.callersTime)
+	w.roundTrip = max(now-f.since, 1)
+	w.quickest = min(cmp.Or(w.quickest, never), w.roundTrip)
+	switch {
+	case w.distance == 0, f.backlog <= minWindow && w.roundTrip > w.distance:
+		w.distance = w.roundTrip
+	case w.roundTrip < w.distance: // It falls slowly, so that jitter does not look like a backlog.
+		w.distance -= (w.distance - w.roundTrip) / smoothing
+	}
+
+	// A quick answer never closes the window, because the server may only have had little to do.
+	answered := w.answered - f.answeredBefore
+	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
+	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
+	if w.roundTrip > w.target() || fits > w.size {
+		w.size = min(max(fits, minWindow), maxWindow)
+	}
+}

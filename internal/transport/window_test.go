@@ -1,0 +1,56 @@
+package transport_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheWindowKeepsTheBacklogOutOfASlowServer(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, time.Millisecond)
+		s.offer(50_000, 100*time.Millisecond, time.Second) // opens the window
+		s.cost.Store(int64(5 * time.Millisecond))
+		var backlog time.Duration
+		measured := make(chan struct{})
+		time.AfterFunc(7*time.Second, func() { backlog = s.backlogAfter(0); close(measured) })
+		s.offer(800, 8*time.Second, time.Second)
+		<-measured
+		require.InDelta(t, 0.125, backlog.Seconds(), 0.075, "an eighth of the callers' time")
+	})
+}
+
+func TestTheWindowOpensForADistantServer(t *testing.T) {
+	for _, roundTrip := range []time.Duration{100 * time.Millisecond, 300 * time.Millisecond} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.takes(0, roundTrip)
+			s.offer(100, time.Second, time.Second)
+			_, err := s.offer(int(400*time.Second/roundTrip), 5*time.Second, 6*roundTrip) // 400 in flight
+			require.NoError(t, err, roundTrip)
+		})
+	}
+}
+
+func TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, time.Millisecond)
+		s.offer(500, time.Second, time.Second)
+		s.takes(0, 300*time.Millisecond)
+		served, _ := s.offer(500, 20*time.Second, time.Second)
+		require.Greater(t, served, 500*20*8/10)
+	})
+}
+
+func TestPausesOfTheServerFailNoAttempt(t *testing.T) {
+	for _, roundTrip := range []time.Duration{time.Millisecond, 50 * time.Millisecond} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.takes(0, roundTrip)
+			for i := range 4 {
+				time.AfterFunc(time.Duration(1+i)*time.Second, func() { s.pause(600 * time.Millisecond) })
+			}
+			_, err := s.offer(2000, 5*time.Second, time.Second)
+			require.NoError(t, err, roundTrip)
+		})
+	}
+}
