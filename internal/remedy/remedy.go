@@ -21,6 +21,8 @@ import (
 // ForForeignKey is the remedy for a key that another program has set.
 var ForForeignKey = say("%s, or delete it if that program does not need it", wording.UseAnotherKey)
 
+var forOverload = say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
+
 // A Remedy says what to do about an error. The zero Remedy says nothing.
 type Remedy struct {
 	wording.Message
@@ -49,6 +51,9 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 
 // Explain adds to an error what to do about it. key is the lock's.
 func Explain(err error, c *topology.Client, key string) error {
+	if errors.Is(err, health.ErrOverloaded) { // first, because thousands of calls fail so while the processor is scarce
+		return &Error{err, forOverload}
+	}
 	if echoedLogin.MatchString(err.Error()) {
 		err = censored{err}
 	}
@@ -90,8 +95,6 @@ func For(err error, c *topology.Client, key string) Remedy {
 		return find(tlsRemedies, text)
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
-	case errors.Is(err, health.ErrOverloaded):
-		return say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
 	case IsUnconfirmed(err):
 		return say("wait if a failover is under way; otherwise repair the replicas (see INFO replication), or "+
 			"lower %s and accept that a failover may lose locks; if they are slow or far away, "+

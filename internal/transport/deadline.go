@@ -12,7 +12,7 @@ import (
 // This file bounds how long a caller waits for a request, and explains why it had no result in time. The
 // Sender's mutex must be held for the methods that are not exported.
 
-// ErrTimeout is the reason for GiveUp once Poll has returned 0.
+// ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
 var ErrTimeout = errors.New("no answer in time")
 
 // LongestWait gives a server one timeout to answer, and two and a half more for a new connection. That leaves a margin
@@ -59,11 +59,11 @@ func (r *Request) longestSilence() time.Duration {
 	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
 }
 
-// Poll returns how long a caller may sleep before it polls again, or 0 if the time for r is over.
-func (r *Request) Poll() time.Duration {
+// TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.
+func (r *Request) TimeLeft() time.Duration {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	return max(min(r.deadline()-r.sender.now(), r.Timeout), 0)
+	return max(r.deadline()-r.sender.now(), 0)
 }
 
 // Hurry limits the wait for r to the node timeout. Call it once a majority has voted, so that a slow

@@ -191,7 +191,7 @@ func (s *server) offer(rate int, lasts, deadline time.Duration) (served int, las
 // wait returns the result that a caller gets, and after what time.
 func (c *call) wait() (transport.Result, time.Duration) {
 	began := time.Now()
-	for sleep := c.Poll(); sleep > 0; sleep = c.Poll() {
+	for sleep := c.TimeLeft(); sleep > 0; sleep = c.TimeLeft() {
 		select {
 		case res := <-c.result:
 			return res, time.Since(began)
