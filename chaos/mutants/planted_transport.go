@@ -26,12 +26,12 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "nodes-pass-over-different-attempts", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/order.go", Old: "r.sentAt.Truncate(cohort)", New: "r.sentAt",
+		File: "internal/transport/order.go", Old: " + r.sentAt - began", New: "",
 		Test: "./chaos/internal/compare/play TestASlowServerServesItsCapacityAtFourTimesTheLoad",
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "w.roundTrip > w.target() ||", New: "false ||",
+		File: "internal/transport/window.go", Old: "w.roundTrip > w.target() &&", New: "false &&",
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
@@ -56,7 +56,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "probe-tries-one-connection", Breaks: "rule 7, progress",
-		File: "internal/transport/probe.go", Old: "idle+1)", New: "1)",
+		File: "internal/transport/probe.go", Old: "idle+1,", New: "1,",
 		Test: "./internal/test/timeouts TestCallsOutliveDeadIdleConnections",
 	},
 	{

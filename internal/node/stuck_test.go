@@ -49,7 +49,7 @@ func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 		n := newNode(t, client)
 		defer close(client.end)
 		call := node.Inspect(request(""))
-		for _, requests := range []int{100, 1 << 16} { // more than there are flights, and as many as may wait
+		for _, requests := range []int{100, 1 << 17} { // more than there are flights, and as many as may wait
 			for range requests {
 				defer n.Start(background, call, func(node.Reply) {}).GiveUp(context.Canceled)
 			}

@@ -271,7 +271,7 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 	type nodes = [][]answer
 	const withoutPatience = 700 * ms // three and a half node timeouts
 	slowly := []answer{agrees.at(time.Second)}
-	hung := []answer{hangs, hangs}
+	hung := []answer{hangs, hangs, hangs}
 	for name, c := range map[string]struct {
 		call    method
 		answers nodes

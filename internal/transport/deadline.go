@@ -22,28 +22,26 @@ func LongestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 // TimeoutWithin returns the longest Timeout with which the wait for a request ends within d.
 func TimeoutWithin(d time.Duration) time.Duration { return d / 7 * 2 }
 
-// deadline returns when the wait for r ends.
+// deadline brings movedUpAt up to date, and returns when the wait for r ends.
 //
 // Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
-// one that is ahead of r. For an attempt that ends with its MaxDelay.
+// one that is ahead of r. An attempt's wait still ends after its MaxDelay.
 func (r *Request) deadline() instant {
-	r.waitsSince = max(r.waitsSince, r.advancedAt())
-	wait := r.longestSilence()
-	if r.isAttempt() && !r.isFinished {
-		return min(r.waitsSince+wait, r.sentAt+max(wait, r.MaxDelay))
+	r.movedUpAt = max(r.movedUpAt, r.answerAhead())
+	end := max(r.since, r.movedUpAt) + r.longestSilence()
+	if r.isAttempt() {
+		return min(end, max(r.since+r.longestSilence(), r.sentAt+r.MaxDelay))
 	}
-	return r.waitsSince + wait
+	return end
 }
 
-// advancedAt returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
-func (r *Request) advancedAt() instant {
+// answerAhead returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
+func (r *Request) answerAhead() instant {
 	switch {
-	case r.isUnawaited:
-		return 0 // A slow node of a quorum must build no backlog.
-	case r.isCopied:
-		return 0 // It could be stuck again and again while others are answered.
+	case r.isUnawaited, r.isCopied: // A slow node of a quorum must build no backlog, and a copy may be stuck again.
+		return 0
 	case r.flight != nil:
-		return r.flight.advancedAt
+		return r.flight.movedUpAt
 	case r.Expires > 0:
 		return r.lane.answeredAt
 	}
@@ -53,7 +51,7 @@ func (r *Request) advancedAt() instant {
 // longestSilence returns how long r waits without an answer. Patience only lengthens that.
 func (r *Request) longestSilence() time.Duration {
 	wait := LongestWait(r.Timeout)
-	if r.toSilent && r.lane.answeredAt < r.sentAt {
+	if r.wasSilent && r.lane.answeredAt < r.sentAt {
 		wait = r.Timeout * 5 / 4 // Config.NodeTimeout promises one and a half.
 	}
 	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
@@ -66,24 +64,16 @@ func (r *Request) TimeLeft() time.Duration {
 	return max(r.deadline()-r.sender.now(), 0)
 }
 
-// Hurry limits the wait for r to the node timeout. Call it once a majority has voted, so that a slow
-// node does not delay the caller.
-func (r *Request) Hurry() {
-	r.sender.mu.Lock()
-	defer r.sender.mu.Unlock()
-	r.Patience = 0
-}
-
-// Unawaited says that no caller needs the answer to r. It is Hurry, and from now on the time behind other
+// Unawaited says that no caller needs the answer to r. Its patience ends, and from now on the time behind other
 // requests counts too.
 func (r *Request) Unawaited() {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.deadline() // brings waitsSince up to date
+	r.movedUpAt = max(r.movedUpAt, r.answerAhead())
 	r.isUnawaited, r.Patience = true, 0
 }
 
-// Await undoes Unawaited.
+// Await says that a caller needs the answer to r, and replaces its Patience.
 func (r *Request) Await(patience time.Duration) {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
@@ -101,7 +91,7 @@ func (r *Request) blame(reason error, now instant) error {
 		r.Waited >= LongestWait(r.Timeout) // an earlier step of the call was
 	isInTrouble := r.lane.state(now).IsSilent() || r.isCrowdedOut(now)
 	if isOverdue || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
-		return r.timeoutError(now, TimeoutError{Limit: waited.Round(time.Millisecond), LimitBy: ByContext})
+		return r.timeoutError(now, TimeoutError{Missing: NoAnswer, Limit: waited.Round(time.Millisecond), LimitBy: ByContext})
 	}
 	return reason
 }
@@ -110,20 +100,20 @@ func (r *Request) blame(reason error, now instant) error {
 func (r *Request) limit() TimeoutError {
 	switch {
 	case r.Patience >= r.lane.readTimeout:
-		return TimeoutError{Limit: r.lane.readTimeout, LimitBy: ByReadTimeout}
+		return TimeoutError{Missing: NoAnswer, Limit: r.lane.readTimeout, LimitBy: ByReadTimeout}
 	case r.Patience > 0:
-		return TimeoutError{Limit: r.Patience.Round(time.Millisecond), LimitBy: ByLease}
+		return TimeoutError{Missing: NoAnswer, Limit: r.Patience.Round(time.Millisecond), LimitBy: ByLease}
 	}
-	return TimeoutError{Limit: r.Timeout, LimitBy: ByNodeTimeout}
+	return TimeoutError{Missing: NoAnswer, Limit: r.Timeout, LimitBy: ByNodeTimeout}
 }
 
 // isCrowdedOut reports whether r has spent most of its time behind requests that the server has answered.
 func (r *Request) isCrowdedOut(now instant) bool {
-	advancedAt := max(r.waitsSince, r.advancedAt())
+	movedUpAt := max(r.movedUpAt, r.answerAhead())
 	if r.flight == nil {
-		advancedAt = r.lane.answeredAt
+		movedUpAt = r.lane.answeredAt
 	}
-	return !r.isFinished && advancedAt-r.sentAt > now-advancedAt
+	return movedUpAt-r.since > now-movedUpAt
 }
 
 // timeoutError returns the error of r, whose time is over at limit. A request that waits for replicas follows an
@@ -163,7 +153,7 @@ func (r *Request) whatIsMissing(err *TimeoutError) error {
 	l, f := r.lane, r.flightAhead()
 	main, pipelines := l.pools()
 	isWritten := f != nil && f.isWritten
-	switch err.Missing = NoAnswer; {
+	switch {
 	case r.isCopied || r.flight != nil && isWritten:
 	case l.dialErr != nil:
 		err.Missing, err.Cause = NoConnection, l.dialErr

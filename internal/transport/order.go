@@ -14,10 +14,11 @@ import (
 // always get its turn too late, and no call would succeed. So an attempt that is late lets the others pass. It
 // is not refused: it leaves when there is room, or fails at a limit of its own.
 
-// isFullFor reports whether the queue has no place for r. Renewals have extra ones, so that a flood loses no lease.
+// isFullFor reports whether the queue has no place for r. Attempts get only half of the places, so that a flood
+// of them loses no lease and leaves no key.
 func (l *lane) isFullFor(r *Request) bool {
-	const maxQueued = 1 << 16 // bounds the memory of a lane
-	return len(l.queue) >= 2*maxQueued || len(l.queue) >= maxQueued && r.Expires == 0
+	const maxQueued = 1 << 17 // bounds the memory of a lane
+	return len(l.queue) >= maxQueued || r.isAttempt() && len(l.queue) >= maxQueued/2
 }
 
 // rank returns the place of r in a queue. The lowest goes first.
@@ -36,34 +37,33 @@ func (l *lane) enqueue(r *Request) {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
-	l.queue, l.passed = slices.Insert(l.queue, place, r), min(l.passed, place)
+	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
 	l.dispatch()
 }
 
 // isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
 // the queue is too long to be served in time anyway, r needs two more: for a further step of its call, and for the work.
 //
-// The nodes of a quorum must pass over the same attempts, or few would get a majority. So the attempts of a moment
+// The nodes of a quorum must then pass over the same attempts, or few would get a majority. So the attempts of a moment
 // form a cohort, which becomes late as a whole, and each node serves the oldest of each cohort. The newest cohort is
 // never late.
 func (l *lane) isLate(r *Request, now instant) bool {
-	needed := l.window.roundTrip
-	if needed+time.Duration(len(l.queue))*l.window.perRequest > r.usefulFor*7/8 {
-		needed *= 3
-	}
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
-	began := r.sentAt.Truncate(cohort)
-	return r.isAttempt() && began+cohort <= l.lastAttemptAt && began+r.usefulFor-now < needed
+	began, needed := r.sentAt.Truncate(cohort), l.window.roundTrip
+	if needed+time.Duration(len(l.queue))*l.window.perRequest > r.usefulFor*7/8 {
+		needed = 3*needed + r.sentAt - began
+	}
+	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed
 }
 
 // take removes up to size requests from the queue. If late attempts get a turn, the newest go first, because they
 // have the most time left.
 func (l *lane) take(size int, now instant) []*Request {
-	if l.passed > 0 && !l.isLate(l.queue[l.passed-1], now) {
-		l.passed = 0 // The server has become quicker.
+	if l.late > 0 && !l.isLate(l.queue[l.late-1], now) {
+		l.late = 0 // The server has become quicker.
 	}
-	taken, late, next := make([]*Request, 0, min(size, len(l.queue))), l.queue[:l.passed], l.passed
+	taken, late, next := make([]*Request, 0, min(size, len(l.queue))), l.queue[:l.late], l.late
 	for ; next < len(l.queue) && len(taken) < size; next++ {
 		if r := l.queue[next]; l.isLate(r, now) {
 			late = append(late, r)
@@ -79,7 +79,7 @@ func (l *lane) take(size int, now instant) []*Request {
 	gone := next - len(late)
 	copy(l.queue[gone:], late) // closes the gap
 	clear(l.queue[:gone])
-	l.queue, l.passed = l.queue[gone:], len(late)
+	l.queue, l.late = l.queue[gone:], len(late)
 	return taken
 }
 

@@ -32,13 +32,14 @@ func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
 	})
 }
 
-func TestAFloodOfCallsLeavesRoomForRenewals(t *testing.T) {
+func TestAFloodOfAttemptsLeavesRoomForRenewals(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, timeout/2)
 		var last *call
 		for range 70_000 {
-			last = s.start(t)
-			last.Unawaited()
+			last = newCall(t.Context())
+			last.MaxDelay = timeout
+			s.Send(&last.Request)
 		}
 		require.ErrorIs(t, (<-last.result).Err, health.ErrOverloaded)
 		renewal := newCall(t.Context())
@@ -76,7 +77,7 @@ func TestAttemptsKeepTheirOrderWhileAllCanBeServed(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.cost.Store(int64(5 * time.Millisecond))
 		var workers sync.WaitGroup
-		for range 160 { // Each waits for 0.8 s.
+		for range 150 { // Each waits for 0.75 s.
 			workers.Go(func() {
 				for range 20 {
 					if err := s.attempt(time.Second); err != nil {

@@ -88,3 +88,19 @@ func TestALateAnswerIsNoSecondResult(t *testing.T) {
 		require.EqualValues(t, 2, s.commands.Load())
 	})
 }
+
+func TestOneProbeFreesFlightsThatHaveLeftOneAfterTheOther(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, forever)
+		var calls []*call
+		for range 2 {
+			calls = append(calls, s.start(t))
+			time.Sleep(2 * time.Millisecond)
+		}
+		s.takes(0, time.Millisecond)
+		time.Sleep(2*timeout + 10*time.Millisecond)
+		for _, c := range calls {
+			require.Len(t, c.result, 1)
+		}
+	})
+}

@@ -25,29 +25,22 @@ type window struct {
 }
 
 const (
-	// minWindow requests are too few to be the cause of a slow answer.
-	minWindow = 8
+	minWindow   = 8   // requests; too few to be the cause of a slow answer
+	firstWindow = 128 // serves a burst to a distant server in a few round trips, and does not swamp a slow one
+	maxWindow   = farFlights * maxPipeline
 
-	// firstWindow serves a burst to a distant server in a few round trips, and does not swamp a slow one.
-	firstWindow = 128
+	maxGrowth = 4  // limits what one answer can prove: a flight may be quick because it has passed others
+	smoothing = 16 // about how many quick answers it takes to forget a longer distance
 
-	maxWindow = farFlights * maxPipeline
-
-	// maxGrowth limits what one answer can prove: a flight may be quick because it has passed others.
-	maxGrowth = 4
-
-	// smoothing is about how many quick answers it takes to forget a longer distance.
-	smoothing = 16
-
-	// usualTime is go-redis's default ReadTimeout. It stands in for the callers' time until an attempt is answered.
+	// usualTime is go-redis's default ReadTimeout. It stands in for the callers' time while no attempt waits.
 	usualTime = 5 * time.Second
 )
 
 // target returns the round trip that the window aims at. A distant server gets twice its distance, or the window
 // could not grow. That ends at three quarters of the callers' time, because the backlog of other processes also
-// looks like distance.
+// looks like distance. But no target is near the quickest round trip, which no window could reach.
 func (w *window) target() time.Duration {
-	return max(w.callersTime/8, min(2*w.distance, w.callersTime*3/4))
+	return max(w.callersTime/8, min(2*w.distance, w.callersTime*3/4), w.quickest*3/2)
 }
 
 // recordAnswer adapts the window to the answer to f.
@@ -67,7 +60,8 @@ func (w *window) recordAnswer(f *flight, now instant) {
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
-	if w.roundTrip > w.target() || fits > w.size {
+	isTooLarge := w.roundTrip > w.target() && f.backlog > minWindow
+	if isTooLarge || fits > w.size {
 		w.size = min(max(fits, minWindow), maxWindow)
 	}
 }

@@ -54,3 +54,39 @@ func TestPausesOfTheServerFailNoAttempt(t *testing.T) {
 		})
 	}
 }
+
+func TestADeadlineNearTheDistanceDoesNotCloseTheWindow(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, 80*time.Millisecond)
+		served, _ := s.offer(1000, 5*time.Second, 100*time.Millisecond)
+		require.Greater(t, served, 5*250, "what a plain lock serves with 20 connections")
+	})
+}
+
+func TestOneSlowAnswerInLightTrafficDoesNotCloseTheWindow(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, 100*time.Millisecond)
+		require.NoError(t, s.attempt(time.Second))
+		s.pause(800 * time.Millisecond)
+		require.NoError(t, s.attempt(time.Second))
+		_, err := s.offer(100_000, time.Millisecond, 300*time.Millisecond)
+		require.NoError(t, err)
+	})
+}
+
+func TestOneHastyAttemptDoesNotHoldUpRenewals(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, time.Millisecond)
+		s.start(t).wait()
+		s.takes(0, 50*time.Millisecond) // The master is further away now.
+		require.Error(t, s.attempt(30*time.Millisecond))
+		var last *call
+		for range 2000 {
+			last = newCall(t.Context())
+			last.Expires = time.Minute
+			s.Send(&last.Request)
+		}
+		_, took := last.wait()
+		require.Less(t, took, time.Second)
+	})
+}

@@ -61,3 +61,16 @@ func TestAMasterThatHangsDuringWAITIsNotTakenForMissingReplicas(t *testing.T) {
 		require.NotContains(t, err.Error(), "replicas")
 	})
 }
+
+// The first request meets NOSCRIPT. That round trip is its own, and no wait behind others.
+func TestALoneCallIsNotToldOfOverload(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		client := redistest.NewLink(t, redistest.Start(t).Addr(), 100*time.Millisecond).Client()
+		require.NoError(t, client.Ping(background).Err())
+		ctx, cancel := context.WithTimeout(background, 150*time.Millisecond)
+		defer cancel()
+		_, err := newLocker(t, distlock.Config{}, client).TryAcquire(ctx, "job")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, distlock.ErrUnavailable)
+	})
+}

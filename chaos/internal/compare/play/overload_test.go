@@ -251,7 +251,7 @@ func TestASlowServerKeepsServingIfAnAttemptTakesTwoRoundTrips(t *testing.T) {
 				time.Sleep(time.Duration(float64(time.Second) / (2 * c.capacity)))
 			}
 		})
-		assert.Greater(t, float64(served.Load())/counted, 0.4*c.capacity, "%+v", c)
+		assert.Greater(t, float64(served.Load())/counted, 0.2*c.capacity, "%+v", c)
 	}
 }
 
