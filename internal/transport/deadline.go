@@ -19,9 +19,6 @@ var ErrTimeout = errors.New("no answer in time")
 // for late timers below the four timeouts that Config.NodeTimeout promises.
 func LongestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 
-// TimeoutWithin returns the longest Timeout with which the wait for a request ends within d.
-func TimeoutWithin(d time.Duration) time.Duration { return d / 7 * 2 }
-
 // deadline brings movedUpAt up to date, and returns when the wait for r ends.
 //
 // Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers

@@ -22,7 +22,20 @@ const tradesAgainst = "20d5a66"
 
 // trades has at most ten entries, each with a bound that can fail. One that loses leases or calls also stands in
 // docs/upgrading.md.
-var trades = []Trade{}
+var trades = []Trade{
+	{
+		`^exits/pause/`,
+		[]Figure{Orphans},
+		1, 100,
+		"The queue waits while an answer is overdue, so a process that exits in a pause of writes may not send its releases.",
+	},
+	{
+		`^ttls/pause/`,
+		[]Figure{Requests},
+		3, 0,
+		"Probes go on once a second although logins work, because the network may fail after them.",
+	},
+}
 
 // TradesFor returns the trades that apply to s in a comparison with the commit. s must have trouble.
 func TradesFor(commit string, s Situation) []Trade {
