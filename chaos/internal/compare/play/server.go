@@ -39,7 +39,7 @@ const (
 	lagging  = "lagging"  // its replica confirms nothing, and the program has set MinReplicas
 	denied   = "denied"   // it rejects scripts, as after a change of permissions
 	deaf     = "deaf"     // it serves scripts, but rejects subscriptions: by an error, or by closing the connection
-	flush    = "flush"    // it loses its data at the beginning
+	flush    = "flush"    // it loses its data at the beginning, and each further node a second later
 
 	detourDelay    = 300 * time.Millisecond
 	retransmission = 1400 * time.Millisecond
@@ -80,12 +80,13 @@ type link struct {
 
 func nodeTime() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
-func newServer(w *world, trouble string) *server {
+// newServer returns a server whose trouble begins after a delay.
+func newServer(w *world, trouble string, delay time.Duration) *server {
 	s := &server{w: w, trouble: trouble, node: twin.New("master", nodeTime()), links: make(map[*link]bool)}
 	s.misses, s.node.Published = make(map[string]float64), s.publish
 	s.random = rand.New(rand.NewPCG(w.random.Uint64(), 0))
 	for _, e := range w.episodes {
-		time.AfterFunc(time.Until(e.begins), s.beginTrouble)
+		time.AfterFunc(time.Until(e.begins)+delay, s.beginTrouble)
 		time.AfterFunc(time.Until(e.ends), s.endTrouble)
 	}
 	return s

@@ -111,7 +111,11 @@ func newWorld(s compare.Situation, round int) *world {
 	w.episodes = episodesOf(s[compare.Length], w.begins, 0.85+0.3*random.Float64())
 	w.ends = w.episodes[len(w.episodes)-1].ends
 	for i := range w.roundTrips {
-		w.servers = append(w.servers, newServer(w, troubleOf(s, i, len(w.roundTrips))))
+		var delay time.Duration
+		if s[compare.Trouble] == flush {
+			delay = time.Duration(i) * time.Second // A renewal comes between the first two, and should repair the first.
+		}
+		w.servers = append(w.servers, newServer(w, troubleOf(s, i, len(w.roundTrips)), delay))
 	}
 	return w
 }
