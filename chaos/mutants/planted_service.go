@@ -34,8 +34,8 @@ var forService = []Mutant{
 		Test: explorer + "outage-lead",
 	},
 	{
-		Name: "renewals-go-by-age", Breaks: "rule 7, progress",
-		File: "internal/transport/order.go", Old: "r.sentAt + r.Expires - never", New: "r.sentAt",
+		Name: "retries-of-renewals-go-first", Breaks: "rule 7, progress",
+		File: "internal/node/extend.go", Old: "return has && e.isRenewal", New: "return has && false",
 		Test: explorer + "outage-many-leases",
 	},
 	{
@@ -86,6 +86,6 @@ var forService = []Mutant{
 	{
 		Name: "flights-take-the-whole-pool", Breaks: "rule 9, no more load",
 		File: "internal/transport/pool.go", Old: "return min(o.PoolSize,", New: "return 10 * min(o.PoolSize,",
-		Test: "./internal/test/situations TestTheProgramsOwnCommandsNeverWaitForAConnection",
+		Test: inTransport + "TestAHungServerHoldsABoundedNumberOfRequests",
 	},
 }

@@ -42,7 +42,7 @@ var forTransport = []Mutant{
 	{
 		Name: "distance-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/window.go", Old: "2*w.distance", New: "0",
-		Test: inTransport + "TestTheWindowOpensForADistantServer",
+		Test: inTransport + "TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow",
 	},
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",

@@ -43,24 +43,24 @@ func (w *window) target() time.Duration {
 	return max(w.callersTime/8, min(2*w.distance, w.callersTime*3/4), w.quickest*3/2)
 }
 
-// recordAnswer adapts the window to the answer to f.
-func (w *window) recordAnswer(f *flight, now instant) {
+// recordAnswer adapts the window to the answer to f, behind which so many requests are queued.
+func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	w.answered += len(f.requests)
 	w.callersTime = cmp.Or(f.callersTime, w.callersTime)
 	w.roundTrip = max(now-f.since, 1)
 	w.quickest = min(cmp.Or(w.quickest, never), w.roundTrip)
+
+	// A quick answer never closes the window, because the server may only have had little to do. Nor does light traffic.
+	isTooLarge := w.roundTrip > w.target() && f.backlog+queued > minWindow
 	switch {
 	case w.distance == 0, f.backlog <= minWindow && w.roundTrip > w.distance:
 		w.distance = w.roundTrip
 	case w.roundTrip < w.distance: // It falls slowly, so that jitter does not look like a backlog.
 		w.distance -= (w.distance - w.roundTrip) / smoothing
 	}
-
-	// A quick answer never closes the window, because the server may only have had little to do.
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
-	isTooLarge := w.roundTrip > w.target() && f.backlog > minWindow
 	if isTooLarge || fits > w.size {
 		w.size = min(max(fits, minWindow), maxWindow)
 	}

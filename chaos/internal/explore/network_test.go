@@ -86,9 +86,12 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 			w.post(func() { w.hasLoadedScripts = true })
 			return twin.Answer(cmd, nil, twin.Error("NOSCRIPT No matching script"))
 		}
-		if r.script != "wait" && !strings.Contains(r.source, "\n") { // a lone comment takes the place of a cancelled script
+		switch isComment := r.script != "wait" && !strings.Contains(r.source, "\n"); {
+		case isComment && strings.Contains(r.source, "probe"):
+			w.post(func() { w.answerProbe(r) })
+		case isComment: // it takes the place of a cancelled script
 			w.post(func() { w.answerCancelled(r) })
-		} else {
+		default:
 			r.isUnwanted = p.hasFailed(r.newToken())
 			w.post(func() { w.arrived = append(w.arrived, r) })
 		}
@@ -121,6 +124,16 @@ func (w *world) answerCancelled(r *request) {
 	}
 	l.answered, l.isSilent = w.now(), false
 	r.answer(nil, redis.Nil)
+}
+
+// answerProbe answers a probe. Like any script, it waits for the end of a pause, and behind the node's backlog. It
+// passes other faults, so that their requests are copied.
+func (w *world) answerProbe(r *request) {
+	if wait := max(w.outage.pausedUntil, r.node.busyUntil) - w.now(); wait > 0 {
+		w.after(wait+ms, func() { w.answerCancelled(r) })
+	} else {
+		w.answerCancelled(r)
+	}
 }
 
 // anyClient seems to wrap two clients. The library cannot tell its kind, so it expects the errors of a Cluster.
