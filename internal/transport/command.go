@@ -60,12 +60,13 @@ func (c *command) prepare(ctx context.Context) {
 type writeMark struct {
 	text   string
 	flight *flight
+	buffer [40]byte // for the bytes of a usual text
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
 func (m *writeMark) MarshalBinary() ([]byte, error) {
 	m.flight.noteWritten()
-	return []byte(m.text), nil
+	return append(m.buffer[:0], m.text...), nil
 }
 
 // String returns the argument for hooks that print it.

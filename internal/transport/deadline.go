@@ -130,11 +130,9 @@ func (r *Request) timeoutError(now instant, limit TimeoutError) error {
 func (r *Request) hasMasterFailed(now instant) bool {
 	const minDelay = 200 * time.Millisecond // Redis looks for expired waits ten times a second.
 	l, f := r.lane, r.flightAhead()
-	if l.dialErr != nil || r.stalls > 0 {
-		return true
-	}
 	delay := l.window.roundTrip + max(r.Timeout, minDelay)
-	return f != nil && f.isWritten && now > f.since+min(f.replicas.Within, l.readTimeout/2)+delay
+	isLate := f != nil && f.isWritten && now > f.since+min(f.replicas.Within, l.readTimeout/2)+delay
+	return l.dialErr != nil || r.stalls > 0 || isLate
 }
 
 // flightAhead returns the flight of r, or else the oldest one that r waits for, or nil.

@@ -76,10 +76,15 @@ func (l *lane) take(size int, now instant) []*Request {
 			taken = append(taken, r)
 		}
 	}
+	l.late = len(late)
+	if next == len(l.queue) { // Nothing follows the gap, so the queue keeps its memory.
+		l.queue = slices.Delete(l.queue, len(late), next)
+		return taken
+	}
 	gone := next - len(late)
 	copy(l.queue[gone:], late) // closes the gap
 	clear(l.queue[:gone])
-	l.queue, l.late = l.queue[gone:], len(late)
+	l.queue = l.queue[gone:]
 	return taken
 }
 
