@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/lilith/distlock => ../..
 
 require (
-	github.com/lilith/distlock v0.0.0-20261231230923-71ca53d932ca
+	github.com/lilith/distlock v0.0.0-20261231234501-c6c1b7bd182b
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
