@@ -90,7 +90,8 @@ func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
 	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
 	for _, list := range planted {
 		bugs := unsafe.FindAllStringSubmatch(read(t, list), -1)
-		require.Equal(t, filepath.Base(list) == "planted_service.go", len(bugs) == 0, list)
+		isOfService := slices.Contains([]string{"planted_service.go", "planted_transport.go"}, filepath.Base(list))
+		require.Equal(t, isOfService, len(bugs) == 0, list)
 		for _, bug := range bugs {
 			require.Contains(t, []int{mainPath, featurePath}, tableOf(tables, bug[1]), bug[1])
 		}
