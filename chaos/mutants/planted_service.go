@@ -34,8 +34,8 @@ var forService = []Mutant{
 		Test: explorer + "outage-lead",
 	},
 	{
-		Name: "retries-of-renewals-go-first", Breaks: "rule 7, progress",
-		File: "internal/node/extend.go", Old: "return has && e.isRenewal", New: "return has && false",
+		Name: "long-pipeline-follows-a-pause", Breaks: "rule 7, progress",
+		File: "internal/transport/window.go", Old: "f.backlog+queued", New: "f.backlog",
 		Test: explorer + "outage-many-leases",
 	},
 	{

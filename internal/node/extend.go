@@ -78,22 +78,6 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 	return &Call{op: e, limits: limitsOf(req), expires: leaseLeft(req)}
 }
 
-// isRetry reports whether the node has yet to answer an earlier renewal of the lease. e then helps only if the master
-// has changed, and must not delay the renewals of other leases.
-func (e *extend) isRetry(n *Node) bool {
-	_, has := n.renewals.Load(e.effect.value)
-	return has && e.isRenewal
-}
-
-func (e *extend) finish(x *Exchange, reply Reply) Reply {
-	if e.isRenewal && reply.wasSent && reply.Err != nil { // perhaps because the wait for it has ended
-		if _, has := x.node.renewals.LoadOrStore(e.effect.value, nil); !has {
-			x.afterReply(func() { x.node.renewals.Delete(e.effect.value) })
-		}
-	}
-	return reply
-}
-
 func (e *extend) eval(n *Node) scripts.Eval {
 	mode, minLeft := modeIf(e.resumes, scripts.OnlyExpiring), scripts.None
 	if e.minLeft > 0 {
