@@ -8,12 +8,21 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
 // explain adds the remedy to err, and marks it if the root package must recognize it.
 func (n *Node) explain(err error, key string) error {
+	// Thousands of requests end in the first two ways while the processor is scarce, so their texts are not searched.
+	if errors.Is(err, transport.ErrUnwanted) {
+		return err
+	}
+	if errors.Is(err, health.ErrOverloaded) {
+		return &remedy.Error{Err: err, Remedy: remedy.ForOverload}
+	}
 	explained := remedy.Explain(err, n.client, key)
 	switch {
 	case n.failover.length > 0 && redis.HasErrorPrefix(err, "CROSSSLOT"):
@@ -83,7 +92,7 @@ func IsTransient(err error) bool {
 	}
 	_, bare := remedy.Split(err)
 	text := bare.Error()
-	return transport.IsProxyFailure(bare) ||
+	return topology.IsProxyFailure(bare) ||
 		slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) ||
 		slices.ContainsFunc(transientTexts, func(part string) bool { return strings.Contains(text, part) })
 }

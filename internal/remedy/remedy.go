@@ -21,7 +21,8 @@ import (
 // ForForeignKey is the remedy for a key that another program has set.
 var ForForeignKey = say("%s, or delete it if that program does not need it", wording.UseAnotherKey)
 
-var forOverload = say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
+// ForOverload is the remedy for [health.ErrOverloaded].
+var ForOverload = say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
 
 // A Remedy says what to do about an error. The zero Remedy says nothing.
 type Remedy struct {
@@ -51,9 +52,6 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 
 // Explain adds to an error what to do about it. key is the lock's.
 func Explain(err error, c *topology.Client, key string) error {
-	if errors.Is(err, health.ErrOverloaded) { // first, because thousands of calls fail so while the processor is scarce
-		return &Error{err, forOverload}
-	}
 	if echoedLogin.MatchString(err.Error()) {
 		err = censored{err}
 	}
