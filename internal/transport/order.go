@@ -67,12 +67,12 @@ func (l *lane) take(size int, now instant) []*Request {
 	for ; next < len(l.queue) && len(taken) < size; next++ {
 		if r := l.queue[next]; l.isLate(r, now) {
 			late = append(late, r)
-		} else if !r.dropIfUseless(now) {
+		} else if !l.dropIfUseless(r, now) {
 			taken = append(taken, r)
 		}
 	}
 	for ; len(late) > 0 && len(taken) < size; late = late[:len(late)-1] {
-		if r := late[len(late)-1]; !r.dropIfUseless(now) {
+		if r := late[len(late)-1]; !l.dropIfUseless(r, now) {
 			taken = append(taken, r)
 		}
 	}
@@ -94,7 +94,7 @@ func (r *Request) isUseless(now instant) bool {
 }
 
 // dropIfUseless ends a queued copy of r and reports true, if that is useless. The caller removes it from the queue.
-func (r *Request) dropIfUseless(now instant) bool {
+func (l *lane) dropIfUseless(r *Request, now instant) bool {
 	if !r.isUseless(now) {
 		return false
 	}
@@ -102,6 +102,6 @@ func (r *Request) dropIfUseless(now instant) bool {
 	if !r.isWithdrawn {
 		err = r.timeoutError(now, r.limit())
 	}
-	r.sender.Go(func() { r.finish(Result{Err: err}) }) // Receivers must not be called with the mutex held.
+	l.dropped = append(l.dropped, func() { r.finish(Result{Err: err}) })
 	return true
 }

@@ -1,6 +1,8 @@
 package transport_test
 
 import (
+	"context"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
@@ -109,4 +112,33 @@ func TestAnAttemptWaitsForAServerThatAnswersUntilItsMaxDelay(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A crowd is a call that notes how many goroutines run when it gets its result.
+type crowd struct {
+	*call
+	goroutines int
+}
+
+func (c *crowd) Receive(res transport.Result) {
+	c.goroutines = runtime.NumGoroutine()
+	c.call.Receive(res)
+}
+
+func TestWithdrawnRequestsEndWithoutAGoroutineEach(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, timeout/2)
+		calls := make([]crowd, 10_000)
+		for i := range calls {
+			c := &calls[i]
+			c.call = newCall(t.Context())
+			c.Receiver = c
+			s.Send(&c.Request)
+			c.GiveUp(context.Canceled)
+		}
+		for i := range calls {
+			<-calls[i].result
+			require.Less(t, calls[i].goroutines, 100)
+		}
+	})
 }
