@@ -19,19 +19,20 @@ var WithoutTrouble = Tolerances{
 	LostSuccesses: {factor: 1, amount: 0.5},
 	Orphans:       {factor: 1.5, amount: 1.5},
 
-	MeanCall:    {factor: 1.3, amount: 0.02},
-	MeanGrant:   {factor: 1.3, amount: 0.01},
-	MeanFailure: {factor: 1.3, amount: 0.03},
-	Overtime:    {factor: 1.3, amount: 0.03},
-	LongestCall: {factor: 1.3, amount: 0.05},
-	AfterWork:   {factor: 1.3, amount: 0.05},
-	AfterLoss:   {factor: 1.3, amount: 0.1},
-	Close:       {factor: 1.3, amount: 0.05},
-	OwnCommand:  {factor: 1.5, amount: 0.3},
-	TakeOver:    {factor: 1.3, amount: 0.015},
-	NextGrant:   {factor: 1.5, amount: 0.3},
-	NextRenewal: {factor: 1.5, amount: 0.3},
-	LossSignal:  {factor: 1.5, amount: 0.3},
+	MeanCall:     {factor: 1.3, amount: 0.02},
+	MeanGrant:    {factor: 1.3, amount: 0.01},
+	MeanFailure:  {factor: 1.3, amount: 0.03},
+	Overtime:     {factor: 1.3, amount: 0.03},
+	LongestCall:  {factor: 1.3, amount: 0.05},
+	AfterWork:    {factor: 1.3, amount: 0.05},
+	AfterLoss:    {factor: 1.3, amount: 0.1},
+	Close:        {factor: 1.3, amount: 0.05},
+	OwnCommand:   {factor: 1.5, amount: 0.3},
+	TakeOver:     {factor: 1.3, amount: 0.015},
+	CalmTakeOver: {factor: 1.3, amount: 0.015},
+	NextGrant:    {factor: 1.5, amount: 0.3},
+	NextRenewal:  {factor: 1.5, amount: 0.3},
+	LossSignal:   {factor: 1.5, amount: 0.3},
 
 	Requests:     {factor: 1.3, amount: 20},
 	Commands:     {factor: 1.3, amount: 100},
@@ -64,7 +65,8 @@ var InTrouble = Tolerances{
 	NextRenewal: anyTime,
 	LossSignal:  anyTime,
 
-	Requests: {factor: 2, amount: 100},
+	CalmTakeOver: {factor: 2, amount: 0.1}, // A trouble must leave no lasting harm, such as polling instead of notifications.
+	Requests:     {factor: 2, amount: 100},
 }
 
 var anyTime = tolerance{factor: 2, amount: 1}

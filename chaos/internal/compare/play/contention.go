@@ -103,6 +103,21 @@ func waitersThatCrash(w *world) {
 	})
 }
 
+// waitersThatLeave has waiters whose deadline ends at about the time when their own process hands them the lock.
+func waitersThatLeave(w *world) {
+	const held = 50 * ms
+	p, other := w.newProcess(), w.newProcess()
+	w.trials(steps(near/4, 20*ms, 6), func(_ int, key string, d time.Duration) {
+		if !p.hold(key, held) {
+			return
+		}
+		w.running.Go(func() { other.takeOver(key, held) })
+		ctx, cancel := context.WithTimeout(background, held+d)
+		defer cancel()
+		_ = p.locker().Do(ctx, key, workFor(0), distlock.WithWait(time.Minute))
+	})
+}
+
 // callsWithOnlyTheirRetries has holders that release at about the time when the retries are used up.
 func callsWithOnlyTheirRetries(w *world) {
 	holder, waiter := w.newProcess(), w.newProcess()

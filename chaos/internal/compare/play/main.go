@@ -47,6 +47,10 @@ var space = compare.Space{
 	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
 }
 
+// needsRepair is in each sample. Only a quorum shows whether a renewal repairs a node, and only if a majority loses its
+// data in turn. Few samples have that by chance.
+var needsRepair = must(space.Parse("leases/flush/3s/majority/three/defaults"))
+
 func main() {
 	log.SetFlags(0)
 	if flag.Parse(); *serves {
@@ -54,7 +58,7 @@ func main() {
 	}
 	wanted := must(regexp.Compile(*only))
 	isUnwanted := func(s compare.Situation) bool { return !wanted.MatchString(s.String()) }
-	situations, minRounds := slices.DeleteFunc(space.Sample(*seed), isUnwanted), 1
+	situations, minRounds := slices.DeleteFunc(append(space.Sample(*seed), needsRepair), isUnwanted), 1
 	if flag.NArg() > 0 {
 		situations, minRounds = nil, 12
 	}

@@ -33,6 +33,7 @@ var programs = map[string]func(*world){
 	"releases": waitersForARelease,
 	"expiries": waitersForAnExpiry,
 	"crashes":  waitersThatCrash,
+	"leavers":  waitersThatLeave,
 	"retries":  callsWithOnlyTheirRetries,
 	"timeouts": waitsThatRunOut,
 	"races":    racesForAFreeKey,
@@ -253,7 +254,7 @@ func leadersAndStandbys(w *world, leaders int) {
 	lead := func(ctx context.Context) error {
 		select {
 		case at := <-steppedDown:
-			w.average(compare.TakeOver, time.Since(at))
+			w.average(compare.CalmTakeOver, time.Since(at))
 		default:
 		}
 		select {
@@ -274,7 +275,7 @@ func leadersAndStandbys(w *world, leaders int) {
 		time.Sleep(50 * ms)
 	}
 	if <-ctx.Done(); len(steppedDown) > 0 {
-		w.average(compare.TakeOver, time.Since(<-steppedDown))
+		w.average(compare.CalmTakeOver, time.Since(<-steppedDown))
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 	none     = "none"
 	refused  = "refused"  // it refuses connections, and keeps its data
 	restart  = "restart"  // a proxy closes each connection, and the server comes back empty
+	resets   = "resets"   // a proxy closes a connection at its first request after connectionAge, before or after running that
 	hang     = "hang"     // it reads nothing, and afterwards all that was sent
 	pause    = "pause"    // it holds back scripts, and serves reads
 	dropped  = "dropped"  // the network drops all traffic, and forgets the connections
@@ -41,6 +42,7 @@ const (
 	deaf     = "deaf"     // it serves scripts, but rejects subscriptions: by an error, or by closing the connection
 	flush    = "flush"    // it loses its data at the beginning, and each further node a second later
 
+	connectionAge  = 400 * time.Millisecond
 	detourDelay    = 300 * time.Millisecond
 	retransmission = 1400 * time.Millisecond
 	slowShardDelay = 450 * time.Millisecond
@@ -49,7 +51,7 @@ const (
 
 var troubles = []string{
 	none, refused, restart, hang, pause, dropped, loading, flaky, slow, bursts, lossy, detour,
-	failover, lagging, denied, deaf, flush,
+	failover, lagging, denied, deaf, flush, resets,
 }
 
 // maxRequests ends a hot loop, which would take minutes of real time. The servers then stop answering.
@@ -172,7 +174,8 @@ func (s *server) serve(l *link) {
 	}()
 	for {
 		requests := l.read()
-		if requests == nil || s.suffers(restart) || s.suffers(refused) {
+		losesRequest, losesReply := s.reset(l)
+		if requests == nil || losesRequest || s.suffers(restart) || s.suffers(refused) {
 			return
 		}
 		scripts := 0
@@ -197,9 +200,23 @@ func (s *server) serve(l *link) {
 		for _, words := range requests {
 			replies = append(replies, s.run(l, words)...)
 		}
+		if losesReply {
+			return
+		}
 		time.Sleep(s.replyTime(l))
 		_, _ = l.Write(replies)
 	}
+}
+
+// reset reports whether l is closed at the request that has just arrived, and what is lost then.
+func (s *server) reset(l *link) (losesRequest, losesReply bool) {
+	if !s.suffers(resets) || time.Since(l.opened) < connectionAge {
+		return false, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	losesRequest = s.random.IntN(2) == 0
+	return losesRequest, !losesRequest
 }
 
 // read returns the requests that the client has written together, when they arrive. It returns nil at the end
