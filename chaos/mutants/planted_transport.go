@@ -31,13 +31,18 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "w.roundTrip > w.target() &&", New: "false &&",
+		File: "internal/transport/window.go", Old: "w.roundTrip > w.target()", New: "false",
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
 		Name: "window-never-opens", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/window.go", Old: "|| fits > w.size", New: "",
 		Test: inTransport + "TestPausesOfTheServerFailNoAttempt",
+	},
+	{
+		Name: "window-stays-closed-in-light-traffic", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "max(w.size, firstWindow)", New: "max(w.size, minWindow)",
+		Test: inTransport + "TestLightTrafficOpensTheWindowAfterAnOverload",
 	},
 	{
 		Name: "distance-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",

@@ -48,8 +48,7 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	w.roundTrip = max(now-f.since, 1)
 	w.quickest = min(cmp.Or(w.quickest, never), w.roundTrip)
 
-	// A quick answer never closes the window, because the server may only have had little to do. Nor does light traffic.
-	isTooLarge := w.roundTrip > w.target() && f.backlog+queued > minWindow
+	isTooLarge := w.roundTrip > w.target() // A quick answer never closes it: the server may only have had little to do.
 	switch {
 	case w.distance == 0, f.backlog <= minWindow && w.roundTrip > w.distance:
 		w.distance = w.roundTrip
@@ -59,7 +58,9 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
-	if isTooLarge || fits > w.size {
+	if f.backlog+queued <= minWindow { // Light traffic shows no capacity, so the next burst is treated like the first.
+		w.size = max(w.size, firstWindow)
+	} else if isTooLarge || fits > w.size {
 		w.size = min(max(fits, minWindow), maxWindow)
 	}
 }

@@ -90,3 +90,18 @@ func TestOneHastyAttemptDoesNotHoldUpRenewals(t *testing.T) {
 		require.Less(t, took, time.Second)
 	})
 }
+
+func TestLightTrafficOpensTheWindowAfterAnOverload(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, 100*time.Millisecond)
+		s.cost.Store(int64(20 * time.Millisecond))
+		s.offer(100, 5*time.Second, time.Second)
+		s.cost.Store(0)
+		time.Sleep(5 * time.Second)
+		for range 3 {
+			require.NoError(t, s.attempt(time.Second))
+		}
+		_, err := s.offer(100_000, time.Millisecond, 300*time.Millisecond)
+		require.NoError(t, err)
+	})
+}
