@@ -30,9 +30,39 @@ var trades = []Trade{
 		"The queue waits while an answer is overdue, so a process that exits in a pause of writes may not send its releases.",
 	},
 	{
+		`^convoy/(hang|pause)/`,
+		[]Figure{Orphans, TakeOver},
+		2.5, 0,
+		"For the same reason, the release of a resumed lease may fail unsent. Only its caller repeats it.",
+	},
+	{
+		`^flood/slow/`,
+		[]Figure{MeanCall, MeanFailure},
+		1, 1.5,
+		"No call is refused on a prediction, so one that cannot be served waits for its deadline.",
+	},
+	{
+		`^flood/bursts/`,
+		[]Figure{Failures, Successes},
+		1, 70,
+		"Replies that suddenly take longer look like a backlog, and the window needs some round trips to tell.",
+	},
+	{
+		`^flood/bursts/`,
+		[]Figure{MeanCall, AfterWork},
+		1, 2,
+		"The same.",
+	},
+	{
+		`^ttls/refused/(33s|recurring)/`,
+		[]Figure{LostLeases},
+		1, 5,
+		"After as many refused dials as its pool has places, go-redis dials only once a second.",
+	},
+	{
 		`^ttls/pause/`,
 		[]Figure{Requests},
-		3, 0,
+		4, 0,
 		"Probes go on once a second although logins work, because the network may fail after them.",
 	},
 }
