@@ -42,8 +42,8 @@ type locker struct {
 	inFlight chan struct{} // a semaphore for attempts
 }
 
-// maxInFlight keeps a burst of jobs from overloading the nodes. Otherwise requests time out, and
-// their retries crowd out the requests that extend leases and record runs.
+// maxInFlight keeps a burst of jobs from overloading the nodes. Otherwise their attempts time out,
+// and the retries add to the load.
 const maxInFlight = 64
 
 // Lock implements gocron.Locker.

@@ -19,8 +19,8 @@ import (
 const (
 	scanCount = "1000" // keys that one SCAN visits, in about a millisecond
 
-	// recognizeBatch is how many keys a scan asks about at once. They fill one pipeline, so a
-	// renewal that is queued behind them leaves with the next.
+	// recognizeBatch is how many keys a scan asks about at once. They fit into the first window
+	// of a server, so a renewal waits for about one round trip.
 	recognizeBatch = 128
 )
 
