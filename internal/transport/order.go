@@ -36,11 +36,7 @@ func (l *lane) enqueue(r *Request) {
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
-	rank := r.rank()
-	if r.since > r.sentAt {
-		rank-- // It has had its turn, and a coarse clock may give thousands its rank.
-	}
-	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > rank })
+	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
 	l.dispatch()
 }
