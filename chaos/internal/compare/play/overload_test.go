@@ -82,11 +82,12 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 		processes  int
 		call       caller
 	}{
-		"deadlines":                     {"one", 1, callsOf("", time.Second)},
-		"readers":                       {"one", 1, callsOf("", time.Second, distlock.WithShared())},
-		"single tries on a quorum":      {"regions", 1, callsOf("", time.Second, distlock.WithWait(0))},
-		"a quorum with short deadlines": {"three", 1, callsOf("", 500*ms)},
-		"several processes":             {"one", 5, callsOf("", time.Second)},
+		"deadlines":                       {"one", 1, callsOf("", time.Second)},
+		"readers":                         {"one", 1, callsOf("", time.Second, distlock.WithShared())},
+		"single tries on a quorum":        {"regions", 1, callsOf("", time.Second, distlock.WithWait(0))},
+		"five nodes at unequal distances": {"five-distant", 1, callsOf("", time.Second, distlock.WithWait(0))},
+		"a quorum with short deadlines":   {"three", 1, callsOf("", 500*ms)},
+		"several processes":               {"one", 5, callsOf("", time.Second)},
 	} {
 		served := offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call)
 		require.Greater(t, served, 0.8*capacity, name)
