@@ -111,9 +111,9 @@ func TestASlowAnswerHardlyDelaysTheNextRequest(t *testing.T) {
 		roundTrip, delay time.Duration
 		slow             int
 	}{
-		"a distant server":                  {time.Millisecond, 0, 7},
-		"a nearby server":                   {100 * time.Microsecond, 0, 1},
-		"a nearby server, two slow answers": {100 * time.Microsecond, 5 * time.Millisecond, 2},
+		"a distant server":                    {time.Millisecond, 0, 7},
+		"a nearby server":                     {100 * time.Microsecond, 0, 2},
+		"a nearby server, three slow answers": {100 * time.Microsecond, 5 * time.Millisecond, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withServer(t, func(t *testing.T, s *server) {
