@@ -79,6 +79,7 @@ func TestLateAttemptsLetNewerOnesPassInOverload(t *testing.T) {
 func TestAttemptsKeepTheirOrderWhileAllCanBeServed(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.cost.Store(int64(5 * time.Millisecond))
+		require.NoError(t, s.attempt(time.Second)) // The first answer gives the distance.
 		var workers sync.WaitGroup
 		for range 150 { // Each waits for 0.75 s.
 			workers.Go(func() {
