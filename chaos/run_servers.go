@@ -24,6 +24,7 @@ import (
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -56,7 +57,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		anyRun.TTL = max(cfg.TTL, defaults.TTL)
 	}
 	if anyRun.FailoverGuard = o.Config.FailoverGuard; anyRun.FailoverGuard > 0 {
-		if err := redisnode.Validate(clients[0], "the client", anyRun); err != nil {
+		if err := redisnode.Validate(transport.Of(clients[0]), "the client", anyRun); err != nil {
 			return serverCheck{}, reword.Error(err, wording.FromContext(ctx))
 		}
 		defer deleteOnAll(context.WithoutCancel(ctx), slices.Clone(clients), scripts.GuardKey(anyRun.KeyPrefix, cfg.MinReplicas))
@@ -327,7 +328,7 @@ func (r *run) lastError(words wording.Glossary) string {
 
 // examineClients is [diagnose.Examine] for a caller that has no Locker. cfg must have its defaults.
 func examineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (diagnose.Report, error) {
-	nodes := redisnode.New(clients, cfg)
+	nodes := redisnode.New(transport.OfAll(clients...), cfg)
 	report, err := diagnose.Examine(ctx, nodes, cfg)
 	var closing sync.WaitGroup
 	for _, n := range nodes {

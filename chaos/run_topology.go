@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // This file finds the master behind Options.Client.
@@ -26,7 +26,7 @@ func masterOf(ctx context.Context, client redis.UniversalClient, prefix string) 
 			return nil, "", err
 		}
 		name = report.Cluster
-	} else if topology.Of(client).Kind == topology.Sentinel {
+	} else if transport.Of(client).Kind == transport.Sentinel {
 		name = report.Sentinel
 	}
 	if master == nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // New returns a Locker over the given clients, one for each independent master. It sends nothing and
@@ -37,8 +38,9 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 	if len(clients) == 0 {
 		return nil, fmt.Errorf("%w: clients is empty: give one client for each independent master", distlock.ErrInvalidArgument)
 	}
+	examined := transport.OfAll(clients...)
 	for i, client := range clients {
-		if err := node.Validate(client, fmt.Sprintf("clients[%d]", i), cfg); err != nil {
+		if err := node.Validate(examined[i], fmt.Sprintf("clients[%d]", i), cfg); err != nil {
 			return nil, err
 		}
 		if first := indexOf(clients[:i], client); first >= 0 {
@@ -46,7 +48,7 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 				distlock.ErrInvalidArgument, first, i)
 		}
 	}
-	return distlock.New(quorum.New(clients, cfg), cfg)
+	return distlock.New(quorum.New(examined, cfg), cfg)
 }
 
 // indexOf returns the index of client in clients, or -1. Clients of a kind that cannot be compared count

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // New returns a Locker over client: a plain client, a Sentinel failover client, a Cluster or a Ring,
@@ -30,8 +31,9 @@ import (
 // New returns [distlock.ErrInvalidArgument] for a nil client, a multi-database client, and a bad field
 // of cfg.
 func New(client redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-	if err := node.Validate(client, "client", cfg); err != nil {
+	clients := transport.OfAll(client)
+	if err := node.Validate(clients[0], "client", cfg); err != nil {
 		return nil, err
 	}
-	return distlock.New(quorum.New([]redis.UniversalClient{client}, cfg), cfg)
+	return distlock.New(quorum.New(clients, cfg), cfg)
 }

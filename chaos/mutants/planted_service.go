@@ -30,7 +30,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "proxy-without-a-server-rejects", Breaks: "rule 7, progress",
-		File: "internal/node/failure.go", Old: "topology.IsProxyFailure(bare)", New: "false",
+		File: "internal/node/failure.go", Old: "transport.IsProxyFailure(bare)", New: "false",
 		Test: explorer + "outage-lead",
 	},
 	{
@@ -45,7 +45,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "proxy-error-proves-that-nothing-ran", Breaks: "rule 8, nothing is left",
-		File: "internal/transport/errors.go", Old: " && !topology.IsProxyFailure(err)", New: "",
+		File: "internal/transport/errors.go", Old: " && !IsProxyFailure(err)", New: "",
 		Test: explorer + "outage",
 	},
 	{
@@ -85,7 +85,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "flights-take-the-whole-pool", Breaks: "rule 9, no more load",
-		File: "internal/transport/pool.go", Old: "return min(o.PoolSize,", New: "return 10 * min(o.PoolSize,",
+		File: "internal/transport/server.go", Old: "return min(o.PoolSize,", New: "return 10 * min(o.PoolSize,",
 		Test: inTransport + "TestAHungServerHoldsABoundedNumberOfRequests",
 	},
 }

@@ -97,7 +97,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner", Needs: "a Ring",
-		File: "internal/topology/server.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
+		File: "internal/transport/topology.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
 		Test: "./internal/node TestARingWithoutTheShardOfAKeyHasNoVote",
 	},
 	{

@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // An answer is the reply of one server, with its name.
@@ -22,7 +23,7 @@ type answer struct {
 func askAll(ctx context.Context, clients []redis.UniversalClient, call *node.Call) []answer {
 	answers := make([]answer, len(clients))
 	var requests sync.WaitGroup
-	for i, n := range node.New(clients, distlock.Config{}) {
+	for i, n := range node.New(transport.OfAll(clients...), distlock.Config{}) {
 		requests.Go(func() {
 			defer n.Close()
 			reply := n.Do(ctx, call)

@@ -10,14 +10,13 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
 // A caller makes the calls of go-redis that are no operations of a lock. As in package transport,
 // go-redis gets a context that never ends, and only the wait is bounded.
 type caller struct {
-	client *topology.Client
+	client *transport.Client
 	server string
 	limit  time.Duration // of one wait
 }
@@ -126,9 +125,9 @@ func isAnswered(err error) bool { return err == nil || transport.IsAnswer(err) }
 
 // send sends cmd through the same hooks and pool as a lock's requests. After an error, go-redis may
 // still be using cmd.
-func (p *probe) send(ctx context.Context, to redis.UniversalClient, cmd redis.Cmder) error {
+func (p *probe) send(ctx context.Context, to transport.Commander, cmd redis.Cmder) error {
 	_, err := call(ctx, p.caller(p.name), func(ctx context.Context) ([]redis.Cmder, error) {
-		if p.cfg.NoPipelining || p.client.Kind == topology.Unknown {
+		if p.cfg.NoPipelining || p.client.Kind == transport.Unknown {
 			return nil, to.Process(ctx, cmd)
 		}
 		pipe := to.Pipeline()
@@ -140,5 +139,5 @@ func (p *probe) send(ctx context.Context, to redis.UniversalClient, cmd redis.Cm
 
 // eval runs a script, which a hook that renames keys treats like those of a lock.
 func (p *probe) eval(ctx context.Context, script string, keys ...any) error {
-	return p.send(ctx, p.client.Outer, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
+	return p.send(ctx, p.client, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
 }

@@ -5,11 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -18,11 +16,11 @@ const useKnownClient = "give the go-redis client itself, or a struct that embeds
 // checkClient looks at the options of the node's client.
 func (e *examination) checkClient() {
 	switch {
-	case e.client.Kind == topology.Unknown:
-		e.report(distlock.Risky, fmt.Sprintf("no go-redis client was found in the %T, so the check cannot see its "+
+	case e.client.Kind == transport.Unknown:
+		e.report(distlock.Risky, fmt.Sprintf("no go-redis client was found in the %s, so the check cannot see its "+
 			"timeouts, or more than one of its servers; waiters poll, and with a Ring inside a lock can have "+
-			"two owners", e.client.Outer), useKnownClient)
-	case e.client.UsesSentinels():
+			"two owners", e.client.Type), useKnownClient)
+	case e.client.Settings.UsesSentinels:
 		e.checkSentinelTimeouts()
 	case slices.ContainsFunc(e.probes, (*probe).lacksReadTimeout):
 		e.report(distlock.Advice,
@@ -34,7 +32,7 @@ func (e *examination) checkClient() {
 
 func (p *probe) lacksReadTimeout() bool {
 	server, _ := p.client.ServerOf(p.key)
-	return server != nil && server.Options().ReadTimeout <= 0
+	return server != nil && p.client.ReadTimeout(server) == transport.NoTimeout
 }
 
 // checkSentinelTimeouts looks for timeouts with which a Sentinel that hangs stops locks for long.
@@ -42,13 +40,7 @@ func (p *probe) lacksReadTimeout() bool {
 // keep the Sentinel if the dial times out first, and needs about four read timeouts in any case.
 func (e *examination) checkSentinelTimeouts() {
 	const maxReadTimeout, readsPerDial = 2 * time.Second, 2
-	var read, dial time.Duration
-	switch client := e.client.Inner.(type) {
-	case *redis.Client:
-		read, dial = client.Options().ReadTimeout, client.Options().DialTimeout
-	case *redis.ClusterClient:
-		read, dial = client.Options().ReadTimeout, client.Options().DialTimeout
-	}
+	read, dial := e.client.Settings.ReadTimeout, e.client.Settings.DialTimeout
 	if read > 0 && read <= max(maxReadTimeout, e.cfg.NodeTimeout) && (dial <= 0 || dial > readsPerDial*read) {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // An expiry reaches a replica as a timestamp: from Redis 7 on always, and before that in a full
@@ -80,7 +80,7 @@ const syncClocks = "synchronize the clocks of both servers with NTP"
 
 // compareMasters reports the two masters of a Cluster whose clocks differ most.
 func (e *examination) compareMasters(masters []*probe) {
-	if e.client.Kind != topology.Cluster || len(masters) < 2 {
+	if e.client.Kind != transport.Cluster || len(masters) < 2 {
 		return
 	}
 	byClock := func(a, b *probe) int { return cmp.Compare(a.settings.ahead, b.settings.ahead) }

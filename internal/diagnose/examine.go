@@ -17,7 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -34,7 +34,7 @@ const (
 // An examination is the check of one node.
 type examination struct {
 	node     *node.Node
-	client   *topology.Client
+	client   *transport.Client
 	cfg      distlock.Config
 	words    wording.Glossary
 	timeout  time.Duration

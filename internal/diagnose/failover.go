@@ -6,7 +6,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -15,7 +15,7 @@ import (
 // mayAdviseFailoverGuard reports whether FailoverGuard is not set, and would work on this server.
 func (s *settings) mayAdviseFailoverGuard() bool {
 	return s.cfg.FailoverGuard == 0 && s.connected() > 0 && s.info["master_replid"] != "" &&
-		s.client.Kind != topology.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.waitErr)
+		s.client.Kind != transport.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.waitErr)
 }
 
 // orFailoverGuard returns the alternative to a remedy against a restart or a failover, or "".

@@ -8,7 +8,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -24,11 +24,11 @@ func (s *settings) connected() int { return int(s.number("connected_slaves")) }
 
 func (s *settings) server() deployment.Server {
 	server := deployment.Server{
-		Sharded: s.client.IsSharded(), InQuorum: s.inQuorum, HasSentinels: s.client.UsesSentinels(),
+		Sharded: s.client.IsSharded(), InQuorum: s.inQuorum, HasSentinels: s.client.Settings.UsesSentinels,
 		Replicas: s.connected(), MinReplicas: s.cfg.MinReplicas, HasFailoverGuard: s.cfg.FailoverGuard > 0,
 	}
 	// Sentinels and a Cluster can promote a replica that has lost its connection. A backlog shows that there was one.
-	if (server.HasSentinels || s.client.Kind == topology.Cluster) && s.info["repl_backlog_active"] == "1" {
+	if (server.HasSentinels || s.client.Kind == transport.Cluster) && s.info["repl_backlog_active"] == "1" {
 		server.Replicas = max(server.Replicas, 1)
 	}
 	return server
@@ -217,7 +217,7 @@ func (s *settings) checkReplicas() *distlock.Finding {
 	forgets := s.words.Sprintf("a failover loses locks and completion records of %s that were not replicated yet", wording.Once)
 	advice := s.remedy(deployment.Failover)
 	switch {
-	case s.client.Kind == topology.Unknown: // it is refused with MinReplicas
+	case s.client.Kind == transport.Unknown: // it is refused with MinReplicas
 		advice = useKnownClient + "; then " + advice
 	case connected > wanted && (s.client.IsSharded() || s.inQuorum):
 		advice += " (each master needs that many replicas, or it grants no locks)"

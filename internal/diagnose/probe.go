@@ -13,7 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -25,8 +25,8 @@ type probe struct {
 
 	answered bool
 	locked   bool
-	failure  string                // the Problem of the finding that says why the lock failed
-	server   redis.UniversalClient // leads to this server; nil if there is no such client
+	failure  string              // the Problem of the finding that says why the lock failed
+	server   transport.Commander // leads to this server; nil if there is no such client
 	settings settings
 	wakeups  wakeups
 	findings []distlock.Finding
@@ -44,7 +44,7 @@ func (p *probe) run(ctx context.Context) {
 		return
 	}
 	if !p.client.IsSharded() {
-		p.server = p.client.Outer
+		p.server = p.client
 	} else if server, _ := p.client.ServerOf(p.key); server != nil {
 		p.server = server
 	}
@@ -76,7 +76,7 @@ func (p *probe) run(ctx context.Context) {
 
 // reach inspects the lock. That writes nothing, so a server that hangs is left without keys.
 func (p *probe) reach(ctx context.Context) node.Reply {
-	if p.client.Kind == topology.Unknown { // a panic on a goroutine of the node would end the program
+	if p.client.Kind == transport.Unknown { // a panic on a goroutine of the node would end the program
 		if err := p.eval(ctx, "return 1", p.key); !isAnswered(err) {
 			return node.Reply{Err: err}
 		}
@@ -117,7 +117,7 @@ func (p *probe) rewordFailure(problem string) {
 
 // hasKeys reports whether the user may write the lock and all its companions.
 func (p *probe) hasKeys(ctx context.Context) bool {
-	return p.send(ctx, p.client.Outer, redis.NewCmd(ctx, "del", p.key, scripts.FenceKey(p.key),
+	return p.send(ctx, p.client, redis.NewCmd(ctx, "del", p.key, scripts.FenceKey(p.key),
 		scripts.SuccessKey(p.key), scripts.QueueKey(p.key), scripts.ReadersKey(p.key), scripts.TombstoneKey(p.key, ""))) == nil
 }
 

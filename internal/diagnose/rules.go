@@ -12,7 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -121,7 +121,7 @@ func (s *settings) checkRole() *distlock.Finding {
 }
 
 func (s *settings) checkCluster() *distlock.Finding {
-	mayRedirect := s.client.Kind == topology.Cluster || s.client.Kind == topology.Unknown
+	mayRedirect := s.client.Kind == transport.Cluster || s.client.Kind == transport.Unknown
 	if !mayRedirect && s.info["cluster_enabled"] == "1" {
 		return finding(distlock.Unsafe, "it belongs to a Cluster and refuses the keys of other nodes",
 			s.words.Sprintf("%s", wording.UseCluster))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -28,25 +29,22 @@ const (
 
 // findServers makes a probe for each server that may get locks of the Locker.
 func (e *examination) findServers(ctx context.Context) {
-	switch client := e.client.Inner.(type) {
-	case *redis.ClusterClient:
-		e.findMasters(ctx, client)
-	case *redis.Ring:
-		o := client.Options() // the Ring's methods leave out the shards that are down
-		hash := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs)))
-		e.spread(ctx, slices.Collect(maps.Values(o.Addrs)), func(key string) string {
-			return o.Addrs[hash.Get(scripts.HashTag(key))]
-		})
+	switch e.client.Kind {
+	case transport.Cluster:
+		e.findMasters(ctx)
+	case transport.Ring:
+		shards, shardOf := e.client.Shards()
+		e.spread(ctx, shards, shardOf)
 	default:
 		e.addProbe(e.node.Name(), e.newKey())
 	}
 }
 
-func (e *examination) findMasters(ctx context.Context, cluster *redis.ClusterClient) {
-	ranges, err := e.readSlots(ctx, cluster)
+func (e *examination) findMasters(ctx context.Context) {
+	ranges, err := e.readSlots(ctx)
 	if err != nil {
 		problem, advice := e.explain(ctx, err)
-		if addrs := cluster.Options().Addrs; len(addrs) > 0 {
+		if addrs := e.client.Settings.Seeds; len(addrs) > 0 {
 			problem = strings.Join(addrs, ", ") + ": " + problem
 		}
 		e.report(distlock.Risky, "its masters cannot be listed: "+problem, advice)
@@ -72,21 +70,20 @@ func (e *examination) findMasters(ctx context.Context, cluster *redis.ClusterCli
 
 // readSlots returns the Cluster's slots. It first lets the client update its own map, but waits
 // only briefly for that, because the client may ask a server that hangs.
-func (e *examination) readSlots(ctx context.Context, cluster *redis.ClusterClient) ([]redis.ClusterSlot, error) {
+func (e *examination) readSlots(ctx context.Context) ([]redis.ClusterSlot, error) {
 	c := caller{e.client, e.node.Name(), e.timeout}
 	loadErr, _ := call(ctx, c, func(ctx context.Context) (loadErr, _ error) {
-		return cluster.ForEachMaster(ctx, func(context.Context, *redis.Client) error { return nil }), nil
+		_, loadErr = e.client.Replicas(ctx) // It reloads the map.
+		return loadErr, nil
 	})
 	if loadErr != nil {
 		return nil, loadErr
 	}
 	c.limit = slotsTimeLimit
-	if custom := cluster.Options().ClusterSlots; custom != nil {
-		return call(ctx, c, custom)
+	if e.client.Settings.HasOwnSlots {
+		return call(ctx, c, e.client.Slots)
 	}
-	return hedge(ctx, c, func(ctx context.Context) ([]redis.ClusterSlot, error) {
-		return cluster.ClusterSlots(ctx).Result() //nolint:staticcheck // CLUSTER SHARDS needs Redis 7
-	})
+	return hedge(ctx, c, e.client.Slots)
 }
 
 // spread makes a probe for each of the servers, with a key that belongs there. It tries numbered

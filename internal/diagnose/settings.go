@@ -10,7 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -18,7 +18,7 @@ import (
 type settings struct {
 	cfg      distlock.Config
 	words    wording.Glossary
-	client   *topology.Client
+	client   *transport.Client
 	inQuorum bool
 
 	info    map[string]string // the fields of INFO

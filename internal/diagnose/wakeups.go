@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -35,7 +36,7 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 	steps.Go(func() { w.queue = p.tryQueue(ctx) })
 	steps.Go(func() { w.publish = p.publish(ctx, channel) })
 	w.receive, w.subscribe = call(ctx, p.caller(p.name), func(ctx context.Context) (receive, subscribe error) {
-		pubsub := p.server.Subscribe(ctx)
+		pubsub := p.server.PubSub(ctx)
 		defer pubsub.Close()
 		if err := pubsub.Subscribe(ctx, channel); err != nil {
 			return nil, err
@@ -64,7 +65,7 @@ func (p *probe) publish(ctx context.Context, channel string) error {
 }
 
 // receive waits for a message, and for the answer to the PING that keeps a subscription alive.
-func (p *probe) receive(ctx context.Context, pubsub *redis.PubSub, channel string) error {
+func (p *probe) receive(ctx context.Context, pubsub transport.PubSub, channel string) error {
 	err := cmp.Or(pubsub.Ping(ctx), p.publish(ctx, channel))
 	for gotPong, gotMessage := false, false; err == nil && (!gotPong || !gotMessage); {
 		var got any

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // This file keeps the entry of a subscribed process in the node's queue of waiters for a key.
@@ -63,7 +63,7 @@ func (sub *Subscription) CanBeNotified() bool {
 	}
 	sub.of.mu.Lock()
 	defer sub.of.mu.Unlock()
-	return sub.notified || sub.of.live && sub.queuedUntil != 0 && sub.of.n.client.Kind != topology.Cluster
+	return sub.notified || sub.of.live && sub.queuedUntil != 0 && sub.of.n.client.Kind != transport.Cluster
 }
 
 // WasNotified reports whether the node has said that the lock is free, since the process last entered its queue.

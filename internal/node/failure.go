@@ -10,7 +10,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -92,7 +91,7 @@ func IsTransient(err error) bool {
 	}
 	_, bare := remedy.Split(err)
 	text := bare.Error()
-	return topology.IsProxyFailure(bare) ||
+	return transport.IsProxyFailure(bare) ||
 		slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) ||
 		slices.ContainsFunc(transientTexts, func(part string) bool { return strings.Contains(text, part) })
 }

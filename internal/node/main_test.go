@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestMain(m *testing.M) {
@@ -56,7 +57,7 @@ var calls = map[string]func(*distlock.Request) *node.Call{
 
 // open returns the node behind client.
 func open(client redis.UniversalClient) *node.Node {
-	return node.New([]redis.UniversalClient{client}, distlock.Config{})[0]
+	return node.New(transport.OfAll(client), distlock.Config{})[0]
 }
 
 // newNode returns the node behind client. It is closed with the test.

@@ -5,17 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// masters returns the client of each server that may have keys. It waits until ctx ends, and for as
+// masters returns each server that may have keys. It waits until ctx ends, and for as
 // long as a request with these limits would. Callers share one question to a Cluster, so a server that
 // hangs costs one goroutine.
-func (n *Node) masters(ctx context.Context, l limits) ([]*redis.Client, error) {
-	if n.client.Kind != topology.Cluster {
+func (n *Node) masters(ctx context.Context, l limits) ([]transport.Server, error) {
+	if n.client.Kind != transport.Cluster {
 		return n.client.Masters(ctx) // does not block
 	}
 	patience := min(l.patience, n.client.ReadTimeout(nil))
@@ -23,7 +20,7 @@ func (n *Node) masters(ctx context.Context, l limits) ([]*redis.Client, error) {
 	defer timer.Stop()
 	select {
 	case res := <-n.mastersCall.DoChan("", func() (any, error) { return n.client.Masters(context.WithoutCancel(ctx)) }):
-		return res.Val.([]*redis.Client), res.Err
+		return res.Val.([]transport.Server), res.Err
 	case <-timer.C:
 		late := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, patience)}
 		return nil, fmt.Errorf("%w to the request for the Cluster's masters", late)

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // Name returns what identifies the node among those of its Locker. It never changes.
@@ -18,19 +16,19 @@ func (n *Node) Description() string { return n.serverName(nil) }
 // ServerOf returns how messages name the server that has key.
 func (n *Node) ServerOf(key string) string {
 	server, err := n.client.ServerOf(key)
-	if down, is := errors.AsType[*topology.ShardDownError](err); is {
+	if down, is := errors.AsType[*transport.ShardDownError](err); is {
 		return down.Addr
 	}
 	return n.serverName(server)
 }
 
 // serverName returns how messages name the server that a key leads to. server may be nil.
-func (n *Node) serverName(server *redis.Client) string {
+func (n *Node) serverName(server transport.Server) string {
 	if n.client.RenamesKeys.Load() {
 		server = nil // The client routes by another key.
 	}
 	name := n.client.ServerName(server)
-	if name == topology.UnknownMaster && n.inQuorum {
+	if name == transport.UnknownMaster && n.inQuorum {
 		return n.name + " (" + name + ")"
 	}
 	return cmp.Or(name, n.name)

@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestCheckRejectsUnsupportedClients(t *testing.T) {
@@ -20,9 +21,9 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 	cluster := closing(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{redistest.ClosedAddr(t)}}))
 	guarded := distlock.Config{RestartGuard: time.Minute}
 	for _, client := range []redis.UniversalClient{plain, cluster, newRing(t)} {
-		require.NoError(t, node.Validate(client, "client", distlock.Config{}))
+		require.NoError(t, node.Validate(transport.Of(client), "client", distlock.Config{}))
 	}
-	require.NoError(t, node.Validate(plain, "client", guarded))
+	require.NoError(t, node.Validate(transport.Of(plain), "client", guarded))
 	for text, c := range map[string]struct {
 		client redis.UniversalClient
 		cfg    distlock.Config
@@ -33,7 +34,7 @@ func TestCheckRejectsUnsupportedClients(t *testing.T) {
 		"clients[1] is a *redis.Cluster":   {cluster, guarded},
 		"clients[1] is a *redis.Ring: the": {newRing(t), guarded},
 	} {
-		err := node.Validate(c.client, "clients[1]", c.cfg)
+		err := node.Validate(transport.Of(c.client), "clients[1]", c.cfg)
 		require.ErrorIs(t, err, distlock.ErrInvalidArgument, text)
 		require.ErrorContains(t, err, text)
 	}
@@ -43,7 +44,7 @@ func TestANodeIsNamedByItsAddress(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		addr := redistest.ClosedAddr(t)
 		require.Equal(t, addr, newNode(t, redistest.NewClient(t, addr)).Name())
-		require.Equal(t, "node 2", node.New([]redis.UniversalClient{newRing(t), newRing(t)}, distlock.Config{})[1].Vote(node.Reply{}).Node)
+		require.Equal(t, "node 2", node.New(transport.OfAll(newRing(t), newRing(t)), distlock.Config{})[1].Vote(node.Reply{}).Node)
 	})
 }
 

@@ -8,11 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -50,9 +47,9 @@ type scan struct {
 
 func (s *scan) run(ctx context.Context) Reply {
 	n := s.node
-	if n.client.Kind == topology.Unknown {
-		return rejection(fmt.Errorf("a %T may spread keys over servers that SCAN would miss "+
-			"(give a go-redis client, or a struct that embeds one)", n.client.Outer))
+	if n.client.Kind == transport.Unknown {
+		return rejection(fmt.Errorf("a %s may spread keys over servers that SCAN would miss "+
+			"(give a go-redis client, or a struct that embeds one)", n.client.Type))
 	}
 	// Hooks rename the keys of scripts, so a script shows what to scan for.
 	probe := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
@@ -77,7 +74,7 @@ func (s *scan) run(ctx context.Context) Reply {
 
 func rejection(err error) Reply { return Reply{Rejected: true, Err: err} }
 
-func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
+func (s *scan) scanMaster(ctx context.Context, master transport.Server) Reply {
 	wanted, plain := scripts.Pattern(s.outer, s.prefix), scripts.Pattern("", s.prefix)
 	for cursor, pattern := "0", wanted; ; {
 		p := new(page)
@@ -87,7 +84,7 @@ func (s *scan) scanMaster(ctx context.Context, master *redis.Client) Reply {
 		switch {
 		case reply.Outcome != distlock.Granted:
 			if s.node.client.IsSharded() {
-				reply.Err = fmt.Errorf("SCAN on %s: %w", master.Options().Addr, reply.Err)
+				reply.Err = fmt.Errorf("SCAN on %s: %w", master.Addr(), reply.Err)
 			}
 			return reply
 		case p.pattern != wanted && pattern != plain:

@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A stuckClient ignores each context. It keeps a request until end is closed.
@@ -115,7 +116,7 @@ func TestAGrantThatIsGivenUpBeforeItsConfirmationHasSetTheKey(t *testing.T) {
 			granted.Add(1)
 			return ":1\r\n"
 		}))
-		n := node.New([]redis.UniversalClient{client}, distlock.Config{MinReplicas: 1, NoPipelining: true})[0]
+		n := node.New(transport.OfAll(client), distlock.Config{MinReplicas: 1, NoPipelining: true})[0]
 		t.Cleanup(func() { _ = n.Close() })
 		var exchanges []*node.Exchange
 		for range grants {

@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // subscriptions are what this process waits for at one node. One Redis subscription serves all keys. It
@@ -60,7 +60,7 @@ const (
 func (s *subscriptions) init(n *Node) {
 	s.n, s.byKey, s.renamed = n, make(map[string]*Subscription), make(map[string]*Subscription)
 	s.entry = "p" + scripts.ChannelPrefix + uuid.NewString()
-	if n.client.Kind == topology.Cluster {
+	if n.client.Kind == transport.Cluster {
 		s.entry = "c" + s.entry[1:]
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -69,7 +69,7 @@ func (s *subscriptions) init(n *Node) {
 // CanNotify reports whether the node can notify processes: not behind a Ring, nor behind a client of
 // an unknown kind.
 func (n *Node) CanNotify() bool {
-	return n.client.Kind != topology.Ring && n.client.Kind != topology.Unknown
+	return n.client.Kind != transport.Ring && n.client.Kind != transport.Unknown
 }
 
 // Subscribe calls notify when req.Key is released on this node, with the token that was released, and
@@ -174,7 +174,7 @@ func (s *subscriptions) setLive(live bool) {
 
 // receive subscribes and handles messages. It returns nil once there has been no key for a tick.
 func (s *subscriptions) receive() error {
-	pubsub := s.n.client.Outer.Subscribe(s.ctx)
+	pubsub := s.n.client.PubSub(s.ctx)
 	stop := context.AfterFunc(s.ctx, func() { _ = pubsub.Close() }) // ends ReceiveTimeout
 	defer stop()
 	defer func() { _ = pubsub.Close() }() // a second time does no harm

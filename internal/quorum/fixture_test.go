@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A fixture has servers, each behind a proxy, and clients with default settings.
@@ -42,7 +43,7 @@ func (r *fixture) locker(cfg distlock.Config) *distlock.Locker { return newLocke
 // newLocker returns a Locker on a Store of the clients. It is closed with the test.
 func newLocker(tb testing.TB, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
 	tb.Helper()
-	l, err := distlock.New(quorum.New(clients, cfg), cfg)
+	l, err := distlock.New(quorum.New(transport.OfAll(clients...), cfg), cfg)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { redistest.Close(tb, l) })
 	return l

@@ -20,6 +20,7 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // One table shows that no lost or late message leaves a lease that nobody holds: each operation meets
@@ -112,7 +113,7 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 		}))
 	}
 	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
-	r.store = quorum.New(clients, cfg)
+	r.store = quorum.New(transport.OfAll(clients...), cfg)
 	var err error
 	r.l, err = distlock.New(r.store, cfg)
 	require.NoError(t, err)

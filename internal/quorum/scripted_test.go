@@ -19,6 +19,7 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A scriptedNode is a hook that answers in place of a server, on virtual time, and logs what it is asked.
@@ -133,7 +134,7 @@ func withScripted(t *testing.T, answers [][]answer, test func(*testing.T, *quoru
 	}
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(3 * hour)
-		test(t, quorum.New(clients, distlock.Config{}))
+		test(t, quorum.New(transport.OfAll(clients...), distlock.Config{}))
 	})
 	for _, n := range nodes {
 		asked = append(asked, strings.Join(n.asked, ", "))

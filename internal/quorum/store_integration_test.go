@@ -20,6 +20,7 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // It is not parallel: beside the tests with thousands of goroutines, a round trip can take as long as Close waits.
@@ -32,7 +33,7 @@ func TestAWaiterIsWokenAtItsFallbackOnlyIfNoMajorityCanNotifyIt(t *testing.T) {
 					s.Do("ACL", "SETUSER", "default", denied)
 				}
 			}
-			store := quorum.New(r.newClients(), distlock.Config{})
+			store := quorum.New(transport.OfAll(r.newClients()...), distlock.Config{})
 			wakesAtTheFallback(store) // it opens the subscriptions
 			r.servers[0].Await(func() bool { return wakesAtTheFallback(store) == wakes })
 			require.NoError(t, store.Close())
@@ -44,7 +45,7 @@ func TestAWaiterOnAClusterIsAlwaysWokenAtItsFallback(t *testing.T) {
 	t.Parallel()
 	client := redistest.StartCluster(t, 1, 0).Client(t)
 	require.NoError(t, client.Set(background, "k", "another", time.Hour).Err())
-	store := quorum.New([]redis.UniversalClient{client}, distlock.Config{})
+	store := quorum.New(transport.OfAll(client), distlock.Config{})
 	defer store.Close()
 	require.Eventually(t, func() bool {
 		wasQueued := client.Exists(background, scripts.QueueKey("k")).Val() == 1

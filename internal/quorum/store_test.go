@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Locker pauses for the waiters of other processes only if its Store says that they poll.
@@ -17,7 +18,7 @@ func TestWaitersPollOnlyBehindARing(t *testing.T) {
 		_, clients := redistest.Minis(t, 1)
 		ring := redistest.NewRing(&redis.RingOptions{})
 		defer ring.Close()
-		require.True(t, quorum.New([]redis.UniversalClient{ring}, distlock.Config{}).Polls())
-		require.False(t, quorum.New([]redis.UniversalClient{clients[0]}, distlock.Config{}).Polls())
+		require.True(t, quorum.New(transport.OfAll(ring), distlock.Config{}).Polls())
+		require.False(t, quorum.New(transport.OfAll(clients[0]), distlock.Config{}).Polls())
 	})
 }

@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/shell"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -47,7 +45,7 @@ type Grant struct {
 
 // NewGrant returns the Grant that mends the permission error err. If the user's name comes from a
 // credentials provider, NewGrant waits for it until ctx ends.
-func NewGrant(ctx context.Context, c *topology.Client, err error) Grant {
+func NewGrant(ctx context.Context, c *transport.Client, err error) Grant {
 	_, bare := Split(err)
 	text := bare.Error()
 	g := Grant{user: userOf(ctx, c, text), commands: commandsOf(c)}
@@ -119,7 +117,7 @@ func (g Grant) remedyFor(key string) Remedy {
 }
 
 // commandsOf returns the commands that locks, the client's login and its routing need.
-func commandsOf(c *topology.Client) []string {
+func commandsOf(c *transport.Client) []string {
 	commands := strings.Fields("evalsha eval get set del exists pttl pexpire time info " +
 		"zadd zrem zrange zscore ping publish subscribe wait scan strlen type")
 	add := func(needed bool, more ...string) {
@@ -127,28 +125,13 @@ func commandsOf(c *topology.Client) []string {
 			commands = append(commands, more...)
 		}
 	}
-	switch client := c.Inner.(type) {
-	case *redis.Client:
-		o := client.Options()
-		add(o.DB != 0, "select")
-		add(o.ClientName != "", "client|setname")
-		add(topology.HasCache(o), "client|tracking")
-	case *redis.Ring:
-		o := client.Options()
-		commands = append(commands, "command")
-		add(o.DB != 0, "select")
-		add(o.ClientName != "", "client|setname")
-	case *redis.ClusterClient:
-		o := client.Options()
-		commands = append(commands, "cluster|shards", "cluster|slots", "asking", "command")
-		add(c.UsesSentinels(), "select") // its options do not show the DB
-		add(o.ReadOnly, "readonly")
-		add(o.ClientName != "", "client|setname")
-		add(topology.HasCache(o), "client|tracking")
-	default:
-		commands = append(commands, "cluster|shards", "cluster|slots", "asking",
-			"select", "readonly", "client|setname")
-	}
+	s, isUnknown := &c.Settings, c.Kind == transport.Unknown
+	add(c.Kind == transport.Cluster || isUnknown, "cluster|shards", "cluster|slots", "asking")
+	add(c.IsSharded(), "command")
+	add(s.SelectsDB || isUnknown, "select")
+	add(s.ReadsReplicas || isUnknown, "readonly")
+	add(s.HasName || isUnknown, "client|setname")
+	add(s.HasCache, "client|tracking")
 	return commands
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -51,7 +50,7 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 }
 
 // Explain adds to an error what to do about it. key is the lock's.
-func Explain(err error, c *topology.Client, key string) error {
+func Explain(err error, c *transport.Client, key string) error {
 	if echoedLogin.MatchString(err.Error()) {
 		err = censored{err}
 	}
@@ -82,7 +81,7 @@ func Split(err error) (remedy Remedy, bare error) {
 
 // For returns what to do about an error. It says nothing if the error itself says so, or there is
 // nothing to do.
-func For(err error, c *topology.Client, key string) Remedy {
+func For(err error, c *transport.Client, key string) Remedy {
 	text := err.Error()
 	switch {
 	case IsUnknownMaster(err):
@@ -98,7 +97,7 @@ func For(err error, c *topology.Client, key string) Remedy {
 			"lower %s and accept that a failover may lose locks; if they are slow or far away, "+
 			"raise %s and the client's %s, half of which caps WAIT",
 			wording.MinReplicas, wording.NodeTimeout, wording.ReadTimeout)
-	case c.UsesSentinels() && strings.Contains(text, "connection refused"):
+	case c.Settings.UsesSentinels && strings.Contains(text, "connection refused"):
 		return say("the master that the Sentinels name is down: wait for their failover; if none comes, " +
 			"look at SENTINEL CKQUORUM and SENTINEL REPLICAS")
 	case !transport.IsAnswer(err):
@@ -126,22 +125,22 @@ var (
 )
 
 // connectionRemedy returns the remedy for an error that is no answer of a server.
-func connectionRemedy(err error, c *topology.Client) Remedy {
+func connectionRemedy(err error, c *transport.Client) Remedy {
 	var missing transport.Missing
 	advice := find(connectionRemedies, err.Error())
 	if timeout, is := errors.AsType[*transport.TimeoutError](err); is {
 		missing, advice = timeout.Missing, timeoutRemedy(timeout)
-	} else if _, is := errors.AsType[*topology.ShardDownError](err); is {
+	} else if _, is := errors.AsType[*transport.ShardDownError](err); is {
 		advice = say("restart that shard: its keys cannot be locked elsewhere")
 	} else if errors.Is(err, transport.ErrRenamedKey) {
 		advice = say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)
 	}
-	if c.UsesSentinels() && (missing == transport.NoAnswer || missing == transport.NoConnection || timedOut.MatchString(err.Error())) {
+	if c.Settings.UsesSentinels && (missing == transport.NoAnswer || missing == transport.NoConnection || timedOut.MatchString(err.Error())) {
 		advice = say("check the master and each Sentinel; to get past a Sentinel that hangs, %s; "+
 			"if these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
 	}
 	switch {
-	case !usesTLS(c):
+	case !c.Settings.UsesTLS:
 	case err.Error() == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
 		return say("the TLS handshake timed out; if the server does not use TLS on this port, %s; "+
 			"otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)
@@ -176,23 +175,13 @@ func timeoutRemedy(e *transport.TimeoutError) Remedy {
 	return say("the server hangs, is busy or is far away: check it, or raise %s", wording.NodeTimeout)
 }
 
-func usesTLS(c *topology.Client) bool {
-	switch client := c.Inner.(type) {
-	case *redis.Client:
-		return client.Options().TLSConfig != nil
-	case *redis.ClusterClient:
-		return client.Options().TLSConfig != nil
-	}
-	return false
-}
-
-func answerRemedy(err error, c *topology.Client) Remedy {
+func answerRemedy(err error, c *transport.Client) Remedy {
 	text := err.Error()
 	for _, code := range Codes(text) {
-		if c.Kind == topology.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
+		if c.Kind == transport.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
 			return say("the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters")
 		}
-		if c.Kind == topology.Plain && (code == "CLUSTERDOWN" || code == "CROSSSLOT") {
+		if c.Kind == transport.Plain && (code == "CLUSTERDOWN" || code == "CROSSSLOT") {
 			return say("%s; if it still fails, look at CLUSTER NODES", codeRemedies["MOVED"].Message)
 		}
 		if remedy := codeRemedies[code]; !remedy.IsZero() {

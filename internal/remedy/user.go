@@ -7,10 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/auth"
 
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 const (
@@ -34,23 +33,26 @@ type lookup struct {
 	user  string // valid once done is closed
 }
 
-var lookups sync.Map // *topology.Client to *lookup
+var lookups sync.Map // *transport.Client to *lookup
 
 // userOf returns the user whom Redis has denied something with the given text. It waits for a
 // credentials provider until both ctx and providerGrace have ended.
-func userOf(ctx context.Context, c *topology.Client, denial string) string {
+func userOf(ctx context.Context, c *transport.Client, denial string) string {
 	if user := submatch(deniedUser, denial); user != "" {
 		return user
 	}
-	login := loginOf(c)
-	if login.streaming == nil && login.withContext == nil && login.provider == nil {
-		return cmp.Or(login.user, defaultUser)
+	if c.Kind == transport.Unknown {
+		return unknownUser
+	}
+	login := c.Settings.Login
+	if login.Streaming == nil && login.WithContext == nil && login.Provider == nil {
+		return cmp.Or(login.User, defaultUser)
 	}
 	entry, started := lookups.LoadOrStore(c, &lookup{began: time.Now(), done: make(chan struct{})})
 	l := entry.(*lookup)
 	if !started {
 		go func() { // ends when the provider returns
-			l.user = login.askProvider(context.WithoutCancel(ctx))
+			l.user = askProvider(context.WithoutCancel(ctx), login)
 			close(l.done)
 			time.AfterFunc(lookupRetention, func() { lookups.Delete(c) })
 		}()
@@ -77,34 +79,11 @@ func (l *lookup) await(ctx context.Context) bool {
 	}
 }
 
-// A login has the sources of a client's credentials, in the order in which go-redis prefers them.
-type login struct {
-	streaming   auth.StreamingCredentialsProvider
-	withContext func(context.Context) (user, password string, err error)
-	provider    func() (user, password string)
-	user        string
-}
-
-func loginOf(c *topology.Client) login {
-	switch client := c.Inner.(type) {
-	case *redis.Client:
-		o := client.Options()
-		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
-	case *redis.ClusterClient:
-		o := client.Options()
-		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
-	case *redis.Ring:
-		o := client.Options()
-		return login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username}
-	}
-	return login{user: unknownUser}
-}
-
-func (l login) askProvider(ctx context.Context) (user string) {
+func askProvider(ctx context.Context, l transport.Login) (user string) {
 	switch {
-	case l.streaming != nil:
+	case l.Streaming != nil:
 		ignore := auth.NewReAuthCredentialsListener(func(auth.Credentials) error { return nil }, func(error) {})
-		credentials, unsubscribe, err := l.streaming.Subscribe(ignore)
+		credentials, unsubscribe, err := l.Streaming.Subscribe(ignore)
 		if err != nil {
 			return unknownUser
 		}
@@ -112,13 +91,13 @@ func (l login) askProvider(ctx context.Context) (user string) {
 		if unsubscribe != nil {
 			_ = unsubscribe()
 		}
-	case l.withContext != nil:
+	case l.WithContext != nil:
 		var err error
-		if user, _, err = l.withContext(ctx); err != nil {
+		if user, _, err = l.WithContext(ctx); err != nil {
 			return unknownUser
 		}
 	default:
-		user, _ = l.provider()
+		user, _ = l.Provider()
 	}
 	return cmp.Or(user, defaultUser)
 }

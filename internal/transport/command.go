@@ -8,7 +8,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/topology"
 )
 
 // A command is one copy of a request, or a probe in its place.
@@ -92,10 +91,10 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	*last = &f.mark
 
 	c, waits := l.sender.client, f.replicas.Count > 0
-	client, lackedShards := c.Outer, c.LacksShards()
+	client, lackedShards := c.Commander, c.lacksShards()
 	avoidsRing := f.isPipeline && l.sender.isClosedRing() && !c.RenamesKeys.Load()
 	if c.IsSharded() && (l.direct || waits || avoidsRing) {
-		client = l.server // Outer would choose a server of its own.
+		client = l.server // The program's client would choose a server of its own.
 	}
 	switch {
 	case waits:
@@ -105,8 +104,8 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	default:
 		commands[0].settle(client.Process(ctx, &commands[0]))
 	}
-	if c.Kind == topology.Ring && !l.direct {
-		l.voidMisrouted(commands, lackedShards || c.LacksShards())
+	if c.Kind == Ring && !l.direct {
+		l.voidMisrouted(commands, lackedShards || c.lacksShards())
 	}
 	return *last != any(&f.mark)
 }
@@ -129,7 +128,7 @@ func (l *lane) voidMisrouted(commands []command, lacksShards bool) {
 }
 
 // execPipeline sends the commands, and then last unless it is nil.
-func execPipeline(ctx context.Context, pipe redis.Pipeliner, commands []command, last redis.Cmder) {
+func execPipeline(ctx context.Context, pipe Pipeline, commands []command, last redis.Cmder) {
 	for i := range commands {
 		_ = pipe.Process(ctx, &commands[i]) // only adds it to the pipeline
 	}

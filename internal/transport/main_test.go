@@ -16,7 +16,6 @@ import (
 
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/internal/topology"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -49,7 +48,7 @@ func withServer(t *testing.T, test func(*testing.T, *server)) {
 	defer client.Close()
 	client.AddHook(s)
 	synctest.Test(t, func(t *testing.T) {
-		s.Sender = transport.New(topology.Of(client), transport.Options{})
+		s.Sender = transport.New(transport.Of(client), transport.Options{})
 		defer time.Sleep(3 * forever) // until the flights have ended
 		test(t, s)
 	})

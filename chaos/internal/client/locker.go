@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -39,7 +40,7 @@ func NewLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.
 // A process has one clock, so this is an imitation. Leases count on the monotonic clock, and the wall
 // clock decides only the hint for a fencing token. So a Store that shifts the hint imitates it.
 func NewSkewedLocker(clients []redis.UniversalClient, cfg distlock.Config, offset time.Duration) (*distlock.Locker, error) {
-	return distlock.New(skewedStore{quorum.New(clients, cfg), offset}, cfg)
+	return distlock.New(skewedStore{quorum.New(transport.OfAll(clients...), cfg), offset}, cfg)
 }
 
 type skewedStore struct {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // newClient returns a client for a URL, and the address that identifies the server.
@@ -45,7 +45,7 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		t.secure(opts.TLSConfig)
 		opts.Dialer = dialByEitherName(opts.TLSConfig, opts.DialTimeout)
 		client = redis.NewFailoverClient(opts)
-		topology.Of(client).WatchMaster(opts.MasterName)
+		transport.Of(client).WatchMaster(opts.MasterName)
 		return client, "", nil
 	default:
 		opts, err := redis.ParseURL(u.String())

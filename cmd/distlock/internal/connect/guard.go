@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Go program keeps the marker of its failover guard under its KeyPrefix, but --key has the whole name. Each marker
@@ -63,8 +64,8 @@ func (t *Target) UsualPrefix() string {
 func (t *Target) newGuardedLocker(clients []redis.UniversalClient) (*distlock.Locker, error) {
 	ofNodes := t.Config
 	ofNodes.KeyPrefix = t.GuardPrefix
-	if err := node.Validate(clients[0], "client", ofNodes); err != nil { // All clients are of one kind.
+	if err := node.Validate(transport.Of(clients[0]), "client", ofNodes); err != nil { // All clients are of one kind.
 		return nil, err
 	}
-	return distlock.New(quorum.New(clients, ofNodes), t.Config)
+	return distlock.New(quorum.New(transport.OfAll(clients...), ofNodes), t.Config)
 }

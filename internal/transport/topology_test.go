@@ -1,4 +1,4 @@
-package topology_test
+package transport_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestTheMasterOfARedirectionIsFoundInEachFormOfAddress(t *testing.T) {
@@ -27,7 +27,8 @@ func TestTheMasterOfARedirectionIsFoundInEachFormOfAddress(t *testing.T) {
 		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return slots, nil },
 	})
 	t.Cleanup(func() { _ = cluster.Close() })
-	client, from := topology.Of(cluster), redistest.NewClient(t, v4+source)
+	client := transport.Of(cluster)
+	from, _ := transport.Of(redistest.NewClient(t, v4+source)).ServerOf("")
 
 	for redirection, addr := range map[string]string{
 		v4 + shared:             v4 + shared,
@@ -40,7 +41,7 @@ func TestTheMasterOfARedirectionIsFoundInEachFormOfAddress(t *testing.T) {
 	} {
 		master := client.MasterAt(t.Context(), redirection, from)
 		require.NotNil(t, master, redirection)
-		require.Equal(t, addr, master.Options().Addr, redirection)
+		require.Equal(t, addr, master.Addr(), redirection)
 	}
 	for _, redirection := range []string{"", "?" + shared, newPort()} {
 		require.Nil(t, client.MasterAt(t.Context(), redirection, from), redirection)

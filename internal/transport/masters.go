@@ -1,7 +1,8 @@
-package topology
+package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,48 +13,49 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// Masters returns the client of each server that may have keys, and fails rather than leave one
-// out. For a Cluster it reloads the map of slots, and blocks for as long as the client's settings
-// allow.
-func (c *Client) Masters(ctx context.Context) ([]*redis.Client, error) {
-	switch inner := c.Inner.(type) {
+func (t *topology) Masters(ctx context.Context) ([]Server, error) {
+	switch inner := t.inner.(type) {
 	case *redis.Client:
-		return []*redis.Client{inner}, nil
+		return []Server{server{inner}}, nil
 	case *redis.Ring:
 		return shardsOf(inner)
 	case *redis.ClusterClient:
 		return mastersOf(ctx, inner)
 	}
-	return nil, fmt.Errorf("the servers behind a %T are not known", c.Outer)
+	return nil, errors.New("the servers behind the client are not known")
 }
 
-func shardsOf(ring *redis.Ring) ([]*redis.Client, error) {
-	up, addrs := ring.GetShardClients(), ring.Options().Addrs
+func shardsOf(ring *redis.Ring) ([]Server, error) {
+	var up []Server
+	for _, shard := range ring.GetShardClients() {
+		up = append(up, server{shard})
+	}
+	addrs := ring.Options().Addrs
 	if len(up) >= len(addrs) {
 		return up, nil
 	}
 	down := slices.DeleteFunc(slices.Sorted(maps.Values(addrs)), func(addr string) bool {
-		return slices.ContainsFunc(up, func(c *redis.Client) bool { return c.Options().Addr == addr })
+		return slices.ContainsFunc(up, func(s Server) bool { return s.Addr() == addr })
 	})
 	return nil, fmt.Errorf("shards of the Ring are down: %v", down)
 }
 
 // mastersOf returns the masters that own slots, and those without slots that are online: they may
 // be importing their first one. A failed master that was replaced stays in the Cluster without slots.
-func mastersOf(ctx context.Context, cluster *redis.ClusterClient) ([]*redis.Client, error) {
+func mastersOf(ctx context.Context, cluster *redis.ClusterClient) ([]Server, error) {
 	declared, err := collect(ctx, cluster.ForEachMaster)
 	if err != nil {
 		return nil, err
 	}
-	masters := make(map[*redis.Client]bool)
+	masters := make(map[Server]bool)
 	for _, key := range scripts.SlotKeys() {
 		master, err := cluster.MasterForKey(ctx, key)
 		if err != nil {
 			return nil, err
 		}
-		masters[master] = true
+		masters[server{master}] = true
 	}
-	if slotless := slices.DeleteFunc(declared, func(c *redis.Client) bool { return masters[c] }); len(slotless) > 0 {
+	if slotless := slices.DeleteFunc(declared, func(s Server) bool { return masters[s] }); len(slotless) > 0 {
 		online, err := collect(ctx, cluster.ForEachShard)
 		if err != nil {
 			return nil, err
@@ -67,25 +69,31 @@ func mastersOf(ctx context.Context, cluster *redis.ClusterClient) ([]*redis.Clie
 	return slices.Collect(maps.Keys(masters)), nil
 }
 
-// Replicas returns the clients that a Cluster client has for its replicas, and none for another client.
-// It reloads the map of slots, and blocks for as long as the client's settings allow.
-func (c *Client) Replicas(ctx context.Context) ([]*redis.Client, error) {
-	if cluster, is := c.Inner.(*redis.ClusterClient); is {
+func (t *topology) Replicas(ctx context.Context) ([]Server, error) {
+	if cluster, is := t.inner.(*redis.ClusterClient); is {
 		return collect(ctx, cluster.ForEachSlave)
 	}
 	return nil, nil
 }
 
-// collect returns the clients that an iterator of go-redis visits, which it does in parallel.
+func (t *topology) Slots(ctx context.Context) ([]redis.ClusterSlot, error) {
+	cluster := t.inner.(*redis.ClusterClient)
+	if own := cluster.Options().ClusterSlots; own != nil {
+		return own(ctx)
+	}
+	return cluster.ClusterSlots(ctx).Result() //nolint:staticcheck // CLUSTER SHARDS needs Redis 7
+}
+
+// collect returns the servers that an iterator of go-redis visits, which it does in parallel.
 func collect(
 	ctx context.Context, forEach func(context.Context, func(context.Context, *redis.Client) error) error,
-) (clients []*redis.Client, err error) {
+) (servers []Server, err error) {
 	var mu sync.Mutex
 	err = forEach(ctx, func(_ context.Context, client *redis.Client) error {
 		mu.Lock()
 		defer mu.Unlock()
-		clients = append(clients, client)
+		servers = append(servers, server{client})
 		return nil
 	})
-	return clients, err
+	return servers, err
 }

@@ -1,4 +1,4 @@
-package topology_test
+package transport_test
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 type (
@@ -33,9 +33,9 @@ func TestTheClientInsideAWrapperIsFound(t *testing.T) {
 		auto,
 		cache{auto},
 	} {
-		c := topology.Of(wrapper)
-		require.Equal(t, topology.Plain, c.Kind, "%T", wrapper)
-		require.Same(t, client, c.Inner, "%T", wrapper)
+		c := transport.Of(wrapper)
+		require.Equal(t, transport.Plain, c.Kind, "%T", wrapper)
+		require.Equal(t, client.Options().Addr, c.ServerName(nil), "%T", wrapper)
 	}
 
 	cycle := new(cache)
@@ -50,6 +50,6 @@ func TestTheClientInsideAWrapperIsFound(t *testing.T) {
 			service
 		}{client, service{cache: &cache{other}}},
 	} {
-		require.Equal(t, topology.Unknown, topology.Of(wrapper).Kind, "%T", wrapper)
+		require.Equal(t, transport.Unknown, transport.Of(wrapper).Kind, "%T", wrapper)
 	}
 }

@@ -1,4 +1,4 @@
-package diagnose
+package quorum_test
 
 import (
 	"testing"
@@ -6,8 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -17,17 +18,14 @@ func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
 		servers[0].SetError("MOVED 1 " + servers[1].Addr())
 		cfg, err := distlock.Config{}.Validate()
 		require.NoError(t, err)
-		nodes := node.New(clients, cfg)
-		for _, n := range nodes {
-			defer n.Close()
-		}
+		store := quorum.New(transport.OfAll(clients...), cfg)
+		defer store.Close()
 		ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
 
-		report, err := Examine(ctx, nodes, cfg)
+		findings, err := store.Check(ctx, cfg)
 		require.NoError(t, err)
-		require.Nil(t, report.Forbidden)
 		var remedies string
-		for _, f := range report.Findings {
+		for _, f := range findings {
 			if f.Node == servers[0].Addr() {
 				remedies += f.Remedy + "\n"
 			}

@@ -1,4 +1,4 @@
-package topology
+package transport
 
 import (
 	"context"
@@ -15,16 +15,14 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// ServerName returns how messages name a result of ServerOf: by its address. If that is not known, it
-// describes the deployment instead. It returns "" for a client of an unknown kind.
-func (c *Client) ServerName(server *redis.Client) string {
-	if c.master != nil {
-		return *c.master.description.Load()
+func (t *topology) ServerName(s Server) string {
+	if t.master != nil {
+		return *t.master.description.Load()
 	}
-	if server != nil {
-		return server.Options().Addr
+	if s != nil {
+		return s.Addr()
 	}
-	switch inner := c.Inner.(type) {
+	switch inner := t.inner.(type) {
 	case *redis.Client:
 		return inner.Options().Addr
 	case *redis.Ring:
@@ -32,7 +30,7 @@ func (c *Client) ServerName(server *redis.Client) string {
 	case *redis.ClusterClient:
 		if addrs := inner.Options().Addrs; len(addrs) > 0 {
 			return "the Cluster at " + strings.Join(addrs, ", ")
-		} else if c.UsesSentinels() {
+		} else if t.usesSentinels {
 			return UnknownMaster
 		}
 	}
@@ -42,23 +40,21 @@ func (c *Client) ServerName(server *redis.Client) string {
 // UnknownMaster is the ServerName of a master behind Sentinels whose name and address are not known.
 const UnknownMaster = "master behind Sentinel"
 
-// WatchMaster lets ServerName know the master of a Sentinel client, from the client's next connection on.
-// name is the client's MasterName, or "". Only the first call for a go-redis client can give it.
-//
-// go-redis keeps both the name and the address of that master private. So WatchMaster adds a hook to the client, which
-// reads the address of each new connection, and sees no commands.
-func (c *Client) WatchMaster(name string) {
-	if c.Kind != Sentinel {
+// WatchMaster adds a hook to the client, because go-redis keeps both the name and the address of the master private.
+// The hook reads the address of each new connection, and sees no commands.
+func (t *topology) WatchMaster(name string) {
+	client, is := t.inner.(*redis.Client)
+	if !is || !t.usesSentinels {
 		return
 	}
-	client, w := c.Inner.(*redis.Client), &masterWatch{name: UnknownMaster}
+	w := &masterWatch{name: UnknownMaster}
 	if name != "" {
 		w.name = "master " + name + " behind Sentinel"
 	}
 	w.description.Store(&w.name)
 	key := weak.Make(client)
 	stored, exists := watches.LoadOrStore(key, w)
-	if c.master = stored.(*masterWatch); !exists {
+	if t.master = stored.(*masterWatch); !exists {
 		client.AddHook(w)
 		runtime.AddCleanup(client, watches.Delete, any(key))
 	}

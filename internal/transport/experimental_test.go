@@ -1,4 +1,4 @@
-package topology_test
+package transport_test
 
 import (
 	"go/ast"
@@ -14,21 +14,26 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/topology"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 const goRedis = "github.com/redis/go-redis/v9"
 
 func TestExperimentalClientsAndOptionsAreRecognized(t *testing.T) {
-	require.Equal(t, topology.MultiDB, topology.Of(new(redis.MultiDBClient)).Kind)
-	require.Equal(t, topology.MultiDB, topology.Of(cache{new(redis.MultiDBClient)}).Kind)
+	require.Equal(t, transport.MultiDB, transport.Of(new(redis.MultiDBClient)).Kind)
+	require.Equal(t, transport.MultiDB, transport.Of(cache{new(redis.MultiDBClient)}).Kind)
 
-	config := new(redis.ClientSideCacheConfig)
-	require.False(t, topology.HasCache(&redis.Options{}))
-	require.False(t, topology.HasCache(&redis.ClusterOptions{}))
-	require.True(t, topology.HasCache(&redis.Options{ClientSideCacheConfig: config}))
-	require.True(t, topology.HasCache(&redis.Options{ClientSideCache: redis.NewLocalCache(*config)}))
-	require.True(t, topology.HasCache(&redis.ClusterOptions{ClientSideCacheConfig: config}))
+	hasCache := func(client redis.UniversalClient) bool {
+		defer client.Close()
+		return transport.Of(client).Settings.HasCache
+	}
+	config, addr := new(redis.ClientSideCacheConfig), redistest.ClosedAddr(t)
+	require.False(t, hasCache(redis.NewClient(&redis.Options{Addr: addr})))
+	require.False(t, hasCache(redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}})))
+	require.True(t, hasCache(redis.NewClient(&redis.Options{Addr: addr, ClientSideCacheConfig: config})))
+	require.True(t, hasCache(redis.NewClient(&redis.Options{Addr: addr, ClientSideCache: redis.NewLocalCache(*config)})))
+	require.True(t, hasCache(redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}, ClientSideCacheConfig: config})))
 }
 
 func TestNoCodeUsesAnExperimentalNameOfGoRedis(t *testing.T) {

@@ -1,0 +1,85 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/auth"
+)
+
+// Settings are the options of a go-redis client that matter for locks and for advice.
+type Settings struct {
+	ReadTimeout, DialTimeout time.Duration // not positive if the client has none
+	Login                    Login
+	Seeds                    []string // of a Cluster: the addresses that the program has given
+
+	UsesSentinels bool // also for the client of redis.NewFailoverClusterClient, whose Kind is Cluster
+	HasOwnSlots   bool // a function of the client, and not the Cluster, says which master has a slot
+	UsesTLS       bool
+
+	// These make the client send further commands on a new connection.
+	SelectsDB, ReadsReplicas, HasName, HasCache bool
+}
+
+// A Login has the sources of a client's credentials, in the order in which go-redis prefers them.
+type Login struct {
+	Streaming   auth.StreamingCredentialsProvider
+	WithContext func(context.Context) (user, password string, err error)
+	Provider    func() (user, password string)
+	User        string
+}
+
+const (
+	defaultReadTimeout = 5 * time.Second  // of go-redis
+	sentinelAddr       = "FailoverClient" // what go-redis puts in place of the address of a Sentinel client
+)
+
+// settingsOf reads the options of client, which is one of go-redis's own or nil.
+func settingsOf(client redis.UniversalClient) (Kind, Settings) {
+	switch client := client.(type) {
+	case *redis.Client:
+		o := client.Options()
+		s := Settings{
+			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
+			Login:     Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			SelectsDB: o.DB != 0, HasName: o.ClientName != "", HasCache: hasCache(o),
+		}
+		if o.Addr == sentinelAddr {
+			s.UsesSentinels = true
+			return Sentinel, s
+		}
+		return Plain, s
+	case *redis.ClusterClient:
+		o := client.Options()
+		return Cluster, Settings{
+			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
+			Login:         Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			UsesSentinels: isOfSentinels(o), HasOwnSlots: o.ClusterSlots != nil, Seeds: o.Addrs,
+			SelectsDB:     isOfSentinels(o), // its options do not show the DB
+			ReadsReplicas: o.ReadOnly, HasName: o.ClientName != "", HasCache: hasCache(o),
+		}
+	case *redis.Ring:
+		o := client.Options() // A Ring leaves the defaults to its shards.
+		return Ring, Settings{
+			ReadTimeout: cmp.Or(o.ReadTimeout, defaultReadTimeout),
+			Login:       Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			SelectsDB:   o.DB != 0, HasName: o.ClientName != "",
+		}
+	}
+	if isExperimental(reflect.TypeOf(client), multiDBClient) {
+		return MultiDB, Settings{}
+	}
+	return Unknown, Settings{ReadTimeout: defaultReadTimeout}
+}
+
+// isOfSentinels recognizes the options of redis.NewFailoverClusterClient. Only the name of their ClusterSlots
+// function tells them from those of a Cluster.
+func isOfSentinels(o *redis.ClusterOptions) bool {
+	slots := runtime.FuncForPC(reflect.ValueOf(o.ClusterSlots).Pointer())
+	return o.ClusterSlots != nil && strings.Contains(slots.Name(), ".NewFailoverClusterClient.")
+}
