@@ -21,9 +21,9 @@ const (
 
 // Beginnings of a Mutant.Test.
 const (
-	locker   = "./internal/test/locker "                        // the tests of the public API
-	explorer = "./chaos/internal/explore TestEverySingleFault/" // the name of a program follows
-	pairs    = "./chaos/internal/explore TestPairsOfFaults/"
+	locker   = "./internal/test/locker "                       // the tests of the public API
+	explorer = "./internal/test/explore TestEverySingleFault/" // the name of a program follows
+	pairs    = "./internal/test/explore TestPairsOfFaults/"
 )
 
 func catalogue() []Mutant {

@@ -19,9 +19,9 @@ func TestEveryBugCanBePlanted(t *testing.T) {
 }
 
 func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
-	source, err := os.ReadFile("../internal/explore/programs_test.go")
+	source, err := os.ReadFile("../../internal/test/explore/programs_test.go")
 	require.NoError(t, err)
-	outages, err := os.ReadFile("../internal/explore/outages_test.go")
+	outages, err := os.ReadFile("../../internal/test/explore/outages_test.go")
 	require.NoError(t, err)
 	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source)+string(outages), -1)
 	require.NotEmpty(t, programs)

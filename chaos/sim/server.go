@@ -5,7 +5,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/twin"
+	"github.com/lilith/distlock/internal/twin"
 )
 
 // A twinServer is the Go implementation of Redis in internal/twin.

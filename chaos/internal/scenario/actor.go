@@ -10,8 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/internal/skewed"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // An actor is a Locker that shares nothing but the nodes with other actors, as if it ran in another
@@ -72,7 +73,7 @@ func (s *stage) enter(name string, nodes span, offset time.Duration) *actor {
 	if offset == 0 {
 		a.Locker, err = s.setup.NewLocker(a.clients, s.cfg)
 	} else {
-		a.Locker, err = client.NewSkewedLocker(a.clients, s.cfg, offset)
+		a.Locker, err = skewed.NewLocker(transport.OfAll(a.clients...), s.cfg, offset)
 	}
 	s.must(err, "creating a Locker")
 	return a

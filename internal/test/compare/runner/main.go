@@ -1,6 +1,5 @@
-// Play is the program that .ci/compare builds twice. It uses only the library's public API, over the
-// real go-redis, on virtual time. With -serve it plays the situations that its input names. Otherwise it
-// starts both builds with -serve, and compares their figures.
+// Runner is the program that .ci/compare builds twice. With -serve it plays the situations that its input
+// names. Otherwise it starts both builds with -serve, and compares their figures.
 package main
 
 import (
@@ -10,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"maps"
 	"os"
 	"os/exec"
 	"regexp"
@@ -25,7 +23,8 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
+	"github.com/lilith/distlock/internal/test/compare/play"
 )
 
 var (
@@ -37,19 +36,9 @@ var (
 	noTrades = flag.Bool("no-trades", false, "also report what is worse on purpose")
 )
 
-// space lists some values several times, because they are common, or cheap to play.
-var space = compare.Space{
-	compare.Program:    append(slices.Sorted(maps.Keys(programs)), "rare", "quiet", "exits"),
-	compare.Trouble:    troubles,
-	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s", recurring},
-	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},
-	compare.Deployment: append(slices.Sorted(maps.Keys(deployments)), "one", "one"),
-	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
-}
-
 // needsRepair is in each sample. Only a quorum shows whether a renewal repairs a node, and only if a majority loses its
 // data in turn. Few samples have that by chance.
-var needsRepair = must(space.Parse("leases/flush/3s/majority/three/defaults"))
+var needsRepair = must(play.Space.Parse("leases/flush/3s/majority/three/defaults"))
 
 func main() {
 	log.SetFlags(0)
@@ -58,12 +47,12 @@ func main() {
 	}
 	wanted := must(regexp.Compile(*only))
 	isUnwanted := func(s compare.Situation) bool { return !wanted.MatchString(s.String()) }
-	situations, minRounds := slices.DeleteFunc(append(space.Sample(*seed), needsRepair), isUnwanted), 1
+	situations, minRounds := slices.DeleteFunc(append(play.Space.Sample(*seed), needsRepair), isUnwanted), 1
 	if flag.NArg() > 0 {
 		situations, minRounds = nil, 12
 	}
 	for _, name := range flag.Args() {
-		situations = append(situations, must(space.Parse(name)))
+		situations = append(situations, must(play.Space.Parse(name)))
 	}
 	worse, sums := judgeAll(situations, minRounds)
 	text, sumsHold := sums.Report()
@@ -110,9 +99,8 @@ func judgeAll(situations []compare.Situation, minRounds int) (worse int, sums co
 
 // limitsOf returns what may be worse in s. No trade applies to a situation without trouble.
 func limitsOf(s compare.Situation) (compare.Tolerances, []compare.Trade) {
-	nodes := len(deployments[s[compare.Deployment]])
 	switch {
-	case troubleOf(s, 0, nodes) == none && troubleOf(s, nodes-1, nodes) == none:
+	case !play.HasTrouble(s):
 		return compare.WithoutTrouble, nil
 	case *noTrades:
 		return compare.InTrouble, nil
@@ -139,7 +127,7 @@ func serve(t *testing.T) {
 			if _, err := fmt.Fscanln(input, &name, &round); err != nil {
 				os.Exit(0)
 			}
-			fmt.Printf("%s\n", must(json.Marshal(play(must(space.Parse(name)), round))))
+			fmt.Printf("%s\n", must(json.Marshal(play.Round(must(play.Space.Parse(name)), round))))
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )

@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 
 // playWith plays a situation with the given program, or with its own if that is nil.
 func playWith(t *testing.T, situation string, program func(*world)) (figures compare.Figures) {
-	s, err := space.Parse(situation)
+	s, err := Space.Parse(situation)
 	require.NoError(t, err)
 	if program == nil {
 		program = programs[s[compare.Program]]

@@ -54,7 +54,7 @@ func (p *program) try(t *testing.T, faults plan) *world {
 		return p.try(t, faults)
 	}
 	if w.violation != "" {
-		t.Fatalf("%s\n%s\nto repeat it: DISTLOCK_PLAN='%v' go test ./chaos/internal/explore -run 'OnePlan/^%s$'",
+		t.Fatalf("%s\n%s\nto repeat it: DISTLOCK_PLAN='%v' go test ./internal/test/explore -run 'OnePlan/^%s$'",
 			w.violation, w.history(), faults, p.name)
 	}
 	return w

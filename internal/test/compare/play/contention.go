@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 )
 
 // Most programs in this file make one small trial on many keys, each with another duration. A changed delay then

@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 )
 
 // programs are the ways in which people use locks. The play ends when the goroutines of world.running have.

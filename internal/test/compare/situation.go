@@ -1,7 +1,7 @@
 // Package compare finds the situations in which one build of the library does worse than another.
 //
 // Fixed limits cannot see that a correction for one kind of trouble has made another kind worse. So
-// .ci/compare builds the program in ./play twice, and both builds play the same situations. This package
+// .ci/compare builds the program in ./runner twice, and both builds play the same situations. This package
 // chooses the situations and judges the figures. It knows nothing of locks, and stores no figures.
 package compare
 

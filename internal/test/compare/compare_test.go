@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 )
 
 type figures = compare.Figures

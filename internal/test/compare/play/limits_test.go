@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
 )

@@ -10,8 +10,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/skewed"
+	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 // This file has the calls that programs make. Each tells the rules what its caller relies on.
@@ -71,10 +74,13 @@ func (w *world) process(reaches ...int) *process {
 	}
 	p.cfg = cfg
 	var err error
-	if offset != 0 {
-		p.Locker, err = client.NewSkewedLocker(clients, cfg, offset)
-	} else {
-		p.Locker, err = client.NewLocker(clients, cfg)
+	switch {
+	case offset != 0:
+		p.Locker, err = skewed.NewLocker(transport.OfAll(clients...), cfg, offset)
+	case len(clients) == 1:
+		p.Locker, err = single.New(clients[0], cfg)
+	default:
+		p.Locker, err = redlock.New(clients, cfg)
 	}
 	mustBeValid(err)
 	w.apply(func() { p.index, w.processes = len(w.processes), append(w.processes, p) })

@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 )
 
 const ms = time.Millisecond
@@ -71,8 +71,8 @@ func (w *world) latestEpisode() (latest episode) {
 	return latest
 }
 
-// play plays one round. Both builds get the same random numbers in it.
-func play(s compare.Situation, round int) compare.Figures {
+// Round plays one round. Both builds get the same random numbers in it.
+func Round(s compare.Situation, round int) compare.Figures {
 	return newWorld(s, round).run(programs[s[compare.Program]])
 }
 

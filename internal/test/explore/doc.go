@@ -6,8 +6,8 @@
 // with faults that end. The search tries every plan, the shorter ones first, and checks the rules of
 // rules_test.go and service_test.go after each event. It draws nothing at random.
 //
-//	go test ./chaos/internal/explore                                      # every single fault
-//	DISTLOCK_PAIRS=1 go test ./chaos/internal/explore -run Pairs -timeout 0 # every pair; 20 for every 20th
+//	go test ./internal/test/explore                                      # every single fault
+//	DISTLOCK_PAIRS=1 go test ./internal/test/explore -run Pairs -timeout 0 # every pair; 20 for every 20th
 //
 // A failure prints its plan, its events, and the command that repeats it. DESIGN.md says what the search
 // covers and what it does not.

@@ -1,4 +1,4 @@
-package main
+package play
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/compare"
+	"github.com/lilith/distlock/internal/test/compare"
 )
 
 // A caller makes the i-th call of a test.

@@ -1,0 +1,43 @@
+// Package skewed makes Lockers whose wall clock is wrong, for the fault tests and the explorer.
+package skewed
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+// NewLocker returns a Locker whose wall clock is ahead by offset, or behind if that is negative.
+// One that is behind also forgets the tokens that it has seen, as a new process would.
+//
+// A process has one clock, so this is an imitation. Leases count on the monotonic clock, and the wall
+// clock decides only the hint for a fencing token. So a Store that shifts the hint imitates it.
+func NewLocker(clients []*transport.Client, cfg distlock.Config, offset time.Duration) (*distlock.Locker, error) {
+	return distlock.New(store{quorum.New(clients, cfg), offset}, cfg)
+}
+
+type store struct {
+	*quorum.Store
+	offset time.Duration
+}
+
+// Acquire implements [distlock.Store].
+func (s store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+	return s.Store.Acquire(ctx, s.shifted(req))
+}
+
+// HandOver implements [distlock.Store].
+func (s store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+	req.Successor = new(s.shifted(*req.Successor))
+	return s.Store.HandOver(ctx, req, granted)
+}
+
+func (s store) shifted(req distlock.Request) distlock.Request {
+	if now := time.Now().Add(s.offset).UnixMicro(); req.FencingToken > 0 && (s.offset < 0 || now > req.FencingToken) {
+		req.FencingToken = now
+	}
+	return req
+}
