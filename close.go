@@ -37,8 +37,8 @@ func (l *Locker) Close() error {
 	began := time.Now()
 	l.close(ErrClosed)
 	l.calls.wait(closeTimeCalls)
-	if s, ok := l.store.(timedStore); ok {
-		return s.CloseBy(began.Add(closeTime))
+	if l.timed != nil {
+		return l.timed.CloseBy(began.Add(closeTime))
 	}
 	return l.store.Close()
 }

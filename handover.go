@@ -87,10 +87,9 @@ func (a *acquisition) deliver(ho *handOver, res Result) {
 	a.l.queues.Wake(a.redisKey)
 }
 
-// receive judges the delivered hand-over as if the call had made that attempt itself.
-func (a *acquisition) receive() *Handle {
+// receive makes the delivered hand-over the current attempt, as if the call had made it itself, and returns its result.
+func (a *acquisition) receive() Result {
 	ho := a.handedOver.Swap(nil)
-	a.attempts++
 	a.current = ho.attempt
-	return a.finish(ho.result)
+	return ho.result
 }

@@ -1,7 +1,12 @@
 package distlock
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -9,7 +14,113 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// This file keeps a call from waiting for a lease of its own caller.
+// This file serves calls whose context comes from a lease on the same key. They re-enter it, or must not wait for it.
+
+// WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
+// on the same key that is still held, however many other locks lie between. The inner call then neither
+// extends nor releases the lease, and its options do not change the TTL or the grace. Otherwise Do
+// acquires the lock as usual.
+//
+// The context of the inner function ends with the lease. If the lease ends before that function has
+// returned, as when the outer call returns first, the inner Do fails with [ErrLost] or
+// [ErrReleased]. The inner Do does not fail if its function has ended the lease itself, by Release,
+// Complete or Detach. A goroutine that the function has started counts as the function only if it
+// passes a context derived from the function's context.
+//
+// Without this option, an inner call with the lease's context fails at once with [ErrHeld]. With a
+// context that has its own timeout or cancellation, it waits as for another owner.
+//
+// An exclusive call cannot re-enter a shared lease. A call can re-enter a permit only if it could
+// have acquired that permit itself. All goroutines that have the context count as one caller, and
+// do not exclude each other. With Config.NoPipelining the inner call costs one request, because a
+// hook of the client may give the key another name for its context. That request may fail with
+// [ErrUnavailable].
+func WithReentry() Option {
+	return func(o *acquireOptions) { o.given |= withReentry }
+}
+
+// leaseToReenter returns the lease under which a call of Do may run, or nil if it needs its own.
+func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptions) (*Handle, error) {
+	if o.given&withReentry == 0 || ctx == nil || ctx.Err() != nil {
+		return nil, nil
+	}
+	called := clock.Now()
+	for h := range l.ownLeases(ctx, key) {
+		if h.permit >= o.mode.Permits || h.mode.Shared && !o.mode.Shared {
+			continue
+		}
+		switch res := h.findFor(ctx, l.cfg.Patience(h.ttl)); res.Verdict {
+		case Agreed:
+			return h, nil
+		case Denied: // the key is another one for ctx
+		default:
+			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
+			a := &acquisition{l: l, ctx: ctx, key: key, called: called, attempts: 1}
+			return nil, a.errorOf(new(failureOf(&res)), contextErrors(ctx))
+		}
+	}
+	return nil, nil
+}
+
+// findFor returns Agreed if the key of h is the same in Redis for a call with ctx. With NoPipelining
+// a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
+// extension by the shortest time changes nothing, and finds the token in every kind of lock.
+func (h *Handle) findFor(ctx context.Context, patience time.Duration) Result {
+	if !h.l.cfg.NoPipelining {
+		return Result{Verdict: Agreed}
+	}
+	return h.l.store.Extend(ctx, Request{
+		Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
+		Patience: patience, Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
+	})
+}
+
+// noteEnder records who is about to end h, for the results of nested calls of Do. The context alone
+// cannot tell: Detach has none, and a release often gets that of the holder or context.Background.
+func (h *Handle) noteEnder(ctx context.Context) {
+	if !h.isReentered.Load() || !h.lease.IsHeld() {
+		return
+	}
+	h.ender.CompareAndSwap(nil, new(goroutineID()))
+	for s := scopeOf(ctx); s != nil; s = s.outer {
+		if s.h == h {
+			s.endedLease.Store(true)
+		}
+	}
+}
+
+// wasEndedByCaller reports whether this goroutine has ended h, or another one with a context that comes
+// from held.
+func (h *Handle) wasEndedByCaller(held context.Context) bool {
+	ender := h.ender.Load()
+	return scopeOf(held).endedLease.Load() || ender != nil && *ender == goroutineID()
+}
+
+// goroutineID returns the number in "goroutine 18 [running]:", with which the caller's stack trace begins.
+// Go has no other identity of a goroutine. It only chooses an error, and never decides who holds a lock.
+func goroutineID() string {
+	trace := make([]byte, 64)
+	id, _, _ := strings.Cut(strings.TrimPrefix(string(trace[:runtime.Stack(trace, false)]), "goroutine "), " ")
+	return id
+}
+
+// reenter calls fn under a lease that belongs to an outer call. It reports a lease that has ended
+// meanwhile, unless fn has ended it itself.
+func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) error {
+	held, cancel := h.Context(ctx)
+	defer cancel()
+	h.isReentered.Store(true)
+	err := fn(held)
+	ended := h.Err()
+	if ended == nil || errors.Is(ended, ErrReleased) && h.wasEndedByCaller(held) {
+		return err
+	}
+	if errors.Is(ended, ErrReleased) {
+		ended = fmt.Errorf("%w: another goroutine has ended the lease on %q while a nested Do was running; let it wait for that call",
+			ErrReleased, shortKey(h.redisKey))
+	}
+	return joinLoss(err, ended)
+}
 
 // waitsForItself reports whether the caller's own leases block the lock and its context ends with
 // them. No wait can succeed then, so waitsForItself records a refusal for the call's error.
@@ -20,48 +131,35 @@ func (a *acquisition) waitsForItself() bool {
 	}
 	for _, h := range own {
 		if res := h.findFor(a.ctx, patience); res.Verdict != Agreed {
-			a.counter.Record(retry.Attempt{Cause: res.cause(), Start: began, Unchosen: true}) // they share the patience
+			if res.cause() == retry.Unanswered { // The attempts that follow have only the rest of the patience.
+				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, ByAnother: true}, a.limit.NodeTimeout)
+			}
 			return false
 		}
 	}
 	if own != nil {
-		a.last = &Result{Verdict: Denied}
+		a.last = failure{cause: retry.Held}
 	}
 	return own != nil
 }
 
-// waitForOwnLeases keeps the call out of the queue while the caller's own shared lease or permits are
-// in its way. It cannot get the lock then, but as a waiting writer or as the head of the queue it would
-// keep out callers that can. It still makes attempts, which count against its retries.
+// waitsForOwnLease keeps the call out of the queue while the caller's own shared lease or permits are in its way. It
+// cannot get the lock then, but as a waiting writer or as the head of the queue it would keep out callers that can.
 //
-// If isOver is false, those leases have ended and the call must join the queue.
-func (a *acquisition) waitForOwnLeases() (h *Handle, isOver bool) {
-	for {
-		own := a.ownLeasesInTheWay(false)
-		if own == nil || !own[0].mode.AdmitsSeveral() {
-			return nil, false
-		}
-		if h := a.attempt(); h != nil || a.isOver() || a.isOutOfTries() || a.isOutOfTime() {
-			return h, true
-		}
-		limit := maxTTL
-		if a.limit.Until != 0 {
-			limit = a.limit.Until.Sub(clock.Now())
-		}
-		select {
-		case <-time.After(a.retryDelay(limit)):
-		case <-own[0].Done():
-		case <-a.ctx.Done():
-			return nil, true
-		case <-a.l.open.Done():
-			return nil, true
-		}
+// It sleeps as planned, and reports true if the call must make its next attempt outside the queue.
+func (a *acquisition) waitsForOwnLease() bool {
+	own := a.ownLeasesInTheWay(false)
+	if own == nil || !own[0].mode.AdmitsSeveral() {
+		return false
 	}
+	a.sleep(own[0].Done())
+	return a.ownLeasesInTheWay(false) != nil
 }
 
 // isRefusedByCaller reports whether the last attempt failed because of the caller's own leases.
 func (a *acquisition) isRefusedByCaller() bool {
-	return a.last.Verdict == Denied && a.ownLeasesInTheWay(false) != nil && (a.last.Owner == "" || a.isOwnValue(a.last.Owner))
+	mayBeOwn := a.last.owner == "" || a.isOwnValue(a.last.owner)
+	return a.last.isRefusal() && mayBeOwn && a.ownLeasesInTheWay(false) != nil
 }
 
 // ownLeasesInTheWay returns the leases that the call's context comes from, if they take up all that

@@ -210,7 +210,7 @@ func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) R
 		req.Completed = owner.Completed(h.token)
 		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
 		req.Keep = max(0, lease.WholeMillis(r.Period-clock.Since(h.granted)))
-		res := h.l.store.(Completer).Complete(ctx, req)
+		res := h.l.completer.Complete(ctx, req)
 		h.l.queues.Released(h.redisKey, false, 0)
 		return res
 	}
@@ -232,6 +232,6 @@ func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) R
 	if kept < maxKept {
 		kept = 0
 	}
-	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || h.l.polls), kept)
+	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || h.l.policy.NeverWoken), kept)
 	return res
 }

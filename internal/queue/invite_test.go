@@ -15,7 +15,7 @@ func TestFollowersAreInvitedUntilACallerIsRefused(t *testing.T) {
 		head.gets(queue.Attempt, 0)
 		require.False(t, early.gets(queue.Invited, 0).Queued)
 		head.fails(retry.Held, "")
-		early.Decline(false)
+		early.Wait(retry.Forever)
 		late := tb.join("late", reader)
 		early.sleeps()
 		late.sleeps()
@@ -43,7 +43,7 @@ func TestEachSparePermitGoesToOneFollower(t *testing.T) {
 		require.Equal(t, new(2), b.gets(queue.Invited, 0).Spare)
 		require.Nil(t, c.gets(queue.Attempt, 0).Spare)
 
-		a.Decline(false)
+		a.Wait(retry.Forever)
 		b.succeeds()
 		c.succeeds()
 		require.Nil(t, a.gets(queue.Attempt, 0).Spare)
@@ -52,18 +52,16 @@ func TestEachSparePermitGoesToOneFollower(t *testing.T) {
 }
 
 func TestANestedReaderAsksForItselfAfterEachFailureOfTheHead(t *testing.T) {
-	withTable(t, func(t *testing.T, tb *table) {
+	withTable(t, func(_ *testing.T, tb *table) {
 		head := tb.join("head", reader)
 		head.gets(queue.Attempt, 0)
 		head.fails(retry.Held, "")
 		nested := tb.join("nested", reader, func(c *queue.Caller) { c.Overtakes = true })
 		for range 2 {
-			require.True(t, nested.gets(queue.Invited, 0).Overtakes)
-			nested.Decline(true)
+			nested.gets(queue.Invited, 0)
+			nested.Wait(retry.Forever)
 			nested.sleeps()
-			tb.Wake("k")
-			head.gets(queue.Attempt, 0)
-			head.fails(retry.Held, "")
+			head.failsAgain(retry.Held, "")
 		}
 		nested.gets(queue.Invited, 0)
 		nested.succeeds()

@@ -44,32 +44,33 @@ func withTable(t *testing.T, test func(t *testing.T, tb *table)) {
 // A caller plays the goroutine of a call, one step at a time.
 type caller struct {
 	queue.Waiter[string, string]
-	tb       *table
-	cancel   context.CancelFunc
-	turns    chan queue.Turn // not nil while Next runs
-	progress queue.Progress[string]
+	tb     *table
+	cancel context.CancelFunc
+	turns  chan queue.Turn // not nil while Next runs
 }
 
-// join adds a caller for a plain lock on "k" with 1,000 retries, unless changes say otherwise.
+// join adds a caller for a plain lock on "k", unless changes say otherwise. A follower plans to wait for ever.
 func (tb *table) join(name string, changes ...func(*queue.Caller)) *caller {
 	ctx, cancel := context.WithCancel(tb.t.Context())
 	spec := queue.Caller{
 		Context: ctx, Key: "k", Mode: queue.Mode{Permits: 1}, TTL: time.Minute,
-		Limit: retry.Limit{NodeTimeout: 200 * ms, Retries: 1000, Outage: retry.Forever},
+		Limit: &retry.Limit{NodeTimeout: 200 * ms, Until: retry.Never, MaxOutage: retry.Forever},
 	}
 	for _, change := range changes {
 		change(&spec)
 	}
+	spec.SetDeadline(spec.Context)
 	c := &caller{tb: tb, cancel: cancel}
 	tb.Join(&c.Waiter, name, spec)
+	if c.IsPlanning() {
+		c.Wait(retry.Forever)
+	}
 	return c
 }
 
 func reader(c *queue.Caller) { c.Mode.Shared = true }
 
 func permits(c *queue.Caller) { c.Mode.Permits = 5 }
-
-func retries(n int) func(*queue.Caller) { return func(c *queue.Caller) { c.Retries = n } }
 
 // sleeps calls Next in the background, and requires that it blocks for now.
 func (c *caller) sleeps() {
@@ -99,26 +100,32 @@ func (c *caller) gets(state queue.State, d time.Duration) queue.Turn {
 	return turn
 }
 
-// failed notes a failed attempt of the caller.
+// failed reports a failed attempt of the head, which has not planned yet.
 func (c *caller) failed(cause retry.Cause, result string) {
-	c.progress.Attempts++
-	c.progress.Start, c.progress.Last = clock.Now(), queue.Failure[string]{Cause: cause, Result: result}
+	c.Fail(queue.Failure[string]{Cause: cause, Start: clock.Now(), Result: result})
 }
 
-// fails reports a failed attempt of the head, which asks to try again in an hour.
+// fails reports a failed attempt of the head, which subscribes and plans to try again in an hour.
 func (c *caller) fails(cause retry.Cause, result string) {
 	c.failed(cause, result)
-	c.Retry(c.progress, time.Hour, func() func() {
-		c.tb.subscriptions++
-		return func() { c.tb.subscriptions-- }
-	})
+	c.tb.subscriptions++
+	c.Subscribe(func() { c.tb.subscriptions-- })
+	c.Wait(time.Hour)
+}
+
+// failsAgain wakes the head, whose attempt then fails.
+func (c *caller) failsAgain(cause retry.Cause, result string) {
+	c.tb.t.Helper()
+	c.tb.Wake("k")
+	c.gets(queue.Attempt, 0)
+	c.fails(cause, result)
 }
 
 func (c *caller) succeeds(spare ...int) { c.Succeed(clock.Now(), spare) }
 
-func (c *caller) givesUp() queue.Progress[string] {
-	p, _ := c.GiveUp(c.progress)
-	return p
+func (c *caller) givesUp() queue.Failure[string] {
+	last, _, _ := c.GiveUp()
+	return last
 }
 
 // cancelAll ends the waits of callers, and makes them leave.

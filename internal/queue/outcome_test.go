@@ -23,14 +23,13 @@ func TestAFailureEndsTheWaitsOfTheFollowersThatItStops(t *testing.T) {
 
 		head.gets(queue.Attempt, 100*ms)
 		head.fails(retry.Held, "a later result")
-		require.Equal(t, "done by another owner", stopped.givesUp().Last.Result)
+		require.Equal(t, "done by another owner", stopped.givesUp().Result)
 
-		head.gets(queue.Attempt, 200*ms)
-		head.fails(retry.Rejected, "no permission")
+		head.failsAgain(retry.Rejected, "no permission")
 		plain.gets(queue.Over, 0)
-		p := plain.givesUp()
-		require.Equal(t, "no permission", p.Last.Result)
-		require.Equal(t, 3, p.Attempts)
+		last, attempts, _ := plain.GiveUp()
+		require.Equal(t, "no permission", last.Result)
+		require.Equal(t, 3, attempts)
 		cancelAll(head)
 	})
 }
@@ -39,13 +38,14 @@ func TestASuccessThatWasAskedForBeforeACallerJoinedIsNotItsResult(t *testing.T) 
 	withTable(t, func(t *testing.T, tb *table) {
 		head := tb.join("head")
 		head.gets(queue.Attempt, 0)
-		head.failed(retry.Completed, "done")
+		asked := clock.Now()
 		time.Sleep(ms) // the answer is on its way
 		late := tb.join("late")
-		head.Retry(head.progress, time.Hour, func() func() { return nil })
+		head.Fail(queue.Failure[string]{Cause: retry.Completed, Start: asked, Result: "done"})
+		head.Wait(time.Hour)
 		late.cancel()
 		late.gets(queue.Over, 0)
-		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, late.givesUp().Last)
+		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, late.givesUp())
 		cancelAll(head)
 	})
 }
@@ -59,7 +59,7 @@ func TestAFollowerOfAHolderLearnsThatTheLockIsHeld(t *testing.T) {
 		head.succeeds()
 		follower.cancel()
 		follower.gets(queue.Over, 0)
-		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, follower.givesUp().Last)
+		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, follower.givesUp())
 	})
 }
 
@@ -71,7 +71,7 @@ func TestTheNextHeadTriesAtOnceAndInheritsSubscriptionAndAnnouncement(t *testing
 		head.fails(retry.Held, "")
 		head.gets(queue.Attempt, 100*ms)
 		head.failed(retry.Held, "")
-		_, announcement := head.GiveUp(head.progress)
+		_, _, announcement := head.GiveUp()
 		require.Empty(t, announcement)
 		require.Equal(t, 1, tb.subscriptions)
 
@@ -80,7 +80,7 @@ func TestTheNextHeadTriesAtOnceAndInheritsSubscriptionAndAnnouncement(t *testing
 		require.Equal(t, 1, tb.subscriptions)
 		next.cancel()
 		next.gets(queue.Over, 0)
-		_, announcement = next.GiveUp(next.progress)
+		_, _, announcement = next.GiveUp()
 		require.Equal(t, "token", announcement)
 	})
 }
@@ -101,56 +101,9 @@ func TestAnAttemptThatTheContextCutShortIsNotShared(t *testing.T) {
 		head, next := tb.join("head"), tb.join("next")
 		head.gets(queue.Attempt, 0)
 		head.cancel()
-		head.failed(retry.Unanswered, "cancelled")
 		head.givesUp()
 		next.cancel()
 		next.gets(queue.Over, 0)
 		require.Zero(t, next.givesUp())
-	})
-}
-
-func TestAFollowerWaitsAsLongAsItsOwnRetriesWouldTake(t *testing.T) {
-	withTable(t, func(_ *testing.T, tb *table) {
-		head, follower := tb.join("head"), tb.join("follower", retries(3))
-		for range 50 { // wake-ups cause attempts, which do not use up the budget
-			head.gets(queue.Attempt, 0)
-			head.fails(retry.Held, "")
-			follower.sleeps()
-			tb.Wake("k")
-		}
-		head.gets(queue.Attempt, 0)
-		time.Sleep(30 * ms) // the time of attempts is added
-		head.fails(retry.Held, "")
-		follower.gets(queue.Over, (100+100+200+400)*ms) // the first backoff stands for its first attempt
-		follower.givesUp()
-		cancelAll(head)
-	})
-}
-
-func TestAFollowerDoesNotGiveUpWithoutAResult(t *testing.T) {
-	withTable(t, func(t *testing.T, tb *table) {
-		head, follower := tb.join("head"), tb.join("follower", retries(1))
-		head.gets(queue.Attempt, 0)
-		follower.sleeps()
-		time.Sleep(time.Minute + 50*ms)
-		follower.sleeps()
-		head.fails(retry.Unanswered, "timeout")
-		follower.gets(queue.Over, 50*ms)
-		require.Equal(t, "timeout", follower.givesUp().Last.Result)
-		cancelAll(head)
-	})
-}
-
-func TestAHeadWhoseAttemptsCameEarlyTriesOnceMoreWhenItsBudgetEnds(t *testing.T) {
-	withTable(t, func(t *testing.T, tb *table) {
-		head := tb.join("head", retries(2))
-		head.gets(queue.Attempt, 0)
-		time.Sleep(10 * ms)
-		require.False(t, head.MayGiveUp(false))
-		head.progress.OutOfTries = true
-		head.fails(retry.Held, "")
-		head.gets(queue.Attempt, 300*ms)
-		require.True(t, head.MayGiveUp(false))
-		head.givesUp()
 	})
 }

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -21,9 +22,11 @@ type overload struct {
 }
 
 const (
-	overloadMemory = time.Second
-	fewExpiries    = 2 // may be chance
-	maxMargin      = 500 * time.Millisecond
+	overloadMemory = time.Second // longer than the time between two expiries in any overload that matters
+	fewExpiries    = 2           // may be chance
+
+	// A head should have half of a typical wait left, for its attempt and its work. With long waits, maxMargin is enough.
+	maxMargin = 500 * time.Millisecond
 )
 
 // noteExpiry records a caller whose time is over after it has waited for so long.
@@ -35,33 +38,34 @@ func (o *overload) noteExpiry(now clock.Instant, waited time.Duration) {
 	o.until, o.margin = now.Add(overloadMemory), min(waited/2, maxMargin)
 }
 
-func (o *overload) isActive(now clock.Instant) bool {
-	return o.expired > fewExpiries && now.Before(o.until)
+// hasSeen reports whether at least n waits have run out in a row, the last one a short time ago.
+func (o *overload) hasSeen(n int, now clock.Instant) bool {
+	return o.expired >= n && now.Before(o.until)
 }
 
-// end returns when the wait or the context of c runs out.
-func (c *Caller) end(now clock.Instant) clock.Instant {
-	end := cmp.Or(c.Until, never)
-	if deadline, ok := c.Context.Deadline(); ok {
-		end = min(end, now.Add(min(time.Until(deadline), retry.Forever)))
-	}
-	return end
-}
-
-// preferTimeLeft replaces a head whose time is nearly over, if the queue is overloaded. In an outage
-// preferLongerTimeout chooses the head instead, or the two would replace it in turn without a backoff.
+// preferTimeLeft replaces a head whose time is nearly over by the first follower that has time left, if the queue is
+// overloaded. Both must be waiting.
 func (q *queue[C, R]) preferTimeLeft(now clock.Instant) {
-	hasTime := func(w *Waiter[C, R]) bool { return w.end.Sub(now) >= q.overload.margin }
-	if q.overload.isActive(now) && q.last.Cause != retry.Unanswered && !hasTime(q.head) {
-		q.replaceHead(hasTime)
+	hasTime := func(w *Waiter[C, R]) bool { return w.caller.Deadline.Sub(now) >= q.overload.margin }
+	if !q.overload.hasSeen(fewExpiries+1, now) || q.head.state != waiting || hasTime(q.head) {
+		return
+	}
+	if i := slices.IndexFunc(q.followers, func(f *Waiter[C, R]) bool { return f.state == waiting && hasTime(f) }); i >= 0 {
+		former, next := q.head, q.followers[i]
+		copy(q.followers[1:], q.followers[:i]) // the order of the others stays
+		q.head, q.followers[0] = next, former
+		next.wake()
+		former.wake()
 	}
 }
 
-// sharesLastAttempt reports whether the follower w, whose time is over, takes the head's latest result
-// instead of making a last attempt. Readers never do, because a lock that is free would admit all of them.
-func (w *Waiter[C, R]) sharesLastAttempt(now clock.Instant) bool {
+// sharesLastTry reports whether w is a follower whose time is over, and that takes the head's latest result instead of
+// making a last try. Readers never do, because a lock that is free would admit all of them. Nor does a result count that
+// is older than a request may take, because the nodes may have failed since.
+func (w *Waiter[C, R]) sharesLastTry(now clock.Instant) bool {
 	q, mode := w.queue, w.caller.Mode
-	isFresh := now.Sub(cmp.Or(q.spent.askingSince(), q.spent.endedAt)) < 4*w.caller.NodeTimeout
+	isOneOfMany := !now.Before(w.caller.Deadline) && q.overload.hasSeen(max(mode.Permits, fewExpiries), now)
+	isFresh := now.Sub(cmp.Or(q.spent.unansweredSince(), q.spent.endedAt)) < retry.TimeoutsPerRequest*w.caller.NodeTimeout
 	hasResult := q.last.Cause != retry.None && q.last.Cause != retry.Completed && isFresh
-	return hasResult && q.head != w && !mode.Shared && q.overload.expired > max(mode.Permits, fewExpiries)
+	return isOneOfMany && hasResult && q.head != w && !mode.Shared
 }

@@ -45,10 +45,8 @@ func TestANewCallerShortensTheBackoffOfTheHead(t *testing.T) {
 		head.fails(retry.Held, "")
 		head.sleeps()
 		follower := tb.join("follower")
-		for _, delay := range []time.Duration{100 * ms, 100 * ms, 200 * ms, 400 * ms} {
-			head.gets(queue.Attempt, delay)
-			head.fails(retry.Held, "")
-		}
+		head.gets(queue.Attempt, 100*ms)
+		head.fails(retry.Held, "")
 		cancelAll(head, follower)
 	})
 }
@@ -60,20 +58,6 @@ func TestTheNextHeadTriesWhenAShortLeaseOfTheLastOneExpires(t *testing.T) {
 		head.succeeds()
 		next.gets(queue.Attempt, 21*ms)
 		next.succeeds()
-	})
-}
-
-func TestALongerTimeoutGoesFirstWhileTheNodesAreSlow(t *testing.T) {
-	withTable(t, func(_ *testing.T, tb *table) {
-		head, second := tb.join("head"), tb.join("second")
-		patient := tb.join("patient", func(c *queue.Caller) { c.NodeTimeout = time.Second })
-		head.gets(queue.Attempt, 0)
-		head.fails(retry.Unanswered, "")
-		for _, c := range []*caller{patient, head, second} {
-			c.gets(queue.Attempt, 0)
-			c.succeeds()
-			tb.Released("k", false, 0)
-		}
 	})
 }
 

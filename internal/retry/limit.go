@@ -1,53 +1,70 @@
 package retry
 
 import (
+	"context"
 	"math"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// Unlimited is the Retries of a call that only a time limits.
-const Unlimited = math.MaxInt
+const (
+	// Unlimited is the Retries of a call that only a time limits.
+	Unlimited = math.MaxInt
 
-// A Limit is all that bounds the wait of one call, besides its context. The call works it out once, and
-// tells its queue and its Store.
+	// Never is later than any wait ends, and early enough that adding a duration does not overflow.
+	Never clock.Instant = math.MaxInt64 / 2
+
+	// TimeoutsPerRequest is how many node timeouts a request to a hung node may take, as Config.NodeTimeout promises.
+	TimeoutsPerRequest = 4
+)
+
+// A Limit is all that bounds one call. The call works it out once, and its plans, its queue and its requests read it.
 type Limit struct {
-	Retries     int           // after the first attempt
-	Until       clock.Instant // the end of the wait, which has a last try; 0 if there is none
-	NodeTimeout time.Duration
-	Patience    time.Duration // of a request; 0 if NodeTimeout bounds it
+	Retries  int           // after the first attempt
+	Until    clock.Instant // the end of WithWait or WaitForLock, when a last try is due; or Never
+	Deadline clock.Instant // Until, or the deadline of the context if that is earlier: see SetDeadline
 
-	// Outage is how long the call goes on without an answer, to its own attempts or to those of its queue.
-	// Then it has a last try. SetOutage sets it.
-	Outage time.Duration
+	NodeTimeout time.Duration
+	Patience    time.Duration // how long a request may wait for a majority; 0 if NodeTimeout bounds it
+
+	// MaxOutage is how long the call goes on without an answer, to its own attempts or to those of its queue.
+	// Then it has a last try. See SetMaxOutage.
+	MaxOutage time.Duration
 }
 
-// SetOutage derives Outage from the other fields. readTimeout is how long the clients wait at most.
+// SetDeadline derives Deadline from Until and the context of the call.
+func (l *Limit) SetDeadline(ctx context.Context) {
+	l.Deadline = l.Until
+	if deadline, has := ctx.Deadline(); has {
+		l.Deadline = min(l.Until, clock.Now().Add(min(time.Until(deadline), Forever)))
+	}
+}
+
+// SetMaxOutage derives MaxOutage from the other fields. readTimeout is how long the clients wait at most.
 //
-// The attempts of a patient call share one patience, but backoffs that take longer are not cut short.
-// Other calls keep all their retries, each of which may take four node timeouts.
-func (l *Limit) SetOutage(b Backoff, readTimeout time.Duration) {
-	if l.Outage = b.Total(l.Retries); l.Patience > 0 {
-		l.Outage = max(l.Outage, min(l.Patience, readTimeout))
+// With a Patience, all attempts share it, but backoffs that take longer are not cut short. Without one, the call
+// keeps all its retries, however long each takes.
+func (l *Limit) SetMaxOutage(b Backoff, readTimeout time.Duration) {
+	backoffs := b.Total(l.Retries)
+	if l.Patience > 0 {
+		l.MaxOutage = max(backoffs, min(l.Patience, readTimeout))
 	} else {
-		l.Outage += Times(l.Retries, 4*l.NodeTimeout)
+		l.MaxOutage = backoffs + Times(l.Retries, TimeoutsPerRequest*l.NodeTimeout)
 	}
 }
 
 // IsWaitOver reports whether Until has come.
-func (l *Limit) IsWaitOver() bool { return l.Until != 0 && !clock.Now().Before(l.Until) }
+func (l *Limit) IsWaitOver() bool { return !clock.Now().Before(l.Until) }
 
-// IsOver reports whether only a last try is left for a call that has had no answer for the given time.
-func (l *Limit) IsOver(outage time.Duration) bool {
-	return l.IsWaitOver() || outage > 0 && outage >= l.Outage
-}
-
-// Waited returns how much of Patience an outage has used up. While no count of retries limits the call,
-// each attempt has all of it, or nodes that stay slow could never grant the lock.
-func (l *Limit) Waited(outage time.Duration) time.Duration {
+// PatienceUsed returns how much of Patience an outage has used up. outageSince is 0 if there is none. While no count of
+// retries limits the call, each attempt has all of Patience, or nodes that stay slow could never grant the lock.
+func (l *Limit) PatienceUsed(outageSince clock.Instant) time.Duration {
+	if outageSince == 0 {
+		return 0
+	}
 	if l.Retries == Unlimited && !l.IsWaitOver() {
 		return 0
 	}
-	return outage
+	return clock.Since(outageSince)
 }

@@ -1,6 +1,7 @@
 package retry_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,24 +27,35 @@ func TestHowLongACallGoesOnWithoutAnAnswer(t *testing.T) {
 		"without end, if it waits":           {retry.Unlimited, 15 * s, retry.Forever},
 	} {
 		l := retry.Limit{Retries: c.retries, NodeTimeout: 200 * ms, Patience: c.patience}
-		l.SetOutage(retry.Backoff{First: 100 * ms, Max: 2 * s}, readTimeout)
-		require.Equal(t, c.want, l.Outage, name)
-		require.False(t, l.IsOver(0), name)
-		require.False(t, l.IsOver(c.want-1), name)
-		require.True(t, l.IsOver(max(c.want, 1)), name)
+		l.SetMaxOutage(retry.Backoff{First: 100 * ms, Max: 2 * s}, readTimeout)
+		require.Equal(t, c.want, l.MaxOutage, name)
 	}
 }
 
 func TestAttemptsShareAPatienceOnlyIfTheyAreCountedOrTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		counted := retry.Limit{Retries: 3}
-		require.Equal(t, time.Second, counted.Waited(time.Second))
-
-		waiting := retry.Limit{Retries: retry.Unlimited, Until: clock.Now().Add(time.Minute), Outage: retry.Forever}
-		require.Zero(t, waiting.Waited(time.Second))
-		require.False(t, waiting.IsOver(time.Second))
+		since := clock.Now()
+		counted := retry.Limit{Retries: 3, Until: retry.Never}
+		waiting := retry.Limit{Retries: retry.Unlimited, Until: since.Add(time.Minute)}
+		time.Sleep(time.Second)
+		require.Zero(t, counted.PatienceUsed(0))
+		require.Equal(t, time.Second, counted.PatienceUsed(since))
+		require.Zero(t, waiting.PatienceUsed(since))
 		time.Sleep(time.Minute)
-		require.Equal(t, time.Second, waiting.Waited(time.Second))
-		require.True(t, waiting.IsOver(0))
+		require.Equal(t, 61*time.Second, waiting.PatienceUsed(since))
+	})
+}
+
+func TestTheDeadlineIsTheEarlierOfTheWaitAndTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for wait, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: time.Minute} {
+			l := retry.Limit{Until: clock.Now().Add(wait)}
+			l.SetDeadline(ctx)
+			require.Equal(t, want, l.Deadline.Sub(clock.Now()))
+			l.SetDeadline(t.Context())
+			require.Equal(t, l.Until, l.Deadline)
+		}
 	})
 }

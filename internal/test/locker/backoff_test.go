@@ -168,26 +168,6 @@ func (s *leaseStore) Acquire(ctx context.Context, req distlock.Request) distlock
 	return res
 }
 
-// Several callers wait for the end of a lease that has only a minority. Then they split the vote again.
-func TestAVoteThatIsSplitAfterALeaseIsTriedAgainSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		end := time.Now().Add(10 * time.Second)
-		store := &leaseStore{newFakeStore(), end}
-		store.split = true
-		l, err := distlock.New(store, distlock.Config{RetryDelay: time.Minute, MaxRetryDelay: time.Minute})
-		require.NoError(t, err)
-		_, err = l.WaitForLock(background, "k", 11*time.Second)
-		require.ErrorIs(t, err, distlock.ErrHeld)
-		after := 0
-		for _, c := range store.requests("acquire") {
-			if c.at.After(end) {
-				after++
-			}
-		}
-		require.Greater(t, after, 2)
-	})
-}
-
 // openQuorum returns n Lockers over three nodes. Each is close to one of them and rtt/2 away
 // from the others.
 func openQuorum(t *testing.T, n int, rtt time.Duration, cfg distlock.Config) []*distlock.Locker {

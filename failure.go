@@ -1,0 +1,127 @@
+package distlock
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/queue"
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// A failure says why a call does not have the lock. The zero value means that nothing has failed.
+type failure struct {
+	cause  retry.Cause
+	votes  []Vote // nil if no request has shown the failure
+	owner  string // the value of the key on a majority, if that is known
+	detail string // what the votes do not show
+}
+
+// failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
+func failureOf(res *Result) failure {
+	return failure{cause: res.cause(), votes: res.Votes, owner: res.Owner, detail: sharedDetail(res.Owner)}
+}
+
+// isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
+func (f *failure) isRefusal() bool { return f.cause.IsHeld() || f.cause == retry.Split }
+
+// sentinel returns the error of the package that f matches, or nil.
+func (f *failure) sentinel() error {
+	switch {
+	case f.cause == retry.None:
+		return nil
+	case f.cause == retry.Rejected:
+		return ErrRejected
+	case f.isRefusal():
+		return ErrHeld
+	}
+	return ErrUnavailable
+}
+
+// isCutShort reports whether only the end of ctx has kept a majority from answering.
+func (f *failure) isCutShort(ctx context.Context) bool {
+	return f.cause == retry.Unanswered && f.detail == "" && onlyContextFailed(ctx, f.votes)
+}
+
+// recordFailure notes that the current attempt has failed because of f. res is its result.
+func (a *acquisition) recordFailure(f failure, res *Result) {
+	if a.ctx.Err() != nil { // The attempt was cut short. It says nothing about the lock, and an earlier one makes a better error.
+		if a.last.cause == retry.None {
+			a.last = f
+		}
+		return
+	}
+	isUnanswered := f.cause == retry.Unanswered
+	// A last try in an outage has no time left, and its error would blame the node timeout.
+	isShortRepeat := isUnanswered && a.last.cause == retry.Unanswered && a.plan.State == retry.LastTry && a.limit.Patience > 0
+	if !isShortRepeat {
+		a.last = f
+	}
+	failed := retry.Attempt{
+		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
+		TimedOut:     isUnanswered && (res.Verdict == Agreed || !failedFast(res.Votes)),
+		InGuard:      isUnanswered && slices.ContainsFunc(res.Votes, isGuarded),
+		SilentHolder: res.Poll, MetReaders: res.Shared, ByAnother: a.current.handOvers > 0,
+	}
+	a.history.Record(failed, a.limit.NodeTimeout)
+	if a.stage == inQueue {
+		a.waiter.Fail(queue.Failure[failure]{Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, Result: a.last})
+	}
+}
+
+// failedFast reports whether errors, such as a refused connection, have kept nodes from voting, and no timeout.
+func failedFast(votes []Vote) bool {
+	const slowFailure = 2 * time.Second // go-redis repeats a refused dial for up to 0.8 s; a proxy's timeout takes longer
+	hasError := false
+	for _, v := range votes {
+		var err interface{ Timeout() bool }
+		isTimeout := errors.As(v.Err, &err) && err.Timeout()
+		if isTimeout || v.Latency >= slowFailure {
+			return false
+		}
+		wasAsked := v.Outcome == Unreachable && v.Latency > 0
+		hasError = hasError || wasAsked || isGuarded(v)
+	}
+	return hasError
+}
+
+// finalError returns the error of a call that did not get the lock.
+func (a *acquisition) finalError() *AcquisitionError {
+	ended := contextErrors(a.ctx)
+	switch cause := a.last.cause; {
+	case a.l.isClosed():
+		ended = append(ended, ErrClosed)
+		if cause == retry.Unanswered && slices.ContainsFunc(a.last.votes, isOverloaded) {
+			a.last = failure{} // Close has ended the wait for a turn, and no node has failed.
+		}
+	case cause == retry.Closed:
+		ended = append(ended, errClientClosed)
+	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.stop.Stops(cause):
+		ended = []error{context.DeadlineExceeded}
+	}
+	err := a.errorOf(&a.last, ended)
+	err.byCaller = a.isRefusedByCaller()
+	return err
+}
+
+// errorOf returns the error for f. ended is what has ended the wait.
+func (a *acquisition) errorOf(f *failure, ended []error) *AcquisitionError {
+	err := &AcquisitionError{
+		Key: a.key, Attempts: a.attempts, Elapsed: clock.Since(a.called), prefix: a.l.cfg.KeyPrefix, context: ended,
+	}
+	if f.cause == retry.Yielded { // No other owner had the lock.
+		return err
+	}
+	err.detail, err.Votes = f.detail, f.votes
+	err.completed, err.owner = f.cause == retry.Completed, owner.Name(f.owner)
+	if !f.isCutShort(a.ctx) {
+		err.verdict = f.sentinel()
+	}
+	if f.cause == retry.Unanswered && f.detail != "" {
+		err.servers = a.l.serversOf(a.key)
+	}
+	return err
+}

@@ -1,0 +1,78 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// This file keeps the accounts from which package retry works out how long a caller goes on.
+
+// A budget has the point from which the retries of a caller count.
+type budget struct {
+	start clock.Instant // see retry.Queue.BudgetStart
+
+	// What the queue had spent when the caller joined.
+	attemptsBefore int
+	busyBefore     time.Duration
+}
+
+// An attemptCounter adds up the attempts of a queue and their time. Hand-overs count too.
+type attemptCounter struct {
+	attempts    int           // finished ones
+	busy        time.Duration // their total duration
+	endedAt     clock.Instant // of the latest finished one
+	busySince   clock.Instant // start of the attempt in flight; 0 if there is none
+	outageSince clock.Instant // start of the first of the latest attempts in a row that timed out, or 0
+}
+
+func (c *attemptCounter) begin(now clock.Instant) { c.busySince = now }
+
+func (c *attemptCounter) end(now clock.Instant) {
+	c.attempts++
+	c.endedAt = now
+	c.busy, c.busySince, c.outageSince = c.busy+now.Sub(c.busySince), 0, 0
+}
+
+// discard ends the attempt in flight without counting it. The queue has had no answer to it.
+func (c *attemptCounter) discard() {
+	c.outageSince, c.busySince = c.unansweredSince(), 0
+}
+
+// unansweredSince returns since when the queue has been asking without an answer, or 0.
+func (c *attemptCounter) unansweredSince() clock.Instant { return cmp.Or(c.outageSince, c.busySince) }
+
+// newBudget returns the budget of a caller that joins now, and whose backoffs count from start.
+func (c *attemptCounter) newBudget(start clock.Instant) budget {
+	return budget{start: start, attemptsBefore: c.attempts, busyBefore: c.busy}
+}
+
+// sharedAttempts returns how many attempts of its queue have ended since w joined.
+func (w *Waiter[C, R]) sharedAttempts() int { return w.queue.spent.attempts - w.budget.attemptsBefore }
+
+// Facts returns what the caller needs to know of its queue for its next plan. It must be the caller's turn.
+func (w *Waiter[C, R]) Facts() retry.Queue {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	q, now := w.queue, clock.Now()
+	facts := retry.Queue{
+		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, IsCrowded: w.sharesLastTry(now),
+		BudgetStart: w.budget.start, Attempts: w.sharedAttempts(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
+	}
+	if facts.AskedAt != 0 {
+		facts.Busy += now.Sub(facts.AskedAt)
+	}
+	if w.asksForAll() {
+		facts.Place = retry.Head
+		for _, f := range slices.Backward(q.followers) {
+			if !f.caller.CanSkipPolling {
+				facts.NewcomerFailures = f.sharedAttempts()
+				break
+			}
+		}
+	}
+	return facts
+}

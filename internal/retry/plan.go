@@ -1,0 +1,174 @@
+package retry
+
+import "time"
+
+const (
+	// lostNotificationCost is the longest time that a lost notification or the end of an outage may go unnoticed
+	// by a call without a schedule. slowPollDelay leaves 100 ms of it for the request.
+	lostNotificationCost = time.Second
+	slowPollDelay        = 900 * time.Millisecond
+
+	// fastPollDelay leaves 30 ms for the request, so that a call that no notification can reach asks every 150 ms.
+	fastPollDelay = 120 * time.Millisecond
+
+	// guardDelay is the longest sleep during a failover guard. If the master changes again meanwhile, only an attempt
+	// starts the next guard.
+	guardDelay = 1700 * time.Millisecond
+
+	// announcementDelay renews an announcement three times before the nodes drop it.
+	announcementDelay = AnnouncementTTL / 4
+
+	// After standbyAfter, waiters that began together have drifted apart. Jitter then only adds polls, so it is divided
+	// by lessJitter. So it is in a guard, when no attempt competes with another.
+	standbyAfter = 3 * time.Second
+	lessJitter   = 8
+
+	// splitGrowth times the age of a split vote is the range of the next pause. The range grows, so that one of the
+	// callers is soon alone for a round trip.
+	splitGrowth = 4
+)
+
+// AnnouncementTTL is how long the nodes keep the announcement of a waiter, and so how long a dead one keeps others out.
+const AnnouncementTTL = 2 * time.Second
+
+// Next plans the next step of a call that does not have the lock. It is a pure function: it reads no clock, and
+// changes nothing.
+func Next(f *Facts) Plan {
+	hasHadLastTry := f.Previous == LastTry || f.Previous == Runoff
+	isOutOfTime := !f.Now.Before(f.timeEnd()) || f.Queue.Place == Dismissed
+	switch {
+	case f.IsCancelled:
+		return Plan{State: Cancelled}
+	case f.IsStopped:
+		return Plan{State: Stopped}
+	case hasHadLastTry && f.isInSplitWindow():
+		return Plan{State: Runoff, Delay: f.splitPause()}
+	case hasHadLastTry:
+		return Plan{State: Exhausted}
+	case f.Retries == 0:
+		return Plan{State: LastTry}
+	case isOutOfTime && (f.hasAskedAtUntil() || f.Queue.IsCrowded):
+		return Plan{State: Exhausted}
+	case isOutOfTime:
+		return Plan{State: LastTry} // The lock may have become free, or the nodes may be back.
+	case f.Previous == Start:
+		return Plan{State: FirstTry}
+	case f.Queue.Place == Follower:
+		return f.follow()
+	}
+	return f.retry()
+}
+
+// follow plans for a follower that has time left. It sleeps until its budget ends, unless it gets a turn before.
+func (f *Facts) follow() Plan {
+	end := f.budgetEnd()
+	// It stays for one result at least. It also stays for an attempt that began in time, as it would for its own.
+	awaitsResult := f.Queue.AskedAt != 0 && f.Queue.AskedAt.Before(end)
+	if f.Queue.Attempts == 0 || awaitsResult {
+		end = max(end, f.Now.Add(f.Backoff.Delay(1)))
+	}
+	switch {
+	case f.Now.Before(end):
+		return Plan{State: Following, Delay: min(end, f.timeEnd()).Sub(f.Now)}
+	case f.Queue.Cause == Unanswered, f.Queue.Cause == Yielded:
+		// No owner has refused the head. It may have had a shorter limit, or have left a free lock to other processes.
+		return Plan{State: LastTry}
+	}
+	return Plan{State: Exhausted}
+}
+
+// retry plans for a call that has time left, after its own attempt has failed.
+func (f *Facts) retry() Plan {
+	state := f.kindOfPause()
+	if f.lastCounts() && f.Failures > f.Retries && f.hasUsedBudget(state) {
+		return Plan{State: Exhausted}
+	}
+	p := f.pause(state)
+	p.Delay = min(p.Delay, f.longestPause())
+	return p
+}
+
+// hasUsedBudget reports whether a call that has made all its attempts has also waited long enough. In a queue,
+// wake-ups and new callers may have made the attempts early.
+func (f *Facts) hasUsedBudget(state State) bool {
+	if f.Queue.Place == Outside {
+		return true
+	}
+	end := f.budgetEnd()
+	if f.Queue.IsAlone && state != Polling { // It has slept its own backoffs, and jitter can halve each.
+		end = end.Add(-f.Backoff.Total(f.Retries) / 2)
+	}
+	return !f.Now.Before(end)
+}
+
+// kindOfPause returns the state that follows the call's last attempt. Only the head of a queue polls or is notified.
+func (f *Facts) kindOfPause() State {
+	last, isHead := &f.Last, f.Queue.Place == Head
+	isRefused := last.Cause == Held || last.Cause == Split
+	getsNoNotification := f.NeverWoken || last.SilentHolder
+	awaitsRelease := last.Cause == Held || last.Cause == Yielded
+	switch {
+	case f.isInSplitWindow():
+		return SplitVote
+	case last.InGuard && last.Remaining > 0 && f.Retries == Unlimited:
+		return Guard
+	case last.Cause == Unanswered:
+		return Outage
+	case isHead && isRefused && getsNoNotification && !f.MaxIsSet:
+		return Polling
+	case isHead && awaitsRelease && !f.hasSchedule():
+		return Notified
+	}
+	return BackingOff
+}
+
+// pause returns the plan for a result of kindOfPause. No pause outlasts the owner's lease or the guard.
+func (f *Facts) pause(state State) Plan {
+	backoff, jitter := f.Backoff, f.Last.Jitter
+	delayOf := func(b Backoff) time.Duration { return b.Pause(f.Failures, f.Last.Remaining, jitter) }
+	switch state {
+	case SplitVote:
+		return Plan{State: state, Delay: f.splitPause()}
+	case Polling:
+		return Plan{State: state, Delay: min(delayOf(backoff), jitter.Shorten(max(fastPollDelay, backoff.First)))}
+	case Guard:
+		delay := max(backoff.First, guardDelay)
+		backoff, jitter = Backoff{First: delay, Max: delay}, jitter/lessJitter
+	case Outage:
+		if !f.hasSchedule() { // Only an attempt finds out that the nodes are back.
+			backoff.Max = slowPollDelay
+		}
+	case Notified:
+		backoff.Max = slowPollDelay
+		if f.Now.Sub(f.Called) > standbyAfter {
+			jitter /= lessJitter
+		}
+		// A writer behind readers keeps its early attempts, because not each reader's release notifies.
+		early, late := delayOf(backoff), delayOf(Backoff{First: slowPollDelay, Max: slowPollDelay})
+		if f.CanSkipPolling() && !f.Last.MetReaders && late > early {
+			return Plan{State: state, Delay: late, Fallback: early}
+		}
+	}
+	return Plan{State: state, Delay: delayOf(backoff)}
+}
+
+// splitPause returns a random pause that ends within the split window.
+func (f *Facts) splitPause() time.Duration {
+	limit := max(splitGrowth*f.Now.Sub(f.splitSince), MinDelay)
+	return f.Last.Jitter.UpTo(min(limit, max(f.splitUntil.Sub(f.Now), 0)))
+}
+
+// longestPause returns the time until the first thing that needs an attempt, whatever the kind of pause.
+func (f *Facts) longestPause() time.Duration {
+	longest := f.Until.Sub(f.Now)
+	if f.Announces {
+		longest = min(longest, announcementDelay)
+	}
+	if budget := f.budgetEnd().Sub(f.Now); f.Failures > f.Retries && budget > 0 {
+		longest = min(longest, budget) // Only the budget keeps the call waiting, and ends with an attempt.
+	}
+	if n := f.Queue.NewcomerFailures; n > 0 { // The head may be far into its backoff, and asks for the newcomer too.
+		longest = min(longest, f.Backoff.Pause(n, 0, f.Last.Jitter))
+	}
+	return longest
+}
