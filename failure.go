@@ -49,26 +49,27 @@ func (f *failure) isCutShort(ctx context.Context) bool {
 // recordFailure notes that the current attempt has failed because of f. res is its result.
 func (a *acquisition) recordFailure(f failure, res *Result) {
 	if a.ctx.Err() != nil { // The attempt was cut short. It says nothing about the lock, and an earlier one makes a better error.
-		if a.last.cause == retry.None {
-			a.last = f
+		if a.failure.cause == retry.None {
+			a.failure = f
 		}
 		return
 	}
 	isUnanswered := f.cause == retry.Unanswered
 	// A last try in an outage has no time left, and its error would blame the node timeout.
-	isShortRepeat := isUnanswered && a.last.cause == retry.Unanswered && a.plan.State == retry.LastTry && a.limit.Patience > 0
+	isLast := a.plan.State == retry.LastTry || a.limit.IsWaitOver()
+	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.Patience > 0
 	if !isShortRepeat {
-		a.last = f
+		a.failure = f
 	}
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
 		TimedOut:     isUnanswered && (res.Verdict == Agreed || !failedFast(res.Votes)),
 		InGuard:      isUnanswered && slices.ContainsFunc(res.Votes, isGuarded),
-		SilentHolder: res.Poll, MetReaders: res.Shared, ByAnother: a.current.handOvers > 0,
+		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
 	}
 	a.history.Record(failed, a.limit.NodeTimeout)
 	if a.stage == inQueue {
-		a.waiter.Fail(queue.Failure[failure]{Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, Result: a.last})
+		a.waiter.Fail(queue.Failure[failure]{Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, Result: a.failure})
 	}
 }
 
@@ -91,18 +92,18 @@ func failedFast(votes []Vote) bool {
 // finalError returns the error of a call that did not get the lock.
 func (a *acquisition) finalError() *AcquisitionError {
 	ended := contextErrors(a.ctx)
-	switch cause := a.last.cause; {
+	switch cause := a.failure.cause; {
 	case a.l.isClosed():
 		ended = append(ended, ErrClosed)
-		if cause == retry.Unanswered && slices.ContainsFunc(a.last.votes, isOverloaded) {
-			a.last = failure{} // Close has ended the wait for a turn, and no node has failed.
+		if cause == retry.Unanswered && slices.ContainsFunc(a.failure.votes, isOverloaded) {
+			a.failure = failure{} // Close has ended the wait for a turn, and no node has failed.
 		}
 	case cause == retry.Closed:
 		ended = append(ended, errClientClosed)
 	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.stop.Stops(cause):
 		ended = []error{context.DeadlineExceeded}
 	}
-	err := a.errorOf(&a.last, ended)
+	err := a.errorOf(&a.failure, ended)
 	err.byCaller = a.isRefusedByCaller()
 	return err
 }

@@ -122,9 +122,9 @@ func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) er
 	return joinLoss(err, ended)
 }
 
-// waitsForItself reports whether the caller's own leases block the lock and its context ends with
-// them. No wait can succeed then, so waitsForItself records a refusal for the call's error.
-func (a *acquisition) waitsForItself() bool {
+// wouldDeadlock reports whether the caller's own leases block the lock and its context ends with
+// them. No wait can succeed then, so wouldDeadlock records a refusal for the call's error.
+func (a *acquisition) wouldDeadlock() bool {
 	own, patience, began := a.ownLeasesInTheWay(true), a.limit.Patience, clock.Now()
 	if a.hasStrictLimit() {
 		patience = 0
@@ -132,22 +132,22 @@ func (a *acquisition) waitsForItself() bool {
 	for _, h := range own {
 		if res := h.findFor(a.ctx, patience); res.Verdict != Agreed {
 			if res.cause() == retry.Unanswered { // The attempts that follow have only the rest of the patience.
-				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, ByAnother: true}, a.limit.NodeTimeout)
+				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, Unrequested: true}, a.limit.NodeTimeout)
 			}
 			return false
 		}
 	}
 	if own != nil {
-		a.last = failure{cause: retry.Held}
+		a.failure = failure{cause: retry.Held}
 	}
 	return own != nil
 }
 
-// waitsForOwnLease keeps the call out of the queue while the caller's own shared lease or permits are in its way. It
+// awaitOwnLease keeps the call out of the queue while the caller's own shared lease or permits are in its way. It
 // cannot get the lock then, but as a waiting writer or as the head of the queue it would keep out callers that can.
 //
 // It sleeps as planned, and reports true if the call must make its next attempt outside the queue.
-func (a *acquisition) waitsForOwnLease() bool {
+func (a *acquisition) awaitOwnLease() bool {
 	own := a.ownLeasesInTheWay(false)
 	if own == nil || !own[0].mode.AdmitsSeveral() {
 		return false
@@ -158,8 +158,8 @@ func (a *acquisition) waitsForOwnLease() bool {
 
 // isRefusedByCaller reports whether the last attempt failed because of the caller's own leases.
 func (a *acquisition) isRefusedByCaller() bool {
-	mayBeOwn := a.last.owner == "" || a.isOwnValue(a.last.owner)
-	return a.last.isRefusal() && mayBeOwn && a.ownLeasesInTheWay(false) != nil
+	mayBeOwn := a.failure.owner == "" || a.isOwnValue(a.failure.owner)
+	return a.failure.isRefusal() && mayBeOwn && a.ownLeasesInTheWay(false) != nil
 }
 
 // ownLeasesInTheWay returns the leases that the call's context comes from, if they take up all that

@@ -232,6 +232,6 @@ func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) R
 	if kept < maxKept {
 		kept = 0
 	}
-	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || h.l.policy.NeverWoken), kept)
+	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || !h.l.notifies()), kept)
 	return res
 }

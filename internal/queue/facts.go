@@ -22,11 +22,11 @@ type budget struct {
 
 // An attemptCounter adds up the attempts of a queue and their time. Hand-overs count too.
 type attemptCounter struct {
-	attempts    int           // finished ones
-	busy        time.Duration // their total duration
-	endedAt     clock.Instant // of the latest finished one
-	busySince   clock.Instant // start of the attempt in flight; 0 if there is none
-	outageSince clock.Instant // start of the first of the latest attempts in a row that timed out, or 0
+	attempts  int           // finished ones
+	busy      time.Duration // their total duration
+	endedAt   clock.Instant // of the latest finished one
+	busySince clock.Instant // start of the attempt in flight; 0 if there is none
+	hungSince clock.Instant // start of the first of the latest attempts in a row that timed out, or 0
 }
 
 func (c *attemptCounter) begin(now clock.Instant) { c.busySince = now }
@@ -34,16 +34,16 @@ func (c *attemptCounter) begin(now clock.Instant) { c.busySince = now }
 func (c *attemptCounter) end(now clock.Instant) {
 	c.attempts++
 	c.endedAt = now
-	c.busy, c.busySince, c.outageSince = c.busy+now.Sub(c.busySince), 0, 0
+	c.busy, c.busySince, c.hungSince = c.busy+now.Sub(c.busySince), 0, 0
 }
 
 // discard ends the attempt in flight without counting it. The queue has had no answer to it.
 func (c *attemptCounter) discard() {
-	c.outageSince, c.busySince = c.unansweredSince(), 0
+	c.hungSince, c.busySince = c.unansweredSince(), 0
 }
 
 // unansweredSince returns since when the queue has been asking without an answer, or 0.
-func (c *attemptCounter) unansweredSince() clock.Instant { return cmp.Or(c.outageSince, c.busySince) }
+func (c *attemptCounter) unansweredSince() clock.Instant { return cmp.Or(c.hungSince, c.busySince) }
 
 // newBudget returns the budget of a caller that joins now, and whose backoffs count from start.
 func (c *attemptCounter) newBudget(start clock.Instant) budget {
@@ -59,7 +59,7 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 	defer w.table.mu.Unlock()
 	q, now := w.queue, clock.Now()
 	facts := retry.Queue{
-		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, IsCrowded: w.sharesLastTry(now),
+		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, ExpiresWithMany: w.sharesLastTry(now),
 		BudgetStart: w.budget.start, Attempts: w.sharedAttempts(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
 	}
 	if facts.AskedAt != 0 {
@@ -68,7 +68,7 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 	if w.asksForAll() {
 		facts.Place = retry.Head
 		for _, f := range slices.Backward(q.followers) {
-			if !f.caller.CanSkipPolling {
+			if !f.caller.CanSkipEarlyRetries {
 				facts.NewcomerFailures = f.sharedAttempts()
 				break
 			}

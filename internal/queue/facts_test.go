@@ -19,7 +19,7 @@ func TestAFollowerPlansAgainWithWhatHasHappenedSinceItJoined(t *testing.T) {
 		head.fails(retry.Unanswered, "")
 
 		joined, follower := clock.Now(), tb.join("follower")
-		follower.Wait(time.Second)
+		follower.WakeAfter(time.Second)
 		head.gets(queue.Attempt, 100*ms)
 		time.Sleep(30 * ms)
 		head.fails(retry.Held, "")
@@ -43,7 +43,7 @@ func TestTheHeadLearnsOfTheNewestFollowerThatNeedsAttempts(t *testing.T) {
 		head.fails(retry.Held, "")
 		newer := tb.join("newer")
 		head.failsAgain(retry.Held, "")
-		notified := tb.join("notified", func(c *queue.Caller) { c.CanSkipPolling = true })
+		notified := tb.join("notified", func(c *queue.Caller) { c.CanSkipEarlyRetries = true })
 		head.gets(queue.Attempt, 100*ms)
 		head.failed(retry.Held, "")
 		require.Equal(t, 2, head.Facts().NewcomerFailures)
@@ -71,7 +71,7 @@ func TestFromTheThirdWaitThatRunsOutFollowersShareARecentResult(t *testing.T) {
 			head.failsAgain(retry.Held, "")
 			time.Sleep(age)
 			for i, f := range followers {
-				require.Equal(t, shares && i >= 2, f.Facts().IsCrowded)
+				require.Equal(t, shares && i >= 2, f.Facts().ExpiresWithMany)
 				f.givesUp()
 			}
 			cancelAll(head)

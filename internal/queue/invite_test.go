@@ -15,7 +15,7 @@ func TestFollowersAreInvitedUntilACallerIsRefused(t *testing.T) {
 		head.gets(queue.Attempt, 0)
 		require.False(t, early.gets(queue.Invited, 0).Queued)
 		head.fails(retry.Held, "")
-		early.Wait(retry.Forever)
+		early.WakeAfter(retry.Forever)
 		late := tb.join("late", reader)
 		early.sleeps()
 		late.sleeps()
@@ -43,7 +43,7 @@ func TestEachSparePermitGoesToOneFollower(t *testing.T) {
 		require.Equal(t, new(2), b.gets(queue.Invited, 0).Spare)
 		require.Nil(t, c.gets(queue.Attempt, 0).Spare)
 
-		a.Wait(retry.Forever)
+		a.WakeAfter(retry.Forever)
 		b.succeeds()
 		c.succeeds()
 		require.Nil(t, a.gets(queue.Attempt, 0).Spare)
@@ -59,7 +59,7 @@ func TestANestedReaderAsksForItselfAfterEachFailureOfTheHead(t *testing.T) {
 		nested := tb.join("nested", reader, func(c *queue.Caller) { c.Overtakes = true })
 		for range 2 {
 			nested.gets(queue.Invited, 0)
-			nested.Wait(retry.Forever)
+			nested.WakeAfter(retry.Forever)
 			nested.sleeps()
 			head.failsAgain(retry.Held, "")
 		}

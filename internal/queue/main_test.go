@@ -54,7 +54,7 @@ func (tb *table) join(name string, changes ...func(*queue.Caller)) *caller {
 	ctx, cancel := context.WithCancel(tb.t.Context())
 	spec := queue.Caller{
 		Context: ctx, Key: "k", Mode: queue.Mode{Permits: 1}, TTL: time.Minute,
-		Limit: &retry.Limit{NodeTimeout: 200 * ms, Until: retry.Never, MaxOutage: retry.Forever},
+		Limit: &retry.Limit{NodeTimeout: 200 * ms, Until: retry.Never, MaxHang: retry.Forever},
 	}
 	for _, change := range changes {
 		change(&spec)
@@ -63,7 +63,7 @@ func (tb *table) join(name string, changes ...func(*queue.Caller)) *caller {
 	c := &caller{tb: tb, cancel: cancel}
 	tb.Join(&c.Waiter, name, spec)
 	if c.IsPlanning() {
-		c.Wait(retry.Forever)
+		c.WakeAfter(retry.Forever)
 	}
 	return c
 }
@@ -109,8 +109,8 @@ func (c *caller) failed(cause retry.Cause, result string) {
 func (c *caller) fails(cause retry.Cause, result string) {
 	c.failed(cause, result)
 	c.tb.subscriptions++
-	c.Subscribe(func() { c.tb.subscriptions-- })
-	c.Wait(time.Hour)
+	c.KeepSubscription(func() { c.tb.subscriptions-- })
+	c.WakeAfter(time.Hour)
 }
 
 // failsAgain wakes the head, whose attempt then fails.

@@ -42,7 +42,7 @@ func TestASuccessThatWasAskedForBeforeACallerJoinedIsNotItsResult(t *testing.T) 
 		time.Sleep(ms) // the answer is on its way
 		late := tb.join("late")
 		head.Fail(queue.Failure[string]{Cause: retry.Completed, Start: asked, Result: "done"})
-		head.Wait(time.Hour)
+		head.WakeAfter(time.Hour)
 		late.cancel()
 		late.gets(queue.Over, 0)
 		require.Equal(t, queue.Failure[string]{Cause: retry.Held}, late.givesUp())

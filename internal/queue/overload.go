@@ -2,7 +2,6 @@ package queue
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/clock"
@@ -43,29 +42,13 @@ func (o *overload) hasSeen(n int, now clock.Instant) bool {
 	return o.expired >= n && now.Before(o.until)
 }
 
-// preferTimeLeft replaces a head whose time is nearly over by the first follower that has time left, if the queue is
-// overloaded. Both must be waiting.
-func (q *queue[C, R]) preferTimeLeft(now clock.Instant) {
-	hasTime := func(w *Waiter[C, R]) bool { return w.caller.Deadline.Sub(now) >= q.overload.margin }
-	if !q.overload.hasSeen(fewExpiries+1, now) || q.head.state != waiting || hasTime(q.head) {
-		return
-	}
-	if i := slices.IndexFunc(q.followers, func(f *Waiter[C, R]) bool { return f.state == waiting && hasTime(f) }); i >= 0 {
-		former, next := q.head, q.followers[i]
-		copy(q.followers[1:], q.followers[:i]) // the order of the others stays
-		q.head, q.followers[0] = next, former
-		next.wake()
-		former.wake()
-	}
-}
-
 // sharesLastTry reports whether w is a follower whose time is over, and that takes the head's latest result instead of
 // making a last try. Readers never do, because a lock that is free would admit all of them. Nor does a result count that
 // is older than a request may take, because the nodes may have failed since.
 func (w *Waiter[C, R]) sharesLastTry(now clock.Instant) bool {
 	q, mode := w.queue, w.caller.Mode
 	isOneOfMany := !now.Before(w.caller.Deadline) && q.overload.hasSeen(max(mode.Permits, fewExpiries), now)
-	isFresh := now.Sub(cmp.Or(q.spent.unansweredSince(), q.spent.endedAt)) < retry.TimeoutsPerRequest*w.caller.NodeTimeout
+	isFresh := now.Sub(cmp.Or(q.spent.unansweredSince(), q.spent.endedAt)) < retry.TimeoutsOnHungNode*w.caller.NodeTimeout
 	hasResult := q.last.Cause != retry.None && q.last.Cause != retry.Completed && isFresh
 	return isOneOfMany && hasResult && q.head != w && !mode.Shared
 }

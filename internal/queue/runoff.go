@@ -15,21 +15,21 @@ import (
 type runoff[R any] struct {
 	done chan struct{}
 
-	// The lock was found held at heldAt or later; 0 means that it was not. Read it once done is closed.
-	heldAt clock.Instant
-	result R // for the errors of the other callers
+	// The lock was found held, or the vote stayed split, at observedAt or later; 0 means neither. Read it once done is closed.
+	observedAt clock.Instant
+	result     R // for the errors of the other callers
 }
 
 // BeginRunoff makes the caller the one that tries again for key. It returns nil if another caller is. Otherwise
 // the caller must call end with a time at or after which the lock was held, by itself or another, or with 0.
-func (t *Table[C, R]) BeginRunoff(key string) (end func(heldAt clock.Instant, result R)) {
+func (t *Table[C, R]) BeginRunoff(key string) (end func(observedAt clock.Instant, result R)) {
 	r := &runoff[R]{done: make(chan struct{})}
 	if _, isTaken := t.runoffs.LoadOrStore(key, r); isTaken {
 		return nil
 	}
-	return func(heldAt clock.Instant, result R) {
+	return func(observedAt clock.Instant, result R) {
 		t.runoffs.Delete(key)
-		r.heldAt, r.result = heldAt, result
+		r.observedAt, r.result = observedAt, result
 		close(r.done)
 	}
 }
@@ -46,7 +46,7 @@ func (t *Table[C, R]) AwaitRunoff(
 	r := found.(*runoff[R])
 	select {
 	case <-r.done:
-		return r.result, !r.heldAt.Before(called)
+		return r.result, !r.observedAt.Before(called)
 	case <-time.After(atMost):
 	case <-ctx.Done():
 	}

@@ -23,11 +23,21 @@ type Facts struct {
 
 // A Policy is what the Config and the Store say about waiting.
 type Policy struct {
-	Backoff              Backoff
-	FirstIsSet, MaxIsSet bool // the program has chosen that field of the Backoff
-	NeverWoken           bool // the Config or the Store has no notifications
-	AlwaysWoken          bool // a release notifies the call, unless the message is lost
+	Backoff       Backoff
+	Notifications Notifications
+
+	RetryDelayIsSet, MaxRetryDelayIsSet bool // the program has set that field of the Config, to any value
 }
+
+// Notifications says which releases wake a call.
+type Notifications uint8
+
+// The values of Notifications.
+const (
+	OfNoRelease    Notifications = iota // the Config or the Store has no notifications
+	OfSomeReleases                      // a release may wake only other callers, or the Store does not say
+	OfEachRelease                       // unless the message is lost
+)
 
 // A Place is where a call stands in the queue of its key. The callers of one process that want the same lock form
 // a queue, and only its head asks the nodes.
@@ -35,10 +45,10 @@ type Place uint8
 
 // The places.
 const (
-	Outside   Place = iota // it has not joined
-	Head                   // it has just asked for the whole queue
-	Follower               // it shares the attempts of the head
-	Dismissed              // the queue has ended its wait, and it has left
+	Outside  Place = iota // it has not joined
+	Head                  // it asks for the whole queue
+	Follower              // it shares the attempts of the head
+	Left                  // it has left, and cannot join again
 )
 
 // Queue has the facts about a call's queue. It is zero for a call that has not joined one.
@@ -47,48 +57,51 @@ type Queue struct {
 	IsAlone bool  // no other call is in the queue
 	Cause   Cause // of the latest failed attempt of a head
 
-	BudgetStart clock.Instant // since when the backoffs of the call count: see budgetEnd
+	BudgetStart clock.Instant // when the first attempt for the call was due: at once for a head, or one RetryDelay later
 	Attempts    int           // that have ended since the call joined
-	Busy        time.Duration // spent in attempts since the call joined
+	Busy        time.Duration // spent in attempts since the call joined, with the one in flight
 	AskedAt     clock.Instant // start of the attempt in flight, or 0
 
-	// NewcomerFailures is how many attempts the newest follower has shared, among those that cannot skip polling.
-	// It is 0 if there is no such follower.
+	// NewcomerFailures makes the head ask as often as the newest follower would on its own. It is how many failures that
+	// follower has shared, or 0. Followers that can skip early retries do not count.
 	NewcomerFailures int
 
-	// IsCrowded means that the call's time is over, as that of many others. It then takes the head's recent result
-	// instead of a last try, because so many last tries would split the vote.
-	IsCrowded bool
+	// ExpiresWithMany means that the wait of this follower is over, and that many others have just run out too. It
+	// then takes the head's recent result instead of a last try, because so many last tries would split the vote.
+	ExpiresWithMany bool
 }
 
-// hasSchedule reports whether the program has timed the attempts: by a delay, or by a number of retries.
-func (f *Facts) hasSchedule() bool { return f.FirstIsSet || f.MaxIsSet || f.Retries != Unlimited }
-
-// CanSkipPolling reports whether the call can rely on a notification, and has time for one retry if that is lost.
-func (f *Facts) CanSkipPolling() bool {
-	return f.AlwaysWoken && !f.hasSchedule() && f.Deadline.Sub(f.Now) >= lostNotificationCost
+// hasSchedule reports whether the call must keep to the backoff of the Config. It need not if both delays are the
+// defaults and only time limits the call. So a plain Acquire, which counts its retries, has a schedule.
+func (f *Facts) hasSchedule() bool {
+	return f.RetryDelayIsSet || f.MaxRetryDelayIsSet || f.Retries != Unlimited
 }
 
-// timeEnd returns when only a last try is left: at the end of the wait, or of the longest outage that the call bears.
-func (f *Facts) timeEnd() clock.Instant {
-	if f.OutageSince == 0 {
+// CanSkipEarlyRetries reports whether the call can rely on a notification, and has time for one retry if that is lost.
+func (f *Facts) CanSkipEarlyRetries() bool {
+	return f.Notifications == OfEachRelease && !f.hasSchedule() && f.Deadline.Sub(f.Now) >= maxUnnoticed
+}
+
+// lastTryAt returns when only a last try is left: at the end of the wait, or when the nodes have hung for MaxHang.
+func (f *Facts) lastTryAt() clock.Instant {
+	if f.HungSince == 0 {
 		return f.Until
 	}
-	return min(f.Until, f.OutageSince.Add(f.MaxOutage))
+	return min(f.Until, f.HungSince.Add(f.MaxHang))
 }
 
-// hasAskedAtUntil reports whether an attempt has covered the end of the wait. One that was answered covers only its
-// start, because the lock may have become free since. One that got no answer covers all of its time.
-func (f *Facts) hasAskedAtUntil() bool {
-	covered := f.Last.Start
+// hasAskedAtEndOfWait reports whether the last attempt makes a last try needless. An attempt that was answered must have
+// begun after the end of the wait, because the lock may have become free since. For one without an answer, its end counts.
+func (f *Facts) hasAskedAtEndOfWait() bool {
+	askedAt := f.Last.Start
 	if f.Last.Cause == Unanswered {
-		covered = f.Last.End
+		askedAt = f.Last.End
 	}
-	return f.lastCounts() && !covered.Before(f.Until)
+	return f.lastUsedRetry() && !askedAt.Before(f.Until)
 }
 
-// timeoutsPerAttempt is how many node timeouts an attempt takes at most on nodes that answer: one for each of its requests.
-const timeoutsPerAttempt = 2
+// requestsPerAttempt is the most that an attempt sends. Nodes that answer need less than a node timeout for each.
+const requestsPerAttempt = 2
 
 // budgetEnd returns when a call in a queue has used up its retries.
 //
@@ -97,7 +110,7 @@ const timeoutsPerAttempt = 2
 // queue spends in attempts. That time is capped at what its own attempts could take, or new callers could extend the
 // wait for ever.
 func (f *Facts) budgetEnd() clock.Instant {
-	attempt := timeoutsPerAttempt * f.NodeTimeout
-	busy := min(f.Queue.Busy, attempt+Times(f.Retries, attempt))
+	longestAttempt := requestsPerAttempt * f.NodeTimeout
+	busy := min(f.Queue.Busy, longestAttempt+Times(f.Retries, longestAttempt)) // the first attempt and the retries
 	return f.Queue.BudgetStart.Add(f.Backoff.Total(f.Retries) + busy)
 }

@@ -13,7 +13,7 @@ func TestEachFailureUsesUpARetryUnlessTheCallHasNotChosenIt(t *testing.T) {
 	var h retry.History
 	for i, cause := range []retry.Cause{retry.Held, retry.Unanswered, retry.Rejected, retry.Completed, retry.Yielded} {
 		h.Record(retry.Attempt{Cause: cause}, nodeTimeout)
-		h.Record(retry.Attempt{Cause: cause, ByAnother: true}, nodeTimeout)
+		h.Record(retry.Attempt{Cause: cause, Unrequested: true}, nodeTimeout)
 		require.Equal(t, i+1, h.Failures)
 	}
 }
@@ -43,17 +43,17 @@ func TestAnotherResultOpensANewSplitWindow(t *testing.T) {
 
 func TestACallSharesTheOutageOfItsQueueUntilItHasOneOfItsOwn(t *testing.T) {
 	var h retry.History
-	h.ShareOutage(after(time.Second), called)
-	require.Equal(t, after(time.Second), h.OutageSince)
-	h.ShareOutage(0, called)
-	require.Zero(t, h.OutageSince)
-	h.ShareOutage(after(-time.Second), called)
-	require.Equal(t, called, h.OutageSince)
+	h.ShareHang(after(time.Second), called)
+	require.Equal(t, after(time.Second), h.HungSince)
+	h.ShareHang(0, called)
+	require.Zero(t, h.HungSince)
+	h.ShareHang(after(-time.Second), called)
+	require.Equal(t, called, h.HungSince)
 
 	h.Record(retry.Attempt{Cause: retry.Unanswered, Start: after(time.Second), TimedOut: true}, nodeTimeout)
-	h.ShareOutage(0, called)
-	require.Equal(t, called, h.OutageSince)
+	h.ShareHang(0, called)
+	require.Equal(t, called, h.HungSince)
 
 	h.Record(retry.Attempt{Cause: retry.Unanswered}, nodeTimeout)
-	require.Zero(t, h.OutageSince, "a refused connection uses up no patience")
+	require.Zero(t, h.HungSince, "a refused connection uses up no patience")
 }

@@ -9,28 +9,36 @@ import (
 )
 
 const (
-	// Unlimited is the Retries of a call that only a time limits.
+	// Unlimited is the Retries of a call that is limited by time only.
 	Unlimited = math.MaxInt
 
-	// Never is later than any wait ends, and early enough that adding a duration does not overflow.
-	Never clock.Instant = math.MaxInt64 / 2
+	// Forever is longer than any wait, and Never is later than any wait ends. Sums with them do not overflow.
+	Forever               = 10 * 365 * 24 * time.Hour
+	Never   clock.Instant = math.MaxInt64 / 2
 
-	// TimeoutsPerRequest is how many node timeouts a request to a hung node may take, as Config.NodeTimeout promises.
-	TimeoutsPerRequest = 4
+	// TimeoutsOnHungNode is how many node timeouts a request without a Patience may wait for a hung node, as
+	// Config.NodeTimeout promises.
+	TimeoutsOnHungNode = 4
 )
 
 // A Limit is all that bounds one call. The call works it out once, and its plans, its queue and its requests read it.
+//
+// On hung nodes, all requests of the call together wait for min(Patience, the clients' read timeout). Once that is used
+// up, a request waits only as it would without a Patience. With the defaults, the first attempt waits for 5 s, and
+// the last try for 250 ms.
 type Limit struct {
-	Retries  int           // after the first attempt
-	Until    clock.Instant // the end of WithWait or WaitForLock, when a last try is due; or Never
-	Deadline clock.Instant // Until, or the deadline of the context if that is earlier: see SetDeadline
+	Retries int           // after the first attempt
+	Until   clock.Instant // the end of WithWait or WaitForLock, when a last try is due; or Never
+
+	// Deadline is Until, or the deadline of the context if that is earlier. It ends nothing, because those two do.
+	// It says how much time the call has left.
+	Deadline clock.Instant
 
 	NodeTimeout time.Duration
-	Patience    time.Duration // how long a request may wait for a majority; 0 if NodeTimeout bounds it
+	Patience    time.Duration // half of the TTL, or 0 if the program has set Config.NodeTimeout
 
-	// MaxOutage is how long the call goes on without an answer, to its own attempts or to those of its queue.
-	// Then it has a last try. See SetMaxOutage.
-	MaxOutage time.Duration
+	// MaxHang is how long the call goes on while its attempts, or those of its queue, time out. Then it has a last try.
+	MaxHang time.Duration
 }
 
 // SetDeadline derives Deadline from Until and the context of the call.
@@ -41,30 +49,30 @@ func (l *Limit) SetDeadline(ctx context.Context) {
 	}
 }
 
-// SetMaxOutage derives MaxOutage from the other fields. readTimeout is how long the clients wait at most.
+// SetMaxHang derives MaxHang from the other fields. readTimeout is how long the clients wait at most.
 //
 // With a Patience, all attempts share it, but backoffs that take longer are not cut short. Without one, the call
 // keeps all its retries, however long each takes.
-func (l *Limit) SetMaxOutage(b Backoff, readTimeout time.Duration) {
+func (l *Limit) SetMaxHang(b Backoff, readTimeout time.Duration) {
 	backoffs := b.Total(l.Retries)
 	if l.Patience > 0 {
-		l.MaxOutage = max(backoffs, min(l.Patience, readTimeout))
+		l.MaxHang = max(backoffs, min(l.Patience, readTimeout))
 	} else {
-		l.MaxOutage = backoffs + Times(l.Retries, TimeoutsPerRequest*l.NodeTimeout)
+		l.MaxHang = backoffs + Times(l.Retries, TimeoutsOnHungNode*l.NodeTimeout)
 	}
 }
 
 // IsWaitOver reports whether Until has come.
 func (l *Limit) IsWaitOver() bool { return !clock.Now().Before(l.Until) }
 
-// PatienceUsed returns how much of Patience an outage has used up. outageSince is 0 if there is none. While no count of
+// PatienceUsed returns how much of Patience the nodes have used up since History.HungSince. While no count of
 // retries limits the call, each attempt has all of Patience, or nodes that stay slow could never grant the lock.
-func (l *Limit) PatienceUsed(outageSince clock.Instant) time.Duration {
-	if outageSince == 0 {
+func (l *Limit) PatienceUsed(hungSince clock.Instant) time.Duration {
+	if hungSince == 0 {
 		return 0
 	}
 	if l.Retries == Unlimited && !l.IsWaitOver() {
 		return 0
 	}
-	return clock.Since(outageSince)
+	return clock.Since(hungSince)
 }

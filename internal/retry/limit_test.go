@@ -27,8 +27,8 @@ func TestHowLongACallGoesOnWithoutAnAnswer(t *testing.T) {
 		"without end, if it waits":           {retry.Unlimited, 15 * s, retry.Forever},
 	} {
 		l := retry.Limit{Retries: c.retries, NodeTimeout: 200 * ms, Patience: c.patience}
-		l.SetMaxOutage(retry.Backoff{First: 100 * ms, Max: 2 * s}, readTimeout)
-		require.Equal(t, c.want, l.MaxOutage, name)
+		l.SetMaxHang(retry.Backoff{First: 100 * ms, Max: 2 * s}, readTimeout)
+		require.Equal(t, c.want, l.MaxHang, name)
 	}
 }
 

@@ -3,10 +3,10 @@ package retry
 import "time"
 
 const (
-	// lostNotificationCost is the longest time that a lost notification or the end of an outage may go unnoticed
+	// maxUnnoticed is the longest time that a lost notification or the end of an outage may go unnoticed
 	// by a call without a schedule. slowPollDelay leaves 100 ms of it for the request.
-	lostNotificationCost = time.Second
-	slowPollDelay        = 900 * time.Millisecond
+	maxUnnoticed  = time.Second
+	slowPollDelay = 900 * time.Millisecond
 
 	// fastPollDelay leaves 30 ms for the request, so that a call that no notification can reach asks every 150 ms.
 	fastPollDelay = 120 * time.Millisecond
@@ -18,13 +18,11 @@ const (
 	// announcementDelay renews an announcement three times before the nodes drop it.
 	announcementDelay = AnnouncementTTL / 4
 
-	// After standbyAfter, waiters that began together have drifted apart. Jitter then only adds polls, so it is divided
-	// by lessJitter. So it is in a guard, when no attempt competes with another.
-	standbyAfter = 3 * time.Second
-	lessJitter   = 8
+	// reduceJitterAfter is how long waiters that began together need to drift apart.
+	reduceJitterAfter = 3 * time.Second
 
-	// splitGrowth times the age of a split vote is the range of the next pause. The range grows, so that one of the
-	// callers is soon alone for a round trip.
+	// The pause after a split vote is random, up to splitGrowth × the age of the split. The range grows, so that one
+	// of the callers is soon alone for a round trip.
 	splitGrowth = 4
 )
 
@@ -35,7 +33,7 @@ const AnnouncementTTL = 2 * time.Second
 // changes nothing.
 func Next(f *Facts) Plan {
 	hasHadLastTry := f.Previous == LastTry || f.Previous == Runoff
-	isOutOfTime := !f.Now.Before(f.timeEnd()) || f.Queue.Place == Dismissed
+	isOutOfTime := !f.Now.Before(f.lastTryAt()) || f.Queue.Place == Left
 	switch {
 	case f.IsCancelled:
 		return Plan{State: Cancelled}
@@ -47,12 +45,12 @@ func Next(f *Facts) Plan {
 		return Plan{State: Exhausted}
 	case f.Retries == 0:
 		return Plan{State: LastTry}
-	case isOutOfTime && (f.hasAskedAtUntil() || f.Queue.IsCrowded):
+	case isOutOfTime && (f.hasAskedAtEndOfWait() || f.Queue.ExpiresWithMany):
 		return Plan{State: Exhausted}
 	case isOutOfTime:
 		return Plan{State: LastTry} // The lock may have become free, or the nodes may be back.
 	case f.Previous == Start:
-		return Plan{State: FirstTry}
+		return Plan{State: Joining}
 	case f.Queue.Place == Follower:
 		return f.follow()
 	}
@@ -62,16 +60,17 @@ func Next(f *Facts) Plan {
 // follow plans for a follower that has time left. It sleeps until its budget ends, unless it gets a turn before.
 func (f *Facts) follow() Plan {
 	end := f.budgetEnd()
-	// It stays for one result at least. It also stays for an attempt that began in time, as it would for its own.
+	// A follower needs one result at least, and waits for an attempt that began within its budget as it would for
+	// its own. Until that result arrives, it plans again after each RetryDelay.
 	awaitsResult := f.Queue.AskedAt != 0 && f.Queue.AskedAt.Before(end)
 	if f.Queue.Attempts == 0 || awaitsResult {
 		end = max(end, f.Now.Add(f.Backoff.Delay(1)))
 	}
 	switch {
 	case f.Now.Before(end):
-		return Plan{State: Following, Delay: min(end, f.timeEnd()).Sub(f.Now)}
+		return Plan{State: Following, Delay: min(end, f.lastTryAt()).Sub(f.Now)}
 	case f.Queue.Cause == Unanswered, f.Queue.Cause == Yielded:
-		// No owner has refused the head. It may have had a shorter limit, or have left a free lock to other processes.
+		// The head has not seen the lock held: its limit may be shorter, or it has left a free lock to other processes.
 		return Plan{State: LastTry}
 	}
 	return Plan{State: Exhausted}
@@ -80,7 +79,7 @@ func (f *Facts) follow() Plan {
 // retry plans for a call that has time left, after its own attempt has failed.
 func (f *Facts) retry() Plan {
 	state := f.kindOfPause()
-	if f.lastCounts() && f.Failures > f.Retries && f.hasUsedBudget(state) {
+	if f.lastUsedRetry() && f.Failures > f.Retries && f.hasUsedBudget(state) {
 		return Plan{State: Exhausted}
 	}
 	p := f.pause(state)
@@ -91,11 +90,12 @@ func (f *Facts) retry() Plan {
 // hasUsedBudget reports whether a call that has made all its attempts has also waited long enough. In a queue,
 // wake-ups and new callers may have made the attempts early.
 func (f *Facts) hasUsedBudget(state State) bool {
-	if f.Queue.Place == Outside {
+	if f.Queue.Place == Outside { // It waits for a lease of its own caller, and has slept all its backoffs.
 		return true
 	}
 	end := f.budgetEnd()
-	if f.Queue.IsAlone && state != Polling { // It has slept its own backoffs, and jitter can halve each.
+	// A lone head has slept its own backoffs, and jitter can halve each. One that polls has slept less than that.
+	if f.Queue.IsAlone && state != Polling {
 		end = end.Add(-f.Backoff.Total(f.Retries) / 2)
 	}
 	return !f.Now.Before(end)
@@ -104,8 +104,8 @@ func (f *Facts) hasUsedBudget(state State) bool {
 // kindOfPause returns the state that follows the call's last attempt. Only the head of a queue polls or is notified.
 func (f *Facts) kindOfPause() State {
 	last, isHead := &f.Last, f.Queue.Place == Head
-	isRefused := last.Cause == Held || last.Cause == Split
-	getsNoNotification := f.NeverWoken || last.SilentHolder
+	isTaken := last.Cause == Held || last.Cause == Split
+	getsNoNotification := f.Notifications == OfNoRelease || last.SilentHolder
 	awaitsRelease := last.Cause == Held || last.Cause == Yielded
 	switch {
 	case f.isInSplitWindow():
@@ -114,15 +114,15 @@ func (f *Facts) kindOfPause() State {
 		return Guard
 	case last.Cause == Unanswered:
 		return Outage
-	case isHead && isRefused && getsNoNotification && !f.MaxIsSet:
+	case isHead && isTaken && getsNoNotification && !f.MaxRetryDelayIsSet:
 		return Polling
 	case isHead && awaitsRelease && !f.hasSchedule():
-		return Notified
+		return AwaitingRelease
 	}
 	return BackingOff
 }
 
-// pause returns the plan for a result of kindOfPause. No pause outlasts the owner's lease or the guard.
+// pause returns the plan for a result of kindOfPause. Each backoff ends with the owner's lease or the guard.
 func (f *Facts) pause(state State) Plan {
 	backoff, jitter := f.Backoff, f.Last.Jitter
 	delayOf := func(b Backoff) time.Duration { return b.Pause(f.Failures, f.Last.Remaining, jitter) }
@@ -133,20 +133,21 @@ func (f *Facts) pause(state State) Plan {
 		return Plan{State: state, Delay: min(delayOf(backoff), jitter.Shorten(max(fastPollDelay, backoff.First)))}
 	case Guard:
 		delay := max(backoff.First, guardDelay)
-		backoff, jitter = Backoff{First: delay, Max: delay}, jitter/lessJitter
+		backoff, jitter = Backoff{First: delay, Max: delay}, jitter.Reduced()
 	case Outage:
 		if !f.hasSchedule() { // Only an attempt finds out that the nodes are back.
 			backoff.Max = slowPollDelay
 		}
-	case Notified:
+	case AwaitingRelease:
 		backoff.Max = slowPollDelay
-		if f.Now.Sub(f.Called) > standbyAfter {
-			jitter /= lessJitter
+		if f.Now.Sub(f.Called) > reduceJitterAfter {
+			jitter = jitter.Reduced()
 		}
-		// A writer behind readers keeps its early attempts, because not each reader's release notifies.
-		early, late := delayOf(backoff), delayOf(Backoff{First: slowPollDelay, Max: slowPollDelay})
-		if f.CanSkipPolling() && !f.Last.MetReaders && late > early {
-			return Plan{State: state, Delay: late, Fallback: early}
+		// Skip the short first backoffs, and rely on the notification. A writer behind readers cannot, because the
+		// release of a reader may not notify.
+		short, long := delayOf(backoff), delayOf(Backoff{First: slowPollDelay, Max: slowPollDelay})
+		if f.CanSkipEarlyRetries() && !f.Last.MetReaders && long > short {
+			return Plan{State: state, Delay: long, Fallback: short}
 		}
 	}
 	return Plan{State: state, Delay: delayOf(backoff)}
@@ -165,7 +166,7 @@ func (f *Facts) longestPause() time.Duration {
 		longest = min(longest, announcementDelay)
 	}
 	if budget := f.budgetEnd().Sub(f.Now); f.Failures > f.Retries && budget > 0 {
-		longest = min(longest, budget) // Only the budget keeps the call waiting, and ends with an attempt.
+		longest = min(longest, budget) // The retries are used up, so the final attempt is due when the budget ends.
 	}
 	if n := f.Queue.NewcomerFailures; n > 0 { // The head may be far into its backoff, and asks for the newcomer too.
 		longest = min(longest, f.Backoff.Pause(n, 0, f.Last.Jitter))

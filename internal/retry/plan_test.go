@@ -23,8 +23,8 @@ type fact func(*retry.Facts)
 // factsOf begins with a call of Acquire that has just been made, with an empty Config. Jitter is 0 unless a fact sets it.
 func factsOf(facts ...fact) *retry.Facts {
 	f := &retry.Facts{
-		Policy: retry.Policy{Backoff: retry.Backoff{First: 100 * ms, Max: 2 * time.Second}, AlwaysWoken: true},
-		Limit:  retry.Limit{Retries: 3, Until: retry.Never, Deadline: retry.Never, NodeTimeout: nodeTimeout, MaxOutage: 5 * time.Second},
+		Policy: retry.Policy{Backoff: retry.Backoff{First: 100 * ms, Max: 2 * time.Second}, Notifications: retry.OfEachRelease},
+		Limit:  retry.Limit{Retries: 3, Until: retry.Never, Deadline: retry.Never, NodeTimeout: nodeTimeout, MaxHang: 5 * time.Second},
 		Now:    called, Called: called,
 	}
 	for _, change := range facts {
@@ -35,7 +35,7 @@ func factsOf(facts ...fact) *retry.Facts {
 
 func waits(d time.Duration) fact {
 	return func(f *retry.Facts) {
-		f.Retries, f.Until, f.Deadline, f.MaxOutage = retry.Unlimited, after(d), after(d), retry.Forever
+		f.Retries, f.Until, f.Deadline, f.MaxHang = retry.Unlimited, after(d), after(d), retry.Forever
 	}
 }
 
@@ -43,7 +43,7 @@ func at(d time.Duration) fact { return func(f *retry.Facts) { f.Now = after(d) }
 
 func in(place retry.Place) fact {
 	return func(f *retry.Facts) {
-		f.Previous, f.Queue = retry.FirstTry, retry.Queue{Place: place, IsAlone: place == retry.Head, BudgetStart: called}
+		f.Previous, f.Queue = retry.Joining, retry.Queue{Place: place, IsAlone: place == retry.Head, BudgetStart: called}
 	}
 }
 
@@ -81,16 +81,16 @@ func TestThePlanOfACall(t *testing.T) {
 		stopped    fact = func(f *retry.Facts) { f.IsStopped = true }
 		noRetries  fact = func(f *retry.Facts) { f.Retries = 0 }
 		lastTry    fact = func(f *retry.Facts) { f.Previous = retry.LastTry }
-		noWakeups  fact = func(f *retry.Facts) { f.NeverWoken, f.AlwaysWoken = true, false }
-		mayBeWoken fact = func(f *retry.Facts) { f.AlwaysWoken = false }
-		ownMax     fact = func(f *retry.Facts) { f.MaxIsSet = true }
+		noWakeups  fact = func(f *retry.Facts) { f.Notifications = retry.OfNoRelease }
+		mayBeWoken fact = func(f *retry.Facts) { f.Notifications = retry.OfSomeReleases }
+		ownMax     fact = func(f *retry.Facts) { f.MaxRetryDelayIsSet = true }
 		announces  fact = func(f *retry.Facts) { f.Announces = true }
 		followed   fact = func(f *retry.Facts) { f.Queue.IsAlone = false }
 		newcomer   fact = func(f *retry.Facts) { f.Queue.NewcomerFailures = 2 }
-		crowded    fact = func(f *retry.Facts) { f.Queue.IsCrowded = true }
+		crowded    fact = func(f *retry.Facts) { f.Queue.ExpiresWithMany = true }
 		busy       fact = func(f *retry.Facts) { f.Queue.Busy = time.Hour }
 		inFlight   fact = func(f *retry.Facts) { f.Queue.AskedAt = after(600 * ms) }
-		inOutage   fact = func(f *retry.Facts) { f.ShareOutage(called, called) }
+		inOutage   fact = func(f *retry.Facts) { f.ShareHang(called, called) }
 	)
 	type facts = []fact
 	for name, c := range map[string]struct {
@@ -98,7 +98,7 @@ func TestThePlanOfACall(t *testing.T) {
 		state           retry.State
 		delay, fallback time.Duration
 	}{
-		"a new call joins the queue":      {nil, retry.FirstTry, 0, 0},
+		"a new call joins the queue":      {nil, retry.Joining, 0, 0},
 		"a call without retries does not": {facts{noRetries}, retry.LastTry, 0, 0},
 		"a cancelled call gives up":       {facts{head, fails(1, held, 0), cancelled}, retry.Cancelled, 0, 0},
 		"so does one that is stopped":     {facts{head, fails(1, held, 0), stopped}, retry.Stopped, 0, 0},
@@ -120,12 +120,12 @@ func TestThePlanOfACall(t *testing.T) {
 		"a last try is repeated if it split": {facts{lastTry, fails(1, split, 5*ms)}, retry.Runoff, 20 * ms, 0},
 		"and otherwise ends the call":        {facts{lastTry, fails(1, held, 0)}, retry.Exhausted, 0, 0},
 
-		"a long wait relies on a notification":   {facts{long, head, fails(1, held, 0)}, retry.Notified, 900 * ms, 100 * ms},
-		"one with under a second also asks soon": {facts{waits(999 * ms), head, fails(1, held, 0)}, retry.Notified, 100 * ms, 0},
-		"so does one that may not be woken":      {facts{long, mayBeWoken, head, fails(1, held, 0)}, retry.Notified, 100 * ms, 0},
-		"so does a writer behind readers":        {facts{long, head, fails(1, readers, 0)}, retry.Notified, 100 * ms, 0},
-		"a young waiter has all the jitter":      {facts{long, head, fails(9, jittered, 0)}, retry.Notified, 450 * ms, 0},
-		"a standby has little":                   {facts{long, head, at(time.Minute), fails(9, jittered, 0)}, retry.Notified, 843750 * time.Microsecond, 0},
+		"a long wait relies on a notification":   {facts{long, head, fails(1, held, 0)}, retry.AwaitingRelease, 900 * ms, 100 * ms},
+		"one with under a second also asks soon": {facts{waits(999 * ms), head, fails(1, held, 0)}, retry.AwaitingRelease, 100 * ms, 0},
+		"so does one that may not be woken":      {facts{long, mayBeWoken, head, fails(1, held, 0)}, retry.AwaitingRelease, 100 * ms, 0},
+		"so does a writer behind readers":        {facts{long, head, fails(1, readers, 0)}, retry.AwaitingRelease, 100 * ms, 0},
+		"a young waiter has all the jitter":      {facts{long, head, fails(9, jittered, 0)}, retry.AwaitingRelease, 450 * ms, 0},
+		"a standby has little":                   {facts{long, head, at(time.Minute), fails(9, jittered, 0)}, retry.AwaitingRelease, 843750 * time.Microsecond, 0},
 
 		"a waiter without notifications polls": {facts{long, noWakeups, head, fails(9, held, 0)}, retry.Polling, 120 * ms, 0},
 		"so does one behind another library":   {facts{long, head, fails(9, foreign, 0)}, retry.Polling, 120 * ms, 0},
@@ -139,7 +139,7 @@ func TestThePlanOfACall(t *testing.T) {
 		"but not that of a long wait":            {facts{long, head, fails(1, timedOut, 5*time.Second)}, retry.Outage, 100 * ms, 0},
 		"a long wait sleeps during a guard":      {facts{long, head, fails(1, guarded, 0)}, retry.Guard, 1700 * ms, 0},
 		"a call with counted retries does not":   {facts{head, fails(1, guarded, 0)}, retry.Outage, 100 * ms, 0},
-		"a hand-over that hangs ends in a try":   {facts{in(retry.Dismissed)}, retry.LastTry, 0, 0},
+		"a hand-over that hangs ends in a try":   {facts{in(retry.Left)}, retry.LastTry, 0, 0},
 		"a wait ends with a try":                 {facts{waits(ms), head, fails(1, held, ms)}, retry.LastTry, 0, 0},
 		"unless its attempt began at the end":    {facts{waits(ms), head, at(ms), fails(1, held, ms)}, retry.Exhausted, 0, 0},
 		"or has waited for an answer until then": {facts{waits(ms), head, fails(1, timedOut, ms)}, retry.Exhausted, 0, 0},

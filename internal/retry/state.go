@@ -8,41 +8,41 @@ import "time"
 
 // A State is the kind of wait that a call is in, or the reason why it has given up.
 //
-//	Start ──► FirstTry ──► Following ─────────────────────┐
-//	  │          │          │     ▲                       │
-//	  │          │          ▼     │                       │ time is over, or no
-//	  │          │    ┌─ pauses after an own attempt ─┐   │ owner has refused
-//	  │          └──► │ SplitVote  Notified  Polling  │   ▼
-//	  │               │ Outage  Guard  BackingOff     ├─► LastTry ──► Runoff ─┐
-//	  │               └───────────────────────────────┘   ▲              ▲    │ the vote
-//	  └──────────────── no retries ───────────────────────┘              └────┘ is split
+//	Start ─► Joining ─┬─► Following ───────────────────────────┐
+//	  │               │     ▲   │ its turn                     │
+//	  │               │     │   ▼                              │ time is over
+//	  │               └─► AwaitingRelease, Polling, SplitVote, │
+//	  │                   Outage, Guard or BackingOff ─────────┤
+//	  │                                                        ▼
+//	  └─ no retries ──────────────────────────────────────► LastTry ─► Runoff
 //
-// After each attempt its result chooses the next pause. A call leaves any state when it gets the lock, or for one of
-// the three states that give up.
+// The six retry states follow an attempt of the call itself, whose result chooses among them. A follower also has a
+// LastTry if its retries are over and the head has not seen the lock held. A call leaves any state when it gets the
+// lock, or for one of the three states that give up.
 type State uint8
 
-// The states.
+// The states. IsRetry and GivesUp depend on their order.
 const (
 	Start     State = iota // no plan has been made yet
-	FirstTry               // join the queue of the key; its head asks at once
+	Joining                // join the queue of the key: its head asks at once, and a follower plans again at once
 	Following              // another call of this process asks; plan again after the delay
-	LastTry                // leave the queue and ask once; a call without retries has only this attempt
+	LastTry                // ask outside the queue, once unless the vote splits; a call without retries begins here
 
-	Runoff     // the last try has split the vote: ask again after a short random pause
-	SplitVote  // the same for any other attempt
-	Notified   // the holder will notify of its release; ask again only in case that is lost
-	Polling    // no notification will come, so ask often
-	Outage     // too few nodes have answered
-	Guard      // a failover guard is running, and the nodes have said for how long
-	BackingOff // any other failure: the backoff of the Config
+	Runoff          // the last try has split the vote: ask again after a short random pause, until the split window ends
+	SplitVote       // another attempt has split the vote: ask again after a short random pause
+	AwaitingRelease // the holder will notify of its release; ask again only in case that is lost
+	Polling         // no notification will come, so ask often
+	Outage          // too few nodes have answered
+	Guard           // a new master grants no lock until its Config.FailoverGuard is over, and has said when that is
+	BackingOff      // any other failure: the backoff of the Config
 
 	Cancelled // the context has ended, or the Locker is closed
 	Stopped   // no further attempt can help: see StopRule
 	Exhausted // the retries or the time are used up
 )
 
-// IsPause reports whether an own attempt of the call has just failed, and another one follows.
-func (s State) IsPause() bool { return s >= Runoff && !s.GivesUp() }
+// IsRetry reports whether an attempt of the call itself has just failed, and another one follows.
+func (s State) IsRetry() bool { return s >= Runoff && !s.GivesUp() }
 
 // GivesUp reports whether the call ends without the lock.
 func (s State) GivesUp() bool { return s >= Cancelled }
@@ -55,6 +55,6 @@ type Plan struct {
 	// this process, or a new caller.
 	Delay time.Duration
 
-	// Fallback, unless it is 0, replaces Delay if the Store finds that it cannot notify the call after all.
+	// Fallback is a shorter delay for the case that the Store fails to subscribe the call, or 0.
 	Fallback time.Duration
 }

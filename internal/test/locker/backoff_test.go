@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -155,19 +156,6 @@ func (s *quorumStore) Release(_ context.Context, req distlock.Request) distlock.
 	return distlock.Result{Verdict: distlock.Agreed}
 }
 
-// A leaseStore splits each vote. The leases that cause that end at a known time.
-type leaseStore struct {
-	*fakeStore
-	end time.Time
-}
-
-func (s *leaseStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	time.Sleep(time.Millisecond)
-	res := s.fakeStore.Acquire(ctx, req)
-	res.Remaining = max(time.Until(s.end), 0)
-	return res
-}
-
 // openQuorum returns n Lockers over three nodes. Each is close to one of them and rtt/2 away
 // from the others.
 func openQuorum(t *testing.T, n int, rtt time.Duration, cfg distlock.Config) []*distlock.Locker {
@@ -228,6 +216,27 @@ func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
 		require.Greater(t, time.Since(start), 190*time.Millisecond)
 		require.Less(t, time.Since(start), 210*time.Millisecond)
 		require.Less(t, len(store.requests("acquire")), 40)
+	})
+}
+
+func TestOneCallSettlesASplitVoteForAllSingleTries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const callers = 10
+		var pauses atomic.Int64
+		l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{Waiting: func(distlock.Event) { pauses.Add(1) }}})
+		store.split = true
+		store.setDelay("acquire", time.Millisecond)
+		var calls sync.WaitGroup
+		for range callers {
+			calls.Go(func() {
+				_, err := l.TryAcquire(background, "k")
+				assert.ErrorIs(t, err, distlock.ErrHeld)
+			})
+		}
+		calls.Wait()
+		repeats := len(store.requests("acquire")) - callers
+		require.Less(t, repeats, 40)
+		require.EqualValues(t, repeats, pauses.Load(), "only a call that asks again reports a pause")
 	})
 }
 

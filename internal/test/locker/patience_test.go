@@ -92,7 +92,7 @@ func (s pausedStore) ask(ctx context.Context, req distlock.Request,
 		}
 	case <-ctx.Done():
 	}
-	return failed(req, distlock.Unanswered, nil)
+	return failed(req, distlock.Unanswered, fmt.Errorf("no answer within %v", limit))
 }
 
 func (s pausedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
@@ -105,6 +105,19 @@ func (s pausedStore) Extend(ctx context.Context, req distlock.Request) distlock.
 
 func (s pausedStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
 	return s.ask(ctx, req, s.fakeStore.FreePermits)
+}
+
+func TestAShortLastTryDoesNotReplaceTheErrorOfALongAttempt(t *testing.T) {
+	for _, opts := range [][]distlock.Option{nil, {distlock.WithWait(5020 * time.Millisecond)}} {
+		synctest.Test(t, func(t *testing.T) {
+			l, err := distlock.New(newHungStore(), distlock.Config{})
+			require.NoError(t, err)
+			began := time.Now()
+			_, err = l.Acquire(background, "k", opts...)
+			require.ErrorContains(t, err, "no answer within 5s")
+			require.InDelta(t, 5250*time.Millisecond, time.Since(began), float64(20*time.Millisecond))
+		})
+	}
 }
 
 func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {

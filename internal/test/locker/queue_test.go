@@ -254,20 +254,28 @@ func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
 }
 
 // The nodes take 110 ms to answer. That is too long for a lease of 100 ms, but not for the other waiters.
-func TestAFollowerOfAShortTTLGetsTheLockWithATryOfItsOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
-		store.setDelay("acquire", 110*time.Millisecond)
-		store.setDelay("handover", 110*time.Millisecond)
-		var shortTTL sync.WaitGroup
-		shortTTL.Go(func() {
-			_, err := l.WaitForLock(background, "k", time.Minute, distlock.WithTTL(100*time.Millisecond))
-			require.ErrorIs(t, err, distlock.ErrUnavailable)
+func TestAShortTTLDoesNotBlockTheWaitersBehind(t *testing.T) {
+	for name, retries := range map[string]int{"counted": 3, "uncounted": distlock.RetryForever} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l, store := newLocker(t, distlock.Config{MaxRetries: retries})
+				store.setDelay("acquire", 110*time.Millisecond)
+				store.setDelay("handover", 110*time.Millisecond)
+				var shortTTL sync.WaitGroup
+				shortTTL.Go(func() {
+					_, err := l.WaitForLock(background, "k", 10*time.Second, distlock.WithTTL(100*time.Millisecond))
+					require.ErrorIs(t, err, distlock.ErrUnavailable)
+				})
+				time.Sleep(time.Millisecond)
+				for range 5 {
+					called := time.Now()
+					h, err := l.Acquire(background, "k")
+					require.NoError(t, err)
+					require.Less(t, time.Since(called), time.Second)
+					require.NoError(t, h.Release(background))
+				}
+				shortTTL.Wait()
+			})
 		})
-		time.Sleep(time.Millisecond)
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		require.NoError(t, h.Release(background))
-		shortTTL.Wait()
-	})
+	}
 }

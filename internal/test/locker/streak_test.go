@@ -91,6 +91,19 @@ func TestACallerWithADeadlineDoesNotPausePastIt(t *testing.T) {
 	})
 }
 
+func TestAShortWaitPausesUntilItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, store := newLocker(t, forever)
+		store.woken = true
+		holdRepeatedly(t, l, 52, 0)
+		began := time.Now()
+		h, err := l.WaitForLock(background, "k", 30*time.Millisecond)
+		require.NoError(t, err)
+		require.Equal(t, 30*time.Millisecond, time.Since(began))
+		require.NoError(t, h.Release(background))
+	})
+}
+
 func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
