@@ -23,9 +23,10 @@ const (
 const (
 	locker   = "./internal/test/locker "                       // the tests of the public API
 	explorer = "./internal/test/explore TestEverySingleFault/" // the name of a program follows
+	inPlay   = "./internal/test/compare/play "                 // tests in the situations of the comparison
 	pairs    = "./internal/test/explore TestPairsOfFaults/"
 )
 
 func catalogue() []Mutant {
-	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, forExplorer, forService, forTransport)
+	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, forExplorer, forService, forTransport, forWaiting)
 }

@@ -73,7 +73,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "reader-admits-a-nested-writer", Breaks: "I15",
-		File: "reentry.go", Old: " || h.mode.Shared && !o.mode.Shared", New: "",
+		File: "nested.go", Old: " || h.mode.Shared && !o.mode.Shared", New: "",
 		Test: explorer + "re-entry",
 	},
 	{

@@ -10,17 +10,17 @@ var forService = []Mutant{
 	},
 	{
 		Name: "cancellation-is-an-outage", Breaks: "rule 5, a true result",
-		File: "store.go", Old: "failed > 0 && 2*failed >= len(r.Votes)", New: "failed >= 0",
+		File: "store.go", Old: "failed > 0 && 2*failed >= len(votes)", New: "failed >= 0",
 		Test: explorer + "outage-quorum",
 	},
 	{
 		Name: "follower-waits-as-long-as-the-head", Breaks: "rule 6, its own bound",
-		File: "internal/queue/budget.go", Old: "since != 0 {", New: "false {",
+		File: "internal/retry/facts.go", Old: "if f.HungSince == 0 {", New: "if f.HungSince == 0 || f.Queue.Place == Follower {",
 		Test: explorer + "outage-callers",
 	},
 	{
 		Name: "follower-gives-up-with-an-impatient-head", Breaks: "rule 7, progress",
-		File: "wait.go", Old: "(a.last.cause() == retry.Unanswered ||", New: "(false ||",
+		File: "internal/retry/plan.go", Old: "case f.Queue.Cause == Unanswered, ", New: "case ",
 		Test: explorer + "outage-behind-a-standby",
 	},
 	{

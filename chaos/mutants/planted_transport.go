@@ -27,7 +27,7 @@ var forTransport = []Mutant{
 	{
 		Name: "nodes-pass-over-different-attempts", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/order.go", Old: " + r.sentAt - began", New: "",
-		Test: "./internal/test/compare/play TestASlowServerServesItsCapacityAtFourTimesTheLoad",
+		Test: inPlay + "TestASlowServerServesItsCapacityAtFourTimesTheLoad",
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
