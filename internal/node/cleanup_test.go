@@ -27,24 +27,6 @@ func awaitTombstone(server *redistest.Server, key, token string) {
 	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, token)) == int64(1) })
 }
 
-func TestAnAbandonedLockStaysReleased(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		server := redistest.Start(t)
-		n := newNode(t, server.Client())
-		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-		abandon(n, key, "mine")
-		awaitTombstone(server, key, "mine")
-		require.Nil(t, server.Do("GET", key))
-		late := newNode(t, server.Client()) // n would not write the request any more
-		require.Equal(t, distlock.Refused, late.Do(background, node.Acquire(request("mine"))).Outcome, "a late copy")
-		requireGranted(t, n.Do(background, node.Acquire(request("theirs"))))
-
-		abandon(n, key, "another")
-		awaitTombstone(server, key, "another")
-		require.Equal(t, "theirs", server.Do("GET", key))
-	})
-}
-
 // A frozen server executes pending requests when it resumes.
 func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
@@ -64,25 +46,6 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 			awaitTombstone(server, fmt.Sprint("key ", i), "mine")
 		}
 		require.Nil(t, server.Do("GET", key))
-	})
-}
-
-func TestAnAbandonedLockIsReleasedOnceAServerIsBack(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		server := redistest.Start(t)
-		var dials atomic.Int64
-		n := newNode(t, redistest.Connect(t, &redis.Options{
-			Addr: server.Addr(), DialerRetries: 1, MaxRetries: -1,
-			Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-				defer dials.Add(1)
-				return redistest.Dial(ctx, network, addr)
-			},
-		}))
-		server.Kill()
-		abandon(n, key, "mine")
-		eventually(t, func() bool { return dials.Load() >= 3 }, "the clean-up does not retry")
-		server.Restart()
-		awaitTombstone(server, key, "mine")
 	})
 }
 

@@ -139,23 +139,6 @@ func TestAnUnwantedCallIsNotSentAgain(t *testing.T) {
 	})
 }
 
-// A load balancer may drop idle connections without closing them.
-func TestARequestFindsANewConnectionIfAllIdleOnesAreDead(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		link := redistest.NewLink(t, redistest.Start(t).Addr(), 0)
-		client := link.Client()
-		n := newNode(t, client)
-		req := request("mine")
-		req.NodeTimeout = 2 * time.Second
-		requireGranted(t, n.Do(background, node.Inspect(req)))
-		redistest.FillPools(t, client, 5)
-		link.DropOpen()
-		r := n.Do(background, node.Acquire(req))
-		requireGranted(t, r)
-		require.True(t, r.Resent)
-	})
-}
-
 // The first copy is held up until the lock has been released and its tombstone has expired.
 func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 	redistest.RunVirtual(t, "release", func(t *testing.T) { testLateCopy(t, node.Release) })

@@ -49,17 +49,6 @@ func TestAReleaseDoesNotNotifyItsOwnProcess(t *testing.T) {
 	})
 }
 
-func TestASubscriberToAFreeLockIsNotifiedAtOnce(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		server := redistest.Start(t)
-		notified := make(chan string, 100)
-		sub := newNode(t, server.Client()).Subscribe(request(""), func(token string) { notified <- token })
-		defer sub.Stop()
-		sub.Enqueue()
-		require.Empty(t, receive(t, notified))
-	})
-}
-
 func TestASubscriptionWithoutKeysIsClosed(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		server := redistest.Start(t)

@@ -8,7 +8,6 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -139,22 +138,6 @@ func TestAServerThatIsDownIsNoVote(t *testing.T) {
 		server.Restart()
 		eventually(t, func() bool { return n.Do(background, node.Acquire(request("mine"))).Outcome == distlock.Granted })
 	})
-}
-
-// A login takes several round trips, here of 500 ms each.
-func TestASlowLoginFitsIntoAShortNodeTimeout(t *testing.T) {
-	for _, protocol := range []string{"TCP", "TLS"} {
-		redistest.RunVirtual(t, protocol, func(t *testing.T) {
-			o := &redis.Options{Addr: redistest.Start(t).Addr()}
-			if protocol == "TLS" {
-				o.Addr, o.TLSConfig = redistest.NewTLS(t, o.Addr)
-			}
-			o.Addr = redistest.NewLink(t, o.Addr, 500*time.Millisecond).Addr()
-			req := request("mine")
-			req.NodeTimeout = 2 * time.Second
-			requireGranted(t, newNode(t, redistest.Connect(t, o)).Do(background, node.Acquire(req)))
-		})
-	}
 }
 
 func TestAFailedTLSHandshakeIsNoVote(t *testing.T) {

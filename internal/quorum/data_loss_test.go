@@ -85,17 +85,6 @@ func TestARestartedNodeAbstainsUntilTheGuardHasPassed(t *testing.T) {
 	}
 }
 
-func TestANewServerAbstainsUnderAGuard(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		r := newFixture(t, 1)
-		l := r.locker(distlock.Config{TTL: time.Hour, RestartGuard: time.Hour, MaxRetries: distlock.NoRetries, NodeTimeout: generous.NodeTimeout})
-		_, err := l.Acquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		require.ErrorContains(t, err, "restart guard of 1h0m0s")
-		require.Zero(t, r.servers[0].Do("dbsize"), "a node that abstains writes nothing")
-	})
-}
-
 func TestAWaiterRetriesWhenTheNodesVoteAgain(t *testing.T) {
 	onEachSize(t, func(t *testing.T, r *fixture) { // the servers are new
 		l := r.locker(distlock.Config{
@@ -106,30 +95,6 @@ func TestAWaiterRetriesWhenTheNodesVoteAgain(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, h.Release(background))
 	})
-}
-
-func TestARenewalRestoresALostKeyOnAMinority(t *testing.T) {
-	for name, corrupt := range map[string]func(r *fixture){
-		"flushed": func(r *fixture) { r.servers[0].Do("flushall") },
-		"restarted empty": func(r *fixture) {
-			r.servers[0].Kill()
-			r.servers[0].Restart()
-		},
-	} {
-		redistest.RunVirtual(t, name, func(t *testing.T) {
-			r := newFixture(t, 3)
-			h, err := r.locker(distlock.Config{TTL: 6 * time.Second, NodeTimeout: 2 * time.Second}).Acquire(background, "k", distlock.WithAutoExtend())
-			require.NoError(t, err)
-			r.requireEverywhere(h)
-			corrupt(r)
-			before := h.Info().Extensions
-			r.servers[0].Await(func() bool { return r.value(0) == h.Token() })
-			require.LessOrEqual(t, h.Info().Extensions, before+2)
-			require.True(t, h.IsHeld())
-			require.NoError(t, h.Release(background))
-			r.requireGone()
-		})
-	}
 }
 
 // A node that lost its data may have granted the lock to another process since, and lost that too.

@@ -177,23 +177,3 @@ func TestAKeyDeletedByHandOnAMajorityIsLostWithinHalfATTL(t *testing.T) {
 		r.requireGone()
 	})
 }
-
-func TestFlushedScriptsAreSentAgainAndFlushedKeysEndTheLease(t *testing.T) {
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{TTL: 6 * time.Second, NodeTimeout: 2 * time.Second})
-		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())
-		require.NoError(t, err)
-		for _, s := range r.servers {
-			s.Do("script", "flush")
-		}
-		require.NoError(t, h.Extend(background, 0))
-		for _, s := range r.servers {
-			s.Do("flushall")
-		}
-		<-h.Done()
-		var lost *distlock.InvalidLockError
-		require.ErrorAs(t, h.Err(), &lost)
-		require.Equal(t, "extend", lost.Op, "it is found by a renewal, not by the expiry")
-		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-	})
-}

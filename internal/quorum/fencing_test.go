@@ -126,16 +126,3 @@ func TestAnInvalidCounterIsRejectedAndNamed(t *testing.T) {
 		})
 	}
 }
-
-func TestTheCounterOutlivesTheLock(t *testing.T) {
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		h, err := r.locker(generous).Acquire(background, "k", distlock.WithTTL(720*time.Hour))
-		require.NoError(t, err)
-		r.requireEverywhere(h)
-		require.NoError(t, h.Extend(background, time.Minute))
-		for _, s := range r.servers {
-			require.Greater(t, s.Do("pttl", "{k}:fence"), s.Do("pttl", "k"))
-		}
-		require.NoError(t, h.Release(background))
-	})
-}

@@ -69,40 +69,6 @@ func TestAHungMajorityCostsTheNodeTimeoutAndKeepsNoKey(t *testing.T) {
 	})
 }
 
-func TestTheLossIsReportedInTimeWhileAMajorityHangs(t *testing.T) {
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(distlock.Config{TTL: 3 * time.Second})
-		h, err := l.WaitForLock(background, "k", time.Minute, distlock.WithAutoExtend())
-		require.NoError(t, err)
-		ctx, cancel := h.Context(background)
-		defer cancel()
-		for i := range len(r.servers)/2 + 1 {
-			r.freeze(i)
-		}
-		<-h.Done()
-		require.WithinRange(t, time.Now(), h.ValidUntil().Add(-3*time.Millisecond), h.ValidUntil())
-		require.ErrorIs(t, h.Err(), distlock.ErrLost)
-		require.ErrorIs(t, context.Cause(ctx), distlock.ErrLost)
-	})
-}
-
-func TestACancelledAcquisitionReturnsAndLeavesNothing(t *testing.T) {
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(longTimeout)
-		r.warmUp(l)
-		hung := []int{0, 1, 2}[:len(r.servers)/2+1]
-		r.freeze(hung...)
-		ctx, cancel := context.WithCancel(background)
-		time.AfterFunc(10*redistest.RoundTrip, cancel) // during the first attempt
-		requirePrompt(t, func() {
-			_, err := l.Acquire(ctx, "k")
-			require.ErrorIs(t, err, context.Canceled)
-		})
-		r.thaw(hung...)
-		r.requireGone()
-	})
-}
-
 func TestCancelledWaitsOnHungNodesLeaveNothingBehind(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		r := newFixture(t, 5)

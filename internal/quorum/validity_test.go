@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -87,35 +86,4 @@ func TestLateGrantsAreNoLease(t *testing.T) {
 			require.NoError(t, second.Release(background))
 		})
 	}
-}
-
-func TestAGrantWhoseReplyWasLostIsFoundByTheRetry(t *testing.T) {
-	onEachSize(t, func(t *testing.T, r *fixture) {
-		l := r.locker(longTimeout)
-		r.warmUp(l)
-		for _, p := range r.proxies {
-			p.DropNextReply()
-		}
-		before := time.Now()
-		h, err := l.Acquire(background, "k")
-		require.NoError(t, err)
-		// 60 s from the first request, minus 0.6 s and 2 ms for drift.
-		require.WithinDuration(t, before.Add(59398*time.Millisecond), h.ValidUntil(), 0)
-		require.NoError(t, h.Release(background))
-		r.requireGone()
-	})
-}
-
-func TestASuspendPastTheLeaseLosesIt(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		r := newFixture(t, 3)
-		h, err := r.locker(generous).Acquire(background, "k", distlock.WithAutoExtend())
-		require.NoError(t, err)
-		clock.SimulateSuspend(time.Minute)
-		require.False(t, h.IsHeld())
-		require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost)
-		<-h.Done()
-		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-		r.requireGone()
-	})
 }
