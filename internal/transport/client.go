@@ -108,8 +108,13 @@ func (c *Client) ReadTimeout(server Server) time.Duration {
 
 type commander struct{ client redis.UniversalClient }
 
+// Process implements [Commander].
 func (c commander) Process(ctx context.Context, cmd redis.Cmder) error {
 	return c.client.Process(ctx, cmd)
 }
-func (c commander) Pipeline() Pipeline                { return c.client.Pipeline() }
+
+// Pipeline implements [Commander].
+func (c commander) Pipeline() Pipeline { return c.client.Pipeline() }
+
+// PubSub implements [Commander].
 func (c commander) PubSub(ctx context.Context) PubSub { return c.client.Subscribe(ctx) }

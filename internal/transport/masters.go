@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
+// Masters implements [Topology].
 func (t *topology) Masters(ctx context.Context) ([]Server, error) {
 	switch inner := t.inner.(type) {
 	case *redis.Client:
@@ -69,6 +70,7 @@ func mastersOf(ctx context.Context, cluster *redis.ClusterClient) ([]Server, err
 	return slices.Collect(maps.Keys(masters)), nil
 }
 
+// Replicas implements [Topology].
 func (t *topology) Replicas(ctx context.Context) ([]Server, error) {
 	if cluster, is := t.inner.(*redis.ClusterClient); is {
 		return collect(ctx, cluster.ForEachSlave)
@@ -76,6 +78,7 @@ func (t *topology) Replicas(ctx context.Context) ([]Server, error) {
 	return nil, nil
 }
 
+// Slots implements [Topology].
 func (t *topology) Slots(ctx context.Context) ([]redis.ClusterSlot, error) {
 	cluster := t.inner.(*redis.ClusterClient)
 	if own := cluster.Options().ClusterSlots; own != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// ServerName implements [Topology].
 func (t *topology) ServerName(s Server) string {
 	if t.master != nil {
 		return *t.master.description.Load()

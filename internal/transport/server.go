@@ -38,12 +38,20 @@ type Connector func() (Server, io.Closer)
 // A server does not embed its client, because that would generate all methods of go-redis once more.
 type server struct{ client *redis.Client }
 
+// Process implements [Commander].
 func (s server) Process(ctx context.Context, cmd redis.Cmder) error {
 	return s.client.Process(ctx, cmd)
 }
-func (s server) Pipeline() Pipeline                    { return s.client.Pipeline() }
-func (s server) PubSub(ctx context.Context) PubSub     { return s.client.Subscribe(ctx) }
-func (s server) Addr() string                          { return s.client.Options().Addr }
+
+// Pipeline implements [Commander].
+func (s server) Pipeline() Pipeline { return s.client.Pipeline() }
+
+// PubSub implements [Commander].
+func (s server) PubSub(ctx context.Context) PubSub { return s.client.Subscribe(ctx) }
+
+// Addr implements [Server].
+func (s server) Addr() string { return s.client.Options().Addr }
+
 func (s server) readTimeout() time.Duration            { return s.client.Options().ReadTimeout }
 func (s server) withTimeout(d time.Duration) Commander { return server{s.client.WithTimeout(d)} }
 func (s server) poolStats() *redis.PoolStats           { return s.client.PoolStats() }
@@ -56,6 +64,7 @@ func (s server) poolSizes() (main, pipelines int) {
 	return min(o.PoolSize, cmp.Or(o.MaxActiveConns, o.PoolSize)), pipelines
 }
 
+// RouteTo implements [Server].
 func (s server) RouteTo(ctx context.Context, addr string, ofSentinel Dialer, dialTimeout time.Duration) (Connector, error) {
 	o := s.client.Options()
 	conn, err := o.Dialer(ctx, o.Network, o.Addr)

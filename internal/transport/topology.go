@@ -60,6 +60,7 @@ type topology struct {
 	hasSlots      atomic.Bool  // a Cluster client has loaded its map of slots, which it never drops
 }
 
+// ServerOf implements [Topology].
 func (t *topology) ServerOf(key string) (Server, error) {
 	switch inner := t.inner.(type) {
 	case *redis.Client:
@@ -86,6 +87,7 @@ func (t *topology) loadSlots(ctx context.Context, key string) {
 	}
 }
 
+// ReloadSlots implements [Topology].
 func (t *topology) ReloadSlots() {
 	if cluster, is := t.inner.(*redis.ClusterClient); is {
 		cluster.ReloadState(context.Background())
@@ -152,6 +154,7 @@ func shardOf(ring *redis.Ring, key string) (Server, error) {
 	return server{client}, nil
 }
 
+// Shards implements [Topology].
 func (t *topology) Shards() (addrs []string, addrOf func(key string) string) {
 	o := t.inner.(*redis.Ring).Options()
 	hash := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs)))
