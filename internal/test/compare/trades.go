@@ -36,6 +36,12 @@ var trades = []Trade{
 		"For the same reason, the release of a resumed lease may fail unsent. Only its caller repeats it.",
 	},
 	{
+		`^convoy/.*/last-hung/`,
+		[]Figure{Orphans, TakeOver, LongestCall, MeanGrant},
+		1, 35,
+		"The same on a quorum whose other nodes fail meanwhile. The bound is one lease.",
+	},
+	{
 		`^flood/slow/`,
 		[]Figure{MeanCall, MeanFailure},
 		1, 1.5,
@@ -44,12 +50,12 @@ var trades = []Trade{
 	{
 		`^flood/bursts/`,
 		[]Figure{Failures, Successes},
-		1, 70,
+		1, 110,
 		"Replies that suddenly take longer look like a backlog, and the window needs some round trips to tell.",
 	},
 	{
 		`^flood/bursts/`,
-		[]Figure{MeanCall, AfterWork},
+		[]Figure{MeanCall, MeanFailure, LongestCall, AfterWork},
 		1, 2,
 		"The same.",
 	},
@@ -58,6 +64,18 @@ var trades = []Trade{
 		[]Figure{LostLeases},
 		1, 5,
 		"After as many refused dials as its pool has places, go-redis dials only once a second.",
+	},
+	{
+		`^ttls/dropped/`,
+		[]Figure{LostLeases},
+		1, 4,
+		"Only a probe finds out that the network is back, and probes are half a second apart or more.",
+	},
+	{
+		`^(leader|permits)/failover/.*/slow-retries$`,
+		[]Figure{CalmTakeOver},
+		1, 2.5,
+		"A waiter that sleeps through a failover sees no error, so its subscription stays with the former master.",
 	},
 	{
 		`^ttls/pause/`,

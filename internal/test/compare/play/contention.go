@@ -91,10 +91,10 @@ func waitersForAnExpiry(w *world) {
 func waitersThatCrash(w *world) {
 	holder, waiter := w.newProcess(), w.newProcess()
 	w.trials(steps(400*ms, 5*time.Second, 6), func(i int, key string, d time.Duration) {
+		victim := w.newProcess() // first, because that can take longer than the lease
 		if !holder.hold(key, d, kindOf(i)) {
 			return
 		}
-		victim := w.newProcess()
 		ctx, cancel := context.WithCancel(background)
 		w.running.Go(func() { _, _ = victim.locker().Acquire(ctx, key, kindOf(i+2), distlock.WithWait(time.Minute)) })
 		time.AfterFunc(d*9/10, func() { victim.hasCrashed.Store(true); cancel() })
