@@ -8,9 +8,9 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
+// The largest values of a Limit and its parts.
 const (
-	// Unlimited is the Retries of a call that is limited by time only.
-	Unlimited = math.MaxInt
+	Unlimited = math.MaxInt // the Retries of a call that is limited by time only
 
 	// Forever is longer than any wait, and Never is later than any wait ends. Sums with them do not overflow.
 	Forever               = 10 * 365 * 24 * time.Hour
