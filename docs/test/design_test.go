@@ -90,7 +90,7 @@ func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
 	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
 	for _, list := range planted {
 		bugs := unsafe.FindAllStringSubmatch(read(t, list), -1)
-		isOfService := slices.Contains([]string{"planted_service.go", "planted_transport.go"}, filepath.Base(list))
+		isOfService := slices.Contains([]string{"planted_service.go", "planted_transport.go", "planted_waiting.go"}, filepath.Base(list))
 		require.Equal(t, isOfService, len(bugs) == 0, list)
 		for _, bug := range bugs {
 			require.Contains(t, []int{mainPath, featurePath}, tableOf(tables, bug[1]), bug[1])
@@ -136,7 +136,7 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	}
 	require.Equal(t, map[string][]string{
 		"NewTerm":   {"prepare", "resume"},
-		"newHandle": {"finish", "resume"},
+		"newHandle": {"judge", "resume"},
 		"Init":      {"newHandle"},
 		"Apply":     {"applyExtension"},
 	}, callers)
