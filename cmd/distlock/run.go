@@ -202,7 +202,9 @@ func (j *job) released(err, ended error) error {
 	switch {
 	case errors.As(err, &lost) && j.lossReported:
 		// A lease can expire before its renewal has timed out. Only the release then names the servers.
-		silent := slices.DeleteFunc(slices.Clone(lost.Votes), func(v distlock.Vote) bool { return v.Outcome != distlock.Unreachable })
+		silent := slices.DeleteFunc(slices.Clone(lost.Votes), func(v distlock.Vote) bool {
+			return v.Outcome != distlock.Unreachable || errors.Is(v.Err, health.ErrNotAwaited)
+		})
 		if len(silent) > 0 {
 			return exit.Errorf(exit.Lost, "the release has failed on these servers:%s", output.FailedVotes(silent))
 		}

@@ -58,6 +58,9 @@ func TestALostLeaseEndsTheCommandBySIGTERM(t *testing.T) {
 				require.Contains(t, stderr, node, "the error of each node")
 			}
 			require.NotContains(t, stderr, "killing")
+			_, failed, _ := strings.Cut(stderr, "the release has failed")
+			require.NotContains(t, failed, nodes[2].Addr(), "a healthy node")
+			require.True(t, name == "nodes down" || failed == "", stderr)
 			require.Equal(t, name == "nodes down", strings.Contains(stderr, "raise --ttl"), stderr)
 			require.Equal(t, name == "nodes down", strings.Contains(stderr, "for all of it, set --ttl 30m"), stderr)
 		})

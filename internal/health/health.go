@@ -30,9 +30,15 @@ var (
 	// ErrGuardLacksReplicas is an ErrFailoverGuard whose time starts only when replicas connect.
 	ErrGuardLacksReplicas = fmt.Errorf("%w", ErrFailoverGuard)
 
+	// ErrGuardedSlotMoves is an ErrFailoverGuard whose time starts only when a Cluster has moved the slot.
+	ErrGuardedSlotMoves = fmt.Errorf("%w", ErrFailoverGuard)
+
 	// ErrOverloaded says that a request has not got its turn in time, because of the other requests of its process.
 	ErrOverloaded = errors.New("other requests of this process go first")
 
 	// ErrUnconfirmed says that too few replicas had confirmed a write when the wait for them ended.
 	ErrUnconfirmed = errors.New("waiting for replicas to confirm the write")
 )
+
+// ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
+var ErrNotAwaited = errors.New("not awaited: the other nodes decided")

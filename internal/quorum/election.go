@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
@@ -43,18 +44,16 @@ type election struct {
 	grace       *time.Timer   // ends the wait for silent nodes
 }
 
-var errNotAwaited = errors.New("not awaited: the other nodes decided")
-
 // isMissing reports whether r stands for a reply that has not come. After wait, that means that the
 // other nodes have decided without it, and its request goes on.
-func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, errNotAwaited) }
+func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, health.ErrNotAwaited) }
 
 func (s *Store) newElection(req *distlock.Request, on subject) *election {
 	n := len(s.nodes)
 	return &election{
 		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: req.Key, began: time.Now(),
 		repeated: req.Repeated, onVote: req.OnVote,
-		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: errNotAwaited}}, n),
+		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: health.ErrNotAwaited}}, n),
 		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late
 		hasReplied:  make([]bool, n),
 		done:        make(chan struct{}),

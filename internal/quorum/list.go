@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -32,7 +33,7 @@ func (s *Store) List(ctx context.Context, req distlock.Request) ([]string, distl
 		scan := <-scans
 		n := s.nodes[scan.index]
 		if decided {
-			res.Votes[scan.index] = n.Vote(node.Reply{Err: errNotAwaited})
+			res.Votes[scan.index] = n.Vote(node.Reply{Err: health.ErrNotAwaited})
 			continue
 		}
 		res.Votes[scan.index] = n.Vote(scan.reply)
@@ -42,7 +43,7 @@ func (s *Store) List(ctx context.Context, req distlock.Request) ([]string, distl
 		keys = append(keys, scan.keys...)
 		count.add(ballotOf(scan.reply))
 		if res.Verdict, decided = count.verdict(); decided {
-			stop(errNotAwaited)
+			stop(health.ErrNotAwaited)
 		}
 	}
 	return keys, res
