@@ -38,6 +38,10 @@ type Vote struct {
 	// of the key's master. Behind Sentinel it has the address that the client has dialled last. If no address
 	// is known, it describes the deployment. It may be "" with a Store that is not Redis.
 	Server string
+
+	// Warning is nil, unless the answer shows that locks on this node are less safe than the Config promises. It does
+	// not change the Outcome. See Trace.Warning.
+	Warning error
 }
 
 // String returns the vote on one line, as errors list it.

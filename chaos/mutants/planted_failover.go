@@ -20,7 +20,7 @@ var inFailoverGuard = []Mutant{
 	},
 	{
 		Name: "missing-marker-starts-no-guard", Breaks: "I1, one owner",
-		File: failoverScript, Old: "since = now", New: "since = isMarker > 0 and now or 0",
+		File: failoverScript, Old: "marker.since = now", New: "marker.since = marker.guard > 0 and now or 0",
 		Test: explorer + "failover",
 	},
 	{
@@ -36,7 +36,7 @@ var inFailoverGuard = []Mutant{
 	},
 	{
 		Name: "marker-from-the-future-counts", Breaks: "rule 7",
-		File: markerScript, Old: "since + 0 <= now and ", New: "",
+		File: markerScript, Old: "since <= now and ", New: "",
 		Test: situations + "TestAMarkerFromTheFutureStartsTheGuardAgain",
 	},
 	{
@@ -51,8 +51,28 @@ var inFailoverGuard = []Mutant{
 	},
 	{
 		Name: "failover-guard-too-short", Breaks: "I1, one owner",
-		File: failoverScript, Old: "now <= since + guard", New: "now <= since + guard * 0.8",
+		File: failoverScript, Old: "now <= marker.since + guard", New: "now <= marker.since + guard * 0.8",
 		Test: explorer + "failover",
+	},
+	{
+		Name: "longer-guard-of-the-marker-ignored", Breaks: "I1, one owner",
+		File: failoverScript, Old: "math.max(guard, marker.guard)", New: "guard",
+		Test: explorer + "failover-two-guards",
+	},
+	{
+		Name: "longer-guard-not-written-to-the-marker", Breaks: "I1, one owner",
+		File: failoverScript, Old: "marker.isRunning and guard > marker.guard", New: "false",
+		Test: explorer + "failover-two-guards",
+	},
+	{
+		Name: "longer-guard-stops-the-others-again", Breaks: "rule 7",
+		File: failoverScript, Old: "marker.isRunning and guard > marker.guard", New: "guard > marker.guard",
+		Test: situations + "TestALongerGuardDoesNotStartAFinishedOneAgain",
+	},
+	{
+		Name: "renewal-overlooks-a-third-replica", Breaks: "rule 5",
+		File: "internal/scripts/lib/extended.lua", Old: "if ARGV[7] then", New: "if false then",
+		Test: situations + "TestEachGrantAndExtensionWarnsOfTooManyReplicas/plain",
 	},
 	{
 		Name: "lease-outlasts-the-failover-guard", Breaks: "I1, one owner",

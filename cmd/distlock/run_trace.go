@@ -7,8 +7,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
-// trace returns the hooks that observe the wait for the lock, and its release. They run on the goroutine
-// that waits, after j.conn is set.
+// trace returns the hooks that observe the wait for the lock, and its release. They run after j.conn is set, and
+// except for Warning on the goroutine that waits.
 func (j *job) trace() *distlock.Trace {
 	trace := output.ReportOutage(func(text string) {
 		if j.once > 0 && !j.waitSet {
@@ -29,6 +29,7 @@ func (j *job) trace() *distlock.Trace {
 			hook(e)
 		}
 	}
+	trace.Warning = func(e distlock.Event) { j.say("warning: " + e.Vote.Server + ": " + output.Error(e.Err)) }
 	trace.Released = func(e distlock.Event) { j.releaseErr = e.Err }
 	return trace
 }

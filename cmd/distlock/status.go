@@ -44,7 +44,9 @@ With run --permits, the state is that of permit 0, and a table has the others.
 It is left out for readers, completed jobs and leases without a fencing token.
 
 "no new locks" says that a master is within its failover guard, or has too few
-replicas. If your locks wait for replicas, give the same --min-replicas here.
+replicas. "warning" says that it has too many for the guard. Give the
+--min-replicas and --failover-guard of your locks: without them, status cannot
+always tell whether a guard is still in use, and writes a "note" instead.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 
@@ -220,9 +222,7 @@ func (r *statusReport) writeText(w io.Writer) error {
 	fmt.Fprintf(tw, "key\t%s\n", output.Quote(r.Key))
 	fmt.Fprintf(tw, "state\t%s\n", r.State)
 	for _, n := range r.Nodes {
-		for _, reason := range n.reasons() {
-			fmt.Fprintf(tw, "no new locks\t%s: %s\n", n.name(), reason)
-		}
+		n.writeText(tw, n.name())
 	}
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job may run again after the remaining time")

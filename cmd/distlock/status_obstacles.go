@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
+	"io"
 	"strings"
 	"sync"
 	"time"
@@ -13,63 +13,109 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
-// obstacles say why a server would not grant a free key. The JSON names are stable.
+// obstacles say why a server would not grant a free key, or not safely. The JSON names are stable.
 type obstacles struct {
 	Guard    *guardReport    `json:"failover_guard,omitempty"`
 	Replicas *replicasReport `json:"missing_replicas,omitempty"`
+	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
+	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
 }
 
 type guardReport struct {
 	Reason      string `json:"reason"`
 	RemainingMS int64  `json:"remaining_ms"` // 0 if the time has not started
+
+	condition string // begins the text if only a marker suggests that the user's locks have the guard
 }
 
 type replicasReport struct {
 	Working int `json:"working"`
 	Needed  int `json:"needed"`
+
+	condition string // as in guardReport
 }
 
-func (o obstacles) reasons() (reasons []string) {
+// writeText writes a line of a table for each obstacle of the server.
+func (o obstacles) writeText(w io.Writer, server string) {
+	line := func(label, text string) {
+		if text != "" {
+			fmt.Fprintf(w, "%s\t%s: %s\n", label, server, text)
+		}
+	}
 	if o.Guard != nil {
-		reasons = append(reasons, o.Guard.Reason)
+		line("no new locks", o.Guard.condition+o.Guard.Reason)
 	}
 	if r := o.Replicas; r != nil {
-		reasons = append(reasons, fmt.Sprintf("this master has %d of %d replicas, which must confirm each lock and renewal", r.Working, r.Needed))
+		line("no new locks", fmt.Sprintf("%sthis master has %d of %d replicas, which must confirm each lock and renewal",
+			r.condition, r.Working, r.Needed))
 	}
-	return reasons
+	line("warning", o.Warning)
+	line("note", o.Note)
 }
 
-// readObstacles returns those of each server, as far as they can be read. Without --min-replicas it reads the guard's
-// marker for one replica, which nearly all deployments have. That marker shows that locks need a replica.
+// readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
 func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration) []obstacles {
-	cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: cmp.Or(t.Config.MinReplicas, 1)}
 	found := make([]obstacles, len(conn.Clients))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
-		servers.Go(func() {
-			needed := t.Config.MinReplicas
-			if t.MayHaveGuard() {
-				a := askAll(ctx, conn.Clients[i:i+1], node.InspectGuard(t.Request(distlock.Request{}), cfg))[0]
-				if a.Outcome == distlock.Abstained {
-					found[i].Guard = &guardReport{a.Err.Error(), millis(a.VotesIn)}
-				}
-				if a.Outcome == distlock.Unreachable && !a.Rejected {
-					return // The server's own line has the error.
-				}
-				if !a.Rejected && !a.Absent {
-					needed = cfg.MinReplicas
-				}
-			}
-			if needed > 0 {
-				found[i].Replicas = missingReplicas(replicationInfo(ctx, client, t), needed)
-			}
-		})
+		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard) })
 	}
 	servers.Wait()
 	return found
+}
+
+// obstaclesOf returns those of one server. Without --min-replicas it reads the marker for one replica, which nearly all
+// guards have. A marker outlasts the use of its guard, so by itself it proves only what has happened on this master.
+func obstaclesOf(ctx context.Context, client redis.UniversalClient, t *connect.Target, guard time.Duration) (o obstacles) {
+	needed := cmp.Or(t.Config.MinReplicas, 1)
+	marker := node.Reply{Outcome: distlock.Granted}
+	if t.MayHaveGuard() {
+		cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: needed}
+		call := node.InspectGuard(t.Request(distlock.Request{Key: t.Key}), cfg)
+		marker = askAll(ctx, []redis.UniversalClient{client}, call)[0].Reply
+	}
+	hasGuard := guard > 0 || marker.IsUsed
+	switch {
+	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
+		return o // The server's own line has the error.
+	case marker.Rejected && hasGuard:
+		o.Note = "the failover guard cannot be read: " + output.Printable(strings.ReplaceAll(output.Error(marker.Err), "\n", " "))
+	case marker.Outcome == distlock.Abstained && hasGuard:
+		o.Guard = &guardReport{Reason: marker.Err.Error(), RemainingMS: millis(marker.VotesIn)}
+		if guard == 0 {
+			o.Guard.condition = "for processes with the guard: "
+		}
+	case marker.Outcome == distlock.Abstained:
+		o.Note = fmt.Sprintf("if your locks still use the guard whose marker is %s: %v",
+			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
+	}
+	if hasGuard || t.Config.MinReplicas > 0 {
+		o.addReplicas(replicationInfo(ctx, client, t), t.Config.MinReplicas, hasGuard)
+	}
+	return o
+}
+
+// addReplicas adds the obstacles in a server's INFO. minReplicas is 0 without --min-replicas.
+func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool) {
+	replicas, needed, condition := deployment.ParseReplicas(info), minReplicas, ""
+	if !replicas.IsKnown || !strings.Contains(info, "role:master") {
+		return
+	}
+	if minReplicas == 0 {
+		needed, condition = 1, "for processes with --min-replicas 1: "
+	}
+	if replicas.Working < needed {
+		o.Replicas = &replicasReport{replicas.Working, needed, condition}
+	}
+	if hasGuard && deployment.ForMajority(replicas.Connected) > needed {
+		o.Warning = condition + output.Error(deployment.NoMajority(replicas.Connected, needed))
+	}
 }
 
 // replicationInfo returns INFO replication of the master that has the key, or "" if that does not come in time.
@@ -89,29 +135,4 @@ func replicationInfo(ctx context.Context, client redis.UniversalClient, t *conne
 	case <-time.After(cmp.Or(4*t.Config.NodeTimeout, 5*time.Second)): // as for other requests
 		return ""
 	}
-}
-
-var (
-	replicaLine = regexp.MustCompile(`(?m)^slave\d+:.*`)
-
-	// A replica reports to its master once a second. One that hangs stays connected for a minute, and its lag grows.
-	isWorking = regexp.MustCompile(`state=online,.*lag=[0-2]\b`).MatchString
-)
-
-// missingReplicas returns nil if a master has enough working replicas, if its INFO does not tell, and for a replica.
-func missingReplicas(info string, needed int) *replicasReport {
-	lines := replicaLine.FindAllString(info, -1)
-	if !strings.Contains(info, "role:master") || !strings.Contains(info, fmt.Sprintf("connected_slaves:%d\r", len(lines))) {
-		return nil
-	}
-	r := &replicasReport{Needed: needed}
-	for _, line := range lines {
-		if isWorking(line) || !strings.Contains(line, "lag=") {
-			r.Working++
-		}
-	}
-	if r.Working >= needed {
-		return nil
-	}
-	return r
 }

@@ -83,10 +83,13 @@ func (e *extend) eval(n *Node) scripts.Eval {
 	if e.minLeft > 0 {
 		minLeft = millis(e.minLeft)
 	}
-	if !e.grant.isKnown() {
-		return e.base.With(mode, minLeft)
+	rule, number := scripts.None, int64(0)
+	if e.grant.isKnown() {
+		rule, number = e.grant.rule(n)
 	}
-	rule, number := e.grant.rule(n)
+	if n.failover.length > 0 {
+		return e.base.With(mode, minLeft, rule, strconv.FormatInt(number, 10), strconv.Itoa(n.minReplicas))
+	}
 	return e.base.With(mode, minLeft, rule, strconv.FormatInt(number, 10))
 }
 

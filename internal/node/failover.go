@@ -2,11 +2,13 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -15,11 +17,12 @@ import (
 type failoverGuard struct {
 	length   time.Duration // 0 for none
 	replicas int           // that make a majority with the master
+	prefix   string
 	marker   string
 }
 
 func failoverGuardOf(cfg distlock.Config) failoverGuard {
-	return failoverGuard{cfg.FailoverGuard, cfg.MinReplicas, scripts.GuardKey(cfg.KeyPrefix, cfg.MinReplicas)}
+	return failoverGuard{cfg.FailoverGuard, cfg.MinReplicas, cfg.KeyPrefix, scripts.GuardKey(cfg.KeyPrefix, cfg.MinReplicas)}
 }
 
 // FailoverGuard returns for how long a new master grants no lock.
@@ -38,51 +41,85 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 	fields, _ := answer.([]any)
 	state, _ := at[string](fields, 0)
 	number, hasNumber := at[int64](fields, 1)
+	applied, _ := at[int64](fields, 2)
+	length := max(g.length, time.Duration(applied)*time.Millisecond)
 	reply, kind, why := Reply{Outcome: distlock.Abstained}, health.ErrFailoverGuard, ""
 	switch {
-	case g.length == 0 || !hasNumber:
+	case length == 0 || !hasNumber:
 		return Reply{}, false
 	case state == "guarded":
 		reply.VotesIn = remaining(number)
 		why = fmt.Sprintf("%s; locks resume in %v", mayLackLeases, reply.VotesIn.Round(time.Millisecond))
 	case state == "idle":
-		why = fmt.Sprintf("%s; locks resume %v after the next attempt", mayLackLeases, g.length)
+		why = fmt.Sprintf("%s; locks resume %v after the next attempt", mayLackLeases, length)
 	case state == "alone":
 		kind = health.ErrGuardLacksReplicas
-		why = fmt.Sprintf("this master has %d of %d replicas; locks resume %v after the first attempt that finds them", number, g.replicas, g.length)
+		why = fmt.Sprintf("this master has %d of %d replicas; locks resume %v after the first attempt that finds them",
+			number, g.replicas, length)
 	case state == "moving":
-		why = fmt.Sprintf("the Cluster is moving the slot; locks resume %v after that", g.length)
+		kind = health.ErrGuardedSlotMoves
+		why = fmt.Sprintf("the Cluster is moving the slot; locks resume %v after that", length)
 	default:
 		return Reply{}, false
 	}
-	reply.Err = fmt.Errorf("%w of %v: %s", kind, g.length, why)
+	if g.length > 0 && length > lease.WholeMillis(g.length) {
+		why = fmt.Sprintf("another process has stored that time in the key %q; %s", g.marker, why)
+	}
+	reply.Err = fmt.Errorf("%w of %v: %s", kind, length, why)
 	return reply, true
 }
 
 const mayLackLeases = "this master is new, has lost data, or has not seen this key prefix before"
 
-type inspectGuard struct{ failoverGuard }
+// cutNoMajority removes the wrapper of lib/replicas.lua. replicas is 0 if the answer has none.
+func cutNoMajority(wrapped any) (answer any, replicas int) {
+	fields, _ := wrapped.([]any)
+	if tag, _ := at[string](fields, 0); tag != "no-majority" || len(fields) != 3 {
+		return wrapped, 0
+	}
+	count, _ := at[int64](fields, 1)
+	return fields[2], int(count)
+}
 
-// InspectGuard reads the failover guard of cfg, and does not start it. If cfg.FailoverGuard is 0, the guard is that of
-// the process that has written the marker. The reply is Abstained or Granted, as that to an attempt would be.
-// It is also Absent if there is no guard.
+type inspectGuard struct {
+	failoverGuard
+	keys []string
+}
+
+// InspectGuard reads the failover guard of cfg for req.Key, and does not start it. If cfg.FailoverGuard is 0, the guard is
+// that of the marker. The reply is Abstained or Granted, as that to an attempt would be.
 func InspectGuard(req *distlock.Request, cfg distlock.Config) *Call {
-	return &Call{op: inspectGuard{failoverGuardOf(cfg)}, limits: limitsOf(req)}
+	i := inspectGuard{failoverGuard: failoverGuardOf(cfg)}
+	i.keys = []string{i.marker}
+	if scripts.HashTag(cfg.KeyPrefix) != cfg.KeyPrefix { // Otherwise the two keys may be in different slots.
+		i.keys = append(i.keys, scripts.TombstoneKey(req.Key, ""))
+	}
+	return &Call{op: i, limits: limitsOf(req)}
 }
 
 func (i inspectGuard) eval(*Node) scripts.Eval {
-	return scripts.InspectGuard.EvalOn(i.marker, millis(i.length), strconv.Itoa(i.replicas))
+	return scripts.InspectGuard.Eval(i.keys, millis(i.length), strconv.Itoa(i.replicas))
 }
 
 func (i inspectGuard) parse(_ *Node, answer any) Reply {
 	fields, _ := answer.([]any)
-	length, hasLength := at[int64](fields, 2)
-	if !hasLength {
+	used, hasUsed := at[int64](fields, 3)
+	if !hasUsed {
 		return unexpected(answer)
 	}
-	i.length = time.Duration(length) * time.Millisecond
-	if reply, abstains := i.failoverGuard.parse(answer); abstains {
-		return reply
+	reply, abstains := i.failoverGuard.parse(answer)
+	if !abstains {
+		reply = Reply{Outcome: distlock.Granted}
 	}
-	return Reply{Outcome: distlock.Granted, Absent: length == 0}
+	reply.IsUsed = used == 1
+	return reply
+}
+
+// split reads the marker alone. Whatever that says, a guard grants no lock while the slot moves.
+func (inspectGuard) split(x *Exchange, e scripts.Eval) (any, error) {
+	answer, err := x.run(e.OnFirstKey())
+	if fields, _ := answer.([]any); len(fields) > len(slotIsMoving) {
+		answer = slices.Concat(slotIsMoving, fields[len(slotIsMoving):])
+	}
+	return answer, err
 }

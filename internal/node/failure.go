@@ -29,7 +29,7 @@ func (n *Node) explain(err error, key string) error {
 	case isLoginError(err):
 		return loginError{explained}
 	case n.failover.length > 0 && remedy.IsPermissionError(err):
-		return remedy.WithMarker(explained, key, n.failover.marker)
+		return remedy.WithMarker(explained, key, n.failover.prefix, n.failover.marker)
 	case errors.Is(err, redis.ErrClosed):
 		return closedError{explained}
 	}

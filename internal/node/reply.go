@@ -17,6 +17,7 @@ type Reply struct {
 	Rejected bool // Unreachable, because of a permanent error
 	Absent   bool // Refused, and no owner has the key
 	Held     bool // of Inspect: an owner has the key
+	IsUsed   bool // of InspectGuard: a process has used the guard on this master
 	Notified bool // of Release: a waiting process was notified
 	Partial  bool // of Survey: the node has not read all permits
 	Poll     bool // Refused by a holder that will not notify of its release
@@ -44,6 +45,7 @@ type Reply struct {
 	Arrived   time.Time
 	Err       error
 
+	tooMany   int    // the master's replicas if the failover guard does not protect with them, and otherwise 0
 	wasSent   bool   // a request of the call has left the queue
 	server    string // behind a Cluster or a Ring: see Vote.Server
 	token     string // behind Owner: the same, or that of one of the readers

@@ -99,16 +99,24 @@ func (g Grant) Remedy(key string, common int) string {
 	return text
 }
 
-// WithMarker returns err, the result of [Explain] for key. If its remedy grants the lock's keys, it also grants
-// the marker of the failover guard, which a short KeyPrefix leaves outside of their patterns.
-func WithMarker(err error, key, marker string) error {
+// WithMarker returns err, the result of [Explain] for key. marker is the key of the failover guard for prefix. If the
+// remedy grants the lock's keys, the marker may be what the user lacks: a short prefix leaves it outside of their patterns.
+func WithMarker(err error, key, prefix, marker string) error {
 	r, bare := Split(err)
-	if r.Grant == nil || strings.HasPrefix(marker, key[:programPart(key)]) {
+	if r.Grant == nil || !r.Grant.Keys {
 		return err
 	}
 	grant := *r.Grant
-	grant.marker = marker
-	return &Error{bare, grant.remedyFor(key)}
+	if !strings.HasPrefix(marker, key[:programPart(key)]) {
+		grant.marker = marker
+	}
+	r = grant.remedyFor(key)
+	if part, _, has := strings.Cut(strings.TrimPrefix(key, prefix), ":"); has {
+		r.Message = wording.Messagef("if the user may use only the keys under a longer prefix, such as %s, give that as %s, "+
+			"so that the marker of the guard is among them; otherwise, %s",
+			shell.Quote(escape(prefix+part+":")), wording.GuardPrefix, r.Message)
+	}
+	return &Error{bare, r}
 }
 
 // remedyFor returns the Remedy for all locks of the program that has key.

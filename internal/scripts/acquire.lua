@@ -10,11 +10,11 @@
 --   {'refused', PTTL of the lock, owner}  another token owns it; a PTTL of -1 is no expiry
 --   {'released'}                          this token was released before this request arrived
 --   {'abstained', run_id, uptime in s}    this node may have lost a lease in a restart
---   {'guarded', ms}, {'alone', replicas}  or in a failover: see lib/failover.lua
+--   {'guarded', ...}, {'alone', ...}      or in a failover: see lib/failover.lua
 -- With a restart guard, a grant is {'granted', counter, run_id, uptime in s}, and 'again' also has
 -- the last two. A node that doubts the hint wraps its answer: {'doubted', its clock in µs, answer}.
--- The counter is then 0 if there was none. A second run with the same token keeps the counter, and may
--- lengthen the expiry.
+-- The counter is then 0 if there was none. lib/replicas.lua has a further wrapper. A second run with the
+-- same token keeps the counter, and may lengthen the expiry.
 
 --#include lib/guard.lua
 
@@ -55,4 +55,5 @@ local answer = counter
 if run or owner then
   answer = {owner and 'again' or 'granted', counter, run, uptime}
 end
-return clock and {'doubted', clock, answer} or answer
+answer = clock and {'doubted', clock, answer} or answer
+return tooMany and {'no-majority', tooMany, answer} or answer

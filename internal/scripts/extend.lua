@@ -3,7 +3,7 @@
 -- KEYS  1 lock   2 fencing counter (left out without fencing, and while a Cluster moves the slot)
 -- ARGV  1 token  2 TTL in ms  3 'only-expiring' to refuse a key without an expiry, which may be foreign
 --       data that a caller has named; or 'none'   4 the PTTL below which the request is stale, or 'none'
---       5 and 6 the rule and the number of lib/later.lua (3 to 6 may be left out)
+--       5 and 6 the rule and the number of lib/later.lua   7 see lib/extended.lua (3 to 7 may be left out)
 --
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
 -- another token owns it. A stale request returns 'stale' and changes nothing: it may have waited in a
@@ -40,4 +40,4 @@ if KEYS[2] and readCounter(KEYS[2]) > 0 then
     redis.call('PEXPIRE', KEYS[2], string.format('%.0f', life))
   end
 end
-return 1
+--#include lib/extended.lua

@@ -2,7 +2,7 @@
 -- or revives one. It writes whenever it finds the lease, so it also serves as confirm.lua does.
 --
 -- KEYS  1 lock   2 fencing counter of the writers, which is only read (may be left out)
--- ARGV  1 token  2 TTL in ms, or 0   3 'none'   4 to 6 as for extend.lua (3 to 6 may be left out)
+-- ARGV  1 token  2 TTL in ms, or 0   3 'none'   4 to 7 as for extend.lua (3 to 7 may be left out)
 --
 -- Returns 1 if the token has a lease, {'refused', PTTL, owner} if a writer has the lock, and 0 otherwise.
 -- A stale request returns 'stale'.
@@ -32,4 +32,4 @@ end
 -- A node whose memory is full accepts ZADD after a write that needs no memory.
 redis.call('PEXPIRE', KEYS[1], format(last - now))
 addLease(KEYS[1], now, last, ARGV[1], ARGV[2])
-return 1
+--#include lib/extended.lua

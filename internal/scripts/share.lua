@@ -33,7 +33,8 @@ if not again and KEYS[3] and ARGV[3] ~= 'overtake' then
 end
 
 addLease(KEYS[1], now, last, ARGV[1], ARGV[2])
-if run then
-  return {again and 'again' or 'granted', 0, run, uptime}
+local answer = 0
+if run or again then
+  answer = {again and 'again' or 'granted', 0, run, uptime}
 end
-return again and {'again', 0} or 0
+return tooMany and {'no-majority', tooMany, answer} or answer

@@ -14,6 +14,9 @@ const (
 	TTL           Term = "Config.TTL"
 )
 
+// GuardPrefix is the prefix of the marker of the failover guard.
+const GuardPrefix Term = "the Config.KeyPrefix"
+
 // Once is the method of a Locker.
 const Once Term = "Once"
 

@@ -4,17 +4,22 @@
 -- KEYS  last: the marker, which is then removed from the local variable KEYS
 -- ARGV  the last two: the guard in ms, and MinReplicas
 --
--- The answer is then {'guarded', ms until it grants}, or {'alone', its replicas} if those are too few.
+-- The answer is then {'guarded', ms until it grants, guard}, or {'alone', its replicas, guard} if those are too
+-- few. guard is the one that applies, in ms.
 
 --#include lib/marker.lua
+--#include lib/replicas.lua
 
-local marker, guard, needed = KEYS[#KEYS], ARGV[#ARGV - 1], ARGV[#ARGV] + 0
+local markerKey, guard, needed = KEYS[#KEYS], ARGV[#ARGV - 1] + 0, ARGV[#ARGV] + 0
 KEYS = {unpack(KEYS, 1, #KEYS - 1)}
-local since, now, info, isMarker = readMarker(marker)
-if not isMarker then
-  return redis.error_reply('WRONGTYPE ' .. marker .. ' has other data, but the failover guard reserves this name')
+local now, info, marker = readMarker(markerKey)
+if not marker then
+  return redis.error_reply('WRONGTYPE ' .. markerKey .. ' has other data, but the failover guard reserves this name')
 end
-if not since then
+if marker.isRunning then
+  guard = math.max(guard, marker.guard) -- The process with the longer guard may have had longer leases.
+end
+if not marker.isValid then
   local id, replicas = string.match(info, 'master_replid:(%w+)'), countReplicas(info)
   if not id or not replicas or string.find(id, '^0+$') then
     return redis.error_reply('ERR INFO replication hides master_replid or connected_slaves')
@@ -22,14 +27,17 @@ if not since then
   -- The old master can confirm leases until its replicas have come here, so the time starts only then. Write
   -- in any case, because only READONLY makes a client leave a server that has become a replica.
   local isAlone = replicas < needed
-  redis.call('SET', marker, (isAlone and 'none' or id) .. ' ' .. string.format('%.0f', now) .. ' ' .. guard)
+  writeMarker(markerKey, isAlone and 'none' or id, now, guard)
   if isAlone then
-    return {'alone', replicas}
+    return {'alone', replicas, guard}
   end
-  since = now
+  marker.since = now
+elseif marker.isRunning and guard > marker.guard then
+  -- Only while it runs: otherwise one process could stop the locks of all others at any later time.
+  writeMarker(markerKey, marker.id, marker.since, guard)
 end
-if now <= since + guard then
+if now <= marker.since + guard then
   --#include lib/master.lua
   requireMaster(KEYS[2] or KEYS[1]) -- A replica has its master's id and marker.
-  return {'guarded', since + guard - now}
+  return {'guarded', marker.since + guard - now, guard}
 end

@@ -45,12 +45,20 @@ func (n *node) promote(entries []entry, comesOver, serves time.Duration) {
 // forget leaves the master and its replicas with only the given entries.
 func (n *node) forget(entries []entry) {
 	if guard := n.w.program.cfg.FailoverGuard; guard > 0 {
-		n.excludedUntil = max(n.w.now(), n.aloneUntil) + onFastClock(guard)
+		n.guardBegins = max(n.w.now(), n.aloneUntil)
+		n.excludedUntil = n.guardBegins + onFastClock(guard)
 	}
 	n.w.hasLostKeys = true
 	n.owe(n.replicas[0])
 	n.load(entries)
 	n.replicas[0] = n.stored
+}
+
+// noteGuardOf lengthens the exclusion if r is an attempt of a process with a longer guard, and has come in time.
+func (n *node) noteGuardOf(r *request) {
+	if guard := r.process.cfg.FailoverGuard; guard > 0 && r.script == "acquire" && n.w.now() < n.excludedUntil {
+		n.excludedUntil = max(n.excludedUntil, n.guardBegins+onFastClock(guard))
+	}
 }
 
 // owe notes confirmed entries that the master may lack. Only its guard protects the leases among them.
@@ -91,6 +99,14 @@ var failoverPrograms = []*program{
 			b.do(k, briefly, withWait(time.Second))
 		})
 		a.once(k, 100*ms, works(50*ms), tries)
+	}},
+	{name: "failover-two-guards", nodes: 1, cfg: failsOver, faults: failoverFaults, play: func(w *world) {
+		short, long := startsTheGuard(w), w.processWith(distlock.Config{MinReplicas: 1, FailoverGuard: 2 * ttl})
+		time.Sleep(ttl) // The first use is over for the longer guard, too.
+		short.do(j, briefly, tries)
+		long.do(k, briefly, tries)
+		time.Sleep(ttl + 500*ms)
+		short.do(k, briefly, tries)
 	}},
 	{name: "failover-quorum", nodes: 3, cfg: failsOver, faults: failoverFaults, play: func(w *world) {
 		a, b := startsTheGuard(w), w.process(1, 2)

@@ -322,6 +322,9 @@ func (w *world) execute(r *request) (value any, err error) {
 	if n != master {
 		master.owe(n.replicas[0])
 	}
+	if err == nil {
+		n.noteGuardOf(r)
+	}
 	w.checkOthersKeys(r, before)
 	w.checkCounters(r, before)
 	w.checkNothingComesBack(r, before)

@@ -43,7 +43,10 @@ type process struct {
 }
 
 // process starts a process. It reaches the given nodes, or all if there are none.
-func (w *world) process(reaches ...int) *process {
+func (w *world) process(reaches ...int) *process { return w.processWith(w.program.cfg, reaches...) }
+
+// processWith is process with another Config than that of the program.
+func (w *world) processWith(cfg distlock.Config, reaches ...int) *process {
 	p := &process{w: w, links: make([]link, w.program.nodes), tokens: make(map[string]bool), cancelled: forever, closed: forever}
 	p.ctx, p.cancelCtx = context.WithCancel(context.Background())
 	var clients []redis.UniversalClient
@@ -55,7 +58,6 @@ func (w *world) process(reaches ...int) *process {
 	}
 	var offset time.Duration
 	w.apply(func() { offset = w.clientOffset })
-	cfg := w.program.cfg
 	cfg.KeyPrefix, cfg.TTL, cfg.NoWakeups = prefix, ttl, !w.program.notifies
 	cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = 1, 500*ms, 2*time.Second
 	if w.hasOutages() {

@@ -101,6 +101,7 @@ type node struct {
 
 	released      map[string]time.Duration // when it ran the release of each token
 	excludedUntil time.Duration            // by a guard
+	guardBegins   time.Duration            // the earliest time from which a failover guard counts
 	isLoading     bool                     // for the whole run
 	slotMoves     bool                     // a Cluster moves the slot of the keys
 

@@ -3,6 +3,7 @@ package redistest
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -45,14 +46,31 @@ func (c *Cluster) Client(tb testing.TB) *redis.ClusterClient {
 	return client
 }
 
+// Add starts a master without slots, and waits until it and all nodes know each other.
+func (c *Cluster) Add(args ...string) *Server {
+	node := Start(c.Nodes[0].tb, append([]string{"--cluster-enabled", "yes"}, args...)...)
+	for _, n := range c.Nodes {
+		n.Do("CLUSTER", "MEET", "127.0.0.1", node.process.Port())
+	}
+	knows := func(a, b *Server) bool {
+		return strings.Contains(fmt.Sprint(a.Do("CLUSTER", "NODES")), fmt.Sprint(b.Do("CLUSTER", "MYID"), " 127.0.0.1"))
+	}
+	for _, n := range c.Nodes {
+		node.Await(func() bool { return knows(n, node) && knows(node, n) })
+	}
+	c.Nodes = append(c.Nodes, node)
+	return node
+}
+
 // Replicate makes one node a replica of another and waits until it is in sync and known
 // to all nodes.
 func (c *Cluster) Replicate(replica, master *Server) {
 	id := master.Do("CLUSTER", "MYID")
 	replica.Do("CLUSTER", "REPLICATE", id)
+	isReplica := regexp.MustCompile(fmt.Sprintf(`%s \S+ \S*slave\S* %s`, replica.Do("CLUSTER", "MYID"), id)).MatchString
 	master.Await(func() bool {
 		for _, n := range c.Nodes {
-			if !strings.Contains(fmt.Sprint(n.Do("CLUSTER", "NODES")), "slave "+fmt.Sprint(id)) {
+			if !isReplica(fmt.Sprint(n.Do("CLUSTER", "NODES"))) {
 				return false
 			}
 		}

@@ -55,6 +55,17 @@ func (s *Server) AwaitReplicas(n int) {
 	})
 }
 
+// StartBackup connects to the server as redis-cli --rdb does, and stays connected until the test ends.
+func (s *Server) StartBackup() {
+	s.tb.Helper()
+	tool, err := Dial(context.Background(), "tcp", s.Addr())
+	require.NoError(s.tb, err)
+	s.tb.Cleanup(func() { _ = tool.Close() })
+	_, err = tool.Write([]byte("SYNC\r\n"))
+	require.NoError(s.tb, err)
+	s.Await(func() bool { return s.Reports("replication", ",port=0,") })
+}
+
 // CutReplication disconnects a replica from master until restore is called. Both keep answering.
 func (s *Server) CutReplication(master *Server) (restore func()) {
 	s.Do("CONFIG", "SET", "masterauth", "wrong")

@@ -13,6 +13,7 @@ func Glossary() wording.Glossary {
 		"where spaces, line ends and quotation marks count"
 	return wording.Glossary{
 		wording.FailoverGuard: "--failover-guard",
+		wording.GuardPrefix:   "--guard-prefix",
 		wording.KeyPrefix:     "--key",
 		wording.MinReplicas:   "--min-replicas",
 		wording.NodeTimeout:   "--node-timeout",

@@ -32,6 +32,14 @@ func TestOneVersionContinuesTheOthersFailoverGuard(t *testing.T) {
 
 			fields := strings.Fields(fmt.Sprint(written))
 			require.Len(t, fields, 3)
+			longer := s.start(t, current, often, "-failover-guard=2h")
+			require.Contains(t, longer.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			raised := fields[0] + " " + fields[1] + " 7200000"
+			for _, p := range []*worker{first, second} {
+				require.Contains(t, p.ask("acquire", "job", time.Minute, 0), "locks resume in")
+				require.Equal(t, raised, master.Do("GET", marker))
+			}
+
 			master.Do("SET", marker, fields[0]+" 1 "+fields[2]) // The guard began long ago.
 			held := second.acquire("job", time.Minute, 0)
 			first.requireAnswer("held", "acquire", "job", time.Minute, 0)

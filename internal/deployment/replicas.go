@@ -1,0 +1,84 @@
+package deployment
+
+import (
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/lilith/distlock/internal/wording"
+)
+
+// Replicas are those of a master, as its INFO lists them. A tool that only reads the data, such as redis-cli --rdb, is
+// no replica, and neither is the second connection of a Valkey replica in a full sync. The scripts count in the same
+// way: see lib/replicas.lua.
+type Replicas struct {
+	IsKnown   bool // INFO has their number
+	Connected int
+
+	// A replica whose line INFO hides counts for both.
+	Online  int // of those connected: the full sync is over
+	Working int // of those online: they would confirm a write
+
+	Addrs []string // of those online, as far as INFO has them
+}
+
+var (
+	replicaCount = regexp.MustCompile(`(?m)^connected_slaves:(\d+)`)
+	replicaLine  = regexp.MustCompile(`(?m)^slave\d+:(.*?)\r?$`)
+)
+
+// maxLag is the lag in seconds above which a replica is taken to hang. A replica reports to its master once a second.
+// One that hangs stays connected for a minute.
+const maxLag = 2
+
+// ParseReplicas returns the replicas in an answer to INFO.
+func ParseReplicas(info string) Replicas {
+	count := replicaCount.FindStringSubmatch(info)
+	if count == nil {
+		return Replicas{}
+	}
+	listed, _ := strconv.Atoi(count[1])
+	r := Replicas{IsKnown: true, Connected: listed, Online: listed, Working: listed}
+	for _, line := range replicaLine.FindAllStringSubmatch(info, -1) {
+		fields := make(map[string]string)
+		for field := range strings.SplitSeq(line[1], ",") {
+			name, value, _ := strings.Cut(field, "=")
+			fields[name] = value
+		}
+		lag, _ := strconv.Atoi(fields["lag"])
+		isTool := fields["port"] == "0" && fields["offset"] == "0" // It has acknowledged no write.
+		switch {
+		case isTool, fields["type"] == "rdb-channel":
+			r.Connected, r.Online, r.Working = r.Connected-1, r.Online-1, r.Working-1
+			continue
+		case fields["state"] != "online" && fields["state"] != "":
+			r.Online, r.Working = r.Online-1, r.Working-1
+			continue
+		case lag > maxLag:
+			r.Working--
+		}
+		if fields["ip"] != "" && fields["port"] != "" && fields["port"] != "0" {
+			r.Addrs = append(r.Addrs, net.JoinHostPort(fields["ip"], fields["port"]))
+		}
+	}
+	return r
+}
+
+// NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
+func NoMajority(replicas, minReplicas int) error {
+	return wording.Errorf(nil, "the master has %d replicas, and %s is %d: that is no majority of the %d servers, "+
+		"so a failover can give a lock two owners in spite of %s (%s)",
+		replicas, wording.MinReplicas, minReplicas, 1+replicas, wording.FailoverGuard, MakeMajority(replicas, minReplicas))
+}
+
+// MakeMajority returns the remedy for [NoMajority].
+func MakeMajority(replicas, minReplicas int) wording.Message {
+	return wording.Messagef("set %s to %d in every process, or keep only %d replicas",
+		wording.MinReplicas, ForMajority(replicas), 2*minReplicas)
+}
+
+// AfterStoppingMissing must precede each remedy that adds a replica, or lets a master do with fewer. A missing server
+// that still runs may be a master that grants locks, or its replica. No guard waits for those leases if the remaining
+// master is the former one.
+const AfterStoppingMissing = "a missing server may only be cut off, so first stop it for good and wait for the longest TTL; only then"
