@@ -66,6 +66,7 @@ func (e *examination) compareServers(ctx context.Context) {
 		replicas := p.readReplicas(ctx, known)
 		p.compareReplicas(replicas)
 		p.checkAsMasters(replicas)
+		p.checkPriorities(replicas)
 	})
 }
 
@@ -76,7 +77,10 @@ func (e *examination) skewMargin() time.Duration {
 	return min(max(time.Duration(float64(e.cfg.TTL)*e.cfg.DriftFactor), ntpError), clockMargin)
 }
 
-const syncClocks = "synchronize the clocks of both servers with NTP"
+const (
+	syncClocks = "synchronize the clocks of both servers with NTP" + bySlewing
+	bySlewing  = ", by slewing: a step ends the locks that are held"
+)
 
 // compareMasters reports the two masters of a Cluster whose clocks differ most.
 func (e *examination) compareMasters(masters []*probe) {
@@ -105,8 +109,11 @@ func (p *probe) compareReplicas(replicas []replica) {
 	}
 	// Without MinReplicas, another finding says that a failover loses locks whatever the clocks are.
 	if unread != nil && p.locked && p.cfg.MinReplicas > 0 {
-		p.report(distlock.Advice, "the clock of a replica cannot be read: "+unread.Error(),
-			"let this client log in to the replicas and run INFO and TIME, "+
-				"or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction")
+		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME, " +
+			"or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
+		if p.settings.prioritiesMatter() {
+			advice += ", and a replica-priority from 1 to 100"
+		}
+		p.report(distlock.Advice, "the clock of a replica cannot be read: "+unread.Error(), advice)
 	}
 }

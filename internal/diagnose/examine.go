@@ -49,7 +49,7 @@ type Report struct {
 	Findings  []distlock.Finding // the worst first
 	Forbidden *distlock.Finding  // the first one about a permission that locks need, or nil
 
-	// Guarded has advice for each server whose failover guard is running. That is no fault of the deployment.
+	// Guarded has a finding for each server whose failover guard refuses locks. That is no fault of the settings.
 	Guarded []distlock.Finding
 
 	Replicas int // the most that a master has
@@ -91,9 +91,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Repo
 			r.Findings = append(r.Findings, p.findings...)
 			r.Forbidden = cmp.Or(r.Forbidden, p.forbidden)
 			if errors.Is(p.abstention, health.ErrFailoverGuard) {
-				r.Guarded = append(r.Guarded, distlock.Finding{
-					Severity: distlock.Advice, Node: p.name, Problem: p.abstention.Error(), Remedy: "wait for that before you deploy",
-				})
+				r.Guarded = append(r.Guarded, guardFinding(p.name, p.abstention))
 			}
 			if p.answered {
 				r.addLosses(p)

@@ -1,10 +1,13 @@
 package diagnose
 
 import (
+	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
@@ -42,5 +45,61 @@ func (s *settings) checkGuardedFailover(state string) *distlock.Finding {
 	return finding(distlock.Risky,
 		s.words.Sprintf("%sthat is no majority, so in spite of %s, a failover may lose %s",
 			state, wording.FailoverGuard, s.describe(deployment.Locks)),
-		s.words.Sprintf("set %s to %d", wording.MinReplicas, deployment.ForMajority(s.connected())))
+		deployment.MakeMajority(s.connected(), s.cfg.MinReplicas).In(s.words))
+}
+
+// checkSpareReplica looks for a master whose locks would not resume after the failure of one server, although that is
+// what a failover guard is for.
+func (s *settings) checkSpareReplica() *distlock.Finding {
+	working, wanted := s.replicas.Working, s.cfg.MinReplicas
+	if s.cfg.FailoverGuard == 0 || !s.replicas.IsKnown || working != wanted || s.checkRole() != nil {
+		return nil
+	}
+	advice := s.words.Sprintf("if a server is missing, bring it back. "+
+		"If you want a spare, with which a failover may repeat a job of %s: %s add a replica",
+		wording.Once, deployment.AfterStoppingMissing)
+	if s.connected() > working {
+		advice = "wait for the replica that synchronizes, or repair the one that hangs (see INFO replication)"
+	}
+	return finding(distlock.Advice, s.words.Sprintf("its number of working replicas is %d, and %s is %d: "+
+		"no replica is to spare, so locks stop while one more server is down", working, wording.MinReplicas, wanted), advice)
+}
+
+// formerMastersPriority is the one that Sentinel assumes for a server that has never reported as a replica.
+const formerMastersPriority = 100
+
+// prioritiesMatter reports whether Sentinel could choose between a replica and a former master. A Cluster
+// ignores replica-priority.
+func (s *settings) prioritiesMatter() bool {
+	return s.cfg.FailoverGuard > 0 && s.connected() > s.cfg.MinReplicas && s.info["cluster_enabled"] != "1"
+}
+
+// checkPriorities looks for a server that Sentinel would pass over for a former master that was never demoted. That
+// master's marker is still valid, so no guard starts. The present master counts too, because a failover makes it a replica.
+func (p *probe) checkPriorities(replicas []replica) {
+	check := func(whose, value string) {
+		priority, err := strconv.Atoi(value)
+		isPassedOver := priority == 0 || priority > formerMastersPriority
+		if err == nil && isPassedOver && p.settings.prioritiesMatter() {
+			p.report(distlock.Risky, p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
+				"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
+				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each; "+deployment.InTheFile)
+		}
+	}
+	check("", p.settings.priority)
+	for _, r := range replicas {
+		if r.err == nil {
+			check(" on its replica "+r.addr, r.info["slave_priority"])
+		}
+	}
+}
+
+// guardFinding returns the finding about a trial lock that the failover guard has refused with err.
+func guardFinding(server string, err error) distlock.Finding {
+	f := distlock.Finding{Severity: distlock.Advice, Node: server, Problem: err.Error(), Remedy: "wait for that before you deploy"}
+	if errors.Is(err, health.ErrGuardedSlotMoves) {
+		f.Severity = distlock.Risky
+		f.Remedy = "wait for the resharding; if it was interrupted, run redis-cli --cluster fix while all masters are up"
+	}
+	return f
 }

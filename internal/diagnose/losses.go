@@ -20,7 +20,7 @@ const onTheServer = "; " + deployment.InTheFile + orElsewhere
 // afterTheRewrite protects a server's data. With appendonly, Redis ignores its snapshot at the start.
 const afterTheRewrite = ", but only once its first AOF rewrite has finished, or it restarts empty"
 
-func (s *settings) connected() int { return int(s.number("connected_slaves")) }
+func (s *settings) connected() int { return s.replicas.Connected }
 
 func (s *settings) server() deployment.Server {
 	server := deployment.Server{
@@ -206,8 +206,11 @@ func (s *settings) checkGuard() *distlock.Finding {
 		"leave the guard out, and make sure that the server keeps its data in a restart"+orElsewhere)
 }
 
+const againstMissingReplicas = "wait if a failover is under way; otherwise bring the missing servers back. If that fails: " +
+	deployment.AfterStoppingMissing + " connect more replicas"
+
 func (s *settings) lacksReplicas() bool {
-	return s.info["connected_slaves"] != "" && s.connected() < s.cfg.MinReplicas
+	return s.replicas.IsKnown && s.connected() < s.cfg.MinReplicas
 }
 
 // checkReplicas looks for a master that loses locks in a failover, or has too few replicas to grant any.
@@ -240,20 +243,20 @@ func (s *settings) checkReplicas() *distlock.Finding {
 		confirmAll += s.orFailoverGuard()
 	}
 	switch {
-	case s.checkRole() != nil || s.info["connected_slaves"] == "": // only the replicas of a master count
+	case s.checkRole() != nil || !s.replicas.IsKnown: // only the replicas of a master count
 		return nil
 	case s.lacksReplicas() && s.cfg.FailoverGuard > 0:
-		return finding(distlock.Unsafe, state+"no lock is granted", "wait if a failover is under way; otherwise connect more replicas")
+		return finding(distlock.Unsafe, state+"no lock is granted", againstMissingReplicas)
 	case s.lacksReplicas():
-		return finding(distlock.Unsafe, state+"no lock is granted", "wait if a failover is under way; "+
-			"otherwise connect more replicas, or "+advice+" and accept that a failover may lose locks")
+		return finding(distlock.Unsafe, state+"no lock is granted",
+			againstMissingReplicas+", or "+advice+" and accept that a failover may lose locks")
 	case s.loses(deployment.Failover) == deployment.Nothing:
 		return nil
 	case s.cfg.FailoverGuard > 0:
 		return s.checkGuardedFailover(state)
 	case connected == 0:
 		return finding(distlock.Risky, state+"a replica that is not connected may be promoted, and "+forgets,
-			"connect its replicas, and check again")
+			"bring its replicas back, and check again")
 	case wanted == 0:
 		return finding(distlock.Risky, state+forgets, confirmAll)
 	}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"regexp"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -55,21 +52,11 @@ func (e *examination) readClusterReplicas(ctx context.Context) []replica {
 	return mapInParallel(clients, func(client transport.Server) replica { return e.readReplica(ctx, client) })
 }
 
-var replicaLine = regexp.MustCompile(`^ip=([^,]+),port=(\d+),state=(\w+)`)
-
 // readReplicas reads the master's replicas that are in sync. Unless all of them are among the known ones,
 // it connects to the addresses that the master reports.
 func (p *probe) readReplicas(ctx context.Context, known func() []replica) []replica {
 	s := &p.settings
-	var addrs []string
-	online := int(s.number("connected_slaves"))
-	for _, field := range slices.Sorted(maps.Keys(s.info)) {
-		if m := replicaLine.FindStringSubmatch(s.info[field]); m != nil && m[3] == "online" {
-			addrs = append(addrs, net.JoinHostPort(m[1], m[2]))
-		} else if m != nil {
-			online--
-		}
-	}
+	addrs, online := slices.Clone(s.replicas.Addrs), s.replicas.Online
 	if online <= 0 {
 		return nil
 	}

@@ -34,7 +34,7 @@ func (s *settings) findings() (findings []*distlock.Finding) {
 	}
 	for _, f := range []*distlock.Finding{
 		s.checkRole(), s.checkCluster(), s.checkVersion(), s.checkEviction(), s.checkMemory(),
-		s.checkPersistence(), s.checkGuard(), s.checkReplicas(), s.checkHidden(),
+		s.checkPersistence(), s.checkGuard(), s.checkReplicas(), s.checkSpareReplica(), s.checkHidden(),
 		s.checkClock(), s.checkRoundTrip(),
 	} {
 		if f != nil {
@@ -133,13 +133,13 @@ func (s *settings) checkMemory() *distlock.Finding {
 	if used, limit := s.number("used_memory"), s.number("maxmemory"); limit > 0 && used >= fullMemory*limit {
 		return finding(distlock.Risky,
 			fmt.Sprintf("it uses %.0f%% of its maxmemory: a full server refuses new locks", 100*used/limit),
-			"raise maxmemory, or delete data")
+			"raise maxmemory, or delete data other than locks")
 	}
 	return nil
 }
 
 func (s *settings) checkClock() *distlock.Finding {
-	const advice = "synchronize the clocks of both machines with NTP"
+	const advice = "synchronize the clocks of both machines with NTP" + bySlewing
 	if s.clockErr != nil {
 		return unreadable("its clock and round trip", "TIME", s.clockErr, "grant +time, or "+advice)
 	}

@@ -63,7 +63,8 @@ func (e *examination) findMasters(ctx context.Context) {
 	if missing := clusterSlots - len(masters); missing > 0 && (!e.hasHashTag() || masterOf(e.newKey()) == "") {
 		e.report(distlock.Unsafe,
 			fmt.Sprintf("%d of %d slots have no master: their keys cannot be locked", missing, clusterSlots),
-			"assign them with CLUSTER ADDSLOTS, or redis-cli --cluster fix")
+			"once their former master has been stopped for the longest TTL, "+
+				"assign them with CLUSTER ADDSLOTS, or redis-cli --cluster fix")
 	}
 	e.spread(ctx, slices.Collect(maps.Values(masters)), masterOf)
 }

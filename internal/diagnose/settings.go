@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
@@ -23,6 +24,9 @@ type settings struct {
 
 	info    map[string]string // the fields of INFO
 	infoErr error
+
+	replicas deployment.Replicas
+	priority string // the setting replica-priority, or "" if it is not known; only read for a failover guard
 
 	fsync    string // the setting appendfsync, or "" if it is not known
 	fsyncErr error
@@ -42,7 +46,7 @@ func (p *probe) readSettings(ctx context.Context) settings {
 	if p.server == nil {
 		s.infoErr = errors.New("the client has no route to this server")
 	} else if s.infoErr = send(info); s.infoErr == nil {
-		s.info = parseInfo(info.Val())
+		s.info, s.replicas = parseInfo(info.Val()), deployment.ParseReplicas(info.Val())
 	}
 	if s.info["aof_enabled"] == "1" {
 		s.fsync, s.fsyncErr = readFsync(ctx, send)
@@ -50,6 +54,9 @@ func (p *probe) readSettings(ctx context.Context) settings {
 	if isAnswered(s.infoErr) && isAnswered(s.fsyncErr) {
 		s.clock, s.clockErr = readClock(ctx, send)
 		p.tryRemedies(ctx, &s)
+		if s.prioritiesMatter() && isAnswered(s.clockErr) && isAnswered(s.waitErr) {
+			s.priority, _ = readSetting(ctx, send, "slave-priority") // INFO has it only on a replica.
+		}
 	}
 	return s
 }
@@ -57,18 +64,20 @@ func (p *probe) readSettings(ctx context.Context) settings {
 // exceptInRewrites follows the value of appendfsync if another setting suspends it.
 const exceptInRewrites = ", but no-appendfsync-on-rewrite is yes"
 
-// readFsync returns the setting appendfsync, or "" if the server hides it.
-func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error) {
-	get := func(name string) (string, error) {
-		config := redis.NewMapStringStringCmd(ctx, "config", "get", name)
-		if err := send(config); err != nil {
-			return "", err // a request that was given up may still write to config
-		}
-		return config.Val()[name], nil
+// readSetting returns the value of a setting, or "" if the server hides it.
+func readSetting(ctx context.Context, send func(redis.Cmder) error, name string) (string, error) {
+	config := redis.NewMapStringStringCmd(ctx, "config", "get", name)
+	if err := send(config); err != nil {
+		return "", err // a request that was given up may still write to config
 	}
-	fsync, err := get("appendfsync")
+	return config.Val()[name], nil
+}
+
+// readFsync is readSetting for appendfsync.
+func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error) {
+	fsync, err := readSetting(ctx, send, "appendfsync")
 	if fsync == "always" {
-		if suspends, _ := get("no-appendfsync-on-rewrite"); suspends == "yes" { // by default it is no
+		if suspends, _ := readSetting(ctx, send, "no-appendfsync-on-rewrite"); suspends == "yes" { // by default it is no
 			fsync += exceptInRewrites
 		}
 	}
@@ -77,7 +86,7 @@ func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error
 
 // tryRemedies tries the commands that advice would depend on. Managed services lack some of them.
 func (p *probe) tryRemedies(ctx context.Context, s *settings) {
-	if isAnswered(s.clockErr) && s.number("connected_slaves") > 0 && s.checkRole() == nil {
+	if isAnswered(s.clockErr) && s.connected() > 0 && s.checkRole() == nil {
 		s.waitErr = p.send(ctx, p.server, redis.NewCmd(ctx, "wait", 0, 1)) // for no replica, so it returns at once
 	}
 	lacksPersistence := s.info["aof_enabled"] != "" && s.fsync != "always"

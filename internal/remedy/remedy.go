@@ -12,13 +12,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
 
 // ForForeignKey is the remedy for a key that another program has set.
-var ForForeignKey = say("%s, or delete it if that program does not need it", wording.UseAnotherKey)
+var ForForeignKey = say("%s, or if that program has stopped and does not need the key, delete it", wording.UseAnotherKey)
 
 // ForOverload is the remedy for [health.ErrOverloaded].
 var ForOverload = say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
@@ -93,10 +94,10 @@ func For(err error, c *transport.Client, key string) Remedy {
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
 	case IsUnconfirmed(err):
-		return say("wait if a failover is under way; otherwise repair the replicas (see INFO replication), or "+
-			"lower %s and accept that a failover may lose locks; if they are slow or far away, "+
-			"raise %s and the client's %s, half of which caps WAIT",
-			wording.MinReplicas, wording.NodeTimeout, wording.ReadTimeout)
+		return say("wait if a failover is under way; otherwise repair the replicas (see INFO replication); "+
+			"if they are slow or far away, raise %s and the client's %s, half of which caps WAIT. "+
+			"If that fails: %s add a replica, or lower %s and accept that a failover may lose locks",
+			wording.NodeTimeout, wording.ReadTimeout, deployment.AfterStoppingMissing, wording.MinReplicas)
 	case c.Settings.UsesSentinels && strings.Contains(text, "connection refused"):
 		return say("the master that the Sentinels name is down: wait for their failover; if none comes, " +
 			"look at SENTINEL CKQUORUM and SENTINEL REPLICAS")
@@ -131,9 +132,9 @@ func connectionRemedy(err error, c *transport.Client) Remedy {
 	if timeout, is := errors.AsType[*transport.TimeoutError](err); is {
 		missing, advice = timeout.Missing, timeoutRemedy(timeout)
 	} else if _, is := errors.AsType[*transport.ShardDownError](err); is {
-		advice = say("restart that shard: its keys cannot be locked elsewhere")
+		advice = say("its keys cannot be locked elsewhere: %s restart that shard", afterLostLeases)
 	} else if errors.Is(err, transport.ErrRenamedKey) {
-		advice = say("restart that shard; with %s instead of the hook, the others keep working", wording.KeyPrefix)
+		advice = say("%s restart that shard; with %s instead of the hook, the others keep working", afterLostLeases, wording.KeyPrefix)
 	}
 	if c.Settings.UsesSentinels && (missing == transport.NoAnswer || missing == transport.NoConnection || timedOut.MatchString(err.Error())) {
 		advice = say("check the master and each Sentinel; to get past a Sentinel that hangs, %s; "+

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -36,9 +37,9 @@ var codeRemedies = map[string]Remedy{
 		"address of its master%s", wording.OrSentinel),
 	"MASTERDOWN":  say("the server is a replica without its master: use the master's address%s", wording.OrSentinel),
 	"LOADING":     say("the server reads its data after a start: wait"),
-	"OOM":         say("the server's memory is full: raise maxmemory, or delete data"),
+	"OOM":         say("the server's memory is full: raise maxmemory, or delete data other than locks"),
 	"MISCONF":     say("the server cannot write to its disk: free space, and look at its log"),
-	"NOREPLICAS":  say("too few replicas are connected: repair them, or lower min-replicas-to-write"),
+	"NOREPLICAS":  fewReplicas,
 	"CLUSTERDOWN": say("masters of the Cluster are missing: look at CLUSTER NODES"),
 	"BUSY":        say("another program's script blocks the server: wait, or use SCRIPT KILL"),
 }
@@ -67,9 +68,21 @@ var answerRemedies = []rule{
 			wording.RestartGuard, wording.FailoverGuard),
 	},
 	{"hides master_replid", say("%s cannot notice a failover of this server: leave the guard out", wording.FailoverGuard)},
-	{"is no lock: it has another type", say("%s, or delete it if no program needs it", wording.UseAnotherKey)},
-	{"reserves this name", say("%s, or delete it if no program needs it", wording.UseAnotherKey)},
+	{"is no lock: it has another type", foreignData},
+	{"reserves this name", foreignData},
 }
+
+// A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
+const (
+	afterLostLeases = "if data is lost, wait for the longest TTL; then"
+	startIt         = "if the server has a successor, leave it stopped; " + afterLostLeases + " start it"
+)
+
+var fewReplicas = say("too few replicas are connected: repair them. If that fails: %s lower min-replicas-to-write",
+	deployment.AfterStoppingMissing)
+
+// The key may be the lock of another library.
+var foreignData = say("%s, or if no program holds or needs the key, delete it", wording.UseAnotherKey)
 
 // ForMarkerInAnotherSlot is the remedy for a Cluster behind one address, which New cannot recognize.
 var ForMarkerInAnotherSlot = say("this server has slots, so %s needs a hash tag in %s, as in {myapp}:",
@@ -122,12 +135,12 @@ var poolInUse = say("the program uses all connections of the client, or the serv
 
 // causeRemedies are for errors that also explain a timeout.
 var causeRemedies = []rule{
-	{"connection refused", say("no server listens there: start it, and check the address")},
+	{"connection refused", say("no server listens there: check the address, or wait for a failover; %s", startIt)},
 	{"no such host", say("check the host name in the client's address")},
-	{"no such file or directory", say("no server listens there: start it, and check the path of its socket")},
+	{"no such file or directory", say("no server listens there: check the path of its socket; %s", startIt)},
 	{"permission denied", say("this user may not use the server's socket: see unixsocketperm")},
 	{"connection pool", poolInUse},
-	{"ring shards are down", say("no server listens at the addresses of the Ring: start them")},
+	{"ring shards are down", say("no server listens at the addresses of the Ring: %s start them", afterLostLeases)},
 }
 
 var connectionRemedies = slices.Concat(causeRemedies, []rule{

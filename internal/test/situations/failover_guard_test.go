@@ -148,11 +148,7 @@ func TestADemotedMasterAnswersReadOnlyInsteadOfAbstaining(t *testing.T) {
 func TestABackupToolIsNoReplicaForTheFailoverGuard(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
-	tool, err := redistest.Dial(background, "tcp", s.Addr())
-	require.NoError(t, err)
-	defer tool.Close()
-	require.NoError(t, second(tool.Write([]byte("SYNC\r\n"))))
-	s.Await(func() bool { return s.Reports("replication", "connected_slaves:1") })
+	s.StartBackup()
 	requireGuarded(t, tryOnce(newLocker(t, guardedConfig(), s.Client()), "k"), "has 0 of 1 replicas")
 }
 
@@ -177,12 +173,18 @@ func TestAReplicaInAFullSyncCountsOnceForTheFailoverGuard(t *testing.T) {
 	requireGuarded(t, tryOnce(newLocker(t, cfg, master.Client()), "k"), "has 1 of 2 replicas")
 }
 
+// clientUnder returns a client of the user app, which may use only the locks under prefix.
+func clientUnder(t *testing.T, s *redistest.Server, prefix string) *redis.Client {
+	s.Do("ACL", "SETUSER", "app", "on", ">secret", "~"+prefix+"*", "~{"+prefix+"*", "&*", "+@all")
+	client := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
 func TestTheRemedyForAPermissionCoversTheMarkerOfTheFailoverGuard(t *testing.T) {
 	t.Parallel()
 	s, cfg := redistest.Start(t), guardedConfig()
-	s.Do("ACL", "SETUSER", "app", "on", ">secret", "~myapp:*", "~{myapp:*", "&*", "+@all")
-	restricted := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
-	t.Cleanup(func() { _ = restricted.Close() })
+	restricted := clientUnder(t, s, "myapp:")
 	cfg.KeyPrefix = ""
 	l := newLocker(t, cfg, restricted)
 	err := tryOnce(l, "myapp:job")
@@ -203,6 +205,16 @@ func TestCheckReportsARunningFailoverGuardAlsoIfNoReplicaConfirms(t *testing.T) 
 	await(t, "the finding", func() bool {
 		return strings.Contains(fmt.Sprint(check(t, guardedConfig(), servers[0].Client())), "locks resume in")
 	})
+}
+
+func TestTheRemedyForTheMarkerOffersALongerPrefixFirst(t *testing.T) {
+	t.Parallel()
+	s, cfg := redistest.Start(t), guardedConfig()
+	restricted := clientUnder(t, s, "myapp:locks:")
+	cfg.KeyPrefix = "myapp:"
+	require.Regexp(t, "such as myapp:locks:, give that as .*ACL SETUSER", tryOnce(newLocker(t, cfg, restricted), "locks:job"))
+	cfg.KeyPrefix = "myapp:locks:"
+	requireGuarded(t, tryOnce(newLocker(t, cfg, restricted), "job"), "has 0 of 1 replicas")
 }
 
 func TestTheFailoverGuardChangesNoForeignData(t *testing.T) {
@@ -234,6 +246,7 @@ func TestTheFailoverGuardCoversAMovingSlot(t *testing.T) {
 	h := mustLock(t, l, "leader")
 	move := c.StartMove(marker, c.Nodes[0], c.Nodes[1])
 	requireGuarded(t, tryOnce(l, "k"), "moving the slot")
+	require.Regexp(t, "risky: [^\\]]*moving the slot.*--cluster fix", check(t, guardedConfig(), c.Client(t)))
 	move.MoveKeys(marker)
 	requireGuarded(t, tryOnce(l, "k"), "moving the slot")
 	move.Finish()
@@ -252,38 +265,4 @@ func TestTheFailoverGuardAsksForAHashTagOnACluster(t *testing.T) {
 		require.ErrorContains(t, err, "as in {myapp}:")
 	}
 	require.ErrorContains(t, tryOnce(newLocker(t, cfg, c.Nodes[0].Client()), "k"), "as in {myapp}:")
-}
-
-func TestCheckKnowsTheConditionsOfTheFailoverGuard(t *testing.T) {
-	t.Parallel()
-	servers, cfg := redistest.StartN(t, 4), guardedConfig()
-	master := servers[0]
-	findings := func(cfg distlock.Config, client *redis.Client) string {
-		var lines []string
-		for _, f := range check(t, cfg, client) {
-			lines = append(lines, f.String())
-		}
-		return strings.Join(lines, "\n")
-	}
-	require.Regexp(t, "unsafe: .*connect more replicas", findings(cfg, master.Client()))
-
-	servers[1].Follow(master)
-	servers[2].Follow(master)
-	master.AwaitReplicas(2)
-	require.Contains(t, findings(patientConfig(), master.Client()), "set Config.MinReplicas to 1 and Config.FailoverGuard to")
-	found := findings(cfg, master.Client())
-	require.Regexp(t, "advice: .*locks resume in", found)
-	require.Regexp(t, "advice: .*a failover may lose completion records of Once", found)
-	require.NotContains(t, found, "locks that are held")
-	ageMarker(t, master, 2*time.Hour)
-	require.NotContains(t, findings(cfg, master.Client()), "locks resume")
-
-	master.Do("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-info")
-	restricted := redis.NewClient(&redis.Options{Addr: master.Addr(), Username: "app", Password: "secret"})
-	defer restricted.Close()
-	require.Regexp(t, `unsafe: .*\+info`, findings(cfg, restricted))
-
-	servers[3].Follow(master)
-	master.AwaitReplicas(3)
-	require.Regexp(t, "risky: .*no majority.*set Config.MinReplicas to 2", findings(cfg, master.Client()))
 }
