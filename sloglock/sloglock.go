@@ -12,6 +12,7 @@
 //	INFO   distlock: locks work again         duration, failures
 //	WARN   distlock: a node is failing        server, error, duration
 //	INFO   distlock: a node works again       server, duration
+//	WARN   distlock: locks are at risk        server, error
 //
 // Keys include Config.KeyPrefix, as the command "distlock status --key" takes them. The attribute error names
 // each server that has failed, with advice.
@@ -32,6 +33,11 @@
 // is the time from the first failure to the latest one.
 //
 // A node of a quorum that fails while locks work is logged after ten seconds, and then every five minutes.
+//
+// # Risks
+//
+// Locks are at risk if they work, but a failover guard no longer protects them: see [distlock.Trace].Warning. Each
+// Locker logs that at once, and then every five minutes.
 package sloglock
 
 import (
@@ -58,6 +64,9 @@ func New(log *slog.Logger) *distlock.Trace {
 		Extended: outages.extended,
 		Vote:     nodes.voted,
 		Lost:     losses.lost,
+		Warning: func(e distlock.Event) {
+			w.write(e.Context, newRecord(slog.LevelWarn, "locks are at risk", serverAttr(e.Vote), errorAttr(e.Err)))
+		},
 		GaveUp: func(e distlock.Event) {
 			if e.Attempt == 0 { // Otherwise Attempt has reported the failure.
 				outages.noteFailure(e)

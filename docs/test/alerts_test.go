@@ -4,6 +4,7 @@ package docs_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -41,6 +42,8 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 		"two short outages":               {2 * time.Minute, func(m *monitored) { outage(time.Second)(m); time.Sleep(90 * time.Second); outage(time.Second)(m) }, ""},
 		"a long outage":                   {2 * time.Minute, outage(4 * time.Minute), "DistlockRedisUnavailable"},
 		"a rejection at the start":        {0, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
+		"a third replica for a while":     {2 * time.Minute, (*monitored).addAReplica, "DistlockLocksAtRisk"},
+		"a third replica at the start":    {0, (*monitored).addAReplica, "DistlockLocksAtRisk"},
 		"one rejected request":            {12 * time.Minute, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
 	} {
 		for _, interval := range []time.Duration{15 * time.Second, time.Minute} {
@@ -65,6 +68,7 @@ type monitored struct {
 	t       *testing.T
 	server  memory.Server
 	rejects atomic.Bool // the next attempt
+	warns   atomic.Bool // with each attempt
 	locker  *distlock.Locker
 	mux     *http.ServeMux
 }
@@ -86,7 +90,16 @@ func (m *monitored) Acquire(ctx context.Context, req distlock.Request) distlock.
 	if m.rejects.Swap(false) {
 		return distlock.Result{Verdict: distlock.Rejected}
 	}
+	if m.warns.Load() {
+		req.OnVote(distlock.Vote{Outcome: distlock.Granted, Warning: errors.New("no majority")})
+	}
 	return m.Store.Acquire(ctx, req)
+}
+
+func (m *monitored) addAReplica() {
+	m.warns.Store(true)
+	time.Sleep(8 * time.Minute)
+	m.warns.Store(false)
 }
 
 func (m *monitored) contend() {

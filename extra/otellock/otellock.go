@@ -78,6 +78,7 @@ func New(opts ...Option) (*distlock.Trace, error) {
 	hooks.Acquired = both(r.acquired, hooks.Acquired)
 	hooks.GaveUp = both(r.gaveUp, hooks.GaveUp)
 	hooks.Ended = both(r.ended, hooks.Ended)
+	hooks.Warning = both(r.warned, hooks.Warning)
 	return &hooks, nil
 }
 
@@ -104,6 +105,7 @@ type recorder struct {
 	count    metric.Int64UpDownCounter
 	losses   metric.Int64Counter
 	errors   metric.Int64Counter
+	warnings metric.Int64Counter
 	holds    sync.Map // hold of each lease, by its token
 
 	started   sync.Map // the names whose counters were started within the second startedIn
@@ -119,7 +121,7 @@ type hold struct {
 func (r *recorder) createInstruments(meter metric.Meter) error {
 	// The default boundaries are for milliseconds.
 	seconds := metric.WithExplicitBucketBoundaries(0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60, 600, 3600)
-	var errs [5]error
+	var errs [6]error
 	r.waitTime, errs[0] = meter.Float64Histogram("distlock.lock.wait_time", metric.WithUnit("s"), seconds,
 		metric.WithDescription("The time it took to acquire a lock, or to give up."))
 	r.holdTime, errs[1] = meter.Float64Histogram("distlock.lock.hold_time", metric.WithUnit("s"), seconds,
@@ -130,6 +132,8 @@ func (r *recorder) createInstruments(meter metric.Meter) error {
 		metric.WithDescription("The number of leases that were lost."))
 	r.errors, errs[4] = meter.Int64Counter("distlock.lock.errors", metric.WithUnit("{error}"),
 		metric.WithDescription("The number of attempts and extensions that Redis did not answer, or rejected."))
+	r.warnings, errs[5] = meter.Int64Counter("distlock.lock.warnings", metric.WithUnit("{warning}"),
+		metric.WithDescription("The number of warnings that a failover guard does not protect the locks."))
 	return errors.Join(errs[:]...)
 }
 
@@ -138,6 +142,7 @@ func (r *recorder) createInstruments(meter metric.Meter) error {
 func (r *recorder) startCounters(e distlock.Event) {
 	ctx := context.Background() // The caller's span must not become an exemplar.
 	r.losses.Add(ctx, 0, r.attributes(e))
+	r.warnings.Add(ctx, 0, r.attributes(e))
 	r.count.Add(ctx, 0, r.attributes(e))
 	for _, operation := range []string{"acquire", "extend"} {
 		for _, kind := range redisErrors {
@@ -184,6 +189,8 @@ func (r *recorder) attempted(e distlock.Event) {
 }
 
 func (r *recorder) extended(e distlock.Event) { r.countError(e, "extend") }
+
+func (r *recorder) warned(e distlock.Event) { r.warnings.Add(e.Context, 1, r.attributes(e)) }
 
 func (r *recorder) acquired(e distlock.Event) {
 	r.ensureCounters(e)

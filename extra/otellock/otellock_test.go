@@ -171,7 +171,9 @@ func TestMetricsHaveUnits(t *testing.T) {
 			units[name] = m.Unit
 			require.NotEmpty(t, m.Description)
 		}
-		require.Equal(t, map[string]string{"wait_time": "s", "hold_time": "s", "count": "{lock}", "losses": "{loss}", "errors": "{error}"}, units)
+		require.Equal(t, map[string]string{
+			"wait_time": "s", "hold_time": "s", "count": "{lock}", "losses": "{loss}", "errors": "{error}", "warnings": "{warning}",
+		}, units)
 	})
 }
 
