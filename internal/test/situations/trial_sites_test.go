@@ -21,6 +21,9 @@ import (
 // trialPrefix keeps the keys of a Cluster on its first master, the only one with replicas.
 const trialPrefix = "{app}:"
 
+var trialClusterArgs = slices.Concat(clusterArgs,
+	[]string{"--cluster-node-timeout", "1000", "--cluster-replica-validity-factor", "0", "--cluster-migration-barrier", "9"})
+
 // A layout is the shape of a deployment, and the way in which its clients reach it.
 type layout struct {
 	name              string
@@ -45,8 +48,7 @@ func startTrialSite(t *testing.T, l layout, args ...string) *trialSite {
 	s := &trialSite{t: t, cfg: distlock.Config{KeyPrefix: trialPrefix, TTL: time.Hour, NodeTimeout: time.Second}}
 	s.topology = l.topology
 	if l.topology == "Cluster" {
-		c := redistest.StartCluster(t, 3, l.replicas, slices.Concat(args, clusterArgs,
-			[]string{"--cluster-node-timeout", "1000", "--cluster-replica-validity-factor", "0", "--cluster-migration-barrier", "9"})...)
+		c := redistest.StartCluster(t, 3, l.replicas, slices.Concat(args, trialClusterArgs)...)
 		for _, replica := range c.Nodes[3:] {
 			c.Replicate(replica, c.Nodes[0])
 		}
@@ -165,11 +167,11 @@ func (s *trialSite) preferFirstReplica() {
 	if s.topology == "Cluster" {
 		return
 	}
-	for _, other := range s.replicas[1:] {
+	for i, other := range s.replicas[1:] {
 		other.Do("CONFIG", "SET", "replica-priority", 0)
 		s.await("the Sentinel knows the priority", func() bool {
 			replicas := s.sentinels[0].Do("SENTINEL", "REPLICAS", redistest.MasterName)
-			return strings.Contains(fmt.Sprint(replicas), "slave-priority:0")
+			return strings.Count(fmt.Sprint(replicas), "slave-priority:0") > i
 		})
 	}
 }
