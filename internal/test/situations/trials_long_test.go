@@ -92,7 +92,7 @@ func (s *trialSite) protections() table.Protections {
 }
 
 // followAdvice applies the remedies for losses until Check has no finding. With onlyLocks it takes the
-// alternative for locks, and accepts the finding that remains about the successes of Once.
+// alternative for locks, and accepts the advice that remains: about the successes of Once, and about a lone replica.
 func (s *trialSite) followAdvice(onlyLocks bool) {
 	if onlyLocks {
 		s.cfg.TTL = guardedTTL
@@ -100,7 +100,9 @@ func (s *trialSite) followAdvice(onlyLocks bool) {
 	clients := s.connect()
 	for end := time.Now().Add(failoverTimeout); ; time.Sleep(50 * time.Millisecond) {
 		findings := slices.DeleteFunc(check(s.t, s.cfg, clients...), func(f distlock.Finding) bool {
-			return onlyLocks && f.Severity == distlock.Advice && strings.Contains(f.Problem, "protects only locks")
+			lacksASpare := len(s.replicas) == 1 && strings.Contains(f.Problem, "to spare")
+			isThePrice := lacksASpare || strings.Contains(f.Problem, "protects only locks")
+			return onlyLocks && f.Severity == distlock.Advice && isThePrice
 		})
 		if len(findings) == 0 {
 			break
