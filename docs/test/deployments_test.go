@@ -124,6 +124,11 @@ func (s *site) apply(has deployment.Protections) distlock.Config {
 // isAboutALoss is false for the findings of a busy machine, such as a slow round trip.
 func isAboutALoss(problem string) bool { return strings.Contains(problem, "Once") }
 
+// isAboutAPause is true for the advice that a failover guard stops locks, now or after a failure. The table has only losses.
+func isAboutAPause(problem string) bool {
+	return strings.Contains(problem, "locks resume in") || strings.Contains(problem, "no replica is to spare")
+}
+
 func (s *site) check(t *testing.T, cfg distlock.Config) (findings []distlock.Finding) {
 	clients := []redis.UniversalClient{s.client}
 	if s.client == nil {
@@ -134,7 +139,7 @@ func (s *site) check(t *testing.T, cfg distlock.Config) (findings []distlock.Fin
 	defer redistest.Close(t, l)
 	for range 20 {
 		findings, err = l.Check(t.Context())
-		findings = slices.DeleteFunc(findings, func(f distlock.Finding) bool { return strings.Contains(f.Problem, "locks resume in") })
+		findings = slices.DeleteFunc(findings, func(f distlock.Finding) bool { return isAboutAPause(f.Problem) })
 		if err == nil && !slices.ContainsFunc(findings, func(f distlock.Finding) bool { return !isAboutALoss(f.Problem) }) {
 			return findings
 		}
@@ -172,7 +177,7 @@ func (s *site) runChaos(t *testing.T, cfg distlock.Config) string {
 	for try := 1; ; try++ {
 		r, err := chaos.Run(t.Context(), o)
 		wasCalm := err == nil && r.Scenarios[0].Outcome == report.Passed &&
-			!slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return !isAboutALoss(f.Problem) })
+			!slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return !isAboutALoss(f.Problem) && !isAboutAPause(f.Problem) })
 		if wasCalm {
 			return r.Summary()
 		}
