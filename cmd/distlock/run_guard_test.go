@@ -83,6 +83,7 @@ func TestStatusShowsMissingReplicasAndNamesTheMaster(t *testing.T) {
 	replica.Freeze() // It stays connected.
 	master.Await(func() bool { return strings.Contains(status(), missing) })
 	require.Regexp(t, "no new locks .*for processes with --min-replicas 1: .*"+missing, status())
+	require.Contains(t, status("--json"), `"condition": "for processes with --min-replicas 1"`)
 }
 
 // A guardedJob is a key under a failover guard of an hour.
@@ -125,6 +126,7 @@ func TestRunAndStatusWarnOfAThirdReplicaButNotOfABackup(t *testing.T) {
 	require.Regexp(t, "^distlock: warning: "+master.Addr()+warning, stderr)
 	require.Regexp(t, "warning +"+master.Addr()+warning, job.status(job.with))
 	require.Regexp(t, "warning .*for processes with --min-replicas 1"+warning, job.status())
+	require.Regexp(t, "warning .*for processes with the guard"+warning, job.status("--min-replicas", "1"))
 	require.Regexp(t, `"warning": "`+warning, job.status(job.with, "--json"))
 	require.NotContains(t, job.status("--min-replicas", "2", "--failover-guard", "1h"), "warning")
 }
@@ -155,6 +157,8 @@ func TestStatusReadsTheGuardWithThePermissionsOfALock(t *testing.T) {
 	master.Do("ACL", "SETUSER", "app", "on", ">secret", "~{m}:locks:*", "~{m}:distlock:guard:1", "+@all")
 	job := newGuardedJob(t, "--node", "redis://app:secret@"+master.Addr(), "--key", "{m}:locks:job")
 	require.Regexp(t, "no new locks .*failover guard of 1h0m0s", job.status(job.with))
+	master.Do("SET", "{m}:distlock:guard:1", "data")
+	require.Regexp(t, "note .*the failover guard cannot be read.*reserves this name", job.status(job.with))
 	master.Do("ACL", "SETUSER", "app", "-info")
 	require.Regexp(t, "note .*the failover guard cannot be read", job.status(job.with))
 }

@@ -29,16 +29,22 @@ type obstacles struct {
 
 type guardReport struct {
 	Reason      string `json:"reason"`
-	RemainingMS int64  `json:"remaining_ms"` // 0 if the time has not started
-
-	condition string // begins the text if only a marker suggests that the user's locks have the guard
+	RemainingMS int64  `json:"remaining_ms"`        // 0 if the time has not started
+	Condition   string `json:"condition,omitempty"` // whom it concerns, if only a marker suggests that the guard is in use
 }
 
 type replicasReport struct {
-	Working int `json:"working"`
-	Needed  int `json:"needed"`
+	Working   int    `json:"working"`
+	Needed    int    `json:"needed"`
+	Condition string `json:"condition,omitempty"` // as in guardReport
+}
 
-	condition string // as in guardReport
+// under returns a statement with its condition, which may be "".
+func under(condition, statement string) string {
+	if condition == "" {
+		return statement
+	}
+	return condition + ": " + statement
 }
 
 // writeText writes a line of a table for each obstacle of the server.
@@ -49,11 +55,11 @@ func (o obstacles) writeText(w io.Writer, server string) {
 		}
 	}
 	if o.Guard != nil {
-		line("no new locks", o.Guard.condition+o.Guard.Reason)
+		line("no new locks", under(o.Guard.Condition, o.Guard.Reason))
 	}
 	if r := o.Replicas; r != nil {
-		line("no new locks", fmt.Sprintf("%sthis master has %d of %d replicas, which must confirm each lock and renewal",
-			r.condition, r.Working, r.Needed))
+		line("no new locks", under(r.Condition,
+			fmt.Sprintf("this master has %d of %d replicas, which must confirm each lock and renewal", r.Working, r.Needed)))
 	}
 	line("warning", o.Warning)
 	line("note", o.Note)
@@ -80,41 +86,42 @@ func obstaclesOf(ctx context.Context, client redis.UniversalClient, t *connect.T
 		call := node.InspectGuard(t.Request(distlock.Request{Key: t.Key}), cfg)
 		marker = askAll(ctx, []redis.UniversalClient{client}, call)[0].Reply
 	}
-	hasGuard := guard > 0 || marker.IsUsed
+	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""
+	if guard == 0 {
+		ifGuarded = "for processes with the guard"
+	}
 	switch {
 	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
 		o.Note = "the failover guard cannot be read: " + output.Printable(strings.ReplaceAll(output.Error(marker.Err), "\n", " "))
 	case marker.Outcome == distlock.Abstained && hasGuard:
-		o.Guard = &guardReport{Reason: marker.Err.Error(), RemainingMS: millis(marker.VotesIn)}
-		if guard == 0 {
-			o.Guard.condition = "for processes with the guard: "
-		}
+		o.Guard = &guardReport{marker.Err.Error(), millis(marker.VotesIn), ifGuarded}
 	case marker.Outcome == distlock.Abstained:
 		o.Note = fmt.Sprintf("if your locks still use the guard whose marker is %s: %v",
 			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
 	}
 	if hasGuard || t.Config.MinReplicas > 0 {
-		o.addReplicas(replicationInfo(ctx, client, t), t.Config.MinReplicas, hasGuard)
+		o.addReplicas(replicationInfo(ctx, client, t), t.Config.MinReplicas, hasGuard, ifGuarded)
 	}
 	return o
 }
 
-// addReplicas adds the obstacles in a server's INFO. minReplicas is 0 without --min-replicas.
-func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool) {
+// addReplicas adds the obstacles in a server's INFO. minReplicas is 0 without --min-replicas. ifGuarded is the condition
+// of a statement about the guard.
+func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifGuarded string) {
 	replicas, needed, condition := deployment.ParseReplicas(info), minReplicas, ""
 	if !replicas.IsKnown || !strings.Contains(info, "role:master") {
 		return
 	}
 	if minReplicas == 0 {
-		needed, condition = 1, "for processes with --min-replicas 1: "
+		needed, condition = 1, "for processes with --min-replicas 1"
 	}
 	if replicas.Working < needed {
 		o.Replicas = &replicasReport{replicas.Working, needed, condition}
 	}
 	if hasGuard && deployment.ForMajority(replicas.Connected) > needed {
-		o.Warning = condition + output.Error(deployment.NoMajority(replicas.Connected, needed))
+		o.Warning = under(cmp.Or(condition, ifGuarded), output.Error(deployment.NoMajority(replicas.Connected, needed)))
 	}
 }
 

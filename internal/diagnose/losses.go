@@ -206,7 +206,7 @@ func (s *settings) checkGuard() *distlock.Finding {
 		"leave the guard out, and make sure that the server keeps its data in a restart"+orElsewhere)
 }
 
-const againstMissingReplicas = "wait if a failover is under way; otherwise bring the missing servers back. If that fails: " +
+const againstMissingReplicas = "wait if a failover is under way; otherwise " + deployment.BringBack + ". If that fails: " +
 	deployment.AfterStoppingMissing + " connect more replicas"
 
 func (s *settings) lacksReplicas() bool {
@@ -256,7 +256,7 @@ func (s *settings) checkReplicas() *distlock.Finding {
 		return s.checkGuardedFailover(state)
 	case connected == 0:
 		return finding(distlock.Risky, state+"a replica that is not connected may be promoted, and "+forgets,
-			"bring its replicas back, and check again")
+			deployment.BringBack+", and check again")
 	case wanted == 0:
 		return finding(distlock.Risky, state+forgets, confirmAll)
 	}

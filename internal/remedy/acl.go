@@ -111,10 +111,10 @@ func WithMarker(err error, key, prefix, marker string) error {
 		grant.marker = marker
 	}
 	r = grant.remedyFor(key)
-	if part, _, has := strings.Cut(strings.TrimPrefix(key, prefix), ":"); has {
-		r.Message = wording.Messagef("if the user may use only the keys under a longer prefix, such as %s, give that as %s, "+
-			"so that the marker of the guard is among them; otherwise, %s",
-			shell.Quote(escape(prefix+part+":")), wording.GuardPrefix, r.Message)
+	if part, _, has := strings.Cut(strings.TrimPrefix(key, prefix), ":"); has && len(part) <= maxCommon {
+		r.Message = wording.Messagef("if the user may use only the keys under a longer prefix, such as %q, "+
+			"the marker of the guard must be among them: give that as %s; otherwise, %s",
+			prefix+part+":", wording.GuardPrefix, r.Message)
 	}
 	return &Error{bare, r}
 }
@@ -152,10 +152,12 @@ func programPart(key string) int {
 	return len(key)
 }
 
+// maxCommon bounds the part of a key that a remedy repeats.
+const maxCommon = 64
+
 // keyPatterns returns the patterns of the locks whose keys share their first common bytes with key,
 // and of their companions, such as {key}:fence.
 func keyPatterns(key string, common int) []string {
-	const maxCommon = 64
 	prefix := escape(key[:min(common, maxCommon)])
 	switch {
 	case common == 0 || scripts.HashTag(key[:common]) != key[:common]:

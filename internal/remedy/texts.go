@@ -75,11 +75,11 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startIt         = "if the server has a successor, leave it stopped; " + afterLostLeases + " start it"
+	startIt         = "if the server has a successor, it may return only as a replica of that; " + afterLostLeases + " start it"
 )
 
-var fewReplicas = say("too few replicas are connected: repair them. If that fails: %s lower min-replicas-to-write",
-	deployment.AfterStoppingMissing)
+var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",
+	deployment.BringBack, deployment.AfterStoppingMissing)
 
 // The key may be the lock of another library.
 var foreignData = say("%s, or if no program holds or needs the key, delete it", wording.UseAnotherKey)

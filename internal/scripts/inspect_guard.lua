@@ -15,13 +15,15 @@ local guard = ARGV[1] + 0
 if guard == 0 and redis.call('EXISTS', KEYS[1]) == 0 then
   return {'over', 0, 0, 0} -- A deployment without the guard needs no permission for INFO.
 end
-local now, info, marker = readMarker(KEYS[1])
-marker = marker or {guard = 0}
+local now, info, marker, err = readMarker(KEYS[1])
+if err then
+  return err
+end
 if marker.isRunning or guard == 0 then
   guard = math.max(guard, marker.guard)
 end
 local used = (marker.isValid or marker.isRunning and marker.id == 'none') and 1 or 0
-local replicas = countReplicas(info) or 0
+local replicas = countReplicas(info)
 if guard == 0 or marker.isValid and now > marker.since + guard then
   return {'over', 0, guard, used}
 elseif marker.isValid then

@@ -22,6 +22,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		mainChannel   = "ip=127.0.0.1,port=4,state=bg_transfer,offset=0,lag=0,type=main-channel"
 		secondChannel = "ip=127.0.0.1,port=4,state=wait_bgsave,offset=0,lag=0,type=rdb-channel"
 		portless      = "ip=127.0.0.1,port=0,state=online,offset=14,lag=0" // a replica that listens only on a Unix socket
+		portlessCopy  = "ip=127.0.0.1,port=0,state=wait_bgsave,offset=0,lag=0,type=rdb-channel"
 		hidden        = ""
 	)
 	source, err := os.ReadFile("lib/replicas.lua")
@@ -43,6 +44,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		{[]string{online, mainChannel, secondChannel}, 2, 1, 1, 1},
 		{[]string{online, online, online, online, online, backup}, 5, 5, 5, 5},
 		{[]string{online, online, portless}, 3, 3, 3, 2},
+		{[]string{online, portlessCopy}, 1, 1, 1, 1},
 		{[]string{hidden, hidden, hidden}, 3, 3, 3, 0},
 	} {
 		info := fmt.Sprintf("# Replication\r\nrole:master\r\nconnected_slaves:%d\r\n", len(c.lines))

@@ -14,8 +14,8 @@ const (
 	TTL           Term = "Config.TTL"
 )
 
-// GuardPrefix is the prefix of the marker of the failover guard.
-const GuardPrefix Term = "the Config.KeyPrefix"
+// GuardPrefix is the prefix of the marker of the failover guard. In a Go program, it is also a part of each lock's name.
+const GuardPrefix Term = "Config.KeyPrefix, and shorten your keys by as much, so that their whole names stay the same"
 
 // Once is the method of a Locker.
 const Once Term = "Once"

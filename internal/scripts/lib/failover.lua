@@ -12,22 +12,19 @@
 
 local markerKey, guard, needed = KEYS[#KEYS], ARGV[#ARGV - 1] + 0, ARGV[#ARGV] + 0
 KEYS = {unpack(KEYS, 1, #KEYS - 1)}
-local now, info, marker = readMarker(markerKey)
-if not marker then
-  return redis.error_reply('WRONGTYPE ' .. markerKey .. ' has other data, but the failover guard reserves this name')
+local now, info, marker, err = readMarker(markerKey)
+if err then
+  return err
 end
 if marker.isRunning then
   guard = math.max(guard, marker.guard) -- The process with the longer guard may have had longer leases.
 end
 if not marker.isValid then
-  local id, replicas = string.match(info, 'master_replid:(%w+)'), countReplicas(info)
-  if not id or not replicas or string.find(id, '^0+$') then
-    return redis.error_reply('ERR INFO replication hides master_replid or connected_slaves')
-  end
+  local replicas = countReplicas(info)
   -- The old master can confirm leases until its replicas have come here, so the time starts only then. Write
   -- in any case, because only READONLY makes a client leave a server that has become a replica.
   local isAlone = replicas < needed
-  writeMarker(markerKey, isAlone and 'none' or id, now, guard)
+  writeMarker(markerKey, isAlone and 'none' or marker.nextID, now, guard)
   if isAlone then
     return {'alone', replicas, guard}
   end

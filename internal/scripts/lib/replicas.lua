@@ -4,15 +4,22 @@
 -- deployment.ParseReplicas has the same rule in Go.
 local function countReplicas(info)
   local connected = string.match(info, 'connected_slaves:(%d+)')
-  local _, tools = string.gsub(info, ',port=0,state=[%w_]+,offset=0,', '')
-  local _, secondChannels = string.gsub(info, ',type=rdb%-channel', '')
-  return connected and connected - tools - secondChannels
+  if not connected then
+    return nil
+  end
+  local count = connected + 0
+  for line in string.gmatch(info, 'slave%d+:[^\n]*') do
+    if string.find(line, ',port=0,state=[%w_]+,offset=0,') or string.find(line, ',type=rdb-channel', 1, true) then
+      count = count - 1
+    end
+  end
+  return count
 end
 
 -- tooManyReplicas returns their number if the master and needed replicas are no majority of the servers, and
 -- otherwise nil. The script then wraps an answer that grants or extends: {'no-majority', replicas, answer}.
 local function tooManyReplicas(info, needed)
-  local connected = tonumber(string.match(info, 'connected_slaves:(%d+)')) or 0
+  local connected = tonumber(string.match(info, 'connected_slaves:(%d+)') or 0)
   local replicas = connected > 2 * needed and countReplicas(info) or 0 -- Spare most grants the exact count.
   return replicas > 2 * needed and replicas or nil
 end

@@ -178,7 +178,7 @@ func TestCheckKnowsTheConditionsOfTheFailoverGuard(t *testing.T) {
 
 	redistest.Start(t).Follow(master)
 	master.Await(func() bool { return strings.Contains(findings(), "no replica is to spare") })
-	require.Regexp(t, "advice: .*working replicas is 1.*first stop it.*the longest TTL.*add a replica", findings())
+	require.Regexp(t, "advice: .*working replicas is 1.*first stop it.*the longest TTL.*add one", findings())
 
 	redistest.Start(t).Follow(master)
 	master.AwaitReplicas(2)
