@@ -58,6 +58,9 @@ func (r *Report) headline() headline {
 	case slices.ContainsFunc(h.Answers, func(a answer) bool { return a.failover == deployment.Successes }):
 		say = append(say, "A failover can still repeat a job of Once")
 	}
+	if conclusion != Violated && slices.ContainsFunc(unsafeIn, isEventOfRedis) {
+		say = append(say, "A restart or a failover does the same to any lock on Redis")
+	}
 	if r.Layer == "servers" && conclusion == Safe {
 		say = append(say, fmt.Sprintf("No failover was tried, and MinReplicas is %d", r.MinReplicas))
 	}
@@ -69,6 +72,11 @@ func (r *Report) headline() headline {
 		h.Sentences = append(h.Sentences, phrase.Printable(sentence)+".")
 	}
 	return h
+}
+
+// isEventOfRedis reports whether an entry of answer.unsafeIn is a restart or a failover.
+func isEventOfRedis(event string) bool {
+	return event == string(deployment.Restart) || event == string(deployment.Failover)
 }
 
 // mainDoubt returns the first reason for Inconclusive as a sentence that fits two lines of a terminal, with the title.

@@ -245,7 +245,8 @@ func defaultReport(failover, restarted report.Outcome) *report.Report {
 
 func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
 	require.Equal(t, `Unsafe with these settings: No bug was found in the library, but a fault did
-  harm that a setting prevents.
+  harm that a setting prevents. A restart or a failover does the same to any
+  lock on Redis.
 One Redis: UNSAFE in a restart
   - a restart loses locks and completion records of Once: set appendonly to yes
     and appendfsync to always (CONFIG SET first); or, for locks but not for
