@@ -102,7 +102,9 @@ type Progress struct {
 	Violations  int              // found so far
 	Findings    []report.Finding // as in the Report
 
-	ScenariosLeft int // that have not ended; scenarios are part of the phase "starting"
+	// ScenariosLeft counts the scenarios that have not yet ended on every deployment. They are the first part
+	// of the phase "starting", and Elapsed begins again after them.
+	ScenariosLeft int
 }
 
 // ServerPrefix is the prefix of all keys that Run uses on existing servers, after Options.KeyPrefix.

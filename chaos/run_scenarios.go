@@ -7,7 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/lilith/distlock/chaos/internal/scenario"
@@ -25,45 +25,73 @@ func playScenarios(ctx context.Context, all []*deployment) (violations int, err 
 	if o.NoScenarios {
 		return 0, nil
 	}
-	var left, found atomic.Int64
+	var count scenarioCount
 	var setups []scenario.Setup
 	for _, d := range all {
 		setup := d.scenarioSetup()
-		setup.Ended = func(r scenario.Result) {
-			if left.Add(-1); r.Violation != nil {
-				found.Add(1)
-			}
-		}
-		left.Add(int64(len(setup.Names)))
+		setup.Ended = count.end
+		count.open = append(count.open, setup.Names...)
 		setups = append(setups, setup)
 	}
+	began := time.Now()
+	observe := func() {
+		if o.Observe != nil {
+			left, violations := count.get()
+			o.Observe(Progress{
+				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: all[0].checked.findings,
+				Violations: violations, ScenariosLeft: left,
+			})
+		}
+	}
+	observe() // with all scenarios left
 	done := make(chan [][]scenario.Result, 1)
 	go func() { done <- scenario.Run(ctx, o.nodesAtOnce(), setups...) }() // the loop waits for it
 	var results [][]scenario.Result
-	for began := time.Now(); results == nil; {
-		if o.Observe != nil {
-			o.Observe(Progress{
-				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: all[0].checked.findings,
-				Violations: int(found.Load()), ScenariosLeft: int(left.Load()),
-			})
-		}
+	for results == nil {
 		select {
 		case results = <-done:
 		case <-time.After(observeEvery):
+			observe()
 		}
 	}
+	_, violations = count.get()
 	for i, d := range all {
 		d.played = results[i]
 	}
 	if !o.hasServers() {
-		return int(found.Load()), nil
+		return violations, nil
 	}
 	prefix := setups[0].Config.KeyPrefix
 	c, err := o.cluster(prefix, false)
 	if err != nil {
 		return 0, fmt.Errorf("keys named %s* may be left: %w", prefix, err)
 	}
-	return int(found.Load()), errors.Join(c.deleteKeys(ctx), c.Close())
+	return violations, errors.Join(c.deleteKeys(ctx), c.Close())
+}
+
+// A scenarioCount follows the scenarios of all deployments. Its methods are safe for concurrent use.
+type scenarioCount struct {
+	mu         sync.Mutex
+	open       []string // a name for each deployment on which that scenario has not ended
+	violations int
+}
+
+func (c *scenarioCount) end(r scenario.Result) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.open, r.Name); i >= 0 {
+		c.open = slices.Delete(c.open, i, i+1)
+	}
+	if r.Violation != nil {
+		c.violations++
+	}
+}
+
+// get counts a scenario as left until it has ended on every deployment.
+func (c *scenarioCount) get() (left, violations int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(slices.Compact(slices.Sorted(slices.Values(c.open)))), c.violations
 }
 
 func (d *deployment) scenarioSetup() scenario.Setup {

@@ -60,6 +60,20 @@ func TestARunThatIsInterruptedDuringItsScenariosInjectsNoRandomFaults(t *testing
 	require.Equal(t, "the run was interrupted", result.Scenarios[1].Result, "majority-down waits for a lease to end")
 }
 
+func TestAScenarioCountsOnceForAllDeployments(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	most := 0
+	result, err := chaos.Run(ctx, chaos.Options{Observe: func(p chaos.Progress) {
+		most = max(most, p.ScenariosLeft)
+		cancel()
+	}})
+	require.NoError(t, err)
+	require.NotEmpty(t, result.Others)
+	require.Len(t, chaos.Scenarios(), most)
+}
+
 // failoverOutcome plays the scenario failover, again if a busy machine has derailed it.
 func failoverOutcome(t *testing.T, o chaos.Options) report.Scenario {
 	t.Helper()

@@ -160,14 +160,20 @@ func Run(ctx context.Context, maxNodes int, setups ...Setup) [][]Result {
 	var all sync.WaitGroup
 	var last []func()
 	for i := range setups {
-		setup := &setups[i]
-		isLeftOut := func(sc scenario) bool { return !slices.Contains(setup.Names, sc.name) }
-		chosen := slices.DeleteFunc(slices.Clone(catalogue), isLeftOut)
-		results[i] = make([]Result, len(chosen))
-		for j, sc := range chosen {
+		results[i] = make([]Result, 0, len(catalogue)) // never grows, so the plays can keep pointers into it
+	}
+	for _, sc := range catalogue { // each on all setups before the next, so that scenarios end one by one
+		for i := range setups {
+			setup := &setups[i]
+			if !slices.Contains(setup.Names, sc.name) {
+				continue
+			}
+			results[i] = append(results[i], Result{})
+			result := &results[i][len(results[i])-1]
 			play := func() {
-				if results[i][j] = sc.answer(ctx, setup); setup.Ended != nil {
-					setup.Ended(results[i][j])
+				*result = sc.answer(ctx, setup)
+				if setup.Ended != nil {
+					setup.Ended(*result)
 				}
 			}
 			if sc.name == Aimed {

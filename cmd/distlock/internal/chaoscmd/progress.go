@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock/chaos"
@@ -21,13 +20,15 @@ type progressDisplay struct {
 	room func() int // returns the maximum width of a line; nil if lines cannot be overwritten
 	now  func() time.Time
 
-	warned      sync.Once    // of unsafe settings
-	faultsBegin atomic.Int64 // Progress.Elapsed at the end of the phase "starting"
+	warned sync.Once // of unsafe settings
 
-	mu    sync.Mutex
-	next  time.Time
-	phase string
-	open  bool // the cursor is still on the current line
+	mu            sync.Mutex
+	scenarios     int           // how many the run has
+	scenariosTook time.Duration // Progress.Elapsed does not include this once they have ended
+	faultsBegin   time.Duration // Progress.Elapsed at the end of the phase "starting"
+	next          time.Time
+	phase         string
+	open          bool // the cursor is still on the current line
 }
 
 // defaultWidth is the assumed width of a terminal if it is unknown.
@@ -53,28 +54,34 @@ func (b *progressDisplay) show(p chaos.Progress) {
 			}
 		}
 	})
-	clock := fmt.Sprintf("%5.1fs", p.Elapsed.Seconds())
-	switch p.Phase {
-	case "starting":
-		b.faultsBegin.Store(int64(p.Elapsed))
-	case "faults": // the last ones are healed after the planned time
-		clock = fmt.Sprintf("%5.1fs of %.0fs", min(p.Elapsed-time.Duration(b.faultsBegin.Load()), p.Of).Seconds(), p.Of.Seconds())
-	}
-	line := fmt.Sprintf("%-8s %s  faults %d  acquired %d  violations %d", p.Phase, clock, p.Faults, p.Acquired, p.Violations)
-	if p.ScenariosLeft > 0 {
-		line = fmt.Sprintf("%-8s %s  scenarios left %d  violations %d", p.Phase, clock, p.ScenariosLeft, p.Violations)
-	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	phase, line := b.describe(p)
 	active := ""
 	if len(p.Active) > 0 {
 		active = "  now: " + strings.Join(p.Active, ", ")
 	}
-	b.print(p.Phase, line, active)
+	b.print(phase, fmt.Sprintf("%-9s %s  violations %d", phase, line, p.Violations), active)
 }
 
-// print displays line, and on a terminal as much of more as fits.
+// describe names the part of the run that p is in, and says how far that has come. The caller holds mu.
+func (b *progressDisplay) describe(p chaos.Progress) (phase, line string) {
+	if p.ScenariosLeft > 0 {
+		b.scenarios, b.scenariosTook = max(b.scenarios, p.ScenariosLeft), p.Elapsed
+		return "scenarios", fmt.Sprintf("%5.1fs  %d of %d done", p.Elapsed.Seconds(), b.scenarios-p.ScenariosLeft, b.scenarios)
+	}
+	clock := fmt.Sprintf("%5.1fs", (b.scenariosTook + p.Elapsed).Seconds())
+	switch p.Phase {
+	case "starting":
+		b.faultsBegin = p.Elapsed
+	case "faults": // the last ones are healed after the planned time
+		clock = fmt.Sprintf("%5.1fs of %.0fs", min(p.Elapsed-b.faultsBegin, p.Of).Seconds(), p.Of.Seconds())
+	}
+	return p.Phase, fmt.Sprintf("%s  faults %d  acquired %d", clock, p.Faults, p.Acquired)
+}
+
+// print displays line, and on a terminal as much of more as fits. The caller holds mu.
 func (b *progressDisplay) print(phase, line, more string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	if b.room != nil {
 		text := []rune(line + more)
 		if room := max(b.room(), 1); len(text) > room {

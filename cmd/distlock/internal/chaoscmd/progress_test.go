@@ -30,7 +30,7 @@ func TestProgressWithoutATerminal(t *testing.T) {
 	b.end()
 	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 	require.Len(t, lines, 4)
-	require.Equal(t, "faults     1.5s of 25s  faults 3  acquired 7  violations 0", lines[0])
+	require.Equal(t, "faults      1.5s of 25s  faults 3  acquired 7  violations 0", lines[0])
 	require.True(t, strings.HasPrefix(lines[3], "settling "))
 	require.NotContains(t, out.String(), "\r")
 	require.NotContains(t, out.String(), "\x1b")
@@ -55,4 +55,24 @@ func TestProgressOnATerminal(t *testing.T) {
 		require.Equal(t, 70-30*i, utf8.RuneCountInString(text), "%q", text)
 	}
 	require.Contains(t, lines[0], "faults 0  acquired 7  violations 0  now: f")
+}
+
+func TestProgressCountsTheScenariosAndKeepsItsClockAfterThem(t *testing.T) {
+	var out strings.Builder
+	now := time.Now()
+	b := newProgressDisplay(&out, func() time.Time { return now })
+	for _, p := range []chaos.Progress{
+		{Phase: "starting", ScenariosLeft: 20},
+		{Phase: "starting", ScenariosLeft: 3, Elapsed: 30 * time.Second, Violations: 1},
+		{Phase: "starting", Elapsed: time.Second, Violations: 1},
+		{Phase: "faults", Elapsed: 3 * time.Second, Of: 10 * time.Second, Violations: 1},
+	} {
+		b.show(p)
+		now = now.Add(plainEvery)
+	}
+	require.Equal(t, `scenarios   0.0s  0 of 20 done  violations 0
+scenarios  30.0s  17 of 20 done  violations 1
+starting   31.0s  faults 0  acquired 0  violations 1
+faults      2.0s of 10s  faults 0  acquired 0  violations 1
+`, out.String())
 }
