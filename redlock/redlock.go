@@ -10,7 +10,9 @@
 //
 // Limits: an owner that is paused beyond its lease, and a node whose clock jumps or runs faster than
 // Config.DriftFactor, can make two owners. So can a node that forgets its keys in a restart, unless
-// Config.RestartGuard is on. A resource that checks fencing tokens is safe from all three.
+// Config.RestartGuard is on. A resource that checks fencing tokens refuses the earlier of two owners, as
+// long as the tokens rise. They may not if two clocks are wrong, or if the nodes lose the key and grant it
+// again within two seconds of the last grant: docs/operating.md has the conditions.
 package redlock
 
 import (
