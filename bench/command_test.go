@@ -109,25 +109,18 @@ func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
 	}
 }
 
-// The figures of the manual and the README are copied from the report, with its marks, so they would otherwise go
-// stale after --update.
+// The figures of the manual are copied from the report, with its marks, so they would otherwise go stale after
+// --update.
 func TestTheManualHasTheCommittedValues(t *testing.T) {
 	summary := strings.ReplaceAll(readFile(t, "report", report.MarkdownFile), " · ", " | ")
 	isValue := regexp.MustCompile(`^ (\*\*|≈ )?[0-9][0-9.,]*( [µm]?s| [KM]iB| B|/s)?\** $`)
-	for _, page := range []string{"../README.md", "../docs/performance.md"} {
-		tables := regexp.MustCompile(`(?s)<!-- figures -->.*?<!-- /figures -->`).FindAllString(readFile(t, page), -1)
-		cells := slices.DeleteFunc(strings.Split(strings.Join(tables, ""), "|"), func(cell string) bool {
-			return !isValue.MatchString(cell)
-		})
-		if len(cells) == 0 { // the README has its values in a sentence
-			for _, value := range regexp.MustCompile(` [0-9]+(,[0-9]+)*`).FindAllString(strings.Join(tables, ""), -1) {
-				cells = append(cells, value+" ")
-			}
-		}
-		require.NotEmpty(t, cells, page)
-		for _, cell := range cells {
-			require.True(t, strings.Contains(summary, "|"+cell+"|"), "%s: %q is not in the report", page, cell)
-		}
+	tables := regexp.MustCompile(`(?s)<!-- figures -->.*?<!-- /figures -->`).FindAllString(readFile(t, "../docs/performance.md"), -1)
+	cells := slices.DeleteFunc(strings.Split(strings.Join(tables, ""), "|"), func(cell string) bool {
+		return !isValue.MatchString(cell)
+	})
+	require.NotEmpty(t, cells)
+	for _, cell := range cells {
+		require.True(t, strings.Contains(summary, "|"+cell+"|"), "%q is not in the report", cell)
 	}
 }
 

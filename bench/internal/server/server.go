@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"time"
@@ -72,13 +73,26 @@ func FormCluster(ctx context.Context, servers []*Server) error {
 
 // Follow makes s a replica of master, and waits until that has so many replicas in sync.
 func (s *Server) Follow(ctx context.Context, master *Server, replicas int) error {
+	return s.FollowThrough(ctx, master.Addr(), master, replicas)
+}
+
+// FollowThrough is Follow for a master that s reaches at addr, such as that of a proxy.
+func (s *Server) FollowThrough(ctx context.Context, addr string, master *Server, replicas int) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	err := s.admin.Do(ctx, "replicaof", "127.0.0.1", master.process.Port()).Err()
+	host, port, err := net.SplitHostPort(addr)
+	if err == nil {
+		err = s.admin.Do(ctx, "replicaof", host, port).Err()
+	}
 	for inSync := int64(0); err == nil && inSync < int64(replicas); {
 		inSync, err = master.admin.Wait(ctx, replicas, 100*time.Millisecond).Result()
 	}
 	return err
+}
+
+// Promote makes a replica a master.
+func (s *Server) Promote(ctx context.Context) error {
+	return s.admin.Do(ctx, "replicaof", "no", "one").Err()
 }
 
 // Addr returns the address as host:port.

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
+)
+
+// A column is a library, and the way in which a program uses it.
+type column struct {
+	name      string
+	hasQuorum bool
+	open      func(masters []*redis.Client, replicated bool) (acquireFunc, error)
+}
+
+// An acquireFunc waits for a lock until ctx ends.
+type acquireFunc func(ctx context.Context, key string) (lease, error)
+
+// A lease is a lock that is renewed until its release.
+type lease struct {
+	held    context.Context // ends when the work must stop
+	fence   int64           // for the database, or 0
+	release func(context.Context) error
+}
+
+var columns = []column{
+	{"redsync", true, openRedsync},
+	{"redislock", false, openRedislock},
+	{"distlock, empty `Config`", true, openDefaults},
+	{"distlock, with its recipe", true, openRecipe},
+}
+
+func openDefaults(masters []*redis.Client, _ bool) (acquireFunc, error) {
+	return openDistlock(masters, distlock.Config{}, false)
+}
+
+// openRecipe has the settings of docs/production.md for servers without a disk, and gives the database the
+// fencing token.
+func openRecipe(masters []*redis.Client, replicated bool) (acquireFunc, error) {
+	if replicated {
+		return openDistlock(masters, distlock.Config{MinReplicas: 1, FailoverGuard: ttl}, true)
+	}
+	return openDistlock(masters, distlock.Config{RestartGuard: ttl}, true)
+}
+
+func openDistlock(masters []*redis.Client, cfg distlock.Config, fenced bool) (acquireFunc, error) {
+	locker, err := newLocker(masters, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, key string) (lease, error) {
+		handle, err := locker.Acquire(ctx, key, distlock.WithAutoExtend(), distlock.WithWait(longestWait))
+		if err != nil {
+			return lease{}, err
+		}
+		held, cancel := handle.Context(context.Background())
+		l := lease{held: held, release: func(ctx context.Context) error {
+			defer cancel()
+			return handle.Release(ctx)
+		}}
+		if fenced {
+			l.fence = handle.FencingToken()
+		}
+		return l, nil
+	}, nil
+}
+
+func newLocker(masters []*redis.Client, cfg distlock.Config) (*distlock.Locker, error) {
+	if len(masters) == 1 {
+		return single.New(masters[0], cfg)
+	}
+	var clients []redis.UniversalClient
+	for _, client := range masters {
+		clients = append(clients, client)
+	}
+	return redlock.New(clients, cfg)
+}

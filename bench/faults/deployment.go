@@ -1,0 +1,82 @@
+package main
+
+import "github.com/lilith/distlock/bench/internal/server"
+
+// A deployment is an arrangement of servers. None of them stores anything on disk.
+type deployment int
+
+const (
+	oneServer  deployment = iota
+	quorum                // three independent masters
+	replicated            // a master with two replicas, behind an address that follows the master
+)
+
+// setUp starts the servers and both workers, and reports whether the trial goes on.
+func (t *trial) setUp(d deployment, c column) bool {
+	database := t.startServer()
+	for range map[deployment]int{oneServer: 1, quorum: 3, replicated: 3}[d] {
+		t.servers = append(t.servers, t.startServer())
+	}
+	if t.ctx.Err() != nil {
+		return false
+	}
+	masters := t.servers
+	if d == replicated {
+		masters = t.servers[:1]
+		t.replication = t.startLink(masters[0])
+		if t.replication == nil {
+			return false
+		}
+		for i, replica := range t.servers[1:] {
+			t.check(replica.FollowThrough(t.ctx, t.replication.addr(), masters[0], i+1))
+		}
+	}
+	job := Job{Column: c.name, Replicated: d == replicated, Database: database.Addr()}
+	t.first, t.second = t.startWorker(job, masters), t.startWorker(job, masters)
+	return t.ctx.Err() == nil && t.warmUp(t.first) && t.warmUp(t.second)
+}
+
+// warmUp opens a worker's connections, loads its scripts, and outlasts a guard that new servers start with.
+func (t *trial) warmUp(w *worker) bool {
+	_, granted := w.lock("warm-up", longestWait)
+	t.require(granted && w.unlock(), "a call has failed before the fault")
+	return t.ctx.Err() == nil
+}
+
+// startServer returns nil if the trial has failed.
+func (t *trial) startServer() *server.Server {
+	if t.ctx.Err() != nil {
+		return nil
+	}
+	s, err := server.Start(server.Options{})
+	t.check(err)
+	if err == nil {
+		t.cleanUp = append(t.cleanUp, s.Close)
+	}
+	return s
+}
+
+// startLink returns nil if the trial has failed.
+func (t *trial) startLink(to *server.Server) *link {
+	l, err := newLink(to.Addr())
+	t.check(err)
+	if err == nil {
+		t.cleanUp = append(t.cleanUp, l.close)
+	}
+	return l
+}
+
+func (t *trial) restart(s *server.Server) {
+	s.Kill()
+	t.check(s.Restart())
+}
+
+// promote kills the master, and moves the other replica and the workers' address to the first replica.
+func (t *trial) promote() {
+	old, master, replica := t.servers[0], t.servers[1], t.servers[2]
+	old.Kill()
+	t.check(master.Promote(t.ctx))
+	t.check(replica.Follow(t.ctx, master, 1))
+	t.first.links[0].moveTo(master.Addr())
+	t.second.links[0].moveTo(master.Addr())
+}

@@ -1,0 +1,136 @@
+package main
+
+import "time"
+
+// A fault is a row of the table. Its function knows nothing of the library that the workers use.
+type fault struct {
+	name       string
+	deployment deployment
+	play       func(*trial) outcome
+}
+
+var faults = []fault{
+	{"the work outlasts the TTL", oneServer, longWork},
+	{"the holder is paused", oneServer, holderPaused},
+	{"the holder is cut off", oneServer, holderCutOff},
+	{"the holder is killed", oneServer, holderKilled},
+	{"the reply to a lock is lost", oneServer, grantLost},
+	{"the reply to a release is lost", oneServer, releaseLost},
+	{"idle connections are dead", oneServer, deadConnections},
+	{"one of three masters hangs", quorum, minorityHangs},
+	{"one of three masters restarts empty", quorum, minorityRestarts},
+	{"the only Redis restarts empty", oneServer, restart},
+	{"a failover loses the last writes", replicated, failover},
+}
+
+func longWork(t *trial) outcome {
+	t.mustLock(t.first)
+	o, lost := t.compete(ttl * 3 / 2)
+	o.workEnded = lost
+	return o
+}
+
+// holderPaused stops the holder's process between its last look at the lock and its write.
+func holderPaused(t *trial) outcome {
+	t.mustLock(t.first)
+	t.first.read()
+	t.check(t.first.process.Suspend())
+	t.lockAtLast(t.second)
+	t.second.read()
+	t.require(t.second.write(), "the database has refused the write of the present owner")
+	t.check(t.first.process.Resume())
+	return outcome{staleWrite: t.first.write()}
+}
+
+func holderCutOff(t *trial) outcome {
+	t.mustLock(t.first)
+	t.first.links[0].cut()
+	o, _ := t.compete(2 * ttl)
+	o.toStop, o.noLock = o.noLock, 0 // the key expires at the same time, however early its holder stops
+	return o
+}
+
+func holderKilled(t *trial) outcome {
+	t.mustLock(t.first)
+	t.check(t.first.process.Kill())
+	return t.awaitLock(t.second)
+}
+
+func grantLost(t *trial) outcome {
+	link := t.first.links[0]
+	link.loseReply(key)
+	o := t.awaitLock(t.first)
+	t.require(link.hasLostReply(), "no reply was lost")
+	return o
+}
+
+func releaseLost(t *trial) outcome {
+	t.mustLock(t.first)
+	link := t.first.links[0]
+	link.loseReply(key)
+	released := t.first.unlock()
+	t.require(link.hasLostReply(), "no reply was lost")
+	o := t.awaitLock(t.second)
+	o.falseLoss = !released
+	return o
+}
+
+// deadConnections acts like a NAT gateway that has forgotten a client's connections. New ones work.
+func deadConnections(t *trial) outcome {
+	const idle = 8
+	t.first.fillPool(idle)
+	t.first.links[0].forgetConnections()
+	return t.awaitLock(t.first)
+}
+
+// minorityHangs reports the slowest of some calls, each with its release.
+func minorityHangs(t *trial) (o outcome) {
+	const calls = 10
+	t.check(t.servers[0].Suspend())
+	for range calls {
+		began := time.Now()
+		call := t.awaitLock(t.first)
+		released := t.first.unlock()
+		o.failedCall = o.failedCall || call.failedCall || !released
+		o.noLock = max(o.noLock, time.Since(began))
+	}
+	return o
+}
+
+func minorityRestarts(t *trial) outcome {
+	t.mustLock(t.first)
+	t.restart(t.servers[0])
+	o, lost := t.compete(ttl / 2) // beyond the next renewal
+	o.workEnded = lost
+	return o
+}
+
+func restart(t *trial) outcome {
+	t.mustLock(t.first)
+	t.restart(t.servers[0])
+	return t.afterLoss()
+}
+
+// afterLoss lets the workers compete for a key that Redis has lost.
+func (t *trial) afterLoss() outcome {
+	began := time.Now()
+	o, _ := t.compete(ttl)
+	if o.twoOwners <= 0 {
+		o.noLock = time.Since(began)
+	}
+	return o
+}
+
+// failover cuts the master off from its replicas, lets it take a call, and replaces it by one of them.
+func failover(t *trial) outcome {
+	const wait = 3 * time.Second
+	t.replication.cut()
+	_, granted := t.first.lock(key, wait)
+	t.promote()
+	if granted {
+		return t.afterLoss()
+	}
+	o := t.awaitLock(t.second)
+	o.failedCall = true
+	return o
+}

@@ -1,0 +1,26 @@
+//go:build integration && long && unix
+
+package main
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/test/tier"
+)
+
+func TestTheTableOfTheREADMEIsWhatTheLibrariesDo(t *testing.T) {
+	tier.RequireRedis(t)
+	measured, err := measure(t.Context(), faults, columns)
+	require.NoError(t, err)
+	t.Log("\n", measured)
+
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	printed := regexp.MustCompile(`(?m)^\| fault \|.*\n(\|.*\n)+`).Find(readme)
+	times := regexp.MustCompile(`[0-9.]+ s\b`)
+	require.Equal(t, times.ReplaceAllString(string(printed), "N s"), times.ReplaceAllString(measured.String(), "N s"))
+}
