@@ -83,8 +83,42 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 
 func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 	return locker.Do(ctx, "job", work, // work gets a context that ends with the lock
-		distlock.WithTTL(8*time.Second),  // WithExpiry
-		distlock.WithWait(5*time.Second)) // WithTries: about 150 ms for each
+		distlock.WithTTL(8*time.Second),   // WithExpiry
+		distlock.WithWait(5*time.Second),  // WithTries: about 150 ms for each
+		distlock.WithMaxHold(time.Minute)) // more than the work ever takes
+}
+
+func TestAPortedMutexFreesTheKeyOfAJobThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := newLocker(t, distlock.Config{})
+		err := portedMutex(t.Context(), locker, func(ctx context.Context) error {
+			time.Sleep(time.Minute)
+			require.NoError(t, ctx.Err())
+			time.Sleep(8*time.Second + time.Millisecond)
+			locked, err := locker.IsLocked(t.Context(), "job")
+			require.False(t, locked)
+			return err
+		})
+		require.ErrorIs(t, err, distlock.ErrLost)
+	})
+}
+
+func TestALockThatIsLeftToExpireIsNoLossAfterDetach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lost := make(chan string, 2)
+		locker := newLocker(t, distlock.Config{Trace: &distlock.Trace{Lost: func(e distlock.Event) { lost <- e.Key }}})
+		_, err := locker.Acquire(t.Context(), "forgotten")
+		require.NoError(t, err)
+		handle, err := locker.Acquire(t.Context(), "detached")
+		require.NoError(t, err)
+		_, err = handle.Detach()
+		require.NoError(t, err)
+		_, err = locker.TryAcquire(t.Context(), "detached")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		time.Sleep(time.Minute)
+		require.Len(t, lost, 1)
+		require.Equal(t, "forgotten", <-lost)
+	})
 }
 
 func TestAPortedMutexWaitsForFiveSeconds(t *testing.T) {

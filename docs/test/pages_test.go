@@ -35,7 +35,7 @@ func pages(t *testing.T) []string { return glob(t, manual("*.md"), readme) }
 
 // allPages also has those of maintainers.
 func allPages(t *testing.T) []string {
-	return glob(t, manual("*.md"), root+"*.md", root+".github/*.md", root+"design/*.md")
+	return glob(t, manual("*.md"), root+"*.md", root+".github/*.md", root+"design/*.md", root+"bench/faults/*.md")
 }
 
 func read(t *testing.T, file string) string {
