@@ -103,7 +103,7 @@ type Progress struct {
 	Findings    []report.Finding // as in the Report
 
 	// ScenariosLeft counts the scenarios that have not yet ended on every deployment. They are the first part
-	// of the phase "starting", and Elapsed begins again after them.
+	// of the phase "starting", which one Progress with 0 ends. Elapsed then begins again.
 	ScenariosLeft int
 }
 

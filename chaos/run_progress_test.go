@@ -12,9 +12,23 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/workload"
+	"github.com/lilith/distlock/chaos/report"
 )
+
+func TestAScenarioIsLeftUntilItHasEndedOnEveryDeployment(t *testing.T) {
+	count := scenarioCount{open: []string{"once", "tokens", "once"}}
+	for _, step := range []struct {
+		ends string
+		left int
+	}{{"once", 2}, {"tokens", 1}, {"once", 0}} {
+		count.end(scenario.Result{Scenario: report.Scenario{Name: step.ends}})
+		left, _ := count.get()
+		require.Equal(t, step.left, left)
+	}
+}
 
 func TestOnlyAnIdleMachineMustAcquireLocksInTime(t *testing.T) {
 	t.Parallel()

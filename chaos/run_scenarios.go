@@ -34,16 +34,15 @@ func playScenarios(ctx context.Context, all []*deployment) (violations int, err 
 		setups = append(setups, setup)
 	}
 	began := time.Now()
-	observe := func() {
+	observe := func(left, violations int) {
 		if o.Observe != nil {
-			left, violations := count.get()
 			o.Observe(Progress{
 				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: all[0].checked.findings,
 				Violations: violations, ScenariosLeft: left,
 			})
 		}
 	}
-	observe() // with all scenarios left
+	observe(count.get())
 	done := make(chan [][]scenario.Result, 1)
 	go func() { done <- scenario.Run(ctx, o.nodesAtOnce(), setups...) }() // the loop waits for it
 	var results [][]scenario.Result
@@ -51,10 +50,13 @@ func playScenarios(ctx context.Context, all []*deployment) (violations int, err 
 		select {
 		case results = <-done:
 		case <-time.After(observeEvery):
-			observe()
+			if left, found := count.get(); left > 0 { // their end is reported once, below
+				observe(left, found)
+			}
 		}
 	}
 	_, violations = count.get()
+	observe(0, violations)
 	for i, d := range all {
 		d.played = results[i]
 	}

@@ -5,6 +5,7 @@ package chaos_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -64,14 +65,15 @@ func TestAScenarioCountsOnceForAllDeployments(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	most := 0
+	var left []int
 	result, err := chaos.Run(ctx, chaos.Options{Observe: func(p chaos.Progress) {
-		most = max(most, p.ScenariosLeft)
+		left = append(left, p.ScenariosLeft)
 		cancel()
 	}})
 	require.NoError(t, err)
 	require.NotEmpty(t, result.Others)
-	require.Len(t, chaos.Scenarios(), most)
+	require.Len(t, chaos.Scenarios(), left[0])
+	require.Equal(t, len(left)-1, slices.Index(left, 0), "the end is reported last, and once")
 }
 
 // failoverOutcome plays the scenario failover, again if a busy machine has derailed it.

@@ -24,6 +24,7 @@ type progressDisplay struct {
 
 	mu            sync.Mutex
 	scenarios     int           // how many the run has
+	scenariosLeft int           // as last reported
 	scenariosTook time.Duration // Progress.Elapsed does not include this once they have ended
 	faultsBegin   time.Duration // Progress.Elapsed at the end of the phase "starting"
 	next          time.Time
@@ -66,8 +67,11 @@ func (b *progressDisplay) show(p chaos.Progress) {
 
 // describe names the part of the run that p is in, and says how far that has come. The caller holds mu.
 func (b *progressDisplay) describe(p chaos.Progress) (phase, line string) {
-	if p.ScenariosLeft > 0 {
-		b.scenarios, b.scenariosTook = max(b.scenarios, p.ScenariosLeft), p.Elapsed
+	if p.ScenariosLeft > 0 || b.scenariosLeft > 0 { // the first Progress without any left is their last
+		b.scenarios, b.scenariosLeft, b.scenariosTook = max(b.scenarios, p.ScenariosLeft), p.ScenariosLeft, p.Elapsed
+		if p.ScenariosLeft == 0 {
+			b.next = time.Time{} // print their result, however recent the last line is
+		}
 		return "scenarios", fmt.Sprintf("%5.1fs  %d of %d done", p.Elapsed.Seconds(), b.scenarios-p.ScenariosLeft, b.scenarios)
 	}
 	clock := fmt.Sprintf("%5.1fs", (b.scenariosTook + p.Elapsed).Seconds())

@@ -59,19 +59,22 @@ func TestProgressOnATerminal(t *testing.T) {
 
 func TestProgressCountsTheScenariosAndKeepsItsClockAfterThem(t *testing.T) {
 	var out strings.Builder
-	now := time.Now()
+	start := time.Now()
+	now := start
 	b := newProgressDisplay(&out, func() time.Time { return now })
 	for _, p := range []chaos.Progress{
 		{Phase: "starting", ScenariosLeft: 20},
-		{Phase: "starting", ScenariosLeft: 3, Elapsed: 30 * time.Second, Violations: 1},
+		{Phase: "starting", ScenariosLeft: 3, Elapsed: 29 * time.Second},
+		{Phase: "starting", Elapsed: 30 * time.Second, Violations: 1},
 		{Phase: "starting", Elapsed: time.Second, Violations: 1},
 		{Phase: "faults", Elapsed: 3 * time.Second, Of: 10 * time.Second, Violations: 1},
 	} {
+		now = start.Add(p.Elapsed)
 		b.show(p)
-		now = now.Add(plainEvery)
 	}
 	require.Equal(t, `scenarios   0.0s  0 of 20 done  violations 0
-scenarios  30.0s  17 of 20 done  violations 1
+scenarios  29.0s  17 of 20 done  violations 0
+scenarios  30.0s  20 of 20 done  violations 1
 starting   31.0s  faults 0  acquired 0  violations 1
 faults      2.0s of 10s  faults 0  acquired 0  violations 1
 `, out.String())
