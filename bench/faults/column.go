@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -14,6 +15,7 @@ import (
 type column struct {
 	name      string
 	hasQuorum bool
+	guard     time.Duration // for which new servers grant no lock
 	open      func(masters []*redis.Client, replicated bool) (acquireFunc, error)
 }
 
@@ -28,10 +30,10 @@ type lease struct {
 }
 
 var columns = []column{
-	{"redsync", true, openRedsync},
-	{"redislock", false, openRedislock},
-	{"distlock, empty `Config`", true, openDefaults},
-	{"distlock, with its recipe", true, openRecipe},
+	{name: "redsync", hasQuorum: true, open: openRedsync},
+	{name: "redislock", open: openRedislock},
+	{name: "distlock, empty `Config`", hasQuorum: true, open: openDefaults},
+	{name: "distlock, with its recipe", hasQuorum: true, guard: ttl, open: openRecipe},
 }
 
 func openDefaults(masters []*redis.Client, _ bool) (acquireFunc, error) {

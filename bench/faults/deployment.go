@@ -1,6 +1,10 @@
 package main
 
-import "github.com/lilith/distlock/bench/internal/server"
+import (
+	"time"
+
+	"github.com/lilith/distlock/bench/internal/server"
+)
 
 // A deployment is an arrangement of servers. None of them stores anything on disk.
 type deployment int
@@ -14,12 +18,16 @@ const (
 // setUp starts the servers and both workers, and reports whether the trial goes on.
 func (t *trial) setUp(d deployment, c column) bool {
 	database := t.startServer()
-	for range map[deployment]int{oneServer: 1, quorum: 3, replicated: 3}[d] {
-		t.servers = append(t.servers, t.startServer())
+	t.servers = []*server.Server{t.startServer()}
+	if d != oneServer {
+		t.servers = append(t.servers, t.startServer(), t.startServer())
 	}
 	if t.ctx.Err() != nil {
 		return false
 	}
+	// The warm-up needs only a majority, but no master may still be within its guard. Redis counts its uptime
+	// in whole seconds.
+	ready := time.Now().Add(c.guard + 2*time.Second)
 	masters := t.servers
 	if d == replicated {
 		masters = t.servers[:1]
@@ -33,14 +41,18 @@ func (t *trial) setUp(d deployment, c column) bool {
 	}
 	job := Job{Column: c.name, Replicated: d == replicated, Database: database.Addr()}
 	t.first, t.second = t.startWorker(job, masters), t.startWorker(job, masters)
-	return t.ctx.Err() == nil && t.warmUp(t.first) && t.warmUp(t.second)
+	if t.ctx.Err() == nil {
+		t.warmUp(t.first)
+		t.warmUp(t.second)
+		sleep(t.ctx, time.Until(ready))
+	}
+	return t.ctx.Err() == nil
 }
 
 // warmUp opens a worker's connections, loads its scripts, and outlasts a guard that new servers start with.
-func (t *trial) warmUp(w *worker) bool {
+func (t *trial) warmUp(w *worker) {
 	_, granted := w.lock("warm-up", longestWait)
 	t.require(granted && w.unlock(), "a call has failed before the fault")
-	return t.ctx.Err() == nil
 }
 
 // startServer returns nil if the trial has failed.

@@ -16,9 +16,9 @@ var faults = []fault{
 	{"the holder is killed", oneServer, holderKilled},
 	{"the reply to a lock is lost", oneServer, grantLost},
 	{"the reply to a release is lost", oneServer, releaseLost},
-	{"idle connections are dead", oneServer, deadConnections},
+	{"eight idle connections are dead", oneServer, deadConnections},
 	{"one of three masters hangs", quorum, minorityHangs},
-	{"one of three masters restarts empty", quorum, minorityRestarts},
+	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
 	{"a failover loses the last writes", replicated, failover},
 }
@@ -26,17 +26,17 @@ var faults = []fault{
 func longWork(t *trial) outcome {
 	t.mustLock(t.first)
 	o, lost := t.compete(ttl * 3 / 2)
-	o.workEnded = lost
+	o.workCancelled = lost
 	return o
 }
 
 // holderPaused stops the holder's process between its last look at the lock and its write.
 func holderPaused(t *trial) outcome {
 	t.mustLock(t.first)
-	t.first.read()
+	t.first.claim()
 	t.check(t.first.process.Suspend())
 	t.lockAtLast(t.second)
-	t.second.read()
+	t.second.claim()
 	t.require(t.second.write(), "the database has refused the write of the present owner")
 	t.check(t.first.process.Resume())
 	return outcome{staleWrite: t.first.write()}
@@ -71,14 +71,14 @@ func releaseLost(t *trial) outcome {
 	released := t.first.unlock()
 	t.require(link.hasLostReply(), "no reply was lost")
 	o := t.awaitLock(t.second)
-	o.falseLoss = !released
+	o.falseError = !released
 	return o
 }
 
 // deadConnections acts like a NAT gateway that has forgotten a client's connections. New ones work.
 func deadConnections(t *trial) outcome {
 	const idle = 8
-	t.first.fillPool(idle)
+	t.first.fillPools(idle)
 	t.first.links[0].forgetConnections()
 	return t.awaitLock(t.first)
 }
@@ -97,12 +97,10 @@ func minorityHangs(t *trial) (o outcome) {
 	return o
 }
 
-func minorityRestarts(t *trial) outcome {
-	t.mustLock(t.first)
-	t.restart(t.servers[0])
-	o, lost := t.compete(ttl / 2) // beyond the next renewal
-	o.workEnded = lost
-	return o
+// restartInMajority keeps the holder from the third master. With all three, a restart of one would do no harm.
+func restartInMajority(t *trial) outcome {
+	t.first.links[2].cut()
+	return restart(t)
 }
 
 func restart(t *trial) outcome {
@@ -114,7 +112,7 @@ func restart(t *trial) outcome {
 // afterLoss lets the workers compete for a key that Redis has lost.
 func (t *trial) afterLoss() outcome {
 	began := time.Now()
-	o, _ := t.compete(ttl)
+	o, _ := t.compete(2 * ttl)
 	if o.twoOwners <= 0 {
 		o.noLock = time.Since(began)
 	}

@@ -11,13 +11,13 @@ const noticeable = 2 * time.Second
 
 // An outcome is what the users of a lock have seen in one trial.
 type outcome struct {
-	twoOwners  time.Duration // for which two processes worked under the lock
-	staleWrite bool          // the database has accepted a former owner's write
-	workEnded  bool          // the holder was told to stop, although it could have kept the lock
-	failedCall bool          // a call for a free lock has failed
-	falseLoss  bool          // a release has freed the lock, and yet failed
-	noLock     time.Duration // for which a caller could not get a lock that no live holder had
-	toStop     time.Duration // from telling a holder to stop until the next owner began
+	twoOwners     time.Duration // for which two processes worked under the lock
+	staleWrite    bool          // the database has accepted a former owner's write
+	workCancelled bool          // the holder was told to stop, although it could have kept the lock
+	failedCall    bool          // a call for a free lock has failed
+	falseError    bool          // a release has freed the lock, and yet failed
+	noLock        time.Duration // for which a lock that was free, or had no live holder, could not be had
+	toStop        time.Duration // from telling a holder to stop until the next owner began
 }
 
 // String returns the text of a cell. What breaks mutual exclusion is bold.
@@ -30,9 +30,9 @@ func (o outcome) String() string {
 	}
 	add(o.twoOwners > 0, "**two owners for "+seconds(o.twoOwners)+"**")
 	add(o.staleWrite, "**stale write**")
-	add(o.workEnded, "work cancelled")
+	add(o.workCancelled, "work cancelled")
 	add(o.failedCall, "failed call")
-	add(o.falseLoss, "false error")
+	add(o.falseError, "false error")
 	add(o.noLock >= noticeable, "no lock for "+seconds(o.noLock))
 	add(o.toStop > 0, "told to stop "+seconds(o.toStop)+" ahead")
 	add(len(seen) == 0, "no harm")

@@ -11,9 +11,9 @@ func TestACellHasEachHarmAndHidesNoOverlap(t *testing.T) {
 	for want, o := range map[string]outcome{
 		"no harm":                       {twoOwners: -time.Second, noLock: time.Second},
 		"**two owners for 0.1 s**":      {twoOwners: time.Microsecond},
-		"**stale write**, false error":  {staleWrite: true, falseLoss: true},
+		"**stale write**, false error":  {staleWrite: true, falseError: true},
 		"failed call, no lock for 30 s": {failedCall: true, noLock: 29600 * time.Millisecond},
-		"work cancelled":                {workEnded: true},
+		"work cancelled":                {workCancelled: true},
 		"told to stop 0.3 s ahead":      {toStop: 310 * time.Millisecond},
 	} {
 		require.Equal(t, want, o.String())

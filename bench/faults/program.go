@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 )
 
 // workerVariable is the environment variable that marks a worker's process.
@@ -35,7 +36,6 @@ type Program struct {
 	database *redis.Client
 	acquire  acquireFunc
 	lease    lease
-	balance  int64 // as last read
 }
 
 // A Job tells a Program what to use.
@@ -102,18 +102,14 @@ if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
 end
 return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)
 
-// Read claims an account and reads its balance, under a lease that is still held.
-func (p *Program) Read(_ bool, _ *Reply) (err error) {
-	if err := fencedSet.Run(p.lease.held, p.database, []string{"account"}, p.lease.fence).Err(); err != nil {
-		return err
-	}
-	p.balance, err = p.database.HIncrBy(p.lease.held, "account", "balance", 0).Result()
-	return err
+// Claim is the first step of a change of an account. It fails unless the lease is still held.
+func (p *Program) Claim(_ bool, _ *Reply) error {
+	return fencedSet.Run(p.lease.held, p.database, []string{"account"}, p.lease.fence).Err()
 }
 
-// Write stores a new balance. It stands for a write that has passed its last check of the lease's context.
+// Write changes the account. It stands for a write that has passed its last check of the lease's context.
 func (p *Program) Write(_ bool, reply *Reply) error {
-	err := fencedSet.Run(context.Background(), p.database, []string{"account"}, p.lease.fence, "balance", p.balance+1).Err()
+	err := fencedSet.Run(context.Background(), p.database, []string{"account"}, p.lease.fence, "writer", os.Getpid()).Err()
 	if redis.HasErrorPrefix(err, "STALE") {
 		return nil
 	}
@@ -121,12 +117,26 @@ func (p *Program) Write(_ bool, reply *Reply) error {
 	return err
 }
 
-// FillPool leaves n idle connections in the pool, as a burst of the program's other commands does.
-func (p *Program) FillPool(n int, _ *Reply) (err error) {
+// FillPools leaves n idle connections in each of the client's two pools, as a burst of the program's other
+// commands and pipelines does.
+func (p *Program) FillPools(n int, _ *Reply) error {
+	ctx, client := context.Background(), p.clients[0]
+	var burst errgroup.Group
 	for range n {
-		conn := p.clients[0].Conn()
-		defer func() { err = errors.Join(err, conn.Close()) }()
-		err = errors.Join(err, conn.Ping(context.Background()).Err())
+		burst.Go(func() error { return ignoreNil(client.BLPop(ctx, time.Second, "empty").Err()) })
+		burst.Go(func() error {
+			pipeline := client.Pipeline()
+			pipeline.BLPop(ctx, time.Second, "empty")
+			_, err := pipeline.Exec(ctx)
+			return ignoreNil(err)
+		})
+	}
+	return burst.Wait()
+}
+
+func ignoreNil(err error) error {
+	if errors.Is(err, redis.Nil) {
+		return nil
 	}
 	return err
 }

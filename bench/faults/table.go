@@ -28,7 +28,7 @@ func measure(ctx context.Context, faults []fault, columns []column) (*table, err
 		t.cells[i] = make([]string, len(columns))
 		for j, c := range columns {
 			if f.deployment == quorum && !c.hasQuorum {
-				t.cells[i][j] = "has no quorum"
+				t.cells[i][j] = "not supported"
 				continue
 			}
 			trials.Go(func() error {

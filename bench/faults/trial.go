@@ -34,9 +34,11 @@ type trial struct {
 	first, second *worker
 }
 
+var errNoEnd = errors.New("the trial did not end")
+
 // play returns what came of a fault, or why the trial could not be played.
 func play(ctx context.Context, f fault, c column) (o outcome, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*longestWait, errors.New("the trial did not end"))
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*longestWait, errNoEnd)
 	defer cancel()
 	t := &trial{}
 	t.ctx, t.fail = context.WithCancelCause(ctx)

@@ -14,11 +14,14 @@ import (
 
 func TestATrialWhoseWorkerDiesHasNoOutcome(t *testing.T) {
 	tier.RequireRedis(t)
+	killed := false
 	_, err := play(t.Context(), fault{play: func(t *trial) outcome {
-		t.check(t.second.process.Kill())
+		killed = t.check(t.second.process.Kill())
 		return longWork(t)
 	}}, columns[0])
+	require.True(t, killed)
 	require.Error(t, err)
+	require.NotErrorIs(t, err, errNoEnd)
 }
 
 func TestAnInterruptEndsATrialWithItsCause(t *testing.T) {

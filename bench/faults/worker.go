@@ -66,6 +66,9 @@ func (w *worker) start() error {
 
 // call calls a method of the Program, whose error fails the trial.
 func (w *worker) call(method string, args any) Reply {
+	if w.trial.ctx.Err() != nil {
+		return Reply{} // an earlier step has failed, or still runs
+	}
 	var reply Reply
 	select {
 	case done := <-w.calls.Go("Program."+method, args, &reply, nil).Done:
@@ -88,8 +91,8 @@ func (w *worker) work(d time.Duration) (stopped time.Time, lost bool) {
 
 func (w *worker) unlock() (released bool) { return w.call("Unlock", true).OK }
 
-func (w *worker) read() { w.call("Read", true) }
+func (w *worker) claim() { w.call("Claim", true) }
 
 func (w *worker) write() (accepted bool) { return w.call("Write", true).OK }
 
-func (w *worker) fillPool(connections int) { w.call("FillPool", connections) }
+func (w *worker) fillPools(connections int) { w.call("FillPools", connections) }

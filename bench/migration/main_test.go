@@ -40,7 +40,9 @@ func newWorld(t *testing.T, cfg distlock.Config) world {
 	locker, err := single.New(client, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = locker.Close() }) // fails if the test has killed the server
-	return world{t, t.Context(), s, client, locker}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	t.Cleanup(cancel)
+	return world{t, ctx, s, client, locker}
 }
 
 func newClient(t *testing.T, s *server.Server) *redis.Client {

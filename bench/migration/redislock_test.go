@@ -50,7 +50,6 @@ func TestCompleteLeavesACoolDownThatBothLibrariesRespect(t *testing.T) {
 	}
 }
 
-
 func TestResumeNeedsTheTokenWithItsMetadata(t *testing.T) {
 	w := newWorld(t, distlock.Config{})
 	options := &redislock.Options{Token: "order-7", Metadata: " on web-1"}

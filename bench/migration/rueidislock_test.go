@@ -66,5 +66,6 @@ func TestOnlyRueidislockNoticesADeletedKeyAtOnce(t *testing.T) {
 	handle := w.acquire("new")
 	w.delete(rueidisPrefix+"old", rueidisPrefix+"new")
 	<-held.Done()
+	require.NoError(t, w.ctx.Err())
 	require.True(t, handle.IsHeld())
 }
