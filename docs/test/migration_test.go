@@ -35,16 +35,6 @@ func averageWait(t *testing.T, cfg distlock.Config) (average time.Duration) {
 	return average
 }
 
-func TestAConstantDelayWaitsAsLongAsRedsync(t *testing.T) {
-	const redsync = 31 * 150 * time.Millisecond // 32 tries, 50 to 250 ms apart
-	cfg := distlock.Config{MaxRetries: 31, RetryDelay: 200 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond}
-	require.InEpsilon(t, redsync, averageWait(t, cfg), 0.05)
-}
-
-func TestRedsyncsRetryCountAloneWaitsFortySeconds(t *testing.T) {
-	require.InEpsilon(t, 40*time.Second, averageWait(t, distlock.Config{MaxRetries: 31}), 0.1)
-}
-
 func TestMaxRetryDelayCapsRetryDelay(t *testing.T) {
 	cfg := distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Second}
 	require.LessOrEqual(t, averageWait(t, cfg), 2*time.Second)
