@@ -35,7 +35,7 @@ func playScenarios(ctx context.Context, all []*deployment) (violations int, err 
 	}
 	began := time.Now()
 	observe := func(left, violations int) {
-		if o.Observe != nil {
+		if o.Observe != nil && ctx.Err() == nil { // an interrupt ends scenarios that were not played
 			o.Observe(Progress{
 				Elapsed: time.Since(began), Of: o.Duration, Phase: "starting", Findings: all[0].checked.findings,
 				Violations: violations, ScenariosLeft: left,

@@ -72,8 +72,18 @@ func TestAScenarioCountsOnceForAllDeployments(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	require.NotEmpty(t, result.Others)
-	require.Len(t, chaos.Scenarios(), left[0])
-	require.Equal(t, len(left)-1, slices.Index(left, 0), "the end is reported last, and once")
+	require.Equal(t, []int{len(chaos.Scenarios())}, left, "an interrupt is no progress")
+}
+
+func TestTheEndOfTheScenariosIsReportedLastAndOnce(t *testing.T) {
+	t.Parallel()
+	var left []int
+	_, err := chaos.Run(t.Context(), chaos.Options{
+		Nodes: 1, Scenarios: []string{"key-deleted"}, Observe: func(p chaos.Progress) { left = append(left, p.ScenariosLeft) },
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1, left[0])
+	require.Equal(t, len(left)-1, slices.Index(left, 0))
 }
 
 // failoverOutcome plays the scenario failover, again if a busy machine has derailed it.
