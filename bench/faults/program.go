@@ -83,14 +83,14 @@ func (p *Program) Lock(r Request, reply *Reply) error {
 }
 
 // Work takes d, and stops at once if the lease's context ends.
-func (p *Program) Work(d time.Duration, reply *Reply) error {
+func (p *Program) Work(d time.Duration, reply *Reply) error { //nolint:unparam // net/rpc needs the error
 	sleep(p.lease.held, d)
 	*reply = Reply{p.lease.held.Err() == nil, time.Now()}
 	return nil
 }
 
 // Unlock releases the lease.
-func (p *Program) Unlock(_ bool, reply *Reply) error {
+func (p *Program) Unlock(_ bool, reply *Reply) error { //nolint:unparam // net/rpc needs the error
 	reply.OK = p.lease.release(context.Background()) == nil
 	return nil
 }
