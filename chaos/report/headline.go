@@ -20,6 +20,7 @@ type headline struct {
 	Class     string   // CSS class; only "safe" is green
 	Sentences []string // printable, each with its full stop
 	Answers   []answer
+	Note      string // follows the answers, or ""
 }
 
 // Text returns the sentences as one text.
@@ -34,6 +35,9 @@ func (r *Report) headline() headline {
 		if a.Deployment != anyDeployment {
 			tested, unsafeIn, restart = append(tested, a.Deployment), append(unsafeIn, a.unsafeIn...), max(restart, a.restart)
 		}
+	}
+	if conclusion != Violated && slices.ContainsFunc(unsafeIn, isEventOfRedis) {
+		h.Note = "A restart or a failover does the same to any lock on Redis."
 	}
 	say := []string{"No violation found on " + strings.Join(tested, ", ") + ", with " + r.settings()}
 	switch {
@@ -57,9 +61,6 @@ func (r *Report) headline() headline {
 		say = append(say, "A restart without data can still repeat a job of Once")
 	case slices.ContainsFunc(h.Answers, func(a answer) bool { return a.failover == deployment.Successes }):
 		say = append(say, "A failover can still repeat a job of Once")
-	}
-	if conclusion != Violated && slices.ContainsFunc(unsafeIn, isEventOfRedis) {
-		say = append(say, "A restart or a failover does the same to any lock on Redis")
 	}
 	if r.Layer == "servers" && conclusion == Safe {
 		say = append(say, fmt.Sprintf("No failover was tried, and MinReplicas is %d", r.MinReplicas))

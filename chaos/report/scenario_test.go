@@ -245,8 +245,7 @@ func defaultReport(failover, restarted report.Outcome) *report.Report {
 
 func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
 	require.Equal(t, `Unsafe with these settings: No bug was found in the library, but a fault did
-  harm that a setting prevents. A restart or a failover does the same to any
-  lock on Redis.
+  harm that a setting prevents.
 One Redis: UNSAFE in a restart
   - a restart loses locks and completion records of Once: set appendonly to yes
     and appendfsync to always (CONFIG SET first); or, for locks but not for
@@ -267,6 +266,7 @@ Any deployment: needs fencing tokens
   - a long pause, a clock jump or a deleted key can give any lock two holders:
     make your database check Handle.FencingToken
   - an eviction deletes keys: set maxmemory-policy to noeviction
+A restart or a failover does the same to any lock on Redis.
 `, verdictOf(t, defaultReport(report.NeedsSetting, report.NeedsSetting)))
 
 	r := defaultReport(report.Passed, report.Passed)
@@ -307,6 +307,9 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 		require.Equal(t, 4, strings.Count(verdict, "records of Once: "), "each remedy stays")
 		require.Equal(t, 1, strings.Count(text, "It skipped faults"), "the further doubts stand once, above")
 		require.Contains(t, pageOf(t, r), "It skipped faults")
+		for _, output := range []string{verdict, pageOf(t, r), r.Summary()} {
+			require.Contains(t, output, "does the same to any lock on Redis")
+		}
 		require.Contains(t, text, "INCONCLUSIVE  random faults: 1234 leases")
 	}
 }

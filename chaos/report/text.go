@@ -41,6 +41,9 @@ func (r *Report) Summary() string {
 	for _, a := range h.Answers {
 		h.Sentences = append(h.Sentences, strings.Join(append([]string{a.Heading()}, a.ToDo...), "; ")+".")
 	}
+	if h.Note != "" {
+		h.Sentences = append(h.Sentences, h.Note)
+	}
 	return fmt.Sprintf("%s: %s (%s)", h.Title, h.Text(), strings.Join(size, ", "))
 }
 
@@ -104,6 +107,9 @@ func (h headline) lines() []string {
 		for _, toDo := range a.ToDo {
 			lines = append(lines, wrap("  - ", toDo)...)
 		}
+	}
+	if h.Note != "" {
+		lines = append(lines, h.Note)
 	}
 	return lines
 }
