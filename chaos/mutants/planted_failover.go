@@ -80,7 +80,7 @@ var inFailoverGuard = []Mutant{
 		Test: explorer + "failover",
 	},
 	{
-		Name: "no-failover-guard-while-the-slot-moves", Breaks: "I1, one owner",
+		Name: "no-failover-guard-while-the-slot-moves", Breaks: "I1, one owner", Needs: "a Cluster",
 		File: "internal/node/acquire.go", Old: "return slotIsMoving, nil", New: "e = a.base",
 		Test: situations + "TestTheFailoverGuardCoversAMovingSlot",
 	},

@@ -1,7 +1,9 @@
 package scenario
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -17,11 +19,15 @@ func (s *stage) guardedFailover() {
 	careless := s.enter("a rival without the guard", span{newMaster, newMaster + 1}, 0)
 	s.cfg.FailoverGuard = guard
 	holder, rival := s.enter("holder", span{oldMaster, oldMaster + 1}, 0), s.enter("rival", span{newMaster, newMaster + 1}, 0)
-	_, err := holder.WaitForLock(s.ctx, "warm-up", guard+s.patience())
-	s.must(err, "an acquisition without a fault")
-	s.step("the guard of the first use is over")
+	holder.meetsGuardOfFirstUse(guard)
+	if _, err := holder.TryAcquire(s.ctx, "long", distlock.WithTTL(2*guard)); err == nil {
+		s.violated("I1", "a lease was granted that can outlast the failover guard")
+	}
 
+	s.followAll(oldMaster) // so that the new master has the marker of the old one
 	s.promote()
+	_, _ = rival.TryAcquire(s.ctx, "early") // This must not start the guard: the old master still confirms leases.
+	s.sleep(s.ttl / 4)
 	h, control := holder.take("lock"), holder.take("control")
 	s.kill(span{oldMaster, oldMaster + 1})
 	died := time.Now()
@@ -29,15 +35,10 @@ func (s *stage) guardedFailover() {
 		s.must(s.cluster.Follow(s.ctx, i, newMaster), "the replication")
 	}
 	s.step("the other replicas follow the new master")
-	if _, err = rival.TryAcquire(s.ctx, "lock"); err != nil { // That has started the guard.
-		careless.take("control")
-		s.stillHeld(control)
-		s.step("both hold %q now", "control")
-		_, err = rival.Acquire(s.ctx, "lock", distlock.WithWait(guard+s.patience()))
-	} else {
-		s.stillHeld(h) // A grant after the lease would show nothing about the guard.
-	}
-	if err != nil {
+	careless.take("control")
+	s.stillHeld(control)
+	s.step("both hold %q now", "control")
+	if !s.awaitEndOfGuard(died, guard, claim{rival, "read", []distlock.Option{distlock.WithShared()}}, claim{rival, "lock", nil}) {
 		s.late("I9", s.patience(), "locks did not come back after the failover guard")
 	}
 	if h.IsHeld() {
@@ -46,6 +47,58 @@ func (s *stage) guardedFailover() {
 	s.step("rival gets %q after the lease of holder, while the old master is dead", "lock")
 	s.result.cost = fmt.Sprintf("with FailoverGuard %v, which stopped locks for %v", guard, phrase.Duration(time.Since(died)))
 	s.pass("one holder %s; two without it", s.result.cost)
+}
+
+// meetsGuardOfFirstUse waits for a master that has no marker, as after a flush. A process with a shorter guard
+// asks first, and must then wait for the longer one too.
+func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
+	s, cfg := a.s, a.s.cfg
+	s.cfg.FailoverGuard, s.cfg.TTL, s.cfg.NodeTimeout = guard/2, cfg.TTL/3, cfg.NodeTimeout/3
+	hasty := claim{s.enter("a process with a shorter guard", a.reaches, 0), "hasty", nil}
+	s.cfg = cfg
+
+	began, claims := time.Now(), []claim{{a, "warm-up", nil}}
+	if hasty.try() == nil && time.Since(began) < guard/4 {
+		s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
+	}
+	var refusal *distlock.AcquisitionError
+	hasAsked := errors.As(claims[0].try(), &refusal) && slices.ContainsFunc(refusal.Votes, hasAbstained)
+	if hasAsked && time.Since(began) < guard/2 {
+		claims = slices.Insert(claims, 0, hasty)
+	}
+	if !s.awaitEndOfGuard(began, guard, claims...) {
+		s.miss("the guard of the first use did not end")
+	}
+	s.step("the guard of the first use is over")
+}
+
+func hasAbstained(v distlock.Vote) bool { return v.Outcome == distlock.Abstained }
+
+// A claim is an attempt that can be repeated.
+type claim struct {
+	by   *actor
+	key  string
+	opts []distlock.Option
+}
+
+func (c claim) try() error {
+	_, err := c.by.TryAcquire(c.by.s.ctx, c.key, c.opts...)
+	return err
+}
+
+// awaitEndOfGuard repeats the claims until the last one succeeds, and reports whether it did in time. The guard
+// has begun no earlier than began, so no delay can make a grant look early.
+func (s *stage) awaitEndOfGuard(began time.Time, guard time.Duration, claims ...claim) bool {
+	earliest := began.Add(guard - guard/50) // allows for the server's clock
+	return s.await(guard+s.patience(), func() (granted bool) {
+		for _, c := range claims {
+			granted = c.try() == nil
+			if granted && time.Now().Before(earliest) {
+				s.violated("I1", "%s got %q during the failover guard, while a lost lease may still be held", c.by.name, c.key)
+			}
+		}
+		return granted
+	})
 }
 
 // withFailoverGuard returns the setup of the recipe, with a short lease because the play lasts for two guards.
