@@ -104,6 +104,7 @@ type Progress struct {
 
 	// ScenariosLeft counts the scenarios that have not yet ended on every deployment. They are the first part
 	// of the phase "starting", which one Progress with 0 ends. Elapsed then begins again.
+	// After an interrupt, no further Progress is reported for them.
 	ScenariosLeft int
 }
 

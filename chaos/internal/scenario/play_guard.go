@@ -58,12 +58,12 @@ func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
 	s.cfg = cfg
 
 	began, claims := time.Now(), []claim{{a, "warm-up", nil}}
-	if hasty.try() == nil && time.Since(began) < guard/4 {
+	if hasty.try() == nil && elapsedSince(began) < guard/4 {
 		s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
 	}
 	var refusal *distlock.AcquisitionError
 	hasAsked := errors.As(claims[0].try(), &refusal) && slices.ContainsFunc(refusal.Votes, hasAbstained)
-	if hasAsked && time.Since(began) < guard/2 {
+	if hasAsked && elapsedSince(began) < guard/2 {
 		claims = slices.Insert(claims, 0, hasty)
 	}
 	if !s.awaitEndOfGuard(began, guard, claims...) {
@@ -89,17 +89,22 @@ func (c claim) try() error {
 // awaitEndOfGuard repeats the claims until the last one succeeds, and reports whether it did in time. The guard
 // has begun no earlier than began, so no delay can make a grant look early.
 func (s *stage) awaitEndOfGuard(began time.Time, guard time.Duration, claims ...claim) bool {
-	earliest := began.Add(guard - guard/50) // allows for the server's clock
-	return s.await(guard+s.patience(), func() (granted bool) {
+	earliest := guard - guard/50 // allows for the rate of the server's clock
+	ask := func() (granted bool) {
 		for _, c := range claims {
 			granted = c.try() == nil
-			if granted && time.Now().Before(earliest) {
+			if granted && elapsedSince(began) < earliest {
 				s.violated("I1", "%s got %q during the failover guard, while a lost lease may still be held", c.by.name, c.key)
 			}
 		}
 		return granted
-	})
+	}
+	// The pauses of a wait grow with the TTL, so the patience gets a wait of its own.
+	return s.await(guard, ask) || s.await(s.patience(), ask)
 }
+
+// elapsedSince also counts a suspend or a forward step of the wall clock, on which a server's guard runs.
+func elapsedSince(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }
 
 // withFailoverGuard returns the setup of the recipe, with a short lease because the play lasts for two guards.
 func (setup *Setup) withFailoverGuard() *Setup {
