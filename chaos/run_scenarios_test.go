@@ -137,5 +137,5 @@ func TestTheScenarioFailoverFindsAGuardThatIsIgnored(t *testing.T) {
 	})
 	s := failoverOutcome(t, o)
 	require.Equal(t, report.Broken, s.Outcome, "%+v", s)
-	require.Contains(t, s.Result, "without the marker of the failover guard has granted a lock")
+	require.Regexp(t, "has granted a lock at once|during the failover guard", s.Result) // the latter after a timeout
 }
