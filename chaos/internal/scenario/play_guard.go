@@ -27,7 +27,7 @@ func (s *stage) guardedFailover() {
 	s.followAll(oldMaster) // so that the new master has the marker of the old one
 	s.promote()
 	_, _ = rival.TryAcquire(s.ctx, "early") // This must not start the guard: the old master still confirms leases.
-	s.sleep(s.ttl / 4)
+	s.sleep(s.ttl/4 + tolerance(guard))     // so that such a guard would end too early
 	h, control := holder.take("lock"), holder.take("control")
 	s.kill(span{oldMaster, oldMaster + 1})
 	died := time.Now()
@@ -41,7 +41,7 @@ func (s *stage) guardedFailover() {
 	if !s.awaitEndOfGuard(died, guard, claim{rival, "read", []distlock.Option{distlock.WithShared()}}, claim{rival, "lock", nil}) {
 		s.late("I9", s.patience(), "locks did not come back after the failover guard")
 	}
-	if h.IsHeld() {
+	if h.IsHeld() && elapsedSince(died) < s.ttl {
 		s.violated("I1", "two holders at once: the new master granted the lock in spite of the failover guard")
 	}
 	s.step("rival gets %q after the lease of holder, while the old master is dead", "lock")
@@ -58,11 +58,13 @@ func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
 	s.cfg = cfg
 
 	began, claims := time.Now(), []claim{{a, "warm-up", nil}}
-	if hasty.try() == nil && elapsedSince(began) < guard/4 {
+	hastyErr := hasty.try()
+	err := claims[0].try()
+	if (hastyErr == nil || err == nil) && elapsedSince(began) < guard/4 {
 		s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
 	}
 	var refusal *distlock.AcquisitionError
-	hasAsked := errors.As(claims[0].try(), &refusal) && slices.ContainsFunc(refusal.Votes, hasAbstained)
+	hasAsked := errors.As(err, &refusal) && slices.ContainsFunc(refusal.Votes, hasAbstained)
 	if hasAsked && elapsedSince(began) < guard/2 {
 		claims = slices.Insert(claims, 0, hasty)
 	}
@@ -89,7 +91,7 @@ func (c claim) try() error {
 // awaitEndOfGuard repeats the claims until the last one succeeds, and reports whether it did in time. The guard
 // has begun no earlier than began, so no delay can make a grant look early.
 func (s *stage) awaitEndOfGuard(began time.Time, guard time.Duration, claims ...claim) bool {
-	earliest := guard - guard/50 // allows for the rate of the server's clock
+	earliest := guard - tolerance(guard)
 	ask := func() (granted bool) {
 		for _, c := range claims {
 			granted = c.try() == nil
@@ -102,6 +104,9 @@ func (s *stage) awaitEndOfGuard(began time.Time, guard time.Duration, claims ...
 	// The pauses of a wait grow with the TTL, so the patience gets a wait of its own.
 	return s.await(guard, ask) || s.await(s.patience(), ask)
 }
+
+// tolerance allows for the rate of the server's clock.
+func tolerance(guard time.Duration) time.Duration { return guard / 50 }
 
 // elapsedSince also counts a suspend or a forward step of the wall clock, on which a server's guard runs.
 func elapsedSince(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }

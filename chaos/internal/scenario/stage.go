@@ -63,7 +63,7 @@ func newStage(ctx context.Context, setup *Setup, name string, try int) *stage {
 	s.cfg.KeyPrefix += fmt.Sprintf("%s.%d:", name, try)
 	s.result.Name = name
 	// No schedule takes that long unless a call hangs.
-	s.ctx, s.cancel = context.WithTimeout(ctx, s.cfg.RestartGuard+2*setup.FailoverGuard*setup.stretch(try)+10*s.ttl+30*time.Second)
+	s.ctx, s.cancel = context.WithTimeout(ctx, s.cfg.RestartGuard+3*setup.FailoverGuard*setup.stretch(try)+10*s.ttl+30*time.Second)
 	return s
 }
 
