@@ -29,6 +29,15 @@ func TestRedislockAndDistlockExcludeEachOther(t *testing.T) {
 	require.Equal(t, redislock.ErrNotObtained, err)
 }
 
+func TestRedislockOverwritesALockWhoseOwnerStartsWithItsToken(t *testing.T) {
+	w := newWorld(t, distlock.Config{Owner: "billing-2"})
+	handle := w.acquire("job")
+	_, err := redislock.Obtain(w.ctx, w.client, "job", time.Hour, &redislock.Options{Token: "old-billing"})
+	require.Equal(t, redislock.ErrNotObtained, err)
+	w.obtain("job", &redislock.Options{Token: "billing"})
+	require.ErrorIs(t, handle.Extend(w.ctx, 0), distlock.ErrLost)
+}
+
 func TestOnlyRefreshShortensALock(t *testing.T) {
 	w := newWorld(t, distlock.Config{})
 	require.NoError(t, w.obtain("old", nil).Refresh(w.ctx, 10*time.Minute, nil))

@@ -65,6 +65,21 @@ func TestOnlyRedsyncFailsASecondUnlock(t *testing.T) {
 	require.ErrorIs(t, handle.Extend(w.ctx, 0), distlock.ErrReleased)
 }
 
+func TestOnlyDistlockEndsALeaseWhoseReleaseFailsAndRepeatsIt(t *testing.T) {
+	w := newWorld(t, distlock.Config{})
+	mutex, handle := w.mutex("old"), w.acquire("new")
+	require.NoError(t, mutex.Lock())
+	require.NoError(t, w.client.ConfigSet(w.ctx, "min-replicas-to-write", "1").Err())
+	_, err := mutex.Unlock()
+	require.Error(t, err)
+	require.ErrorIs(t, handle.Release(w.ctx), distlock.ErrUnavailable)
+	require.NoError(t, w.client.ConfigSet(w.ctx, "min-replicas-to-write", "0").Err())
+	require.ErrorIs(t, handle.Extend(w.ctx, 0), distlock.ErrReleased)
+	require.Eventually(t, func() bool { return !w.exists("new") }, time.Minute, 10*time.Millisecond)
+	_, err = mutex.Extend()
+	require.NoError(t, err)
+}
+
 func TestOnlyRedsyncRestoresAKeyOnOneServer(t *testing.T) {
 	w := newWorld(t, distlock.Config{})
 	mutex, handle := w.mutex("old", redsync.WithSetNXOnExtend()), w.acquire("new")
