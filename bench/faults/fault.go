@@ -20,6 +20,7 @@ var faults = []fault{
 	{"one of three masters hangs", quorum, minorityHangs},
 	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
+	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
 	{"a failover loses the last writes", replicated, failover},
 }
 
@@ -107,6 +108,13 @@ func restart(t *trial) outcome {
 	t.mustLock(t.first)
 	t.restart(t.servers[0])
 	return t.afterLoss()
+}
+
+func restartWithoutRival(t *trial) outcome {
+	t.mustLock(t.first)
+	t.restart(t.servers[0])
+	_, lost := t.first.work(ttl * 3 / 2)
+	return outcome{workCancelled: lost}
 }
 
 // afterLoss lets the workers compete for a key that Redis has lost.
