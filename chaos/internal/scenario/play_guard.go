@@ -58,11 +58,15 @@ func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
 	s.cfg = cfg
 
 	began, claims := time.Now(), []claim{{a, "warm-up", nil}}
-	hastyErr := hasty.try()
-	err := claims[0].try()
-	if (hastyErr == nil || err == nil) && elapsedSince(began) < guard/4 {
-		s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
+	mustWait := func(c claim, ownGuard time.Duration) error {
+		err := c.try()
+		if err == nil && elapsedSince(began) < ownGuard-tolerance(ownGuard) {
+			s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
+		}
+		return err
 	}
+	_ = mustWait(hasty, guard/2)
+	err := mustWait(claims[0], guard)
 	var refusal *distlock.AcquisitionError
 	hasAsked := errors.As(err, &refusal) && slices.ContainsFunc(refusal.Votes, hasAbstained)
 	if hasAsked && elapsedSince(began) < guard/2 {
