@@ -18,14 +18,21 @@ import (
 func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 	for _, nodes := range []int{1, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
-			intervals := seedCount(t, 4) // with fewer, no fault may hit the leader
-			r, err := sim.Run(t, sim.DrawSchedule(tier.Seed(t), nodes, intervals))
-			require.NoError(t, err)
-			// This includes writes of a deposed leader to the fenced resource.
-			require.Empty(t, r.Verdict.Violations)
-			requireRisingTokens(t, r)
-			requireOneSuccessEach(t, r, intervals)
-			requireReplaced(t, r)
+			// A fault hits one of three clients, so a short schedule may spare the leader. Then a longer
+			// one is played. Fewer than one seed in 10^11 spares it for this many intervals.
+			const enough = 64
+			for intervals := seedCount(t, 4); ; intervals *= 2 {
+				r, err := sim.Run(t, sim.DrawSchedule(tier.Seed(t), nodes, intervals))
+				require.NoError(t, err)
+				// This includes writes of a deposed leader to the fenced resource.
+				require.Empty(t, r.Verdict.Violations)
+				requireRisingTokens(t, r)
+				requireOneSuccessEach(t, r, intervals)
+				if requireReplaced(t, r)["leader"] > 0 {
+					return
+				}
+				require.Less(t, intervals, enough, "no fault has hit the leader")
+			}
 		})
 	}
 }
@@ -76,8 +83,8 @@ func requireOneSuccessEach(t *testing.T, r *sim.Result, intervals int) {
 }
 
 // requireReplaced requires that a client that fails while it leads or runs the job is replaced
-// soon.
-func requireReplaced(t *testing.T, r *sim.Result) {
+// soon. It returns the number of such failures for each key.
+func requireReplaced(t *testing.T, r *sim.Result) map[string]int {
 	t.Helper()
 	var runs []history.Op
 	for _, o := range r.History.Ops {
@@ -104,5 +111,5 @@ func requireReplaced(t *testing.T, r *sim.Result) {
 		}
 	}
 	t.Logf("replaced %v, after %v at most", replaced, slowest)
-	require.Positive(t, replaced["leader"])
+	return replaced
 }
