@@ -18,10 +18,10 @@ func TestMain(m *testing.M) {
 
 // playWith plays a situation with the given program, or with its own if that is nil.
 func playWith(t *testing.T, situation string, program func(*world)) (figures compare.Figures) {
-	s, err := Space.Parse(situation)
+	s, err := Parse(situation)
 	require.NoError(t, err)
 	if program == nil {
-		program = programs[s[compare.Program]]
+		program = programOf(s)
 	}
 	redistest.Virtual(t, func(*testing.T) { figures = newWorld(s, 0).run(program) })
 	return figures

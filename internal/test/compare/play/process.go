@@ -23,6 +23,7 @@ const near = 300 * time.Microsecond
 // rotated by one node, so that processes disagree about which nodes are quick.
 var deployments = map[string][]time.Duration{
 	"one":          {near},
+	"one-far":      {150 * ms},
 	"three":        {near, near, near},
 	"one-distant":  {near, near, 100 * ms},
 	"regions":      {near, 30 * ms, 30 * ms},
@@ -44,6 +45,8 @@ var settings = map[string]setting{
 	"defaults":         {},
 	"read-timeout":     {readTimeout: time.Second},
 	"idle-connections": {idle: 8},
+	"full-pools":       {idle: 20, readTimeout: 30 * time.Second},
+	"long-timeouts":    {Config: distlock.Config{NodeTimeout: 10 * time.Second}, idle: 6, readTimeout: 15 * time.Second},
 	"small-pool":       {maxConns: 3},
 	"many-retries":     {Config: distlock.Config{MaxRetries: 20, MaxRetryDelay: 100 * ms}, readTimeout: time.Second},
 	"node-timeout":     {Config: distlock.Config{NodeTimeout: 150 * ms}},

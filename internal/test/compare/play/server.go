@@ -42,12 +42,20 @@ const (
 	deaf     = "deaf"     // it serves scripts, but rejects subscriptions: by an error, or by closing the connection
 	flush    = "flush"    // it loses its data at the beginning, and each further node a second later
 
+	forgotten   = "forgotten"    // a gateway forgets the connections at the beginning, and new ones work
+	lateReplica = "late-replica" // its replica confirms after replicaLag, and the program has set MinReplicas
+	moving      = "moving"       // a hand-over only releases, as while a Cluster moves the slot
+
+	replicaLag     = 900 * time.Millisecond
 	connectionAge  = 400 * time.Millisecond
 	detourDelay    = 300 * time.Millisecond
 	retransmission = 1400 * time.Millisecond
 	slowShardDelay = 450 * time.Millisecond
 	burstPeriod    = 300 * time.Millisecond
 )
+
+// jumps are troubles in which the round trip suddenly grows to the given time.
+var jumps = map[string]time.Duration{"jump-0.2s": 200 * ms, "jump-0.5s": 500 * ms, "jump-0.9s": 900 * ms}
 
 var troubles = []string{
 	none, refused, restart, hang, pause, dropped, loading, flaky, slow, bursts, lossy, detour,
@@ -160,6 +168,9 @@ func (s *server) dial(ctx context.Context, from *process, roundTrip time.Duratio
 
 // isDead reports whether the network has forgotten l.
 func (s *server) isDead(l *link) bool {
+	if s.trouble == forgotten {
+		return l.opened.Before(s.w.latestEpisode().begins)
+	}
 	return s.trouble == dropped && l.opened.Before(s.w.latestEpisode().ends)
 }
 
@@ -258,6 +269,9 @@ func (s *server) replyTime(l *link) time.Duration {
 	if s.suffers(bursts) {
 		return l.oneWay + burstPeriod - time.Since(s.w.latestEpisode().begins)%burstPeriod
 	}
+	if roundTrip, is := jumps[s.trouble]; is && s.suffers(s.trouble) {
+		return roundTrip - l.oneWay
+	}
 	if s.suffers(detour) {
 		return l.oneWay + min(time.Since(s.w.latestEpisode().begins)/10, detourDelay)
 	}
@@ -307,6 +321,10 @@ func (s *server) run(l *link, words []string) string {
 		s.w.add(compare.ErrorReplies, 1)
 		value = err
 	}
+	if halves, _ := value.([]any); s.suffers(moving) && len(halves) == 2 && halves[0] == int64(1) { // of a hand-over
+		l.node.Evict(nodeTime(), words[3])
+		halves[1] = twin.Error("TRYAGAIN Multiple keys request during rehashing of slot")
+	}
 	// The errors that make a client load a script are no fault.
 	if redis.HasErrorPrefix(err, "NOSCRIPT") {
 		s.misses[words[1]]++
@@ -319,6 +337,12 @@ func (s *server) run(l *link, words []string) string {
 }
 
 func (s *server) waitForReplica(timeout time.Duration) string {
+	if s.suffers(lateReplica) {
+		time.Sleep(min(timeout, replicaLag))
+		if timeout < replicaLag {
+			return encode(int64(0))
+		}
+	}
 	if s.suffers(lagging) {
 		if time.Sleep(min(timeout, time.Until(s.w.latestEpisode().ends))); s.suffers(lagging) {
 			return encode(int64(0))

@@ -9,14 +9,68 @@ import (
 	"github.com/lilith/distlock/internal/test/compare"
 )
 
-// Space has all situations. It lists some values several times, because they are common, or cheap to play.
+// Space has the situations from which samples are taken. It lists some values several times, because they are common,
+// or cheap to play.
 var Space = compare.Space{
 	compare.Program:    append(slices.Sorted(maps.Keys(programs)), "rare", "quiet", "exits"),
 	compare.Trouble:    troubles,
 	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s", recurring},
 	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},
-	compare.Deployment: append(slices.Sorted(maps.Keys(deployments)), "one", "one"),
-	compare.Setting:    append(slices.Sorted(maps.Keys(settings)), "defaults", "defaults", "defaults"),
+	compare.Deployment: append(keysExcept(deployments, onlyAimed[compare.Deployment]), "one", "one"),
+	compare.Setting:    append(keysExcept(settings, onlyAimed[compare.Setting]), "defaults", "defaults", "defaults"),
+}
+
+// onlyAimed has the values that no sample chooses.
+var onlyAimed = compare.Space{
+	compare.Program:    slices.Sorted(maps.Keys(mixtures)),
+	compare.Trouble:    append(slices.Sorted(maps.Keys(jumps)), lateReplica, forgotten, moving),
+	compare.Deployment: {"one-far"},
+	compare.Setting:    {"full-pools", "long-timeouts"},
+}
+
+// Aimed are the situations that belong to each sample, because chance would rarely or never choose them.
+var Aimed = parseAll(
+	"leases/flush/3s/majority/three/defaults", // A renewal must repair a node before the next one loses its data.
+
+	"hurried/jump-0.2s/8s/all/one/defaults",
+	"hurried/jump-0.9s/8s/all/one/idle-connections",
+	"shards/late-replica/8s/all/one/defaults",
+	"steady/late-replica/8s/all/one/defaults",
+	"steady/jump-0.5s/8s/all/one-far/idle-connections",
+	"orders/forgotten/15s/all/one/full-pools",
+	"patient/forgotten/15s/all/one/long-timeouts",
+	"followers/pause/8s/all/one/defaults",
+	"followers/moving/8s/all/one/slow-retries",
+	"overtaken/slow/33s/all/one/defaults",
+	"shutdowns/hang/8s/all/one/idle-connections",
+)
+
+func parseAll(names ...string) []compare.Situation {
+	situations := make([]compare.Situation, len(names))
+	for i, name := range names {
+		situations[i] = must(Parse(name))
+	}
+	return situations
+}
+
+// Parse returns the situation with the given name. It may combine any values, also those that no sample chooses.
+func Parse(name string) (compare.Situation, error) {
+	var all compare.Space
+	for d := range all {
+		all[d] = slices.Concat(Space[d], onlyAimed[d])
+	}
+	return all.Parse(name)
+}
+
+func keysExcept[V any](m map[string]V, except []string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(key string) bool { return slices.Contains(except, key) })
+}
+
+func programOf(s compare.Situation) func(*world) {
+	if mixture, is := mixtures[s[compare.Program]]; is {
+		return mixture
+	}
+	return programs[s[compare.Program]]
 }
 
 // HasTrouble reports whether any node of s is in trouble.

@@ -73,7 +73,7 @@ func (w *world) latestEpisode() (latest episode) {
 
 // Round plays one round. Both builds get the same random numbers in it.
 func Round(s compare.Situation, round int) compare.Figures {
-	return newWorld(s, round).run(programs[s[compare.Program]])
+	return newWorld(s, round).run(programOf(s))
 }
 
 func (w *world) run(program func(*world)) compare.Figures {
@@ -100,7 +100,7 @@ func newWorld(s compare.Situation, round int) *world {
 		},
 	}
 	w.setting.Trace = &distlock.Trace{Acquired: w.onAcquired, Extended: w.onExtended, Ended: w.onEnded}
-	if s[compare.Trouble] == lagging {
+	if s[compare.Trouble] == lagging || s[compare.Trouble] == lateReplica {
 		w.setting.MinReplicas = 1
 	}
 	// The trouble begins just before the second renewal of a lease from the start of the play. Its length

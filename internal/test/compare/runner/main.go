@@ -36,10 +36,6 @@ var (
 	noTrades = flag.Bool("no-trades", false, "also report what is worse on purpose")
 )
 
-// needsRepair is in each sample. Only a quorum shows whether a renewal repairs a node, and only if a majority loses its
-// data in turn. Few samples have that by chance.
-var needsRepair = must(play.Space.Parse("leases/flush/3s/majority/three/defaults"))
-
 func main() {
 	log.SetFlags(0)
 	if flag.Parse(); *serves {
@@ -47,12 +43,12 @@ func main() {
 	}
 	wanted := must(regexp.Compile(*only))
 	isUnwanted := func(s compare.Situation) bool { return !wanted.MatchString(s.String()) }
-	situations, minRounds := slices.DeleteFunc(append(play.Space.Sample(*seed), needsRepair), isUnwanted), 1
+	situations, minRounds := slices.DeleteFunc(append(play.Space.Sample(*seed), play.Aimed...), isUnwanted), 1
 	if flag.NArg() > 0 {
 		situations, minRounds = nil, 12
 	}
 	for _, name := range flag.Args() {
-		situations = append(situations, must(play.Space.Parse(name)))
+		situations = append(situations, must(play.Parse(name)))
 	}
 	worse, sums := judgeAll(situations, minRounds)
 	text, sumsHold := sums.Report()
@@ -127,7 +123,7 @@ func serve(t *testing.T) {
 			if _, err := fmt.Fscanln(input, &name, &round); err != nil {
 				os.Exit(0)
 			}
-			fmt.Printf("%s\n", must(json.Marshal(play.Round(must(play.Space.Parse(name)), round))))
+			fmt.Printf("%s\n", must(json.Marshal(play.Round(must(play.Parse(name)), round))))
 		}
 	})
 }
