@@ -55,7 +55,7 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		case Denied: // the key is another one for ctx
 		default:
 			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
-			a := &acquisition{l: l, ctx: ctx, key: key, called: called, attempts: 1}
+			a := &acquisition{l: l, ctx: ctx, key: h.key, called: called, attempts: 1}
 			return nil, a.errorOf(new(failureOf(&res)), contextErrors(ctx))
 		}
 	}

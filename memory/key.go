@@ -3,6 +3,7 @@ package memory
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -62,7 +63,7 @@ func (s *Server) keyLocked(name string) *key {
 			s.keys = make(map[string]*key)
 		}
 		k = new(key)
-		s.keys[name] = k
+		s.keys[strings.Clone(name)] = k // The caller may reuse the bytes of name.
 	}
 	k.expire(now)
 	return k

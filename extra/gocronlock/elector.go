@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +38,7 @@ var _ gocron.Elector = (*Elector)(nil)
 // Jobs that are due between two leaders are skipped, so use [New] for a job that runs once a day.
 // The package documentation has the details.
 func NewElector(l *distlock.Locker, key string) *Elector {
+	key = strings.Clone(key) // The caller may reuse the bytes of its own string.
 	ctx, cancel := context.WithCancel(context.Background())
 	first, decide := context.WithTimeout(ctx, firstElectionTimeout)
 	e := &Elector{key: key, cancel: cancel, ended: make(chan struct{}), decided: first.Done()}

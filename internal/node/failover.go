@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -22,7 +23,8 @@ type failoverGuard struct {
 }
 
 func failoverGuardOf(cfg distlock.Config) failoverGuard {
-	return failoverGuard{cfg.FailoverGuard, cfg.MinReplicas, cfg.KeyPrefix, scripts.GuardKey(cfg.KeyPrefix, cfg.MinReplicas)}
+	prefix := strings.Clone(cfg.KeyPrefix) // The program may reuse the bytes of its own string.
+	return failoverGuard{cfg.FailoverGuard, cfg.MinReplicas, prefix, scripts.GuardKey(prefix, cfg.MinReplicas)}
 }
 
 // FailoverGuard returns for how long a new master grants no lock.
