@@ -16,7 +16,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "renewals-wait-behind-calls", Breaks: "rule 7, progress",
-		File: "internal/transport/order.go", Old: "r.Expires - never", New: "r.Expires",
+		File: "internal/transport/order.go", Old: "r.LeaseLeft - never", New: "r.LeaseLeft",
 		Test: inTransport + "TestRenewalsGoFirstButLetOtherRequestsTimeOut",
 	},
 	{

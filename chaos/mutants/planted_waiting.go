@@ -13,7 +13,7 @@ var forWaiting = []Mutant{
 	{
 		Name: "wait-ends-without-a-last-try", Breaks: "rule 6, its own bound",
 		File: "internal/retry/plan.go",
-		Old:  "case isOutOfTime && (f.hasAskedAtEndOfWait() || f.Queue.ExpiresWithMany):",
+		Old:  "case isOutOfTime && (f.hasAskedAtEndOfWait() || f.Queue.SkipsLastTry):",
 		New:  "case isOutOfTime:",
 		Test: locker + "TestAWaitEndsWithALastTry",
 	},
@@ -30,7 +30,7 @@ var forWaiting = []Mutant{
 	{
 		Name: "lost-notification-costs-two-seconds", Breaks: "rule 7, progress",
 		File: "internal/retry/plan.go",
-		Old:  "case isHead && awaitsRelease && !f.hasSchedule():",
+		Old:  "case isHead && awaitsRelease && !f.mustFollowBackoff():",
 		New:  "case isHead && awaitsRelease && false:",
 		Test: locker + "TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost",
 	},
@@ -41,7 +41,7 @@ var forWaiting = []Mutant{
 	},
 	{
 		Name: "end-of-an-outage-is-noticed-late", Breaks: "rule 7, progress",
-		File: "internal/retry/plan.go", Old: "if !f.hasSchedule() {", New: "if false {",
+		File: "internal/retry/plan.go", Old: "if !f.mustFollowBackoff() {", New: "if false {",
 		Test: planTable + "a_long_wait_notices_its_end_soon",
 	},
 	{

@@ -75,7 +75,7 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.isRenewal, e.effect.minWait = true, min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	return &Call{op: e, limits: limitsOf(req), expires: leaseLeft(req)}
+	return &Call{op: e, limits: limitsOf(req), leaseLeft: leaseLeft(req)}
 }
 
 func (e *extend) eval(n *Node) scripts.Eval {

@@ -59,7 +59,7 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 	defer w.table.mu.Unlock()
 	q, now := w.queue, clock.Now()
 	facts := retry.Queue{
-		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, ExpiresWithMany: w.sharesLastTry(now),
+		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, SkipsLastTry: w.sharesLastTry(now),
 		BudgetStart: w.budget.start, Attempts: w.sharedAttempts(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
 	}
 	if facts.AskedAt != 0 {

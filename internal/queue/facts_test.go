@@ -71,7 +71,7 @@ func TestFromTheThirdWaitThatRunsOutFollowersShareARecentResult(t *testing.T) {
 			head.failsAgain(retry.Held, "")
 			time.Sleep(age)
 			for i, f := range followers {
-				require.Equal(t, shares && i >= 2, f.Facts().ExpiresWithMany)
+				require.Equal(t, shares && i >= 2, f.Facts().SkipsLastTry)
 				f.givesUp()
 			}
 			cancelAll(head)

@@ -66,20 +66,20 @@ type Queue struct {
 	// follower has shared, or 0. Followers that can skip early retries do not count.
 	NewcomerFailures int
 
-	// ExpiresWithMany means that the wait of this follower is over, and that many others have just run out too. It
+	// SkipsLastTry means that the wait of this follower is over, and that many others have just run out too. It
 	// then takes the head's recent result instead of a last try, because so many last tries would split the vote.
-	ExpiresWithMany bool
+	SkipsLastTry bool
 }
 
-// hasSchedule reports whether the call must keep to the backoff of the Config. It need not if both delays are the
-// defaults and only time limits the call. So a plain Acquire, which counts its retries, has a schedule.
-func (f *Facts) hasSchedule() bool {
+// mustFollowBackoff reports whether the call must keep to the backoff of the Config. It need not if both delays are the
+// defaults and only time limits the call. So a plain Acquire, which counts its retries, must.
+func (f *Facts) mustFollowBackoff() bool {
 	return f.RetryDelayIsSet || f.MaxRetryDelayIsSet || f.Retries != Unlimited
 }
 
 // CanSkipEarlyRetries reports whether the call can rely on a notification, and has time for one retry if that is lost.
 func (f *Facts) CanSkipEarlyRetries() bool {
-	return f.Notifications == OfEachRelease && !f.hasSchedule() && f.Deadline.Sub(f.Now) >= maxUnnoticed
+	return f.Notifications == OfEachRelease && !f.mustFollowBackoff() && f.Deadline.Sub(f.Now) >= maxUnnoticed
 }
 
 // lastTryAt returns when only a last try is left: at the end of the wait, or when the nodes have hung for MaxHang.

@@ -30,8 +30,8 @@ type Limit struct {
 	Retries int           // after the first attempt
 	Until   clock.Instant // the end of WithWait or WaitForLock, when a last try is due; or Never
 
-	// Deadline is Until, or the deadline of the context if that is earlier. It ends nothing, because those two do.
-	// It says how much time the call has left.
+	// Deadline is Until, or the deadline of the context if that is earlier. It is used only for planning.
+	// Until and the context end the call.
 	Deadline clock.Instant
 
 	NodeTimeout time.Duration

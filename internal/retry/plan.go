@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// maxUnnoticed is the longest time that a lost notification or the end of an outage may go unnoticed
-	// by a call without a schedule. slowPollDelay leaves 100 ms of it for the request.
+	// by a call that need not follow its backoff. slowPollDelay leaves 100 ms of it for the request.
 	maxUnnoticed  = time.Second
 	slowPollDelay = 900 * time.Millisecond
 
@@ -45,7 +45,7 @@ func Next(f *Facts) Plan {
 		return Plan{State: Exhausted}
 	case f.Retries == 0:
 		return Plan{State: LastTry}
-	case isOutOfTime && (f.hasAskedAtEndOfWait() || f.Queue.ExpiresWithMany):
+	case isOutOfTime && (f.hasAskedAtEndOfWait() || f.Queue.SkipsLastTry):
 		return Plan{State: Exhausted}
 	case isOutOfTime:
 		return Plan{State: LastTry} // The lock may have become free, or the nodes may be back.
@@ -116,7 +116,7 @@ func (f *Facts) kindOfPause() State {
 		return Outage
 	case isHead && isTaken && getsNoNotification && !f.MaxRetryDelayIsSet:
 		return Polling
-	case isHead && awaitsRelease && !f.hasSchedule():
+	case isHead && awaitsRelease && !f.mustFollowBackoff():
 		return AwaitingRelease
 	}
 	return BackingOff
@@ -135,7 +135,7 @@ func (f *Facts) pause(state State) Plan {
 		delay := max(backoff.First, guardDelay)
 		backoff, jitter = Backoff{First: delay, Max: delay}, jitter.Reduced()
 	case Outage:
-		if !f.hasSchedule() { // Only an attempt finds out that the nodes are back.
+		if !f.mustFollowBackoff() { // Only an attempt finds out that the nodes are back.
 			backoff.Max = slowPollDelay
 		}
 	case AwaitingRelease:

@@ -87,7 +87,7 @@ func TestThePlanOfACall(t *testing.T) {
 		announces  fact = func(f *retry.Facts) { f.Announces = true }
 		followed   fact = func(f *retry.Facts) { f.Queue.IsAlone = false }
 		newcomer   fact = func(f *retry.Facts) { f.Queue.NewcomerFailures = 2 }
-		crowded    fact = func(f *retry.Facts) { f.Queue.ExpiresWithMany = true }
+		crowded    fact = func(f *retry.Facts) { f.Queue.SkipsLastTry = true }
 		busy       fact = func(f *retry.Facts) { f.Queue.Busy = time.Hour }
 		inFlight   fact = func(f *retry.Facts) { f.Queue.AskedAt = after(600 * ms) }
 		inOutage   fact = func(f *retry.Facts) { f.ShareHang(called, called) }

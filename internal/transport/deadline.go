@@ -19,13 +19,13 @@ var ErrTimeout = errors.New("no answer in time")
 // for late timers below the four timeouts that Config.NodeTimeout promises.
 func LongestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 
-// deadline brings movedUpAt up to date, and returns when the wait for r ends.
+// deadline brings lastProgressAt up to date, and returns when the wait for r ends.
 //
 // Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
 // one that is ahead of r. An attempt's wait still ends after its MaxDelay.
 func (r *Request) deadline() instant {
-	r.movedUpAt = max(r.movedUpAt, r.answerAhead())
-	end := max(r.since, r.movedUpAt) + r.longestSilence()
+	r.lastProgressAt = max(r.lastProgressAt, r.answerAhead())
+	end := max(r.since, r.lastProgressAt) + r.longestSilence()
 	if r.isAttempt() {
 		return min(end, max(r.since+r.longestSilence(), r.sentAt+r.MaxDelay))
 	}
@@ -38,11 +38,12 @@ func (r *Request) answerAhead() instant {
 	case r.isUnawaited, r.isCopied: // A slow node of a quorum must build no backlog, and a copy may be stuck again.
 		return 0
 	case r.flight != nil:
-		return r.flight.movedUpAt
-	case r.Expires > 0:
+		return r.flight.lastProgressAt
+	case r.isRenewal():
 		return r.lane.answeredAt
 	}
-	return r.lane.advancedAt // Renewals could keep passing r.
+	// Ignore answers to renewals: they overtake r, and could prolong its wait for ever.
+	return r.lane.advancedAt
 }
 
 // longestSilence returns how long r waits without an answer. Patience only lengthens that.
@@ -66,7 +67,7 @@ func (r *Request) TimeLeft() time.Duration {
 func (r *Request) Unawaited() {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.movedUpAt = max(r.movedUpAt, r.answerAhead())
+	r.lastProgressAt = max(r.lastProgressAt, r.answerAhead())
 	r.isUnawaited, r.Patience = true, 0
 }
 
@@ -106,11 +107,11 @@ func (r *Request) limit() TimeoutError {
 
 // isCrowdedOut reports whether r has spent most of its time behind requests that the server has answered.
 func (r *Request) isCrowdedOut(now instant) bool {
-	movedUpAt := max(r.movedUpAt, r.answerAhead())
+	lastProgressAt := max(r.lastProgressAt, r.answerAhead())
 	if r.flight == nil {
-		movedUpAt = r.lane.answeredAt
+		lastProgressAt = r.lane.answeredAt
 	}
-	return movedUpAt-r.since > now-movedUpAt
+	return lastProgressAt-r.since > now-lastProgressAt
 }
 
 // timeoutError returns the error of r, whose time is over at limit. A request that waits for replicas follows an

@@ -23,8 +23,8 @@ func (l *lane) isFullFor(r *Request) bool {
 
 // rank returns the place of r in a queue. The lowest goes first.
 func (r *Request) rank() instant {
-	if r.Expires > 0 {
-		return r.sentAt + r.Expires - never // before all others
+	if r.isRenewal() {
+		return r.sentAt + r.LeaseLeft - never // before all others
 	}
 	return r.sentAt - r.Waited
 }

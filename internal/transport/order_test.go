@@ -18,7 +18,7 @@ func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
 		s.takes(0, timeout/2)
 		renew := func(expires time.Duration) *call {
 			c := newCall(t.Context())
-			c.Patience, c.Expires = forever, expires
+			c.Patience, c.LeaseLeft = forever, expires
 			s.Send(&c.Request)
 			return c
 		}
@@ -46,7 +46,7 @@ func TestAFloodOfAttemptsLeavesRoomForRenewals(t *testing.T) {
 		}
 		require.ErrorIs(t, (<-last.result).Err, health.ErrOverloaded)
 		renewal := newCall(t.Context())
-		renewal.Expires = time.Second
+		renewal.LeaseLeft = time.Second
 		s.Send(&renewal.Request)
 		require.NoError(t, (<-renewal.result).Err)
 	})

@@ -83,7 +83,7 @@ func TestOneHastyAttemptDoesNotHoldUpRenewals(t *testing.T) {
 		var last *call
 		for range 2000 {
 			last = newCall(t.Context())
-			last.Expires = time.Minute
+			last.LeaseLeft = time.Minute
 			s.Send(&last.Request)
 		}
 		_, took := last.wait()
