@@ -4,12 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
-)
 
-// Close takes at most two seconds. The calls get most of them, and a margin is left for late timers.
-const (
-	closeTime      = 1900 * time.Millisecond
-	closeTimeCalls = 1700 * time.Millisecond
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // Close stops acquiring locks: waiters and later calls fail with [ErrClosed]. Call it before the
@@ -36,9 +32,9 @@ func (l *Locker) Close() error {
 	defer close(l.closed)
 	began := time.Now()
 	l.close(ErrClosed)
-	l.calls.wait(closeTimeCalls)
+	l.calls.wait(retry.CloseTimeOfCalls)
 	if l.timed != nil {
-		return l.timed.CloseBy(began.Add(closeTime))
+		return l.timed.CloseBy(began.Add(retry.CloseTime))
 	}
 	return l.store.Close()
 }

@@ -118,8 +118,7 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 	began := clock.Now()
 	patience, cancel := context.WithTimeout(ctx, min(h.releasePatience(period), h.l.readTimeout))
 	defer cancel()
-	// The least wait leaves enough of four node timeouts for a request of this call.
-	least, cancelLeast := context.WithTimeout(context.Background(), h.l.cfg.nodeTimeoutFor(h.ttl)*5/2)
+	least, cancelLeast := context.WithTimeout(context.Background(), retry.WaitBehindRelease(h.l.cfg.nodeTimeoutFor(h.ttl)))
 	defer cancelLeast()
 	for _, limit := range []context.Context{least, patience} {
 		for r.InFlight != nil && limit.Err() == nil {

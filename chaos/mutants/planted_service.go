@@ -50,7 +50,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "close-waits-for-no-call", Breaks: "rule 8, nothing is left",
-		File: "close.go", Old: "l.calls.wait(closeTimeCalls)", New: "",
+		File: "close.go", Old: "l.calls.wait(retry.CloseTimeOfCalls)", New: "",
 		Test: explorer + "outage-lead",
 	},
 	{

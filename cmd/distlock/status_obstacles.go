@@ -16,6 +16,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -139,7 +140,7 @@ func replicationInfo(ctx context.Context, client redis.UniversalClient, t *conne
 	select {
 	case text := <-info:
 		return text
-	case <-time.After(cmp.Or(4*t.Config.NodeTimeout, 5*time.Second)): // as for other requests
+	case <-time.After(cmp.Or(retry.TimeoutsOnHungNode*t.Config.NodeTimeout, 5*time.Second)): // as for other requests
 		return ""
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -22,7 +23,7 @@ type caller struct {
 }
 
 func (e *examination) caller(server string) caller {
-	return caller{e.client, server, e.timeout * 7 / 2} // what a lock's request gets, with its login
+	return caller{e.client, server, retry.LongestWait(e.timeout)} // what a lock's request gets, with its login
 }
 
 // maxAbandoned bounds the goroutines that repeated checks leave with a server that hangs.

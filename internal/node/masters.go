@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -16,7 +17,7 @@ func (n *Node) masters(ctx context.Context, l limits) ([]transport.Server, error
 		return n.client.Masters(ctx) // does not block
 	}
 	patience := min(l.patience, n.client.ReadTimeout(nil))
-	timer := time.NewTimer(max(transport.LongestWait(l.timeout), patience))
+	timer := time.NewTimer(max(retry.LongestWait(l.timeout), patience))
 	defer timer.Stop()
 	select {
 	case res := <-n.mastersCall.DoChan("", func() (any, error) { return n.client.Masters(context.WithoutCancel(ctx)) }):

@@ -15,10 +15,6 @@ const (
 	// Forever is longer than any wait, and Never is later than any wait ends. Sums with them do not overflow.
 	Forever               = 10 * 365 * 24 * time.Hour
 	Never   clock.Instant = math.MaxInt64 / 2
-
-	// TimeoutsOnHungNode is how many node timeouts a request without a Patience may wait for a hung node, as
-	// Config.NodeTimeout promises.
-	TimeoutsOnHungNode = 4
 )
 
 // A Limit is all that bounds one call. The call works it out once, and its plans, its queue and its requests read it.

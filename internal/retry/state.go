@@ -1,4 +1,5 @@
 // Package retry plans the wait of a call for a lock: [Next] says when the call asks again or that it gives up, and why.
+// It also has the time limits that the layers of the library share (timeout.go).
 //
 // The package knows a failed attempt only as an [Attempt]. It has no key, no Store and no lease, sends nothing, starts
 // no timer and locks nothing.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // This file bounds how long a caller waits for a request, and explains why it had no result in time. The
@@ -14,10 +15,6 @@ import (
 
 // ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
 var ErrTimeout = errors.New("no answer in time")
-
-// LongestWait gives a server one timeout to answer, and two and a half more for a new connection. That leaves a margin
-// for late timers below the four timeouts that Config.NodeTimeout promises.
-func LongestWait(timeout time.Duration) time.Duration { return timeout * 7 / 2 }
 
 // deadline brings lastProgressAt up to date, and returns when the wait for r ends.
 //
@@ -48,9 +45,9 @@ func (r *Request) answerAhead() instant {
 
 // longestSilence returns how long r waits without an answer. Patience only lengthens that.
 func (r *Request) longestSilence() time.Duration {
-	wait := LongestWait(r.Timeout)
+	wait := retry.LongestWait(r.Timeout)
 	if r.wasSilent && r.lane.answeredAt < r.sentAt {
-		wait = r.Timeout * 5 / 4 // Config.NodeTimeout promises one and a half.
+		wait = retry.WaitOnSilentNode(r.Timeout)
 	}
 	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
 }
@@ -85,8 +82,8 @@ func (r *Request) blame(reason error, now instant) error {
 		return r.timeoutError(now, r.limit())
 	}
 	waited := now - r.sentAt
-	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.roundTrip, LongestWait(r.Timeout))) ||
-		r.Waited >= LongestWait(r.Timeout) // an earlier step of the call was
+	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.roundTrip, retry.LongestWait(r.Timeout))) ||
+		r.Waited >= retry.LongestWait(r.Timeout) // an earlier step of the call was
 	isInTrouble := r.lane.state(now).IsSilent() || r.isCrowdedOut(now)
 	if isOverdue || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
 		return r.timeoutError(now, TimeoutError{Missing: NoAnswer, Limit: waited.Round(time.Millisecond), LimitBy: ByContext})
@@ -132,7 +129,7 @@ func (r *Request) hasMasterFailed(now instant) bool {
 	const minDelay = 200 * time.Millisecond // Redis looks for expired waits ten times a second.
 	l, f := r.lane, r.flightAhead()
 	delay := l.window.roundTrip + max(r.Timeout, minDelay)
-	isLate := f != nil && f.isWritten && now > f.since+min(f.replicas.Within, l.readTimeout/2)+delay
+	isLate := f != nil && f.isWritten && now > f.since+l.replicasTime(f.replicas)+delay
 	return l.dialErr != nil || r.stalls > 0 || isLate
 }
 

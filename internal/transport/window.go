@@ -29,9 +29,9 @@ const (
 	firstWindow = 128 // serves a burst to a distant server in a few round trips, and does not swamp a slow one
 	maxWindow   = farFlights * maxPipeline
 
-	maxGrowth = 4               // limits what one answer can prove: a flight may be quick because it has passed others
-	smoothing = 16              // about how many quick answers it takes to forget a longer distance
-	usualTime = 5 * time.Second // go-redis's default ReadTimeout: the callers' time while no attempt waits
+	maxGrowth = 4                  // limits what one answer can prove: a flight may be quick because it has passed others
+	smoothing = 16                 // about how many quick answers it takes to forget a longer distance
+	usualTime = defaultReadTimeout // the callers' time while no attempt waits
 )
 
 // target returns the round trip that the window aims at. A distant server gets twice its distance, or the window

@@ -1,0 +1,47 @@
+package retry
+
+import "time"
+
+// This file has the time limits that several packages share, or that depend on each other. All of them derive from
+// three promises: Config.NodeTimeout, Config.Patience and the two seconds of Locker.Close. The tests of this file
+// state what must hold between them.
+
+// TimeoutsOnHungNode is how many node timeouts a request without a patience may wait for a hung node, as
+// Config.NodeTimeout promises.
+const TimeoutsOnHungNode = 4
+
+// halfTimeoutsPerWait leaves half a node timeout of TimeoutsOnHungNode as a margin for late timers.
+const halfTimeoutsPerWait = 2*TimeoutsOnHungNode - 1
+
+// LongestWait returns how long a request without a patience waits. The server gets one node timeout to answer, and
+// the rest is for a new connection.
+func LongestWait(nodeTimeout time.Duration) time.Duration {
+	return nodeTimeout * halfTimeoutsPerWait / 2
+}
+
+// TimeoutWithin returns the node timeout whose LongestWait is wait.
+func TimeoutWithin(wait time.Duration) time.Duration { return wait / halfTimeoutsPerWait * 2 }
+
+// WaitOnSilentNode replaces LongestWait if the node has not answered the previous request either. It leaves a margin
+// below the one and a half timeouts that Config.NodeTimeout promises.
+func WaitOnSilentNode(nodeTimeout time.Duration) time.Duration { return nodeTimeout * 5 / 4 }
+
+// WaitBehindRelease returns how long a release waits for an earlier one of the same lease, even if its context has
+// ended. That leaves enough of TimeoutsOnHungNode for its own request, which gets WaitOnSilentNode.
+func WaitBehindRelease(nodeTimeout time.Duration) time.Duration { return nodeTimeout * 5 / 2 }
+
+// patienceDivisor leaves half of a lease for the work, or for another try.
+const patienceDivisor = 2
+
+// Patience returns how long a request may wait for a majority if its lease has so much time left.
+func Patience(leaseLeft time.Duration) time.Duration { return leaseLeft / patienceDivisor }
+
+// LeaseLeft is the inverse of Patience. The transport orders renewals by it.
+func LeaseLeft(patience time.Duration) time.Duration { return patience * patienceDivisor }
+
+// The phases of Locker.Close. The first two times count from its call.
+const (
+	CloseTime        = 1900 * time.Millisecond // leaves a margin for late timers
+	CloseTimeOfCalls = 1700 * time.Millisecond // for calls that are ending; the rest is for their clean-up
+	LastAnswersTime  = 100 * time.Millisecond  // at the end of CloseTime, for the final attempt of the clean-up
+)
