@@ -50,6 +50,20 @@ func (c *attemptCounter) newBudget(start clock.Instant) budget {
 	return budget{start: start, attemptsBefore: c.attempts, busyBefore: c.busy}
 }
 
+// allowForPause is called when the attempt in flight ends. If it has hung, the followers keep their retries, as they
+// would have with an attempt of their own. Otherwise all of them would give up, or make their last try together, just
+// when the nodes are back. Limit.MaxHang bounds the time of a hang instead.
+func (q *queue[C, R]) allowForPause(now clock.Instant) {
+	began := q.spent.busySince
+	if began == 0 || now.Sub(began) <= q.head.caller.NodeTimeout { // A hot key must not visit all followers for each lease.
+		return
+	}
+	for _, f := range q.followers {
+		hung := now.Sub(max(began, f.joined)) - f.caller.LongestAttempt()
+		f.budget.start = f.budget.start.Add(max(hung, 0))
+	}
+}
+
 // sharedAttempts returns how many attempts of its queue have ended since w joined.
 func (w *Waiter[C, R]) sharedAttempts() int { return w.queue.spent.attempts - w.budget.attemptsBefore }
 

@@ -78,3 +78,29 @@ func TestFromTheThirdWaitThatRunsOutFollowersShareARecentResult(t *testing.T) {
 		})
 	}
 }
+
+func TestAHangUsesUpNoRetriesOfAFollowerHoweverItEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		permits int
+		ends    func(head *caller)
+	}{
+		"in a timeout":      {1, func(head *caller) { head.failed(retry.Unanswered, ""); head.givesUp() }},
+		"in a refusal":      {1, func(head *caller) { head.failed(retry.Held, ""); head.givesUp() }},
+		"in a grant":        {1, func(head *caller) { head.succeeds() }},
+		"in a permit":       {2, func(head *caller) { head.succeeds() }},
+		"in a cancellation": {1, func(head *caller) { head.givesUp() }},
+	} {
+		withTable(t, func(t *testing.T, tb *table) {
+			mode := func(caller *queue.Caller) { caller.Mode.Permits = c.permits }
+			head := tb.join("head", mode)
+			head.gets(queue.Attempt, 0)
+			time.Sleep(time.Second)
+			follower := tb.join("follower", mode)
+			before := follower.Facts().BudgetStart
+			time.Sleep(3 * time.Second)
+			c.ends(head)
+			require.Equal(t, 3*time.Second-400*ms, follower.Facts().BudgetStart.Sub(before), name)
+			follower.givesUp()
+		})
+	}
+}

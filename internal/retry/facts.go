@@ -57,7 +57,7 @@ type Queue struct {
 	IsAlone bool  // no other call is in the queue
 	Cause   Cause // of the latest failed attempt of a head
 
-	BudgetStart clock.Instant // when the first attempt for the call was due: at once for a head, or one RetryDelay later
+	BudgetStart clock.Instant // when the first attempt for the call was due, plus the hangs that it has followed
 	Attempts    int           // that have ended since the call joined
 	Busy        time.Duration // spent in attempts since the call joined, with the one in flight
 	AskedAt     clock.Instant // start of the attempt in flight, or 0
@@ -100,9 +100,6 @@ func (f *Facts) hasAskedAtEndOfWait() bool {
 	return f.lastUsedRetry() && !askedAt.Before(f.Until)
 }
 
-// requestsPerAttempt is the most that an attempt sends. Nodes that answer need less than a node timeout for each.
-const requestsPerAttempt = 2
-
 // budgetEnd returns when a call in a queue has used up its retries.
 //
 // Followers share the attempts of the head, and wake-ups and new callers cause extra attempts. Counting attempts would
@@ -110,7 +107,7 @@ const requestsPerAttempt = 2
 // queue spends in attempts. That time is capped at what its own attempts could take, or new callers could extend the
 // wait for ever.
 func (f *Facts) budgetEnd() clock.Instant {
-	longestAttempt := requestsPerAttempt * f.NodeTimeout
+	longestAttempt := f.LongestAttempt()
 	busy := min(f.Queue.Busy, longestAttempt+Times(f.Retries, longestAttempt)) // the first attempt and the retries
 	return f.Queue.BudgetStart.Add(f.Backoff.Total(f.Retries) + busy)
 }

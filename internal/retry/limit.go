@@ -58,6 +58,12 @@ func (l *Limit) SetMaxHang(b Backoff, readTimeout time.Duration) {
 	}
 }
 
+// LongestAttempt returns the most that an attempt takes on nodes that answer.
+func (l *Limit) LongestAttempt() time.Duration {
+	const requestsPerAttempt = 2 // at most; each takes less than a node timeout
+	return requestsPerAttempt * l.NodeTimeout
+}
+
 // IsWaitOver reports whether Until has come.
 func (l *Limit) IsWaitOver() bool { return !clock.Now().Before(l.Until) }
 
