@@ -82,6 +82,9 @@ func (f *Facts) retry() Plan {
 	if f.lastUsedRetry() && f.Failures > f.Retries && f.hasUsedBudget(state) {
 		return Plan{State: Exhausted}
 	}
+	if f.Last.Unrequested { // A failed hand-over has probably released the lock, and nobody will notify of that.
+		return Plan{State: state}
+	}
 	p := f.pause(state)
 	p.Delay = min(p.Delay, f.longestPause())
 	return p

@@ -69,6 +69,7 @@ func TestThePlanOfACall(t *testing.T) {
 		split    = retry.Attempt{Cause: retry.Split, Jitter: mostJitter}
 		timedOut = retry.Attempt{Cause: retry.Unanswered, TimedOut: true}
 		refused  = retry.Attempt{Cause: retry.Unanswered}
+		handOver = retry.Attempt{Cause: retry.Unanswered, Unrequested: true}
 		guarded  = retry.Attempt{Cause: retry.Unanswered, InGuard: true, Remaining: time.Minute}
 		jittered = retry.Attempt{Cause: retry.Held, Jitter: mostJitter}
 		foreign  = retry.Attempt{Cause: retry.Held, SilentHolder: true}
@@ -139,6 +140,7 @@ func TestThePlanOfACall(t *testing.T) {
 		"but not that of a long wait":            {facts{long, head, fails(1, timedOut, 5*time.Second)}, retry.Outage, 100 * ms, 0},
 		"a long wait sleeps during a guard":      {facts{long, head, fails(1, guarded, 0)}, retry.Guard, 1700 * ms, 0},
 		"a call with counted retries does not":   {facts{head, fails(1, guarded, 0)}, retry.Outage, 100 * ms, 0},
+		"a failed hand-over is repeated at once": {facts{head, fails(1, handOver, 0)}, retry.Outage, 0, 0},
 		"a hand-over that hangs ends in a try":   {facts{in(retry.Left)}, retry.LastTry, 0, 0},
 		"a wait ends with a try":                 {facts{waits(ms), head, fails(1, held, ms)}, retry.LastTry, 0, 0},
 		"unless its attempt began at the end":    {facts{waits(ms), head, at(ms), fails(1, held, ms)}, retry.Exhausted, 0, 0},
