@@ -89,7 +89,10 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 		"a quorum with short deadlines":   {"three", 1, callsOf("", 500*ms)},
 		"several processes":               {"one", 5, callsOf("", time.Second)},
 	} {
-		served := offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call)
+		served, plays := 0.0, c.processes // With several processes, the order of goroutines changes one play by a sixth.
+		for range plays {
+			served += offer(t, "rare/slow/8s/all/"+c.deployment+"/defaults", c.processes, 4*capacity, c.call) / float64(plays)
+		}
 		require.Greater(t, served, 0.8*capacity, name)
 	}
 }
