@@ -1,6 +1,7 @@
 package distlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,6 +163,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
 		req.Patience, req.Context = h.releasePatience(r.Period), ctx
 	}
+	req.Context = context.WithValue(cmp.Or(req.Context, context.Background()), owner.HeldSince{}, &h.granted)
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in
 		// flight. Assume that one is.

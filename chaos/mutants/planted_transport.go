@@ -6,17 +6,17 @@ const inTransport = "./internal/transport "
 var forTransport = []Mutant{
 	{
 		Name: "newest-request-goes-first", Breaks: "rule 6, its own bound",
-		File: "internal/transport/order.go", Old: "r.sentAt - r.Waited", New: "-r.sentAt",
+		File: "internal/transport/order.go", Old: "r.sentAt - max(r.Waited, r.HeldFor)", New: "-r.sentAt",
 		Test: inTransport + "TestAttemptsKeepTheirOrderWhileAllCanBeServed",
 	},
 	{
 		Name: "further-step-goes-last", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/order.go", Old: "r.sentAt - r.Waited", New: "r.sentAt",
+		File: "internal/transport/order.go", Old: "r.sentAt - max(r.Waited, r.HeldFor)", New: "r.sentAt",
 		Test: inTransport + "TestAFurtherStepGoesByTheAgeOfItsCall",
 	},
 	{
 		Name: "renewals-wait-behind-calls", Breaks: "rule 7, progress",
-		File: "internal/transport/order.go", Old: "r.LeaseLeft - never", New: "r.LeaseLeft",
+		File: "internal/transport/order.go", Old: "r.leaseEnd() - never", New: "r.leaseEnd()",
 		Test: inTransport + "TestRenewalsGoFirstButLetOtherRequestsTimeOut",
 	},
 	{
@@ -31,7 +31,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "w.roundTrip > w.target()", New: "false",
+		File: "internal/transport/window.go", Old: "isTooLarge := w.roundTrip > w.target()", New: "isTooLarge := false",
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
@@ -51,8 +51,8 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "f.backlog <= minWindow &&", New: "false &&",
-		Test: inTransport + "TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow",
+		File: "internal/transport/window.go", Old: "&& w.hasSlowed(f)", New: "&& false",
+		Test: inTransport + "TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem",
 	},
 	{
 		Name: "no-probe-is-sent", Breaks: "rule 7, progress",
@@ -61,7 +61,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "probe-tries-one-connection", Breaks: "rule 7, progress",
-		File: "internal/transport/probe.go", Old: "idle+1,", New: "1,",
+		File: "internal/transport/probe.go", Old: ":= idle+1,", New: ":= 1,",
 		Test: "./internal/test/timeouts TestCallsOutliveDeadIdleConnections",
 	},
 	{

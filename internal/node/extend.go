@@ -7,7 +7,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -28,10 +27,8 @@ type grant struct {
 }
 
 func grantOf(req *distlock.Request) grant {
-	if req.FencingToken == 0 && req.Context != nil {
-		if since, has := req.Context.Value(owner.HeldSince{}).(clock.Instant); has {
-			return grant{age: clock.Since(since)}
-		}
+	if req.FencingToken == 0 {
+		return grant{age: heldFor(req)}
 	}
 	return grant{token: req.FencingToken}
 }

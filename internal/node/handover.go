@@ -21,8 +21,9 @@ func HandOver(req *distlock.Request) *Call {
 	return &Call{
 		op: &handOver{newRelease(req), a},
 		// The release keeps its own timeout, however short the successor's is.
-		limits: limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
-		sets:   a,
+		limits:  limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
+		sets:    a,
+		heldFor: heldFor(req),
 	}
 }
 

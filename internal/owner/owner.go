@@ -73,8 +73,8 @@ func IsShared(token string) bool { return isMarked(token, shared) }
 // process has a shared lease on the key. Waiting writers do not keep such a reader out.
 type NestedReader struct{}
 
-// HeldSince is the key of a value of Request.Context, for the extension of a lease that has no fencing token
-// of its own although writers get one. The value is a clock.Instant at which the lease was held already.
+// HeldSince is the key of a value of Request.Context: a *clock.Instant at which the lease was held already. A release
+// has it, and so has the extension of a lease that has no fencing token of its own although writers get one.
 type HeldSince struct{}
 
 // Waiting returns the token of a wait.

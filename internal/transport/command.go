@@ -96,6 +96,9 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	if c.IsSharded() && (l.direct || waits || avoidsRing) {
 		client = l.server // The program's client would choose a server of its own.
 	}
+	if f.closesAfter > 0 {
+		client = l.server.withTimeout(f.closesAfter)
+	}
 	switch {
 	case waits:
 		l.execAndWait(ctx, client, commands, f.replicas)

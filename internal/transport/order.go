@@ -10,9 +10,12 @@ import (
 // The rule of order: whose turn is it?
 //
 // Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
-// in the connection pool of a plain lock. But if more attempts arrive than the server can run, the oldest would
-// always get its turn too late, and no call would succeed. So an attempt that is late lets the others pass. It
-// is not refused: it leaves when there is room, or fails at a limit of its own.
+// in the connection pool of a plain lock. A release counts from the grant of its lock, so it passes the calls that
+// began during the work.
+//
+// If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
+// succeed. So an attempt that is late lets the others pass. It is not refused: it leaves when there is room, or
+// fails at a limit of its own.
 
 // isFullFor reports whether the queue has no place for r. Attempts get only half of the places, so that a flood
 // of them loses no lease and leaves no key.
@@ -24,9 +27,9 @@ func (l *lane) isFullFor(r *Request) bool {
 // rank returns the place of r in a queue. The lowest goes first.
 func (r *Request) rank() instant {
 	if r.isRenewal() {
-		return r.sentAt + r.LeaseLeft - never // before all others
+		return r.leaseEnd() - never // before all others
 	}
-	return r.sentAt - r.Waited
+	return r.sentAt - max(r.Waited, r.HeldFor)
 }
 
 // enqueue adds a copy of r to the queue.
@@ -36,9 +39,23 @@ func (l *lane) enqueue(r *Request) {
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
+	l.hurryFlights(r)
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
 	l.dispatch()
+}
+
+func (l *lane) queuedRenewals() int {
+	return sort.Search(len(l.queue), func(i int) bool { return !l.queue[i].isRenewal() })
+}
+
+// urgentRenewals returns how many renewals must not wait for the window. The window is an estimate, and hurried
+// callers may have sized it. So a renewal waits only while its lease has twice the time that all queued renewals need.
+func (l *lane) urgentRenewals(now instant) int {
+	renewals := l.queuedRenewals()
+	rounds := time.Duration(2 + renewals/l.window.size) // with the flights under way, and its own
+	safeFrom := now + 2*rounds*l.window.roundTrip
+	return sort.Search(renewals, func(i int) bool { return l.queue[i].leaseEnd() > safeFrom })
 }
 
 // isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If

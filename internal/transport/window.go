@@ -20,6 +20,7 @@ type window struct {
 	callersTime time.Duration // of the latest attempts that were answered
 	roundTrip   time.Duration // of the latest answer, from when its request was written
 	perRequest  time.Duration // that round trip, divided by the requests that were answered in it
+	usualPace   time.Duration // perRequest of the latest answer that met the target, or that has raised it
 	distance    time.Duration // the part of a round trip that a smaller window would not save
 	quickest    time.Duration // the shortest round trip
 }
@@ -47,20 +48,38 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	w.callersTime = cmp.Or(f.callersTime, w.callersTime)
 	w.roundTrip = max(now-f.since, 1)
 	w.quickest = min(cmp.Or(w.quickest, never), w.roundTrip)
+	answered := w.answered - f.answeredBefore
+	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 
+	if w.roundTrip > w.target() && w.hasSlowed(f) {
+		w.distance, w.usualPace = max(w.distance, w.roundTrip), w.perRequest
+	}
 	isTooLarge := w.roundTrip > w.target() // A quick answer never closes it: the server may only have had little to do.
+	if !isTooLarge {
+		w.usualPace = w.perRequest
+	}
 	switch {
 	case w.distance == 0, f.backlog <= minWindow && w.roundTrip > w.distance:
 		w.distance = w.roundTrip
 	case w.roundTrip < w.distance: // It falls slowly, so that jitter does not look like a backlog.
 		w.distance -= (w.distance - w.roundTrip) / smoothing
 	}
-	answered := w.answered - f.answeredBefore
-	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
 	if f.backlog+queued <= minWindow { // Light traffic shows no capacity, so the next burst is treated like the first.
 		w.size = max(w.size, firstWindow)
 	} else if isTooLarge || fits > w.size {
 		w.size = min(max(fits, minWindow), maxWindow)
 	}
+}
+
+// hasSlowed reports whether the answers until f have come at half of their usual rate or less. A backlog makes answers
+// late, but does not lower their rate. So the delay is distance, and sending less would not help.
+func (w *window) hasSlowed(f *flight) bool {
+	switch {
+	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
+		return false
+	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
+		return w.perRequest >= 3*w.usualPace
+	}
+	return w.perRequest >= 2*w.usualPace
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestTheWindowKeepsTheBacklogOutOfASlowServer(t *testing.T) {
@@ -103,5 +105,32 @@ func TestLightTrafficOpensTheWindowAfterAnOverload(t *testing.T) {
 		}
 		_, err := s.offer(100_000, time.Millisecond, 300*time.Millisecond)
 		require.NoError(t, err)
+	})
+}
+
+func TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem(t *testing.T) {
+	const before, after = 150 * time.Millisecond, 500 * time.Millisecond
+	for _, steps := range []time.Duration{1, 20} {
+		withServer(t, func(t *testing.T, s *server) {
+			s.takes(0, before)
+			for step := range steps {
+				time.AfterFunc(3*time.Second+step*before, func() { s.takes(0, before+(after-before)*(step+1)/steps) })
+			}
+			_, err := s.offer(400, 15*time.Second, 5*after)
+			require.NoError(t, err, "in %d steps", steps)
+		})
+	}
+}
+
+func TestConfirmationsDoNotWaitForTheWindow(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		const lag = 500 * time.Millisecond
+		s.replicas = transport.Replicas{Count: 1, Within: 2 * lag}
+		s.takes(0, lag)
+		for range 600 {
+			s.start(t)
+		}
+		time.Sleep(lag * 3 / 2)
+		require.EqualValues(t, 600, s.commands.Load())
 	})
 }

@@ -1,0 +1,99 @@
+package play
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/compare"
+)
+
+// assertNone plays each situation, and asserts that the figure is 0.
+func assertNone(t *testing.T, figure compare.Figure, program func(*world), situations ...string) {
+	t.Helper()
+	for _, situation := range situations {
+		assert.Zero(t, playWith(t, situation, program)[figure], "%s: %s", situation, figure)
+	}
+}
+
+func TestNeitherHurriedCallsNorASuddenDelayCostALease(t *testing.T) {
+	assertNone(t, compare.LostLeases, nil,
+		"hurried/jump-0.2s/8s/all/one/defaults", "hurried/jump-0.9s/8s/all/one/idle-connections",
+		"shards/late-replica/8s/all/one/defaults")
+}
+
+func TestPatientCallsOnDeadConnectionsCostNoLease(t *testing.T) {
+	for _, idle := range []int{6, 20} {
+		assertNone(t, compare.LostLeases, func(w *world) {
+			w.setting.idle = idle
+			patientCallsBesideShortLeases(w)
+		}, "patient/forgotten/15s/all/one/long-timeouts")
+	}
+}
+
+func TestCallsGoOnAfterAGatewayForgetsFullPools(t *testing.T) {
+	figures := playWith(t, "orders/forgotten/8s/all/one/full-pools", nil)
+	assert.Zero(t, figures[compare.LostLeases])
+	assert.Less(t, figures[compare.Failures], 10.0)
+}
+
+func TestDeadConnectionsThatFillTheShareDoNotCostALongReadTimeout(t *testing.T) {
+	const situation = "leases/dropped/0.7s/all/one/full-pools"
+	assertNone(t, compare.LostLeases, func(w *world) {
+		p := w.newProcess()
+		time.Sleep(time.Until(w.begins.Add(ms - 2*time.Second))) // so that its renewal is due in the outage
+		p.do(background, "job", 10*time.Second, distlock.WithTTL(6*time.Second))
+	}, situation)
+	assertNone(t, compare.Failures, nil, situation)
+}
+
+func TestFollowersAreServedAfterAPauseOrAFailedHandOver(t *testing.T) {
+	assertNone(t, compare.Failures, nil, "followers/pause/8s/all/one/defaults", "followers/hang/8s/all/three/defaults")
+	assert.Less(t, playWith(t, "followers/moving/8s/all/one/slow-retries", nil)[compare.LongestCall], 0.2)
+}
+
+func TestAReleasePassesABatchThatBeganDuringTheWork(t *testing.T) {
+	for _, situation := range []string{"overtaken/slow/33s/all/one/defaults", "overtaken/slow/33s/all/three/defaults"} {
+		assert.Less(t, playWith(t, situation, nil)[compare.AfterWork], 2.0, situation)
+	}
+}
+
+func TestAProcessThatExitsInAStallLeavesNoLock(t *testing.T) {
+	assertNone(t, compare.Orphans, nil, "shutdowns/hang/8s/all/one/idle-connections", "shutdowns/hang/8s/all/three/idle-connections")
+	assertNone(t, compare.Orphans, func(w *world) { shutDown(w, "job", 30, 2*time.Second) }, "shutdowns/hang/8s/all/one/full-pools")
+}
+
+func TestAProcessThatExitsInAStallRecordsItsSuccess(t *testing.T) {
+	playWith(t, "rare/hang/8s/all/one/idle-connections", func(w *world) {
+		p := w.newProcess()
+		ctx, stop := context.WithDeadline(background, w.begins.Add(500*ms))
+		defer stop()
+		must(p.locker().Once(ctx, "first", time.Hour, workFor(0)))
+		_, _ = p.locker().Once(ctx, "job", time.Hour, func(ctx context.Context) error {
+			time.Sleep(time.Until(w.begins.Add(ms)))
+			_, _ = p.locker().IsLocked(ctx, "other")
+			return nil
+		}, distlock.WithTTL(5*time.Minute))
+		p.exit()
+		time.Sleep(time.Until(w.ends.Add(time.Second)))
+		assert.True(t, must(w.newProcess().locker().Inspect(background, "job")).Completed)
+	})
+}
+
+// The nodes notify only other processes, so the process that has run the job must wake its own waiters.
+func TestWaitersOfOnceLearnOfASuccessInTheirProcessAtOnce(t *testing.T) {
+	figures := playWith(t, "rare/none/3s/all/one/defaults", func(w *world) {
+		w.setting.RetryDelay, w.setting.MaxRetryDelay = time.Minute, time.Minute
+		l := w.newProcess().locker()
+		for range 5 {
+			w.running.Go(func() {
+				w.call(func() error { _, err := l.Once(background, "report", time.Hour, workFor(time.Second)); return err })
+			})
+		}
+	})
+	assert.EqualValues(t, 5, figures[compare.Successes])
+	assert.Less(t, figures[compare.LongestCall], 1.1)
+}
