@@ -32,9 +32,9 @@ linters:
         - name: unused-parameter
         - name: var-declaration
   exclusions:
-    paths: [internal/test/released/20d5a66] # a list of names, which stays as it was released
+    paths: [internal/test/released/d54d32b] # a list of names, which stays as it was released
 formatters:
   enable:
     - gofumpt
   exclusions:
-    paths: [internal/test/released/20d5a66]
+    paths: [internal/test/released/d54d32b]

@@ -395,3 +395,32 @@ func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
 	redistest.Start(t).Follow(master)
 	requireFields(t, status()["failover_guard"], map[string]any{"reason": "", "remaining_ms": 0.0})
 }
+
+// The tests from here on are for what d54d32b added.
+
+func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
+	master := redistest.Start(t)
+	lock := []string{"--node", master.Addr(), "--node-timeout", "10s", "--key", "my:job"}
+	guard := []string{"--min-replicas", "1", "--failover-guard", "1h"}
+	status := func(flags ...string) map[string]any {
+		var report struct{ Nodes []map[string]any }
+		out := start(t, nil, join([]string{"status", "--json"}, lock, flags)...).endsWith(0)
+		require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+		require.Len(t, report.Nodes, 1)
+		return report.Nodes[0]
+	}
+
+	master.Do("SET", "my:distlock:guard:1", "none 1 3600000")
+	requireFields(t, status(), map[string]any{"note": ""})
+
+	start(t, nil, join([]string{"run"}, lock, guard, []string{"--", "true"})...).endsWith(69)
+	node := status()
+	requireFields(t, node["failover_guard"], map[string]any{"condition": ""})
+	requireFields(t, node["missing_replicas"], map[string]any{"condition": ""})
+
+	for _, replica := range redistest.StartN(t, 3) {
+		replica.Follow(master)
+	}
+	master.AwaitReplicas(3)
+	requireFields(t, status(guard...), map[string]any{"warning": ""})
+}

@@ -16,7 +16,11 @@ import (
 func TestOneVersionContinuesTheOthersFailoverGuard(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, buildWorkers())
-	for _, order := range [][2]string{{format4, current}, {current, format4}} {
+	var orders [][2]string
+	for _, old := range sinceFormat4 {
+		orders = append(orders, [2]string{old, current}, [2]string{current, old})
+	}
+	for _, order := range orders {
 		t.Run(order[0]+", then "+order[1], func(t *testing.T) {
 			t.Parallel()
 			const marker, guard = "distlock:guard:1", "-failover-guard=1h"
