@@ -37,8 +37,8 @@ func TestSimulatedScheduleOfAJobAndALeader(t *testing.T) {
 	}
 }
 
-// requireRisingTokens asks for more than the verdict does, which excuses a smaller token if several clocks
-// are wrong. Here all are, and only a minority of the nodes loses data.
+// requireRisingTokens requires that each owner has a larger token than the one before, unless mayFall
+// excuses it.
 func requireRisingTokens(t *testing.T, r *sim.Result) {
 	t.Helper()
 	last := make(map[string]history.Op)
@@ -47,11 +47,46 @@ func requireRisingTokens(t *testing.T, r *sim.Result) {
 			continue
 		}
 		if earlier := last[o.Key]; earlier.End < o.End {
-			require.Greater(t, o.Fencing, earlier.Fencing, "%s at %v, after %v", o.Key, o.End, earlier.End)
+			if !mayFall(r.History.Injections, earlier, o) {
+				require.Greater(t, o.Fencing, earlier.Fencing, "%s at %v, after %v", o.Key, o.End, earlier.End)
+			}
 			last[o.Key] = o
 		}
 	}
 	require.Contains(t, last, "leader")
+}
+
+// mayFall reports whether docs/operating.md allows later a token that is not above that of earlier: a
+// node has lost the counter between the two grants, and two or more clocks are wrong. The manual's other
+// cases do not occur in a schedule. No counter expires, a lone node keeps its data, and the restart guard
+// is longer than two seconds.
+func mayFall(faults []history.Injection, earlier, later history.Op) bool {
+	isLost, wrongClocks := false, make(map[string]bool)
+	for _, in := range faults {
+		switch {
+		case in.Err != "" || in.Start > later.End:
+		case in.Row == history.ClockForward || in.Row == history.ClockBackward:
+			wrongClocks[in.Node] = true
+		case in.Row == history.CrashMemoryLost && in.Start >= earlier.Start:
+			isLost = true
+		}
+	}
+	return isLost && len(wrongClocks) >= 2
+}
+
+func TestOnlyALostCounterWithTwoWrongClocksExcusesAFallingToken(t *testing.T) {
+	earlier, later := history.Op{Start: 10, End: 11}, history.Op{Start: 20, End: 21}
+	excuses := func(faults ...history.Injection) bool { return mayFall(faults, earlier, later) }
+	ahead := history.Injection{Row: history.ClockForward, Node: "a"}
+	behind := history.Injection{Row: history.ClockBackward, Node: "b"}
+	lossAt := func(at time.Duration) history.Injection {
+		return history.Injection{Row: history.CrashMemoryLost, Start: at, End: at + 5}
+	}
+	require.True(t, excuses(ahead, behind, lossAt(12)))
+	require.False(t, excuses(ahead, ahead, lossAt(12)), "only one clock is wrong")
+	require.False(t, excuses(ahead, behind, lossAt(9)), "the node crashed before the earlier grant")
+	require.False(t, excuses(ahead, behind, lossAt(22)), "the node crashed after the later grant")
+	require.False(t, excuses(ahead, behind, history.Injection{Row: history.NodeCrash, Start: 12}), "no data is lost")
 }
 
 // requireOneSuccessEach requires that the job succeeded exactly once in each interval.
