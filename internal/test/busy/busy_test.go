@@ -3,6 +3,7 @@
 package busy_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -103,6 +104,9 @@ func TestLibraryFailsNoMoreCallsThanAPlainLock(t *testing.T) {
 	}
 	for _, s := range situations {
 		t.Run(s.name(), func(t *testing.T) {
+			if s.program.name == burst.name && s.deadline != noDeadline {
+				s.program.calls = burstSize(t, s)
+			}
 			if !isWorse(t, s, 1) {
 				return
 			}
@@ -120,17 +124,36 @@ func TestLibraryFailsNoMoreCallsThanAPlainLock(t *testing.T) {
 	}
 }
 
+// burstSize returns how many calls the plain lock serves on this machine in half of their deadline. A
+// larger burst may use up the process's CPU, and the library makes no promise for that.
+func burstSize(t *testing.T, s situation) int {
+	t.Helper()
+	// The cost of a call depends on the size of the burst, so each turn starts from the last estimate.
+	// The turns have no deadline, because a call that fails costs less.
+	estimates := make([]int, 3)
+	for i := range estimates {
+		plain := runTurn(t, s, plainSide, noDeadline)
+		perSecond := float64(plain.Calls-plain.Failed) / plain.Took.Seconds()
+		estimates[i] = int(perSecond * s.deadline.Seconds() / 2)
+		require.Positive(t, estimates[i], "the plain lock serves no calls%s", plain.errorNote())
+		s.program.calls = estimates[i]
+	}
+	t.Logf("the plain lock serves %v calls in %v", estimates, s.deadline/2)
+	slices.Sort(estimates)
+	return estimates[len(estimates)/2]
+}
+
 // isWorse gives each lock a turn, logs the results, and reports whether the library failed more calls
 // than it may. The order alternates, so that a rising or falling load does not favour one side.
 func isWorse(t *testing.T, s situation, round int) bool {
 	t.Helper()
 	var library, plain result
 	if round%2 == 1 {
-		plain = runTurn(t, s, plainSide)
-		library = runTurn(t, s, librarySide)
+		plain = runTurn(t, s, plainSide, s.deadline)
+		library = runTurn(t, s, librarySide, s.deadline)
 	} else {
-		library = runTurn(t, s, librarySide)
-		plain = runTurn(t, s, plainSide)
+		library = runTurn(t, s, librarySide, s.deadline)
+		plain = runTurn(t, s, plainSide, s.deadline)
 	}
 	allowed := plain.Failed + allowance(plain)
 	t.Logf("round %d: of %d calls, the plain lock failed %d in %.1f s, the library %d in %.1f s (allowed: %d)%s",

@@ -27,6 +27,8 @@ const turnVariable = "DISTLOCK_BUSY_TURN"
 // program starts, and the result when the last call has returned.
 type turn struct {
 	Situation string
+	Calls     int
+	Deadline  time.Duration
 	Side      side
 	Addrs     []string
 }
@@ -81,9 +83,9 @@ func play(encoded string) error {
 	if err := out.Encode(true); err != nil {
 		return err
 	}
-	errs, began := make([]error, s.program.calls), time.Now()
+	errs, began := make([]error, t.Calls), time.Now()
 	s.program.drive(len(errs), func(i int) {
-		errs[i] = call(do, "job:"+strconv.Itoa(i), s.deadline, s.program.computing)
+		errs[i] = call(do, "job:"+strconv.Itoa(i), t.Deadline, s.program.computing)
 	})
 	return out.Encode(summarize(errs, time.Since(began)))
 }

@@ -42,7 +42,8 @@ const (
 )
 
 // runTurn runs the program of s with one of the locks, in a child process and on new servers.
-func runTurn(t *testing.T, s situation, side side) result {
+// Each call has the given deadline.
+func runTurn(t *testing.T, s situation, side side, deadline time.Duration) result {
 	servers := redistest.StartN(t, s.nodes)
 	addrs := make([]string, len(servers))
 	for i, server := range servers {
@@ -58,7 +59,7 @@ func runTurn(t *testing.T, s situation, side side) result {
 
 	ctx, cancel := context.WithTimeout(t.Context(), turnTimeout)
 	defer cancel()
-	cmd := command(ctx, t, turn{Situation: s.name(), Side: side, Addrs: addrs})
+	cmd := command(ctx, t, turn{Situation: s.name(), Calls: s.program.calls, Deadline: deadline, Side: side, Addrs: addrs})
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
