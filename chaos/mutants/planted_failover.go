@@ -15,7 +15,7 @@ var inFailoverGuard = []Mutant{
 	},
 	{
 		Name: "failover-guard-not-for-readers", Breaks: "I15",
-		File: "internal/node/acquire.go", Old: "&& !a.isTrial }", New: "&& !a.isTrial && !owner.IsShared(a.token) }",
+		File: "internal/node/acquire.go", Old: "&& !a.unguarded }", New: "&& !a.unguarded && !owner.IsShared(a.token) }",
 		Test: explorer + "failover-kinds",
 	},
 	{

@@ -31,10 +31,12 @@ func TestCheckStartsTheFailoverGuardForRunAndStatusShowsIt(t *testing.T) {
 	require.Nil(t, master.Do("GET", marker))
 
 	require.Contains(t, says("check", server, guard, "--prefix", "myapp:"), "locks resume in")
-	require.Regexp(t, "no new locks .*failover guard of 1h0m0s: .*locks resume in 5", says("status", job))
-	require.Regexp(t, `"failover_guard": {.*"remaining_ms": 3\d{6}`, says("status", job, "--json"))
+	require.Regexp(t, "note .*check has started a failover guard.*give --failover-guard", says("status", job))
+	require.Regexp(t, "no new locks .*failover guard of 1h0m0s: .*locks resume in 5", says("status", job, guard))
 	_, stderr := runUnderLock(t, args(job, guard), "echo ran").endsWith(exit.Unavailable)
 	require.Regexp(t, "(?s)within its failover guard.*locks resume in.*--wait", stderr)
+	require.Regexp(t, "no new locks .*failover guard of 1h0m0s: .*locks resume in 5", says("status", job))
+	require.Regexp(t, `"failover_guard": {.*"remaining_ms": 3\d{6}`, says("status", job, "--json"))
 
 	master.Do("SET", marker, fmt.Sprintf("%.40s 1 3600000", master.Do("GET", marker)))
 	require.NotContains(t, says("status", job), "guard")

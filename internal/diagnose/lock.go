@@ -44,7 +44,7 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	if !p.cfg.NoFencing {
 		req.FencingToken = node.NoHint
 	}
-	reply := do(node.Acquire(req))
+	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults
 		p.abstention = reply.Err
 		reply = do(node.AcquireUnguarded(req))

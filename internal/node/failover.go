@@ -31,8 +31,12 @@ func failoverGuardOf(cfg distlock.Config) failoverGuard {
 func (n *Node) FailoverGuard() time.Duration { return n.failover.length }
 
 // addTo returns e with the key and the arguments of lib/failover.lua.
-func (g failoverGuard) addTo(e scripts.Eval) scripts.Eval {
-	return e.WithKey(g.marker).With(millis(g.length), strconv.Itoa(g.replicas))
+func (g failoverGuard) addTo(e scripts.Eval, isTrial bool) scripts.Eval {
+	length := millis(g.length)
+	if isTrial {
+		length = "-" + length
+	}
+	return e.WithKey(g.marker).With(length, strconv.Itoa(g.replicas))
 }
 
 // slotIsMoving stands in for the answer of a script that cannot see both the lock and the marker.
@@ -114,6 +118,7 @@ func (i inspectGuard) parse(_ *Node, answer any) Reply {
 		reply = Reply{Outcome: distlock.Granted}
 	}
 	reply.IsUsed = used == 1
+	reply.Untimed = reply.IsUsed && fields[2] == int64(0)
 	return reply
 }
 

@@ -18,6 +18,7 @@ type Reply struct {
 	Absent   bool // Refused, and no owner has the key
 	Held     bool // of Inspect: an owner has the key
 	IsUsed   bool // of InspectGuard: a process has used the guard on this master
+	Untimed  bool // of InspectGuard: a trial lock has started the guard, and its length is unknown
 	Notified bool // of Release: a waiting process was notified
 	Partial  bool // of Survey: the node has not read all permits
 	Poll     bool // Refused by a holder that will not notify of its release

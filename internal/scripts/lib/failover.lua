@@ -2,7 +2,7 @@
 -- data, for the time of the guard. All leases that it may lack are over by then: see design/failover.md.
 --
 -- KEYS  last: the marker, which is then removed from the local variable KEYS
--- ARGV  the last two: the guard in ms, and MinReplicas
+-- ARGV  the last two: the guard in ms, negated for a trial lock, and MinReplicas
 --
 -- The answer is then {'guarded', ms until it grants, guard}, or {'alone', its replicas, guard} if those are too
 -- few. guard is the one that applies, in ms.
@@ -11,6 +11,9 @@
 --#include lib/replicas.lua
 
 local markerKey, guard, needed = KEYS[#KEYS], ARGV[#ARGV - 1] + 0, ARGV[#ARGV] + 0
+-- A trial lock protects no lease, so its guard is never stored: a typo in it would stop all other processes.
+local isTrial = guard < 0
+guard = math.abs(guard)
 KEYS = {unpack(KEYS, 1, #KEYS - 1)}
 local now, info, marker, err = readMarker(markerKey)
 if err then
@@ -24,12 +27,19 @@ if not marker.isValid then
   -- The old master can confirm leases until its replicas have come here, so the time starts only then. Write
   -- in any case, because only READONLY makes a client leave a server that has become a replica.
   local isAlone = replicas < needed
-  writeMarker(markerKey, isAlone and 'none' or marker.nextID, now, guard)
+  local since, stored = now, guard
+  if isTrial then
+    since = isAlone and marker.since or now -- Otherwise repeated trials would keep a stored guard running.
+    stored = marker.isRunning and marker.guard or 0
+  end
+  writeMarker(markerKey, isAlone and 'none' or marker.nextID, since, stored)
   if isAlone then
     return {'alone', replicas, guard}
   end
   marker.since = now
-elseif marker.isRunning and guard > marker.guard then
+elseif marker.guard == 0 and not isTrial then
+  writeMarker(markerKey, marker.id, marker.since, guard) -- This is the first process since a trial lock.
+elseif marker.isRunning and guard > marker.guard and not isTrial then
   -- Only while it runs: otherwise one process could stop the locks of all others at any later time.
   writeMarker(markerKey, marker.id, marker.since, guard)
 end

@@ -1,6 +1,7 @@
 -- The marker of the failover guard is 'ID SINCE GUARD', and never expires. ID is the master_replid of the
 -- master that has written it, or 'none' if that had too few replicas. SINCE is its clock in ms at that moment.
--- GUARD is the longest guard, in ms, of the processes that have asked before it was over.
+-- GUARD is the longest guard, in ms, of the processes that have asked before it was over. It is 0 if only
+-- trial locks have asked.
 
 -- readMarker returns the server's clock in ms, its INFO, and the marker. A missing marker reads as one that
 -- was over long ago. If the guard cannot work on this server, the marker is nil, and an error reply follows.

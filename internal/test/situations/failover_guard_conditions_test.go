@@ -160,6 +160,58 @@ func TestALongerGuardDoesNotStartAFinishedOneAgain(t *testing.T) {
 	require.NoError(t, lockOnce(short, "k"))
 }
 
+func TestCheckLengthensNobodysWait(t *testing.T) {
+	t.Parallel()
+	master, typo := redistest.Start(t), guardedConfig()
+	typo.TTL, typo.FailoverGuard, typo.RestartGuard = 30*time.Hour, 30*time.Hour, 30*time.Hour
+	short, long := twoGuards(t, master)
+	// Released versions wait for the stored guard too, so the test reads the marker itself.
+	requireStored := func(cfg distlock.Config, guard time.Duration) (findings string) {
+		t.Helper()
+		findings = findingsOf(t, cfg, master.Client())
+		require.Regexp(t, fmt.Sprintf(`^\w+ \d+ %d$`, guard.Milliseconds()), master.Do("GET", marker))
+		return findings
+	}
+	failOver := func() { master.Do("SET", marker, "c0ffee"+fmt.Sprint(master.Do("GET", marker))) }
+
+	// The master lacks replicas.
+	requireStored(typo, 0)
+	requireGuarded(t, tryOnce(short, "k"), "has 0 of 1 replicas")
+	setMarkersAge(master, time.Minute)
+	before := master.Do("GET", marker)
+	requireStored(typo, time.Hour)
+	require.Equal(t, before, master.Do("GET", marker), "checks must not keep a stored guard alive")
+
+	// The guard is due, and then runs.
+	addReplica(t, master)
+	master.Do("DEL", marker)
+	require.Contains(t, requireStored(typo, 0), "failover guard of 30h0m0s")
+	setMarkersAge(master, time.Hour/2+time.Second)
+	requireGuarded(t, tryOnce(short, "k"), "locks resume in 29m")
+	requireStored(typo, time.Hour)
+
+	// The longest guard of a process still applies to all, also on the next master.
+	require.ErrorContains(t, tryOnce(long, "k"), "locks resume in 4h29m")
+	for _, cfg := range []distlock.Config{guardedConfig(), typo} {
+		requireStored(cfg, 5*time.Hour)
+		failOver()
+		requireStored(cfg, 5*time.Hour)
+	}
+	require.Contains(t, requireStored(guardedConfig(), 5*time.Hour), "failover guard of 5h0m0s")
+
+	// The guard is over, and does not pass to the next master.
+	setMarkersAge(master, 6*time.Hour)
+	requireStored(typo, 5*time.Hour)
+	failOver()
+	requireStored(typo, 0)
+
+	// The first process comes after its own guard. A later one with a longer guard waits alone.
+	setMarkersAge(master, 2*time.Hour+time.Second)
+	require.NoError(t, whenAvailable(func() error { return lockOnce(short, "k") }))
+	require.ErrorContains(t, tryOnce(long, "k"), "locks resume in 2h59m")
+	require.NoError(t, lockOnce(short, "k"))
+}
+
 // findingsOf returns what Check says about the server, one finding a line.
 func findingsOf(t *testing.T, cfg distlock.Config, client redis.UniversalClient) string {
 	var lines []string
@@ -188,7 +240,7 @@ func TestCheckKnowsTheConditionsOfTheFailoverGuard(t *testing.T) {
 	require.Regexp(t, "advice: .*locks resume in", found)
 	require.Regexp(t, "advice: .*a failover may lose completion records of Once", found)
 	require.NotRegexp(t, "locks that are held|no majority|:0:|priority is", found)
-	ageMarker(t, master, 2*time.Hour)
+	setMarkersAge(master, 2*time.Hour)
 	require.NotContains(t, findings(), "locks resume")
 
 	master.Do("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-info")
