@@ -28,15 +28,16 @@ type ClusterOptions struct {
 	// servers: FLUSHALL, SCRIPT FLUSH, CONFIG, ACL, DEBUG, and clock jumps of all keys.
 	AllowDestructive bool
 
-	// Prefix is the prefix of the keys that clock jumps may change on existing servers without
+	// Prefix is the prefix of the keys that faults may change on existing servers without
 	// AllowDestructive. The keys that the library keeps for a lock, such as {key}:fence, are
-	// included.
+	// included. Clock jumps need a Prefix. Other data with the prefix is spared: see [Connect].
 	Prefix string
 
 	// TLSConfig, if not nil, has the CA certificates and the client certificate with which [Connect]
 	// reaches servers whose URLs begin with rediss://.
 	TLSConfig *tls.Config
 
+	ownsPrefix  bool // Prefix has the random ID of a run, so all keys with it are that run's
 	serverNames bool // nodes have the names of existing servers instead of those of their proxies
 }
 

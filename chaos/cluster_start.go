@@ -73,9 +73,14 @@ func Processes(tb testing.TB, n int) *Cluster {
 
 // Connect puts a proxy in front of each existing server. The URLs are those of redis.ParseURL. It
 // neither stops the servers nor changes their configuration: the proxies simulate crashes, freezes
-// and errors. So a node never loses data, and its run_id never changes. Clock jumps change only
-// keys with the options' Prefix, unless AllowDestructive is set. Close the cluster after use; the
-// servers keep running.
+// and errors. So a node never loses data, and its run_id never changes. Close the cluster after
+// use; the servers keep running.
+//
+// Without AllowDestructive, faults change only keys that have the options' Prefix and whose content
+// shows that this library has written them, in whichever program. An expiring UUID counts as a lock
+// if it has a fencing counter, or the library's mark "-d15c-". So faults miss the exclusive locks of
+// a Locker with both NoFencing and NoWakeups. One random UUID in 65,536 has the mark by chance, so
+// set a Prefix that excludes such data. Commands that you pass to [Node.Do] get no check of content.
 func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
 	logins, err := parseURLs(urls, o.TLSConfig)
 	if err != nil {
@@ -86,7 +91,7 @@ func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
 
 func connect(logins []*redis.Options, o ClusterOptions) (*Cluster, error) {
 	c, err := startCluster(len(logins), o, func(i int) (server.Server, error) {
-		return &server.Existing{Login: logins[i], Prefix: o.Prefix, AllowDestructive: o.AllowDestructive}, nil
+		return &server.Existing{Login: logins[i], Prefix: o.Prefix, OwnsPrefix: o.ownsPrefix, AllowDestructive: o.AllowDestructive}, nil
 	}, nil)
 	if err != nil {
 		return nil, err

@@ -140,6 +140,15 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 		}
 	}
 	heal := func(ctx context.Context) error {
+		if sharedServer(n) != nil { // Another program may have stored data under this name meanwhile.
+			_, err := n.Do(ctx, "hdel", key, "owner")
+			if err == nil || strings.Contains(err.Error(), "WRONGTYPE") {
+				return nil
+			}
+			if !errors.Is(err, ErrUnsupported) { // A user without +hdel must still get rid of the hash.
+				return err
+			}
+		}
 		// The hash may be gone. Then a lock is a string, or a sorted set of readers, and must stay.
 		// Unlike TYPE, every user of locks may run these commands.
 		for _, read := range [][]any{{"get", key}, {"zrange", key, 0, 0}} {

@@ -21,13 +21,13 @@ type nodeKeys struct {
 }
 
 // keysOf returns the keys of locks on a node. If w has a method Prefix, it returns only keys with
-// that prefix.
+// that prefix. It leaves out other programs' data on a shared server.
 func keysOf(ctx context.Context, w World, n Node) (k nodeKeys, err error) {
 	prefix := ""
 	if p, ok := w.(interface{ Prefix() string }); ok {
 		prefix = p.Prefix()
 	}
-	var counters []string
+	var present []string
 	for cursor := "0"; ; {
 		answer, err := n.Do(ctx, "scan", cursor, "match", "*"+server.EscapeGlob(prefix)+"*", "count", 1000)
 		if err != nil {
@@ -39,30 +39,49 @@ func keysOf(ctx context.Context, w World, n Node) (k nodeKeys, err error) {
 		}
 		names, _ := page[1].([]any)
 		for _, name := range names {
-			counters = k.add(fmt.Sprint(name), prefix, counters)
+			if key := fmt.Sprint(name); server.IsOf(prefix, key) {
+				present = append(present, key)
+			}
 		}
 		if cursor = fmt.Sprint(page[0]); cursor == "0" {
 			break
 		}
 	}
-	for _, list := range []*[]string{&k.all, &k.held, &counters} {
-		slices.Sort(*list)
-		*list = slices.Compact(*list) // SCAN may return a key twice
+	slices.Sort(present)
+	present = slices.Compact(present) // SCAN may return a key twice
+	changeable := present
+	if s := sharedServer(n); s != nil {
+		changeable, err = s.Changeable(ctx, present)
+		if err != nil {
+			return k, fmt.Errorf("chaos: reading the keys on %s: %w", n.Name(), err)
+		}
 	}
+	var counters []string
+	for _, key := range changeable {
+		counters = k.add(key, prefix, counters)
+	}
+	slices.Sort(counters)
 	for _, lock := range counters {
-		if _, there := slices.BinarySearch(k.held, lock); !there {
+		if _, there := slices.BinarySearch(present, lock); !there {
 			k.free = append(k.free, lock)
 		}
 	}
 	return k, nil
 }
 
-// add adds a key to the list it belongs to, if it is a lock's. It returns counters with the lock
+// sharedServer returns the server of n if faults must spare other programs' data on it, or nil.
+func sharedServer(n Node) *server.Existing {
+	if n, ok := n.(*node); ok {
+		if s, ok := n.s.(*server.Existing); ok && s.IsShared() {
+			return s
+		}
+	}
+	return nil
+}
+
+// add adds a key to the list it belongs to. It returns counters with the lock
 // appended if the key is a fencing counter.
 func (k *nodeKeys) add(name, prefix string, counters []string) []string {
-	if !server.IsOf(prefix, name) {
-		return counters
-	}
 	k.all = append(k.all, name)
 	if !check.IsCompanion(name) {
 		k.held = append(k.held, name)

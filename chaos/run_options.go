@@ -236,7 +236,9 @@ func (o *Options) cluster(prefix string, random bool) (*Cluster, error) {
 	case o.Processes:
 		return StartProcesses(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	case o.hasServers():
-		return connect(o.logins, ClusterOptions{Prefix: prefix, AllowDestructive: random && o.AllowDestructive, serverNames: true})
+		return connect(o.logins, ClusterOptions{
+			Prefix: prefix, AllowDestructive: random && o.AllowDestructive, ownsPrefix: true, serverNames: true,
+		})
 	default:
 		return StartEmbedded(o.Nodes, ClusterOptions{TLS: random && !o.Plain})
 	}

@@ -104,10 +104,11 @@ func TestClockJumpOfExistingServersChangesOnlyThePrefix(t *testing.T) {
 	direct := servers.Nodes()[0]
 	n := connect(t, servers, chaos.ClusterOptions{Prefix: "lock:"}).Nodes()[0]
 	const other, mine = 600_000, 60_000
-	do(t, direct, "SET", "other", "1", "PX", other)
-	do(t, direct, "SET", "{other}:lock:", "1", "PX", other)
-	for _, key := range []string{"lock:a", "{lock:a}:fence", "{5}lock:}b:fence"} {
-		do(t, direct, "SET", key, "1", "PX", mine)
+	const token, counter = "0b0e7c1e-d15c-4b6c-9d8e-1a2b3c4d5e6f", "1700000000000000"
+	do(t, direct, "SET", "other", token, "PX", other)
+	do(t, direct, "SET", "{other}:lock:", token, "PX", other)
+	for key, value := range map[string]string{"lock:a": token, "{lock:a}:fence": counter, "{5}lock:}b:fence": counter} {
+		do(t, direct, "SET", key, value, "PX", mine)
 	}
 	require.NoError(t, n.JumpClock(t.Context(), time.Minute))
 	require.Equal(t, int64(2), do(t, direct, "DBSIZE"))

@@ -16,6 +16,7 @@ import (
 type Existing struct {
 	Login            *redis.Options
 	Prefix           string // of the keys that faults may change
+	OwnsPrefix       bool   // no other program has keys with the Prefix
 	AllowDestructive bool   // faults may change all keys and settings
 
 	client *redis.Client
@@ -67,13 +68,22 @@ func (f *Existing) Remember(context.Context) error { return ErrUnsupported }
 
 // Jump implements [Server].
 func (f *Existing) Jump(ctx context.Context, by time.Duration) error {
+	prefix := f.Prefix
 	switch {
 	case f.AllowDestructive:
-		return jumpPrefix(ctx, f.client, by, "")
+		prefix = ""
 	case f.Prefix == "":
 		return fmt.Errorf("%w: it would change all keys; set Prefix or AllowDestructive", ErrUnsupported)
 	}
-	return jumpPrefix(ctx, f.client, by, f.Prefix)
+	keys, err := Keys(ctx, f.client, prefix)
+	if err != nil {
+		return err
+	}
+	keys, err = f.Changeable(ctx, keys)
+	if err != nil {
+		return err
+	}
+	return jumpKeys(ctx, f.client, by, keys)
 }
 
 // SetClock implements [Server].

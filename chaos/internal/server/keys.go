@@ -54,12 +54,8 @@ return 0`
 	return client.Eval(ctx, script, nil, by.Milliseconds()).Err()
 }
 
-// jumpPrefix changes the TTLs of the keys with a prefix. It does not block a server with many keys.
-func jumpPrefix(ctx context.Context, client *redis.Client, by time.Duration, prefix string) error {
-	keys, err := Keys(ctx, client, prefix)
-	if err != nil {
-		return err
-	}
+// jumpKeys changes the TTLs of the keys. It does not block a server with many keys.
+func jumpKeys(ctx context.Context, client *redis.Client, by time.Duration, keys []string) error {
 	for page := range slices.Chunk(keys, pageSize) {
 		if err := client.Eval(ctx, jumpFunction+"jump(KEYS) return 0", page, by.Milliseconds()).Err(); err != nil {
 			return err
