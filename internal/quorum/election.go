@@ -36,6 +36,7 @@ type election struct {
 	tally       tally
 	replies     []node.Reply // see isMissing
 	hasReplied  []bool       // for each node, also after the election is closed
+	spare       [7]bool      // the memory of hasReplied, for the usual numbers of nodes
 	allNodes    bool         // wait for every node, also if the verdict is certain
 	waitReports bool         // wait calls onVote for the replies that are missing now, and add does not
 	verdict     distlock.Verdict
@@ -50,14 +51,15 @@ func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, heal
 
 func (s *Store) newElection(req *distlock.Request, on subject) *election {
 	n := len(s.nodes)
-	return &election{
+	e := &election{
 		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: req.Key, began: time.Now(),
 		repeated: req.Repeated, onVote: req.OnVote,
 		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: health.ErrNotAwaited}}, n),
 		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late
-		hasReplied:  make([]bool, n),
 		done:        make(chan struct{}),
 	}
+	e.hasReplied = slices.Grow(e.spare[:0], n)[:n]
+	return e
 }
 
 // ask asks all nodes and returns the verdict once it is certain, the time for all nodes is over, or
