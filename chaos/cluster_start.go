@@ -78,9 +78,9 @@ func Processes(tb testing.TB, n int) *Cluster {
 //
 // Without AllowDestructive, faults change only keys that have the options' Prefix and whose content
 // shows that this library has written them, in whichever program. An expiring UUID counts as a lock
-// if it has a fencing counter, or the library's mark "-d15c-". So faults miss the exclusive locks of
-// a Locker with both NoFencing and NoWakeups. One random UUID in 65,536 has the mark by chance, so
-// set a Prefix that excludes such data. Commands that you pass to [Node.Do] get no check of content.
+// if it has a fencing counter. With a Prefix, the library's mark "-d15c-" is enough, which one random
+// UUID in 65,536 has too. So with NoFencing, faults find exclusive locks only with a Prefix and
+// without NoWakeups. Commands that you pass to [Node.Do] get no check of content.
 func Connect(urls []string, o ClusterOptions) (*Cluster, error) {
 	logins, err := parseURLs(urls, o.TLSConfig)
 	if err != nil {

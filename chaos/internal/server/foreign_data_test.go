@@ -35,6 +35,10 @@ func addForeignData(s *redistest.Server, prefix string) (read func() map[any]any
 		{"SET", prefix + "import:success", id},
 		{"SET", prefix + "letter:dead:" + id, ""},
 	}
+	if prefix == "" {
+		lasting = append(lasting, []any{"SET", scripts.GuardKey("shop:", 1), "none 1700000000000 30000"})
+		expiring = append(expiring, []any{"SET", "marked-by-chance", "0b0e7c1e-d15c-4b6c-9d8e-1a2b3c4d5e6f"})
+	}
 	all := append(lasting, expiring...)
 	for _, command := range all {
 		s.Do(command...)
@@ -65,7 +69,7 @@ func addLocks(t *testing.T, s *redistest.Server, prefix string) (held []any) {
 		return h
 	}
 	acquire("named", distlock.Config{Owner: "host"})
-	acquire("unfenced", distlock.Config{NoFencing: true})
+	acquire("unfenced", distlock.Config{NoFencing: prefix != ""}) // Without a prefix, only its counter shows a lock.
 	acquire("polled", distlock.Config{NoWakeups: true})
 	acquire("read", distlock.Config{}, distlock.WithShared())
 	for _, key := range []string{"free", "customer"} {

@@ -28,7 +28,7 @@ func (f *Existing) Changeable(ctx context.Context, keys []string) ([]string, err
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !found.isOfLock(key) }), nil
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !found.isOfLock(key, f.Prefix != "") }), nil
 }
 
 // A content is the start of a string, or the first member of a sorted set.
@@ -77,12 +77,14 @@ var (
 	tombstoneName = regexp.MustCompile(`\{.+\}.*:dead:(.+)$`)
 )
 
-// isOfLock reports whether key is one of those in design/format.md.
-func (c contents) isOfLock(key string) bool {
+// isOfLock reports whether key is one of those in design/format.md. Without a prefix, the keys are those of all
+// programs. The marker of a guard may then be another service's, and some of a million sessions have the library's
+// mark by chance.
+func (c contents) isOfLock(key string, hasPrefix bool) bool {
 	v := c[key]
 	switch {
 	case !v.expires:
-		return markerName.MatchString(key) && markerValue.MatchString(v.text)
+		return hasPrefix && markerName.MatchString(key) && markerValue.MatchString(v.text)
 	case v.isSet:
 		return owner.OfValue(v.text) == owner.Readers || strings.HasPrefix(v.text, scripts.ChannelPrefix)
 	case v.text == "":
@@ -90,7 +92,8 @@ func (c contents) isOfLock(key string) bool {
 		return match != nil && owner.Notifies(match[1])
 	case owner.IsValue(v.text):
 		// A session or another library's lock may be an expiring UUID too.
-		return owner.Notifies(v.text) || c.isCounter(scripts.FenceKey(key))
+		isMarked := hasPrefix && owner.Notifies(v.text)
+		return isMarked || c.isCounter(scripts.FenceKey(key))
 	}
 	return c.isCounter(key)
 }
