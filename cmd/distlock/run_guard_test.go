@@ -30,8 +30,10 @@ func TestCheckStartsTheFailoverGuardForRunAndStatusShowsIt(t *testing.T) {
 	require.Contains(t, says("status", job, guard), "locks resume 1h0m0s after the next attempt")
 	require.Nil(t, master.Do("GET", marker))
 
+	master.Do("SET", marker, "none 0 0") // as check leaves it on a master without replicas
+	require.Regexp(t, "note .*give --failover-guard", says("status", job))
 	require.Contains(t, says("check", server, guard, "--prefix", "myapp:"), "locks resume in")
-	require.Regexp(t, "note .*check has started a failover guard.*give --failover-guard", says("status", job))
+	require.Regexp(t, "note .*check has used a failover guard.*give --failover-guard", says("status", job))
 	require.Regexp(t, "no new locks .*failover guard of 1h0m0s: .*locks resume in 5", says("status", job, guard))
 	_, stderr := runUnderLock(t, args(job, guard), "echo ran").endsWith(exit.Unavailable)
 	require.Regexp(t, "(?s)within its failover guard.*locks resume in.*--wait", stderr)

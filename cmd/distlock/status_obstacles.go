@@ -96,8 +96,8 @@ func obstaclesOf(ctx context.Context, client redis.UniversalClient, t *connect.T
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
 		o.Note = "the failover guard cannot be read: " + output.Printable(strings.ReplaceAll(output.Error(marker.Err), "\n", " "))
-	case marker.Untimed:
-		o.Note = "check has started a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
+	case marker.LacksTime:
+		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
 	case marker.Outcome == distlock.Abstained && hasGuard:
 		o.Guard = &guardReport{marker.Err.Error(), millis(marker.VotesIn), ifGuarded}
 	case marker.Outcome == distlock.Abstained:

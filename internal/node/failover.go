@@ -118,7 +118,7 @@ func (i inspectGuard) parse(_ *Node, answer any) Reply {
 		reply = Reply{Outcome: distlock.Granted}
 	}
 	reply.IsUsed = used == 1
-	reply.Untimed = reply.IsUsed && fields[2] == int64(0)
+	reply.LacksTime = reply.IsUsed && fields[2] == int64(0)
 	return reply
 }
 

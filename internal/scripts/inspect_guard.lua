@@ -22,7 +22,8 @@ end
 if marker.isRunning or guard == 0 then
   guard = math.max(guard, marker.guard)
 end
-local used = (marker.isValid or marker.isRunning and marker.id == 'none') and 1 or 0
+local isOfTrial = guard == 0 -- The marker exists, and has no guard.
+local used = (marker.isValid or (marker.isRunning or isOfTrial) and marker.id == 'none') and 1 or 0
 local replicas = countReplicas(info)
 if guard == 0 or marker.isValid and now > marker.since + guard then
   return {'over', 0, guard, used}
