@@ -54,8 +54,9 @@ func (c *attemptCounter) newBudget(start clock.Instant) budget {
 // would have with an attempt of their own. Otherwise all of them would give up, or make their last try together, just
 // when the nodes are back. Limit.MaxHang bounds the time of a hang instead.
 func (q *queue[C, R]) allowForPause(now clock.Instant) {
+	const shortestHang = 10 * time.Millisecond // A hot key must not visit all of its followers for each lease.
 	began := q.spent.busySince
-	if began == 0 || now.Sub(began) <= q.head.caller.NodeTimeout { // A hot key must not visit all followers for each lease.
+	if began == 0 || now.Sub(began) < shortestHang {
 		return
 	}
 	for _, f := range q.followers {

@@ -39,23 +39,24 @@ func (l *lane) enqueue(r *Request) {
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
-	l.hurryFlights(r)
+	l.capTimeouts(r)
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
 	l.dispatch()
 }
 
-func (l *lane) queuedRenewals() int {
-	return sort.Search(len(l.queue), func(i int) bool { return !l.queue[i].isRenewal() })
+// renewalsEndingBy returns how many queued renewals have a lease that ends by then. They are the first in the queue.
+func (l *lane) renewalsEndingBy(end instant) int {
+	return sort.Search(len(l.queue), func(i int) bool { return !l.queue[i].isRenewal() || l.queue[i].leaseEnd() > end })
 }
+
+func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 
 // urgentRenewals returns how many renewals must not wait for the window. The window is an estimate, and hurried
 // callers may have sized it. So a renewal waits only while its lease has twice the time that all queued renewals need.
 func (l *lane) urgentRenewals(now instant) int {
-	renewals := l.queuedRenewals()
-	rounds := time.Duration(2 + renewals/l.window.size) // with the flights under way, and its own
-	safeFrom := now + 2*rounds*l.window.roundTrip
-	return sort.Search(renewals, func(i int) bool { return l.queue[i].leaseEnd() > safeFrom })
+	rounds := time.Duration(2 + l.queuedRenewals()/l.window.size) // with the flights under way, and its own
+	return l.renewalsEndingBy(now + 2*rounds*l.window.roundTrip)
 }
 
 // isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If

@@ -20,7 +20,7 @@ type window struct {
 	callersTime time.Duration // of the latest attempts that were answered
 	roundTrip   time.Duration // of the latest answer, from when its request was written
 	perRequest  time.Duration // that round trip, divided by the requests that were answered in it
-	usualPace   time.Duration // perRequest of the latest answer that met the target, or that has raised it
+	usualPace   time.Duration // perRequest of the latest answer that met the target, or that hasSlowed has taken for distance
 	distance    time.Duration // the part of a round trip that a smaller window would not save
 	quickest    time.Duration // the shortest round trip
 }

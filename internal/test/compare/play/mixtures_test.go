@@ -25,6 +25,16 @@ func TestNeitherHurriedCallsNorASuddenDelayCostALease(t *testing.T) {
 		"shards/late-replica/8s/all/one/defaults")
 }
 
+func TestLeasesThatCannotBeSavedCostNoOthers(t *testing.T) {
+	const short = 50
+	figures := playWith(t, "rare/jump-0.9s/8s/all/one/idle-connections", func(w *world) {
+		p := w.newProcess()
+		w.running.Go(func() { service{leases: short, ttl: 2500 * ms}.playIn(p) })
+		service{leases: 300, ttl: 5 * time.Second}.playIn(p)
+	})
+	assert.LessOrEqual(t, figures[compare.LostLeases], float64(short))
+}
+
 func TestPatientCallsOnDeadConnectionsCostNoLease(t *testing.T) {
 	for _, idle := range []int{6, 20} {
 		assertNone(t, compare.LostLeases, func(w *world) {
