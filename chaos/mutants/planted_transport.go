@@ -46,7 +46,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "distance-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "2*w.distance", New: "0",
+		File: "internal/transport/window.go", Old: "2*max(w.distance, w.detour)", New: "0",
 		Test: inTransport + "TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow",
 	},
 	{

@@ -20,9 +20,14 @@ type window struct {
 	callersTime time.Duration // of the latest attempts that were answered
 	roundTrip   time.Duration // of the latest answer, from when its request was written
 	perRequest  time.Duration // that round trip, divided by the requests that were answered in it
-	usualPace   time.Duration // perRequest of the latest answer that met the target, or that hasSlowed has taken for distance
 	distance    time.Duration // the part of a round trip that a smaller window would not save
 	quickest    time.Duration // the shortest round trip
+
+	// See noteDetour for these fields.
+	usualPace     time.Duration // perRequest of the latest answer that met the target, or that showed a detour
+	wasOverloaded bool          // the latest answer that met the target had requests waiting both in the server and in the queue
+	detour        time.Duration // a longer distance that a later flight has yet to confirm, or 0
+	detourAt      instant       // when it was seen
 }
 
 const (
@@ -39,7 +44,7 @@ const (
 // could not grow. That ends at three quarters of the callers' time, because the backlog of other processes also
 // looks like distance. But no target is near the quickest round trip, which no window could reach.
 func (w *window) target() time.Duration {
-	return max(w.callersTime/8, min(2*w.distance, w.callersTime*3/4), w.quickest*3/2)
+	return max(w.callersTime/8, min(2*max(w.distance, w.detour), w.callersTime*3/4), w.quickest*3/2)
 }
 
 // recordAnswer adapts the window to the answer to f, behind which so many requests are queued.
@@ -51,15 +56,12 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 
-	if w.roundTrip > w.target() && w.hasSlowed(f) {
-		w.distance, w.usualPace = max(w.distance, w.roundTrip), w.perRequest
-	}
+	w.noteDetour(f, queued, now)
 	isTooLarge := w.roundTrip > w.target() // A quick answer never closes it: the server may only have had little to do.
-	if !isTooLarge {
-		w.usualPace = w.perRequest
-	}
+
+	hadNoBacklog := max(f.backlog, answered) <= minWindow // Later flights may have passed f during its login.
 	switch {
-	case w.distance == 0, f.backlog <= minWindow && w.roundTrip > w.distance:
+	case w.distance == 0, hadNoBacklog && w.detour == 0 && w.roundTrip > w.distance:
 		w.distance = w.roundTrip
 	case w.roundTrip < w.distance: // It falls slowly, so that jitter does not look like a backlog.
 		w.distance -= (w.distance - w.roundTrip) / smoothing
@@ -72,11 +74,35 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	}
 }
 
+// noteDetour takes a late answer for distance if no backlog explains it. A pause of the server looks the same, so the
+// distance lasts only if the first flight that is written afterwards takes about as long.
+func (w *window) noteDetour(f *flight, queued int, now instant) {
+	if w.detour > 0 && f.since >= w.detourAt {
+		if w.roundTrip >= w.detour*2/3 {
+			w.distance = max(w.distance, w.detour)
+		}
+		w.detour = 0
+	}
+	isLate := w.roundTrip > w.target()
+	if isLate && w.hasSlowed(f) {
+		w.detour, w.detourAt = w.roundTrip, now
+	} else if isLate {
+		return
+	}
+	w.usualPace = w.perRequest
+	if w.detour == 0 {
+		showsBacklog := w.roundTrip > max(w.distance*3/2, w.target()/4)
+		w.wasOverloaded = showsBacklog && 2*queued > f.backlog
+	}
+}
+
 // hasSlowed reports whether the answers until f have come at half of their usual rate or less. A backlog makes answers
-// late, but does not lower their rate. So the delay is distance, and sending less would not help.
+// late, but does not lower their rate. So sending less would not help.
 func (w *window) hasSlowed(f *flight) bool {
 	switch {
 	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
+		return false
+	case w.wasOverloaded && w.roundTrip > 2*w.target(): // A server at its limit has paused, and must not get more.
 		return false
 	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
 		return w.perRequest >= 3*w.usualPace

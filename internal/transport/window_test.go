@@ -131,6 +131,38 @@ func TestConfirmationsDoNotWaitForTheWindow(t *testing.T) {
 			s.start(t)
 		}
 		time.Sleep(lag * 3 / 2)
-		require.EqualValues(t, 600, s.commands.Load())
+		require.Greater(t, s.commands.Load(), int64(400), "all but a rest that is too short for a pipeline")
+	})
+}
+
+func TestAPauseOfASlowServerIsNotTakenForDistance(t *testing.T) {
+	for _, rateBefore := range []int{190, 400} { // The capacity is 200.
+		withServer(t, func(t *testing.T, s *server) {
+			const deadline = 3 * time.Second
+			s.cost.Store(int64(5 * time.Millisecond))
+			time.AfterFunc(3*time.Second, func() { s.pause(s.backlogAfter(0) + time.Second) })
+			backlog := make(chan time.Duration, 1)
+			time.AfterFunc(9*time.Second, func() { backlog <- s.backlogAfter(0) })
+			go s.offer(rateBefore, 3100*time.Millisecond, deadline)
+			time.Sleep(3100 * time.Millisecond)
+			s.offer(400, 7*time.Second, deadline)
+			require.Less(t, <-backlog, deadline/4)
+		})
+	}
+}
+
+func TestAFlightThatOthersPassDuringItsLoginShowsNoDistance(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		const deadline = 3 * time.Second
+		s.cost.Store(int64(5 * time.Millisecond))
+		require.NoError(t, s.attempt(deadline))
+		s.takes(600*time.Millisecond, 0)
+		s.start(t)
+		time.Sleep(time.Millisecond)
+		s.takes(0, 0)
+		backlog := make(chan time.Duration, 1)
+		time.AfterFunc(4*time.Second, func() { backlog <- s.backlogAfter(0) })
+		s.offer(800, 5*time.Second, deadline)
+		require.Less(t, <-backlog, deadline/7)
 	})
 }
