@@ -60,6 +60,20 @@ func TestDeadConnectionsThatFillTheShareDoNotCostALongReadTimeout(t *testing.T) 
 	assertNone(t, compare.Failures, nil, situation)
 }
 
+func TestADistantMasterIsFoundAfterAnOutageHasFilledTheShare(t *testing.T) {
+	assertNone(t, compare.LostLeases, func(w *world) {
+		w.newProcess().do(background, "job", time.Minute)
+	}, "rare/dropped/8s/all/one-far/full-pools")
+}
+
+func TestProbesBeyondTheShareLeaveConnectionsToTheProgramsReads(t *testing.T) {
+	assert.Less(t, playWith(t, "stream/pause/15s/all/one/full-pools", nil)[compare.OwnCommand], 0.01)
+}
+
+func TestUnpipelinedRenewalsKeepUpWithAReplicaThatLags(t *testing.T) {
+	assertNone(t, compare.LostLeases, service{leases: 21, ttl: 6 * time.Second}.play, "rare/late-replica/15s/all/one/no-pipelining")
+}
+
 func TestFollowersAreServedAfterAPauseOrAFailedHandOver(t *testing.T) {
 	assertNone(t, compare.Failures, nil, "followers/pause/8s/all/one/defaults", "followers/hang/8s/all/three/defaults")
 	assert.Less(t, playWith(t, "followers/moving/8s/all/one/slow-retries", nil)[compare.LongestCall], 0.2)
