@@ -97,7 +97,10 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 		client = l.server // The program's client would choose a server of its own.
 	}
 	if f.isLastResort {
-		client = l.server.withTimeout(lastResortTimeout)
+		// If a Cluster has replaced the master, only the program's client finds the new one.
+		if server, _ := c.ServerOf(f.requests[0].Key()); server == l.server {
+			client = server.withTimeout(lastResortTimeout)
+		}
 	}
 	switch {
 	case waits:
