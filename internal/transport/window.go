@@ -24,10 +24,9 @@ type window struct {
 	quickest    time.Duration // the shortest round trip
 
 	// See noteDetour for these fields.
-	usualPace     time.Duration // perRequest of the latest answer that met the target, or that showed a detour
-	wasOverloaded bool          // the latest answer that met the target had requests waiting both in the server and in the queue
-	detour        time.Duration // a longer distance that a later flight has yet to confirm, or 0
-	detourAt      instant       // when it was seen
+	usualPace time.Duration // the mean perRequest of the latest answers that met the target
+	detour    time.Duration // a longer distance that a later flight has yet to confirm, or 0
+	detourAt  instant       // when it was seen
 }
 
 const (
@@ -56,7 +55,7 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 
-	w.noteDetour(f, queued, now)
+	w.noteDetour(f, answered, now)
 	isTooLarge := w.roundTrip > w.target() // A quick answer never closes it: the server may only have had little to do.
 
 	hadNoBacklog := max(f.backlog, answered) <= minWindow // Later flights may have passed f during its login.
@@ -76,23 +75,18 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 
 // noteDetour takes a late answer for distance if no backlog explains it. A pause of the server looks the same, so the
 // distance lasts only if the first flight that is written afterwards takes about as long.
-func (w *window) noteDetour(f *flight, queued int, now instant) {
+func (w *window) noteDetour(f *flight, answered int, now instant) {
 	if w.detour > 0 && f.since >= w.detourAt {
 		if w.roundTrip >= w.detour*2/3 {
 			w.distance = max(w.distance, w.detour)
 		}
 		w.detour = 0
 	}
-	isLate := w.roundTrip > w.target()
-	if isLate && w.hasSlowed(f) {
-		w.detour, w.detourAt = w.roundTrip, now
-	} else if isLate {
-		return
-	}
-	w.usualPace = w.perRequest
-	if w.detour == 0 {
-		showsBacklog := w.roundTrip > max(w.distance*3/2, w.target()/4)
-		w.wasOverloaded = showsBacklog && 2*queued > f.backlog
+	if w.roundTrip <= w.target() {
+		// Weight f by its length. A lone request that is answered just after a long pipeline shows far too high a rate.
+		w.usualPace += (w.perRequest - w.usualPace) * time.Duration(len(f.requests)) / time.Duration(answered)
+	} else if w.hasSlowed(f) {
+		w.detour, w.detourAt, w.usualPace = w.roundTrip, now, w.perRequest
 	}
 }
 
@@ -101,8 +95,6 @@ func (w *window) noteDetour(f *flight, queued int, now instant) {
 func (w *window) hasSlowed(f *flight) bool {
 	switch {
 	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
-		return false
-	case w.wasOverloaded && w.roundTrip > 2*w.target(): // A server at its limit has paused, and must not get more.
 		return false
 	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
 		return w.perRequest >= 3*w.usualPace
