@@ -10,8 +10,8 @@ import (
 // The rule of order: whose turn is it?
 //
 // Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
-// in the connection pool of a plain lock. A release counts from the grant of its lock, so it passes the calls that
-// began during the work.
+// in the connection pool of a plain lock. In a long queue, a release counts from the grant of its lock, so it passes
+// the calls that began during the work.
 //
 // If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
 // succeed. So an attempt that is late lets the others pass. It is not refused: it leaves when there is room, or
@@ -22,6 +22,13 @@ import (
 func (l *lane) isFullFor(r *Request) bool {
 	const maxQueued = 1 << 17 // bounds the memory of a lane
 	return len(l.queue) >= maxQueued || r.isAttempt() && len(l.queue) >= maxQueued/2
+}
+
+// isQueueLong reports whether a release should pass the calls that began during its work. In a shorter queue it keeps
+// its turn, or a wave of releases would make the attempts miss their deadlines.
+func (l *lane) isQueueLong() bool {
+	const long = 2 * time.Second // as long as Close waits for a release
+	return time.Duration(len(l.queue))*l.window.perRequest > long
 }
 
 // rank returns the place of r in a queue. The lowest goes first.

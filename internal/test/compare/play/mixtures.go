@@ -82,6 +82,10 @@ func followersThatJoinInTheTrouble(w *world) {
 	}
 }
 
+// surplusKeys begins the keys of calls that only make load. Most are cancelled in the end, so the waits of the others
+// would show only which of them a library serves first.
+const surplusKeys = "surplus:"
+
 // releaseBehindALaterBatch has a call during whose work more jobs begin than a slow server can serve.
 func releaseBehindALaterBatch(w *world) {
 	p := w.newProcess()
@@ -90,7 +94,7 @@ func releaseBehindALaterBatch(w *world) {
 	time.Sleep(time.Until(w.begins))
 	w.running.Go(func() {
 		for i := 0; i < 400 && sleep(batch, w.scriptTime/3); i++ {
-			w.running.Go(func() { _ = p.locker().Do(batch, ownKey(i), workFor(0)) })
+			w.running.Go(func() { _ = p.locker().Do(batch, fmt.Sprint(surplusKeys, i), workFor(0)) })
 		}
 	})
 	p.do(background, "order", 5*time.Second)

@@ -192,7 +192,9 @@ func (w *world) hasRightSentinel(err error) bool {
 }
 
 func (w *world) onAcquired(e distlock.Event) {
-	w.average(compare.MeanGrant, e.Elapsed)
+	if !strings.HasPrefix(e.Key, surplusKeys) {
+		w.average(compare.MeanGrant, e.Elapsed)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.renewedAt[e.Token] = time.Now()
