@@ -51,7 +51,12 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "&& w.hasSlowed(f)", New: "&& false",
+		File: "internal/transport/window.go", Old: "hadNoBacklog &&", New: "hadNoBacklog && false &&",
+		Test: inTransport + "TestAClosedWindowLearnsALongerDistance",
+	},
+	{
+		Name: "detour-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window.go", Old: "w.hasSlowed(f)", New: "false",
 		Test: inTransport + "TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem",
 	},
 	{

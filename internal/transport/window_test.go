@@ -166,3 +166,12 @@ func TestAFlightThatOthersPassDuringItsLoginShowsNoDistance(t *testing.T) {
 		require.Less(t, <-backlog, deadline/7)
 	})
 }
+
+func TestAClosedWindowLearnsALongerDistance(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.cost.Store(int64(10 * time.Millisecond))
+		time.AfterFunc(3*time.Second, func() { s.cost.Store(0); s.takes(0, 300*time.Millisecond) })
+		served, _ := s.offer(200, 20*time.Second, time.Second)
+		require.Greater(t, served, 200*20*7/10)
+	})
+}

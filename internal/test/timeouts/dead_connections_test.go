@@ -1,7 +1,9 @@
 package timeouts_test
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,4 +61,28 @@ func TestCallsOutliveDeadIdleConnections(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The probes have used up the library's share of the frozen master's connections when the Cluster replaces it.
+func TestAWaitingCallFindsANewMasterBeforeALongReadTimeout(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 2)
+		var master atomic.Int64
+		cluster := redis.NewClusterClient(&redis.ClusterOptions{
+			NewClient: func(o *redis.Options) *redis.Client {
+				return redistest.Connect(t, &redis.Options{Addr: o.Addr, PoolSize: 6, PipelinePoolSize: 1, ReadTimeout: time.Minute})
+			},
+			ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+				return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: servers[master.Load()].Addr()}}}}, nil
+			},
+			ReadTimeout: time.Minute,
+		})
+		t.Cleanup(func() { _ = cluster.Close() })
+		l := newLocker(t, distlock.Config{TTL: time.Minute}, cluster)
+		require.NoError(t, second(l.TryAcquire(background, "first")))
+		servers[0].Freeze()
+		defer servers[0].Thaw()
+		time.AfterFunc(10*time.Second, func() { master.Store(1) })
+		require.NoError(t, second(l.TryAcquire(background, "job")))
+	})
 }

@@ -90,6 +90,22 @@ func TestAProcessThatExitsInAStallLeavesNoLock(t *testing.T) {
 	assertNone(t, compare.Orphans, func(w *world) { shutDown(w, "job", 30, 2*time.Second) }, "shutdowns/hang/8s/all/one/full-pools")
 }
 
+func TestAHungServerGetsNoMoreReleasesThanTheWindow(t *testing.T) {
+	playWith(t, "batch/hang/3s/all/one/full-pools", func(w *world) {
+		l, handles := w.newProcess().locker(), make([]*distlock.Handle, 300)
+		for i := range handles { // one after the other, so that the window stays at 128
+			handles[i] = must(l.Acquire(background, ownKey(i)))
+		}
+		time.Sleep(time.Until(w.begins.Add(ms)))
+		before := w.add(compare.Requests, 0)
+		for _, h := range handles {
+			w.running.Go(func() { _ = h.Release(background) })
+		}
+		time.Sleep(2 * time.Second)
+		assert.LessOrEqual(t, w.add(compare.Requests, 0)-before, 128.0+23, "the window, and a probe on each connection")
+	})
+}
+
 func TestAProcessThatExitsInAStallRecordsItsSuccess(t *testing.T) {
 	playWith(t, "rare/hang/8s/all/one/idle-connections", func(w *world) {
 		p := w.newProcess()
