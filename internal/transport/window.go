@@ -24,9 +24,10 @@ type window struct {
 	quickest    time.Duration // the shortest round trip
 
 	// See noteDetour for these fields.
-	usualPace time.Duration // the mean perRequest of the latest answers that met the target
-	detour    time.Duration // a longer distance that a later flight has yet to confirm, or 0
-	detourAt  instant       // when it was seen
+	usualPace     time.Duration // the mean perRequest of the latest answers that met the target
+	wasOverloaded bool          // at the latest of them, requests waited both in the server and in the queue
+	detour        time.Duration // a longer distance that a later flight has yet to confirm, or 0
+	detourAt      instant       // when it was seen
 }
 
 const (
@@ -55,7 +56,7 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	answered := w.answered - f.answeredBefore
 	w.perRequest = max(w.roundTrip/time.Duration(answered), 1)
 
-	w.noteDetour(f, answered, now)
+	w.noteDetour(f, answered, queued, now)
 	isTooLarge := w.roundTrip > w.target() // A quick answer never closes it: the server may only have had little to do.
 
 	hadNoBacklog := max(f.backlog, answered) <= minWindow // Later flights may have passed f during its login.
@@ -75,7 +76,7 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 
 // noteDetour takes a late answer for distance if no backlog explains it. A pause of the server looks the same, so the
 // distance lasts only if the first flight that is written afterwards takes about as long.
-func (w *window) noteDetour(f *flight, answered int, now instant) {
+func (w *window) noteDetour(f *flight, answered, queued int, now instant) {
 	if w.detour > 0 && f.since >= w.detourAt {
 		if w.roundTrip >= w.detour*2/3 {
 			w.distance = max(w.distance, w.detour)
@@ -85,6 +86,8 @@ func (w *window) noteDetour(f *flight, answered int, now instant) {
 	if w.roundTrip <= w.target() {
 		// Weight f by its length. A lone request that is answered just after a long pipeline shows far too high a rate.
 		w.usualPace += (w.perRequest - w.usualPace) * time.Duration(len(f.requests)) / time.Duration(answered)
+		showsBacklog := time.Duration(answered)*w.usualPace > max(w.distance*3/2, w.target()/4)
+		w.wasOverloaded = showsBacklog && queued > w.size && w.detour == 0
 	} else if w.hasSlowed(f) {
 		w.detour, w.detourAt, w.usualPace = w.roundTrip, now, w.perRequest
 	}
@@ -95,6 +98,8 @@ func (w *window) noteDetour(f *flight, answered int, now instant) {
 func (w *window) hasSlowed(f *flight) bool {
 	switch {
 	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
+		return false
+	case w.wasOverloaded: // The server has more likely paused or become slower, and must not get a longer backlog.
 		return false
 	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
 		return w.perRequest >= 3*w.usualPace

@@ -175,3 +175,15 @@ func TestAClosedWindowLearnsALongerDistance(t *testing.T) {
 		require.Greater(t, served, 200*20*7/10)
 	})
 }
+
+func TestAnOverloadedServerThatSlowsDownIsNotTakenForDistant(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		const deadline = 4 * time.Second
+		s.cost.Store(int64(3 * time.Millisecond))
+		time.AfterFunc(3*time.Second, func() { s.cost.Store(int64(8 * time.Millisecond)) })
+		backlog := make(chan time.Duration, 1)
+		time.AfterFunc(9*time.Second, func() { backlog <- s.backlogAfter(0) })
+		s.offer(600, 10*time.Second, deadline)
+		require.Less(t, <-backlog, deadline/4)
+	})
+}
