@@ -10,7 +10,7 @@ import (
 // The rule of order: whose turn is it?
 //
 // Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
-// in the connection pool of a plain lock. In a long queue, a release counts from the grant of its lock, so it passes
+// in the connection pool of a plain lock. Behind a batch, a release counts from the grant of its lock, so it passes
 // the calls that began during the work.
 //
 // If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
@@ -24,11 +24,18 @@ func (l *lane) isFullFor(r *Request) bool {
 	return len(l.queue) >= maxQueued || r.isAttempt() && len(l.queue) >= maxQueued/2
 }
 
-// isQueueLong reports whether a release should pass the calls that began during its work. In a shorter queue it keeps
-// its turn, or a wave of releases would make the attempts miss their deadlines.
-func (l *lane) isQueueLong() bool {
+// hasBatch reports whether a release should pass the calls that began during its work: patient attempts would keep it
+// waiting for long. Otherwise it keeps its turn, or a wave of releases would make attempts miss their deadlines.
+func (l *lane) hasBatch() bool {
 	const long = 2 * time.Second // as long as Close waits for a release
-	return time.Duration(len(l.queue))*l.window.perRequest > long
+	return time.Duration(l.patient)*l.window.perRequest > long
+}
+
+// countPatient notes that r enters the queue, or leaves it if n is -1.
+func (l *lane) countPatient(r *Request, n int) {
+	if r.usefulFor > usualTime {
+		l.patient += n
+	}
 }
 
 // rank returns the place of r in a queue. The lowest goes first.
@@ -46,6 +53,7 @@ func (l *lane) enqueue(r *Request) {
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
+	l.countPatient(r, 1)
 	l.capTimeouts(r)
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
@@ -123,6 +131,7 @@ func (l *lane) dropIfUseless(r *Request, now instant) bool {
 	if !r.isUseless(now) {
 		return false
 	}
+	l.countPatient(r, -1)
 	err := ErrUnwanted
 	if !r.isWithdrawn {
 		err = r.timeoutError(now, r.limit())

@@ -147,14 +147,14 @@ func TestWithdrawnRequestsEndWithoutAGoroutineEach(t *testing.T) {
 func TestAWaveOfReleasesDoesNotStarveAttempts(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.cost.Store(int64(3 * time.Millisecond))
-		for i := range 1500 {
+		for i := range 3300 {
 			time.AfterFunc(time.Duration(i)*2200*time.Microsecond, func() {
 				release := newCall(t.Context())
 				release.HeldFor = time.Minute
 				s.Send(&release.Request)
 			})
 		}
-		_, err := s.offer(10, 4*time.Second, 2500*time.Millisecond)
+		_, err := s.offer(10, 8*time.Second, 4*time.Second)
 		require.NoError(t, err)
 	})
 }
