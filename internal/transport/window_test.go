@@ -187,3 +187,23 @@ func TestAnOverloadedServerThatSlowsDownIsNotTakenForDistant(t *testing.T) {
 		require.Less(t, <-backlog, deadline/4)
 	})
 }
+
+func TestRenewalsThatPassAClosedWindowDoNotStarveOtherRequests(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		for i := range 2000 {
+			time.AfterFunc(2*time.Second+time.Duration(i)*15*time.Millisecond, func() {
+				renewal := newCall(t.Context())
+				renewal.Patience, renewal.LeaseLeft = 2*time.Second, 4*time.Second
+				s.Send(&renewal.Request)
+			})
+		}
+		s.cost.Store(int64(10 * time.Millisecond))
+		go s.offer(200, 3*time.Second, time.Second) // closes the window
+		time.Sleep(3 * time.Second)
+		s.cost.Store(0)
+		s.takes(0, 900*time.Millisecond)
+		s.offer(20, 6*time.Second, 4*time.Second)
+		_, err := s.offer(20, 10*time.Second, 4*time.Second)
+		require.NoError(t, err)
+	})
+}
