@@ -56,7 +56,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "detour-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "w.hasSlowed(f)", New: "false",
+		File: "internal/transport/detour.go", Old: "w.showsDetour(f, now)", New: "false",
 		Test: inTransport + "TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem",
 	},
 	{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -198,4 +199,29 @@ func (c *call) wait() (transport.Result, time.Duration) {
 		}
 	}
 	return c.GiveUp(transport.ErrTimeout), time.Since(began)
+}
+
+// renew sends renewals at a rate for the given time, and returns how long the slowest one took.
+func (s *server) renew(rate int, lasts, leaseLeft time.Duration) time.Duration {
+	took := make([]time.Duration, int(lasts.Seconds()*float64(rate)))
+	var calls sync.WaitGroup
+	for i := range took {
+		calls.Go(func() {
+			c := newCall(context.Background())
+			c.Patience, c.LeaseLeft = time.Minute, leaseLeft
+			s.Send(&c.Request)
+			_, took[i] = c.wait()
+		})
+		time.Sleep(time.Second / time.Duration(rate))
+	}
+	calls.Wait()
+	return slices.Max(took)
+}
+
+// longestBacklog watches the server for the given time, and returns the longest backlog that it has had.
+func (s *server) longestBacklog(lasts time.Duration) (longest time.Duration) {
+	for end := time.Now().Add(lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		longest = max(longest, s.backlogAfter(0))
+	}
+	return longest
 }

@@ -23,11 +23,7 @@ type window struct {
 	distance    time.Duration // the part of a round trip that a smaller window would not save
 	quickest    time.Duration // the shortest round trip
 
-	// See noteDetour for these fields.
-	usualPace     time.Duration // the mean perRequest of the latest answers that met the target
-	wasOverloaded bool          // at the latest of them, requests waited both in the server and in the queue
-	detour        time.Duration // a longer distance that a later flight has yet to confirm, or 0
-	detourAt      instant       // when it was seen
+	trend // see detour.go
 }
 
 const (
@@ -67,42 +63,17 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 		w.distance -= (w.distance - w.roundTrip) / smoothing
 	}
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
+	if w.wasBusy && w.target() > 2*max(w.distance, w.detour) && !isTooLarge {
+		fits = min(fits, int(w.target()/max(w.usualPace, 1)))
+	}
+	// A short flight that is written just before a long one is answered shows a rate that a busy server does not have.
+	isNear := w.target()/2 > max(w.distance, w.detour)
+	if w.wasBusy && isNear && !isTooLarge {
+		fits = min(fits, int(w.target()/w.usualPace))
+	}
 	if f.backlog+queued <= minWindow { // Light traffic shows no capacity, so the next burst is treated like the first.
 		w.size = max(w.size, firstWindow)
 	} else if isTooLarge || fits > w.size {
 		w.size = min(max(fits, minWindow), maxWindow)
 	}
-}
-
-// noteDetour takes a late answer for distance if no backlog explains it. A pause of the server looks the same, so the
-// distance lasts only if the first flight that is written afterwards takes about as long.
-func (w *window) noteDetour(f *flight, answered, queued int, now instant) {
-	if w.detour > 0 && f.since >= w.detourAt {
-		if w.roundTrip >= w.detour*2/3 {
-			w.distance = max(w.distance, w.detour)
-		}
-		w.detour = 0
-	}
-	if w.roundTrip <= w.target() {
-		// Weight f by its length. A lone request that is answered just after a long pipeline shows far too high a rate.
-		w.usualPace += (w.perRequest - w.usualPace) * time.Duration(len(f.requests)) / time.Duration(answered)
-		showsBacklog := time.Duration(answered)*w.usualPace > max(w.distance*3/2, w.target()/4)
-		w.wasOverloaded = showsBacklog && queued > w.size && w.detour == 0
-	} else if w.hasSlowed(f) {
-		w.detour, w.detourAt, w.usualPace = w.roundTrip, now, w.perRequest
-	}
-}
-
-// hasSlowed reports whether the answers until f have come at half of their usual rate or less. A backlog makes answers
-// late, but does not lower their rate. So sending less would not help.
-func (w *window) hasSlowed(f *flight) bool {
-	switch {
-	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
-		return false
-	case w.wasOverloaded: // The server has more likely paused or become slower, and must not get a longer backlog.
-		return false
-	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
-		return w.perRequest >= 3*w.usualPace
-	}
-	return w.perRequest >= 2*w.usualPace
 }
