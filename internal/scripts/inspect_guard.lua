@@ -23,7 +23,8 @@ if marker.isRunning or guard == 0 then
   guard = math.max(guard, marker.guard)
 end
 local isOfTrial = guard == 0 -- The marker exists, and has no guard.
-local used = (marker.isValid or (marker.isRunning or isOfTrial) and marker.id == 'none') and 1 or 0
+local awaitsStart = (marker.isRunning or isOfTrial) and marker.id == 'none'
+local used = (marker.isValid or awaitsStart) and 1 or 0
 local replicas = countReplicas(info)
 if guard == 0 or marker.isValid and now > marker.since + guard then
   return {'over', 0, guard, used}

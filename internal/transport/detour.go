@@ -14,7 +14,7 @@ import (
 type trend struct {
 	usualPace     time.Duration // the mean perRequest of the latest answers that met the target
 	wasBusy       bool          // at the latest of them, requests waited in the server, so usualPace is its capacity
-	wasOverloaded bool          // besides, the queue was longer than the window
+	wasOverloaded bool          // the server was busy, and the queue was longer than the window
 
 	lateRounds int     // how many round trips in a row have missed the target by more than an eighth
 	lateAt     instant // when the latest of them ended

@@ -63,12 +63,9 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 		w.distance -= (w.distance - w.roundTrip) / smoothing
 	}
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
-	if w.wasBusy && w.target() > 2*max(w.distance, w.detour) && !isTooLarge {
-		fits = min(fits, int(w.target()/max(w.usualPace, 1)))
-	}
 	// A short flight that is written just before a long one is answered shows a rate that a busy server does not have.
-	isNear := w.target()/2 > max(w.distance, w.detour)
-	if w.wasBusy && isNear && !isTooLarge {
+	isTargetAboveDistance := w.target()/2 > max(w.distance, w.detour)
+	if w.wasBusy && isTargetAboveDistance && !isTooLarge {
 		fits = min(fits, int(w.target()/w.usualPace))
 	}
 	if f.backlog+queued <= minWindow { // Light traffic shows no capacity, so the next burst is treated like the first.
