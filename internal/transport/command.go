@@ -98,8 +98,8 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	}
 	if f.isLastResort {
 		// If a Cluster has replaced the master, only the program's client finds the new one.
-		if server, _ := c.ServerOf(f.requests[0].Key()); server == l.server {
-			client = server.withTimeout(lastResortTimeout)
+		if server, _ := c.ServerOf(f.requests[0].Key()); l.direct || server == l.server {
+			client = l.server.withTimeout(lastResortTimeout)
 		}
 	}
 	switch {
