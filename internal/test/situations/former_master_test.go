@@ -87,7 +87,8 @@ func TestAReplicaEndsALeaseOnlyIfItShowsALaterGrant(t *testing.T) {
 				err := h.Extend(background, 0)
 				if isLater && c.isProof {
 					// The age of a lease proves nothing if the request takes longer than the time between the two grants.
-					for tries := 0; tries < 100 && h.IsHeld(); tries++ {
+					isProvenByAge := h.FencingToken() <= 1 // that of a reader, or the wrong one of a resumed lease
+					for tries := 0; isProvenByAge && tries < 100 && h.IsHeld(); tries++ {
 						err = h.Extend(background, 0)
 					}
 					require.ErrorIs(t, err, distlock.ErrLost)
