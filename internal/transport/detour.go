@@ -48,7 +48,14 @@ func (w *window) noteDetour(f *flight, answered, queued int, now instant) {
 		w.wasBusy = showsBacklog && w.detour == 0
 		w.wasOverloaded = w.wasBusy && queued > w.size
 	} else if w.showsDetour(f, now) {
-		w.detour, w.detourAt, w.usualPace = w.roundTrip, now, w.perRequest
+		w.detour, w.detourAt = w.roundTrip, now
+		if w.lateRounds > roundsToAdapt {
+			// Urgent renewals may also have kept up the backlog of a slower server. The window would double that
+			// backlog, so the waiting leases must have time for two detours, and one to spare.
+			w.detour = min(w.detour, max(f.lane.firstLeaseEnd(now)-now, 0)/3)
+		} else {
+			w.usualPace = w.perRequest
+		}
 	}
 }
 

@@ -60,3 +60,15 @@ func TestAnOverloadedServerThatBecomesDistantIsSoonBusyAgain(t *testing.T) {
 		require.Greater(t, s.commands.Load()-before, int64(280), "most of its capacity")
 	})
 }
+
+func TestRenewalsThatKeepASlowerServerBusyGetNoLongerBacklog(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.cost.Store(int64(2 * time.Millisecond))
+		go s.offer(500, 16*time.Second, 5*time.Second)
+		go s.renew(135, 16*time.Second, 4*time.Second)
+		time.Sleep(3 * time.Second)
+		s.cost.Store(int64(7 * time.Millisecond))
+		time.Sleep(3 * time.Second)
+		require.Less(t, s.longestBacklog(9*time.Second), 2500*time.Millisecond)
+	})
+}

@@ -207,3 +207,14 @@ func TestRenewalsThatPassAClosedWindowDoNotStarveOtherRequests(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestAttemptsGetATurnWhileUrgentRenewalsFillTheWindow(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.cost.Store(int64(10 * time.Millisecond))
+		require.NoError(t, s.attempt(time.Second))
+		go s.renew(1000, 50*time.Millisecond, time.Second) // a backlog that the next ones keep up
+		go s.renew(97, 8*time.Second, time.Second)
+		_, err := s.offer(3, 6*time.Second, 2*time.Second)
+		require.NoError(t, err)
+	})
+}
