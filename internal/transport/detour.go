@@ -61,7 +61,10 @@ func (w *window) noteDetour(f *flight, answered, queued int, now instant) {
 
 // showsDetour reports whether the rate of answers has fallen so far that no backlog explains why f is late.
 func (w *window) showsDetour(f *flight, now instant) bool {
+	sharesServer := f.lane.sender.options.Confirms // The lane of the confirmations can take half of a busy server's time.
 	switch {
+	case w.lateRounds > roundsToAdapt && sharesServer:
+		return w.perRequest > w.usualPace*5/2
 	case w.lateRounds > roundsToAdapt: // Closing the window has not helped, or urgent renewals pass it.
 		return w.perRequest > w.usualPace*5/4
 	case w.size <= 3*minWindow: // So few answers give no steady rate, and the next step down shows the distance anyway.
@@ -70,7 +73,7 @@ func (w *window) showsDetour(f *flight, now instant) bool {
 		return false
 	case w.wasBusy && retry.Patience(f.lane.firstLeaseEnd(now)-now) < 2*w.roundTrip:
 		return false // A wrong guess would double the round trip, and a renewal could not wait for that long.
-	case f.lane.sender.options.Confirms: // The lane of the confirmations can take half of a busy server's time.
+	case sharesServer:
 		return w.perRequest >= 3*w.usualPace
 	}
 	return w.perRequest >= 2*w.usualPace

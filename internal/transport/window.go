@@ -64,8 +64,8 @@ func (w *window) recordAnswer(f *flight, queued int, now instant) {
 	}
 	fits := min(int(w.target()/w.perRequest), maxGrowth*answered)
 	// A short flight that is written just before a long one is answered shows a rate that a busy server does not have.
-	isTargetAboveDistance := w.target()/2 > max(w.distance, w.detour)
-	if w.wasBusy && isTargetAboveDistance && !isTooLarge {
+	isTargetFarAboveDistance := w.target()/4 > max(w.distance, w.detour)
+	if w.wasBusy && isTargetFarAboveDistance && !isTooLarge {
 		fits = min(fits, int(w.target()/w.usualPace))
 	}
 	if f.backlog+queued <= minWindow { // Light traffic shows no capacity, so the next burst is treated like the first.
