@@ -60,6 +60,13 @@ func TestDeadConnectionsThatFillTheShareDoNotCostALongReadTimeout(t *testing.T) 
 	assertNone(t, compare.Failures, nil, situation)
 }
 
+func TestConfirmedCallsGoOnAfterAnOutageHasFilledTheShare(t *testing.T) {
+	assertNone(t, compare.Failures, func(w *world) {
+		w.setting.MinReplicas = 1
+		service{leases: 30, ttl: 9 * time.Second, rate: 30, group: 1, deadline: 4500 * ms}.play(w)
+	}, "rare/dropped/0.7s/all/one/full-pools", "rare/dropped/3s/all/one/full-pools")
+}
+
 func TestADistantMasterIsFoundAfterAnOutageHasFilledTheShare(t *testing.T) {
 	assertNone(t, compare.LostLeases, func(w *world) {
 		w.newProcess().do(background, "job", time.Minute)
