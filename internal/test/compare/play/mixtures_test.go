@@ -113,6 +113,24 @@ func TestAHungServerGetsNoMoreReleasesThanTheWindow(t *testing.T) {
 	})
 }
 
+func TestReleasesInAnOutageLeaveMostOfThePoolToTheProgram(t *testing.T) {
+	playWith(t, "rare/dropped/3s/all/one/defaults", func(w *world) {
+		p := w.newProcess()
+		for range 20 { // fills only the main pool
+			w.running.Go(func() { p.clients[0].Ping(background) })
+		}
+		for i := range 30 {
+			h := must(p.locker().Acquire(background, ownKey(i)))
+			w.running.Go(func() {
+				time.Sleep(time.Until(w.begins.Add(ms + time.Duration(i)*50*ms)))
+				_ = h.Release(background)
+			})
+		}
+		time.Sleep(time.Until(w.begins.Add(1500 * ms)))
+		assert.GreaterOrEqual(t, int(p.clients[0].PoolStats().IdleConns), 12, "of 20")
+	})
+}
+
 func TestAProcessThatExitsInAStallRecordsItsSuccess(t *testing.T) {
 	playWith(t, "rare/hang/8s/all/one/idle-connections", func(w *world) {
 		p := w.newProcess()
