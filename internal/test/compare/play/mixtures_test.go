@@ -131,6 +131,26 @@ func TestReleasesInAnOutageLeaveMostOfThePoolToTheProgram(t *testing.T) {
 	})
 }
 
+func TestCloseFindsAServerThatComesBackInTime(t *testing.T) {
+	assertNone(t, compare.Orphans, func(w *world) {
+		stops := w.ends.Add(-1500 * ms)
+		p := w.newProcess()
+		defer p.exit()
+		for range 20 { // fills only the main pool
+			w.running.Go(func() { p.clients[0].Ping(background) })
+		}
+		for i := range 25 {
+			ctx, stop := context.WithDeadline(background, stops.Add(time.Duration(i)*20*ms))
+			w.running.Go(func() {
+				defer stop()
+				_ = p.work(ctx, ownKey(i), time.Hour, distlock.WithTTL(5*time.Minute))
+			})
+			time.Sleep(10 * ms)
+		}
+		time.Sleep(time.Until(stops.Add(500 * ms)))
+	}, "rare/dropped/3s/all/one/defaults")
+}
+
 func TestAProcessThatExitsInAStallRecordsItsSuccess(t *testing.T) {
 	playWith(t, "rare/hang/8s/all/one/idle-connections", func(w *world) {
 		p := w.newProcess()
