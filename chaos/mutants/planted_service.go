@@ -34,9 +34,9 @@ var forService = []Mutant{
 		Test: explorer + "outage-lead",
 	},
 	{
-		Name: "long-pipeline-follows-a-pause", Breaks: "rule 7, progress",
+		Name: "long-queue-looks-like-light-traffic", Breaks: "rule 7, progress",
 		File: "internal/transport/window.go", Old: "f.backlog+queued", New: "f.backlog",
-		Test: explorer + "outage-many-leases",
+		Test: inTransport + "TestAClosedWindowAheadOfALongQueueIsNoLightTraffic",
 	},
 	{
 		Name: "request-is-written-after-its-caller-has-left", Breaks: "rule 8, nothing is left",

@@ -52,7 +52,7 @@ var forTransport = []Mutant{
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/window.go", Old: "hadNoBacklog &&", New: "hadNoBacklog && false &&",
-		Test: inTransport + "TestAClosedWindowLearnsALongerDistance",
+		Test: inTransport + "TestLightTrafficShowsALongerDistanceThatMakesNoAnswerLate",
 	},
 	{
 		Name: "detour-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",

@@ -218,3 +218,24 @@ func TestAttemptsGetATurnWhileUrgentRenewalsFillTheWindow(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestAClosedWindowAheadOfALongQueueIsNoLightTraffic(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.cost.Store(int64(20 * time.Millisecond))
+		require.NoError(t, s.attempt(time.Second))
+		go s.offer(200, 8*time.Second, time.Second) // closes the window to eight
+		time.Sleep(5 * time.Second)
+		require.Less(t, s.longestBacklog(2*time.Second), time.Second)
+	})
+}
+
+func TestLightTrafficShowsALongerDistanceThatMakesNoAnswerLate(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		for _, roundTrip := range []time.Duration{time.Millisecond, 120 * time.Millisecond} {
+			s.takes(0, roundTrip)
+			require.NoError(t, s.attempt(time.Second))
+		}
+		_, err := s.offer(3000, 2*time.Second, time.Second)
+		require.NoError(t, err)
+	})
+}
