@@ -174,7 +174,12 @@ func waitsThatRunOut(w *world) {
 		},
 	}
 	w.trials(steps(40*ms, 2*time.Second, 18), func(i int, key string, d time.Duration) {
-		w.running.Go(func() { holder.hold(key, 60*ms+d*9/10+time.Duration(i%2)*time.Second) })
+		w.running.Go(func() {
+			// If the nodes hang, both processes race for the free lock afterwards. Either may win, so both count.
+			if holder.hold(key, 60*ms+d*9/10+time.Duration(i%2)*time.Second) {
+				w.add(compare.Successes, 1)
+			}
+		})
 		time.Sleep(100 * ms)
 		w.call(func() error {
 			ends := time.Now().Add(d)
