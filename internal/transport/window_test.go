@@ -223,9 +223,9 @@ func TestAClosedWindowAheadOfALongQueueIsNoLightTraffic(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.cost.Store(int64(20 * time.Millisecond))
 		require.NoError(t, s.attempt(time.Second))
-		go s.offer(200, 8*time.Second, time.Second) // closes the window to eight
+		go s.offer(400, 8*time.Second, 200*time.Millisecond) // closes the window to eight
 		time.Sleep(5 * time.Second)
-		require.Less(t, s.longestBacklog(2*time.Second), time.Second)
+		require.Less(t, s.longestBacklog(2*time.Second), 400*time.Millisecond)
 	})
 }
 
