@@ -34,6 +34,11 @@ var forService = []Mutant{
 		Test: explorer + "outage-lead",
 	},
 	{
+		Name: "long-pipeline-follows-a-pause", Breaks: "rule 7, progress",
+		File: "internal/transport/lane.go", Old: "return wasOverdue &&", New: "return false && wasOverdue &&",
+		Test: explorer + "outage-many-leases",
+	},
+	{
 		Name: "long-queue-looks-like-light-traffic", Breaks: "rule 7, progress",
 		File: "internal/transport/window.go", Old: "f.backlog+queued", New: "f.backlog",
 		Test: inTransport + "TestAClosedWindowAheadOfALongQueueIsNoLightTraffic",
