@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -201,21 +200,19 @@ func (c *call) wait() (transport.Result, time.Duration) {
 	return c.GiveUp(transport.ErrTimeout), time.Since(began)
 }
 
-// renew sends renewals at a rate for the given time, and returns how long the slowest one took.
-func (s *server) renew(rate int, lasts, leaseLeft time.Duration) time.Duration {
-	took := make([]time.Duration, int(lasts.Seconds()*float64(rate)))
+// renew sends renewals at a rate for the given time.
+func (s *server) renew(rate int, lasts, leaseLeft time.Duration) {
 	var calls sync.WaitGroup
-	for i := range took {
+	for range int(lasts.Seconds() * float64(rate)) {
 		calls.Go(func() {
 			c := newCall(context.Background())
 			c.Patience, c.LeaseLeft = time.Minute, leaseLeft
 			s.Send(&c.Request)
-			_, took[i] = c.wait()
+			c.wait()
 		})
 		time.Sleep(time.Second / time.Duration(rate))
 	}
 	calls.Wait()
-	return slices.Max(took)
 }
 
 // longestBacklog watches the server for the given time, and returns the longest backlog that it has had.
