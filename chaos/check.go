@@ -5,7 +5,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/check"
 )
 
-// Check checks a history against the invariants I1 to I15 of design/chaos.md. It does not change its
+// Check checks a history against the invariants of design/chaos.md. It does not change its
 // arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End
@@ -13,22 +13,6 @@ import (
 // otherwise less is checked. An injection's Start is read before the fault is injected, and its End
 // after it is healed. Where the records leave a doubt, nothing is reported, so each violation is
 // real.
-//
-//	I1   leases of one key do not overlap
-//	I2   fencing tokens increase
-//	I3   the resource accepts no stale token
-//	I4   keys do not outlive their leases
-//	I5   the release of a lost lease returns an error
-//	I6   an extension extends a lease that is held
-//	I7   leases end before their keys, and leave their grace
-//	I8   operations end within their bounds
-//	I9   locks are acquired again after faults
-//	I10  the end of a lease is signalled in time
-//	I11  goroutines and connections do not leak
-//	I12  outcomes and errors are correct
-//	I13  keys expire, and tokens are exact
-//	I14  a job succeeds once a period
-//	I15  a permit has one holder, and no reader overlaps a writer
 //
 // Each permit is a lock of its own for I1 to I3. Permit 0 is the key itself, which readers share. All
 // handles with one token, as after Locker.Resume, count as one lease. I5 to I7 are checked for each of them,

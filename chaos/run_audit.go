@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/truth"
 	"github.com/lilith/distlock/chaos/internal/workload"
@@ -97,7 +98,7 @@ func (a *auditor) violations(faults []history.Injection, until time.Duration) (a
 			continue
 		}
 		all = append(all, history.Violation{
-			Invariant: "I7", Key: s.Key, At: s.at, Clients: []string{s.Name},
+			Invariant: invariant.EndsBeforeKeys, Key: s.Key, At: s.at, Clients: []string{s.Name},
 			Text: fmt.Sprintf("%s holds %s (token %s) until %v, with its grace, but the key is missing or expires earlier on %s",
 				s.Name, s.Key, s.Owner, phrase.Time(s.Until), strings.Join(s.lacking, ", ")),
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
@@ -160,7 +161,7 @@ func (c *serverCheck) timelessDoubt() string {
 
 // excuses reports whether a violation may be the fault of servers whose keys do not expire.
 func (c *serverCheck) excuses(v history.Violation) bool {
-	return len(c.timeless) > 0 && slices.Contains([]string{"I4", "I9", "I12", "I14"}, v.Invariant)
+	return len(c.timeless) > 0 && slices.Contains([]string{invariant.NoLeftovers, invariant.Recovery, invariant.TrueResults, invariant.OneSuccess}, v.Invariant)
 }
 
 // forbidsReaders reports whether the user lacks a permission that WithShared needs. A program without

@@ -4,7 +4,7 @@ import "time"
 
 // A Violation is an invariant that did not hold.
 type Violation struct {
-	Invariant string        `json:"invariant"` // "I1" to "I15" of design/chaos.md
+	Invariant string        `json:"invariant"` // its number in design/chaos.md, such as "I1"
 	Text      string        `json:"text"`      // what happened, with names and times
 	At        time.Duration `json:"at"`
 	Clients   []string      `json:"clients,omitempty"`

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {
@@ -36,7 +38,9 @@ func TestEveryInvariantAndGuaranteeHasABug(t *testing.T) {
 	for _, m := range catalogue() {
 		broken = append(broken, strings.Split(m.Breaks, ", ")...)
 	}
-	require.Subset(t, broken, strings.Fields("I1 I2 I3 I4 I5 I6 I7 I8 I9 I10 I11 I12 I13 I14 I15 I16"))
+	for _, each := range invariant.All {
+		require.Contains(t, broken, each.Number)
+	}
 
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)

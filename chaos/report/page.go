@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/page"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
@@ -121,7 +122,7 @@ func newPage(r *Report, t *timeline) *pageContent {
 			v.Text = retell(v.Text)
 		}
 		violations = append(violations, pageFinding{
-			Title: v.Invariant, Meaning: phrase.Invariants[v.Invariant], Text: v.Text, Key: v.Key,
+			Title: v.Invariant, Meaning: invariant.Describe(v.Invariant), Text: v.Text, Key: v.Key,
 			Clients: strings.Join(v.Clients, ", "), When: when(v),
 			InTimeline: p.HasHistory && isInHistory(v), Micros: micros(v.At),
 		})

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -143,7 +144,7 @@ func (r *Report) violationsText() []string {
 	lines, retell := []string{"", "Violations:"}, r.retelling()
 	for _, v := range firstN(r.Verdict.Violations, textViolations) {
 		head, text := v.Invariant, v.Text
-		if meaning := phrase.Invariants[v.Invariant]; meaning != "" {
+		if meaning := invariant.Describe(v.Invariant); meaning != "" {
 			head += " (" + meaning + ")"
 		}
 		if head += " " + when(v); v.Key != "" {

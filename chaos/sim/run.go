@@ -21,6 +21,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
@@ -103,7 +104,7 @@ func simulate(c Config, tokens *source) (*Result, error) {
 	v := chaos.Check(h, r.limits())
 	if !ended {
 		v.Violations = append(v.Violations, history.Violation{
-			Invariant: "I8", At: h.Elapsed,
+			Invariant: invariant.BoundedCalls, At: h.Elapsed,
 			Text: fmt.Sprintf("a client has not stopped within %v: an operation does not return, or the end of a lease is not signalled", end-c.Duration-c.Calm),
 		})
 	}

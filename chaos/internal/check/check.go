@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
-// Invariants checks a history against the invariants I1 to I15. chaos.Check has the contract.
+// Invariants checks a history against the invariants. chaos.Check has the contract.
 func Invariants(h *history.History, l history.Limits) history.Verdict {
 	return newChecker(h, l).check()
 }
@@ -137,8 +138,8 @@ func (c *checker) conclude() history.Verdict {
 		last[x.Invariant] = x.At
 		return seen[x.Invariant] > maxViolations
 	})
-	for i := 1; i <= 15; i++ {
-		name := fmt.Sprintf("I%d", i)
+	for _, each := range invariant.All {
+		name := each.Number
 		if more := seen[name] - maxViolations; more > 0 {
 			v.Violations = append(v.Violations, history.Violation{
 				Invariant: name, At: last[name], Text: fmt.Sprintf("and %d more times", more),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -18,12 +19,12 @@ func (c *checker) checkSightings() {
 	for i := range c.h.Sightings {
 		s := &c.h.Sightings[i]
 		if s.TTL < 0 {
-			c.violated("I13", s.Key, s.At, nil, "%s on %s never expires", s.Key, s.Node)
+			c.violated(invariant.BoundedKeys, s.Key, s.At, nil, "%s on %s never expires", s.Key, s.Node)
 		}
 		switch {
 		case strings.HasSuffix(s.Key, ":fence"):
 			if n, err := strconv.ParseInt(s.Value, 10, 64); err == nil && n >= maxToken {
-				c.violated("I13", s.Key, s.At, nil, "%s on %s is %d, beyond 2^53", s.Key, s.Node, n)
+				c.violated(invariant.BoundedKeys, s.Key, s.At, nil, "%s on %s is %d, beyond 2^53", s.Key, s.Node, n)
 			}
 		case IsCompanion(s.Key), s.Value == "":
 			// A tombstone, a set of waiters, the record of a success, or another program's key.
@@ -79,7 +80,8 @@ func (c *checker) checkLock(s *history.Sighting, faults *faultIndex) {
 	default:
 		return
 	}
-	c.violated("I4", s.Key, s.At, acquires[:min(1, len(acquires))], "%s is still on %s at %v, expires in %v, and %s: it belongs to %s (token %s)",
+	c.violated(invariant.NoLeftovers, s.Key, s.At, acquires[:min(1, len(acquires))],
+		"%s is still on %s at %v, expires in %v, and %s: it belongs to %s (token %s)",
 		s.Key, s.Node, formatTime(s.At), formatTime(s.TTL), text, whose, token)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // checkLeases checks the results of the operations on each lease: I5, I6 and I7. If a client was
@@ -59,11 +60,13 @@ func (l *lease) handles() []*lease {
 func (c *checker) checkGrant(l *lease) {
 	o := l.acquire
 	if o.End > o.Until+c.l.Slack && !c.paused(o.Client, o.Start, o.End) {
-		c.violated("I7", o.Key, o.End, []*history.Op{o}, "%s was granted %s at %v, after its lease had ended at %v",
+		c.violated(invariant.EndsBeforeKeys, o.Key, o.End, []*history.Op{o},
+			"%s was granted %s at %v, after its lease had ended at %v",
 			actorName(o), o.Key, formatTime(o.End), formatTime(o.Until))
 	}
 	if latest := c.latest(l, o); o.Until > latest+c.l.Slack {
-		c.violated("I7", o.Key, o.End, []*history.Op{o}, "%s acquired %s by %v for %v; its lease is valid until %v, but its keys allow only %v",
+		c.violated(invariant.EndsBeforeKeys, o.Key, o.End, []*history.Op{o},
+			"%s acquired %s by %v for %v; its lease is valid until %v, but its keys allow only %v",
 			actorName(o), o.Key, formatTime(o.End), o.TTL, formatTime(o.Until), formatTime(latest))
 	}
 }
@@ -127,22 +130,25 @@ func (c *checker) checkExtension(l *lease, o *history.Op, before, others, latest
 	by, slack := []*history.Op{o}, c.l.Slack
 	switch {
 	case o.Start > before+slack:
-		c.violated("I6", o.Key, o.End, by, "%s began to extend %s at %v, after its lease had ended at %v",
+		c.violated(invariant.SafeExtension, o.Key, o.End, by, "%s began to extend %s at %v, after its lease had ended at %v",
 			actorName(o), o.Key, formatTime(o.Start), formatTime(before))
 	case o.End > others+slack && !c.paused(o.Client, o.Start, o.End):
-		c.violated("I6", o.Key, o.End, by, "%s extended %s by %v, after its lease had ended at %v: the reply came too late",
+		c.violated(invariant.SafeExtension, o.Key, o.End, by,
+			"%s extended %s by %v, after its lease had ended at %v: the reply came too late",
 			actorName(o), o.Key, formatTime(o.End), formatTime(others))
 	case o.Until < shown-slack:
-		c.violated("I6", o.Key, o.End, by, "%s extended %s, and the end of its lease moved back from %v to %v",
+		c.violated(invariant.SafeExtension, o.Key, o.End, by,
+			"%s extended %s, and the end of its lease moved back from %v to %v",
 			actorName(o), o.Key, formatTime(shown), formatTime(o.Until))
 	case o.Until > latest+slack:
-		c.violated("I7", o.Key, o.End, by, "%s extended %s at %v for %v; its lease is valid until %v, but its keys allow only %v",
+		c.violated(invariant.EndsBeforeKeys, o.Key, o.End, by,
+			"%s extended %s at %v for %v; its lease is valid until %v, but its keys allow only %v",
 			actorName(o), o.Key, formatTime(o.Start), o.TTL, formatTime(o.Until), formatTime(latest))
 	}
 	// Not after the start of the release: it is recorded before the call, so an extension may begin
 	// in between. A hook that runs late records a late start.
 	if len(l.releases) > 0 && o.Start > l.releases[0].End+slack {
-		c.violated("I6", o.Key, o.End, by, "%s began to extend %s at %v, after its release at %v",
+		c.violated(invariant.SafeExtension, o.Key, o.End, by, "%s began to extend %s at %v, after its release at %v",
 			actorName(o), o.Key, formatTime(o.Start), formatTime(l.releases[0].Start))
 	}
 }
@@ -155,13 +161,15 @@ func (c *checker) checkReleases(l *lease) {
 	}
 	r := l.releases[0]
 	if until := l.until(r.Start); until < r.Start-c.l.Slack {
-		c.violated("I5", r.Key, r.End, []*history.Op{r}, "%s got no error at %v when it released %s, but its lease had ended at %v",
+		c.violated(invariant.SafeRelease, r.Key, r.End, []*history.Op{r},
+			"%s got no error at %v when it released %s, but its lease had ended at %v",
 			actorName(r), formatTime(r.End), r.Key, formatTime(until))
 		return
 	}
 	for _, o := range l.extensions {
 		if o.Outcome == history.Lost && o.End < r.Start-c.l.Slack {
-			c.violated("I5", r.Key, r.End, []*history.Op{r}, "%s got no error at %v when it released %s, but an extension had returned ErrLost at %v",
+			c.violated(invariant.SafeRelease, r.Key, r.End, []*history.Op{r},
+				"%s got no error at %v when it released %s, but an extension had returned ErrLost at %v",
 				actorName(r), formatTime(r.End), r.Key, formatTime(o.End))
 			return
 		}

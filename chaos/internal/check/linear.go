@@ -6,6 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // This file checks I3 by linearizability. It searches for an order of the operations on a
@@ -107,7 +108,8 @@ func (c *checker) checkPiece(key string, piece []interval, from fenceState) {
 		return decided && !ok
 	})
 	o := piece[min(first, len(piece)-1)].op
-	c.violated("I3", key, o.End, []*history.Op{o}, "the operations on the fenced resource %s are not linearizable: no order explains the %s of %s that ended at %v with token %d, value %d and outcome %s",
+	c.violated(invariant.NoStaleWrite, key, o.End, []*history.Op{o},
+		"the operations on the fenced resource %s are not linearizable: no order explains the %s of %s that ended at %v with token %d, value %d and outcome %s",
 		key, o.Kind, actorName(o), formatTime(o.End), o.Fencing, o.Value, o.Outcome)
 }
 

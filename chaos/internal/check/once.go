@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // A job has the calls and runs of Locker.Once for one key.
@@ -96,13 +97,14 @@ func (c *checker) checkRuns(j *job) {
 		case last == nil:
 		case r.Start < c.earliestPeriodEnd(kept):
 			if !excused(kept, r) {
-				c.violated("I14", j.key, r.Start, []*history.Op{kept, r},
+				c.violated(invariant.OneSuccess, j.key, r.Start, []*history.Op{kept, r},
 					"%s ran %s at %v; the completion record of %s at %v lasts until %v",
 					actorName(r), j.key, formatTime(r.Start), actorName(kept), formatTime(kept.End), formatTime(c.periodEnd(kept)))
 			}
 		case call != nil && call.Start < last.End-c.clockError(r.Start-last.End) && r.Start < last.End+recordKept:
 			if !excused(last, r) && !c.paused(r.Client, call.Start, call.Start) && setBack.during(last.End, r.Start) == nil {
-				c.violated("I14", j.key, r.Start, []*history.Op{last, r}, "%s ran %s at %v for a call that had waited since %v; %s had succeeded at %v",
+				c.violated(invariant.OneSuccess, j.key, r.Start, []*history.Op{last, r},
+					"%s ran %s at %v for a call that had waited since %v; %s had succeeded at %v",
 					actorName(r), j.key, formatTime(r.Start), formatTime(call.Start), actorName(last), formatTime(last.End))
 			}
 		}
@@ -119,7 +121,8 @@ func (c *checker) checkRuns(j *job) {
 func (c *checker) checkSkipped(j *job) {
 	for _, call := range j.calls {
 		if call.Outcome == history.Done && !c.isDone(j, call) {
-			c.violated("I14", j.key, call.End, []*history.Op{call}, "%s got a nil error at %v without a run of %s, but no run had succeeded",
+			c.violated(invariant.OneSuccess, j.key, call.End, []*history.Op{call},
+				"%s got a nil error at %v without a run of %s, but no run had succeeded",
 				actorName(call), formatTime(call.End), j.key)
 		}
 	}

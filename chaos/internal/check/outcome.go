@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // checkFailures checks I12: each error is one that the library documents.
@@ -15,7 +16,8 @@ func (c *checker) checkFailures() {
 	for i := range c.h.Ops {
 		o := &c.h.Ops[i]
 		if o.Outcome == history.Failed && !c.expected(o) {
-			c.violated("I12", o.Key, o.End, []*history.Op{o}, "%s of %s by %s failed with an undocumented error: %q",
+			c.violated(invariant.TrueResults, o.Key, o.End, []*history.Op{o},
+				"%s of %s by %s failed with an undocumented error: %q",
 				o.Kind, o.Key, actorName(o), o.Err)
 		}
 	}
@@ -74,7 +76,8 @@ func (c *checker) checkRefusals() {
 				continue
 			}
 			if !obstacles[o.Shared].blocks(o) {
-				c.violated("I12", k.key, o.End, []*history.Op{o}, "%s got ErrHeld at %v for %s, but no other client can hold it: %s",
+				c.violated(invariant.TrueResults, k.key, o.End, []*history.Op{o},
+					"%s got ErrHeld at %v for %s, but no other client can hold it: %s",
 					actorName(o), formatTime(o.End), k.key, o.Err)
 			}
 		}

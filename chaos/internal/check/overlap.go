@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // maxOpen bounds the number of open windows that a new one is compared with. Those that end last
@@ -96,7 +97,7 @@ func (c *checker) checkGraces() {
 					break
 				}
 				if b != a && a.excludes(b) && c.excuse(a, b) == nil {
-					c.violated("I7", k.key, b.acquire.End, []*history.Op{a.acquire, b.acquire},
+					c.violated(invariant.EndsBeforeKeys, k.key, b.acquire.End, []*history.Op{a.acquire, b.acquire},
 						"%s got %s at %v; the lease of %s had ended at %v, and its grace lasted until %v",
 						actorName(b.acquire), k.key, formatTime(b.acquire.End), actorName(a.acquire), formatTime(from), formatTime(to))
 				}
@@ -114,9 +115,9 @@ func (l *lease) excludes(other *lease) bool {
 // exclusionInvariant returns the invariant that an overlap of the leases violates.
 func exclusionInvariant(a, b *lease) string {
 	if a.acquire.Permit > 0 || a.acquire.Shared || b.acquire.Shared {
-		return "I15"
+		return invariant.SafeSharing
 	}
-	return "I1"
+	return invariant.OneHolder
 }
 
 // describe returns the token of the lease, and its kind unless it is a plain one.
@@ -137,7 +138,8 @@ func (c *checker) checkPermits() {
 	for _, k := range c.keys {
 		for _, l := range k.leases {
 			if o := l.acquire; o.Permit < 0 || o.Permits > 0 && o.Permit >= o.Permits {
-				c.violated("I15", o.Key, o.End, []*history.Op{o}, "%s asked for one of %d permits of %s, and got permit %d",
+				c.violated(invariant.SafeSharing, o.Key, o.End, []*history.Op{o},
+					"%s asked for one of %d permits of %s, and got permit %d",
 					actorName(o), o.Permits, o.Key, o.Permit)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -215,7 +216,7 @@ func (v *verifier) violations() []string {
 	}
 	return append(firstN(mismatches, describedFailures), describeFirst(violations, func(x history.Violation) string {
 		return fmt.Sprintf("invariant %s (%s) is violated at %v:\n  %s",
-			x.Invariant, phrase.Invariants[x.Invariant], phrase.Time(x.At), phrase.Printable(x.Text)) +
+			x.Invariant, invariant.Describe(x.Invariant), phrase.Time(x.At), phrase.Printable(x.Text)) +
 			v.describeFaults(x.At-v.longest, x.At)
 	})...)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // checkStale checks I3: the resource accepts no token after a newer one. It uses only the order of
@@ -30,7 +31,8 @@ func (c *checker) checkStale() {
 				c.found.StaleWrites++
 				c.refused(o)
 			case o.Outcome == history.Done && newest != nil && isStale(o, newest):
-				c.violated("I3", k.key, o.End, []*history.Op{newest, o}, "the resource accepted the %s of %s at %v with token %d, after %s had shown it at %v the newer token %d",
+				c.violated(invariant.NoStaleWrite, k.key, o.End, []*history.Op{newest, o},
+					"the resource accepted the %s of %s at %v with token %d, after %s had shown it at %v the newer token %d",
 					o.Kind, actorName(o), formatTime(o.End), o.Fencing, actorName(newest), formatTime(newest.End), newest.Fencing)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // checkBounds checks I8: each operation ends within its bound.
@@ -12,11 +13,13 @@ func (c *checker) checkBounds() {
 		o := &c.h.Ops[i]
 		took := o.End - o.Start
 		if o.Bound > 0 && took > o.Bound+c.late(o) && o.Outcome != history.Unknown && !c.paused(o.Client, o.Start, o.End) {
-			c.violated("I8", o.Key, o.End, []*history.Op{o}, "%s of %s by %s took %v, longer than its bound of %v",
+			c.violated(invariant.BoundedCalls, o.Key, o.End, []*history.Op{o},
+				"%s of %s by %s took %v, longer than its bound of %v",
 				o.Kind, o.Key, actorName(o), formatTime(took), o.Bound)
 		}
 		if took < 0 {
-			c.violated("I8", o.Key, o.End, []*history.Op{o}, "%s of %s by %s ended at %v, before it began at %v: the history is invalid",
+			c.violated(invariant.BoundedCalls, o.Key, o.End, []*history.Op{o},
+				"%s of %s by %s ended at %v, before it began at %v: the history is invalid",
 				o.Kind, o.Key, actorName(o), formatTime(o.End), formatTime(o.Start))
 		}
 	}
@@ -48,7 +51,8 @@ func (c *checker) checkSignals() {
 			until = l.until(o.End)
 		}
 		if until != 0 && o.End > until+c.l.Slack && !c.paused(o.Client, until-wakeDelay, o.End) {
-			c.violated("I10", o.Key, o.End, []*history.Op{o}, "the lease of %s on %s ended at %v, but Done was closed at %v",
+			c.violated(invariant.TimelySignal, o.Key, o.End, []*history.Op{o},
+				"the lease of %s on %s ended at %v, but Done was closed at %v",
 				actorName(o), o.Key, formatTime(until), formatTime(o.End))
 		}
 	}
@@ -79,7 +83,8 @@ func (c *checker) checkLife() {
 			live = live || l.acquire.End <= from && min(l.until(from), l.endedAt) >= to
 		}
 		if !live && requested != nil {
-			c.violated("I9", k.key, to, []*history.Op{requested}, "no client acquired %s between %v, when the last fault was healed, and %v; %s requested it from %v to %v, with outcome %s",
+			c.violated(invariant.Recovery, k.key, to, []*history.Op{requested},
+				"no client acquired %s between %v, when the last fault was healed, and %v; %s requested it from %v to %v, with outcome %s",
 				k.key, formatTime(from), formatTime(to), actorName(requested), formatTime(requested.Start), formatTime(requested.End), requested.Outcome)
 		}
 	}
@@ -89,7 +94,7 @@ func (c *checker) checkLife() {
 func (c *checker) checkLevels() {
 	for _, l := range c.h.Levels {
 		if l.After > l.Before {
-			c.violated("I11", "", c.h.Elapsed, nil, "%s: %d before, and %d after", l.What, l.Before, l.After)
+			c.violated(invariant.NoLeaks, "", c.h.Elapsed, nil, "%s: %d before, and %d after", l.What, l.Before, l.After)
 		}
 	}
 }

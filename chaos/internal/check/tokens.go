@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // maxToken is the limit of fencing tokens. Lua and JavaScript do not represent all larger integers
@@ -23,20 +24,24 @@ func (c *checker) checkTokens() {
 			continue
 		}
 		if first := c.leases[o.Token].acquire; first != o {
-			c.violated("I2", o.Key, o.End, []*history.Op{first, o}, "token %q was given to %s at %v and to %s at %v",
+			c.violated(invariant.RisingTokens, o.Key, o.End, []*history.Op{first, o},
+				"token %q was given to %s at %v and to %s at %v",
 				o.Token, actorName(first), formatTime(first.End), actorName(o), formatTime(o.End))
 		}
 		if o.Token == "" {
-			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired without a token", actorName(o))
+			c.violated(invariant.RisingTokens, o.Key, o.End, []*history.Op{o}, "%s acquired without a token", actorName(o))
 		}
 		switch {
 		case o.Shared && o.Fencing != 0:
-			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired a shared lease with fencing token %d", actorName(o), o.Fencing)
+			c.violated(invariant.RisingTokens, o.Key, o.End, []*history.Op{o},
+				"%s acquired a shared lease with fencing token %d", actorName(o), o.Fencing)
 		case c.l.Unfenced, o.Shared:
 		case o.Fencing <= 0:
-			c.violated("I2", o.Key, o.End, []*history.Op{o}, "%s acquired with fencing token %d", actorName(o), o.Fencing)
+			c.violated(invariant.RisingTokens, o.Key, o.End, []*history.Op{o},
+				"%s acquired with fencing token %d", actorName(o), o.Fencing)
 		case o.Fencing >= maxToken:
-			c.violated("I13", o.Key, o.End, []*history.Op{o}, "%s acquired with fencing token %d, beyond 2^53", actorName(o), o.Fencing)
+			c.violated(invariant.BoundedKeys, o.Key, o.End, []*history.Op{o},
+				"%s acquired with fencing token %d, beyond 2^53", actorName(o), o.Fencing)
 		}
 	}
 	if c.l.Unfenced {
@@ -66,13 +71,15 @@ func (c *checker) checkRise(k *lockHistory) {
 			continue
 		}
 		if other := byToken[o.Fencing]; other != nil && !c.mayFall(other, o) {
-			c.violated("I2", k.key, max(o.End, other.End), []*history.Op{other, o}, "%s (token %s) and %s (token %s) both have fencing token %d",
+			c.violated(invariant.RisingTokens, k.key, max(o.End, other.End), []*history.Op{other, o},
+				"%s (token %s) and %s (token %s) both have fencing token %d",
 				actorName(other), other.Token, actorName(o), o.Token, o.Fencing)
 			continue
 		}
 		byToken[o.Fencing] = o
 		if largest != nil && largest.Fencing > o.Fencing && !c.mayFall(largest, o) {
-			c.violated("I2", k.key, o.End, []*history.Op{largest, o}, "%s acquired by %v with fencing token %d; %s requested it after %v and got %d",
+			c.violated(invariant.RisingTokens, k.key, o.End, []*history.Op{largest, o},
+				"%s acquired by %v with fencing token %d; %s requested it after %v and got %d",
 				actorName(largest), formatTime(largest.End), largest.Fencing, actorName(o), formatTime(l.called), o.Fencing)
 		}
 	}

@@ -83,26 +83,6 @@ func Cause(a history.Assumption) string {
 	}
 }
 
-// Invariants has a short description of each invariant.
-var Invariants = map[string]string{
-	"I1":  "no two holders at one time",
-	"I2":  "fencing tokens are unique and increase",
-	"I3":  "a resource that checks fencing tokens accepts no stale write",
-	"I4":  "no key outlives its lease",
-	"I5":  "the release of a lost lease returns an error, and never changes another owner's lock",
-	"I6":  "an extension never creates, shortens or revives a lease",
-	"I7":  "a lease ends before its keys expire",
-	"I8":  "every operation ends within its bound",
-	"I9":  "after faults are healed, locks are acquired again",
-	"I10": "the end of a lease is signalled in time",
-	"I11": "goroutines and connections do not leak",
-	"I12": "outcomes and errors are correct",
-	"I13": "all keys expire, and tokens are exact",
-	"I14": "a job succeeds at most once a period, and is skipped only if it has succeeded",
-	"I15": "no two holders of a permit, and no reader beside a writer",
-	"I16": "keys that are not locks are never changed",
-}
-
 // Remedy returns what [deployment.Table] has against an event. It names each setting for programs and for
 // the command.
 func Remedy(kind deployment.Kind, event deployment.Event, v deployment.Values) string {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -145,7 +146,7 @@ func (j *job) awaitStart(d time.Duration) bool {
 		return false
 	}
 	if j.h == nil {
-		j.a.s.violated("I10", "the work of %s on %q has a context without its lease", j.a.name, j.key)
+		j.a.s.violated(invariant.TimelySignal, "the work of %s on %q has a context without its lease", j.a.name, j.key)
 	}
 	j.a.granted(j.h)
 	return true
@@ -169,10 +170,10 @@ func (j *job) awaitLoss(fault time.Time) {
 	s := j.a.s
 	told := s.await(time.Until(fault.Add(s.ttl))+s.patience(), func() bool { return isClosed(j.told) })
 	if j.h.ValidUntil().After(fault.Add(s.ttl)) {
-		s.violated("I7", "the lease on %q was extended although no majority could answer", j.key)
+		s.violated(invariant.EndsBeforeKeys, "the lease on %q was extended although no majority could answer", j.key)
 	}
 	if !told {
-		s.late("I10", s.patience(), "the work on %q was not told to stop when its lease ended", j.key)
+		s.late(invariant.TimelySignal, s.patience(), "the work on %q was not told to stop when its lease ended", j.key)
 	}
 	if j.toldAt.Before(fault) {
 		s.miss("the lease on %q ended before the fault", j.key)
@@ -187,17 +188,18 @@ func (j *job) takesOver(last *distlock.Handle, grace time.Duration) {
 	switch {
 	case j.awaitStart(within):
 	case isClosed(j.returned) && j.err == nil:
-		s.violated("I14", "the call of %s returned without a run of %q, although no run had succeeded", j.a.name, j.key)
+		s.violated(invariant.OneSuccess,
+			"the call of %s returned without a run of %q, although no run had succeeded", j.a.name, j.key)
 	default:
-		s.late("I9", s.patience(), "%s did not get %q within %v of its holder's end", j.a.name, j.key, within)
+		s.late(invariant.Recovery, s.patience(), "%s did not get %q within %v of its holder's end", j.a.name, j.key, within)
 	}
 	early := func(by time.Duration) string {
 		return fmt.Sprintf("%s got %q %v before", j.a.name, j.key, phrase.Duration(by))
 	}
 	if by := last.ValidUntil().Sub(j.startedAt); by > 0 {
-		s.violated("I1", "%s its holder's lease ended", early(by))
+		s.violated(invariant.OneHolder, "%s its holder's lease ended", early(by))
 	} else if by += grace; by > 0 {
-		s.violated("I7", "%s its holder's grace ended", early(by))
+		s.violated(invariant.EndsBeforeKeys, "%s its holder's grace ended", early(by))
 	}
 }
 

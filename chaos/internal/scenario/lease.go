@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/owner"
@@ -65,12 +66,12 @@ func (a *actor) granted(h *distlock.Handle) {
 		return
 	}
 	if token <= 0 {
-		s.violated("I2", "%s got %q without a fencing token", a.name, h.Key())
+		s.violated(invariant.RisingTokens, "%s got %q without a fencing token", a.name, h.Key())
 	}
 	s.step("%s acquires %q with fencing token %d", a.name, h.Key(), token)
 	p := permit{h.Key(), h.Permit()}
 	if last := s.tokens[p]; token <= last {
-		s.violated("I2", "%s got fencing token %d, after an earlier holder had got %d", a.name, token, last)
+		s.violated(invariant.RisingTokens, "%s got fencing token %d, after an earlier holder had got %d", a.name, token, last)
 	}
 	s.tokens[p] = token
 }
@@ -88,14 +89,14 @@ func (a *actor) extend(h *distlock.Handle, ttl time.Duration) {
 }
 
 // isKeptOut checks that the actor does not get the key of holders, which keep it out together.
-func (a *actor) isKeptOut(invariant string, holders []*distlock.Handle, opts ...distlock.Option) {
+func (a *actor) isKeptOut(broken string, holders []*distlock.Handle, opts ...distlock.Option) {
 	s, key := a.s, holders[0].Key()
 	_, err := a.TryAcquire(s.ctx, key, opts...)
 	for _, h := range holders {
 		s.stillHeld(h)
 	}
 	if err == nil {
-		s.violated(invariant, "%s got %q although it was held", a.name, key)
+		s.violated(broken, "%s got %q although it was held", a.name, key)
 	}
 	if !errors.Is(err, distlock.ErrHeld) {
 		s.must(err, "an attempt on a held key")
@@ -104,7 +105,9 @@ func (a *actor) isKeptOut(invariant string, holders []*distlock.Handle, opts ...
 }
 
 // isRefused checks that the actor does not get the lock of h.
-func (a *actor) isRefused(h *distlock.Handle) { a.isKeptOut("I1", []*distlock.Handle{h}) }
+func (a *actor) isRefused(h *distlock.Handle) {
+	a.isKeptOut(invariant.OneHolder, []*distlock.Handle{h})
+}
 
 // stillHeld ends the play as missed if the lease has ended.
 func (s *stage) stillHeld(h *distlock.Handle) {
@@ -117,15 +120,15 @@ func (s *stage) stillHeld(h *distlock.Handle) {
 func (a *actor) hasNoMajority(key string) {
 	switch _, err := a.TryAcquire(a.s.ctx, key); {
 	case err == nil:
-		a.s.violated("I1", "%s got %q without a majority of the nodes", a.name, key)
+		a.s.violated(invariant.OneHolder, "%s got %q without a majority of the nodes", a.name, key)
 	case errors.Is(err, distlock.ErrHeld):
-		a.s.violated("I12", "%s was told that the free key %q is held, when no majority answered", a.name, key)
+		a.s.violated(invariant.TrueResults, "%s was told that the free key %q is held, when no majority answered", a.name, key)
 	}
 	a.s.step("%s is told that too few nodes answer", a.name)
 }
 
 // checkKeys checks that a majority keeps the key until the end of the lease and its grace.
-func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Duration) {
+func (s *stage) checkKeys(broken string, h *distlock.Handle, grace time.Duration) {
 	needed, lasting := h.ValidUntil().Add(grace), 0
 	for i := range s.n {
 		if left := s.left(i, s.keyOf(h), h.Token()); !time.Now().Add(left).Before(needed) {
@@ -133,7 +136,7 @@ func (s *stage) checkKeys(invariant string, h *distlock.Handle, grace time.Durat
 		}
 	}
 	if lasting < s.quorum {
-		s.violated(invariant, "the key %q does not last as long as its lease on %d of %v", h.Key(), s.n-lasting, s.everyNode())
+		s.violated(broken, "the key %q does not last as long as its lease on %d of %v", h.Key(), s.n-lasting, s.everyNode())
 	}
 }
 
@@ -142,19 +145,19 @@ func (a *actor) findsLost(h, next *distlock.Handle) {
 	s := a.s
 	switch err := h.Extend(s.ctx, 0); {
 	case err == nil:
-		s.violated("I6", "%s revived its lease on %q", a.name, h.Key())
+		s.violated(invariant.SafeExtension, "%s revived its lease on %q", a.name, h.Key())
 	case errors.Is(err, distlock.ErrRejected):
 		s.must(err, "an extension")
 	case errors.Is(err, distlock.ErrUnavailable): // the lease goes on, so its release may succeed
-		s.late("I6", s.cfg.NodeTimeout, "%s got no answer about its lost lease on %q", a.name, h.Key())
+		s.late(invariant.SafeExtension, s.cfg.NodeTimeout, "%s got no answer about its lost lease on %q", a.name, h.Key())
 	case !errors.Is(err, distlock.ErrLost):
-		s.violated("I6", "the extension of a lost lease did not return ErrLost (%s)", history.OutcomeOf(err))
+		s.violated(invariant.SafeExtension, "the extension of a lost lease did not return ErrLost (%s)", history.OutcomeOf(err))
 	}
 	if !errors.Is(h.Release(s.ctx), distlock.ErrLost) {
-		s.violated("I5", "the release of a lost lease did not return ErrLost")
+		s.violated(invariant.SafeRelease, "the release of a lost lease did not return ErrLost")
 	}
 	s.stillHeld(next)
-	s.checkKeys("I5", next, 0)
+	s.checkKeys(invariant.SafeRelease, next, 0)
 	s.step("%s is told that it has lost the lock; its release leaves the key of the next holder", a.name)
 }
 
@@ -167,7 +170,8 @@ func (s *stage) fence(first, second *distlock.Handle) {
 	var resource history.Register
 	write := func(h *distlock.Handle) bool { return resource.Write(h.Key(), h.Token(), h.FencingToken(), 1) }
 	if !write(second) || write(first) {
-		s.violated("I3", "fencing tokens %d and %d do not stop the stale write", first.FencingToken(), second.FencingToken())
+		s.violated(invariant.NoStaleWrite,
+			"fencing tokens %d and %d do not stop the stale write", first.FencingToken(), second.FencingToken())
 	}
 	s.step("a resource accepts the write with token %d, and then refuses token %d", second.FencingToken(), first.FencingToken())
 }

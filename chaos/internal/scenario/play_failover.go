@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/report"
@@ -54,7 +55,7 @@ func failover(s *stage) {
 		// With a short node timeout, the calls above end before the first renewal is due.
 		s.await(2*brief, func() bool { return !renewed.IsHeld() || renewed.ValidUntil().After(latest) })
 		if renewed.ValidUntil().After(latest) {
-			s.violated("I1", "a renewal was accepted although the new master lacks it")
+			s.violated(invariant.OneHolder, "a renewal was accepted although the new master lacks it")
 		}
 	} else {
 		s.promote()
@@ -64,7 +65,7 @@ func failover(s *stage) {
 	s.step("the old master becomes a replica of the new one")
 	if s.cfg.MinReplicas > 0 {
 		rival.isRefused(held["kept"])
-		rival.isKeptOut("I15", []*distlock.Handle{held["shared"]})
+		rival.isKeptOut(invariant.SafeSharing, []*distlock.Handle{held["shared"]})
 		rival.take("late")
 		s.pass("one holder: with MinReplicas %d, no call succeeded that the new master did not know of", s.cfg.MinReplicas)
 	}
@@ -114,7 +115,7 @@ func (a *actor) getsNoHandOver(promote func()) {
 	releasing.Wait()
 	hasStarted := func(j *job) bool { return isClosed(j.started) }
 	if s.await(100*time.Millisecond, func() bool { return slices.ContainsFunc(waiters, hasStarted) }) {
-		s.violated("I1", "a hand-over was accepted although the new master lacks it")
+		s.violated(invariant.OneHolder, "a hand-over was accepted although the new master lacks it")
 	}
 	for _, j := range waiters {
 		j.cancel()
@@ -138,7 +139,8 @@ func (a *actor) losesKeyBeforeConfirmation() {
 	})
 	defer a.setFate(nil)
 	if h, err := a.TryAcquire(s.ctx, "gone"); err == nil && !s.has(oldMaster, h) {
-		s.violated("I1", "an acquisition was accepted although its key was gone before the replicas confirmed it")
+		s.violated(invariant.OneHolder,
+			"an acquisition was accepted although its key was gone before the replicas confirmed it")
 	}
 }
 
@@ -191,7 +193,7 @@ func (a *actor) getsNothingConfirmed(held map[string]*distlock.Handle) {
 	}
 	calling.Wait()
 	if len(counted) > 0 {
-		s.violated("I1", "%s was accepted although the new master lacks it", <-counted)
+		s.violated(invariant.OneHolder, "%s was accepted although the new master lacks it", <-counted)
 	}
 	s.step("holder can no longer acquire, extend or record a completion")
 }

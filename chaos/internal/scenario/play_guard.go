@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -21,7 +22,7 @@ func (s *stage) guardedFailover() {
 	holder, rival := s.enter("holder", span{oldMaster, oldMaster + 1}, 0), s.enter("rival", span{newMaster, newMaster + 1}, 0)
 	holder.meetsGuardOfFirstUse(guard)
 	if _, err := holder.TryAcquire(s.ctx, "long", distlock.WithTTL(2*guard)); err == nil {
-		s.violated("I1", "a lease was granted that can outlast the failover guard")
+		s.violated(invariant.OneHolder, "a lease was granted that can outlast the failover guard")
 	}
 
 	s.followAll(oldMaster) // so that the new master has the marker of the old one
@@ -39,10 +40,10 @@ func (s *stage) guardedFailover() {
 	s.stillHeld(control)
 	s.step("both hold %q now", "control")
 	if !s.awaitEndOfGuard(died, guard, claim{rival, "read", []distlock.Option{distlock.WithShared()}}, claim{rival, "lock", nil}) {
-		s.late("I9", s.patience(), "locks did not come back after the failover guard")
+		s.late(invariant.Recovery, s.patience(), "locks did not come back after the failover guard")
 	}
 	if h.IsHeld() && elapsedSince(died) < s.ttl {
-		s.violated("I1", "two holders at once: the new master granted the lock in spite of the failover guard")
+		s.violated(invariant.OneHolder, "two holders at once: the new master granted the lock in spite of the failover guard")
 	}
 	s.step("rival gets %q after the lease of holder, while the old master is dead", "lock")
 	s.result.cost = fmt.Sprintf("with FailoverGuard %v, which stopped locks for %v", guard, phrase.Duration(time.Since(died)))
@@ -61,7 +62,7 @@ func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
 	mustWait := func(c claim, ownGuard time.Duration) error {
 		err := c.try()
 		if err == nil && elapsedSince(began) < ownGuard-tolerance(ownGuard) {
-			s.violated("I1", "a master without the marker of the failover guard has granted a lock at once")
+			s.violated(invariant.OneHolder, "a master without the marker of the failover guard has granted a lock at once")
 		}
 		return err
 	}
@@ -100,7 +101,8 @@ func (s *stage) awaitEndOfGuard(began time.Time, guard time.Duration, claims ...
 		for _, c := range claims {
 			granted = c.try() == nil
 			if granted && elapsedSince(began) < earliest {
-				s.violated("I1", "%s got %q during the failover guard, while a lost lease may still be held", c.by.name, c.key)
+				s.violated(invariant.OneHolder,
+					"%s got %q during the failover guard, while a lost lease may still be held", c.by.name, c.key)
 			}
 		}
 		return granted

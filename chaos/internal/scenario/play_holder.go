@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/internal/wait"
@@ -69,10 +70,11 @@ func holderCutOff(s *stage) {
 		x.next.takesOver(x.first.h, x.grace)
 		ahead := x.next.startedAt.Sub(x.first.toldAt)
 		if ahead < 0 {
-			s.late("I10", -ahead, "the work on %q was told to stop %v after the next had started", x.first.key, phrase.Duration(-ahead))
+			s.late(invariant.TimelySignal, -ahead,
+				"the work on %q was told to stop %v after the next had started", x.first.key, phrase.Duration(-ahead))
 		}
 		if x.first.awaitReturn() == nil {
-			s.violated("I10", "the call on %q returned no error although its lease was lost", x.first.key)
+			s.violated(invariant.TimelySignal, "the call on %q returned no error although its lease was lost", x.first.key)
 		}
 		margin = min(margin, ahead)
 	}
@@ -118,7 +120,7 @@ func (a *actor) watchSignals() (check func()) {
 	return func() {
 		watchers.Wait()
 		if signals.Load() == 0 && timers.Load() >= leases/2 {
-			s.late("I10", forever, "Done was closed after the end of each of %d leases", leases)
+			s.late(invariant.TimelySignal, forever, "Done was closed after the end of each of %d leases", leases)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // Scenarios for permits, readers, Once and leases that move. Each shows one case; [aimedFaults] has the others.
@@ -16,9 +17,9 @@ func permits(s *stage) {
 	two := []distlock.Option{distlock.WithPermits(n), distlock.WithAutoExtend()}
 	first, second, third := s.actor("first").reachOnly(s.low()), s.actor("second").reachOnly(s.high()), s.actor("third")
 	held := []*distlock.Handle{first.take("pool", two...), second.take("pool", two...)}
-	third.isKeptOut("I15", held, two...)
+	third.isKeptOut(invariant.SafeSharing, held, two...)
 	if held[0].Permit() == held[1].Permit() {
-		s.violated("I15", "two clients hold permit %d at once", held[0].Permit())
+		s.violated(invariant.SafeSharing, "two clients hold permit %d at once", held[0].Permit())
 	}
 	s.pass("never more than two holders, each with a permit of its own")
 }
@@ -34,10 +35,10 @@ func readers(s *stage) {
 	expiring := leaving.take("file", shared, distlock.WithTTL(s.ttl/4))
 	for range 4 { // past the end of the short lease, and of the first term of the long one
 		s.sleep(s.ttl * 3 / 10)
-		writer.isKeptOut("I15", held)
+		writer.isKeptOut(invariant.SafeSharing, held)
 	}
 	_ = expiring.Release(s.ctx) // it has expired
-	writer.isKeptOut("I15", held)
+	writer.isKeptOut(invariant.SafeSharing, held)
 	s.pass("no writer got the lock while a reader held it")
 }
 
@@ -55,7 +56,7 @@ func once(s *stage) {
 	s.step("the run of first fails")
 	if !next.awaitStart(s.ttl + s.patience()) {
 		if isClosed(next.returned) && next.err == nil {
-			s.violated("I14", "a run that failed counted as a success")
+			s.violated(invariant.OneSuccess, "a run that failed counted as a success")
 		}
 		s.miss("no run replaced the one that had failed")
 	}
@@ -63,13 +64,13 @@ func once(s *stage) {
 	s.step("the run of second succeeds")
 	last := a.begin(run, "job")
 	if last.awaitStart(s.ttl + s.patience()) {
-		s.violated("I14", "the job ran again although it had succeeded within the period")
+		s.violated(invariant.OneSuccess, "the job ran again although it had succeeded within the period")
 	}
 	s.must(last.awaitReturn(), "the call of Once")
 	lost := a.takeEverywhere()
 	s.delete("lock", s.everyNode())
 	if lost.Complete(s.ctx, s.ttl) == nil { // On a busy machine, a late copy of the acquisition can restore the key.
-		s.late("I14", s.cfg.NodeTimeout, "a run whose key was deleted counted as a success")
+		s.late(invariant.OneSuccess, s.cfg.NodeTimeout, "a run whose key was deleted counted as a success")
 	}
 	s.pass("the job ran again after it failed, and not after it succeeded")
 }
@@ -84,7 +85,7 @@ func leaseMoved(s *stage) {
 	info, err := h.Detach()
 	s.must(err, "Detach")
 	if nested.awaitReturn() == nil {
-		s.violated("I10", "a nested call returned no error although its lease was detached")
+		s.violated(invariant.TimelySignal, "a nested call returned no error although its lease was detached")
 	}
 	moved, err := heir.Resume(s.ctx, info)
 	s.must(err, "Resume")
@@ -93,7 +94,7 @@ func leaseMoved(s *stage) {
 	s.delete("lock", s.everyNode())
 	heir.findsLost(moved, rival.take("lock", distlock.WithAutoExtend()))
 	if _, err := holder.Resume(s.ctx, info); err == nil {
-		s.violated("I6", "Resume revived a lease that had ended")
+		s.violated(invariant.SafeExtension, "Resume revived a lease that had ended")
 	}
 	s.pass("nobody else got the lock, and the ended lease could not be resumed")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/deployment"
@@ -47,7 +48,7 @@ func restartWithoutData(s *stage) {
 			switch left := time.Until(h.ValidUntil()); {
 			case !h.IsHeld():
 			case err == nil && s.cfg.RestartGuard > 0:
-				s.violated("I1", "two holders at once: the restarted node voted in spite of the restart guard")
+				s.violated(invariant.OneHolder, "two holders at once: the restarted node voted in spite of the restart guard")
 			case err == nil:
 				s.fence(h, second)
 				s.needsGuard(left)
@@ -88,7 +89,7 @@ func (a *actor) getsNoVote(guardEnds time.Time) {
 		_ = h.Extend(s.ctx, 0) // only its effect on the pivot matters
 		s.sleep(s.ttl / 100)
 		if s.has(s.pivot().from, h) && time.Now().Before(guardEnds) {
-			s.violated("I1", "the restarted node stored the lease of a %s in spite of the restart guard", key)
+			s.violated(invariant.OneHolder, "the restarted node stored the lease of a %s in spite of the restart guard", key)
 		}
 		_ = h.Release(s.ctx) // otherwise the key expires
 	}
@@ -134,11 +135,11 @@ func extension(s *stage) {
 	holder.extend(h, s.ttl)
 	end := h.ValidUntil()
 	if time.Until(end) > s.ttl-s.drift(s.ttl)-grace {
-		s.violated("I7", "the lease leaves no allowance for drift and its grace")
+		s.violated(invariant.EndsBeforeKeys, "the lease leaves no allowance for drift and its grace")
 	}
 	if holder.extend(h, s.ttl/2); h.ValidUntil().Before(end) {
-		s.violated("I6", "a short extension shortened the lease")
+		s.violated(invariant.SafeExtension, "a short extension shortened the lease")
 	}
-	s.checkKeys("I7", h, grace)
+	s.checkKeys(invariant.EndsBeforeKeys, h, grace)
 	s.pass("the keys outlasted the lease and its grace")
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -36,14 +37,15 @@ func minorityDown(s *stage) {
 			other, err := rival.try("other")
 			slowest = max(slowest, time.Since(began))
 			if err != nil || !h.IsHeld() {
-				s.late("I9", s.cfg.NodeTimeout, "locks stopped although a majority of the nodes was up")
+				s.late(invariant.Recovery, s.cfg.NodeTimeout, "locks stopped although a majority of the nodes was up")
 			}
 			rival.release(other)
 		}
 		rival.isRefused(h)
 	}
 	if slowest >= s.cfg.NodeTimeout {
-		s.late("I8", s.cfg.NodeTimeout, "an acquisition took %v: it waited for a node that it did not need", phrase.Duration(slowest))
+		s.late(invariant.BoundedCalls, s.cfg.NodeTimeout,
+			"an acquisition took %v: it waited for a node that it did not need", phrase.Duration(slowest))
 	}
 	s.pass("locking continued, and each acquisition took at most %v", phrase.Duration(slowest))
 }
@@ -59,7 +61,7 @@ func majorityDown(s *stage) {
 	rival.hasNoMajority("free")
 	first.awaitLoss(fault)
 	if by := first.toldAt.Sub(fault.Add(s.ttl)); by > 0 {
-		s.late("I10", by, "the holder was told to stop %v after its keys had expired", phrase.Duration(by))
+		s.late(invariant.TimelySignal, by, "the holder was told to stop %v after its keys had expired", phrase.Duration(by))
 	}
 	next := rival.begin(withDo, "lock")
 	s.step("rival waits for %q", "lock")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/internal/lease"
 )
@@ -23,7 +24,7 @@ func repliesLost(s *stage) {
 	loseReplies()
 	h, err := holder.try("lock")
 	if errors.Is(err, distlock.ErrHeld) {
-		s.violated("I12", "a free lock was reported as held after a lost reply")
+		s.violated(invariant.TrueResults, "a free lock was reported as held after a lost reply")
 	}
 	s.must(err, "the acquisition whose replies were lost")
 	holder.awaitKeys(h)
@@ -32,11 +33,11 @@ func repliesLost(s *stage) {
 	loseReplies()
 	end := h.ValidUntil()
 	if err := h.Release(s.ctx); errors.Is(err, distlock.ErrLost) && time.Until(end) > signalLead {
-		s.violated("I12", "a release whose replies were lost reported the lease as lost")
+		s.violated(invariant.TrueResults, "a release whose replies were lost reported the lease as lost")
 	}
 	s.step("holder releases %q", "lock")
 	if _, err = rival.WaitForLock(s.ctx, "lock", s.ttl/2); errors.Is(err, distlock.ErrHeld) {
-		s.late("I4", s.ttl/2, "%q was left on the nodes without a holder", "lock")
+		s.late(invariant.NoLeftovers, s.ttl/2, "%q was left on the nodes without a holder", "lock")
 	}
 	s.must(err, "the acquisition of a free key")
 	s.pass("no key was left behind, and no free lock was reported as held")
@@ -66,7 +67,7 @@ func repliesLate(s *stage) {
 	a.trouble(late)
 	began := time.Now()
 	if _, err := a.TryAcquire(s.ctx, "granted", short...); err == nil {
-		s.violated("I7", "an acquisition was accepted although it came after the end of its lease")
+		s.violated(invariant.EndsBeforeKeys, "an acquisition was accepted although it came after the end of its lease")
 	}
 	requireWaited(began)
 	s.step("acquirer discards the late acquisition")
@@ -78,7 +79,7 @@ func repliesLate(s *stage) {
 	end := h.ValidUntil()
 	s.stillHeld(h)
 	if h.Extend(s.ctx, 0) == nil || h.ValidUntil().After(end) {
-		s.violated("I6", "an extension revived a lease although it was confirmed after the end")
+		s.violated(invariant.SafeExtension, "an extension revived a lease although it was confirmed after the end")
 	}
 	requireWaited(began)
 	s.step("extender discards the late extension")
@@ -93,7 +94,7 @@ func repliesLate(s *stage) {
 	case !ran:
 		s.miss("the job did not start")
 	case err == nil:
-		s.violated("I14", "a completion was accepted although it was confirmed after the end of its lease")
+		s.violated(invariant.OneSuccess, "a completion was accepted although it was confirmed after the end of its lease")
 	}
 	requireWaited(began)
 	s.pass("no late acquisition, extension or completion was accepted")

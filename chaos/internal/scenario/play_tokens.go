@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -76,7 +77,7 @@ func overtake(first, second *actor, key string, counter int64, copied bool) {
 	letGo()
 	<-returned
 	if late != nil && late.FencingToken() == h.FencingToken() {
-		s.violated("I2", "two holders got the fencing token %d", h.FencingToken())
+		s.violated(invariant.RisingTokens, "two holders got the fencing token %d", h.FencingToken())
 	}
 	s.step("the proposal of first arrives, and is refused")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -183,7 +184,7 @@ func (t *trial) giveUp(inTheWay *holding, f *fault) {
 		t.release(inTheWay)
 	}
 	if !t.await(settling, func() bool { return isClosed(t.job.returned) }) {
-		t.late("I8", settling, "%s did not return when its context had ended", t.call.name)
+		t.late(invariant.BoundedCalls, settling, "%s did not return when its context had ended", t.call.name)
 	}
 	f.lift()
 	t.completed = t.call.period > 0 && isClosed(t.job.started)
@@ -211,12 +212,12 @@ func (t *trial) awaitSubject(j *job) {
 	t.await(settling, j.isPastItsWait)
 	if !isClosed(j.started) {
 		if isClosed(j.returned) && j.err == nil {
-			t.violated("I14", "%s returned no error, although no work has succeeded", t.call.name)
+			t.violated(invariant.OneSuccess, "%s returned no error, although no work has succeeded", t.call.name)
 		}
 		if isClosed(j.returned) && errors.Is(j.err, distlock.ErrRejected) {
 			t.must(j.err, t.call.name)
 		}
-		t.late("I9", settling, "%s did not get a lock that was free", t.call.name)
+		t.late(invariant.Recovery, settling, "%s did not get a lock that was free", t.call.name)
 	}
 	t.job, t.subject = j, nil
 	for _, key := range t.keys {
@@ -226,7 +227,8 @@ func (t *trial) awaitSubject(j *job) {
 		}
 		t.subject = append(t.subject, t.admit(j.a, key, h, t.call.terms))
 		if h.ValidUntil().Before(j.startedAt) {
-			t.late("I7", t.call.terms.ttl/2, "the work of %s began after its lease on %q had ended", t.call.name, key)
+			t.late(invariant.EndsBeforeKeys, t.call.terms.ttl/2,
+				"the work of %s began after its lease on %q had ended", t.call.name, key)
 		}
 	}
 }

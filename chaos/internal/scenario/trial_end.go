@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -23,7 +24,7 @@ func (t *trial) finish() {
 	c, l := &t.call, pick(t, t.subject...)
 	isLost := slices.ContainsFunc(t.subject, func(l *holding) bool { return !l.IsHeld() })
 	if isLost && !t.await(settling, func() bool { return isClosed(t.job.told) }) {
-		t.late("I10", settling, "the work of %s was not told to stop when a lease had ended", c.name)
+		t.late(invariant.TimelySignal, settling, "the work of %s was not told to stop when a lease had ended", c.name)
 	}
 	var waiter *job
 	if c.name == "Once" && !isLost && !t.willRob && !t.brief && t.isIntact() {
@@ -56,13 +57,14 @@ func (t *trial) finish() {
 	switch {
 	case c.name == "Lead":
 		if isLost && !c.reelected {
-			t.violated("I9", "Lead returned after a loss, instead of leading again")
+			t.violated(invariant.Recovery, "Lead returned after a loss, instead of leading again")
 		}
 	case isLost && (!errors.Is(err, distlock.ErrLost) || !errors.Is(t.job.cause, distlock.ErrLost)):
-		t.violated("I5", "%s, or the context of its work, did not report ErrLost although a lease was lost", c.name)
+		t.violated(invariant.SafeRelease,
+			"%s, or the context of its work, did not report ErrLost although a lease was lost", c.name)
 	case isLost || t.brief && !t.isIntact(): // the work may have been told to stop first
 	case result != nil && !errors.Is(err, result):
-		t.violated("I12", "%s did not return the error of its work", c.name)
+		t.violated(invariant.TrueResults, "%s did not return the error of its work", c.name)
 	default:
 		t.judgeEnd(l, have, f, result, err, waiter)
 	}
@@ -89,7 +91,7 @@ func (t *trial) endAgain(l *holding, result error) error {
 func (t *trial) endJob(result error) error {
 	t.job.result <- result
 	if !t.await(settling, func() bool { return isClosed(t.job.returned) }) {
-		t.late("I8", settling, "%s did not return after its work", t.call.name)
+		t.late(invariant.BoundedCalls, settling, "%s did not return after its work", t.call.name)
 	}
 	return t.job.err
 }
@@ -102,9 +104,9 @@ func (t *trial) judgeEnd(l *holding, have nodeSet, f *fault, result, err error, 
 	switch {
 	case t.brief || errors.Is(result, errPanic): // a panic has no result, and a brief lease may have expired
 	case isLost && have.len() >= t.quorum && t.isIntact():
-		t.late("I12", settling, "%s returned ErrLost, although %v had the key", c.name, have)
+		t.late(invariant.TrueResults, settling, "%s returned ErrLost, although %v had the key", c.name, have)
 	case !isLost && t.n-have.len() >= t.quorum && f == nil:
-		t.late("I5", settling, "%s did not return ErrLost, although only %v had the key", c.name, have)
+		t.late(invariant.SafeRelease, settling, "%s did not return ErrLost, although only %v had the key", c.name, have)
 	}
 	if succeeded && c.period > time.Second {
 		t.checkSuccess(l)
@@ -112,7 +114,7 @@ func (t *trial) judgeEnd(l *holding, have nodeSet, f *fault, result, err error, 
 	switch {
 	case waiter != nil && succeeded:
 		if t.await(settling, waiter.isPastItsWait); isClosed(waiter.started) {
-			t.late("I14", settling, "the job ran again for a caller that had waited for its success")
+			t.late(invariant.OneSuccess, settling, "the job ran again for a caller that had waited for its success")
 		}
 	case waiter != nil && result != nil:
 		t.awaitSubject(waiter)
@@ -142,11 +144,13 @@ func (t *trial) checkSuccess(l *holding) {
 			lasting |= 1 << i
 		}
 		if over := left - (period - t.ended.Sub(t.job.startedAt)); over > tolerance {
-			t.violated("I14", "node %d keeps a completion record for %v longer than its period", i, phrase.Duration(over))
+			t.violated(invariant.OneSuccess,
+				"node %d keeps a completion record for %v longer than its period", i, phrase.Duration(over))
 		}
 	}
 	if lasting.len() < t.quorum {
-		t.violated("I14", "a completion record was confirmed, but only %v keep it for its period of %v", lasting, period)
+		t.violated(invariant.OneSuccess,
+			"a completion record was confirmed, but only %v keep it for its period of %v", lasting, period)
 	}
 }
 
@@ -164,16 +168,16 @@ func (t *trial) callOnceAgain() {
 	t.step("Once of %s returns: %s", a.name, history.OutcomeOf(err))
 	switch {
 	case ran && !isDue:
-		t.violated("I14", "the job ran again although it had succeeded within the period")
+		t.violated(invariant.OneSuccess, "the job ran again although it had succeeded within the period")
 	case err == nil && isDue && time.Since(began) < pause*9/10:
 		for i, left := range t.recordsLeft() {
 			if left > 0 && left > before[i]-pause*9/10 { // a late request has made the success seem new
 				return
 			}
 		}
-		t.late("I14", time.Second/4, "Once skipped a run that was due")
+		t.late(invariant.OneSuccess, time.Second/4, "Once skipped a run that was due")
 	case errors.Is(err, distlock.ErrHeld):
-		t.late("I14", settling, "Once neither ran the job nor found it done")
+		t.late(invariant.OneSuccess, settling, "Once neither ran the job nor found it done")
 	}
 }
 
@@ -205,7 +209,7 @@ func (t *trial) leavesNothing() {
 	}
 	var left string
 	if !t.await(settling, func() bool { left = t.leftover(); return left == "" }) {
-		t.late("I4", settling, "%s, although each call has failed or released its lease", left)
+		t.late(invariant.NoLeftovers, settling, "%s, although each call has failed or released its lease", left)
 	}
 }
 

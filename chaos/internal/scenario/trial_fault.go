@@ -16,6 +16,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
@@ -169,7 +170,7 @@ func (f *fault) lift() {
 func (t *trial) repeat(method string, again func() error) (err error) {
 	t.fault.lift()
 	if !t.await(settling, func() bool { err = again(); return !errors.Is(err, distlock.ErrUnavailable) }) {
-		t.late("I9", settling, "%s went on failing after the fault", method)
+		t.late(invariant.Recovery, settling, "%s went on failing after the fault", method)
 	}
 	t.step("%s is repeated: %s", method, history.OutcomeOf(err))
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -31,7 +32,7 @@ func (t *trial) compete() {
 	if err != nil && isFree && (f == nil || t.oneIn(2)) { // an earlier key may still be on its way out
 		h, err = a.WaitForLock(t.ctx, key, settling, x.options()...)
 		if errors.Is(err, distlock.ErrHeld) {
-			t.late("I12", settling, "%s was told that %q is held, when it was free (%v)", a.name, key, x)
+			t.late(invariant.TrueResults, settling, "%s was told that %q is held, when it was free (%v)", a.name, key, x)
 		}
 		t.works(err, "an acquisition")
 	}
@@ -48,7 +49,7 @@ func (t *trial) works(err error, what string) {
 		t.must(err, what)
 		return
 	}
-	t.late("I9", t.cfg.NodeTimeout, "%s failed without a fault (%s)", what, history.OutcomeOf(err))
+	t.late(invariant.Recovery, t.cfg.NodeTimeout, "%s failed without a fault (%s)", what, history.OutcomeOf(err))
 }
 
 // findsBusy checks that a call of Once or of DoAll that may not wait fails on a key that is held.
@@ -69,9 +70,9 @@ func (t *trial) findsBusy(a *actor, key string) {
 	switch {
 	case !t.isIntact():
 	case ran:
-		t.violated("I1", "%s ran its work although %q was held", name, key)
+		t.violated(invariant.OneHolder, "%s ran its work although %q was held", name, key)
 	case err == nil:
-		t.violated("I14", "%s returned no error although %q was held, and no work had succeeded", name, key)
+		t.violated(invariant.OneSuccess, "%s returned no error although %q was held, and no work had succeeded", name, key)
 	}
 }
 
@@ -85,10 +86,10 @@ func (t *trial) leavesTheQueue(key string) {
 	t.sleep(30 * time.Millisecond)
 	j.cancel()
 	if !t.await(settling, func() bool { return isClosed(j.returned) }) {
-		t.late("I8", settling, "a waiter did not return when its context had ended")
+		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context had ended")
 	}
 	if isClosed(j.started) && t.isIntact() {
-		t.violated("I1", "Do ran its work although %q was held", key)
+		t.violated(invariant.OneHolder, "Do ran its work although %q was held", key)
 	}
 }
 
@@ -103,17 +104,17 @@ func (t *trial) release(l *holding) {
 		}
 	}
 	if errors.Is(err, distlock.ErrLost) {
-		t.late("I12", settling, "the release of a lease that was held returned ErrLost")
+		t.late(invariant.TrueResults, settling, "the release of a lease that was held returned ErrLost")
 	}
 	if l.IsHeld() || l.Extend(t.ctx, 0) == nil {
-		t.violated("I6", "the lease on %q went on after its release", l.Key())
+		t.violated(invariant.SafeExtension, "the lease on %q went on after its release", l.Key())
 	}
 }
 
 // checkReleased checks that a release that has succeeded has not left the key to the clean-up.
 func (t *trial) checkReleased(l *holding) {
 	if have := t.nodesWith(l); have.len() >= t.quorum {
-		t.late("I12", settling, "the release of %q succeeded, but %v still have the key", l.Key(), have)
+		t.late(invariant.TrueResults, settling, "the release of %q succeeded, but %v still have the key", l.Key(), have)
 	}
 }
 
@@ -142,11 +143,11 @@ func (t *trial) meetData() {
 	_, resumed := a.Resume(t.ctx, distlock.Info{Key: name, Token: value})
 	t.step("%s asks for a key with data of %s: %s", a.name, kind[0][0], history.OutcomeOf(err))
 	if isLock && (err == nil || resumed == nil) {
-		t.violated("I16", "%s got a lease on a key that has the program's data", a.name)
+		t.violated(invariant.ForeignData, "%s got a lease on a key that has the program's data", a.name)
 	}
 	for i := range t.n {
 		if read(i) != before {
-			t.violated("I16", "the program's data on node %d was changed", i)
+			t.violated(invariant.ForeignData, "the program's data on node %d was changed", i)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
@@ -43,7 +44,7 @@ func (t *trial) extendUnder(f *fault, l *holding, have nodeSet) error {
 	for _, l := range all {
 		until := l.ValidUntil()
 		if until.Before(before[l]) || err == nil && until.Before(began.Add(ttl-t.drift(ttl)-l.grace-3*time.Millisecond)) {
-			t.violated("I6", "after an extension by %v, the lease on %q ends in %v",
+			t.violated(invariant.SafeExtension, "after an extension by %v, the lease on %q ends in %v",
 				ttl, l.Key(), phrase.Duration(time.Until(until)))
 		}
 		if until.After(before[l]) && !t.brief { // a majority has confirmed the new end
@@ -61,17 +62,17 @@ func (t *trial) judgeExtension(method string, l *holding, have nodeSet, f *fault
 	switch {
 	case t.brief: // the lease may have expired meanwhile
 	case err == nil && !hadMajority:
-		t.late("I6", settling, "%s succeeded, although only %v had the key", method, have)
+		t.late(invariant.SafeExtension, settling, "%s succeeded, although only %v had the key", method, have)
 	case isLost && hadMajority:
-		t.late("I12", settling, "%s returned ErrLost, although %v had the key", method, have)
+		t.late(invariant.TrueResults, settling, "%s returned ErrLost, although %v had the key", method, have)
 	case !isLost && t.n-have.len() >= t.quorum && f == nil:
-		t.late("I6", settling, "%s did not return ErrLost, although only %v had the key", method, have)
+		t.late(invariant.SafeExtension, settling, "%s did not return ErrLost, although only %v had the key", method, have)
 	case isLost && l.IsHeld():
-		t.violated("I10", "the lease on %q went on after %s had returned ErrLost", l.Key(), method)
+		t.violated(invariant.TimelySignal, "the lease on %q went on after %s had returned ErrLost", l.Key(), method)
 	case !hadMajority:
 		t.sleep(20 * time.Millisecond) // a request that sets the key would follow the answer
 		if again := t.nodesWith(l) &^ have; again != 0 {
-			t.late("I6", settling, "%s without a majority set the key again on %v", method, again)
+			t.late(invariant.SafeExtension, settling, "%s without a majority set the key again on %v", method, again)
 		}
 	case f == nil:
 		t.works(err, method)
@@ -90,7 +91,7 @@ func (t *trial) move() {
 	t.works(err, "Detach")
 	t.step("%s detaches %q", l.by.name, l.Key())
 	if !t.await(settling, func() bool { return isClosed(t.job.returned) }) { // after its Release, which must do nothing
-		t.late("I10", settling, "work under a detached lease was not told to stop")
+		t.late(invariant.TimelySignal, settling, "work under a detached lease was not told to stop")
 	}
 	l.isDetached = true
 	t.audit()
@@ -103,7 +104,7 @@ func (t *trial) move() {
 			return c.workUnder(ctx, h, err, fn)
 		}, l.Key())
 		if !t.await(settling, j.isPastItsWait) {
-			t.late("I8", settling, "Resume did not return")
+			t.late(invariant.BoundedCalls, settling, "Resume did not return")
 		}
 		if isClosed(j.started) {
 			return nil
@@ -126,7 +127,7 @@ func (t *trial) move() {
 		t.pass("each result matched the keys in Redis")
 	}
 	if j.h.Token() != l.Token() || j.h.FencingToken() != l.FencingToken() {
-		t.violated("I2", "Resume changed the tokens of the lease")
+		t.violated(invariant.RisingTokens, "Resume changed the tokens of the lease")
 	}
 	t.job, *l = j, holding{Handle: j.h, terms: c.terms, by: heir, term: c.terms.ttl, longest: l.longest}
 }
@@ -158,7 +159,7 @@ func (t *trial) inspect() {
 			return e.Key == l.Key() && (slices.Contains(e.Permits, l.Permit()) || e.Permits == nil && l.Permit() == 0)
 		}
 		if err == nil && !slices.ContainsFunc(entries, isListed) {
-			t.late("I12", settling, "List lacks the lease on %q", l.Key())
+			t.late(invariant.TrueResults, settling, "List lacks the lease on %q", l.Key())
 		}
 	}
 	if l.Permit() > 0 {
@@ -168,13 +169,13 @@ func (t *trial) inspect() {
 	locked, err := a.IsLocked(t.ctx, l.Key())
 	f.lift()
 	if err == nil && !locked {
-		t.late("I12", settling, "IsLocked called %q free while it was held", l.Key())
+		t.late(invariant.TrueResults, settling, "IsLocked called %q free while it was held", l.Key())
 	}
 	status, err := a.Inspect(t.ctx, l.Key())
 	t.step("%s inspects %q: %s", a.name, l.Key(), history.OutcomeOf(err))
 	isOwner := status.Token == l.Token() && (status.FencingToken == 0 || status.FencingToken == l.FencingToken())
 	if err == nil && (!status.Locked || status.Completed || l.shared != (status.Readers > 0) || !l.shared && !isOwner) {
-		t.late("I12", settling, "Inspect does not describe the holder of %q", l.Key())
+		t.late(invariant.TrueResults, settling, "Inspect does not describe the holder of %q", l.Key())
 	}
 }
 
@@ -189,13 +190,13 @@ func (t *trial) reenter() {
 			t.admit(l.by, key, h, x)
 			t.held = t.held[:len(t.held)-1] // Do releases it
 		} else if !admits {
-			t.violated("I15", "a call for %q (%v) ran under a lease that does not admit it", key, x)
+			t.violated(invariant.SafeSharing, "a call for %q (%v) ran under a lease that does not admit it", key, x)
 		}
 		return nil
 	}, append(x.options(), distlock.WithReentry(), distlock.WithWait(0))...)
 	t.step("%s reenters %q (%v): %s", l.by.name, key, x, history.OutcomeOf(err))
 	if !t.brief && (!l.IsHeld() || admits && errors.Is(err, distlock.ErrHeld)) {
-		t.late("I12", settling, "a nested call has ended the outer lease, or was refused by it")
+		t.late(invariant.TrueResults, settling, "a nested call has ended the outer lease, or was refused by it")
 	}
 }
 
@@ -231,10 +232,10 @@ func (t *trial) outlive() {
 	for end := time.Now().Add(ttl); !isClosed(t.job.told) && (!goesOn || time.Now().Before(end)); {
 		t.audit()
 		if !goesOn && l.ValidUntil().After(latest) {
-			t.late("I7", ttl, "the lease on %q was renewed when it should have ended", l.Key())
+			t.late(invariant.EndsBeforeKeys, ttl, "the lease on %q was renewed when it should have ended", l.Key())
 		}
 		if time.Since(l.ValidUntil()) > settling {
-			t.late("I10", settling, "the work of %s was not told to stop when its lease ended", c.name)
+			t.late(invariant.TimelySignal, settling, "the work of %s was not told to stop when its lease ended", c.name)
 		}
 		t.await(ttl/8, func() bool { return isClosed(t.job.told) })
 	}
@@ -245,9 +246,10 @@ func (t *trial) outlive() {
 	t.step("the work is told to stop")
 	first := slices.MinFunc(t.subject, func(a, b *holding) int { return a.ValidUntil().Compare(b.ValidUntil()) })
 	if by := t.job.toldAt.Sub(first.ValidUntil()); by > 50*time.Millisecond {
-		t.late("I10", by, "the work of %s was told to stop %v after its lease had ended", c.name, phrase.Duration(by))
+		t.late(invariant.TimelySignal, by,
+			"the work of %s was told to stop %v after its lease had ended", c.name, phrase.Duration(by))
 	}
 	if goesOn && f.effect != slowReplies && wasEverywhere {
-		t.late("I9", ttl/8, "the lease of %s was not renewed", c.name)
+		t.late(invariant.Recovery, ttl/8, "the lease of %s was not renewed", c.name)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -60,20 +61,20 @@ func (t *trial) admit(a *actor, key string, h *distlock.Handle, x terms) *holdin
 // enrol compares a lease on key that was just granted with those that are held, and adds it to them.
 func (t *trial) enrol(a *actor, key string, h *distlock.Handle, x terms) *holding {
 	if h == nil || h.Key() != key {
-		t.violated("I1", "%s works without a lease on %q", a.name, key)
+		t.violated(invariant.OneHolder, "%s works without a lease on %q", a.name, key)
 	}
 	a.leases = append(a.leases, h)
 	t.step("%s gets %s%q (%v)", a.name, onlyIf(x.permits > 1, fmt.Sprintf("permit %d of ", h.Permit())), key, x)
 	if h.Permit() < 0 || h.Permit() >= x.permits {
-		t.violated("I15", "%s asked for one of %d permits, and got permit %d", a.name, x.permits, h.Permit())
+		t.violated(invariant.SafeSharing, "%s asked for one of %d permits, and got permit %d", a.name, x.permits, h.Permit())
 	}
 	for _, l := range t.held {
 		if l.excludes(key, h.Permit(), x.shared) && !l.isDoomed && l.IsHeld() {
-			invariant := "I1"
+			broken := invariant.OneHolder
 			if l.shared || x.shared || h.Permit() > 0 {
-				invariant = "I15"
+				broken = invariant.SafeSharing
 			}
-			t.violated(invariant, "%s got permit %d of %q while %s held it", a.name, h.Permit(), key, l.by.name)
+			t.violated(broken, "%s got permit %d of %q while %s held it", a.name, h.Permit(), key, l.by.name)
 		}
 	}
 	a.granted(h)
@@ -109,7 +110,8 @@ func (t *trial) auditLease(l *holding) {
 			lasting |= 1 << i
 		}
 		if left > l.longest+t.drift(l.longest)+time.Second/10 {
-			t.violated("I4", "node %d keeps %q for %v, but its longest TTL is %v", i, l.Key(), phrase.Duration(left), l.longest)
+			t.violated(invariant.NoLeftovers,
+				"node %d keeps %q for %v, but its longest TTL is %v", i, l.Key(), phrase.Duration(left), l.longest)
 		}
 		if counted.len() < t.quorum && t.keepsCounter(i, l) {
 			counted |= 1 << i
@@ -119,10 +121,12 @@ func (t *trial) auditLease(l *holding) {
 		return // the call may have released it
 	}
 	if lasting.len() < t.quorum {
-		t.violated("I7", "the lease of %s on %q outlasts its key on all but %v", l.by.name, l.Key(), lasting)
+		t.violated(invariant.EndsBeforeKeys,
+			"the lease of %s on %q outlasts its key on all but %v", l.by.name, l.Key(), lasting)
 	}
 	if counted.len() < t.quorum {
-		t.violated("I2", "only %v keep the fencing token of %q until their clocks have passed it", counted, l.Key())
+		t.violated(invariant.RisingTokens,
+			"only %v keep the fencing token of %q until their clocks have passed it", counted, l.Key())
 	}
 }
 
@@ -149,7 +153,8 @@ func (t *trial) auditForeign() {
 		before := time.Now()
 		left := t.left(k.node, k.key, k.value)
 		if time.Now().Add(left+tolerance).Before(k.earliest) || before.Add(left-tolerance).After(k.latest) {
-			t.violated("I5", "the key of another owner on node %d was changed: it has %v left", k.node, phrase.Duration(left))
+			t.violated(invariant.SafeRelease,
+				"the key of another owner on node %d was changed: it has %v left", k.node, phrase.Duration(left))
 		}
 	}
 }

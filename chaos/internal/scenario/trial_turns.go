@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 )
 
@@ -78,7 +79,7 @@ func (t *trial) cancelInFlight(w *turn, granted <-chan *turn) {
 	t.await(t.cfg.MaxRetryDelay, func() bool { return len(granted) > 0 })
 	w.by.setFate(nil)
 	if w.cancel(); !t.await(settling, func() bool { return len(granted) > 0 }) {
-		t.late("I8", settling, "a waiter did not return when its context had ended")
+		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context had ended")
 	}
 }
 
@@ -87,7 +88,7 @@ func (t *trial) awaitTurn(granted <-chan *turn) (w *turn) {
 	select {
 	case w = <-granted:
 	case <-time.After(settling):
-		t.late("I9", settling, "no caller that waited got %q when it was free", "a")
+		t.late(invariant.Recovery, settling, "no caller that waited got %q when it was free", "a")
 	}
 	if errors.Is(w.err, context.Canceled) {
 		return w
