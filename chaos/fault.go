@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"math/rand/v2"
+	"reflect"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -47,3 +48,6 @@ type Kind struct {
 	// target for it.
 	New func(r *rand.Rand, nodes, clients int, lease time.Duration) Fault
 }
+
+// isOwn reports whether this package defines f. A program's fault may do more than its row says.
+func isOwn(f Fault) bool { return reflect.TypeOf(f).PkgPath() == reflect.TypeFor[Kind]().PkgPath() }

@@ -187,9 +187,5 @@ func leasedAgain(h *history.History, at time.Duration) bool {
 // transientKinds returns the faults that every program has to survive. They change no key, and cause
 // no permanent error.
 func transientKinds() []Kind {
-	rows := []history.Row{
-		history.NodeCrash, history.NodeFrozen, history.SlowNode, history.Partition, history.ReplyLost,
-		history.ResetMidReply, history.HalfOpen, history.Loading, history.ReadOnly, history.NoScript,
-	}
-	return slices.DeleteFunc(Kinds(), func(k Kind) bool { return !slices.Contains(rows, k.Row) })
+	return slices.DeleteFunc(Kinds(), func(k Kind) bool { return !k.Row.Traits().Transient })
 }

@@ -117,12 +117,10 @@ func themeOf(f Fault) theme {
 	case history.SoundClocks:
 		return clockTheme
 	}
-	switch f.Row() {
-	case history.CrashMemoryLost, history.DelayedRestart, history.OlderData:
+	if traits := f.Row().Traits(); traits.Restarts && traits.MayLoseKeys {
 		return dataLossTheme
-	default:
-		return keyTheme
 	}
+	return keyTheme
 }
 
 // A phase determines which faults are allowed.
@@ -135,17 +133,3 @@ type phase struct {
 
 // allows reports whether the phase allows faults of theme t.
 func (p phase) allows(t theme) bool { return t == safeTheme || t == p.theme }
-
-// costsVotes reports whether a node may be unable to vote while it has a fault of row r. A clock
-// fault does not prevent votes, and a lost reply prevents only one.
-func costsVotes(r history.Row) bool {
-	switch r {
-	case history.NodeCrash, history.CrashMemoryLost, history.DelayedRestart, history.OlderData, history.NodeFrozen,
-		history.SlowNode, history.Partition, history.HalfOpen,
-		history.ReadOnly, history.Loading, history.OutOfMemory, history.Misconf, history.WrongType, history.AuthFailure,
-		history.TLSFailure:
-		return true
-	default:
-		return false
-	}
-}

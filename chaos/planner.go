@@ -114,8 +114,7 @@ func (p *planner) randomKind() int {
 // length returns a random duration for f. It is distributed on a logarithmic scale.
 func (p *planner) length(f Fault) time.Duration {
 	longest := 1.5
-	switch f.(type) {
-	case JumpClock, JumpClocks, FlushAll, DeleteLock, Evict, FlushScripts:
+	if f.Row().Traits().Instant && isOwn(f) {
 		longest = 0.5 // such faults have no duration, only consequences
 	}
 	low, high := math.Log(float64(p.lease)/40), math.Log(float64(p.lease)*longest)
@@ -155,7 +154,7 @@ func (p *planner) isBusy(now time.Duration, names []string) bool {
 
 // mayBreak reports whether the phase allows f to disable its nodes now.
 func (p *planner) mayBreak(now time.Duration, f Fault, nodes NodeSet, in phase) bool {
-	if in.majority || !costsVotes(f.Row()) {
+	if in.majority || !f.Row().Traits().CostsVotes {
 		return true
 	}
 	broken := nodes
@@ -181,7 +180,7 @@ func (p *planner) reserve(now, long time.Duration, f Fault, nodes NodeSet, names
 	for _, name := range names {
 		p.idleAt[name] = now + long + p.lease/40
 	}
-	if !costsVotes(f.Row()) {
+	if !f.Row().Traits().CostsVotes {
 		return
 	}
 	whole := now + long

@@ -254,12 +254,7 @@ func (o *Options) kinds() []Kind {
 		kinds = Harmless(kinds)
 	}
 	if o.clocksDiffer { // the history would not show that these clocks are wrong, so nodes must keep their counters
-		kinds = slices.DeleteFunc(kinds, func(k Kind) bool {
-			return slices.Contains([]history.Row{
-				history.CrashMemoryLost, history.DelayedRestart, history.OlderData, history.KeysLost, history.WrongType,
-				history.ClockForward,
-			}, k.Row)
-		})
+		kinds = slices.DeleteFunc(kinds, func(k Kind) bool { return k.Row.Traits().MayLoseKeys })
 	}
 	return kinds
 }

@@ -76,7 +76,7 @@ func newChecker(h *history.History, l history.Limits) *checker {
 		noticed := guarded && in.Breaks == history.KeptMemory && in.Row.Restarts()
 		return in.Breaks != "" && !noticed
 	})
-	c.clocks = indexFaults(h, func(in *history.Injection) bool { return movesClock(in.Row) })
+	c.clocks = indexFaults(h, func(in *history.Injection) bool { return in.Row.Traits().MovesClock })
 	c.indexOps()
 	return c
 }
@@ -152,10 +152,6 @@ func (c *checker) conclude() history.Verdict {
 		return shown[x.Assumption] > MaxDemonstrations
 	})
 	return v
-}
-
-func movesClock(r history.Row) bool {
-	return r == history.ClockForward || r == history.ClockBackward || r == history.ClockRate
 }
 
 // wholeMillis rounds up to milliseconds, as the library does with each TTL.

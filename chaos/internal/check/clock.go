@@ -24,7 +24,7 @@ func nodeClocksOf(h *history.History) map[string]nodeClock {
 	clocks := make(map[string]nodeClock)
 	for i := range h.Injections {
 		in := &h.Injections[i]
-		if !movesClock(in.Row) || in.Err != "" {
+		if !in.Row.Traits().MovesClock || in.Err != "" {
 			continue
 		}
 		for _, node := range append([]string{in.Node}, in.Nodes...) {

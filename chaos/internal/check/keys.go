@@ -115,16 +115,12 @@ func (c *checker) mayLinger(s *history.Sighting, l *lease, live []*history.Op, f
 			return true
 		}
 		for _, in := range faults.faults {
-			if in.End >= o.Start && in.Start <= s.At && (in.Breaks == history.KeptMemory || losesKeys(in.Row)) {
+			if in.End >= o.Start && in.Start <= s.At && in.Breaks == history.KeptMemory {
 				return true // the node also lost the tombstone that barred the token
 			}
 		}
 	}
 	return false
-}
-
-func losesKeys(r history.Row) bool {
-	return r == history.CrashMemoryLost || r == history.OlderData || r == history.KeysLost
 }
 
 // lastRequest returns the end of the last request that may have set or extended the lease's key.

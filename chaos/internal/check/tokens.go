@@ -104,7 +104,7 @@ func (c *checker) mayFall(earlier, later *history.Op) bool {
 			isLost = isLost || in.End >= min(earlier.Start, later.Start)
 		case in.Row == history.ClientPause && in.Client == "": // a simulated suspend leaves the wall clock behind
 			wrong["the clients"] = true
-		case movesClock(in.Row):
+		case in.Row.Traits().MovesClock:
 			wentBack = wentBack || in.Row == history.ClockBackward && in.End >= min(earlier.Start, later.Start)
 			for _, node := range append([]string{in.Node}, in.Nodes...) {
 				wrong[node] = true
