@@ -14,12 +14,15 @@ import (
 // after it is healed. Where the records leave a doubt, nothing is reported, so each violation is
 // real.
 //
+// Two holders are no violation if faults could have caused them, on their key and on enough of their
+// nodes. A fault that failed and changed nothing excuses nothing.
+//
 // Each permit is a lock of its own for I1 to I3. Permit 0 is the key itself, which readers share. All
 // handles with one token, as after Locker.Resume, count as one lease. I5 to I7 are checked for each of them,
 // unless two were in use at once.
 //
 // An invariant is checked only as far as the history has the records for it. Those of [Recorder.Trace]
-// serve I1, I2, I5 to I7, I10, I12 and I15; [Run] records more. Check does not look at sections:
+// serve I1, I2, I5 to I7, I10, I15, and I12 except for ErrHeld; [Run] records more. Check does not look at sections:
 // use [Verify].
 func Check(h *history.History, l history.Limits) history.Verdict { return check.Invariants(h, l) }
 
@@ -41,5 +44,7 @@ func Counts(h *history.History) map[string]int { return check.Counts(h) }
 // was killed.
 func Latencies(h *history.History) []history.Latency { return check.Latencies(h) }
 
-// Reached returns the matrix of h.
+// Reached returns the matrix of h. A fault counts for an operation that has met it: the operation was in
+// progress during the fault, and used the client, or the node and the key, that the fault hit. If a lost
+// key, a clock jump or a SCRIPT FLUSH meets none, it counts for the first one that finds its consequences.
 func Reached(h *history.History) *history.Matrix { return check.Reached(h) }

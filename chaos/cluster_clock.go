@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // rateTick is the interval at which a clock with another rate is adjusted. A new key may be off by
@@ -81,10 +83,13 @@ func (n *node) RateClock(ctx context.Context, times float64) error {
 		return n.err("rate clock", ErrUnsupported)
 	}
 	if times != 1 {
-		if err := n.JumpClock(ctx, 0); err != nil { // fails if the jumps at each tick would fail
+		// The first millisecond comes at once, or a brief fault with a rate near 1 would do nothing.
+		first := time.Duration(math.Copysign(float64(time.Millisecond), times-1))
+		if err := n.JumpClock(ctx, first); err != nil {
 			return err
 		}
 	}
 	n.rate.set(times)
+	n.board.End(effect.Rate)
 	return nil
 }

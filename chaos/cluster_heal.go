@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 )
 
@@ -25,6 +26,7 @@ func (c *Cluster) Heal(ctx context.Context) error {
 // heal ends all faults of the node that it can. It may be retried.
 func (n *node) heal(ctx context.Context) error {
 	n.p.SetFaults(proxy.Faults{})
+	n.board.End(effect.Network)
 	n.p.ResetBroken()
 	return errors.Join(
 		n.RateClock(ctx, 1),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/certs"
@@ -28,7 +29,12 @@ type node struct {
 	closed    bool
 	condition Condition
 
-	rate rate
+	// The proxy's own replies for the condition, and for an imitated SCRIPT FLUSH. Each may be nil.
+	refusals, noScripts func(command string) string
+
+	rate   rate
+	board  effect.Board
+	tokens tokenSet
 }
 
 var _ Node = (*node)(nil)
@@ -50,6 +56,8 @@ func newNode(ctx context.Context, name string, s server.Server, trusted *certs.A
 	}
 	n.name = cmp.Or(name, n.p.Addr())
 	n.rate.n = n
+	n.p.SetGate(func(request []string) proxy.Fate { n.tokens.add(request); return proxy.Forward })
+	n.p.OnSpent(func() { n.board.Changed(effect.Network, true) })
 	if err := n.Start(ctx, Kept); err != nil {
 		return nil, errors.Join(err, n.close(ctx))
 	}
@@ -58,6 +66,9 @@ func newNode(ctx context.Context, name string, s server.Server, trusted *certs.A
 
 // Name returns the node's address as host:port.
 func (n *node) Name() string { return n.name }
+
+// Board returns the faults that are in effect.
+func (n *node) Board() *effect.Board { return &n.board }
 
 func (n *node) err(what string, err error) error {
 	if err == nil {
@@ -109,6 +120,7 @@ func (n *node) crashLocked(ctx context.Context) error {
 	}
 	n.dead, n.frozen = true, false
 	n.p.Stall(false)
+	n.board.End(effect.Stopped)
 	return nil
 }
 
@@ -136,6 +148,7 @@ func (n *node) Start(ctx context.Context, with Memory) error {
 		return n.err("start", errors.Join(err, n.s.Crash(ctx)))
 	}
 	n.p.SetDown(false)
+	n.board.End(effect.Down)
 	return nil
 }
 
@@ -193,11 +206,13 @@ func (n *node) freezeLocked(on bool) error {
 		return err
 	}
 	n.frozen = on
+	n.board.End(effect.Stopped)
 	return nil
 }
 
 // Trouble replaces the network faults.
 func (n *node) Trouble(_ context.Context, t Trouble) error {
+	n.board.Changed(effect.Network, t == Trouble{})
 	n.p.SetFaults(proxy.Faults(t))
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/chaos/internal/server"
 )
 
@@ -14,12 +15,17 @@ func (n *node) Suffer(ctx context.Context, c Condition) error {
 	if (n.dead || n.exitedLocked()) && c == Healthy {
 		n.condition = c // Start applies it
 		n.useWrongCertificate(false)
+		n.board.End(effect.Condition)
 		return nil
 	}
 	if err := n.upLocked(); err != nil {
 		return n.err("suffer", err)
 	}
-	return n.err("suffer", n.sufferLocked(ctx, c))
+	if err := n.sufferLocked(ctx, c); err != nil {
+		return n.err("suffer", err)
+	}
+	n.board.End(effect.Condition)
+	return nil
 }
 
 func (n *node) sufferLocked(ctx context.Context, c Condition) error {
@@ -38,12 +44,38 @@ func (n *node) sufferLocked(ctx context.Context, c Condition) error {
 	if err != nil {
 		return err
 	}
-	n.p.SetReplies(instead)
+	n.refusals = instead
+	n.setRepliesLocked()
 	if c == WantsPassword && n.condition != c {
 		n.p.ResetAll() // authenticated connections would continue to work
 	}
 	n.condition = c
 	return nil
+}
+
+// imitateScriptFlush makes the proxy answer NOSCRIPT until a client sends a script in full.
+func (n *node) imitateScriptFlush() error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err := n.upLocked(); err != nil {
+		return n.err("flush scripts", err)
+	}
+	n.noScripts = server.WithoutScripts()
+	n.setRepliesLocked()
+	return nil
+}
+
+func (n *node) setRepliesLocked() {
+	refusals, noScripts := n.refusals, n.noScripts
+	n.p.SetReplies(func(command string) (reply string) {
+		if refusals != nil {
+			reply = refusals(command)
+		}
+		if reply == "" && noScripts != nil {
+			reply = noScripts(command)
+		}
+		return reply
+	})
 }
 
 // useWrongCertificate makes the node present an untrusted certificate, or its own again.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // Pause pauses a client and resumes it later.
@@ -33,7 +34,7 @@ func (f Pause) Inject(ctx context.Context, w World) (func(context.Context) error
 	if err != nil {
 		return nil, err
 	}
-	return c.Resume, c.Pause(ctx)
+	return stopClient(ctx, c, effect.Stopped, c.Pause, c.Resume)
 }
 
 // Kill kills a client, which releases nothing. Another client replaces it.
@@ -62,7 +63,26 @@ func (f Kill) Inject(ctx context.Context, w World) (func(context.Context) error,
 	if err != nil {
 		return nil, err
 	}
-	return c.Start, c.Crash(ctx)
+	return stopClient(ctx, c, effect.Down, c.Crash, c.Start)
+}
+
+// stopClient pauses or kills a client, unless it is dead.
+func stopClient(ctx context.Context, c Client, slot effect.Slot, stop, undo step) (heal step, err error) {
+	if boardOf(ctx, c).Holder(effect.Down) != nil {
+		return nil, noEffect(c.Name() + " has been killed")
+	}
+	return occupy(ctx, c, slot, stop, undo)
+}
+
+// unaimed returns f without the moment that it has missed, so that its record does not name that moment.
+func unaimed(f Fault) Fault {
+	switch f := f.(type) {
+	case Pause:
+		return Pause{Client: f.Client}
+	case Kill:
+		return Kill{Client: f.Client}
+	}
+	return f
 }
 
 func inside(op history.OpKind) string {

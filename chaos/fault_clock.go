@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // JumpClock sets a node's clock forward, or back if By is negative. Healing does not undo it, as
@@ -47,7 +48,25 @@ func (f JumpClock) Inject(ctx context.Context, w World) (func(context.Context) e
 	if err != nil {
 		return nil, err
 	}
-	return nothing, n.JumpClock(ctx, f.By)
+	if f.By.Abs() < time.Millisecond {
+		return nil, noEffect("By is less than a millisecond, the resolution of a key's expiry")
+	}
+	if err := needLockKeys(ctx, w, n); err != nil {
+		return nil, err
+	}
+	return nothing, noteUnanswered(ctx, n, n.JumpClock(ctx, f.By))
+}
+
+// needLockKeys returns an error if n is a shared server on which a jump would change no key.
+func needLockKeys(ctx context.Context, w World, n Node) error {
+	if s := sharedServer(n); s == nil || s.Prefix == "" { // Without a prefix, the jump is unsupported.
+		return nil
+	}
+	k, err := keysOf(ctx, w, n)
+	if err == nil && len(k.all) == 0 {
+		return errNoKey
+	}
+	return err
 }
 
 // JumpClocks sets the clocks of several nodes forward, or back if By is negative, as a wrong time
@@ -78,7 +97,7 @@ func (f JumpClocks) On() NodeSet { return f.Nodes }
 
 // Inject implements [Fault].
 func (f JumpClocks) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
-	return f.Nodes.inject(ctx, func(i int) (func(context.Context) error, error) {
+	return f.Nodes.inject(ctx, w, func(i int) (func(context.Context) error, error) {
 		return JumpClock{i, f.By}.Inject(ctx, w)
 	})
 }
@@ -115,5 +134,12 @@ func (f SkewClock) Inject(ctx context.Context, w World) (func(context.Context) e
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { return n.RateClock(ctx, 1) }, n.RateClock(ctx, f.Rate)
+	switch {
+	case f.Rate == 1:
+		return nil, noEffect("a Rate of 1 is that of a correct clock")
+	case !(f.Rate > 0):
+		return nil, fmt.Errorf("%w: Rate must be positive", ErrUnsupported)
+	}
+	set := func(rate float64) step { return func(ctx context.Context) error { return n.RateClock(ctx, rate) } }
+	return occupy(ctx, n, effect.Rate, set(f.Rate), set(1))
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // Suffer makes a node answer with errors: see [Condition].
@@ -57,7 +57,11 @@ func (f Suffer) Inject(ctx context.Context, w World) (func(context.Context) erro
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { return n.Suffer(ctx, Healthy) }, n.Suffer(ctx, f.From)
+	if f.From == Healthy {
+		return nil, noEffect("From is Healthy")
+	}
+	set := func(c Condition) step { return func(ctx context.Context) error { return n.Suffer(ctx, c) } }
+	return occupy(ctx, n, effect.Condition, set(f.From), set(Healthy))
 }
 
 // FlushScripts runs SCRIPT FLUSH on a node, which empties its script cache. Other programs may need
@@ -79,8 +83,7 @@ func (FlushScripts) Breaks() history.Assumption { return "" }
 func (f FlushScripts) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
 	n, _ := nodeAt(w, f.Node) // do reports the error
 	if n, ok := n.(*node); ok && n.s.Permits([]any{"script", "flush"}) != nil {
-		n.p.SetReplies(server.WithoutScripts())
-		return func(context.Context) error { n.p.SetReplies(nil); return nil }, nil
+		return nothing, n.imitateScriptFlush()
 	}
 	return do(ctx, w, f.Node, "script", "flush")
 }
@@ -92,7 +95,7 @@ func do(ctx context.Context, w World, i int, args ...any) (heal func(context.Con
 		return nil, err
 	}
 	_, err = n.Do(ctx, args...)
-	return nothing, err
+	return nothing, noteUnanswered(ctx, n, err)
 }
 
 // nothing is the heal function of a fault without a duration.

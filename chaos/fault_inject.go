@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -12,34 +13,65 @@ import (
 
 // Inject injects f into w and records it in r. heal ends the fault and records that; call it once.
 // It tries for half a minute, even if ctx has ended. A fault that w does not support is not
-// recorded. A fault that failed is recorded with its error.
+// recorded. A fault that failed is recorded with its error, and so is one that would do nothing,
+// such as [LoseReplies] without a Count.
+//
+// A node has one fault of its network, one [Condition] and one clock rate at a time. A second one
+// replaces the first, and the history shows that the first has ended. The second is refused if it
+// would replace a fault on only some of that fault's nodes.
 func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() error, err error) {
-	in := history.Injection{Row: f.Row(), Fault: f.String(), Breaks: f.Breaks(), Start: r.Now()}
+	o := &observation{recorder: r, in: injectionOf(f, w)}
+	o.in.Start = r.Now()
+	r.noteWorld(w)
+	undo, err := f.Inject(context.WithValue(ctx, observationKey{}, o), w)
+	in := o.in
+	if !isOwn(f) {
+		in.Key = ""
+	} else if in.Row.Traits().Instant || in.Key != "" {
+		in.Applied = r.Now()
+	}
+	_, isSnapshot := f.(Remember)
+	switch {
+	case isSnapshot && err == nil:
+		return func() error { return nil }, nil
+	case isSnapshot, errors.Is(err, ErrUnsupported) && o.changed == nil:
+		return nil, err
+	case err != nil:
+		in.Err, in.Changed = err.Error(), o.changed
+		r.Injection(in)()
+		return nil, err
+	}
+	ended := sync.OnceFunc(r.beginInjection(in, func(in *history.Injection) { demoteEarlyRestart(f, in) }))
+	if isOwn(f) {
+		o.onEnd(ended)
+	}
+	return func() error {
+		if err := healWithRetries(ctx, w, undo); err != nil {
+			return fmt.Errorf("chaos: %v cannot be healed: %w", f, err)
+		}
+		ended()
+		return nil
+	}, nil
+}
+
+// injectionOf returns what f says about itself.
+func injectionOf(f Fault, w World) history.Injection {
+	in := history.Injection{Row: f.Row(), Fault: f.String(), Breaks: f.Breaks()}
 	in.Node, in.Client = f.Target(w)
 	if f, ok := f.(Wide); ok {
 		for _, i := range f.On().List() {
 			in.Nodes = append(in.Nodes, nodeName(w, i))
 		}
 	}
-	undo, err := f.Inject(ctx, w)
-	if err != nil {
-		if !errors.Is(err, ErrUnsupported) {
-			in.Err = err.Error()
-			r.Injection(in)()
-		}
-		return nil, err
+	return in
+}
+
+// demoteEarlyRestart records a [StayDown] that has ended too early as the plain restart that it was.
+func demoteEarlyRestart(f Fault, in *history.Injection) {
+	if f, ok := f.(StayDown); ok && in.End-in.Start < f.Down {
+		plain := [...]Fault{Kept: Crash{f.Node}, Empty: Forget{f.Node}, Older: GoBack{f.Node}}[f.With]
+		in.Row, in.Fault = plain.Row(), plain.String()
 	}
-	if _, harmless := f.(Remember); harmless {
-		return func() error { return nil }, nil
-	}
-	healed := r.Injection(in)
-	return func() error {
-		defer healed()
-		if err := healWithRetries(ctx, undo); err != nil {
-			return fmt.Errorf("chaos: %v cannot be healed: %w", f, err)
-		}
-		return nil
-	}, nil
 }
 
 // healWithin is how long healing a fault is retried.
@@ -49,7 +81,10 @@ const healPause = 20 * time.Millisecond
 
 // healWithRetries retries heal until it succeeds, its node is closed or healWithin has passed, even if
 // ctx has ended.
-func healWithRetries(ctx context.Context, heal func(context.Context) error) error {
+func healWithRetries(ctx context.Context, w World, heal step) error {
+	if _, ok := w.(interface{ RetriesHealing() }); ok { // An event of the simulation must not wait.
+		return heal(ctx)
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healWithin)
 	defer cancel()
 	for {

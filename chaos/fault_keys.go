@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // FlushAll runs FLUSHALL on a node. It destroys all data on it.
@@ -25,7 +26,11 @@ func (FlushAll) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f FlushAll) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
-	return do(ctx, w, f.Node, "flushall")
+	heal, err := do(ctx, w, f.Node, "flushall")
+	if err == nil {
+		boardOf(ctx, w.Nodes()[f.Node]).EndKeys()
+	}
+	return heal, err
 }
 
 // DeleteLock deletes a lock's key on one node, as an operator might.
@@ -134,8 +139,9 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 	if err != nil {
 		return nil, err
 	}
+	observed(ctx).in.Key = key
 	if f.Overwrite {
-		if _, err := n.Do(ctx, "del", key); err != nil {
+		if err := deleteKey(ctx, n, key); err != nil {
 			return nil, err
 		}
 	}
@@ -160,11 +166,12 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 		return err
 	}
 	// This fails if a client has acquired the lock meanwhile, so the lock is not overwritten.
-	if _, err := n.Do(ctx, "hset", key, "owner", "another program"); err != nil {
-		if f.Overwrite { // not ErrUnsupported: the history must show that the lock is gone
-			err = errors.New("chaos: the lock was deleted, but not replaced: " + err.Error())
+	store := func(ctx context.Context) error {
+		_, err := n.Do(ctx, "hset", key, "owner", "another program")
+		if err != nil && f.Overwrite {
+			return errors.New("chaos: the lock was deleted, but not replaced: " + err.Error())
 		}
-		return nil, err
+		return err
 	}
-	return heal, nil
+	return occupy(ctx, n, effect.Key(key), store, heal)
 }

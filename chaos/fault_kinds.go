@@ -44,6 +44,15 @@ func Harmless(kinds []Kind) []Kind {
 	return slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k.Destructive })
 }
 
+// rowsOf returns the rows of kinds, sorted and each once.
+func rowsOf(kinds []Kind) (rows []history.Row) {
+	for _, k := range kinds {
+		rows = append(rows, k.Row)
+	}
+	slices.Sort(rows)
+	return slices.Compact(rows)
+}
+
 // onNode returns a kind of faults that act on one node.
 func onNode(row history.Row, weight int, make func(r *rand.Rand, node int, lease time.Duration) Fault) Kind {
 	return Kind{Row: row, Weight: weight, New: func(r *rand.Rand, nodes, _ int, lease time.Duration) Fault {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -106,7 +107,7 @@ func pick(names []string, i int) (string, error) {
 	if len(names) == 0 {
 		return "", errNoKey
 	}
-	return names[i%len(names)], nil
+	return names[uint(i)%uint(len(names))], nil
 }
 
 // deleteOne deletes one of the locks' keys on node i.
@@ -123,8 +124,22 @@ func deleteOne(ctx context.Context, w World, i, which int, from func(nodeKeys) [
 	if err != nil {
 		return nil, err
 	}
-	_, err = n.Do(ctx, "del", key)
-	return nothing, err
+	return nothing, deleteKey(ctx, n, key)
+}
+
+// deleteKey deletes a key, and notes it for the history. It fails if the key has gone meanwhile.
+func deleteKey(ctx context.Context, n Node, key string) error {
+	observed(ctx).in.Key = key
+	deleted, err := n.Do(ctx, "del", key)
+	switch {
+	case err != nil:
+		return noteUnanswered(ctx, n, err)
+	case deleted == int64(0):
+		return errNoKey
+	}
+	noteChange(ctx, n)
+	boardOf(ctx, n).End(effect.Key(key))
+	return nil
 }
 
 // awaitKeys waits until ready returns true for the keys on node i, or until ctx ends.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // Slow delays a node's replies.
@@ -63,7 +64,8 @@ func (w Way) trouble() Trouble {
 	}
 }
 
-// Cut disconnects one node from all clients.
+// Cut disconnects one node from all clients. A connection that has lost data stays silent after the
+// healing, because a stream cannot continue after a gap. New connections work.
 type Cut struct {
 	Node int
 	Way  Way
@@ -109,12 +111,13 @@ func (f Partitioned) On() NodeSet { return f.Nodes }
 
 // Inject implements [Fault].
 func (f Partitioned) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
-	return f.Nodes.inject(ctx, func(i int) (func(context.Context) error, error) {
+	return f.Nodes.inject(ctx, w, func(i int) (func(context.Context) error, error) {
 		return trouble(ctx, w, i, f.Way.trouble())
 	})
 }
 
-// LoseReplies makes a node execute requests and resets the connection instead of replying.
+// LoseReplies makes a node execute requests and resets the connection instead of replying. The
+// fault ends after Count replies.
 type LoseReplies struct {
 	Node  int
 	Count int
@@ -145,7 +148,7 @@ func replyCount(n int) string {
 	return fmt.Sprintf("%d replies", n)
 }
 
-// CutReplies resets connections in the middle of a node's replies.
+// CutReplies resets connections in the middle of a node's replies. The fault ends after Count replies.
 type CutReplies struct {
 	Node  int
 	Count int
@@ -170,7 +173,7 @@ func (f CutReplies) Inject(ctx context.Context, w World) (func(context.Context) 
 }
 
 // Deaden makes the open connections of a node half-open: both sides consider them established, but
-// no data passes. New connections work.
+// no data passes. New connections work. Healing resets the half-open ones.
 type Deaden struct{ Node int }
 
 // Row implements [Fault].
@@ -195,5 +198,12 @@ func trouble(ctx context.Context, w World, i int, t Trouble) (heal func(context.
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { return n.Trouble(ctx, Trouble{}) }, n.Trouble(ctx, t)
+	if t == (Trouble{}) || t.Delay < 0 || t.LoseReplies < 0 || t.CutReplies < 0 {
+		return nil, noEffect("its By or Count is not positive")
+	}
+	if n, ok := n.(*node); ok && t.HalfOpen && n.p.Connections() == 0 {
+		return nil, noEffect("no connection to " + n.name + " is open")
+	}
+	set := func(t Trouble) step { return func(ctx context.Context) error { return n.Trouble(ctx, t) } }
+	return occupy(ctx, n, effect.Network, set(t), set(Trouble{}))
 }

@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 )
 
 // Crash kills a node's process. The node restarts with its data.
@@ -50,7 +52,7 @@ func (f Forget) Inject(ctx context.Context, w World) (func(context.Context) erro
 // specification recommends for nodes without persistence.
 type StayDown struct {
 	Node int
-	Down time.Duration // minimum downtime
+	Down time.Duration // minimum downtime; if it is healed earlier, the history shows a plain restart
 	With Memory        // data after the restart
 }
 
@@ -73,6 +75,9 @@ func (f StayDown) Lasts() time.Duration { return f.Down }
 
 // Inject implements [Fault].
 func (f StayDown) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
+	if f.Down <= 0 {
+		return nil, errors.New("chaos: StayDown.Down is not positive: set it, or use Crash or Forget")
+	}
 	return crash(ctx, w, f.Node, f.With)
 }
 
@@ -117,16 +122,7 @@ func (GoBack) Breaks() history.Assumption { return history.KeptMemory }
 
 // Inject implements [Fault].
 func (f GoBack) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
-	heal, err := crash(ctx, w, f.Node, Older)
-	if err != nil {
-		return nil, err
-	}
-	return func(ctx context.Context) error {
-		if heal(ctx) == nil {
-			return nil
-		}
-		return w.Nodes()[f.Node].Start(ctx, Empty)
-	}, nil
+	return crash(ctx, w, f.Node, Older)
 }
 
 // Freeze stops a node's process, as SIGSTOP does: it accepts connections and answers nothing.
@@ -149,7 +145,7 @@ func (f Freeze) Inject(ctx context.Context, w World) (func(context.Context) erro
 	if err != nil {
 		return nil, err
 	}
-	return n.Thaw, n.Freeze(ctx)
+	return occupy(ctx, n, effect.Stopped, n.Freeze, n.Thaw)
 }
 
 // A PowerCut kills several nodes at once.
@@ -181,7 +177,7 @@ func (f PowerCut) On() NodeSet { return f.Nodes }
 
 // Inject implements [Fault].
 func (f PowerCut) Inject(ctx context.Context, w World) (func(context.Context) error, error) {
-	return f.Nodes.inject(ctx, func(i int) (func(context.Context) error, error) {
+	return f.Nodes.inject(ctx, w, func(i int) (func(context.Context) error, error) {
 		return crash(ctx, w, i, f.With)
 	})
 }
@@ -195,7 +191,21 @@ func crash(ctx context.Context, w World, i int, with Memory) (heal func(context.
 	if f, ok := n.(interface{ CanForget() bool }); ok && with != Kept && !f.CanForget() {
 		return nil, fmt.Errorf("%w: %s cannot restart without its data", ErrUnsupported, n.Name())
 	}
-	return func(ctx context.Context) error { return n.Start(ctx, with) }, n.Crash(ctx)
+	if with > Older {
+		return nil, fmt.Errorf("%w: there is no %v", ErrUnsupported, with)
+	}
+	board := boardOf(ctx, n)
+	return occupy(ctx, n, effect.Down, n.Crash, func(ctx context.Context) error {
+		err := n.Start(ctx, with)
+		if err != nil && with == Older { // There is no snapshot.
+			with = Empty
+			err = n.Start(ctx, with)
+		}
+		if err == nil && with == Empty {
+			board.EndKeys()
+		}
+		return err
+	})
 }
 
 var memoryNames = [...]string{"kept", "empty", "older"}

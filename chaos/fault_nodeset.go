@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,7 +52,13 @@ func (s NodeSet) String() string {
 func randomSet(r *rand.Rand, n, size int) NodeSet { return SetOf(r.Perm(n)[:size]...) }
 
 // inject calls one for each node of s. If a call fails, it heals the others.
-func (s NodeSet) inject(ctx context.Context, one func(i int) (func(context.Context) error, error)) (func(context.Context) error, error) {
+func (s NodeSet) inject(ctx context.Context, w World, one func(i int) (step, error)) (step, error) {
+	if s == 0 {
+		return nil, noEffect("its set of nodes is empty")
+	}
+	if _, err := nodeAt(w, slices.Max(s.List())); err != nil {
+		return nil, err
+	}
 	open := make(map[int]func(context.Context) error, s.Len())
 	heal := func(ctx context.Context) error {
 		var errs []error
@@ -73,6 +80,7 @@ func (s NodeSet) inject(ctx context.Context, one func(i int) (func(context.Conte
 			return nil, errors.Join(err, heal(context.WithoutCancel(ctx)))
 		}
 		open[i] = h
+		noteChange(ctx, w.Nodes()[i])
 	}
 	return heal, nil
 }

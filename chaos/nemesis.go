@@ -51,7 +51,7 @@ func (n *Nemesis) Active() []string {
 	return slices.Clone(n.active)
 }
 
-// Unsupported returns the rows with unsupported faults, each with the reason.
+// Unsupported returns the rows with unsupported faults so far, each with the reason.
 func (n *Nemesis) Unsupported() map[history.Row]string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -70,7 +70,10 @@ func (n *Nemesis) Unsupported() map[history.Row]string {
 // usable. Failed injections are recorded in the history and are not an error.
 func (n *Nemesis) Run(ctx context.Context, plan []Planned, w World, r *Recorder) error {
 	n.mu.Lock()
-	n.unsupported, n.impossible, n.last = make(map[history.Row]string), make(map[string]bool), make(map[string]chan struct{})
+	if n.unsupported == nil {
+		n.unsupported = make(map[history.Row]string)
+	}
+	n.impossible, n.last = make(map[string]bool), make(map[string]chan struct{})
 	n.mu.Unlock()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -158,7 +161,9 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 	}
 	if f, ok := p.Fault.(Aimed); ok {
 		aiming, cancel := context.WithTimeout(ctx, max(p.For, aimWithin))
-		_ = f.Aim(aiming, w) // after a timeout, inject it at any moment
+		if f.Aim(aiming, w) != nil {
+			p.Fault = unaimed(f)
+		}
 		cancel()
 	}
 	if ctx.Err() != nil {
@@ -175,6 +180,9 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 	}
 	n.begin(name)
 	defer n.end(name)
+	if f, ok := p.Fault.(Lasting); ok {
+		p.For = max(p.For, f.Lasts())
+	}
 	wait.For(ctx, p.For)
 	return heal()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
@@ -27,7 +30,8 @@ type NemesisOptions struct {
 	TTL time.Duration
 
 	// Kinds replaces the default faults, including the outages: see [KindsOf]. After a fault that
-	// breaks an [Assumption], the sections of a correct program may overlap.
+	// breaks an [Assumption], the sections of a correct program may overlap. The test's log names
+	// each kind that was never injected, or that no operation has met.
 	Kinds []Kind
 
 	_ struct{}
@@ -56,6 +60,7 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 	t.Logf("chaos: %s", describeSeed(o.Seed))
 	r.mu.Lock()
 	r.seed = o.Seed
+	r.asked = append(r.asked, rowsOf(o.kinds())...)
 	r.mu.Unlock()
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -69,9 +74,31 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 		if err != nil && !aborted && !errors.Is(err, errClosed) { // a deferred Close precedes t.Cleanup
 			t.Errorf("%v", err)
 		}
+		if o.Kinds != nil {
+			n.logMissed(t, r, rowsOf(o.Kinds))
+		}
 	})
 	t.Cleanup(stop)
 	return stop
+}
+
+// logMissed names the rows that no operation has met, and says why faults were not possible.
+func (n *Nemesis) logMissed(t testing.TB, r *Recorder, asked []history.Row) {
+	if missed := check.Missed(r.History(), asked); missed != "" {
+		t.Logf("chaos: some faults were not tested; %s", missed)
+	}
+	reasons := n.Unsupported()
+	for _, row := range slices.Sorted(maps.Keys(reasons)) {
+		t.Logf("chaos: %v was skipped: %s", row, phrase.Printable(reasons[row]))
+	}
+}
+
+// kinds returns the faults to choose from.
+func (o *NemesisOptions) kinds() []Kind {
+	if o.Kinds == nil {
+		return transientKinds()
+	}
+	return o.Kinds
 }
 
 const seedVariable = "DISTLOCK_SEED"
@@ -107,11 +134,11 @@ const (
 // runRounds injects the faults that StartNemesis describes until ctx ends.
 func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o NemesisOptions) error {
 	setDefault(&o.TTL, awaitFirstLease(ctx, r))
-	seeds, nodes, kinds := rand.New(rand.NewPCG(o.Seed, 0)), len(w.Nodes()), o.Kinds
+	seeds, nodes, kinds := rand.New(rand.NewPCG(o.Seed, 0)), len(w.Nodes()), o.kinds()
 	var outage []Planned
 	var takeOver time.Duration
-	if kinds == nil {
-		kinds, takeOver = transientKinds(), takeOverTTLs*o.TTL
+	if o.Kinds == nil {
+		takeOver = takeOverTTLs * o.TTL
 		outage = []Planned{{For: o.TTL, Fault: Partitioned{Nodes: 1<<nodes - 1, Way: WithReset}}}
 	}
 	for round := 0; ctx.Err() == nil; round++ {

@@ -13,7 +13,7 @@ import (
 // reduced to the faults that make a run fail.
 type Planned struct {
 	At    time.Duration // since the start of the plan
-	For   time.Duration // from its injection to its healing
+	For   time.Duration // from its injection to its healing; a Lasting fault takes at least its own time
 	Fault Fault
 }
 

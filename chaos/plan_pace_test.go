@@ -20,7 +20,7 @@ func withoutMajority(plan []Planned, lease, duration time.Duration) (total time.
 			end += 2 * lease
 		}
 		nodes, _ := p.targets(f.Fault)
-		for at := f.At; at < min(end, duration) && costsVotes(f.Fault.Row()); at += step {
+		for at := f.At; at < min(end, duration) && f.Fault.Row().Traits().CostsVotes; at += step {
 			down[at/step] |= nodes
 		}
 	}

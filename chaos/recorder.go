@@ -13,7 +13,8 @@ import (
 // work that they protect with [Recorder.Section], and the faults of a nemesis or of [Inject]. Create
 // one with [NewRecorder]. Its methods are safe for concurrent use.
 type Recorder struct {
-	now func() time.Duration
+	now    func() time.Duration
+	boards sync.Map // of *effect.Board: see boardOf
 
 	mu           sync.Mutex
 	h            history.History
@@ -23,6 +24,10 @@ type Recorder struct {
 	firstTTL     time.Duration // of the first lease; 0 before it
 	granted      chan struct{} // closed at the next lease; nil if nobody waits for one
 	seed         uint64        // of StartNemesis; 0 without it
+	asked        []history.Row // the kinds of faults of StartNemesis
+	traced       []string      // the clients of Trace
+	nodes        []*node       // of the clusters that have got faults
+	ownNodes     []string      // the nodes that the program implements, whose requests cannot be seen
 }
 
 // NewRecorder returns a Recorder for a history that starts now.
@@ -72,6 +77,11 @@ func (r *Recorder) nextLease() (granted <-chan struct{}, firstTTL time.Duration)
 // Injection records a fault that was injected. Call the returned function when the fault is healed;
 // until then its End is the end of the history.
 func (r *Recorder) Injection(in history.Injection) (healed func()) {
+	return r.beginInjection(in, func(*history.Injection) {})
+}
+
+// beginInjection is Injection, and lets correct change the record once its end is known.
+func (r *Recorder) beginInjection(in history.Injection, correct func(*history.Injection)) (healed func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := len(r.h.Injections)
@@ -81,6 +91,7 @@ func (r *Recorder) Injection(in history.Injection) (healed func()) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.h.Injections[i].End = r.now()
+		correct(&r.h.Injections[i])
 	}
 }
 
@@ -99,6 +110,7 @@ func (r *Recorder) historyLocked() *history.History {
 		o.End, o.Outcome = h.Elapsed, history.Unknown
 		h.Ops = append(h.Ops, o)
 	}
+	h.Votes, h.Used = slices.Clone(h.Votes), r.usedNodesLocked()
 	h.Injections = slices.Clone(h.Injections)
 	for i := range h.Injections {
 		if h.Injections[i].End < 0 {

@@ -2,12 +2,11 @@ package chaos
 
 import (
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // Trace returns hooks that record the operations of one Locker under the given client name:
@@ -22,7 +21,9 @@ import (
 // Lockers that share a key must have the same nodes. Verify says so if their leases conflict and their
 // addresses differ. Check reports such a conflict as a violation, because two addresses may lead to one server.
 func (r *Recorder) Trace(client string) *distlock.Trace {
-	r.Amend(func(h *history.History) { h.Partial = true })
+	r.mu.Lock()
+	r.h.Partial, r.traced = true, append(r.traced, client)
+	r.mu.Unlock()
 	record := func(kind history.OpKind) func(distlock.Event) {
 		return func(e distlock.Event) { r.Op(r.opOf(client, kind, e)) }
 	}
@@ -32,7 +33,12 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 				record(history.OpAcquire)(e)
 			}
 		},
-		Vote:     func(e distlock.Event) { r.noteNode(client, e.Vote.Node) },
+		Vote: func(e distlock.Event) {
+			r.noteNode(client, e.Vote.Node)
+			if vote, ok := check.VoteOf(client, e, r.now()); ok {
+				r.vote(vote)
+			}
+		},
 		Acquired: record(history.OpAcquire),
 		Extended: record(history.OpExtend),
 		Lost:     record(history.OpSignal),
@@ -47,20 +53,6 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 			}
 		},
 	}
-}
-
-// noteNode adds a node to History.Nodes. It replaces the map, which copies of the history share.
-func (r *Recorder) noteNode(client, node string) {
-	r.Amend(func(h *history.History) {
-		i, known := slices.BinarySearch(h.Nodes[client], node)
-		if known {
-			return
-		}
-		nodes := make(map[string][]string)
-		maps.Copy(nodes, h.Nodes)
-		nodes[client] = slices.Insert(slices.Clone(nodes[client]), i, node)
-		h.Nodes = nodes
-	})
 }
 
 // beginRelease records the start of a release. The next holder may be recorded before it returns.

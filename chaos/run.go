@@ -93,6 +93,9 @@ func (d *deployment) runRandomFaults(ctx context.Context, violations int) (*repo
 	if stopped == "" && err != nil {
 		stopped = err.Error() // the last checks have no data
 	}
+	for _, c := range r.world.clients {
+		err = errors.Join(err, c.Close())
+	}
 	err = errors.Join(err, r.world.deleteKeys(ctx))
 	r.stalls.Stop()
 	r.observe("checking", 0)
@@ -143,6 +146,10 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 	}
 	shared.Config.OnError = func(err error) { r.lastFailure.Store(&err) }
 	shared.Resources.Auditor, shared.ClocksDiffer = r.auditor.audit, o.clocksDiffer
+	shared.OnVote = func(v history.Vote) {
+		v.Node = c.nodeBehind(v.Node)
+		recorder.vote(v)
+	}
 	r.version = r.versions()
 	r.stalls = stall.Start()
 	return r, nil

@@ -18,6 +18,7 @@ type archive struct {
 	limits  history.Limits
 	verdict history.Verdict
 	matrix  history.Matrix
+	met     map[history.Row]int // faults that have met an operation; one may count in two epochs
 	counts  map[string]int
 	latency []history.Latency
 	kept    []history.Op
@@ -44,6 +45,9 @@ func (a *archive) take(r *Recorder, erased []history.Erasure, keys []string) {
 			}
 		}
 		h.Ops = rest
+		isOld := func(v history.Vote) bool { return slices.Contains(keys, v.Key) }
+		epoch.Votes = h.Votes // The checks ignore those of other keys.
+		h.Votes = slices.DeleteFunc(slices.Clone(h.Votes), isOld)
 	})
 	epoch.Elapsed = r.Now()
 	for _, e := range erased {
@@ -89,12 +93,16 @@ func (a *archive) add(h *history.History) history.Verdict {
 	a.verdict.StaleWrites += v.StaleWrites
 	a.verdict.LostUpdates += v.LostUpdates
 	a.verdict.Undecided += v.Undecided
+	a.verdict.JudgedRefusals += v.JudgedRefusals
 	a.matrix.Add(Reached(h))
 	a.latency = mergeLatencies(a.latency, Latencies(h))
 	ops := *h
 	ops.Injections = nil // Run counts them once, at the end
 	if a.counts == nil {
-		a.counts = make(map[string]int)
+		a.counts, a.met = make(map[string]int), make(map[history.Row]int)
+	}
+	for row, n := range check.Met(h) {
+		a.met[row] += n
 	}
 	for what, n := range Counts(&ops) {
 		a.counts[what] += n

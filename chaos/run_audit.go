@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/internal/truth"
@@ -84,17 +85,12 @@ func (r reader) Do(ctx context.Context, args ...any) (any, error) {
 // maxShortfalls bounds the violations that an auditor reports.
 const maxShortfalls = 20
 
-// violations returns the shortfalls up to a time that no fault explains, and the number of audits. A fault
-// does if it took keys or moved a clock after the lease was asked for.
+// violations returns the shortfalls up to a time that no fault explains, and the number of audits.
 func (a *auditor) violations(faults []history.Injection, until time.Duration) (all []history.Violation, audits int) {
-	faults = slices.DeleteFunc(slices.Clone(faults), func(in history.Injection) bool {
-		return in.Breaks == "" && in.Row != history.ClockRate
-	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, s := range a.shortfalls {
-		explains := func(in history.Injection) bool { return in.Start <= s.at && in.End >= s.Since }
-		if s.at > until || len(all) == maxShortfalls || slices.ContainsFunc(faults, explains) {
+		if s.at > until || len(all) == maxShortfalls || a.isExplained(s, faults) {
 			continue
 		}
 		all = append(all, history.Violation{
@@ -104,4 +100,13 @@ func (a *auditor) violations(faults []history.Injection, until time.Duration) (a
 		})
 	}
 	return all, a.audits
+}
+
+// isExplained reports whether a majority may have had the key but for the faults since the lease was asked for.
+func (a *auditor) isExplained(s shortfall, faults []history.Injection) bool {
+	key, nodes := scripts.PermitKey(a.cfg.KeyPrefix+s.Key, s.Permit), len(a.cluster.nodes)
+	unexplained := slices.DeleteFunc(slices.Clone(s.lacking), func(node string) bool {
+		return slices.ContainsFunc(faults, func(in history.Injection) bool { return check.MayHaveTaken(&in, node, key, s.Since, s.at) })
+	})
+	return nodes-len(unexplained) >= majority.Of(nodes)
 }

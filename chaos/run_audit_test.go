@@ -39,6 +39,12 @@ func TestAnAuditFindsKeysThatExpireBeforeTheirLease(t *testing.T) {
 		"a fault has taken keys": {
 			"token", [3][]any{long, none, none}, history.Injection{Breaks: history.KeptMemory, End: time.Hour}, false,
 		},
+		"it has taken another key": {
+			"token", [3][]any{long, none, none}, history.Injection{Breaks: history.KeptMemory, Key: "other", End: time.Hour}, true,
+		},
+		"it has failed": {
+			"token", [3][]any{long, none, none}, history.Injection{Breaks: history.KeptMemory, Err: "no key", End: time.Hour}, true,
+		},
 		"that was before the request": {"token", [3][]any{long, none, none}, history.Injection{Breaks: history.KeptMemory}, true},
 		"a fault that takes no key":   {"token", [3][]any{long, none, none}, history.Injection{End: time.Hour}, true},
 	} {

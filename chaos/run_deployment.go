@@ -76,6 +76,7 @@ func combine(all []*deployment) *report.Report {
 			}
 		}
 		d.report.Verdict.Violations = append(violations, d.report.Verdict.Violations...)
+		d.noteUnchecked()
 	}
 	first := all[0].report
 	if first == nil {

@@ -3,7 +3,6 @@ package chaos
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -42,21 +41,15 @@ func (r *run) doubts() []string {
 	if r.archive.limits.LiveWithin == 0 {
 		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
 	}
-	if missed := r.missedRows(); len(missed) > 0 {
-		all = append(all, "Faults that were asked for were never injected: "+strings.Join(missed, ", "))
+	wasInjected := func(row history.Row) bool { return r.archive.counts["fault "+row.String()] > 0 }
+	missed := slices.DeleteFunc(rowsOf(r.o.Kinds), func(row history.Row) bool { return r.archive.met[row] > 0 })
+	switch {
+	case len(missed) > 0:
+		all = append(all, "Faults that were asked for were "+phrase.Missed(missed, wasInjected))
+	case len(r.archive.met) == 0 && r.nemesis.Injected() > 0:
+		all = append(all, "No operation has met a fault")
 	}
 	return all
-}
-
-// missedRows returns the names of the rows of Options.Kinds without an injected fault.
-func (r *run) missedRows() (names []string) {
-	for _, row := range history.Rows() {
-		asked := slices.ContainsFunc(r.o.Kinds, func(k Kind) bool { return k.Row == row })
-		if asked && r.archive.counts["fault "+row.String()] == 0 {
-			names = append(names, row.String())
-		}
-	}
-	return names
 }
 
 // leaseGaps measures the times without a new lease while faults are injected. Faults in such a time

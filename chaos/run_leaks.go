@@ -19,6 +19,9 @@ func (r *run) leakCounts(ctx context.Context) ([]history.Level, error) {
 	deadline := time.Now().Add(r.o.leaks)
 	for {
 		all := []history.Level{{What: "goroutines of clients", After: r.shared.Goroutines()}}
+		for _, c := range r.world.clients {
+			all[0].After += c.Goroutines()
+		}
 		after, err := r.world.Connections(ctx)
 		if err != nil {
 			return nil, err

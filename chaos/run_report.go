@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
 )
 
@@ -101,6 +102,7 @@ func (r *run) report(stopped string) *report.Report {
 	}
 	r.archive.counts["faults skipped"] = r.nemesis.Skipped()
 	h.Ops = append(r.archive.kept, h.Ops...)
+	h.Votes = votesOfViolations(h.Votes, r.archive.verdict.Violations)
 	report := r.o.newReport(r.shared.Config.Locker, &r.checked, stopped)
 	report.Version, report.Began, report.Clients, report.Doubts = r.version, r.began, r.clientNames(h), r.doubts()
 	report.Verdict, report.Matrix, report.Counts = r.archive.verdict, &r.archive.matrix, r.archive.counts
@@ -116,8 +118,23 @@ func (r *run) report(stopped string) *report.Report {
 	for _, n := range r.world.Nodes() {
 		report.Nodes = append(report.Nodes, n.Name())
 	}
-	report.Unreached = r.unreached(report)
+	report.Asked, report.Unreached = rowsOf(r.o.kinds()), r.unreached(report)
+	report.Unchecked = r.unchecked(stopped)
 	return report
+}
+
+// votesOfViolations returns the votes on keys with a violation. All votes would triple the size of a report.
+func votesOfViolations(votes []history.Vote, violations []history.Violation) (kept []history.Vote) {
+	isViolated := make(map[string]bool)
+	for _, v := range violations {
+		isViolated[v.Key] = true
+	}
+	for _, v := range votes {
+		if isViolated[v.Key] {
+			kept = append(kept, v)
+		}
+	}
+	return kept
 }
 
 // newReport returns the report of a run in which nothing has happened.
@@ -172,7 +189,7 @@ func (r *run) unreached(result *report.Report) map[string]string {
 		}
 		for _, c := range history.Columns() {
 			if result.Matrix[row][c] == 0 {
-				reasons[row.String()+"/"+c.String()] = "injected, but no such operation was in progress"
+				reasons[row.String()+"/"+c.String()] = phrase.NotMet(row, c)
 			}
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
@@ -161,7 +160,7 @@ func (c *serverCheck) timelessDoubt() string {
 
 // excuses reports whether a violation may be the fault of servers whose keys do not expire.
 func (c *serverCheck) excuses(v history.Violation) bool {
-	return len(c.timeless) > 0 && slices.Contains([]string{invariant.NoLeftovers, invariant.Recovery, invariant.TrueResults, invariant.OneSuccess}, v.Invariant)
+	return len(c.timeless) > 0 && slices.Contains(needExpiry, v.Invariant)
 }
 
 // forbidsReaders reports whether the user lacks a permission that WithShared needs. A program without
@@ -269,14 +268,17 @@ var loopbackAddress = regexp.MustCompile(`\b127\.0\.0\.1:\d+`)
 
 // withServerNames replaces the addresses of the proxies in an error of a client by the nodes' names.
 func (c *Cluster) withServerNames(text string) string {
-	return loopbackAddress.ReplaceAllStringFunc(text, func(addr string) string {
-		for _, n := range c.nodes {
-			if n.p.Addr() == addr {
-				return n.name
-			}
+	return loopbackAddress.ReplaceAllStringFunc(text, c.nodeBehind)
+}
+
+// nodeBehind returns the name of the node whose proxy has the address, or else the address.
+func (c *Cluster) nodeBehind(addr string) string {
+	for _, n := range c.nodes {
+		if n.p.Addr() == addr {
+			return n.name
 		}
-		return addr
-	})
+	}
+	return addr
 }
 
 // pingServers returns an error if an existing server has failed by itself. A lack of progress is then

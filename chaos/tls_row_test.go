@@ -22,7 +22,7 @@ func TestTLSFailuresOccurDuringEveryOperation(t *testing.T) {
 	var reached history.Matrix
 	missing := func() (cells []history.Column) {
 		for _, c := range history.Columns() {
-			if reached[history.TLSFailure][c] == 0 {
+			if c.CanMeet(history.TLSFailure) && reached[history.TLSFailure][c] == 0 {
 				cells = append(cells, c)
 			}
 		}

@@ -53,6 +53,7 @@ func (r *Recorder) inSection() bool {
 //   - no lease was recorded: see [Recorder.Trace]
 //   - after [StartNemesis], no section has the key of a lease, or all have the name of one client that
 //     has no lease
+//   - after [StartNemesis], no operation has met a fault, as when the program uses another Redis
 //
 // It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
@@ -60,6 +61,9 @@ func (r *Recorder) inSection() bool {
 //
 // If two clients that got in each other's way have different values of Config.KeyPrefix or different nodes,
 // the message names that difference, and no invariant.
+//
+// The log calls the program verified only if it has met a fault: see [Reached]. It counts only such faults, and
+// names the kinds that were asked for or injected but never met, and what Verify cannot check.
 //
 // A test that passes but shows little gets a warning in the log: for example, if no two clients or
 // goroutines wanted the same key, as with a single worker or a key for each host.
@@ -91,6 +95,8 @@ func (r *Recorder) program() check.Program {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := check.Program{History: r.historyLocked(), Sections: slices.Clone(r.sections), FirstTTL: r.firstTTL}
+	isObserved := func(client string) bool { return !r.isUnobservedLocked(client) }
+	p.Asked, p.IsUnobserved = r.asked, len(r.traced) > 0 && !slices.ContainsFunc(r.traced, isObserved)
 	if r.seed != 0 {
 		p.Seed = describeSeed(r.seed)
 	}

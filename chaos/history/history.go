@@ -105,7 +105,7 @@ type Op struct {
 	Err   string        `json:"err,omitempty"`
 }
 
-// An Injection is one fault, from its injection to its healing.
+// An Injection is one fault, from its injection until it was healed or ended in another way.
 type Injection struct {
 	Row    Row           `json:"row"`
 	Fault  string        `json:"fault"`            // Fault.String
@@ -120,6 +120,25 @@ type Injection struct {
 	// are wrong.
 	Breaks Assumption `json:"breaks,omitempty"`
 	Err    string     `json:"err,omitempty"` // error of a failed injection
+
+	// Changed has the nodes that a failed injection has changed, or may have. Without any, it did nothing.
+	Changed []string `json:"changed,omitempty"`
+	// Key is the only key that the fault has hit, by its name on the node, or "" for all keys.
+	Key string `json:"key,omitempty"`
+	// Applied is when a fault that takes keys or moves a clock in one step had done so. It is 0 for other faults.
+	Applied time.Duration `json:"applied,omitempty"`
+}
+
+// A Vote is the answer of one node to one request. It shows on which nodes an owner had its key.
+type Vote struct {
+	Client  string        `json:"client"`
+	Kind    OpKind        `json:"kind"` // OpAcquire, OpExtend or OpRelease
+	Key     string        `json:"key"`
+	Token   string        `json:"token"`
+	Node    string        `json:"node"`
+	Start   time.Duration `json:"start"` // of the request, or of the acquisition that it belongs to
+	End     time.Duration `json:"end"`
+	Outcome Outcome       `json:"outcome"` // Done, Held for a refusal, or Unavailable
 }
 
 // An Assumption is a condition that mutual exclusion by leases depends on.
@@ -173,4 +192,13 @@ type History struct {
 
 	// Nodes has the sorted addresses of the nodes that each client has asked. chaos.Recorder.Trace sets it.
 	Nodes map[string][]string `json:"nodes,omitempty"`
+
+	// Used has the names of the nodes of a chaos.Cluster that each client was seen to use, by whatever address.
+	// A client that is neither here nor in Nodes counts as a user of all nodes. So does one whose addresses
+	// are not the names of the nodes in a chaos.World that the program implements.
+	Used map[string][]string `json:"used,omitempty"`
+
+	// Votes make the checks of overlaps and of ErrHeld sharper. A key has all of its votes, or none. The
+	// report of chaos.Run keeps only those of keys with a violation.
+	Votes []Vote `json:"votes,omitempty"`
 }

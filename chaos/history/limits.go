@@ -8,7 +8,8 @@ import "time"
 type Limits struct {
 	// Slack is how late goroutines may run, in real time. An operation may exceed its Op.Bound by
 	// this much, and the end of a lease may be noticed this late. It is 0 in simulations. It does not
-	// apply to overlaps and to the order of tokens, because recorded times can only hide these.
+	// apply to overlaps, to the order of tokens and to the length of a new lease, because recorded times
+	// can only hide these.
 	Slack time.Duration
 
 	// Guarded is set if Config.RestartGuard is at least as long as every lease. A node that
@@ -35,6 +36,6 @@ type Limits struct {
 	// fencing token may then fall by twice that and two seconds. It is 0 on one machine.
 	ClockError time.Duration
 
-	Nodes    int  // how many a Locker has; with 0, a token may fall as on one node or as on a quorum
+	Nodes    int  // how many a Locker has; with 0, faults excuse what they would on one node or on a quorum
 	Unfenced bool // Config.NoFencing: fencing tokens are not checked
 }

@@ -28,6 +28,10 @@ func (c Column) String() string {
 	return fmt.Sprintf("column(%d)", uint8(c))
 }
 
+// CanMeet reports whether the operation can meet a fault of the row. The guarded resource is not in
+// Redis, so it meets only the faults of clients.
+func (c Column) CanMeet(r Row) bool { return c != FenceColumn || r.Traits().OfClient }
+
 // Columns returns all columns in their order.
 func Columns() []Column {
 	all := make([]Column, numColumns)
@@ -37,8 +41,8 @@ func Columns() []Column {
 	return all
 }
 
-// A Matrix counts, for each fault and operation, how often the operation was in progress during the
-// fault: Matrix[row][column].
+// A Matrix counts, for each fault and operation, how often the operation has met the fault:
+// Matrix[row][column]. chaos.Reached says what that takes.
 type Matrix [numRows][numColumns]int
 
 // Add adds the counts of other.

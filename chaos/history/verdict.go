@@ -21,7 +21,7 @@ type Violation struct {
 // A Demonstration is an anomaly that leases cannot prevent. It occurred while an assumption was
 // broken. It says whether the fencing token protected the resource.
 type Demonstration struct {
-	Assumption Assumption    `json:"assumption,omitempty"` // "": a holder was paused
+	Assumption Assumption    `json:"assumption,omitempty"` // "": a holder wrote after its lease
 	Text       string        `json:"text"`
 	At         time.Duration `json:"at"`
 }
@@ -37,6 +37,10 @@ type Verdict struct {
 	// Undecided is the number of operations on the fenced resource for which the search for an
 	// order took too many steps. They are still checked for stale writes.
 	Undecided int `json:"undecided,omitempty"`
+
+	// JudgedRefusals is the number of results ErrHeld that no fault had to excuse: the check has found an
+	// owner who may have had the key, or has reported a violation.
+	JudgedRefusals int `json:"judgedRefusals,omitempty"`
 }
 
 // Latency has the durations of the operations of one kind, either with or without a fault.

@@ -1,9 +1,12 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
+	"github.com/lilith/distlock/chaos/internal/phrase"
 )
 
 // A gap is a cell of the matrix, or a whole row, that the run did not reach.
@@ -60,20 +63,53 @@ func (r *Report) reason(g gap, injected int) string {
 	if injected == 0 {
 		return "not injected in this run"
 	}
-	return "injected, but no such operation was in progress"
+	return phrase.NotMet(g.Row, g.Column)
 }
 
-// reached returns the number of reached cells, and the number of all cells.
+// reached returns the number of reached cells, and the number of those that can be reached.
 func (r *Report) reached() (n, of int) {
 	m := r.matrix()
-	for _, cells := range m {
-		for _, count := range cells {
-			if of++; count > 0 {
+	for row, cells := range m {
+		for c, count := range cells {
+			if !history.Column(c).CanMeet(history.Row(row)) {
+				continue
+			}
+			of++
+			if count > 0 {
 				n++
 			}
 		}
 	}
 	return n, of
+}
+
+// isMet reports whether an operation has met a fault of the row.
+func (r *Report) isMet(row history.Row) bool { return r.matrix()[row] != [numColumns]int{} }
+
+// untested returns the faults that no operation has met, and the checks that were not made.
+func (r *Report) untested() (all []fact) {
+	for _, d := range append([]Report{*r}, r.Others...) {
+		where, injected := "", d.faultCounts()
+		if len(r.Others) > 0 {
+			where = "on " + d.Deployment() + ", "
+		}
+		missed := slices.DeleteFunc(history.Rows(), func(row history.Row) bool {
+			isExpected := injected[row] > 0 || slices.Contains(d.Asked, row) || d.ClocksDiffer
+			return !isExpected || d.isMet(row) || d.count("ops") == 0
+		})
+		if len(missed) > 0 {
+			all = append(all, fact{"not covered", where + phrase.Missed(missed, func(row history.Row) bool { return injected[row] > 0 })})
+		}
+		if n := d.Verdict.Undecided; n > 0 {
+			all = append(all, fact{"not checked", where + "the order of " + phrase.Plural(n, "operation") + " on the fenced resource"})
+		}
+	}
+	for _, i := range invariant.All {
+		if reason := r.Unchecked[i.Number]; reason != "" {
+			all = append(all, fact{"not checked", fmt.Sprintf("%s (%s): %s", i.Number, i.Description, phrase.Printable(reason))})
+		}
+	}
+	return all
 }
 
 // faultCounts returns the number of injected faults by row. It uses the run's counts if there are

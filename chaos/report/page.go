@@ -107,7 +107,7 @@ func newPage(r *Report, t *timeline) *pageContent {
 	random := !r.OnlyScenarios && r.count("ops")+r.count("faults") > 0
 	p := &pageContent{
 		Headline: r.headline(), Doubts: r.allDoubts(), Rows: r.printedRows("above"),
-		Conditions: r.conditions(), Check: r.groupedFindings(),
+		Conditions: append(r.conditions(), r.untested()...), Check: r.groupedFindings(),
 		HasHistory: random && r.Seeds == 0, HasMatrix: random,
 		Command: r.Command, Seed: fmt.Sprint(r.Seed),
 		Facts: r.pageFacts(), Counts: r.pageCounts(),
@@ -194,6 +194,7 @@ func (r *Report) pageCounts() []fact {
 	}
 	slices.SortFunc(more, func(a, b fact) int { return cmp.Compare(a.Name, b.Name) })
 	return append(append(counts, more...),
+		fact{"of the attempts on a held key, judged without the excuse of a fault", fmt.Sprint(r.Verdict.JudgedRefusals)},
 		fact{"overlaps while an assumption was broken", fmt.Sprint(r.Verdict.Overlaps)},
 		fact{"stale writes refused by the resource", fmt.Sprint(r.Verdict.StaleWrites)},
 		fact{"lost updates without fencing", fmt.Sprint(r.Verdict.LostUpdates)})

@@ -34,6 +34,12 @@ type Report struct {
 	Latency   []history.Latency `json:"latency"`
 	History   *history.History  `json:"history"`
 
+	// Asked has the kinds of faults that the run had to choose from. The text and the page name those that no
+	// operation has met.
+	Asked []history.Row `json:"asked,omitempty"`
+	// Unchecked has the invariants that the run could not check, by their numbers, each with the reason.
+	Unchecked map[string]string `json:"unchecked,omitempty"`
+
 	// With TTL and Guard, the settings under which the conclusion holds.
 	NodeTimeout   time.Duration `json:"nodeTimeout,omitempty"`
 	MinReplicas   int           `json:"minReplicas,omitempty"`

@@ -93,7 +93,7 @@ func (r *Report) randomViolations() []history.Violation {
 
 func isInHistory(v history.Violation) bool { return v.Scenario == "" && v.Deployment == "" }
 
-// harm describes what the random faults did that is no violation, or returns "".
+// harm describes the harm during the random faults that is no violation, or returns "".
 func (r *Report) harm() string {
 	var all []string
 	v := &r.Verdict

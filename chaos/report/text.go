@@ -91,7 +91,11 @@ func (r *Report) WriteText(w io.Writer) error {
 	}
 	seeds := r.seeds()
 	repeat := fmt.Sprintf("%s. To repeat: %s", capitalize(seeds), phrase.Printable(r.Command))
-	lines = slices.Concat(lines, r.violationsText(), r.findingsText(), []string{"", repeat})
+	lines = slices.Concat(lines, r.violationsText(), r.findingsText(), []string{""})
+	for _, f := range r.untested() {
+		lines = append(lines, wrap(capitalize(f.Name)+": ", f.Value)...)
+	}
+	lines = append(lines, "", repeat)
 	for _, f := range slices.Backward(r.conditions()) {
 		lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
 	}

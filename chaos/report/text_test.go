@@ -2,6 +2,7 @@ package report_test
 
 import (
 	"bytes"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -176,4 +177,18 @@ func TestTextHasNamesOfNodes(t *testing.T) {
 	require.Contains(t, b.String(), "2 clients (2 restarts)")
 	require.Contains(t, strings.Join(strings.Fields(b.String()), " "),
 		"crash of 10.0.0.2:6379 and a power cut on 10.0.0.1:6379, 10.0.0.2:6379")
+}
+
+func TestTheTextAndThePageNameWhatWasNotCoveredOrChecked(t *testing.T) {
+	r := smallReport()
+	r.History, r.Matrix = new(history.History), new(history.Matrix)
+	r.Matrix[history.NodeCrash][history.AcquireColumn] = 1
+	r.Counts = map[string]int{"ops": 9, "fault crash": 1, "fault slow": 1}
+	r.Asked, r.Unchecked = []history.Row{history.NodeCrash, history.TLSFailure}, map[string]string{"I11": "the run ended early"}
+	for _, write := range []func(io.Writer) error{r.WriteText, r.WriteHTML} {
+		var out strings.Builder
+		require.NoError(t, write(&out))
+		require.Contains(t, out.String(), "never injected: tls, and met by no operation: slow")
+		require.Contains(t, out.String(), "I11 (goroutines and connections do not leak): the run ended early")
+	}
 }

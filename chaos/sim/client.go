@@ -139,6 +139,13 @@ func (c *client) End(o history.Op) {
 	c.run.recorder.Op(o)
 }
 
+// Vote implements [workload.Env].
+func (c *client) Vote(v history.Vote) {
+	if !c.isDead() {
+		c.run.recorder.Amend(func(h *history.History) { h.Votes = append(h.Votes, v) })
+	}
+}
+
 // Ask implements [workload.Env].
 func (c *client) Ask(r workload.Request) workload.Reply {
 	if c.isDead() {

@@ -39,6 +39,10 @@ type Totals struct {
 	LostUpdates int            `json:"lostUpdates"`
 	Matrix      history.Matrix `json:"matrix"`
 	ByRow       map[string]int `json:"byRow"` // number of faults by row
+
+	Refused        int `json:"refused,omitempty"`
+	JudgedRefusals int `json:"judgedRefusals,omitempty"`
+	Undecided      int `json:"undecided,omitempty"`
 }
 
 // Add adds the result of one run.
@@ -66,6 +70,9 @@ func (t *Totals) Add(r *Result) {
 			t.Permits += min(o.Permit, 1)
 		}
 	}
+	t.Refused += chaos.Counts(r.History)["refused"]
+	t.JudgedRefusals += r.Verdict.JudgedRefusals
+	t.Undecided += r.Verdict.Undecided
 	t.Overlaps += r.Verdict.Overlaps
 	t.StaleWrites += r.Verdict.StaleWrites
 	t.LostUpdates += r.Verdict.LostUpdates
@@ -83,6 +90,9 @@ func (t *Totals) Merge(other *Totals) {
 	t.HandOvers += other.HandOvers
 	t.Told += other.Told
 	t.Virtual += other.Virtual
+	t.Refused += other.Refused
+	t.JudgedRefusals += other.JudgedRefusals
+	t.Undecided += other.Undecided
 	t.Overlaps += other.Overlaps
 	t.StaleWrites += other.StaleWrites
 	t.LostUpdates += other.LostUpdates

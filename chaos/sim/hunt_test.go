@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -80,7 +81,7 @@ func TestSimulatedSeeds(t *testing.T) {
 func unreached(totals *sim.Totals) (cells []string) {
 	for _, row := range history.Rows() {
 		for _, column := range history.Columns() {
-			if row != history.TLSFailure && totals.Matrix[row][column] == 0 {
+			if row != history.TLSFailure && column.CanMeet(row) && totals.Matrix[row][column] == 0 {
 				cells = append(cells, fmt.Sprintf("%v during %v", column, row))
 			}
 		}
@@ -144,4 +145,22 @@ func historyOf(t *testing.T, seed uint64) string {
 	require.NoError(t, err)
 	require.Greater(t, len(r.History.Ops), 5, "too few operations")
 	return string(text)
+}
+
+func TestASimulationRecordsItsFaultsAsTheyHappened(t *testing.T) {
+	c := sim.Draw(5, false)
+	step := c.Duration / 8
+	c.Plan = []chaos.Planned{
+		{At: step, Fault: chaos.Remember{}},
+		{At: step, Fault: chaos.LoseReplies{}},
+		{At: 2 * step, For: 4 * step, Fault: chaos.Cut{}},
+		{At: 3 * step, For: step, Fault: chaos.Slow{By: time.Millisecond}},
+		{At: 5 * step, Fault: chaos.StayDown{Down: step}},
+	}
+	r, err := sim.Run(t, c)
+	require.NoError(t, err)
+	require.Equal(t, 3, r.Report().Counts["faults"])
+	for _, in := range r.History.Injections[1:] {
+		require.Equal(t, step, in.End-in.Start, in.Fault)
+	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/lilith/distlock/chaos"
@@ -29,7 +30,9 @@ func (f Isolate) Inject(_ context.Context, w chaos.World) (func(context.Context)
 		return nil, chaos.ErrUnsupported
 	}
 	c := r.clients[f.Client]
-	c.isolated.Store(true)
+	if c.isolated.Swap(true) {
+		return nil, errors.New("the client is disconnected already")
+	}
 	return func(context.Context) error {
 		c.isolated.Store(false)
 		return nil

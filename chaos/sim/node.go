@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -34,6 +36,7 @@ type node struct {
 	name   string
 	index  int
 	server redisServer
+	board  effect.Board
 
 	// The clock showed zero at the time since of the history, and has run at rate since then.
 	zero, since time.Duration
@@ -81,6 +84,9 @@ func (d *node) clock() time.Duration {
 
 // Name implements [chaos.Node].
 func (d *node) Name() string { return d.name }
+
+// Board returns the faults that are in effect.
+func (d *node) Board() *effect.Board { return &d.board }
 
 // refuses reports whether a connection to the node would be refused.
 func (d *node) refuses() bool {
@@ -131,6 +137,9 @@ func (d *node) execute(r *request) {
 			d.trouble.CutReplies--
 		}
 		d.mu.Unlock()
+		if _, _, rest := d.state(); rest == (chaos.Trouble{}) {
+			d.board.End(effect.Network)
+		}
 		a = reply{err: io.EOF}
 	}
 	d.net.schedule(d.net.latency(r.client)+t.Delay, func() {
@@ -140,8 +149,13 @@ func (d *node) execute(r *request) {
 	})
 }
 
+var errDown = errors.New("the node is down")
+
 // Crash implements [chaos.Node].
 func (d *node) Crash(context.Context) error {
+	if down, _, _ := d.state(); down {
+		return errDown
+	}
 	d.mu.Lock()
 	d.down, d.frozen, d.backlog = true, false, nil
 	d.mu.Unlock()
@@ -165,6 +179,9 @@ func (d *node) Remember(context.Context) error { return d.server.remember(d.cloc
 
 // Freeze implements [chaos.Node].
 func (d *node) Freeze(context.Context) error {
+	if down, _, _ := d.state(); down {
+		return errDown
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.frozen = true

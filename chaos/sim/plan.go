@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/lilith/distlock/chaos"
@@ -23,37 +22,33 @@ func (r *run) schedulePlan() activeFaults {
 }
 
 func (r *run) inject(i int, p chaos.Planned, active activeFaults) {
-	ctx := context.Background()
-	in := history.Injection{Row: p.Fault.Row(), Fault: p.Fault.String(), Breaks: p.Fault.Breaks(), Start: r.net.now()}
-	in.Node, in.Client = p.Fault.Target(r)
-	if multi, ok := p.Fault.(chaos.Wide); ok {
-		for _, n := range multi.On().List() {
-			in.Nodes = append(in.Nodes, r.nodes[n].name)
-		}
+	switch f := p.Fault.(type) {
+	case chaos.Pause: // A simulation does not aim at an operation, so the record must not name one.
+		p.Fault = chaos.Pause{Client: f.Client}
+	case chaos.Kill:
+		p.Fault = chaos.Kill{Client: f.Client}
+	case chaos.Lasting:
+		p.For = max(p.For, f.Lasts())
 	}
-	heal, err := p.Fault.Inject(ctx, r)
-	if errors.Is(err, chaos.ErrUnsupported) {
-		return // the fault had no target
-	}
+	heal, err := chaos.Inject(context.Background(), p.Fault, r, r.recorder)
 	if err != nil {
-		in.Err = err.Error()
-		r.recorder.Injection(in)()
-		return
+		return // The history has it, unless the fault is unsupported.
 	}
-	healed := r.recorder.Injection(in)
 	active[i] = func() {
 		if _, still := active[i]; !still {
 			return
 		}
-		if heal(ctx) != nil { // retry; healAll tries again at the end
+		if heal() != nil { // retry; healAll tries again at the end
 			r.net.schedule(10*time.Millisecond, active[i])
 			return
 		}
 		delete(active, i)
-		healed()
 	}
 	r.net.schedule(p.For, active[i])
 }
+
+// RetriesHealing tells chaos.Inject to try a healing only once, because inject schedules the retries.
+func (r *run) RetriesHealing() {}
 
 // healAll heals all faults and ends the random network faults.
 func (r *run) healAll(active activeFaults) error {

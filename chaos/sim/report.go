@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/report"
 )
 
@@ -15,16 +16,29 @@ func unreachableFaults() map[string]string {
 	return map[string]string{history.TLSFailure.String(): "a simulated network has no TLS; use embedded nodes or processes"}
 }
 
+// unchecked returns the invariants that a simulation does not check, with the reason.
+func unchecked(isSharing bool) map[string]string {
+	const needsARun = "only a run in real time checks that"
+	reasons := map[string]string{invariant.NoLeaks: needsARun, invariant.ForeignData: needsARun}
+	if !isSharing {
+		reasons[invariant.SafeSharing] = "this simulation has neither permits nor readers"
+	}
+	return reasons
+}
+
 // Report returns a report of the totals of a hunt without violations. It has no history.
 func (h Hunt) Report(t *Totals) *report.Report {
-	counts := map[string]int{"ops": t.Ops, "acquired": t.Acquired, "faults": t.Faults}
+	counts := map[string]int{"ops": t.Ops, "acquired": t.Acquired, "faults": t.Faults, "refused": t.Refused}
 	for row, n := range t.ByRow {
 		counts["fault "+row] = n
 	}
 	return &report.Report{
 		Layer: "simulation", Seed: h.From, Seeds: t.Runs, Command: h.Command(), Version: version(), Began: time.Now(),
-		Verdict: history.Verdict{Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates},
-		Matrix:  &t.Matrix, Unreached: unreachableFaults(), Counts: counts,
+		Verdict: history.Verdict{
+			Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates,
+			Undecided: t.Undecided, JudgedRefusals: t.JudgedRefusals,
+		},
+		Matrix: &t.Matrix, Unreached: unreachableFaults(), Counts: counts, Asked: history.Rows(), Unchecked: unchecked(t.Shared+t.Permits > 0),
 		History: &history.History{Elapsed: t.Virtual},
 	}
 }
@@ -45,6 +59,13 @@ func (r *Result) Report() *report.Report {
 		TTL: c.Library.TTL, Guard: c.Library.RestartGuard, NodeTimeout: c.Library.NodeTimeout,
 		Verdict: r.Verdict, Matrix: chaos.Reached(r.History), Counts: chaos.Counts(r.History),
 		Latency: chaos.Latencies(r.History), History: r.History, Unreached: unreachableFaults(),
+		Asked: history.Rows(), Unchecked: unchecked(c.sharing()),
+	}
+	if c.Library.NoFencing {
+		report.Unchecked[invariant.RisingTokens], report.Unchecked[invariant.NoStaleWrite] = "NoFencing is set", "NoFencing is set"
+	}
+	if c.Period == 0 {
+		report.Unchecked[invariant.OneSuccess] = "this seed has no job"
 	}
 	for i := range c.Nodes {
 		report.Nodes = append(report.Nodes, fmt.Sprintf("node-%d", i+1))

@@ -257,6 +257,9 @@ func (r *run) finish() *history.History {
 		return cmp.Or(strings.Compare(a.Client+string(a.Kind)+a.Token, b.Client+string(b.Kind)+b.Token),
 			a.Worker-b.Worker, strings.Compare(a.Key, b.Key))
 	})
+	slices.SortStableFunc(h.Votes, func(a, b history.Vote) int {
+		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Token, b.Token), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Kind, b.Kind))
+	})
 	return h
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -32,6 +33,9 @@ func (s Suspend) Inject(_ context.Context, w chaos.World) (func(context.Context)
 	r, ok := w.(*run)
 	if !ok {
 		return nil, chaos.ErrUnsupported
+	}
+	if s.For <= 0 {
+		return nil, errors.New("the fault would do nothing: For is not positive")
 	}
 	r.suspend(s.For)
 	clock.SimulateSuspend(s.For)

@@ -39,15 +39,18 @@ func (c *checker) check() history.Verdict {
 
 // A checker checks one history. It indexes the operations and collects the findings.
 type checker struct {
-	h       *history.History
+	scope
 	l       history.Limits
 	longest time.Duration // the longest TTL
 	keys    []*keyHistory // sorted by name
 	locks   []*lockHistory
 	leases  map[string]*lease
+	votes   map[string][]*history.Vote // by token
+	tokens  map[string][]string        // those with votes, by key
 	found   history.Verdict
 
-	breaks  *faultIndex // injections that excuse an overlap
+	faults  *faultIndex
+	breaks  *faultIndex // injections that may excuse an overlap
 	clocks  *faultIndex // injections that change a node's clock
 	pauses  clientFaults
 	crashes clientFaults
@@ -57,8 +60,9 @@ type checker struct {
 }
 
 func newChecker(h *history.History, l history.Limits) *checker {
+	h = withEffectiveFaults(h)
 	c := &checker{
-		h: h, l: l, longest: wholeMillis(l.LongestTTL),
+		scope: scopeOf(h), l: l, longest: wholeMillis(l.LongestTTL),
 		leases:  make(map[string]*lease),
 		pauses:  clientFaultsOf(h, history.ClientPause),
 		crashes: clientFaultsOf(h, history.HolderCrash),
@@ -77,7 +81,9 @@ func newChecker(h *history.History, l history.Limits) *checker {
 		return in.Breaks != "" && !noticed
 	})
 	c.clocks = indexFaults(h, func(in *history.Injection) bool { return in.Row.Traits().MovesClock })
+	c.faults = indexFaults(h, func(*history.Injection) bool { return true })
 	c.indexOps()
+	c.indexVotes()
 	return c
 }
 

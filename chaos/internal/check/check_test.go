@@ -67,6 +67,8 @@ func historyOf(parts ...any) *history.History {
 			h.Ops = append(h.Ops, p)
 		case history.Injection:
 			h.Injections = append(h.Injections, p)
+		case []history.Vote:
+			h.Votes = append(h.Votes, p...)
 		case history.Sighting:
 			h.Sightings = append(h.Sightings, p)
 		case history.Level:

@@ -24,7 +24,7 @@ func nodeClocksOf(h *history.History) map[string]nodeClock {
 	clocks := make(map[string]nodeClock)
 	for i := range h.Injections {
 		in := &h.Injections[i]
-		if !in.Row.Traits().MovesClock || in.Err != "" {
+		if !in.Row.Traits().MovesClock {
 			continue
 		}
 		for _, node := range append([]string{in.Node}, in.Nodes...) {
@@ -105,4 +105,11 @@ func (c nodeClock) mayHaveExpired(earlier, later *history.Op) bool {
 		}
 	}
 	return false
+}
+
+// shift returns how far a fault has moved a clock up to the given time: forward, or back if the result is
+// negative. isKnown is false for a fault whose text does not have its size.
+func shift(in *history.Injection, until time.Duration) (by time.Duration, isKnown bool) {
+	f := clockFaultOf(in)
+	return nodeClock{f}.at(until) - until, in.Row.Traits().MovesClock && (f.jump != 0 || f.gain != 0)
 }

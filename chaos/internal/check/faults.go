@@ -73,3 +73,14 @@ func (x *faultIndex) during(from, to time.Duration) *history.Injection {
 	}
 	return nil
 }
+
+// allDuring returns the faults that were in effect at any time in [from, to], the latest first.
+func (x *faultIndex) allDuring(from, to time.Duration) (all []*history.Injection) {
+	begun := sort.Search(len(x.faults), func(i int) bool { return x.faults[i].Start > to })
+	for i := begun - 1; i >= 0 && x.faults[x.latest[i]].End >= from; i-- {
+		if x.faults[i].End >= from {
+			all = append(all, x.faults[i])
+		}
+	}
+	return all
+}

@@ -13,6 +13,7 @@ import (
 // A lease is one successful acquisition with the operations on it. The token is the ownership, so
 // all handles that resume it belong to the same lease, and a resumption counts as an extension.
 type lease struct {
+	key        *keyHistory
 	acquire    *history.Op
 	called     time.Duration   // earliest start of the successful attempt
 	extensions []*history.Op   // and renewals, with any outcome, sorted by Start

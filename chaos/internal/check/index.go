@@ -12,6 +12,7 @@ type keyHistory struct {
 	key      string
 	acquires []*history.Op // with any outcome, in the order of the records
 	leases   []*lease      // sorted by the time of the grant
+	presence *presence     // see presenceOn
 }
 
 // A lockHistory has the operations on one permit of a key. Permit 0 is the key itself.
@@ -56,7 +57,7 @@ func (c *checker) indexOps() {
 			k.acquires = append(k.acquires, o)
 		}
 		if o.Kind == history.OpAcquire && o.Outcome == history.Done && c.leases[o.Token] == nil {
-			c.leases[o.Token] = &lease{acquire: o, called: c.called(o)}
+			c.leases[o.Token] = &lease{key: k, acquire: o, called: c.called(o)}
 			k.leases = append(k.leases, c.leases[o.Token])
 		}
 	}

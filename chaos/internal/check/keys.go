@@ -35,7 +35,7 @@ func (c *checker) checkSightings() {
 				after = make(map[string]*faultIndex)
 			}
 			if after[s.Node] == nil {
-				after[s.Node] = indexFaults(c.h, func(in *history.Injection) bool { return in.Node == s.Node || in.Node == "" })
+				after[s.Node] = indexFaults(c.h, func(in *history.Injection) bool { return hitsNode(in, s.Node) })
 			}
 			c.checkLock(s, after[s.Node])
 		}
@@ -115,7 +115,7 @@ func (c *checker) mayLinger(s *history.Sighting, l *lease, live []*history.Op, f
 			return true
 		}
 		for _, in := range faults.faults {
-			if in.End >= o.Start && in.Start <= s.At && in.Breaks == history.KeptMemory {
+			if in.End >= o.Start && in.Start <= s.At && in.Breaks == history.KeptMemory && c.hitsLock(in, o) {
 				return true // the node also lost the tombstone that barred the token
 			}
 		}
@@ -135,7 +135,7 @@ func (l *lease) lastRequest() time.Duration {
 // clockMoved reports whether a fault moved the node's clock in [from, to].
 func (c *checker) clockMoved(node string, from, to time.Duration) bool {
 	for _, in := range c.clocks.faults {
-		if (in.Node == node || in.Node == "") && in.Start <= to && in.End >= from {
+		if hitsNode(in, node) && in.Start <= to && in.End >= from {
 			return true
 		}
 	}
@@ -151,7 +151,7 @@ func (c *checker) acquiresOf(nodeKey string) []*history.Op {
 			best = i
 		}
 	}
-	if best >= 0 && !strings.Contains(nodeKey, ":distlock:permit:") {
+	if best >= 0 && !strings.Contains(nodeKey, permitInfix) {
 		return c.keys[best].acquires
 	}
 	var all []*history.Op

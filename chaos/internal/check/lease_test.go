@@ -155,8 +155,8 @@ func TestOutcomes(t *testing.T) {
 		{"held by another client", "", historyOf(a, with(held, func(o *history.Op) { o.Start, o.End = 50*ms, 51*ms }))},
 		{"not held", "I12", historyOf(a, held)},
 		{"not held, and a key had another type", "I12", historyOf(held, faultOf(history.WrongType, "", 850*ms, 950*ms))},
-		{"a frozen node may have kept the key", "", historyOf(held, faultOf(history.NodeFrozen, "", 750*ms, 850*ms))},
-		{"a slow clock may have kept the key", "", historyOf(held, faultOf(history.ClockBackward, "", ms, ms))},
+		{"a frozen node may have kept the key", "", historyOf(a, held, faultOf(history.NodeFrozen, "", 5*ms, 850*ms))},
+		{"a slow clock may have kept the key", "", historyOf(a, held, faultOf(history.ClockBackward, "", 20*ms, 20*ms))},
 		{"a second attempt", "", historyOf(with(held, func(o *history.Op) { o.Attempts = 2 }))},
 	})
 }

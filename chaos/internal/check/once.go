@@ -79,16 +79,15 @@ func (c *checker) clockError(d time.Duration) time.Duration {
 const recordKept = time.Hour
 
 // checkRuns finds runs that began although the work was done. They are excused by a pause between the
-// grant of the lock and the run, and by a fault that breaks an assumption. A restart guard does not
-// change this, because it covers only leases, and periods are longer.
+// grant of the lock and the run, and by faults that may have taken the success. A restart guard does
+// not change this, because it covers only leases, and periods are longer.
 //
 // After the period, a waiting call recognizes a success by its age on a node. So a clock that was set
 // back since the success excuses that call's run, too.
 func (c *checker) checkRuns(j *job) {
-	excuses := indexFaults(c.h, func(in *history.Injection) bool { return in.Breaks != "" })
 	setBack := indexFaults(c.h, func(in *history.Injection) bool { return in.Row == history.ClockBackward })
 	excused := func(success, r *history.Op) bool {
-		return excuses.during(success.Start-c.longest, r.Start+c.l.Slack) != nil || c.paused(r.Client, c.granted(r), r.Start)
+		return c.mayHaveLostSuccess(success, r) || c.paused(r.Client, c.granted(r), r.Start)
 	}
 	var last, kept *history.Op // the last success, and the one whose period ends last
 	for _, r := range j.runs {
@@ -135,8 +134,8 @@ func (c *checker) isDone(j *job, call *history.Op) bool {
 			continue
 		}
 		// The request that records a success may be late, but not later than the lease.
-		kept := c.periodEnd(r) + c.clockError(r.Period) + 2*c.longest + c.l.Late
-		if max(r.End, kept) >= call.Start || c.clocks.during(r.Start, call.End) != nil {
+		life := max(c.periodEnd(r)-r.End, 0) + c.clockError(r.Period) + 2*c.longest + c.l.Late
+		if r.End >= c.oldestRequest(call, anyNode, life) {
 			return true
 		}
 	}

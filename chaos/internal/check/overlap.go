@@ -22,14 +22,7 @@ const maxOpen = 64
 // paused before it could record, its window is short or empty. A paused holder that continues after
 // its lease does not violate I1.
 //
-// An overlap is excused only if a fault broke an assumption at a time when it mattered. It mattered
-// if one lease, B, could get the vote of a node that the other, A, still relied on. A quorum had
-// A's key after A's last attempt began, and after the start of each successful extension. B had all
-// its votes when it was granted. So the fault must have been in effect between the start of A's
-// last extension that ended before B's attempt began (or of A's own attempt) and B's grant. Earlier
-// faults do not matter, because A's keys were set again; later ones do not, because B had its
-// votes. Lasting faults, such as a fast clock, count for their whole duration. Either lease may be
-// A, because the reply to the first one may have arrived after the reply to the second.
+// An overlap is no violation if a fault could have caused it: see excuse.
 func (c *checker) checkOverlaps() {
 	for _, k := range c.locks {
 		var all []window
@@ -144,18 +137,4 @@ func (c *checker) checkPermits() {
 			}
 		}
 	}
-}
-
-// excuse returns a fault that may be the reason why both leases were held at once, or nil: see
-// checkOverlaps.
-func (c *checker) excuse(a, b *lease) *history.Injection {
-	if in := c.stolenVote(a, b); in != nil {
-		return in
-	}
-	return c.stolenVote(b, a)
-}
-
-// stolenVote returns a fault that may be the reason why b got a vote that a relied on.
-func (c *checker) stolenVote(a, b *lease) *history.Injection {
-	return c.breaks.during(a.confirmed(b.called)-c.l.Slack, b.acquire.End+c.l.Slack)
 }

@@ -19,6 +19,10 @@ type Program struct {
 	Sections []Section     // in the order of their starts
 	FirstTTL time.Duration // of the first lease
 	Seed     string        // says how to repeat the faults of a nemesis; "" without one
+	Asked    []history.Row // the kinds of faults that the nemesis had to choose from
+
+	// IsUnobserved is set if nothing shows whether the clients use the nodes of the faults.
+	IsUnobserved bool
 }
 
 // Verify returns a message for the test, and whether the test has passed. chaos.Verify has the contract.
@@ -27,10 +31,14 @@ func (p Program) Verify() (message string, ok bool) {
 	overlaps := v.findOverlaps()
 	failures := slices.Concat(describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps), v.violations(),
 		v.missingLeases(), v.missingSections())
+	hasMissedAll := len(v.met) == 0 && Counts(v.h)["faults"] > 0 && !p.IsUnobserved
+	if len(failures) == 0 && v.seed != "" && hasMissedAll {
+		failures = []string{"nothing was tested, because " + v.whyNoneMet()}
+	}
 	if len(failures) > 0 {
 		return v.message(failures), false
 	}
-	return "chaos: verified " + v.scope() + v.warnOfRivals(), true
+	return v.success(p), true
 }
 
 // VerifyReleased returns whether all leases were released, and otherwise a message for the test.
@@ -72,6 +80,7 @@ type verifier struct {
 	sections []section
 	seed     string
 	firstTTL time.Duration
+	met      map[history.Row]int         // faults that have met an operation
 	attempts map[clientKey][]*history.Op // acquisitions with any outcome, sorted by End
 	grants   map[clientKey][]*history.Op // the successful ones
 
@@ -105,7 +114,7 @@ func newVerifier(p Program) *verifier {
 			limits.Unfenced = limits.Unfenced || o.Fencing == 0 && raisesFencing(o) // Config.NoFencing
 		}
 	}
-	v.checker = newChecker(h, limits)
+	v.checker, v.met = newChecker(h, limits), Met(h)
 	for id, grants := range v.grants {
 		var last *lease
 		for _, o := range grants {

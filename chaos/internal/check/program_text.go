@@ -20,29 +20,33 @@ const (
 
 // message returns the text with which a test fails.
 func (v *verifier) message(failures []string) string {
-	text := "chaos: " + strings.Join(failures, "\n") + "\nrecorded " + v.scope()
+	text := "chaos: " + strings.Join(failures, "\n") + "\nrecorded " + v.size(Counts(v.h)["faults"]) + v.warnOfSections()
 	if v.seed != "" {
 		text += "\n" + v.seed
 	}
 	return text
 }
 
-// scope says how much was recorded.
-func (v *verifier) scope() string {
+// size says how much was recorded.
+func (v *verifier) size(faults int) string {
 	leases := phrase.Plural(len(v.leases), "lease")
 	if n := len(v.unreleased()); n > 0 {
 		leases += fmt.Sprintf(" (%d not released)", n)
 	}
-	text := fmt.Sprintf("%s, %s and %s in %v",
-		leases, phrase.Plural(len(v.sections), "section"), phrase.Plural(Counts(v.h)["faults"], "fault"), phrase.Duration(v.h.Elapsed))
+	return fmt.Sprintf("%s, %s and %s in %v",
+		leases, phrase.Plural(len(v.sections), "section"), phrase.Plural(faults, "fault"), phrase.Duration(v.h.Elapsed))
+}
+
+// warnOfSections returns a warning if the sections show little, or "".
+func (v *verifier) warnOfSections() (text string) {
 	lastedATTL := func(s section) bool { return s.End-s.Start >= v.firstTTL }
 	switch {
 	case len(v.sections) == 0:
-		text += "; without Recorder.Section, the program's own work is not checked"
+		text = "; without Recorder.Section, the program's own work is not checked"
 	case len(v.leases) > 0 && !slices.ContainsFunc(v.sections, v.hasLeases):
-		text += "; no section has the client and the key of a lease, so only overlaps were checked"
+		text = "; no section has the client and the key of a lease, so only overlaps were checked"
 	case v.seed != "" && !slices.ContainsFunc(v.sections, lastedATTL):
-		text += "; no section lasted a TTL, so work that ignores its context may have gone unnoticed"
+		text = "; no section lasted a TTL, so work that ignores its context may have gone unnoticed"
 	}
 	return text
 }

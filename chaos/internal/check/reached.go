@@ -9,51 +9,131 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 )
 
-// Reached returns the matrix of h. For each fault it looks only at the operations near it.
+// Reached returns the matrix of h. chaos.Reached has the contract.
 func Reached(h *history.History) *history.Matrix {
-	ops := make([]*history.Op, len(h.Ops))
-	for i := range ops {
-		ops[i] = &h.Ops[i]
-	}
-	slices.SortFunc(ops, func(a, b *history.Op) int { return cmp.Compare(a.End, b.End) })
-	earliest := make([]time.Duration, len(ops)+1) // earliest start of ops[i:]
-	earliest[len(ops)] = Forever
-	for i, o := range slices.Backward(ops) {
-		earliest[i] = min(earliest[i+1], o.Start)
-	}
 	var m history.Matrix
-	for i := range h.Injections {
-		in := &h.Injections[i]
-		if in.Err != "" || int(in.Row) >= len(m) {
-			continue
+	eachMeeting(h, func(in *history.Injection, column history.Column) {
+		if int(in.Row) < len(m) {
+			m[in.Row][column]++
 		}
-		first := sort.Search(len(ops), func(j int) bool { return ops[j].End >= in.Start })
-		for j := first; j < len(ops) && earliest[j] <= in.End; j++ {
-			meets(ops[j], in, m[in.Row][:])
-		}
-	}
+	})
 	return &m
 }
 
-// meets adds the operation to each column of row in which it overlapped the injection.
-func meets(o *history.Op, in *history.Injection, row []int) {
-	if in.Client != "" && in.Client != o.Client || o.End < in.Start || o.Start > in.End {
-		return
+// Met returns how many faults of each row have met an operation.
+func Met(h *history.History) map[history.Row]int {
+	counts := make(map[history.Row]int)
+	var last *history.Injection
+	eachMeeting(h, func(in *history.Injection, _ history.Column) {
+		if in != last {
+			counts[in.Row]++
+		}
+		last = in
+	})
+	return counts
+}
+
+// A coverage finds the operations that a fault has met.
+type coverage struct {
+	*checker
+	ops    []*history.Op   // sorted by End
+	starts []time.Duration // earliest start of ops[i:]
+}
+
+// eachMeeting calls met for each fault in turn, with the columns of each operation that it has met.
+func eachMeeting(h *history.History, met func(*history.Injection, history.Column)) {
+	c := coverage{checker: newChecker(h, history.Limits{}), starts: make([]time.Duration, len(h.Ops)+1)}
+	for i := range h.Ops {
+		c.ops = append(c.ops, &h.Ops[i])
+	}
+	slices.SortStableFunc(c.ops, func(a, b *history.Op) int { return cmp.Compare(a.End, b.End) })
+	c.starts[len(c.ops)] = Forever
+	for i, o := range slices.Backward(c.ops) {
+		c.starts[i] = min(c.starts[i+1], o.Start)
+	}
+	for i := range h.Injections {
+		if in := &h.Injections[i]; in.Err == "" {
+			c.meetings(in, func(column history.Column) { met(in, column) })
+		}
+	}
+}
+
+// meetings reports the operations that were in progress during a fault. If there is none, it reports the first one
+// that has found the fault's consequences, such as the renewal of a deleted key.
+func (c *coverage) meetings(in *history.Injection, met func(history.Column)) {
+	isMet := false
+	try := func(o *history.Op, until time.Duration) {
+		for _, column := range c.columns(o, in, until) {
+			isMet = true
+			met(column)
+		}
+	}
+	first := sort.Search(len(c.ops), func(i int) bool { return c.ops[i].End >= in.Start })
+	for i := first; i < len(c.ops) && c.starts[i] <= in.End; i++ {
+		try(c.ops[i], in.End)
+	}
+	lingers := in.Row.Traits().Instant || in.Breaks != ""
+	for i := first; lingers && !isMet && i < len(c.ops) && c.starts[i] <= in.End+c.longest; i++ {
+		l := c.leases[c.ops[i].Token]
+		if wasHeld := l != nil && l.called <= in.End; wasHeld || in.Row == history.NoScript {
+			try(c.ops[i], Forever)
+		}
+	}
+}
+
+// columns returns the columns in which o has met a fault that lasted until the given time.
+func (c *coverage) columns(o *history.Op, in *history.Injection, until time.Duration) (columns []history.Column) {
+	if o.Start > until || !c.isExposed(o, in) {
+		return nil
 	}
 	switch o.Kind {
 	case history.OpAcquire:
-		row[history.AcquireColumn]++
+		// Of a call that has waited, only the last attempt of a grant has a known time.
+		isWithin := in.Start <= o.Start && o.End <= until && o.Attempts > 0
+		isGranted := o.Outcome == history.Done && c.called(o) <= until
+		hasWaited := o.Waited || o.Attempts > 1
+		if !hasWaited || isWithin || isGranted {
+			columns = append(columns, history.AcquireColumn)
+		}
 		if o.Attempts > 1 {
-			row[history.WaitColumn]++
+			columns = append(columns, history.WaitColumn)
 		}
 	case history.OpExtend:
-		row[history.ExtendColumn]++
+		columns = append(columns, history.ExtendColumn)
 	case history.OpRelease:
-		row[history.ReleaseColumn]++
+		columns = append(columns, history.ReleaseColumn)
 	case history.OpRenew:
-		row[history.RenewalColumn]++
+		columns = append(columns, history.RenewalColumn)
 	case history.OpOpen, history.OpWrite:
-		row[history.FenceColumn]++
+		columns = append(columns, history.FenceColumn)
 	case history.OpAdd, history.OpDetach, history.OpSignal, history.OpOnce, history.OpRun:
+	}
+	return columns
+}
+
+// isExposed reports whether o has used the client, or the node and the key, that a fault has hit.
+func (c *coverage) isExposed(o *history.Op, in *history.Injection) bool {
+	switch {
+	case in.Client != "" && in.Client != o.Client:
+		return false
+	case in.Row.Traits().OfClient:
+		return true
+	}
+	return c.asksNodes(o) && len(c.usedNodes(in, o.Client)) > 0 && c.hitsLock(in, o)
+}
+
+// asksNodes reports whether o has sent requests to the nodes. The fenced resource is not in Redis, and the
+// library answers by itself if a lease that has ended is extended, or released for the second time.
+func (c *coverage) asksNodes(o *history.Op) bool {
+	switch l := c.leases[o.Token]; {
+	case o.Kind == history.OpOpen, o.Kind == history.OpWrite:
+		return false
+	case l == nil, o.Kind == history.OpAcquire, o.Outcome == history.Unavailable:
+		return true
+	case o.Kind == history.OpRelease:
+		i := slices.Index(l.releases, o)
+		return i == 0 || l.releases[i-1].Outcome == history.Unavailable
+	default:
+		return o.Outcome == history.Done || o.Start < l.end()
 	}
 }

@@ -58,14 +58,15 @@ func ownerOf(o *history.Op) string {
 func (c *checker) refused(o *history.Op) {
 	l := c.leases[o.Token]
 	if l != nil && l.holds(o) {
-		if in := c.breaks.during(l.called-c.l.Slack, o.End+c.l.Slack); in != nil {
+		if _, in := c.takenFrom(c.breaks, l, term{from: l.called}, o.End); in != nil {
 			c.demonstrated(in.Breaks, o.End, "%s wrote to %s at %v with token %d within its lease, and the resource refused it, because it had seen a newer token; %s had broken an assumption",
 				actorName(o), o.Key, formatTime(o.End), o.Fencing, in.Fault)
 			return
 		}
 	}
-	late := "after its lease"
+	late := "without a recorded lease"
 	if l != nil {
+		late = "within its lease"
 		if end := min(l.until(o.Start), l.endedAt); o.End > end {
 			late = (o.End - end).Round(time.Microsecond).String() + " after its lease"
 		}
@@ -111,7 +112,7 @@ func (c *checker) erased(lost, by *history.Op, a, b *lease) {
 	args := []any{actorName(lost), lost.Value, lost.Key, formatTime(lost.End), actorName(by), formatTime(by.End)}
 	// If b began after the update, its holder read the update, or the result of another write.
 	if !a.holds(lost) || !b.holds(by) || b.acquire.End > lost.End {
-		c.demonstrated("", by.End, text+"; one of them wrote outside its lease, and this resource has no fencing", args...)
+		c.demonstrated("", by.End, text+"; a write outside a lease has caused that, and this resource has no fencing", args...)
 		return
 	}
 	if in := c.excuse(a, b); in != nil {

@@ -99,9 +99,11 @@ func (c *checker) mayFall(earlier, later *history.Op) bool {
 	isLost, wentBack, wrong := false, false, make(map[string]bool)
 	for _, in := range c.h.Injections {
 		switch {
-		case in.Start > max(earlier.End, later.End):
+		case in.Start > max(earlier.End, later.End), len(c.usedNodes(&in, later.Client)) == 0:
 		case in.Breaks == history.KeptMemory:
-			isLost = isLost || in.End >= min(earlier.Start, later.Start)
+			isBetween := lastChange(&in) >= min(earlier.Start, later.Start)
+			hasLost := isBetween && c.hitsLock(&in, later)
+			isLost = isLost || hasLost
 		case in.Row == history.ClientPause && in.Client == "": // a simulated suspend leaves the wall clock behind
 			wrong["the clients"] = true
 		case in.Row.Traits().MovesClock:

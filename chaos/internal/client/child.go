@@ -30,11 +30,8 @@ func Main() {
 		return
 	}
 	logging.Disable() // unreachable nodes are expected
-	if err := runWorkerProcess(os.Stdin, os.Stdout); err != nil {
-		fmt.Fprintln(os.Stderr, "distlock: chaos client process:", err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+	fmt.Fprintln(os.Stderr, "distlock: chaos client process:", runWorkerProcess(os.Stdin, os.Stdout))
+	os.Exit(1)
 }
 
 // processConfig is the first message to a client process.
@@ -85,6 +82,8 @@ func (s lockerSettings) config() distlock.Config {
 type processMessage struct {
 	Begin, End *history.Op       `json:",omitempty"`
 	Ask        *workload.Request `json:",omitempty"`
+	Vote       *history.Vote     `json:",omitempty"`
+	Goroutines *int              `json:",omitempty"` // that the workload has left after its end
 }
 
 // A processReply is a message to a client process, after the first.
@@ -92,7 +91,7 @@ type processReply struct {
 	Worker int            `json:",omitempty"` // number of the worker that gets the reply
 	Reply  workload.Reply `json:",omitzero"`
 	Keys   *workload.Keys `json:",omitempty"` // not a reply: the keys to lock from now on
-	Stop   bool           `json:",omitempty"` // not a reply: release all locks and exit
+	Stop   bool           `json:",omitempty"` // not a reply: release all locks and end the workload
 }
 
 // A processEnv is the [workload.Env] of a client process.
@@ -105,6 +104,7 @@ type processEnv struct {
 	keys workload.Keys
 }
 
+// runWorkerProcess returns only if the workload cannot start. Otherwise the run ends the process.
 func runWorkerProcess(in io.Reader, out io.Writer) error {
 	messages := json.NewDecoder(bufio.NewReader(in))
 	var config processConfig
@@ -112,6 +112,28 @@ func runWorkerProcess(in io.Reader, out io.Writer) error {
 		return fmt.Errorf("read the configuration: %w", err)
 	}
 	config.Workload.Locker = config.Settings.config()
+	e := &processEnv{historyStart: config.Began, out: json.NewEncoder(out), keys: config.Keys}
+	for range config.Workload.Workers + 1 {
+		e.replies = append(e.replies, make(chan workload.Reply))
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go e.listen(messages, cancel) // runs until the process exits
+
+	var err error
+	own := Shared{Label: "child"}
+	own.withLabel(func() { err = e.runWorkload(ctx, &config) })
+	for ; err == nil; time.Sleep(countEvery) { // until the run ends the process
+		e.send(processMessage{Goroutines: new(own.Goroutines())})
+	}
+	return err
+}
+
+// countEvery is how often a stopped process counts the goroutines that its workload has left.
+const countEvery = 100 * time.Millisecond
+
+// runWorkload runs the workload until ctx ends, and then closes its clients.
+func (e *processEnv) runWorkload(ctx context.Context, config *processConfig) error {
 	clients, err := dialURLs(config.URLs, config.CA)
 	if err != nil {
 		return err
@@ -121,23 +143,13 @@ func runWorkerProcess(in io.Reader, out io.Writer) error {
 			_ = c.Close() // the workload has ended
 		}
 	}()
-	e := &processEnv{
-		historyStart: config.Began, out: json.NewEncoder(out), keys: config.Keys,
-	}
-	for range config.Workload.Workers + 1 {
-		e.replies = append(e.replies, make(chan workload.Reply))
-	}
 	wl, err := workload.New(config.Workload, e, func(cfg distlock.Config) (*distlock.Locker, error) {
 		return LockerFunc(NewLocker).withClock(config.Workload.ClockOffset)(clients, cfg)
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		wl.Run(ctx)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go e.listen(messages, cancel) // runs until the process exits
-	wl.Run(ctx)
-	return nil
+	return err
 }
 
 // listen handles the messages of the run. It exits the process when the run has ended.
@@ -189,6 +201,9 @@ func (e *processEnv) Begin(o history.Op) { e.send(processMessage{Begin: &o}) }
 
 // End implements [workload.Env].
 func (e *processEnv) End(o history.Op) { e.send(processMessage{End: &o}) }
+
+// Vote implements [workload.Env].
+func (e *processEnv) Vote(v history.Vote) { e.send(processMessage{Vote: &v}) }
 
 // Ask implements [workload.Env].
 func (e *processEnv) Ask(r workload.Request) workload.Reply {

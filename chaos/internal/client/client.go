@@ -34,6 +34,11 @@ type Client interface {
 	Stop() error                // releases the locks, closes the Locker and waits
 	SetKeys(keys workload.Keys) // follows Shared.SetKeys
 	Uses(keys []string) bool    // whether a worker's last call was for one of keys
+
+	// Goroutines returns how many goroutines a stopped client has left in a process of its own. That
+	// process lives until Close, because its exit would hide its leaks.
+	Goroutines() int
+	Close() error
 }
 
 // A Recorder keeps the history of a run.
@@ -46,7 +51,8 @@ type Recorder interface {
 type Shared struct {
 	Config    workload.Config // without Name, Index, Life and Workers
 	Recorder  Recorder
-	Label     string // distinguishes the goroutines of this run from those of others
+	OnVote    func(history.Vote) // records the answer of a node
+	Label     string             // distinguishes the goroutines of this run from those of others
 	Resources workload.Resources
 
 	ClocksDiffer bool // the clients get wall clocks of their own

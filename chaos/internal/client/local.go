@@ -54,8 +54,9 @@ func (c *localClient) Start(context.Context) error {
 	l := &localInstance{
 		shared: c.shared, config: c.shared.configFor(c.index, c.instances), dialed: c.dial(), disconnected: make(chan struct{}),
 	}
-	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (*distlock.Locker, error) {
-		return c.locker.withClock(l.config.ClockOffset)(l.dialed, cfg)
+	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (locker *distlock.Locker, err error) {
+		c.shared.withLabel(func() { locker, err = c.locker.withClock(l.config.ClockOffset)(l.dialed, cfg) })
+		return locker, err
 	})
 	if err != nil {
 		l.close()
@@ -83,6 +84,12 @@ func (c *localClient) Stop() error {
 	c.all.Wait()
 	return nil
 }
+
+// Goroutines implements [Client]. Shared.Goroutines counts those of this process.
+func (c *localClient) Goroutines() int { return 0 }
+
+// Close implements [Client].
+func (c *localClient) Close() error { return nil }
 
 // SetKeys implements [Client]. Instances read the keys from Shared.
 func (c *localClient) SetKeys(workload.Keys) {}
@@ -210,6 +217,9 @@ func (l *localInstance) End(o history.Op) {
 	l.ops.end(o)
 	l.shared.Recorder.Op(o)
 }
+
+// Vote implements [workload.Env].
+func (l *localInstance) Vote(v history.Vote) { l.shared.OnVote(v) }
 
 // Ask implements [workload.Env].
 func (l *localInstance) Ask(r workload.Request) workload.Reply {

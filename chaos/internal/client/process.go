@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
@@ -45,9 +46,12 @@ type processInstance struct {
 	ops    pendingOps
 	audits sync.WaitGroup
 
+	stopped    chan struct{} // capacity 1; gets a value when the workload has ended
+	goroutines atomic.Int64  // that it has left
+
 	mu     sync.Mutex
 	in     io.WriteCloser // standard input of the process
-	killed bool           // the process was killed or stopped, so its exit is no failure
+	killed bool           // the process was killed, so its exit is no failure
 	paused bool
 }
 
@@ -62,7 +66,7 @@ func (c *processClient) Start(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p := &processInstance{shared: c.shared, config: c.shared.configFor(c.index, c.instances)}
+	p := &processInstance{shared: c.shared, config: c.shared.configFor(c.index, c.instances), stopped: make(chan struct{}, 1)}
 	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), workerVariable+"=1")
 	cmd.Stderr = os.Stderr
@@ -144,6 +148,14 @@ func (p *processInstance) handle(message processMessage) {
 	case message.End != nil:
 		p.ops.end(*message.End)
 		p.shared.Recorder.Op(*message.End)
+	case message.Vote != nil:
+		p.shared.OnVote(*message.Vote)
+	case message.Goroutines != nil:
+		p.goroutines.Store(int64(*message.Goroutines))
+		select {
+		case p.stopped <- struct{}{}:
+		default:
+		}
 	case message.Ask == nil:
 	case message.Ask.Kind == workload.Audit: // it must not delay the messages of other workers
 		p.audits.Go(func() { p.answer(*message.Ask) })
@@ -196,24 +208,34 @@ func (c *processClient) current() *processInstance {
 	return c.instance
 }
 
-// Stop implements [Client]. If the process does not end in time, Stop kills it and returns an error.
+// Stop implements [Client]. If the workload does not end in time, Stop kills its process and returns an error.
 func (c *processClient) Stop() error {
 	p := c.current()
 	if p == nil {
 		return nil
 	}
-	p.mu.Lock()
-	p.killed = true
-	p.mu.Unlock()
 	p.send(processReply{Stop: true})
 	timer := time.NewTimer(stopWithin)
 	defer timer.Stop()
 	select {
-	case <-p.child.Done():
+	case <-p.stopped:
+		return nil
+	case <-p.child.Done(): // serve has recorded that, unless a fault has killed it
 		return nil
 	case <-timer.C:
 		return errors.Join(fmt.Errorf("chaos: %s did not end within %v", p.config.Name, stopWithin), p.kill())
 	}
+}
+
+// Goroutines implements [Client].
+func (c *processClient) Goroutines() int { return int(c.current().goroutines.Load()) }
+
+// Close implements [Client].
+func (c *processClient) Close() error {
+	if p := c.current(); p != nil {
+		return p.kill()
+	}
+	return nil
 }
 
 // SetKeys implements [Client].

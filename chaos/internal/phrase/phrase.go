@@ -73,7 +73,7 @@ func Printable(s string) string {
 func Cause(a history.Assumption) string {
 	switch a {
 	case "":
-		return "holder was paused"
+		return "holder wrote after its lease"
 	case history.SoundClocks:
 		return "clock ran ahead"
 	case history.KeptMemory:
@@ -115,4 +115,28 @@ func AgainstRestart(kind deployment.Kind, ttl time.Duration) string {
 func SetMinReplicas(replicas string) string {
 	v := deployment.Values{Replicas: cmp.Or(replicas, "the number of replicas")}
 	return Remedy(deployment.Replicated, deployment.Failover, v) + deployment.ThenLocksStop
+}
+
+// Missed names kinds of faults that no operation has met, and says whether they were injected.
+func Missed(rows []history.Row, wasInjected func(history.Row) bool) string {
+	names := make(map[bool][]string)
+	for _, row := range rows {
+		names[wasInjected(row)] = append(names[wasInjected(row)], row.String())
+	}
+	var parts []string
+	if list := names[false]; list != nil {
+		parts = append(parts, "never injected: "+strings.Join(list, ", "))
+	}
+	if list := names[true]; list != nil {
+		parts = append(parts, "met by no operation: "+strings.Join(list, ", "))
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// NotMet says why an operation has met no fault of a row that was injected.
+func NotMet(row history.Row, c history.Column) string {
+	if !c.CanMeet(row) {
+		return "the fenced resource is not in Redis, so it meets only the faults of clients"
+	}
+	return "injected, but no such operation used its node, key or client at that time"
 }

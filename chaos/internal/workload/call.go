@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
@@ -13,9 +14,10 @@ import (
 // and AcquireAll also take and release leases that the worker never sees. A hook finds the call in
 // the context of its event.
 type call struct {
-	w    *worker
-	ctx  context.Context // the worker's, with the call as a value
-	keys []string
+	w     *worker
+	ctx   context.Context // the worker's, with the call as a value
+	keys  []string
+	began time.Duration
 
 	// Only the worker's goroutine uses these fields.
 	mayWait  bool // the call waits if the lock is held
@@ -37,6 +39,7 @@ func (w *worker) newCall(o history.Op, keys ...string) *call {
 	o.Kind, o.Key = history.OpAcquire, keys[0]
 	o.Waited = w.countCalls(keys, 1) || o.Grouped
 	c := &call{w: w, keys: keys, mayWait: !o.Resumed, op: w.started(o), leases: make(map[string]*lease)}
+	c.began = c.op.Start
 	c.ctx = context.WithValue(w.ctx, callKey{}, c)
 	return c
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 	terms "github.com/lilith/distlock/internal/lease"
 )
 
@@ -84,7 +85,14 @@ func (l *lease) extend(ttl time.Duration) {
 // onVote is the hook for a node's reply. The first reply to an extension shows that a renewal is in
 // progress.
 func onVote(e distlock.Event) {
-	if e.Op != "extend" {
+	c := callOf(e)
+	if vote, ok := check.VoteOf(c.w.config.Name, e, c.w.env.Now()); ok {
+		if vote.Kind == history.OpAcquire {
+			vote.Start = c.began // A hook may run late, and the key must not seem to be younger than it is.
+		}
+		c.w.env.Vote(vote)
+	}
+	if e.Op != "extend" || !c.w.config.AnnounceRenewals {
 		return
 	}
 	l := leaseOf(e)

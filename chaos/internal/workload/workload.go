@@ -38,6 +38,9 @@ type Env interface {
 	Begin(o history.Op)
 	End(o history.Op)
 
+	// Vote records the answer of a node.
+	Vote(v history.Vote)
+
 	// WaitUnpaused blocks the worker with the given number while the client is paused.
 	WaitUnpaused(worker int)
 
@@ -65,9 +68,7 @@ func New(config Config, env Env, newLocker func(distlock.Config) (*distlock.Lock
 	cfg := config.Locker
 	cfg.Trace = &distlock.Trace{
 		Attempt: onAttempt, Acquired: onAcquired, Extended: onExtended, Ended: onEnded, Released: onReleased,
-	}
-	if config.AnnounceRenewals {
-		cfg.Trace.Vote = onVote
+		Vote: onVote,
 	}
 	locker, err := newLocker(cfg)
 	if err != nil {

@@ -1,0 +1,113 @@
+package chaos
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/owner"
+)
+
+// This file records which nodes the clients use, and what these answer.
+
+// noteNode adds a node to History.Nodes. It replaces the map, which copies of the history share.
+func (r *Recorder) noteNode(client, node string) {
+	r.Amend(func(h *history.History) {
+		i, known := slices.BinarySearch(h.Nodes[client], node)
+		if known {
+			return
+		}
+		nodes := make(map[string][]string)
+		maps.Copy(nodes, h.Nodes)
+		nodes[client] = slices.Insert(slices.Clone(nodes[client]), i, node)
+		h.Nodes = nodes
+	})
+}
+
+// vote records the answer of a node.
+func (r *Recorder) vote(v history.Vote) {
+	r.Amend(func(h *history.History) { h.Votes = append(h.Votes, v) })
+}
+
+// noteWorld remembers the nodes of w for History.Used.
+func (r *Recorder) noteWorld(w World) {
+	nodes := w.Nodes()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range nodes {
+		switch ours, isOurs := n.(*node); {
+		case isOurs && !slices.Contains(r.nodes, ours):
+			r.nodes = append(r.nodes, ours)
+		case !isOurs && !slices.Contains(r.ownNodes, n.Name()):
+			r.ownNodes = append(r.ownNodes, n.Name())
+		}
+	}
+}
+
+// usedNodesLocked returns History.Used. A client may know a node by another address, as behind a proxy
+// or a dialer of its own. The node has then seen one of that client's tokens.
+func (r *Recorder) usedNodesLocked() map[string][]string {
+	if len(r.traced) == 0 || len(r.nodes)+len(r.ownNodes) == 0 {
+		return r.h.Used
+	}
+	used := make(map[string][]string)
+	for _, client := range r.traced {
+		used[client] = nil
+		if r.isUnobservedLocked(client) {
+			used[client] = slices.Clone(r.ownNodes)
+		}
+	}
+	for _, n := range r.nodes {
+		isUser := n.tokens.owners(r.h.Ops)
+		isNode := func(address string) bool { return strings.Replace(address, "localhost:", "127.0.0.1:", 1) == n.name }
+		for client := range used {
+			if isUser[client] || slices.ContainsFunc(r.h.Nodes[client], isNode) {
+				used[client] = append(used[client], n.name)
+			}
+		}
+	}
+	return used
+}
+
+// isUnobservedLocked reports whether the client may use nodes that the program implements, by other addresses
+// than their names. Nothing then shows whether it does.
+func (r *Recorder) isUnobservedLocked(client string) bool {
+	return len(r.ownNodes) > 0 && !slices.ContainsFunc(r.ownNodes, func(name string) bool { return slices.Contains(r.h.Nodes[client], name) })
+}
+
+// A tokenSet has the latest owner tokens in the requests to a node. The zero value is ready to use.
+type tokenSet struct {
+	mu           sync.Mutex
+	newer, older map[string]bool
+}
+
+// keptTokens is how many tokens a tokenSet keeps at least. It keeps at most twice as many.
+const keptTokens = 4096
+
+func (s *tokenSet) add(request []string) {
+	i := slices.IndexFunc(request, func(word string) bool { return owner.IsValue(word) || owner.IsShared(word) })
+	if i < 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newer == nil || len(s.newer) == keptTokens {
+		s.newer, s.older = make(map[string]bool), s.newer
+	}
+	s.newer[request[i]] = true
+}
+
+// owners returns the clients of ops that have a token in the set.
+func (s *tokenSet) owners(ops []history.Op) map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clients := make(map[string]bool)
+	for i := range ops {
+		if s.newer[ops[i].Token] || s.older[ops[i].Token] {
+			clients[ops[i].Client] = true
+		}
+	}
+	return clients
+}
