@@ -64,11 +64,21 @@ func (c *checker) checkGrant(l *lease) {
 			"%s was granted %s at %v, after its lease had ended at %v",
 			actorName(o), o.Key, formatTime(o.End), formatTime(o.Until))
 	}
-	if latest := c.latest(l, o); o.Until > latest+c.l.Slack {
+	if latest := c.latest(l, o); o.Until > latest+c.grantSlack(l) {
 		c.violated(invariant.EndsBeforeKeys, o.Key, o.End, []*history.Op{o},
 			"%s acquired %s by %v for %v; its lease is valid until %v, but its keys allow only %v",
 			actorName(o), o.Key, formatTime(o.End), o.TTL, formatTime(o.Until), formatTime(latest))
 	}
+}
+
+// grantSlack returns by how much the recorded end of a new lease may exceed what its keys allow. That
+// limit counts from the return of the call, so a late goroutine only raises it. The full slack is needed
+// only if an extension may have moved the end before the client read it.
+func (c *checker) grantSlack(l *lease) time.Duration {
+	if len(l.extensions) > 0 && l.extensions[0].Start <= l.acquire.End+c.l.Slack {
+		return c.l.Slack
+	}
+	return min(c.l.Slack, time.Millisecond) // This allows for the conversion between clocks.
 }
 
 // latest returns the latest end that an operation can give a lease. The last attempt of an
