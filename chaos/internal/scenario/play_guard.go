@@ -27,8 +27,11 @@ func (s *stage) guardedFailover() {
 
 	s.followAll(oldMaster) // so that the new master has the marker of the old one
 	s.promote()
-	_, _ = rival.TryAcquire(s.ctx, "early") // This must not start the guard: the old master still confirms leases.
-	s.sleep(s.ttl/4 + tolerance(guard))     // so that such a guard would end too early
+	// This attempt must not start the guard: the old master still confirms leases.
+	if _, err := rival.TryAcquire(s.ctx, "early"); err == nil {
+		s.violated(invariant.OneHolder, "the new master granted a lock while it had no replica")
+	}
+	s.sleep(s.ttl/4 + tolerance(guard)) // so that such a guard would end too early
 	h, control := holder.take("lock"), holder.take("control")
 	s.kill(span{oldMaster, oldMaster + 1})
 	died := time.Now()
