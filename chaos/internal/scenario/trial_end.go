@@ -105,7 +105,7 @@ func (t *trial) judgeEnd(l *holding, have nodeSet, f *fault, result, err error, 
 	case t.brief || errors.Is(result, errPanic): // a panic has no result, and a brief lease may have expired
 	case isLost && have.len() >= t.quorum && t.isIntact():
 		t.late(invariant.TrueResults, settling, "%s returned ErrLost, although %v had the key", c.name, have)
-	case !isLost && t.n-have.len() >= t.quorum && f == nil:
+	case !isLost && t.n-have.len() >= t.quorum && !f.excuses():
 		t.late(invariant.SafeRelease, settling, "%s did not return ErrLost, although only %v had the key", c.name, have)
 	}
 	if succeeded && c.period > time.Second {

@@ -73,6 +73,7 @@ type fault struct {
 	lasts  time.Duration // unless it is lifted earlier
 	delay  time.Duration // of slowReplies
 	timer  *time.Timer   // ends slowReplies
+	hasHit atomic.Bool   // it has met a request; slowReplies does not set it
 
 	deadline time.Duration // if not 0, the caller gives up after that time
 	cancel   context.CancelFunc
@@ -120,6 +121,7 @@ func (t *trial) impose(f *fault) *fault {
 		if number := int(seen[r.node].Add(1)) - f.spared; number < 1 || f.once && number > 1 {
 			return proxy.Forward
 		}
+		f.hasHit.Store(true)
 		switch f.effect {
 		case loseRequests:
 			t.copies.add(r)
@@ -134,6 +136,13 @@ func (t *trial) impose(f *fault) *fault {
 		}
 	})
 	return f
+}
+
+// excuses reports whether the fault can explain why a call got no clear answer. A fault that has spared
+// every request cannot. Delayed replies always can, because they include those of earlier requests,
+// and so can a deadline that the caller was given.
+func (f *fault) excuses() bool {
+	return f != nil && (f.hasHit.Load() || f.effect == slowReplies || f.cancel != nil)
 }
 
 func (f *fault) delayReplies(by time.Duration) {

@@ -65,7 +65,7 @@ func (t *trial) judgeExtension(method string, l *holding, have nodeSet, f *fault
 		t.late(invariant.SafeExtension, settling, "%s succeeded, although only %v had the key", method, have)
 	case isLost && hadMajority:
 		t.late(invariant.TrueResults, settling, "%s returned ErrLost, although %v had the key", method, have)
-	case !isLost && t.n-have.len() >= t.quorum && f == nil:
+	case !isLost && t.n-have.len() >= t.quorum && !f.excuses():
 		t.late(invariant.SafeExtension, settling, "%s did not return ErrLost, although only %v had the key", method, have)
 	case isLost && l.IsHeld():
 		t.violated(invariant.TimelySignal, "the lease on %q went on after %s had returned ErrLost", l.Key(), method)
@@ -74,7 +74,7 @@ func (t *trial) judgeExtension(method string, l *holding, have nodeSet, f *fault
 		if again := t.nodesWith(l) &^ have; again != 0 {
 			t.late(invariant.SafeExtension, settling, "%s without a majority set the key again on %v", method, again)
 		}
-	case f == nil:
+	case !f.excuses():
 		t.works(err, method)
 	}
 }
