@@ -116,6 +116,9 @@ func (t *trial) judgeEnd(l *holding, have nodeSet, f *fault, result, err error, 
 		if t.await(settling, waiter.isPastItsWait); isClosed(waiter.started) {
 			t.late(invariant.OneSuccess, settling, "the job ran again for a caller that had waited for its success")
 		}
+		if !isClosed(waiter.returned) || waiter.err != nil {
+			t.late(invariant.OneSuccess, settling, "a caller that had waited for the job was not told of the success")
+		}
 	case waiter != nil && result != nil:
 		t.awaitSubject(waiter)
 		t.held = slices.DeleteFunc(t.held, func(l *holding) bool { return l == t.subject[0] })
@@ -176,7 +179,7 @@ func (t *trial) callOnceAgain() {
 			}
 		}
 		t.late(invariant.OneSuccess, time.Second/4, "Once skipped a run that was due")
-	case errors.Is(err, distlock.ErrHeld):
+	case errors.Is(err, distlock.ErrHeld), !ran && errors.Is(err, distlock.ErrUnavailable):
 		t.late(invariant.OneSuccess, settling, "Once neither ran the job nor found it done")
 	}
 }

@@ -185,6 +185,15 @@ func (t *trial) repeat(method string, again func() error) (err error) {
 	return err
 }
 
+// ask makes a call that meets no fault of its own. An earlier fault may still delay the answers, so it
+// repeats the call until the nodes have answered.
+func (t *trial) ask(method string, call func() error) error {
+	if err := call(); !errors.Is(err, distlock.ErrUnavailable) {
+		return err
+	}
+	return t.repeat(method, call)
+}
+
 // lostCopies are requests whose connections broke before they arrived. A network may still deliver them.
 type lostCopies struct {
 	mu       sync.Mutex

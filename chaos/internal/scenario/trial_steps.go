@@ -147,14 +147,15 @@ func (t *trial) drawResume() []distlock.Option {
 	return opts
 }
 
-// inspect checks that a lease of the call is seen by a client, unless too few nodes answer.
+// inspect checks that a lease of the call is seen by a client.
 func (t *trial) inspect() {
 	a, l := pick(t, t.clients[:]...), pick(t, t.subject...)
 	if t.brief {
 		return
 	}
 	if t.setup.Embedded { // other servers have the keys of other trials to scan
-		entries, err := a.List(t.ctx, "")
+		var entries []distlock.Entry
+		err := t.ask("List", func() (err error) { entries, err = a.List(t.ctx, ""); return err })
 		isListed := func(e distlock.Entry) bool {
 			return e.Key == l.Key() && (slices.Contains(e.Permits, l.Permit()) || e.Permits == nil && l.Permit() == 0)
 		}
@@ -171,7 +172,8 @@ func (t *trial) inspect() {
 	if err == nil && !locked {
 		t.late(invariant.TrueResults, settling, "IsLocked called %q free while it was held", l.Key())
 	}
-	status, err := a.Inspect(t.ctx, l.Key())
+	var status distlock.Status
+	err = t.ask("Inspect", func() (err error) { status, err = a.Inspect(t.ctx, l.Key()); return err })
 	t.step("%s inspects %q: %s", a.name, l.Key(), history.OutcomeOf(err))
 	isOwner := status.Token == l.Token() && (status.FencingToken == 0 || status.FencingToken == l.FencingToken())
 	if err == nil && (!status.Locked || status.Completed || l.shared != (status.Readers > 0) || !l.shared && !isOwner) {

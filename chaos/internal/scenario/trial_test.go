@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/single"
 )
 
@@ -76,5 +77,35 @@ func TestOnlyAFaultThatHitARequestExcusesAResult(t *testing.T) {
 			})
 			require.Contains(t, s.result.Result, want)
 		}
+	}
+}
+
+func TestACallThatNeverAnswersDoesNotPassATrial(t *testing.T) {
+	t.Parallel()
+	refuseAll := func(request) proxy.Fate { return proxy.Busy }
+	for want, steps := range map[string]func(*trial, *holding){
+		"Inspect went on failing": func(tr *trial, l *holding) {
+			tr.willRob = true // The trial then draws no fault of its own.
+			l.by.setFate(refuseAll)
+			tr.inspect()
+		},
+		"Once neither ran the job nor found it done": func(tr *trial, l *holding) {
+			tr.call.period = time.Minute
+			l.by.setFate(refuseAll)
+			tr.callOnceAgain()
+		},
+		"was not told of the success": func(tr *trial, l *holding) {
+			tr.call.period = time.Millisecond
+			l.by.release(l.Handle)
+			fails := func(context.Context, *distlock.Locker, string, work, ...distlock.Option) error {
+				return distlock.ErrHeld
+			}
+			tr.judgeEnd(l, 1, nil, nil, nil, l.by.begin(fails, "a"))
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			require.Contains(t, playSteps(t, steps).result.Result, want)
+		})
 	}
 }
