@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -24,7 +25,7 @@ const (
 
 // aimedFaults plays many trials, which the seed draws. Each has keys of its own.
 func aimedFaults(s *stage) {
-	s.describe("each kind of request is lost, delayed or repeated, or its key is deleted")
+	s.describe("requests are lost, delayed or repeated, or their keys are deleted")
 	if s.setup.StartFewer != nil {
 		fewer := *s.setup
 		fewer.Nodes, fewer.Start = 3, fewer.StartFewer
@@ -61,6 +62,11 @@ func aimedFaults(s *stage) {
 			t.final = &r
 		}
 	}
+	s.concludeTrials(&t)
+}
+
+// concludeTrials ends the scenario with what its trials have observed.
+func (s *stage) concludeTrials(t *tally) {
 	switch r := t.final; {
 	case r != nil:
 		if s.result.Steps, s.result.Violation = r.Steps, r.Violation; r.Violation != nil {
@@ -71,8 +77,11 @@ func aimedFaults(s *stage) {
 		s.miss("%s", cmp.Or(t.doubt, "several trials ended late"))
 	case t.passed < max(t.needed, t.begun/2):
 		s.derail("only %d trials kept their schedule, and %d are needed", t.passed, max(t.needed, t.begun/2))
+	case t.hit == 0:
+		s.derail("no fault hit a request in %d trials", t.passed)
 	}
-	s.pass("in %d trials on %s, each result matched the keys in Redis", t.passed, phrase.Plural(s.n, "node"))
+	s.pass("in %d trials on %s, each result matched the keys in Redis; a fault hit a request in %d of them%s",
+		t.passed, phrase.Plural(s.n, "node"), t.hit, onlyIf(t.spoiled > 0, fmt.Sprintf("; %d more had no verdict", t.spoiled)))
 }
 
 // neededTrials returns how many trials must pass. On nodes of the run, that is about half of what two idle
@@ -145,6 +154,7 @@ type tally struct {
 
 	mu            sync.Mutex
 	begun, passed int
+	hit           int     // passed, and a fault had met a request
 	spoiled       int     // ended without an outcome
 	suspects      []int   // trials that ended late
 	missed        []int   // the first that were missed
@@ -179,6 +189,9 @@ func (t *tally) add(i int, play *stage) {
 	case play.end != decided:
 	case play.result.Outcome == report.Passed:
 		t.passed++
+		if play.wasHit.Load() {
+			t.hit++
+		}
 	default:
 		t.final = cmp.Or(t.final, &play.result)
 	}

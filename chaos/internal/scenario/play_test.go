@@ -73,6 +73,21 @@ func TestTooFewTrialsDerailTheScenarioAtOnce(t *testing.T) {
 	})
 }
 
+func TestTheResultOfTheTrialsSaysHowManyWereHitAndHowManyDoNotCount(t *testing.T) {
+	resultOf := func(isHit bool) Result {
+		trials := tally{needed: 2}
+		for i, end := range []ending{decided, decided, tooLate} {
+			play := &stage{end: end}
+			play.result.Outcome = report.Passed
+			play.wasHit.Store(isHit && i > 0)
+			trials.add(i, play)
+		}
+		return scenario{Aimed, func(s *stage) { s.concludeTrials(&trials) }}.run(t.Context(), &Setup{Nodes: 3})
+	}
+	require.Equal(t, report.NotRun, resultOf(false).Outcome)
+	require.Contains(t, resultOf(true).Result, "a fault hit a request in 1 of them; 1 more had no verdict")
+}
+
 func TestTrialsGoOnUntilThereAreEnoughOrTheOvertimeEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		trials := tally{ends: time.Now(), needed: 2}

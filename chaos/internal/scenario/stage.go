@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -35,6 +36,7 @@ type stage struct {
 
 	stalls    *stall.Meter
 	roundTrip time.Duration // the longest time until each node had granted a lock, without a fault
+	wasHit    atomic.Bool   // a fault of a trial has met a request
 
 	end       ending
 	allowance time.Duration // if end is tooLate: the time that was exceeded

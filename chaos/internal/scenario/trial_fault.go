@@ -122,6 +122,7 @@ func (t *trial) impose(f *fault) *fault {
 			return proxy.Forward
 		}
 		f.hasHit.Store(true)
+		t.wasHit.Store(true)
 		switch f.effect {
 		case loseRequests:
 			t.copies.add(r)
