@@ -6,6 +6,8 @@
 //	go run ./chaos/mutants --only extend-shortens
 //	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
 //	go run ./chaos/mutants --blind       # the same for the bugs in blind.json
+//	go run ./chaos/mutants --checks      # the check of each invariant fails in each mode
+//	go run ./chaos/mutants --checks --only I4
 //
 // The files in the tree stay as they are: "go test -overlay" gives edited copies to the compiler. They
 // have all bugs, of which an environment variable turns one on, so each package is compiled once.
@@ -13,10 +15,10 @@
 //
 // The exit code is 0 if every bug was found, 1 if one survived, and 2 if one could not be tried.
 // With --default-run, it is enough that four of five are found, and with --blind three of four.
+// With --checks, it is also 1 if a report does not name an invariant that its mode cannot check.
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -26,23 +28,29 @@ import (
 func main() { os.Exit(run()) }
 
 func run() (exit int) {
-	var chosen []Mutant
-	all := catalogue()
+	var only []string
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
 	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default chaos run")
 	blind := flag.Bool("blind", false, "try the bugs of blind.json on the default chaos run")
 	seed := flag.Uint64("seed", 1, "with --default-run or --blind: the seed `N` of the runs")
-	flag.Func("only", "plant only the bug `NAME`; may be repeated", func(name string) error {
-		i := slices.IndexFunc(all, func(m Mutant) bool { return m.Name == name })
-		if i < 0 {
-			return errors.New("no such bug: --list prints all names")
-		}
-		chosen = append(chosen, all[i])
+	proveChecks := flag.Bool("checks", false, "make the check of each invariant fail in each mode")
+	flag.Func("only", "try only the bug `NAME`, or with --checks an invariant; may be repeated", func(name string) error {
+		only = append(only, name)
 		return nil
 	})
 	flag.Parse()
-	if chosen == nil {
-		chosen = slices.DeleteFunc(all, func(m Mutant) bool { return *defaultRun && !m.isForDefaultRun() })
+	var rows []check
+	chosen, err := choose(catalogue(), only, func(m Mutant, name string) bool { return m.Name == name })
+	if *proveChecks {
+		rows, err = choose(checks, only, func(c check, name string) bool { return c.invariant == name || c.uses(name) })
+		chosen = bugsOf(rows)
+	}
+	if err != nil {
+		fmt.Println("ERROR    ", err)
+		return 2
+	}
+	if *defaultRun && only == nil {
+		chosen = slices.DeleteFunc(chosen, func(m Mutant) bool { return !m.isForDefaultRun() })
 	}
 	if *blind {
 		chosen = blindBugs()
@@ -64,9 +72,26 @@ func run() (exit int) {
 		return r.measureDefaultRun(chosen, *seed, 0.75)
 	case *defaultRun:
 		return r.measureDefaultRun(chosen, *seed, 0.8)
+	case *proveChecks:
+		return r.proveChecks(rows)
 	default:
 		return r.tryAll(chosen)
 	}
+}
+
+// choose returns the items that have one of the names, or all items if there are no names.
+func choose[T any](all []T, names []string, hasName func(T, string) bool) (chosen []T, err error) {
+	if names == nil {
+		return all, nil
+	}
+	for _, name := range names {
+		named := slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !hasName(item, name) })
+		if len(named) == 0 {
+			return nil, fmt.Errorf("nothing has the name %q: --list prints the names of the bugs", name)
+		}
+		chosen = append(chosen, named...)
+	}
+	return chosen, nil
 }
 
 // tryAll prints a line for each mutant and returns the exit code. It runs one test at a time, so
