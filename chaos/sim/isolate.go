@@ -18,7 +18,9 @@ func (Isolate) Row() history.Row { return history.Partition }
 func (f Isolate) String() string { return fmt.Sprintf("partition of client %d", f.Client) }
 
 // Target implements [chaos.Fault].
-func (f Isolate) Target(w chaos.World) (node, client string) { return "", w.Clients()[f.Client].Name() }
+func (f Isolate) Target(w chaos.World) (node, client string) {
+	return chaos.Pause{Client: f.Client}.Target(w)
+}
 
 // Breaks implements [chaos.Fault].
 func (Isolate) Breaks() history.Assumption { return "" }
@@ -26,7 +28,7 @@ func (Isolate) Breaks() history.Assumption { return "" }
 // Inject implements [chaos.Fault].
 func (f Isolate) Inject(_ context.Context, w chaos.World) (func(context.Context) error, error) {
 	r, ok := w.(*run)
-	if !ok {
+	if !ok || f.Client < 0 || f.Client >= len(r.clients) {
 		return nil, chaos.ErrUnsupported
 	}
 	c := r.clients[f.Client]

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/fips140"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
@@ -25,18 +26,32 @@ type miniServer struct {
 	writer    *bufio.Writer
 	saved     []savedKey
 	condition chaos.Condition
+	now       time.Duration // of the last setTime
 }
 
 // A savedKey is a key of a snapshot.
 type savedKey struct {
 	key, value string
-	deadline   time.Duration // on the node's clock; 0 if it does not expire
+	members    map[string]float64 // of a sorted set
+	deadline   time.Duration      // on the node's clock; 0 if it does not expire
+}
+
+func (k savedKey) restore(m *miniredis.Miniredis) error {
+	if k.members == nil {
+		return m.Set(k.key, k.value)
+	}
+	for member, score := range k.members {
+		if _, err := m.ZAdd(k.key, score, member); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func newMini(now time.Duration) (redisServer, error) {
 	s := &miniServer{mini: miniredis.NewMiniRedis()}
 	s.mini.ClockTTL(true)
-	s.mini.SetTime(time.Unix(0, int64(now)))
+	s.setTime(now)
 	conn, err := s.mini.Dial() // starts the server, which creates its command table
 	if err != nil {
 		return nil, err
@@ -46,8 +61,18 @@ func newMini(now time.Duration) (redisServer, error) {
 	return s, conn.Close()
 }
 
-func (s *miniServer) do(now time.Duration, args []any) (any, error) {
+// setTime sets the clock. miniredis does not lengthen TTLs when its clock goes back, as Redis does.
+func (s *miniServer) setTime(now time.Duration) {
+	if now < s.now {
+		s.mini.Keys() // Any access ages the keys up to the old time.
+		s.mini.FastForward(now - s.now)
+	}
+	s.now = now
 	s.mini.SetTime(time.Unix(0, int64(now)))
+}
+
+func (s *miniServer) do(now time.Duration, args []any) (any, error) {
+	s.setTime(now)
 	if text := s.refusal(args); text != "" {
 		return nil, resp.Error(text)
 	}
@@ -86,7 +111,7 @@ func (s *miniServer) refusal(args []any) string {
 }
 
 func (s *miniServer) restart(now time.Duration, with chaos.Memory) error {
-	s.mini.SetTime(time.Unix(0, int64(now)))
+	s.setTime(now)
 	if _, err := s.do(now, []any{"script", "flush"}); err != nil {
 		return err
 	}
@@ -101,7 +126,7 @@ func (s *miniServer) restart(now time.Duration, with chaos.Memory) error {
 		if k.deadline != 0 && k.deadline <= now {
 			continue
 		}
-		if err := s.mini.Set(k.key, k.value); err != nil {
+		if err := k.restore(s.mini); err != nil {
 			return fmt.Errorf("restoring %s: %w", k.key, err)
 		}
 		if k.deadline != 0 {
@@ -118,7 +143,8 @@ func (s *miniServer) remember(now time.Duration) error {
 		if k.TTL < 0 {
 			deadline = 0
 		}
-		s.saved = append(s.saved, savedKey{k.Key, k.Value, deadline})
+		members, _ := s.mini.SortedSet(k.Key) // Keys of other types have none.
+		s.saved = append(s.saved, savedKey{k.Key, k.Value, maps.Clone(members), deadline})
 	}
 	return nil
 }
@@ -132,7 +158,7 @@ func (s *miniServer) setCondition(c chaos.Condition) error {
 }
 
 func (s *miniServer) keys(now time.Duration) []history.Sighting {
-	s.mini.SetTime(time.Unix(0, int64(now)))
+	s.setTime(now)
 	found := []history.Sighting{}
 	for _, key := range s.mini.Keys() {
 		ttl := s.mini.TTL(key)
