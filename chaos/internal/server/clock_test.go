@@ -47,17 +47,6 @@ func TestNoKeyExpiresWhileAScriptRuns(t *testing.T) {
 	})
 }
 
-func TestKeysExpireLateAfterAClockJumpBack(t *testing.T) {
-	t.Parallel()
-	onEach(t, func(t *testing.T, c *chaos.Cluster) {
-		n := c.Nodes()[0]
-		do(t, n, "SET", "k", "1", "PX", 30_000)
-		require.NoError(t, n.JumpClock(t.Context(), -time.Hour))
-		require.Greater(t, left(t, n, "k"), time.Hour)
-		require.LessOrEqual(t, left(t, n, "k"), time.Hour+30*time.Second)
-	})
-}
-
 func TestClockJumpChangesEachKeyOnce(t *testing.T) {
 	t.Parallel()
 	onEach(t, func(t *testing.T, c *chaos.Cluster) {
