@@ -60,7 +60,9 @@ func (r *Recorder) beginRelease(client string, e distlock.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, begun := r.releasing[e.Token]; !begun { // by another handle of a resumed lease
-		r.releasing[e.Token] = r.opOf(client, history.OpRelease, e)
+		o := r.opOf(client, history.OpRelease, e)
+		o.Start += min(time.Until(e.ValidUntil), 0) // The lease had not ended at the release, even if the hook runs late.
+		r.releasing[e.Token] = o
 	}
 }
 
@@ -84,9 +86,6 @@ func (r *Recorder) opOf(client string, kind history.OpKind, e distlock.Event) hi
 	case kind == history.OpExtend && errors.Is(e.Err, distlock.ErrReleased):
 		o.Outcome = history.Ended // a release cancels the extensions in flight
 	case kind == history.OpRelease:
-		if o.Outcome != history.Lost {
-			o.Start = min(o.Start, o.Until) // the lease had not ended at the release, even if the hook ran late
-		}
 		o.Until = 0
 	}
 	return o

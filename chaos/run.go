@@ -17,7 +17,6 @@ import (
 	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -295,41 +294,20 @@ func (r *run) stopClients(ctx context.Context, stopped string) error {
 	if stopped != "" || err != nil {
 		return err
 	}
+	undeleted, err := r.undeleted(ctx)
+	if err != nil {
+		return err
+	}
 	sightings, err := r.awaitExpiry(ctx)
 	if err != nil {
 		return err
 	}
 	leakCounts, err := r.leakCounts(ctx)
 	r.recorder.Amend(func(h *history.History) {
-		h.Sightings, h.Levels = sightings, leakCounts
+		h.Sightings, h.Levels = append(undeleted, sightings...), leakCounts
 		if len(sightings) > 0 {
 			h.Settled = sightings[0].At
 		}
 	})
 	return err
-}
-
-// awaitExpiry waits until no lock is left, or until all locks must have expired. It returns the
-// keys that are left.
-func (r *run) awaitExpiry(ctx context.Context) ([]history.Sighting, error) {
-	recorder := r.recorder
-	// A clock at half its rate, or one that was set back, makes keys live this long.
-	deadline := recorder.Now() + 2*r.archive.limits.LongestTTL + r.o.TTL*3/2 + check.UsualSlack
-	for {
-		now := recorder.Now()
-		found, err := r.world.Sightings(ctx, r.world.prefix, now)
-		if err != nil {
-			return nil, err
-		}
-		locks := 0
-		for _, s := range found {
-			if !check.IsCompanion(s.Key) && !owner.IsCompleted(s.Value) {
-				locks++
-			}
-		}
-		if locks == 0 || now >= deadline {
-			return found, nil
-		}
-		wait.For(ctx, 20*time.Millisecond)
-	}
 }

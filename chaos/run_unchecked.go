@@ -48,7 +48,7 @@ func (d *deployment) noteUnchecked() {
 		return s.Name == scenario.Aimed && s.Outcome != report.NotRun
 	})
 	u.addIf(d.o.hasServers(), "only a run on its own nodes checks that", invariant.ForeignData)
-	u.addIf(!wasAimed, "only the scenario aimed-faults checks that", invariant.ForeignData)
+	u.addIf(!wasAimed, "that needs a completed scenario aimed-faults", invariant.ForeignData)
 	d.report.Unchecked = u
 	if len(u) == 0 {
 		d.report.Unchecked = nil // as after a round trip through JSON

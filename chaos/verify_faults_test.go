@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -59,6 +60,16 @@ func TestVerifyPassesAProgramThatReachesItsFaultsByAnyAddress(t *testing.T) {
 		require.Empty(t, spy.text)
 		require.Regexp(t, `^chaos: verified 1 lease, 1 section and 1 fault in \S+ \(never injected: holder-crash, tls\)`, spy.log)
 	}
+}
+
+func TestVerifyFindsTheReleaseOfAnExpiredLeaseThatReportsNoLoss(t *testing.T) {
+	onStage(t, func(t *testing.T, s *stage) {
+		trace, e := s.Trace("a"), distlock.Event{Key: "k", Token: "a", FencingToken: 1, TTL: second, ValidUntil: time.Now().Add(second)}
+		trace.Acquired(e)
+		time.Sleep(time.Minute)
+		trace.Released(e)
+		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "invariant I5")
+	})
 }
 
 func TestAProgramWithoutFaultsPassesButIsNotVerified(t *testing.T) {

@@ -45,7 +45,12 @@ const (
 
 const readsNoKeys = "it does not read the nodes"
 
-// checks has a row for each invariant.
+var countNoLeaks = map[mode]string{
+	simulated: "it counts neither goroutines nor connections",
+	verified:  "the goroutines and connections belong to the program",
+}
+
+// checks has a row for each invariant, in their order, and a further one for a separate check.
 var checks = []check{
 	{invariant: invariant.OneHolder, bug: "acquire-takes-a-held-lock", options: brief},
 	{invariant: invariant.RisingTokens, bug: "counter-stands-still", options: brief},
@@ -54,7 +59,7 @@ var checks = []check{
 		unable: map[mode]string{verified: "its hooks do not see the program's resource"},
 	},
 	{
-		invariant: invariant.NoLeftovers, bug: "release-keeps-the-key-for-a-day", options: blocked,
+		invariant: invariant.NoLeftovers, bug: "release-deletes-nothing", options: blocked,
 		unable: map[mode]string{verified: readsNoKeys},
 	},
 	{invariant: invariant.SafeRelease, bug: "release-hides-the-loss", options: overrun},
@@ -69,13 +74,8 @@ var checks = []check{
 		unable: map[mode]string{verified: "it sets no deadline for the recovery"},
 	},
 	{invariant: invariant.TimelySignal, bug: "loss-reported-seconds-late", options: overrun},
-	{
-		invariant: invariant.NoLeaks, bug: "close-leaves-a-goroutine", options: brief,
-		unable: map[mode]string{
-			simulated: "it counts neither goroutines nor connections",
-			verified:  "the goroutines and connections belong to the program",
-		},
-	},
+	{invariant: invariant.NoLeaks, bug: "close-leaves-a-goroutine", options: brief, unable: countNoLeaks},
+	{invariant: invariant.NoLeaks, bug: "locker-leaves-a-connection", options: brief, unable: countNoLeaks},
 	{
 		invariant: invariant.TrueResults, bug: "free-lock-is-called-held", options: blocked,
 		verifyBug: "release-returns-an-undocumented-error", // A client without hooks may hold the lock.

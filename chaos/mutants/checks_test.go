@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,9 +19,11 @@ func TestEveryInvariantHasARowWhoseBugsCanBePlanted(t *testing.T) {
 	for _, m := range bugs {
 		names = append(names, m.Name)
 	}
-	require.Len(t, checks, len(invariant.All))
-	for i, c := range checks {
-		require.Equal(t, invariant.All[i].Number, c.invariant)
+	for _, each := range invariant.All {
+		hasRow := slices.ContainsFunc(checks, func(c check) bool { return c.invariant == each.Number })
+		require.True(t, hasRow, "add a row for %s to checks_table.go", each.Number)
+	}
+	for _, c := range checks {
 		require.Contains(t, names, c.bug)
 		if c.verifyBug != "" {
 			require.Contains(t, names, c.verifyBug)

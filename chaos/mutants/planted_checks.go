@@ -13,6 +13,10 @@ var forChecks = []Mutant{
 		File: "internal/scripts/release.lua", Old: "'DEL', KEYS[1]", New: "'PEXPIRE', KEYS[1], 86400000",
 	},
 	{
+		Name: "release-deletes-nothing",
+		File: "internal/scripts/release.lua", Old: "'DEL', KEYS[1]", New: "'EXISTS', KEYS[1]",
+	},
+	{
 		Name: "release-hides-the-loss",
 		File: "release.go", Old: "return h.tooLate(op, res.Votes)", New: "return nil",
 	},
@@ -35,6 +39,15 @@ var forChecks = []Mutant{
 	{
 		Name: "close-leaves-a-goroutine",
 		File: "close.go", Old: "defer close(l.closed)", New: "defer close(l.closed)\ngo time.Sleep(time.Hour)",
+	},
+	{
+		Name: "locker-leaves-a-connection", // The timer keeps the connection from the garbage collector.
+		File: "internal/transport/client.go", Old: "all[i] = Of(client)",
+		New: `all[i] = Of(client)
+			o := client.(*redis.Client).Options()
+			if conn, err := o.Dialer(context.Background(), o.Network, o.Addr); err == nil {
+				time.AfterFunc(time.Hour, func() { _ = conn.Close() })
+			}`,
 	},
 	{
 		Name: "free-lock-is-called-held",
