@@ -6,7 +6,8 @@ import (
 )
 
 // Check checks a history against the invariants of design/chaos.md. It does not change its
-// arguments, and its result depends on them alone. It takes O(n log n) time for n operations.
+// arguments, and its result depends on them alone. It takes O(n log n) time for n operations, and more for
+// those that only a fault can explain.
 //
 // It relies on the order of the records. An operation's Start is read before the call, and its End
 // after the return. If a client is killed, its operation in progress has the outcome Unknown;

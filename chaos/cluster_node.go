@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -32,9 +33,10 @@ type node struct {
 	// The proxy's own replies for the condition, and for an imitated SCRIPT FLUSH. Each may be nil.
 	refusals, noScripts func(command string) string
 
-	rate   rate
-	board  effect.Board
-	tokens tokenSet
+	rate        rate
+	board       effect.Board
+	tokens      tokenSet
+	startedWith atomic.Uint32 // the Memory of the last start
 }
 
 var _ Node = (*node)(nil)
@@ -148,6 +150,7 @@ func (n *node) Start(ctx context.Context, with Memory) error {
 		return n.err("start", errors.Join(err, n.s.Crash(ctx)))
 	}
 	n.p.SetDown(false)
+	n.startedWith.Store(uint32(with))
 	n.board.End(effect.Down)
 	return nil
 }
@@ -158,6 +161,9 @@ func (n *node) startServer(ctx context.Context, with Memory) (err error) {
 		err = n.s.Erase()
 	case Older:
 		err = n.s.Restore()
+	case Kept:
+	default:
+		err = ErrUnsupported
 	}
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (n *node) Suffer(ctx context.Context, c Condition) error {
 
 func (n *node) sufferLocked(ctx context.Context, c Condition) error {
 	switch {
-	case c > BadCertificate:
+	case int(c) >= len(conditionNames):
 		return ErrUnsupported
 	case c == BadCertificate && n.tls == nil:
 		return fmt.Errorf("%w: the nodes do not use TLS", ErrUnsupported)

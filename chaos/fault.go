@@ -49,5 +49,15 @@ type Kind struct {
 	New func(r *rand.Rand, nodes, clients int, lease time.Duration) Fault
 }
 
-// isOwn reports whether this package defines f. A program's fault may do more than its row says.
-func isOwn(f Fault) bool { return reflect.TypeOf(f).PkgPath() == reflect.TypeFor[Kind]().PkgPath() }
+var packagePath = reflect.TypeFor[Kind]().PkgPath()
+
+// isBuiltIn reports whether this package defines f. A program's fault may do more than its row says.
+func isBuiltIn(f Fault) bool { return reflect.TypeOf(f).PkgPath() == packagePath }
+
+// byValue returns the fault that f points to if this package defines that, and otherwise f.
+func byValue(f Fault) Fault {
+	if pointer := reflect.ValueOf(f); pointer.Kind() == reflect.Pointer && pointer.Type().Elem().PkgPath() == packagePath {
+		return pointer.Elem().Interface().(Fault)
+	}
+	return f
+}

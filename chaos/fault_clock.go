@@ -54,7 +54,7 @@ func (f JumpClock) Inject(ctx context.Context, w World) (func(context.Context) e
 	if err := needLockKeys(ctx, w, n); err != nil {
 		return nil, err
 	}
-	return nothing, noteUnanswered(ctx, n, n.JumpClock(ctx, f.By))
+	return nothing, noteCommand(ctx, n, n.JumpClock(ctx, f.By))
 }
 
 // needLockKeys returns an error if n is a shared server on which a jump would change no key.

@@ -14,6 +14,7 @@ type Suffer struct {
 	From Condition
 }
 
+// conditionNames has, for each error reply, the code that is its server.Refusal.
 var conditionNames = [...]string{
 	"healthy", "READONLY", "LOADING", "OOM", "MISCONF", "NOAUTH", "NOPERM", "a bad certificate",
 }
@@ -95,7 +96,7 @@ func do(ctx context.Context, w World, i int, args ...any) (heal func(context.Con
 		return nil, err
 	}
 	_, err = n.Do(ctx, args...)
-	return nothing, noteUnanswered(ctx, n, err)
+	return nothing, noteCommand(ctx, n, err)
 }
 
 // nothing is the heal function of a fault without a duration.

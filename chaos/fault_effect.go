@@ -85,6 +85,9 @@ func occupy(ctx context.Context, t target, slot effect.Slot, inject, undo step) 
 	if err := inject(ctx); err != nil {
 		return nil, err
 	}
+	if n, ok := t.(Node); ok {
+		noteChange(ctx, n)
+	}
 	claim := &effect.Claim{Fault: o.in.Fault, Nodes: o.in.Nodes, Ended: func() { o.countClaims(-1) }}
 	o.countClaims(1)
 	board.Take(slot, claim)
@@ -111,10 +114,11 @@ func noteChange(ctx context.Context, n Node) {
 	}
 }
 
-// noteUnanswered calls noteChange if err leaves open whether n has executed a command. It returns err.
-func noteUnanswered(ctx context.Context, n Node, err error) error {
+// noteCommand calls noteChange if n has executed a command, or if its error leaves that open. It returns err.
+func noteCommand(ctx context.Context, n Node, err error) error {
 	_, isOfNetwork := errors.AsType[*net.OpError](err)
-	if isOfNetwork || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	isCutShort := errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if err == nil || isOfNetwork || isCutShort {
 		noteChange(ctx, n)
 	}
 	return err

@@ -20,12 +20,17 @@ import (
 // replaces the first, and the history shows that the first has ended. The second is refused if it
 // would replace a fault on only some of that fault's nodes.
 func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() error, err error) {
+	f = byValue(f)
 	o := &observation{recorder: r, in: injectionOf(f, w)}
 	o.in.Start = r.Now()
-	r.noteWorld(w)
+	var nodes []Node
+	if w != nil { // A program's own fault may need no world.
+		nodes = w.Nodes()
+	}
+	r.noteNodes(nodes)
 	undo, err := f.Inject(context.WithValue(ctx, observationKey{}, o), w)
 	in := o.in
-	if !isOwn(f) {
+	if !isBuiltIn(f) {
 		in.Key = ""
 	} else if in.Row.Traits().Instant || in.Key != "" {
 		in.Applied = r.Now()
@@ -41,8 +46,13 @@ func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() err
 		r.Injection(in)()
 		return nil, err
 	}
-	ended := sync.OnceFunc(r.beginInjection(in, func(in *history.Injection) { demoteEarlyRestart(f, in) }))
-	if isOwn(f) {
+	ended := sync.OnceFunc(r.beginInjection(in, func(in *history.Injection) {
+		if isBuiltIn(f) {
+			actual := actualRestart(f, nodes, in.End-in.Start)
+			in.Row, in.Fault, in.Breaks = actual.Row(), actual.String(), actual.Breaks()
+		}
+	}))
+	if isBuiltIn(f) {
 		o.onEnd(ended)
 	}
 	return func() error {
@@ -66,12 +76,38 @@ func injectionOf(f Fault, w World) history.Injection {
 	return in
 }
 
-// demoteEarlyRestart records a [StayDown] that has ended too early as the plain restart that it was.
-func demoteEarlyRestart(f Fault, in *history.Injection) {
-	if f, ok := f.(StayDown); ok && in.End-in.Start < f.Down {
-		plain := [...]Fault{Kept: Crash{f.Node}, Empty: Forget{f.Node}, Older: GoBack{f.Node}}[f.With]
-		in.Row, in.Fault = plain.Row(), plain.String()
+// actualRestart returns the restart that f has turned out to be, or f if it is no restart. A node may have stayed
+// down too briefly, have had no snapshot, or have been started with its data by [Cluster.Heal].
+func actualRestart(f Fault, nodes []Node, down time.Duration) Fault {
+	memory := func(i int, planned Memory) Memory {
+		if n, ok := nodes[i].(*node); ok {
+			return Memory(n.startedWith.Load())
+		}
+		return planned
 	}
+	plain := func(i int, planned Memory) Fault {
+		return [...]Fault{Kept: Crash{i}, Empty: Forget{i}, Older: GoBack{i}}[memory(i, planned)]
+	}
+	switch f := f.(type) {
+	case Crash:
+		return plain(f.Node, Kept)
+	case Forget:
+		return plain(f.Node, Empty)
+	case GoBack:
+		return plain(f.Node, Older)
+	case StayDown:
+		if down < f.Down {
+			return plain(f.Node, f.With)
+		}
+		return StayDown{f.Node, f.Down, memory(f.Node, f.With)}
+	case PowerCut:
+		worst := Kept
+		for _, i := range f.Nodes.List() {
+			worst = max(worst, memory(i, f.With))
+		}
+		return PowerCut{f.Nodes, worst}
+	}
+	return f
 }
 
 // healWithin is how long healing a fault is retried.

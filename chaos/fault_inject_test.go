@@ -142,3 +142,15 @@ func TestAPlannedFaultLastsAtLeastItsOwnTime(t *testing.T) {
 		require.Equal(t, 10*second, recorder.History().Injections[0].End)
 	})
 }
+
+func TestTheHistoryHasTheDataWithWhichANodeHasRestarted(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, 2)
+	require.NoError(t, b.inject(chaos.GoBack{})())
+	for _, f := range []chaos.Fault{&chaos.Forget{}, chaos.PowerCut{Nodes: chaos.SetOf(0, 1), With: chaos.Empty}} {
+		b.inject(f)
+		require.NoError(t, b.Heal(t.Context()))
+	}
+	require.Equal(t, map[string]int{"faults": 3, "fault memory-lost": 1, "fault crash": 2}, chaos.Counts(b.History()))
+	require.Empty(t, b.History().Injections[1].Breaks)
+}

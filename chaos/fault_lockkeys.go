@@ -133,7 +133,7 @@ func deleteKey(ctx context.Context, n Node, key string) error {
 	deleted, err := n.Do(ctx, "del", key)
 	switch {
 	case err != nil:
-		return noteUnanswered(ctx, n, err)
+		return noteCommand(ctx, n, err)
 	case deleted == int64(0):
 		return errNoKey
 	}

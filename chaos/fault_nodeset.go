@@ -80,7 +80,6 @@ func (s NodeSet) inject(ctx context.Context, w World, one func(i int) (step, err
 			return nil, errors.Join(err, heal(context.WithoutCancel(ctx)))
 		}
 		open[i] = h
-		noteChange(ctx, w.Nodes()[i])
 	}
 	return heal, nil
 }

@@ -114,7 +114,7 @@ func (p *planner) randomKind() int {
 // length returns a random duration for f. It is distributed on a logarithmic scale.
 func (p *planner) length(f Fault) time.Duration {
 	longest := 1.5
-	if f.Row().Traits().Instant && isOwn(f) {
+	if f.Row().Traits().Instant && isBuiltIn(f) {
 		longest = 0.5 // such faults have no duration, only consequences
 	}
 	low, high := math.Log(float64(p.lease)/40), math.Log(float64(p.lease)*longest)

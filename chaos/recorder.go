@@ -27,7 +27,7 @@ type Recorder struct {
 	asked        []history.Row // the kinds of faults of StartNemesis
 	traced       []string      // the clients of Trace
 	nodes        []*node       // of the clusters that have got faults
-	ownNodes     []string      // the nodes that the program implements, whose requests cannot be seen
+	customNodes  []string      // the nodes that the program implements, whose requests cannot be seen
 }
 
 // NewRecorder returns a Recorder for a history that starts now.

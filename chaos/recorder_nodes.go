@@ -31,17 +31,16 @@ func (r *Recorder) vote(v history.Vote) {
 	r.Amend(func(h *history.History) { h.Votes = append(h.Votes, v) })
 }
 
-// noteWorld remembers the nodes of w for History.Used.
-func (r *Recorder) noteWorld(w World) {
-	nodes := w.Nodes()
+// noteNodes remembers the nodes of a world for History.Used.
+func (r *Recorder) noteNodes(nodes []Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range nodes {
 		switch ours, isOurs := n.(*node); {
 		case isOurs && !slices.Contains(r.nodes, ours):
 			r.nodes = append(r.nodes, ours)
-		case !isOurs && !slices.Contains(r.ownNodes, n.Name()):
-			r.ownNodes = append(r.ownNodes, n.Name())
+		case !isOurs && !slices.Contains(r.customNodes, n.Name()):
+			r.customNodes = append(r.customNodes, n.Name())
 		}
 	}
 }
@@ -49,14 +48,14 @@ func (r *Recorder) noteWorld(w World) {
 // usedNodesLocked returns History.Used. A client may know a node by another address, as behind a proxy
 // or a dialer of its own. The node has then seen one of that client's tokens.
 func (r *Recorder) usedNodesLocked() map[string][]string {
-	if len(r.traced) == 0 || len(r.nodes)+len(r.ownNodes) == 0 {
+	if len(r.traced) == 0 || len(r.nodes)+len(r.customNodes) == 0 {
 		return r.h.Used
 	}
 	used := make(map[string][]string)
 	for _, client := range r.traced {
 		used[client] = nil
 		if r.isUnobservedLocked(client) {
-			used[client] = slices.Clone(r.ownNodes)
+			used[client] = slices.Clone(r.customNodes)
 		}
 	}
 	for _, n := range r.nodes {
@@ -74,7 +73,7 @@ func (r *Recorder) usedNodesLocked() map[string][]string {
 // isUnobservedLocked reports whether the client may use nodes that the program implements, by other addresses
 // than their names. Nothing then shows whether it does.
 func (r *Recorder) isUnobservedLocked(client string) bool {
-	return len(r.ownNodes) > 0 && !slices.ContainsFunc(r.ownNodes, func(name string) bool { return slices.Contains(r.h.Nodes[client], name) })
+	return len(r.customNodes) > 0 && !slices.ContainsFunc(r.customNodes, func(name string) bool { return slices.Contains(r.h.Nodes[client], name) })
 }
 
 // A tokenSet has the latest owner tokens in the requests to a node. The zero value is ready to use.

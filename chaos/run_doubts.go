@@ -44,6 +44,8 @@ func (r *run) doubts() []string {
 	wasInjected := func(row history.Row) bool { return r.archive.counts["fault "+row.String()] > 0 }
 	missed := slices.DeleteFunc(rowsOf(r.o.Kinds), func(row history.Row) bool { return r.archive.met[row] > 0 })
 	switch {
+	case slices.ContainsFunc(missed, wasInjected):
+		all = append(all, "Faults that were asked for were "+phrase.Missed(missed, wasInjected)+"; use a longer duration")
 	case len(missed) > 0:
 		all = append(all, "Faults that were asked for were "+phrase.Missed(missed, wasInjected))
 	case len(r.archive.met) == 0 && r.nemesis.Injected() > 0:

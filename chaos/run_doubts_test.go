@@ -39,7 +39,7 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"never injected: crash$", func(r *run) {
 			r.o.Kinds, r.archive.counts["fault slow"] = []Kind{{Row: history.NodeCrash}, {Row: history.SlowNode}}, 1
 		}},
-		{"met by no operation: crash$", func(r *run) {
+		{"met by no operation: crash; use a longer", func(r *run) {
 			r.o.Kinds, r.archive.counts["fault crash"] = []Kind{{Row: history.NodeCrash}}, 1
 		}},
 		{"No operation has met a fault", func(r *run) { r.archive.met = nil }},

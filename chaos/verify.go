@@ -63,7 +63,9 @@ func (r *Recorder) inSection() bool {
 // the message names that difference, and no invariant.
 //
 // The log calls the program verified only if it has met a fault: see [Reached]. It counts only such faults, and
-// names the kinds that were asked for or injected but never met, and what Verify cannot check.
+// names the kinds that were asked for or injected but never met, and what Verify cannot check. If you implement
+// [Node] yourself, let Name return the address that the clients use. Otherwise Verify cannot tell whether they
+// have met a fault, and only says so in the log.
 //
 // A test that passes but shows little gets a warning in the log: for example, if no two clients or
 // goroutines wanted the same key, as with a single worker or a key for each host.

@@ -104,6 +104,9 @@ func (r *Report) untested() (all []fact) {
 			all = append(all, fact{"not checked", where + "the order of " + phrase.Plural(n, "operation") + " on the fenced resource"})
 		}
 	}
+	if r.OnlyScenarios {
+		all = append(all, fact{"not checked", "anything beyond the questions of these scenarios"})
+	}
 	for _, i := range invariant.All {
 		if reason := r.Unchecked[i.Number]; reason != "" {
 			all = append(all, fact{"not checked", fmt.Sprintf("%s (%s): %s", i.Number, i.Description, phrase.Printable(reason))})

@@ -194,7 +194,7 @@ func (r *Report) pageCounts() []fact {
 	}
 	slices.SortFunc(more, func(a, b fact) int { return cmp.Compare(a.Name, b.Name) })
 	return append(append(counts, more...),
-		fact{"of the attempts on a held key, judged without the excuse of a fault", fmt.Sprint(r.Verdict.JudgedRefusals)},
+		fact{"refusals judged by whether a rival was possible", fmt.Sprint(r.Verdict.JudgedRefusals)},
 		fact{"overlaps while an assumption was broken", fmt.Sprint(r.Verdict.Overlaps)},
 		fact{"stale writes refused by the resource", fmt.Sprint(r.Verdict.StaleWrites)},
 		fact{"lost updates without fencing", fmt.Sprint(r.Verdict.LostUpdates)})

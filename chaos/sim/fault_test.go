@@ -81,6 +81,9 @@ var faultTable = []faultRow{
 }
 
 func TestEveryKindOfFaultHasARowInTheTable(t *testing.T) {
+	for _, row := range faultTable {
+		require.NotNil(t, row.effect.during, "%v has no effect to observe", row.fault)
+	}
 	rows, forms := map[history.Row]bool{}, map[string]bool{}
 	for _, row := range faultTable {
 		rows[row.recordedAs], forms[formOf(row.fault)] = true, true

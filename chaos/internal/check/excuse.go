@@ -124,7 +124,8 @@ func (c *checker) undisturbed(a, b *lease, n int) int {
 	}
 	disturbed := make(map[string]bool)
 	for _, in := range c.faults.allDuring(-Forever, b.acquire.End) {
-		if in.Client == "" && c.hitsLock(in, a.acquire) {
+		isOnItsWay := in.Client == "" || in.Client == a.acquire.Client
+		if isOnItsWay && c.hitsLock(in, a.acquire) {
 			for _, node := range c.usedNodes(in, a.acquire.Client) {
 				disturbed[node] = true
 			}

@@ -47,7 +47,10 @@ func TestOnlyAFaultThatHasTakenTheKeyExcusesAnOverlap(t *testing.T) {
 	}
 	elsewhere := historyOf(a, b, deleted("k", "y"))
 	elsewhere.Nodes = map[string][]string{"c1": {"x"}, "c2": {"x"}}
+	labelled := *elsewhere
+	labelled.Partial, labelled.Votes = true, votes(a, history.Done, "x")
 	run(t, history.Limits{Nodes: 1}, []testCase{
+		{"a target that hooks cannot name", "", &labelled},
 		{"its key", "", historyOf(a, b, deleted("k", "x"))},
 		{"its key with a prefix", "", historyOf(a, b, deleted("app:k", "x"))},
 		{"another key", "I1", historyOf(a, b, deleted("lock", "x"))},
@@ -105,6 +108,7 @@ func TestErrHeldNeedsARivalWhateverTheFaults(t *testing.T) {
 	}
 	frozen := faultOf(history.NodeFrozen, "", 5*ms, 850*ms)
 	run(t, limits, []testCase{
+		{"a program's own fault may have set it", "", historyOf(late, faultOf(100, "", 800*ms, 850*ms))},
 		{"nobody has asked for the key", "I12", historyOf(late, frozen)},
 		{"a freeze after the key had expired", "I12", historyOf(a, late, faultOf(history.NodeFrozen, "", 500*ms, 850*ms))},
 		{"a freeze that failed", "I12", historyOf(a, late, changed(frozen, func(in *history.Injection) { in.Err = "down" }))},

@@ -20,8 +20,8 @@ func (v *verifier) success(p Program) string {
 		met += n
 	}
 	text := v.size(met)
-	if missed := Missed(p.History, p.Asked); missed != "" {
-		text += " (" + missed + ")"
+	if kinds := missed(p.History, p.Asked, v.met); kinds != "" {
+		text += " (" + kinds + ")"
 	}
 	text += " (outside its checks: " + uncheckedByVerify + ")" + v.warnOfSections() + v.warnOfRivals()
 	switch {
@@ -64,8 +64,10 @@ func (v *verifier) describeOutsider(client string) string {
 
 // Missed names the kinds of faults that were asked for or tried, and that no operation has met. It returns "" if
 // there is none.
-func Missed(h *history.History, asked []history.Row) string {
-	rows, met, counts := slices.Clone(asked), Met(h), Counts(h)
+func Missed(h *history.History, asked []history.Row) string { return missed(h, asked, Met(h)) }
+
+func missed(h *history.History, asked []history.Row, met map[history.Row]int) string {
+	rows, counts := slices.Clone(asked), Counts(h)
 	for i := range h.Injections {
 		rows = append(rows, h.Injections[i].Row)
 	}

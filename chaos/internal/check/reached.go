@@ -36,13 +36,17 @@ func Met(h *history.History) map[history.Row]int {
 // A coverage finds the operations that a fault has met.
 type coverage struct {
 	*checker
-	ops    []*history.Op   // sorted by End
-	starts []time.Duration // earliest start of ops[i:]
+	ops      []*history.Op   // sorted by End
+	starts   []time.Duration // earliest start of ops[i:]
+	restarts *faultIndex
+	peers    map[[2]string]bool // pairs of nodes that have voted on the same token
 }
 
 // eachMeeting calls met for each fault in turn, with the columns of each operation that it has met.
 func eachMeeting(h *history.History, met func(*history.Injection, history.Column)) {
 	c := coverage{checker: newChecker(h, history.Limits{}), starts: make([]time.Duration, len(h.Ops)+1)}
+	c.restarts = indexFaults(c.h, func(in *history.Injection) bool { return in.Row.Restarts() })
+	c.findPeers()
 	for i := range h.Ops {
 		c.ops = append(c.ops, &h.Ops[i])
 	}
@@ -119,7 +123,43 @@ func (c *coverage) isExposed(o *history.Op, in *history.Injection) bool {
 	case in.Row.Traits().OfClient:
 		return true
 	}
-	return c.asksNodes(o) && len(c.usedNodes(in, o.Client)) > 0 && c.hitsLock(in, o)
+	isReached := func(node string) bool { return c.isOfItsLocker(o, node) && !c.isHidden(in, o, node) }
+	return c.asksNodes(o) && c.hitsLock(in, o) && slices.ContainsFunc(c.usedNodes(in, o.Client), isReached)
+}
+
+// isOfItsLocker reports whether a node of the client belongs to the Locker of o. One client name may stand for
+// several Lockers. The node may not have answered o, so it is enough that it has ever voted beside one that has.
+func (c *coverage) isOfItsLocker(o *history.Op, node string) bool {
+	votes := c.votes[o.Token]
+	if len(votes) == 0 || !slices.Contains(c.h.Nodes[o.Client], node) {
+		return true
+	}
+	return slices.ContainsFunc(votes, func(v *history.Vote) bool { return c.peers[[2]string{v.Node, node}] })
+}
+
+// findPeers sets peers. Only the clients of Recorder.Trace need them.
+func (c *coverage) findPeers() {
+	c.peers = make(map[[2]string]bool)
+	for _, votes := range c.votes {
+		var nodes []string
+		for _, v := range votes {
+			if c.h.Nodes[v.Client] != nil && !slices.Contains(nodes, v.Node) {
+				nodes = append(nodes, v.Node)
+			}
+		}
+		for _, a := range nodes {
+			for _, b := range nodes {
+				c.peers[[2]string{a, b}] = true
+			}
+		}
+	}
+}
+
+// isHidden reports whether o could not meet a fault, because another one kept the node down all the time.
+func (c *coverage) isHidden(in *history.Injection, o *history.Op, node string) bool {
+	return !in.Row.Restarts() && slices.ContainsFunc(c.restarts.allDuring(o.Start, o.Start), func(down *history.Injection) bool {
+		return down.End >= o.End && slices.Contains(nodesOf(down), node)
+	})
 }
 
 // asksNodes reports whether o has sent requests to the nodes. The fenced resource is not in Redis, and the

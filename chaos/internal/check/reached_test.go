@@ -21,19 +21,23 @@ func TestAFaultCountsOnlyForOperationsThatHaveMetIt(t *testing.T) {
 		h    *history.History
 		want string // the only column with a count
 	}{
-		"its node":                          {historyOf(a, during, slow("x")), "extend"},
-		"another node":                      {historyOf(a, during, slow("y")), ""},
-		"another time":                      {historyOf(a, extended("c1", 150*ms), slow("x")), ""},
-		"a fault that failed":               {historyOf(a, during, changed(slow("x"), func(in *history.Injection) { in.Err = "no" })), ""},
-		"its key":                           {historyOf(a, during, deleted("k", "x")), "extend"},
-		"its counter":                       {historyOf(a, during, deleted("{k}:fence", "x")), "extend"},
-		"another key":                       {historyOf(a, during, deleted("{k2}:fence", "x")), ""},
-		"the first to miss a deleted key":   {historyOf(a, extended("c1", 150*ms), released(160*ms), deleted("k", "x")), "extend"},
-		"a write during a fault of a node":  {historyOf(a, write, slow("x")), ""},
-		"a write during its client's pause": {historyOf(a, write, paused("c1", 115*ms, 125*ms)), "fence"},
-		"another client's pause":            {historyOf(a, write, paused("c2", 115*ms, 125*ms)), ""},
-		"a second release":                  {historyOf(a, released(105*ms), released(120*ms), slow("x")), ""},
-		"a call between its attempts":       {historyOf(waited, slow("x")), "wait"},
+		"its node":     {historyOf(a, during, slow("x")), "extend"},
+		"another node": {historyOf(a, during, slow("y")), ""},
+		"a node that was down": {
+			historyOf(a, during, slow("x"), changed(slow("x"), func(in *history.Injection) { in.Row = history.NodeCrash })), "",
+		},
+		"the node of its client's other Locker": {historyOf(a, votes(a, history.Done, "z"), during, slow("x")), ""},
+		"another time":                          {historyOf(a, extended("c1", 150*ms), slow("x")), ""},
+		"a fault that failed":                   {historyOf(a, during, changed(slow("x"), func(in *history.Injection) { in.Err = "no" })), ""},
+		"its key":                               {historyOf(a, during, deleted("k", "x")), "extend"},
+		"its counter":                           {historyOf(a, during, deleted("{k}:fence", "x")), "extend"},
+		"another key":                           {historyOf(a, during, deleted("{k2}:fence", "x")), ""},
+		"the first to miss a deleted key":       {historyOf(a, extended("c1", 150*ms), released(160*ms), deleted("k", "x")), "extend"},
+		"a write during a fault of a node":      {historyOf(a, write, slow("x")), ""},
+		"a write during its client's pause":     {historyOf(a, write, paused("c1", 115*ms, 125*ms)), "fence"},
+		"another client's pause":                {historyOf(a, write, paused("c2", 115*ms, 125*ms)), ""},
+		"a second release":                      {historyOf(a, released(105*ms), released(120*ms), slow("x")), ""},
+		"a call between its attempts":           {historyOf(waited, slow("x")), "wait"},
 	} {
 		c.h.Nodes = map[string][]string{"c1": {"x"}}
 		got := ""

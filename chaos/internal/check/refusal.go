@@ -14,13 +14,13 @@ import (
 // lives for two seconds, and the reservation for readers that a writer's release makes of it for one.
 const turnKept = 3 * time.Second
 
-// checkRefusals checks I12: a client gets ErrHeld only if another owner may have the key. No fault
-// creates a key, so a fault alone excuses nothing. It can only make the key of an earlier caller last longer.
+// checkRefusals checks I12: a client gets ErrHeld only if another owner may have the key. No fault of the
+// matrix creates a lock, so it excuses nothing by itself. It can only make the key of an earlier caller last longer.
 func (c *checker) checkRefusals() {
 	if c.h.Partial {
 		return
 	}
-	groupKills := c.groupKills()
+	unrecorded := c.unrecordedKeys()
 	for _, k := range c.keys {
 		r := c.rivalsOn(k)
 		for _, o := range k.acquires {
@@ -29,7 +29,7 @@ func (c *checker) checkRefusals() {
 			case r.explain(o, false):
 				c.found.JudgedRefusals++
 			case o.Attempts != 1 && !r.hasVotes: // The keys of its own earlier attempts may be in the way.
-			case r.explain(o, true), groupKills.during(c.oldestRequest(o, anyNode, r.life), o.End) != nil:
+			case r.explain(o, true), unrecorded.during(c.oldestRequest(o, anyNode, r.life), o.End) != nil:
 			default:
 				c.found.JudgedRefusals++
 				c.violated(invariant.TrueResults, k.key, o.End, []*history.Op{o},
@@ -39,9 +39,9 @@ func (c *checker) checkRefusals() {
 	}
 }
 
-// groupKills returns the kills of clients that may have been acquiring a group. The records do not have all
-// of its keys then.
-func (c *checker) groupKills() *faultIndex {
+// unrecordedKeys returns the faults that may have left keys which the records do not show: the kill of a client that
+// was acquiring a group, and a fault of a row that the program has defined.
+func (c *checker) unrecordedKeys() *faultIndex {
 	last := make(map[string]*history.Op) // acquisition of each worker
 	for i := range c.h.Ops {
 		if o := &c.h.Ops[i]; o.Kind == history.OpAcquire && c.crashes[o.Client] != nil {
@@ -52,7 +52,10 @@ func (c *checker) groupKills() *faultIndex {
 	for _, o := range last {
 		inGroup[o.Client] = inGroup[o.Client] || o.Grouped
 	}
-	return indexFaults(c.h, func(in *history.Injection) bool { return in.Row == history.HolderCrash && inGroup[in.Client] })
+	return indexFaults(c.h, func(in *history.Injection) bool {
+		isGroupKill := in.Row == history.HolderCrash && inGroup[in.Client]
+		return isGroupKill || int(in.Row) >= len(history.Matrix{})
+	})
 }
 
 // rivals finds the owners that may have been in the way of a call for one key.

@@ -60,12 +60,18 @@ func MayHaveTaken(in *history.Injection, node, key string, from, to time.Duratio
 
 // A scope relates the faults of a history to its operations.
 type scope struct {
-	h    *history.History
-	keys map[string]bool // of all operations, with their prefixes
+	h         *history.History
+	keys      map[string]bool // of all operations, with their prefixes
+	addresses map[string]bool // that any client has asked
 }
 
 func scopeOf(h *history.History) scope {
-	s := scope{h, make(map[string]bool)}
+	s := scope{h, make(map[string]bool), make(map[string]bool)}
+	for _, asked := range h.Nodes {
+		for _, address := range asked {
+			s.addresses[address] = true
+		}
+	}
 	for i := range h.Ops {
 		s.keys[h.Ops[i].KeyPrefix+h.Ops[i].Key] = true
 	}
@@ -82,7 +88,17 @@ func (s scope) uses(client, node string) bool {
 
 // usedNodes returns those nodes of a fault that the client has used.
 func (s scope) usedNodes(in *history.Injection, client string) []string {
+	if slices.ContainsFunc(nodesOf(in), s.isLabel) {
+		return []string{anyNode}
+	}
 	return slices.DeleteFunc(slices.Clone(nodesOf(in)), func(node string) bool { return !s.uses(client, node) })
+}
+
+// isLabel reports whether a program has named the target of its own fault by something else than an address,
+// such as "rack-a". The hooks know nodes only by their addresses, so it may stand for any of them.
+func (s scope) isLabel(node string) bool {
+	isTraced := s.h.Partial && len(s.h.Votes) > 0
+	return isTraced && !s.addresses[node] && !strings.Contains(node, ":")
 }
 
 // hitsKey reports whether a fault has hit all keys, or the one that keyOf names for the lock of o.
@@ -106,18 +122,16 @@ func (s scope) hitsLock(in *history.Injection, o *history.Op) bool {
 
 const permitInfix = ":distlock:permit:"
 
-// lockNames returns the names that the lock of o may have on the nodes. Only Recorder.Trace always records the
-// prefix. Otherwise, the prefix may be whatever precedes the key in the key of the fault, up to a separator.
+// lockNames returns the names that the lock of o may have on the nodes. The records may lack its prefix, or a hook
+// of go-redis may add one. So the prefix may be whatever precedes the name in the key of the fault, up to a
+// separator, unless that gives the name of another recorded lock.
 func (s scope) lockNames(in *history.Injection, o *history.Op) []string {
 	names := []string{o.KeyPrefix + o.Key}
-	if o.KeyPrefix != "" || s.h.Nodes[o.Client] != nil {
-		return names
-	}
 	for i, c := range in.Key {
-		if unicode.IsLetter(c) || unicode.IsDigit(c) || !strings.HasPrefix(in.Key[i+1:], o.Key) {
+		if unicode.IsLetter(c) || unicode.IsDigit(c) || !strings.HasPrefix(in.Key[i+1:], names[0]) {
 			continue
 		}
-		name := in.Key[:i+1] + o.Key
+		name := in.Key[:i+1] + names[0]
 		_, afterTag, _ := strings.Cut(name, "}") // A companion begins with "{", or with a hash tag of its own.
 		for _, guess := range []string{name, strings.TrimPrefix(name, "{"), afterTag} {
 			if !s.keys[guess] {
