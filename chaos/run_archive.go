@@ -18,11 +18,12 @@ type archive struct {
 	limits  history.Limits
 	verdict history.Verdict
 	matrix  history.Matrix
-	met     map[history.Row]int // faults that have met an operation; one may count in two epochs
 	counts  map[string]int
 	latency []history.Latency
 	kept    []history.Op
 	shown   map[history.Assumption]int // number of demonstrations, including those not kept
+
+	hasMetFault bool // some operation has, perhaps of a row that the matrix lacks
 }
 
 const (
@@ -95,14 +96,12 @@ func (a *archive) add(h *history.History) history.Verdict {
 	a.verdict.Undecided += v.Undecided
 	a.verdict.JudgedRefusals += v.JudgedRefusals
 	a.matrix.Add(Reached(h))
+	a.hasMetFault = a.hasMetFault || a.matrix != history.Matrix{} || len(check.Met(h)) > 0
 	a.latency = mergeLatencies(a.latency, Latencies(h))
 	ops := *h
 	ops.Injections = nil // Run counts them once, at the end
 	if a.counts == nil {
-		a.counts, a.met = make(map[string]int), make(map[history.Row]int)
-	}
-	for row, n := range check.Met(h) {
-		a.met[row] += n
+		a.counts = make(map[string]int)
 	}
 	for what, n := range Counts(&ops) {
 		a.counts[what] += n

@@ -42,14 +42,11 @@ func (r *run) doubts() []string {
 		all = append(all, "The machine was too busy to tell whether locks recover after the faults")
 	}
 	wasInjected := func(row history.Row) bool { return r.archive.counts["fault "+row.String()] > 0 }
-	missed := slices.DeleteFunc(rowsOf(r.o.Kinds), func(row history.Row) bool { return r.archive.met[row] > 0 })
-	switch {
-	case slices.ContainsFunc(missed, wasInjected):
-		all = append(all, "Faults that were asked for were "+phrase.Missed(missed, wasInjected)+"; use a longer duration")
-	case len(missed) > 0:
+	if missed := slices.DeleteFunc(rowsOf(r.o.Kinds), wasInjected); len(missed) > 0 {
 		all = append(all, "Faults that were asked for were "+phrase.Missed(missed, wasInjected))
-	case len(r.archive.met) == 0 && r.nemesis.Injected() > 0:
-		all = append(all, "No operation has met a fault")
+	}
+	if !r.archive.hasMetFault && r.nemesis.Injected() > 0 {
+		all = append(all, "No operation has met a fault: use a longer duration")
 	}
 	return all
 }

@@ -39,16 +39,13 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"never injected: crash$", func(r *run) {
 			r.o.Kinds, r.archive.counts["fault slow"] = []Kind{{Row: history.NodeCrash}, {Row: history.SlowNode}}, 1
 		}},
-		{"met by no operation: crash; use a longer", func(r *run) {
-			r.o.Kinds, r.archive.counts["fault crash"] = []Kind{{Row: history.NodeCrash}}, 1
-		}},
-		{"No operation has met a fault", func(r *run) { r.archive.met = nil }},
+		{"No operation has met a fault", func(r *run) { r.archive.hasMetFault = false }},
 		{"a user but no password", func(r *run) { r.world.login = []*redis.Options{{Username: "app"}} }},
 	} {
 		r := &run{o: Options{TTL: time.Second, Duration: time.Minute}, world: &runWorld{Cluster: &Cluster{}}}
 		r.nemesis.injected, r.archive.limits.LiveWithin = 10, time.Second
 		r.archive.counts = map[string]int{"acquired": 500}
-		r.archive.met = map[history.Row]int{history.SlowNode: 1}
+		r.archive.hasMetFault = true
 		c.change(r)
 		require.Regexp(t, c.want, strings.Join(r.doubts(), ". "))
 	}

@@ -40,8 +40,9 @@ type Options struct {
 	// of one program. That program's keys are not changed. It has at most 1,024 bytes.
 	KeyPrefix string
 
-	// Kinds are the faults to choose from; default all that the nodes support. If it is set, a run is
-	// inconclusive unless an operation has met a fault of each of its rows: see [Reached].
+	// Kinds are the faults to choose from; default all that the nodes support. If it is set, a run that
+	// does not inject a fault of each of its rows is inconclusive. The report names the rows that no
+	// operation has met: see [Reached].
 	Kinds []Kind
 
 	// Scenarios, if not empty, are the only scenarios to play, and no random faults follow them. The
