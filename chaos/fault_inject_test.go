@@ -99,7 +99,11 @@ func TestFaultsOfDifferentPartsOfANodeLastUntilTheClusterIsHealed(t *testing.T) 
 	t.Parallel()
 	b := newBench(t, 2)
 	faults := []chaos.Fault{
-		chaos.Partitioned{Nodes: chaos.SetOf(0, 1)}, chaos.Suffer{From: chaos.IsFull}, chaos.SkewClock{Rate: 2}, chaos.Freeze{}, chaos.Crash{Node: 1},
+		chaos.Partitioned{Nodes: chaos.SetOf(0, 1)},
+		chaos.Suffer{From: chaos.IsFull},
+		chaos.SkewClock{Rate: 2},
+		chaos.Freeze{},
+		chaos.Crash{Node: 1},
 	}
 	for _, f := range faults {
 		b.inject(f)

@@ -73,7 +73,8 @@ func (r *Recorder) usedNodesLocked() map[string][]string {
 // isUnobservedLocked reports whether the client may use nodes that the program implements, by other addresses
 // than their names. Nothing then shows whether it does.
 func (r *Recorder) isUnobservedLocked(client string) bool {
-	return len(r.customNodes) > 0 && !slices.ContainsFunc(r.customNodes, func(name string) bool { return slices.Contains(r.h.Nodes[client], name) })
+	wasAsked := func(name string) bool { return slices.Contains(r.h.Nodes[client], name) }
+	return len(r.customNodes) > 0 && !slices.ContainsFunc(r.customNodes, wasAsked)
 }
 
 // A tokenSet has the latest owner tokens in the requests to a node. The zero value is ready to use.

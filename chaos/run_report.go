@@ -45,6 +45,7 @@ func (r *run) violations() int {
 		// returns.
 		return o.End > h.Elapsed && (o.Kind != history.OpRelease || o.Start > h.Elapsed)
 	})
+	h.Partial = true // The rival of a refused call may be among the operations that are left out.
 	v := Check(h, r.archive.limits)
 	r.live.violations = len(slices.DeleteFunc(v.Violations, r.checked.excuses)) + len(r.archive.verdict.Violations)
 	shortfalls, _ := r.auditor.violations(h.Injections, h.Elapsed)

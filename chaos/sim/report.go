@@ -38,7 +38,8 @@ func (h Hunt) Report(t *Totals) *report.Report {
 			Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates,
 			Undecided: t.Undecided, JudgedRefusals: t.JudgedRefusals,
 		},
-		Matrix: &t.Matrix, Unreached: unreachableFaults(), Counts: counts, Asked: history.Rows(), Unchecked: unchecked(t.Shared+t.Permits > 0),
+		Matrix: &t.Matrix, Unreached: unreachableFaults(), Counts: counts,
+		Asked: history.Rows(), Unchecked: unchecked(t.Shared+t.Permits > 0),
 		History: &history.History{Elapsed: t.Virtual},
 	}
 }
