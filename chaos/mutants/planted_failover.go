@@ -41,8 +41,18 @@ var inFailoverGuard = []Mutant{
 	},
 	{
 		Name: "guard-counts-without-replicas", Breaks: "I1, one owner",
-		File: failoverScript, Old: "replicas < needed", New: "false",
+		File: failoverScript, Old: "isUnlisted or replicas < needed", New: "false",
 		Test: explorer + "failover",
+	},
+	{
+		Name: "unlisted-replicas-need-not-confirm", Breaks: "I1, one owner",
+		File: "internal/node/failover.go", Old: "id, _ := res.Value.(string); res.Err == nil", New: "id, _ := res.Value.(string); true",
+		Test: explorer + "failover-unlisted",
+	},
+	{
+		Name: "replicas-of-another-master-start-the-guard", Breaks: "I1, one owner",
+		File: "internal/scripts/start_guard.lua", Old: " and marker.nextID == ARGV[1]", New: "",
+		Test: situations + "TestTheReplicasOfAnotherMasterDoNotStartTheFailoverGuard",
 	},
 	{
 		Name: "lone-master-writes-no-marker", Breaks: "rule 7",

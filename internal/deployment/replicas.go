@@ -1,6 +1,7 @@
 package deployment
 
 import (
+	"cmp"
 	"net"
 	"regexp"
 	"strconv"
@@ -10,13 +11,13 @@ import (
 )
 
 // Replicas are those of a master, as its INFO lists them. A tool that only reads the data, such as redis-cli --rdb, is
-// no replica, and neither is the second connection of a Valkey replica in a full sync. The scripts count in the same
-// way: see lib/replicas.lua.
+// no replica. Neither is the second connection of a Valkey replica in a full sync, or a slot migration of Redis 8,
+// which has no line. The scripts count in the same way: see lib/replicas.lua.
 type Replicas struct {
 	IsKnown   bool // INFO has their number
 	Connected int
 
-	// A replica whose line INFO hides counts for both.
+	// If INFO has no line at all, it may hide them, and each connection counts for both.
 	Online  int // of those connected: the full sync is over
 	Working int // of those online: they would confirm a write
 
@@ -38,9 +39,11 @@ func ParseReplicas(info string) Replicas {
 	if count == nil {
 		return Replicas{}
 	}
-	listed, _ := strconv.Atoi(count[1])
+	lines := replicaLine.FindAllStringSubmatch(info, -1)
+	connections, _ := strconv.Atoi(count[1])
+	listed := cmp.Or(len(lines), connections)
 	r := Replicas{IsKnown: true, Connected: listed, Online: listed, Working: listed}
-	for _, line := range replicaLine.FindAllStringSubmatch(info, -1) {
+	for _, line := range lines {
 		fields := make(map[string]string)
 		for field := range strings.SplitSeq(line[1], ",") {
 			name, value, _ := strings.Cut(field, "=")

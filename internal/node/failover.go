@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -58,6 +59,10 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 		why = fmt.Sprintf("%s; locks resume in %v", mayLackLeases, reply.VotesIn.Round(time.Millisecond))
 	case state == "idle":
 		why = fmt.Sprintf("%s; locks resume %v after the next attempt", mayLackLeases, length)
+	case state == "unlisted":
+		reply.unstartedGuard = length
+		reply.storedKey, _ = at[string](fields, 3)
+		fallthrough
 	case state == "alone":
 		kind = health.ErrGuardLacksReplicas
 		why = fmt.Sprintf("this master has %d of %d replicas; locks resume %v after the first attempt that finds them",
@@ -76,6 +81,32 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 }
 
 const mayLackLeases = "this master is new, has lost data, or has not seen this key prefix before"
+
+// startGuard starts the guard of a master that lists no replicas, if enough of them confirm a write: see
+// start_guard.lua. Otherwise it returns reply. It never grants a lock.
+func (x *Exchange) startGuard(reply Reply) Reply {
+	if reply.unstartedGuard == 0 {
+		return reply
+	}
+	g := x.node.failover
+	marker := g.marker
+	if x.node.client.IsSharded() {
+		marker = reply.storedKey // See keyForReplicas.
+	}
+	res := x.step(scripts.StartGuard.EvalOn(marker, scripts.None), x.replicas(0))
+	if id, _ := res.Value.(string); res.Err == nil {
+		res.Value, res.Err = x.run(scripts.StartGuard.EvalOn(g.marker, id))
+	}
+	switch {
+	case res.Err != nil && !errors.Is(res.Err, health.ErrUnconfirmed):
+		return x.failed(res.Err)
+	case res.Value != int64(1):
+		return reply
+	}
+	length := reply.unstartedGuard.Milliseconds()
+	started, _ := g.parse([]any{"guarded", length, length})
+	return started
+}
 
 // cutNoMajority removes the wrapper of lib/replicas.lua. replicas is 0 if the answer has none.
 func cutNoMajority(wrapped any) (answer any, replicas int) {

@@ -50,7 +50,9 @@ type Reply struct {
 	wasSent   bool   // a request of the call has left the queue
 	server    string // behind a Cluster or a Ring: see Vote.Server
 	token     string // behind Owner: the same, or that of one of the readers
-	storedKey string // of Enqueue and recognize: the key as the client's hooks left it
+	storedKey string // of Enqueue, recognize and an unstarted guard: the key as the client's hooks left it
+
+	unstartedGuard time.Duration // Abstained: the length of a failover guard that needs startGuard, or 0
 
 	Permits []Permit // of Survey
 	Readers []string // of Inspect, unless it is for the owner only: their tokens

@@ -25,7 +25,10 @@ end
 local isOfTrial = guard == 0 -- The marker exists, and has no guard.
 local awaitsStart = (marker.isRunning or isOfTrial) and marker.id == 'none'
 local used = (marker.isValid or awaitsStart) and 1 or 0
-local replicas = countReplicas(info)
+local replicas, isUnlisted = countReplicas(info)
+if isUnlisted and awaitsStart then
+  replicas = 0 -- They did not confirm the last attempt: see start_guard.lua.
+end
 if guard == 0 or marker.isValid and now > marker.since + guard then
   return {'over', 0, guard, used}
 elseif marker.isValid then

@@ -24,6 +24,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		portless      = "ip=127.0.0.1,port=0,state=online,offset=14,lag=0" // a replica that listens only on a Unix socket
 		portlessCopy  = "ip=127.0.0.1,port=0,state=wait_bgsave,offset=0,lag=0,type=rdb-channel"
 		hidden        = ""
+		migration     = hidden
 	)
 	source, err := os.ReadFile("lib/replicas.lua")
 	require.NoError(t, err)
@@ -46,6 +47,9 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		{[]string{online, online, portless}, 3, 3, 3, 2},
 		{[]string{online, portlessCopy}, 1, 1, 1, 1},
 		{[]string{hidden, hidden, hidden}, 3, 3, 3, 0},
+		{[]string{online, online, migration, migration}, 2, 2, 2, 2},
+		{[]string{online, online, online, migration, migration}, 3, 3, 3, 3},
+		{[]string{backup, migration, migration}, 0, 0, 0, 0},
 	} {
 		info := fmt.Sprintf("# Replication\r\nrole:master\r\nconnected_slaves:%d\r\n", len(c.lines))
 		for i, line := range c.lines {

@@ -53,6 +53,7 @@ var (
 	Survey    = newScript("survey")
 	Recognize = newScript("recognize")
 
+	StartGuard   = newScript("start_guard")
 	InspectGuard = newScript("inspect_guard")
 
 	Share       = newScript("share")

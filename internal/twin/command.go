@@ -251,7 +251,11 @@ func ping(_ *Node, _ time.Duration, args []string) (any, error) {
 
 func info(n *Node, now time.Duration, args []string) (any, error) {
 	if len(args) > 0 && args[0] == "replication" {
-		return fmt.Sprintf("# Replication\r\nrole:master\r\nconnected_slaves:%d\r\nmaster_replid:%s\r\n", n.Replicas, n.replID), nil
+		text := fmt.Sprintf("# Replication\r\nrole:master\r\nconnected_slaves:%d\r\n", n.Replicas+n.Unlisted)
+		for i := range n.Replicas {
+			text += fmt.Sprintf("slave%d:state=online\r\n", i)
+		}
+		return text + "master_replid:" + n.replID + "\r\n", nil
 	}
 	return fmt.Sprintf("# Server\r\nredis_version:7.0.15\r\nrun_id:%s\r\nserver_time_usec:%d\r\nuptime_in_seconds:%d\r\n",
 		n.runID, now.Microseconds(), n.Uptime(now)), nil

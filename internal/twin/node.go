@@ -14,6 +14,7 @@ type Node struct {
 
 	// Replicas is how many replicas INFO reports.
 	Replicas int
+	Unlisted int // further connections that INFO counts as replicas, but gives no line
 
 	keys  keyspace
 	saved *keyspace // by Snapshot

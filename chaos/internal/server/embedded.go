@@ -153,7 +153,12 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 	case name == "INFO" && (len(args) == 0 || strings.EqualFold(args[0], "server")):
 		c.WriteBulk(e.infoLocked())
 	case name == "INFO" && strings.EqualFold(args[0], "replication"): // No play promotes a server twice, so one id serves.
-		c.WriteBulk(fmt.Sprintf("# Replication\r\nconnected_slaves:%d\r\nmaster_replid:%s\r\n", e.replication.count.Load(), e.runID))
+		count := e.replication.count.Load()
+		text := fmt.Sprintf("# Replication\r\nmaster_replid:%s\r\nconnected_slaves:%d\r\n", e.runID, count)
+		for i := range count {
+			text += fmt.Sprintf("slave%d:state=online\r\n", i)
+		}
+		c.WriteBulk(text)
 	case name == "TIME":
 		now := e.nowLocked()
 		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})

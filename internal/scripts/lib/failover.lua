@@ -5,7 +5,8 @@
 -- ARGV  the last two: the guard in ms, negated for a trial lock, and MinReplicas
 --
 -- The answer is then {'guarded', ms until it grants, guard}, or {'alone', its replicas, guard} if those are too
--- few. guard is the one that applies, in ms.
+-- few. guard is the one that applies, in ms. If INFO counts enough replicas but lists none, the answer is
+-- {'unlisted', 0, guard, the marker's name}: see start_guard.lua.
 
 --#include lib/marker.lua
 --#include lib/replicas.lua
@@ -23,17 +24,19 @@ if marker.isRunning then
   guard = math.max(guard, marker.guard) -- The process with the longer guard may have had longer leases.
 end
 if not marker.isValid then
-  local replicas = countReplicas(info)
+  local replicas, isUnlisted = countReplicas(info)
   -- The old master can confirm leases until its replicas have come here, so the time starts only then. Write
   -- in any case, because only READONLY makes a client leave a server that has become a replica.
-  local isAlone = replicas < needed
+  local isAlone = isUnlisted or replicas < needed
   local since, stored = now, guard
   if isTrial then
     since = isAlone and marker.since or now -- Otherwise repeated trials would keep a stored guard running.
     stored = marker.isRunning and marker.guard or 0
   end
   writeMarker(markerKey, isAlone and 'none' or marker.nextID, since, stored)
-  if isAlone then
+  if isUnlisted and replicas >= needed then
+    return {'unlisted', 0, guard, markerKey}
+  elseif isAlone then
     return {'alone', replicas, guard}
   end
   marker.since = now

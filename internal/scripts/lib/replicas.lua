@@ -1,19 +1,23 @@
--- countReplicas returns how many replicas are connected, or nil if INFO hides them. A tool that only reads
--- the data, such as redis-cli --rdb, announces no port and acknowledges no write. It is none of the
--- deployment's servers. With dual-channel replication, Valkey counts a replica twice during a full sync.
--- deployment.ParseReplicas has the same rule in Go.
+-- countReplicas returns how many replicas are connected, or nil if INFO hides them. It counts their lines,
+-- because connected_slaves also includes the two connections of a slot migration of Redis 8. A tool that only
+-- reads the data, such as redis-cli --rdb, announces no port and acknowledges no write. It is none of the
+-- deployment's servers. With dual-channel replication, Valkey lists a replica twice during a full sync.
+--
+-- Without any line, the result is connected_slaves, because a service may hide the lines. The second result
+-- is then true: the number may be too high. deployment.ParseReplicas has the same rule in Go.
 local function countReplicas(info)
-  local connected = string.match(info, 'connected_slaves:(%d+)')
-  if not connected then
-    return nil
-  end
-  local count = connected + 0
-  for line in string.gmatch(info, 'slave%d+:[^\n]*') do
-    if string.find(line, ',port=0,state=[%w_]+,offset=0,') or string.find(line, ',type=rdb-channel', 1, true) then
-      count = count - 1
+  local count, isUnlisted = 0, true
+  for line in string.gmatch(info, '\nslave%d+:[^\n]*') do
+    isUnlisted = false
+    if not string.find(line, ',port=0,state=[%w_]+,offset=0,') and not string.find(line, ',type=rdb-channel', 1, true) then
+      count = count + 1
     end
   end
-  return count
+  if isUnlisted then
+    local connected = string.match(info, 'connected_slaves:(%d+)')
+    return connected and connected + 0, true
+  end
+  return count, false
 end
 
 -- tooManyReplicas returns their number if the master and needed replicas are no majority of the servers, and

@@ -81,16 +81,8 @@ func (n *node) connectedReplicas() int {
 var failsOver = distlock.Config{MinReplicas: 1, FailoverGuard: ttl}
 
 var failoverPrograms = []*program{
-	{name: "failover", nodes: 1, cfg: failsOver, faults: failoverFaults, play: func(w *world) {
-		a, b := startsTheGuard(w), w.process()
-		for _, at := range []time.Duration{20 * ms, ttl - 700*ms, ttl + 1500*ms} {
-			w.start(at, func() { b.do(k, briefly, tries) })
-		}
-		a.do(k, func(ctx context.Context) error {
-			_ = distlock.FromContext(ctx).Extend(ctx, 2*ttl) // It is refused, as it would outlast the guard.
-			return works(ttl + 2*time.Second)(ctx)
-		}, tries)
-	}},
+	{name: "failover", nodes: 1, cfg: failsOver, faults: failoverFaults, play: holdsBeyondTheGuard},
+	{name: "failover-unlisted", nodes: 1, cfg: failsOver, faults: failoverFaults, hidesReplicas: true, play: holdsBeyondTheGuard},
 	{name: "failover-kinds", nodes: 1, cfg: failsOver, faults: failoverFaults, notifies: true, play: func(w *world) {
 		a, b := startsTheGuard(w), w.process()
 		w.start(5*ms, func() {
@@ -114,6 +106,17 @@ var failoverPrograms = []*program{
 		w.start(20*ms, func() { b.do(k, briefly, withDeadline(4*ms)) })
 		a.do(k, works(30*ms), tries)
 	}},
+}
+
+func holdsBeyondTheGuard(w *world) {
+	a, b := startsTheGuard(w), w.process()
+	for _, at := range []time.Duration{20 * ms, ttl - 700*ms, ttl + 1500*ms} {
+		w.start(at, func() { b.do(k, briefly, tries) })
+	}
+	a.do(k, func(ctx context.Context) error {
+		_ = distlock.FromContext(ctx).Extend(ctx, 2*ttl) // It is refused, as it would outlast the guard.
+		return works(ttl + 2*time.Second)(ctx)
+	}, tries)
 }
 
 // startsTheGuard returns a new process when the guard of its first use is over.

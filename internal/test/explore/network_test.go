@@ -183,7 +183,7 @@ func (w *world) sendArrived() {
 		if wait.script == "wait" { // it follows a script that only confirms, in one pipeline
 			i := slices.IndexFunc(w.arrived, func(r *request) bool {
 				return r.link() == wait.link() && r.wait == nil &&
-					slices.Contains([]string{"confirm", "extend_share", "rehearse"}, r.script)
+					slices.Contains([]string{"confirm", "extend_share", "rehearse", "start_guard"}, r.script)
 			})
 			if i < 0 { // the script was not known
 				wait.answer(int64(0), nil)

@@ -22,8 +22,9 @@ type program struct {
 	faults   family // besides those of every program, or with outageFaults instead of them
 	play     func(*world)
 
-	pausesOnly  bool // its requests are too many to be steps
-	hasNoDelays bool // its Config sets none, so calls that wait for a time rely on notifications
+	pausesOnly    bool // its requests are too many to be steps
+	hasNoDelays   bool // its Config sets none, so calls that wait for a time rely on notifications
+	hidesReplicas bool // INFO always counts two replicas, and lists none
 }
 
 var (

@@ -143,6 +143,9 @@ func (n *node) serve(arrives time.Duration) time.Duration {
 func (n *node) do(args ...any) (any, error) {
 	defer n.read()
 	n.server.Replicas = n.connectedReplicas()
+	if n.w.program.hidesReplicas {
+		n.server.Replicas, n.server.Unlisted = 0, 2
+	}
 	return n.server.Do(n.clock(), args)
 }
 
