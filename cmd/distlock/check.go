@@ -60,6 +60,7 @@ Exit codes:
 				Category: connect.Faults, Name: "failover-guard", DefaultText: "off",
 				Usage: "the `TIME` for which your locks stop after a failover",
 			},
+			connect.NoFencingFlag(""),
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,
@@ -78,6 +79,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if strings.HasSuffix(t.Config.KeyPrefix, "*") { // as in an ACL rule
 		output.Message(cmd.Root().ErrWriter, "warning: --prefix is text, not a pattern: leave out the * unless your keys have one")
 	}
+	t.Config.NoFencing = cmd.Bool("no-fencing")
 	t.Config.TTL, t.Config.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
 	if t.Config.FailoverGuard = cmd.Duration("failover-guard"); t.Config.FailoverGuard > 0 && !cmd.IsSet("ttl") {
 		t.Config.TTL = min(t.Config.TTL, t.Config.FailoverGuard) // No Locker with this guard has a longer one.

@@ -184,7 +184,9 @@ func isGuarded(err error) bool {
 // hold runs the command until it ends or the lease is lost.
 func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended error) {
 	j.command.Env = append(os.Environ(), leasesEnv+"="+leasesWith(handle))
-	s := supervise.Supervisor{Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say}
+	s := supervise.Supervisor{
+		Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say, NoFencing: j.Config.NoFencing,
+	}
 	j.lossReported, ended = s.Run(j.command, handle)
 	return j.replaceHeldCode(ended)
 }

@@ -88,6 +88,7 @@ func runFlags() []cli.Flag {
 			Category: results, Name: "held-code", Value: exit.Held, DefaultText: "75",
 			Usage: "exit with `N` if the key is held; if the command itself fails with N, exit with 1",
 		},
+		connect.NoFencingFlag(results),
 		&cli.StringFlag{Category: results, Name: "owner", Usage: "the `NAME` that others see", DefaultText: "the host's name"},
 		&cli.BoolFlag{
 			Category: results, Name: "keep",
@@ -108,6 +109,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 	}
 	t.Config.Owner = ownerOf(cmd)
 	t.Config.TTL = cmd.Duration("ttl")
+	t.Config.NoFencing = cmd.Bool("no-fencing")
 	t.Config.RestartGuard = cmd.Duration("restart-guard")
 	if err := t.ParseGuard(cmd); err != nil {
 		return nil, err

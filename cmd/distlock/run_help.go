@@ -45,7 +45,8 @@ The command gets the environment of distlock, and:
   DISTLOCK_KEY            the key
   DISTLOCK_TOKEN          the token of this lease
   DISTLOCK_FENCING_TOKEN  a number above that of every earlier owner, with which
-                          a database can refuse stale writes; 0 with --shared
+                          a database can refuse stale writes; 0 with --shared,
+                          and not set with --no-fencing
   DISTLOCK_PERMIT         with --permits N, its permit from 0 to N-1; else 0
   DISTLOCK_LEASES         internal, for a distlock run inside this one
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -140,5 +141,6 @@ func (p *probe) send(ctx context.Context, to transport.Commander, cmd redis.Cmde
 
 // eval runs a script, which a hook that renames keys treats like those of a lock.
 func (p *probe) eval(ctx context.Context, script string, keys ...any) error {
-	return p.send(ctx, p.client, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
+	err := p.send(ctx, p.client, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
+	return remedy.InScript(err, script, p.cfg.FailoverGuard > 0)
 }

@@ -18,7 +18,7 @@ import (
 // mayAdviseFailoverGuard reports whether FailoverGuard is not set, and would work on this server.
 func (s *settings) mayAdviseFailoverGuard() bool {
 	return s.cfg.FailoverGuard == 0 && s.connected() > 0 && s.info["master_replid"] != "" &&
-		s.client.Kind != transport.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.waitErr)
+		s.client.Kind != transport.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.timeErr) && !isRefusal(s.waitErr)
 }
 
 // orFailoverGuard returns the alternative to a remedy against a restart or a failover, or "".

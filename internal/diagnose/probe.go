@@ -152,21 +152,26 @@ func (e *examination) grantRemedy(g remedy.Grant) string {
 	return advice
 }
 
-// reportOptionalCommands reports a permission that plain locks do not need, on a server where they
+// reportOptionalCommands reports a command that plain locks do not need, on a server where they
 // work. It is advice, because the program may use neither readers nor List.
 func (p *probe) reportOptionalCommands(ctx context.Context) {
 	if p.server == nil || len(p.findings) > 0 { // the remedy of a finding about permissions has them all
 		return
 	}
+	isRefused := func(err error) bool { return remedy.IsPermissionError(err) || remedy.IsRefusedCommand(err) }
 	what, err := "shared leases fail", p.eval(ctx, "redis.call('ZSCORE', KEYS[1], '') return 1", scripts.ReadersKey(p.key))
-	if !remedy.IsPermissionError(err) {
+	if !isRefused(err) {
 		scan := redis.NewCmd(ctx, "scan", 0, "match", "distlock:check", "count", 1)
 		what, err = "locks cannot be listed", p.send(ctx, p.server, scan)
 	}
+	if !isRefused(err) {
+		return
+	}
+	problem, advice := p.explain(ctx, err)
 	if remedy.IsPermissionError(err) {
 		g := p.newGrant(ctx, err)
 		g.Keys, g.Channels = false, false
-		_, bare := remedy.Split(err)
-		p.report(distlock.Advice, what+": "+bare.Error(), p.grantRemedy(g))
+		advice = p.grantRemedy(g)
 	}
+	p.report(distlock.Advice, what+": "+problem, advice)
 }

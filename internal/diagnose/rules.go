@@ -79,6 +79,14 @@ func unreadable(what, command string, err error, remedy string) *distlock.Findin
 	return finding(distlock.Advice, problem, remedy)
 }
 
+// allow returns the advice that makes a server accept a command, which it has refused with err.
+func allow(command string, err error) string {
+	if remedy.IsRefusedCommand(err) {
+		return "enable " + strings.ToUpper(command) + " (see rename-command)"
+	}
+	return "grant +" + command
+}
+
 // checkHidden looks for fields of INFO without which other rules say nothing.
 func (s *settings) checkHidden() *distlock.Finding {
 	var fields, conditions []string
@@ -105,7 +113,7 @@ func (s *settings) checkHidden() *distlock.Finding {
 	byHand := "make sure that " + strings.Join(conditions, ", that ") + orElsewhere
 	switch {
 	case s.infoErr != nil:
-		return unreadable("its settings", "INFO", s.infoErr, "grant +info, or "+byHand)
+		return unreadable("its settings", "INFO", s.infoErr, allow("info", s.infoErr)+", or "+byHand)
 	case len(fields) > 0:
 		return finding(distlock.Advice, "some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
 	}
@@ -141,7 +149,7 @@ func (s *settings) checkMemory() *distlock.Finding {
 func (s *settings) checkClock() *distlock.Finding {
 	const advice = "synchronize the clocks of both machines with NTP" + bySlewing
 	if s.clockErr != nil {
-		return unreadable("its clock and round trip", "TIME", s.clockErr, "grant +time, or "+advice)
+		return unreadable("its clock and round trip", "TIME", s.clockErr, allow("time", s.clockErr)+", or "+advice)
 	}
 	var local clock
 	if !s.differsFrom(local, clockMargin) {

@@ -33,6 +33,7 @@ type settings struct {
 
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
 	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised
+	timeErr  error // of TIME in a script, which the failover guard needs; likewise
 
 	clock
 	clockErr error
@@ -92,6 +93,9 @@ func (p *probe) tryRemedies(ctx context.Context, s *settings) {
 	lacksPersistence := s.info["aof_enabled"] != "" && s.fsync != "always"
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && (s.mayAdviseGuard() && lacksPersistence || s.mayAdviseFailoverGuard()) {
 		s.guardErr = p.eval(ctx, "redis.call('INFO', 'server') return 1", p.key)
+	}
+	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && s.guardErr == nil && s.mayAdviseFailoverGuard() {
+		s.timeErr = p.eval(ctx, "redis.call('TIME') return 1", p.key)
 	}
 }
 

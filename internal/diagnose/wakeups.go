@@ -34,7 +34,14 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 	channel := scripts.ChannelPrefix + uuid.NewString()
 	var steps sync.WaitGroup
 	steps.Go(func() { w.queue = p.tryQueue(ctx) })
-	steps.Go(func() { w.publish = p.publish(ctx, channel) })
+	steps.Go(func() {
+		if w.publish = p.publish(ctx, channel); w.publish != nil {
+			return
+		}
+		if err := p.eval(ctx, "return redis.call('PUBLISH', '"+channel+"', '')", p.key); remedy.IsRefusedCommand(err) {
+			w.publish = err // A service may refuse it only in scripts.
+		}
+	})
 	w.receive, w.subscribe = call(ctx, p.caller(p.name), func(ctx context.Context) (receive, subscribe error) {
 		pubsub := p.server.PubSub(ctx)
 		defer pubsub.Close()
@@ -93,7 +100,9 @@ func (p *probe) reportWakeups(ctx context.Context) {
 		return
 	}
 	advice := "enable PUBLISH, SUBSCRIBE and sorted sets on the server and its proxies"
-	if remedy.IsPermissionError(err) {
+	if command := remedy.RefusedCommand(err); command != "" {
+		advice = "let the server and its proxies accept " + command + ", which notifications need"
+	} else if remedy.IsPermissionError(err) {
 		g := p.newGrant(ctx, err)
 		g.Keys, g.Channels = false, p.lacksChannels(ctx)
 		advice = p.grantRemedy(g)

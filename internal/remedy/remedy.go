@@ -202,7 +202,7 @@ func answerRemedy(err error, c *transport.Client) Remedy {
 	case waitCommand.MatchString(command):
 		return lacksWait
 	}
-	return Remedy{}
+	return refusalRemedy(err)
 }
 
 // Codes returns what may be codes in the text of an error of Redis. Redis 6 and older put the error

@@ -62,12 +62,8 @@ var answerRemedies = []rule{
 	{"DB index is out of range", say("use a lower DB, or raise databases on the server")},
 	{"SELECT is not allowed", say("a Cluster has only the DB 0: leave DB out, and %s", wording.UseCluster)},
 	{"scripts are disabled", say("the server runs no scripts: enable Lua")},
-	{
-		"not supported for scripts",
-		say("%s and %s need INFO in scripts, which this service refuses: leave the guard out",
-			wording.RestartGuard, wording.FailoverGuard),
-	},
-	{"hides master_replid", say("%s cannot notice a failover of this server: leave the guard out", wording.FailoverGuard)},
+	{"hides master_replid", say("%s cannot notice a failover of this server: %s", wording.FailoverGuard, withoutGuard)},
+	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server: %s", wording.RestartGuard, withoutGuard)},
 	{"is no lock: it has another type", foreignData},
 	{"reserves this name", foreignData},
 }

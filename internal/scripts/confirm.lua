@@ -8,6 +8,8 @@
 
 local left = redis.call('PTTL', KEYS[1])
 if left <= 0 or redis.pcall('GET', KEYS[1]) ~= ARGV[1] then
+  --#include lib/holder.lua
+  holder(KEYS[1]) -- fails the script if the server refuses GET
   --#include lib/master.lua
   requireMaster(KEYS[1])
   return 0

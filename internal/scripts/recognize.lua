@@ -11,14 +11,17 @@
 
 local MAX_VALUE_LENGTH = 302 -- an owner of 255 bytes, '/', a UUID and '/completed'
 
--- read returns the answer of a command, or nil if the key has another type.
-local function read(...)
-  local answer = redis.pcall(...)
+-- read returns the answer of GET or ZRANGE, or nil if the key has another type.
+local function read(command, ...)
+  local answer = redis.pcall(command, ...)
   if type(answer) ~= 'table' or not answer.err then
     return answer
   end
   if not string.find(answer.err, 'WRONGTYPE', 1, true) then
-    return redis.call(...) -- fails the script with the server's own error
+    if command == 'GET' then -- Fail with the server's own error, on a line that names the command.
+      return redis.call('GET', ...)
+    end
+    return redis.call('ZRANGE', ...)
   end
   return nil
 end

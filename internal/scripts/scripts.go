@@ -7,6 +7,7 @@
 //   - changes no foreign data: a key whose content, or lack of an expiry, shows that the library
 //     did not write it;
 //   - needs no key again after deleting it, which a Cluster refuses while it moves the slot;
+//   - calls only one command on a line, because an error names the line and not the command;
 //   - formats computed numbers with %.0f, because some versions of Redis would use an exponent.
 //
 // The files in lib have the functions that read and write each kind of key. A script gets them with

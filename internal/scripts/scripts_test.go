@@ -2,7 +2,11 @@ package scripts_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -210,4 +214,21 @@ func TestScriptsWorkOnEachOthersKeys(t *testing.T) {
 		r.expect(11, acquire("fourth", short, 0))
 		require.Empty(t, r.keysWithoutExpiry())
 	})
+}
+
+func TestNoLineCallsTwoCommands(t *testing.T) {
+	called := regexp.MustCompile(`redis\.call\(([^,)]*)`)
+	scriptFiles, _ := filepath.Glob("*.lua")
+	libraries, _ := filepath.Glob("lib/*.lua")
+	require.NotEmpty(t, libraries)
+	for _, file := range append(scriptFiles, libraries...) {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for line := range strings.Lines(string(source)) {
+			for _, call := range called.FindAllStringSubmatch(line, -1) {
+				require.Regexp(t, `^'[A-Z]+'$`, call[1], file)
+				require.Equal(t, called.FindString(line), call[0], "%s: an error would not tell which was refused", file)
+			}
+		}
+	}
 }

@@ -8,6 +8,7 @@ const (
 	FailoverGuard Term = "Config.FailoverGuard"
 	KeyPrefix     Term = "Config.KeyPrefix"
 	MinReplicas   Term = "Config.MinReplicas"
+	NoFencing     Term = "Config.NoFencing"
 	NodeTimeout   Term = "Config.NodeTimeout"
 	Owner         Term = "Config.Owner"
 	RestartGuard  Term = "Config.RestartGuard"

@@ -11,7 +11,7 @@ local function readCounter(key)
     return counter
   end
   if type(stored) == 'table' and not string.find(stored.err, 'WRONGTYPE', 1, true) then
-    return 0, stored
+    return 0, {err = stored.err .. " (command 'GET')"} -- A caught error has no line that would tell.
   end
   return 0, redis.error_reply('WRONGTYPE ' .. key .. ' holds no fencing counter, but the lock reserves this name')
 end

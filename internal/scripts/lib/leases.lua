@@ -36,8 +36,11 @@ end
 local function addLease(key, now, last, token, ttl)
   local ends = now + ttl
   redis.call('ZADD', key, format(math.max(ends, endOf(key, token))), token)
-  if ends > last then
-    redis.call('PEXPIRE', key, ttl)
+  if ends > last and type(redis.pcall('PEXPIRE', key, ttl)) == 'table' then
+    if redis.call('PTTL', key) == -1 then
+      redis.call('DEL', key) -- The set is new. Without an expiry, it would keep all other processes out for ever.
+    end
+    redis.call('PEXPIRE', key, ttl) -- fails the script with the server's own error
   end
   local first = redis.call('ZRANGE', key, '0', '3', 'WITHSCORES')
   for i = 1, #first, 2 do

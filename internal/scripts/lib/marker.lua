@@ -10,9 +10,13 @@
 --   isRunning  the marker's own guard is not over
 --   nextID     if the marker is not valid, the master_replid that a new one needs
 local function readMarker(key)
-  local time, info = redis.call('TIME'), redis.call('INFO', 'replication')
+  local time = redis.call('TIME')
+  local info = redis.call('INFO', 'replication')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
   local value = redis.pcall('GET', key) or 'none 0 0'
+  if type(value) == 'table' and not string.find(value.err, 'WRONGTYPE', 1, true) then
+    redis.call('GET', key) -- fails the script with the server's own error
+  end
   local id, since, guard = string.match(type(value) == 'string' and value or '', '^(%w+) (%d+) (%d+)$')
   if not id then
     return now, info, nil, redis.error_reply('WRONGTYPE ' .. key .. ' has other data, but the failover guard reserves this name')

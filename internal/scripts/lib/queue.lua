@@ -21,7 +21,7 @@ local function readQueue(key)
   local WINDOW = 16
   local entries = redis.pcall('ZRANGE', key, '0', tostring(WINDOW - 1))
   if entries.err and not string.find(entries.err, 'WRONGTYPE', 1, true) then
-    return nil, entries
+    return nil, {err = entries.err .. " (command 'ZRANGE')"} -- A caught error has no line that would tell.
   end
   if entries.err or redis.pcall('PTTL', key) == -1 then
     return nil

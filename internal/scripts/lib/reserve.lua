@@ -8,6 +8,7 @@ local function reserve(lock, waiting)
   if not now then
     return false
   end
+  redis.call('PEXPIRE', lock, format(RESERVATION_MS)) -- If this is refused, fail before the key exists.
   local reserved = false
   local waiters = redis.call('ZRANGE', waiting, format(-MAX_RESERVED), '-1', 'WITHSCORES')
   for i = 1, #waiters, 2 do

@@ -59,6 +59,13 @@ func Flags() []cli.Flag {
 	})
 }
 
+// NoFencingFlag returns the flag for Config.NoFencing.
+func NoFencingFlag(category string) cli.Flag {
+	return &cli.BoolFlag{
+		Category: category, Name: "no-fencing", Usage: "lock without a fencing token, for a server whose scripts may not call TIME",
+	}
+}
+
 // A Target is a key on some servers.
 type Target struct {
 	Key    string          // "" without --key

@@ -16,6 +16,7 @@ func Glossary() wording.Glossary {
 		wording.GuardPrefix:   "--guard-prefix",
 		wording.KeyPrefix:     "--key",
 		wording.MinReplicas:   "--min-replicas",
+		wording.NoFencing:     "--no-fencing",
 		wording.NodeTimeout:   "--node-timeout",
 		wording.Once:          "--once",
 		wording.Owner:         "--owner",

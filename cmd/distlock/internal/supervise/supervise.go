@@ -9,7 +9,9 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -23,6 +25,8 @@ type Supervisor struct {
 	TTL     time.Duration     // a command that is stopped for this long is ended
 	Timeout time.Duration     // a command that has run for this long is ended; 0 for no limit
 	Say     func(text string) // writes a message for the operator, unless text is ""; must not block
+
+	NoFencing bool // the command gets no fencing token, not even that of an outer run
 }
 
 // Command returns a command with the standard streams of distlock, or an error with an exit code if
@@ -43,13 +47,17 @@ func Command(args []string) (*exec.Cmd, error) {
 // Run runs cmd, with the lease in its environment, until it has ended. If the lease is lost
 // meanwhile, Run says so, ends the command and sets lost. ended is an [exit.Error], also for code 0.
 func (s Supervisor) Run(cmd *exec.Cmd, lease *distlock.Handle) (lost bool, ended error) {
+	const fencingToken = "DISTLOCK_FENCING_TOKEN="
 	cmd.Env = append(
 		cmd.Environ(),
 		"DISTLOCK_KEY="+lease.Key(),
 		"DISTLOCK_TOKEN="+lease.Token(),
-		"DISTLOCK_FENCING_TOKEN="+strconv.FormatInt(lease.FencingToken(), 10),
+		fencingToken+strconv.FormatInt(lease.FencingToken(), 10),
 		"DISTLOCK_PERMIT="+strconv.Itoa(lease.Permit()),
 	)
+	if s.NoFencing {
+		cmd.Env = slices.DeleteFunc(cmd.Env, func(variable string) bool { return strings.HasPrefix(variable, fencingToken) })
+	}
 	p, err := start(cmd, s.Grace)
 	if err != nil {
 		return false, startError(cmd.Args[0], cmd.Path, err)
