@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // An Outcome is the answer of one node to one request.
@@ -45,7 +47,15 @@ type Vote struct {
 }
 
 // String returns the vote on one line, as errors list it.
-func (v Vote) String() string { return v.format(v.Outcome.String()) }
+func (v Vote) String() string { return v.format(v.Outcome.verb()) }
+
+// verb is String for the line of a vote, where "refused" after an address would read as a refused connection.
+func (o Outcome) verb() string {
+	if o == Refused {
+		return "answered"
+	}
+	return o.String()
+}
 
 // maxErrorText bounds the text of a node's error, which may repeat a long key.
 const maxErrorText = 1200
@@ -71,10 +81,12 @@ func (v Vote) format(outcome string) string {
 	switch {
 	case v.Owner != "":
 		s += ": " + heldBy(v.Owner, v.Remaining)
-	case v.Remaining > 0:
+	case v.Remaining > 0 && outcome != Refused.verb():
 		s += fmt.Sprintf(", key expires in %v", v.Remaining)
+	case v.Remaining > 0:
+		s += fmt.Sprintf(": the key is taken, and expires in %v", v.Remaining)
 	case v.Outcome == Refused && v.Err == nil:
-		s += ", the key is gone"
+		s += ": the key is gone"
 	}
 	if v.Err != nil {
 		s += ": " + shorten(v.Err.Error(), maxErrorText)
@@ -90,3 +102,16 @@ func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed)
 
 // isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
 func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }
+
+// completedVotes is failedVotes for a key that has the completion record of owner, and so no lease.
+func completedVotes(votes []Vote, owner string) string {
+	var b strings.Builder
+	for _, v := range votes {
+		if v.Outcome == Refused && v.Owner == owner && v.Remaining > 0 {
+			fmt.Fprintf(&b, "\n\t%s: keeps the key for another %v", cmp.Or(v.Server, v.Node), rounded(v.Remaining))
+		} else if v.Outcome != Granted {
+			b.WriteString("\n\t" + v.String())
+		}
+	}
+	return b.String() + "\n\t" + wording.EndThePeriod
+}

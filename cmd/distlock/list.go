@@ -21,7 +21,7 @@ import (
 func newList() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
-		Usage: "show the held locks whose keys begin with a prefix",
+		Usage: "show distlock's held locks whose keys begin with a prefix",
 		UsageText: `Example:
   distlock list --node redis.example.com:6379 --prefix myapp:
 
@@ -33,10 +33,12 @@ Usage:
   completed  a job of run --once has succeeded, and its period is not over
 
 A key with permits has one line, with the owner of its lowest held permit.
+The locks of other libraries, such as redsync, are left out, because they look
+like any other data. distlock status shows such a lock if you know its key.
 The command scans all keys of the servers, so its time grows with their number.
 
 Exit codes:
-  0   the list is complete, also if it is empty
+  0   the list has all of distlock's own locks, even if it is empty
   64  usage: a flag is missing or wrong
   69  unavailable: too few servers answered, or they rejected the request`,
 		Flags: append(
@@ -71,6 +73,9 @@ func list(ctx context.Context, cmd *cli.Command) error {
 	}
 	if cmd.Bool("json") {
 		return writeListJSON(cmd.Root().Writer, entries)
+	}
+	if stderr := cmd.Root().ErrWriter; output.IsTerminal(stderr) {
+		defer output.Message(stderr, "locks of other libraries are not listed; distlock status shows one by its key")
 	}
 	return writeListText(cmd.Root().Writer, entries)
 }

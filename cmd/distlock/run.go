@@ -38,6 +38,8 @@ type job struct {
 	quiet        bool
 	verbose      bool
 
+	guardPrefixSet bool // --guard-prefix was given
+
 	// The rest is set by run.
 	say         func(text string)
 	conn        *connect.Conn
@@ -100,11 +102,8 @@ func (j *job) refused(err error) error {
 		return err
 	}
 	held := &exit.Error{Code: j.heldCode, Text: e.Text}
-	switch {
-	case j.quiet:
+	if j.quiet {
 		held.Text = ""
-	case j.wait == 0 && !j.keep && j.once == 0:
-		held.Text += "\nto wait for the lock, use --wait TIME"
 	}
 	return held
 }
@@ -163,22 +162,16 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 // owner starts. The limit leaves two thirds of the TTL for renewals.
 func (j *job) withGrace() distlock.Option { return distlock.WithGrace(min(j.grace, j.Config.TTL/3)) }
 
-// acquireError is [exit.FromLock], and names the flag if --wait has ended the call.
+// acquireError is [exit.FromLock], with advice. It names the flag if --wait has ended the call.
 func (j *job) acquireError(err error) error {
 	failure := exit.FromLock(err)
 	if e, ok := errors.AsType[*exit.Error](failure); ok && errors.Is(err, context.DeadlineExceeded) {
 		e.Text = strings.Replace(e.Text, "; "+context.DeadlineExceeded.Error(), fmt.Sprintf("; --wait %v is over", j.wait), 1)
 	}
-	if e, ok := errors.AsType[*exit.Error](failure); ok && j.wait <= j.Config.FailoverGuard && isGuarded(err) {
-		e.Text += "\nto outlast the guard, give a --wait that is longer than --failover-guard"
+	if e, ok := errors.AsType[*exit.Error](failure); ok {
+		e.Text += j.adviceFor(err)
 	}
 	return failure
-}
-
-// isGuarded reports whether a server has refused an acquisition because of the failover guard.
-func isGuarded(err error) bool {
-	failed, ok := errors.AsType[*distlock.AcquisitionError](err)
-	return ok && slices.ContainsFunc(failed.Votes, func(v distlock.Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) })
 }
 
 // hold runs the command until it ends or the lease is lost.

@@ -129,6 +129,8 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		quiet:       cmd.Bool("quiet"),
 		verbose:     cmd.Bool("verbose"),
 		stderr:      cmd.Root().ErrWriter,
+
+		guardPrefixSet: cmd.IsSet("guard-prefix"),
 	}
 	if err := j.checkFlags(cmd); err != nil {
 		return nil, err

@@ -10,7 +10,11 @@ import (
 // trace returns the hooks that observe the wait for the lock, and its release. They run after j.conn is set, and
 // except for Warning on the goroutine that waits.
 func (j *job) trace() *distlock.Trace {
+	var latest error // of the attempts
 	trace := output.ReportOutage(func(text string) {
+		if isInOwnGuard(latest) {
+			text += j.sharedGuardNote()
+		}
 		if j.once > 0 && !j.waitSet {
 			text += "\nthis wait has no limit; --wait TIME sets one"
 		}
@@ -22,9 +26,10 @@ func (j *job) trace() *distlock.Trace {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)
 	}
 	if j.once > 0 && !j.quiet {
-		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say))
+		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say), j.warnOfLongPeriod)
 	}
 	trace.Attempt = func(e distlock.Event) {
+		latest = e.Err
 		for _, hook := range hooks {
 			hook(e)
 		}

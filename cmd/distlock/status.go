@@ -20,6 +20,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 func newStatus() *cli.Command {
@@ -43,10 +45,11 @@ With run --permits, the state is that of permit 0, and a table has the others.
 "held for" is the age of the lease, by its fencing token and the server's time.
 It is left out for readers, completed jobs and leases without a fencing token.
 
-"no new locks" says that a master is within its failover guard, or has too few
-replicas. "warning" says that it has too many for the guard. Give the
---min-replicas and --failover-guard of your locks: without them, status cannot
-always tell whether a guard is still in use, and writes a "note" instead.
+"no new locks" says that a master is within its failover guard, has too few
+replicas, or has other data in a key that the lock needs. "warning" says that
+it has too many replicas for the guard. Give the --min-replicas and
+--failover-guard of your locks: without them, status cannot always tell whether
+a guard is still in use, and writes a "note" instead.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 
@@ -226,12 +229,15 @@ func (r *statusReport) writeText(w io.Writer) error {
 	}
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job may run again after the remaining time")
+		fmt.Fprintln(tw, "note\t"+wording.EndThePeriod)
 	}
 	if r.Readers > 0 {
 		fmt.Fprintf(tw, "readers\t%d\nremaining\t%s\n", r.Readers, lasting(r.RemainingMS))
 	} else if r.Locked {
 		if r.Owner != "" {
 			fmt.Fprintf(tw, "owner\t%s\n", output.Quote(r.Owner))
+		} else if !owner.IsValue(r.Token) {
+			fmt.Fprintln(tw, "note\tanother library or program has set this key, so distlock list leaves it out")
 		}
 		fmt.Fprintf(tw, "token\t%s\n", output.Quote(r.Token))
 		fmt.Fprintf(tw, "fencing token\t%d\n", r.FencingToken)

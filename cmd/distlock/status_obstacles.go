@@ -24,8 +24,9 @@ import (
 type obstacles struct {
 	Guard    *guardReport    `json:"failover_guard,omitempty"`
 	Replicas *replicasReport `json:"missing_replicas,omitempty"`
-	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
-	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
+	BadKeys  []string        `json:"bad_keys,omitempty"` // a text for each companion key that has other data
+	Warning  string          `json:"warning,omitempty"`  // the failover guard does not protect
+	Note     string          `json:"note,omitempty"`     // about a guard that may be out of use, or cannot be read
 }
 
 type guardReport struct {
@@ -62,19 +63,48 @@ func (o obstacles) writeText(w io.Writer, server string) {
 		line("no new locks", under(r.Condition,
 			fmt.Sprintf("this master has %d of %d replicas, which must confirm each lock and renewal", r.Working, r.Needed)))
 	}
+	for _, text := range o.BadKeys {
+		line("no new locks", text)
+	}
 	line("warning", o.Warning)
 	line("note", o.Note)
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
 func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration) []obstacles {
-	found := make([]obstacles, len(conn.Clients))
+	found, bad := make([]obstacles, len(conn.Clients)), make([][]string, len(conn.Clients))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
 		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard) })
+		servers.Go(func() { bad[i] = badKeys(ctx, client, t) })
 	}
 	servers.Wait()
+	for i := range found {
+		found[i].BadKeys = bad[i]
+	}
 	return found
+}
+
+// badKeys describes the companion keys whose content makes a server reject the lock.
+func badKeys(ctx context.Context, client redis.UniversalClient, t *connect.Target) (texts []string) {
+	for _, user := range []struct {
+		condition    string
+		needsSuccess bool
+	}{{"for processes with fencing tokens", false}, {"for jobs of --once", true}} {
+		call := node.InspectCompanion(t.Request(distlock.Request{Key: t.Key, NeedsSuccess: user.needsSuccess}))
+		switch err := askAll(ctx, []redis.UniversalClient{client}, call)[0].Err; {
+		case redis.HasErrorPrefix(err, "WRONGTYPE"):
+			texts = append(texts, under(user.condition, onOneLine(err)))
+		case err != nil:
+			return texts // The server's own line has the error.
+		}
+	}
+	return texts
+}
+
+// onOneLine returns the text of an error for a cell of a table.
+func onOneLine(err error) string {
+	return output.Printable(strings.ReplaceAll(output.Error(err), "\n", " "))
 }
 
 // obstaclesOf returns those of one server. Without --min-replicas it reads the marker for one replica, which nearly all
@@ -95,7 +125,7 @@ func obstaclesOf(ctx context.Context, client redis.UniversalClient, t *connect.T
 	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
-		o.Note = "the failover guard cannot be read: " + output.Printable(strings.ReplaceAll(output.Error(marker.Err), "\n", " "))
+		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err)
 	case marker.LacksTime:
 		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
 	case marker.Outcome == distlock.Abstained && hasGuard:

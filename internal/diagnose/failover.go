@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/deployment"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
@@ -99,6 +100,9 @@ func guardFinding(server string, err error) distlock.Finding {
 	if errors.Is(err, health.ErrGuardedSlotMoves) {
 		f.Severity = distlock.Risky
 		f.Remedy = "wait for the resharding; if it was interrupted, run redis-cli --cluster fix while all masters are up"
+	}
+	if wayOut, bare := remedy.Split(err); !wayOut.IsZero() { // Locks stop for longer than the Config says.
+		f.Severity, f.Problem, f.Remedy = distlock.Risky, bare.Error(), wayOut.String()
 	}
 	return f
 }

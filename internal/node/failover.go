@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -73,10 +75,14 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 	default:
 		return Reply{}, false
 	}
-	if g.length > 0 && length > lease.WholeMillis(g.length) {
-		why = fmt.Sprintf("another process has stored that time in the key %q; %s", g.marker, why)
+	own := lease.WholeMillis(g.length)
+	if own > 0 && length > own {
+		why = fmt.Sprintf("another process has stored that time in the key %q, so it applies instead of %v; %s", g.marker, own, why)
 	}
 	reply.Err = fmt.Errorf("%w of %v: %s", kind, length, why)
+	if cmp.Or(reply.VotesIn, length) > own { // Otherwise a new guard would end no sooner.
+		reply.Err = &remedy.Error{Err: reply.Err, Remedy: remedy.ForStoredGuard(g.marker)}
+	}
 	return reply, true
 }
 

@@ -18,9 +18,6 @@ import (
 	"github.com/lilith/distlock/internal/wording"
 )
 
-// ForForeignKey is the remedy for a key that another program has set.
-var ForForeignKey = say("%s, or if that program has stopped and does not need the key, delete it", wording.UseAnotherKey)
-
 // ForOverload is the remedy for [health.ErrOverloaded].
 var ForOverload = say("more calls arrive than Redis or this process can serve: limit how many run at once, or give them more time")
 

@@ -65,6 +65,11 @@ var answerRemedies = []rule{
 	{"hides master_replid", say("%s cannot notice a failover of this server: %s", wording.FailoverGuard, withoutGuard)},
 	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server: %s", wording.RestartGuard, withoutGuard)},
 	{"is no lock: it has another type", foreignData},
+	{
+		"holds no fencing counter",
+		say("if it is a program's data, %s. Otherwise first stop or correct the process that has written it, and then delete it; "+
+			"fencing tokens then start again from the current time", wording.UseAnotherKey),
+	},
 	{"reserves this name", foreignData},
 }
 

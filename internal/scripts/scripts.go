@@ -54,8 +54,9 @@ var (
 	Survey    = newScript("survey")
 	Recognize = newScript("recognize")
 
-	StartGuard   = newScript("start_guard")
-	InspectGuard = newScript("inspect_guard")
+	InspectCompanion = newScript("inspect_companion")
+	StartGuard       = newScript("start_guard")
+	InspectGuard     = newScript("inspect_guard")
 
 	Share       = newScript("share")
 	ExtendShare = newScript("extend_share")

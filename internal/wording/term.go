@@ -60,3 +60,7 @@ const (
 	DisableTLS        Term = "leave out TLSConfig, or use redis:// instead of rediss://"
 	OmitTLS           Term = "leave out TLSConfig"
 )
+
+// EndThePeriod is the way out of a completion record that lasts too long. It is the same for all readers.
+const EndThePeriod = "if that period is a mistake, first correct it where the job ran; " +
+	"then free the key with distlock release and the token that distlock status shows"

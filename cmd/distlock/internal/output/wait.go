@@ -62,7 +62,10 @@ func ReportWait(
 		case looksFree(st):
 			return // the wait may be over; the next attempt tells
 		case st.Completed:
-			holder += fmt.Sprintf(", whose job has succeeded; its period ends in %v", st.Remaining.Round(time.Second))
+			said = true
+			say(fmt.Sprintf("waiting for %s, which was done %s; its period ends in %v",
+				Quote(e.Key), holder, st.Remaining.Round(time.Second)))
+			return
 		}
 		said = true
 		if permits > 1 {

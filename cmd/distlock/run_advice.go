@@ -1,0 +1,92 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/wording"
+)
+
+// This file has what a run can add to the library's errors, because it knows its own flags.
+
+// adviceFor returns the lines that follow the error of an acquisition, each after a line end.
+func (j *job) adviceFor(err error) (lines string) {
+	switch {
+	case errors.Is(err, distlock.ErrCompleted): // The error has the way out, and a wait would only repeat the job.
+	case errors.Is(err, distlock.ErrHeld) && !j.keep:
+		if j.wait == 0 && j.once == 0 {
+			lines += "\nto wait for the lock, use --wait TIME"
+		}
+		if isClearlyLonger(keptFor(err), j.Config.TTL) {
+			lines += "\nthat lease is longer than this run's --ttl; if its owner is dead, " +
+				"free the key with distlock release and the token that distlock status shows"
+		}
+	case isInOwnGuard(err):
+		if j.wait <= j.Config.FailoverGuard {
+			lines += "\nto outlast the guard, give a --wait that is longer than --failover-guard"
+		}
+		lines += j.sharedGuardNote()
+	}
+	return lines
+}
+
+// sharedGuardNote returns a line that says whom the guard of this run delays, unless the operator has chosen that.
+func (j *job) sharedGuardNote() string {
+	if j.guardPrefixSet {
+		return ""
+	}
+	others := "all keys without a prefix"
+	if j.GuardPrefix != "" {
+		others = "the other keys under " + output.QuoteAlways(j.GuardPrefix)
+	}
+	return "\nthis run shares its guard with " + others + ", which may have to wait as long; " +
+		"if their guard is shorter, give this run a --guard-prefix of its own"
+}
+
+// warnOfLongPeriod is a hook for Trace.Attempt. A run that is skipped writes nothing under cron, so one wrong
+// --once would otherwise stop the job on all machines unnoticed.
+func (j *job) warnOfLongPeriod(e distlock.Event) {
+	if left := keptFor(e.Err); errors.Is(e.Err, distlock.ErrCompleted) && isClearlyLonger(left, j.once) {
+		j.say(fmt.Sprintf("warning: %s is skipped for another %v, although --once is %v: its last run had a longer period\n%s",
+			output.Quote(j.Key), left.Round(time.Second), j.once, wording.EndThePeriod))
+	}
+}
+
+// isClearlyLonger allows for times that each run computes, such as the rest of the day.
+func isClearlyLonger(stored, own time.Duration) bool { return stored-own > max(own/10, time.Second) }
+
+// keptFor returns for how long the servers that have refused an acquisition will prevent a majority, or 0.
+func keptFor(err error) time.Duration {
+	var times []time.Duration
+	for _, v := range votesOf(err) {
+		times = append(times, v.Remaining)
+	}
+	if len(times) == 0 {
+		return 0
+	}
+	slices.Sort(times)
+	return times[majority.Of(len(times))-1]
+}
+
+// isInOwnGuard reports whether a server has refused an acquisition because of a failover guard that will last no longer
+// than that of this run. The error of a longer one has a remedy of its own.
+func isInOwnGuard(err error) bool {
+	return slices.ContainsFunc(votesOf(err), func(v distlock.Vote) bool {
+		wayOut, _ := remedy.Split(v.Err)
+		return errors.Is(v.Err, health.ErrFailoverGuard) && wayOut.IsZero()
+	})
+}
+
+func votesOf(err error) []distlock.Vote {
+	if failed, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
+		return failed.Votes
+	}
+	return nil
+}
