@@ -36,15 +36,16 @@ The trial lock starts a --failover-guard, so run check before you deploy one.
 
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
-  risky   one more event, such as a restart, makes locks fail; or a server is
-          down or failing, even if no lock can be acquired right now
+  risky   one more event, such as a restart, can give a lock two owners; or a
+          server grants no locks right now, because it is down, failing, or
+          within the longer guard of another process
   advice  locks work, with a minor problem. Examples: a failover followed by a
           restart would lose locks; a restart would repeat a job of --once;
           something is slow, or could not be verified
 
 Exit codes:
-  0   nothing is unsafe; there may still be a risk or an outage
-  1   something is unsafe
+  0   nothing is unsafe; without --strict, there may still be a risk or an outage
+  1   something is unsafe, or with --strict risky
   64  usage: a flag is missing or wrong
   69  unavailable: no server answered`,
 		Flags: append(
@@ -61,6 +62,7 @@ Exit codes:
 				Usage: "the `TIME` for which your locks stop after a failover",
 			},
 			connect.NoFencingFlag(""),
+			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky, as a deployment pipeline should"},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,
@@ -105,7 +107,11 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if err := write(cmd.Root().Writer, findings); err != nil {
 		return err
 	}
-	if len(findings) > 0 && findings[0].Severity == distlock.Unsafe { // the worst one is the first
+	failsFrom := distlock.Unsafe
+	if cmd.Bool("strict") {
+		failsFrom = distlock.Risky
+	}
+	if len(findings) > 0 && findings[0].Severity <= failsFrom { // the worst one is the first
 		return &exit.Error{Code: exit.False}
 	}
 	return nil

@@ -110,3 +110,15 @@ func TestCheckWarnsOfAPatternAsItsPrefix(t *testing.T) {
 	_, _, stderr := inProcess("check", "--node", "redis://"+startNodes(t, 1)[0].Addr(), "--prefix", "app:*")
 	require.Contains(t, stderr, "not a pattern")
 }
+
+func TestStrictFailsARiskButNoAdvice(t *testing.T) {
+	flags := args("check", "--strict", "--node-timeout", "5s", "--node", redistest.Start(t).Addr())
+	for _, format := range [][]string{nil, {"--json"}} {
+		code, stdout, _ := inProcess(args(flags, format)...)
+		require.Equal(t, exit.False, code)
+		require.Contains(t, stdout, "risky")
+		code, stdout, _ = inProcess(args(flags, format, "--restart-guard", "30s")...)
+		require.Zero(t, code, stdout)
+		require.Contains(t, stdout, "advice")
+	}
+}

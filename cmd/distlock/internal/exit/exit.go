@@ -14,7 +14,7 @@ import (
 // Exit codes of distlock itself. Where possible they are from sysexits(3), which few programs use,
 // so they can rarely be confused with those of the command.
 const (
-	False       = 1   // demo: a claim was false; check: unsafe; run: see --held-code
+	False       = 1   // demo: a claim was false; check: unsafe, or risky with --strict; run: see --held-code
 	Usage       = 64  // EX_USAGE
 	Unavailable = 69  // EX_UNAVAILABLE: too few nodes answered, or they rejected the request
 	Internal    = 70  // EX_SOFTWARE
