@@ -58,6 +58,7 @@ func (j *job) run(ctx context.Context) error {
 	signals, stop := supervise.CatchSignals()
 	defer stop() // no signal may end distlock before the release
 	j.Config.Trace = j.trace()
+	j.FollowFiles(j.say)
 	conn, err := j.Open()
 	if err != nil {
 		return err

@@ -76,7 +76,7 @@ func (s server) RouteTo(ctx context.Context, addr string, ofSentinel Dialer, dia
 		return nil, errors.New("this address is in another network than the master's")
 	}
 	dialer := o.Dialer
-	if o.Addr == sentinelAddr {
+	if o.Addr == SentinelAddr {
 		_, isTCP := conn.(*net.TCPConn)
 		_, isTLS := conn.(*tls.Conn)
 		if o.TLSConfig == nil && !isTCP || o.TLSConfig != nil && !isTLS {

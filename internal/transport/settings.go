@@ -34,10 +34,10 @@ type Login struct {
 	User        string
 }
 
-const (
-	defaultReadTimeout = 5 * time.Second  // of go-redis
-	sentinelAddr       = "FailoverClient" // what go-redis puts in place of the address of a Sentinel client
-)
+const defaultReadTimeout = 5 * time.Second // of go-redis
+
+// SentinelAddr is what go-redis puts in place of the address of a Sentinel client.
+const SentinelAddr = "FailoverClient"
 
 // settingsOf reads the options of client, which is one of go-redis's own or nil.
 func settingsOf(client redis.UniversalClient) (Kind, Settings) {
@@ -49,7 +49,7 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 			Login:     Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
 			SelectsDB: o.DB != 0, HasName: o.ClientName != "", HasCache: hasCache(o),
 		}
-		if o.Addr == sentinelAddr {
+		if o.Addr == SentinelAddr {
 			s.UsesSentinels = true
 			return Sentinel, s
 		}

@@ -25,7 +25,8 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		}
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
 		t.secure(opts.TLSConfig)
-		opts.Dialer = dialByEitherName(opts.TLSConfig, opts.DialTimeout)
+		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
+		opts.NewClient = t.newServerClient
 		return redis.NewClusterClient(opts), "", nil
 	case sentinels:
 		opts, err := redis.ParseFailoverURL(u.String())
@@ -43,10 +44,13 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		opts.ReadTimeout = cmp.Or(opts.ReadTimeout, max(t.sentinelTimeout(), time.Second))
 		opts.DialTimeout = cmp.Or(opts.DialTimeout, readsPerDial*max(opts.ReadTimeout, time.Second))
 		t.secure(opts.TLSConfig)
-		opts.Dialer = dialByEitherName(opts.TLSConfig, opts.DialTimeout)
-		client = redis.NewFailoverClient(opts)
-		transport.Of(client).WatchMaster(opts.MasterName)
-		return client, "", nil
+		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
+		t.followOnSentinels(opts)
+		var master *redis.Client
+		opts.CredentialsProvider = t.newLogin(opts.Username, opts.Password).provider(func() *redis.Options { return master.Options() })
+		master = redis.NewFailoverClient(opts)
+		transport.Of(master).WatchMaster(opts.MasterName)
+		return master, "", nil
 	default:
 		opts, err := redis.ParseURL(u.String())
 		if err != nil {
@@ -54,8 +58,15 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		}
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
 		t.secure(opts.TLSConfig)
-		return redis.NewClient(opts), opts.Addr, nil
+		opts.Dialer = t.dialTLS(opts.TLSConfig, opts.DialTimeout)
+		return t.newServerClient(opts), opts.Addr, nil
 	}
+}
+
+// newServerClient returns the client of one server, which may belong to a Cluster.
+func (t *Target) newServerClient(opts *redis.Options) (client *redis.Client) {
+	opts.CredentialsProvider = t.newLogin(opts.Username, opts.Password).provider(func() *redis.Options { return client.Options() })
+	return redis.NewClient(opts)
 }
 
 // sentinelTimeout returns how long a Sentinel may take to answer.

@@ -53,7 +53,7 @@ func (t *Target) Open() (_ *Conn, err error) {
 	}
 	if err == nil && t.kind == sentinels {
 		client := c.Clients[0].(*redis.Client)
-		c.dialReplica = dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
+		c.dialReplica = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
 		chooseSentinel(client, t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)

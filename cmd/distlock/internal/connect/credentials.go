@@ -36,23 +36,45 @@ func CredentialFlags() []cli.Flag {
 type credentials struct {
 	password string      // for URLs without one
 	tls      *tls.Config // nil without --cacert and --cert
+	files    files
+
+	// These are nil unless the files are followed: see Target.FollowFiles.
+	currentPassword func() string
+	renewTLS        func(*tls.Config)
+}
+
+// files are those of [CredentialFlags]. Each is nil without its flag.
+type files struct{ password, authorities, certificate, key *file }
+
+// A file is one that a flag names.
+type file struct {
+	flag, name string
+	first      *string // its text at the start; nil until that is read
+}
+
+func fileOf(cmd *cli.Command, flag string) *file {
+	if !cmd.IsSet(flag) {
+		return nil
+	}
+	return &file{flag: flag, name: cmd.String(flag)}
 }
 
 func readCredentials(cmd *cli.Command) (c credentials, err error) {
-	if c.password, err = readPassword(cmd); err != nil {
+	c.files = files{fileOf(cmd, "password-file"), fileOf(cmd, "cacert"), fileOf(cmd, "cert"), fileOf(cmd, "cert-key")}
+	if c.password, err = c.files.readPassword(); err != nil {
 		return c, err
 	}
-	c.tls, err = readTLS(cmd)
+	c.tls, err = c.files.readTLS()
 	return c, err
 }
 
 // readPassword returns the content of --password-file without its last line end, or else the
 // password in the environment, if any.
-func readPassword(cmd *cli.Command) (string, error) {
-	if !cmd.IsSet("password-file") {
+func (f files) readPassword() (string, error) {
+	if f.password == nil {
 		return os.Getenv(PasswordEnv), nil
 	}
-	content, err := readFile(cmd, "password-file", 64<<10)
+	content, err := f.password.read(64 << 10)
 	password := strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r")
 	if err == nil && password == "" {
 		err = errors.New("--password-file: the file is empty")
@@ -60,9 +82,21 @@ func readPassword(cmd *cli.Command) (string, error) {
 	return password, err
 }
 
+// read returns the current text of the file. It reads a pipe or a device only once: a second read could block, or
+// take away the job's input.
+func (f *file) read(limit int) (string, error) {
+	if info, err := os.Stat(f.name); f.first != nil && err == nil && !info.Mode().IsRegular() {
+		return *f.first, nil
+	}
+	text, err := readFile(f.flag, f.name, limit)
+	if f.first == nil {
+		f.first = &text
+	}
+	return text, err
+}
+
 // readFile returns the text of the file that a flag names, without a byte order mark.
-func readFile(cmd *cli.Command, flag string, limit int) (string, error) {
-	name := cmd.String(flag)
+func readFile(flag, name string, limit int) (string, error) {
 	var content []byte
 	file, err := os.Open(name)
 	if err == nil {

@@ -1,79 +1,105 @@
 package connect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"net"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 )
 
 // readTLS returns the authorities and the client certificate that the flags name, or nil.
-func readTLS(cmd *cli.Command) (config *tls.Config, err error) {
+func (f files) readTLS() (config *tls.Config, err error) {
 	switch {
-	case cmd.IsSet("cert-key") && !cmd.IsSet("cert"):
+	case f.key != nil && f.certificate == nil:
 		return nil, errors.New("--cert-key needs --cert, the certificate that belongs to the key")
-	case !cmd.IsSet("cacert") && !cmd.IsSet("cert"):
+	case f.authorities == nil && f.certificate == nil:
 		return nil, nil
 	}
 	config = &tls.Config{MinVersion: tls.VersionTLS12}
-	if cmd.IsSet("cacert") {
-		authorities, err := readPEM(cmd, "cacert")
-		if err != nil {
-			return nil, err
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM([]byte(authorities)) {
-			return nil, errors.New("--cacert: the file has no certificate in PEM format")
-		}
+	if config.RootCAs, err = f.readAuthorities(); err != nil {
+		return nil, err
 	}
-	if cmd.IsSet("cert") {
-		certificate, err := readCertificate(cmd)
-		if err != nil {
-			return nil, err
-		}
-		// Go withholds Config.Certificates from a server that trusts other authorities. The server would
-		// then report that the certificate is missing.
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }
-	}
-	return config, nil
+	config.GetClientCertificate, err = f.readCertificate()
+	return config, err
 }
 
-func readCertificate(cmd *cli.Command) (none tls.Certificate, err error) {
-	chain, err := readPEM(cmd, "cert")
+// readAuthorities returns nil without --cacert.
+func (f files) readAuthorities() (*x509.CertPool, error) {
+	if f.authorities == nil {
+		return nil, nil
+	}
+	text, err := f.authorities.readPEM()
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM([]byte(text)) {
+		return nil, errors.New("--cacert: the file has no certificate in PEM format")
+	}
+	return pool, nil
+}
+
+// A certificateFunc is GetClientCertificate of a tls.Config. Go withholds Config.Certificates from a server that trusts
+// other authorities. The server would then report that the certificate is missing.
+type certificateFunc = func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
+
+// readCertificate returns nil without --cert.
+func (f files) readCertificate() (certificateFunc, error) {
+	if f.certificate == nil {
+		return nil, nil
+	}
+	chain, err := f.certificate.readPEM()
 	key, keyFlag := chain, "--cert"
-	if err == nil && cmd.IsSet("cert-key") {
+	if err == nil && f.key != nil {
 		keyFlag = "--cert-key"
-		key, err = readPEM(cmd, "cert-key")
+		key, err = f.key.readPEM()
 	}
 	switch {
 	case err != nil:
-		return none, err
+		return nil, err
 	case !strings.Contains(chain, "BEGIN CERTIFICATE-"):
-		return none, errors.New("--cert: the file has no certificate in PEM format")
+		return nil, errors.New("--cert: the file has no certificate in PEM format")
 	case !strings.Contains(key, "PRIVATE KEY-"):
-		return none, errors.New(keyFlag + ": the file has no private key in PEM format: name the key's file with --cert-key")
+		return nil, errors.New(keyFlag + ": the file has no private key in PEM format: name the key's file with --cert-key")
 	case strings.Contains(key, "BEGIN ENCRYPTED "), strings.Contains(key, "4,ENCRYPTED"):
-		return none, errors.New(keyFlag + ": the private key is encrypted: decrypt it, as with openssl pkey")
+		return nil, errors.New(keyFlag + ": the private key is encrypted: decrypt it, as with openssl pkey")
 	}
 	certificate, err := tls.X509KeyPair([]byte(chain), []byte(key))
 	if err != nil {
-		return none, errors.New("--cert: " + strings.TrimPrefix(err.Error(), "tls: "))
+		return nil, errors.New("--cert: " + strings.TrimPrefix(err.Error(), "tls: "))
 	}
-	return certificate, nil
+	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }, nil
 }
 
-func readPEM(cmd *cli.Command, flag string) (string, error) {
-	text, err := readFile(cmd, flag, 4<<20)
+// readPEM refuses a file that has changed and ends inside a block. Go would use the blocks before that one, and so a
+// half-written file would lack an authority or a part of its chain.
+func (f *file) readPEM() (string, error) {
+	text, err := f.read(4 << 20)
+	if err == nil && text != *f.first && endsInBlock(text) {
+		err = errors.New("--" + f.flag + ": the file is incomplete")
+	}
 	return strings.ReplaceAll(text, input.ByteOrderMark, ""), err // files that were joined have several
+}
+
+func endsInBlock(text string) bool {
+	const begin = "-----BEGIN"
+	block, rest := pem.Decode([]byte(strings.ReplaceAll(text, input.ByteOrderMark, "")))
+	for block != nil {
+		block, rest = pem.Decode(rest)
+	}
+	lastLine := string(rest[bytes.LastIndexByte(rest, '\n')+1:])
+	isCutBegin := lastLine != "" && strings.HasPrefix(begin, lastLine)
+	return isCutBegin || bytes.Contains(rest, []byte(begin))
 }
 
 // secure adds the certificates to the settings that go-redis has made of a URL, if that uses TLS.
@@ -85,19 +111,31 @@ func (c credentials) secure(config *tls.Config) {
 
 type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// dialByEitherName returns a dialer for the servers of a Cluster or of Sentinels, or nil without TLS.
-// A server's certificate may have the first host of the URL, which is all that go-redis accepts, or
-// the server's own address.
-func dialByEitherName(config *tls.Config, timeout time.Duration) dialer {
+// dialTLS returns a dialer that uses the current certificates, or nil without TLS.
+func (c credentials) dialTLS(config *tls.Config, timeout time.Duration) dialer {
 	if config == nil {
 		return nil
 	}
 	const goRedisDefault = 5 * time.Second
-	timeout = cmp.Or(timeout, goRedisDefault)
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		current := config.Clone()
+		if c.renewTLS != nil {
+			c.renewTLS(current)
+		}
+		return redis.NewDialer(&redis.Options{TLSConfig: current, DialTimeout: cmp.Or(timeout, goRedisDefault)})(ctx, network, addr)
+	}
+}
+
+// dialByEitherName returns a dialer for the servers of a Cluster or of Sentinels, or nil without TLS.
+// A server's certificate may have the first host of the URL, which is all that go-redis accepts, or
+// the server's own address.
+func (c credentials) dialByEitherName(config *tls.Config, timeout time.Duration) dialer {
+	if config == nil {
+		return nil
+	}
 	nameless := config.Clone()
 	nameless.ServerName = ""
-	byFirstHost := redis.NewDialer(&redis.Options{TLSConfig: config, DialTimeout: timeout})
-	byAddress := redis.NewDialer(&redis.Options{TLSConfig: nameless, DialTimeout: timeout})
+	byFirstHost, byAddress := c.dialTLS(config, timeout), c.dialTLS(nameless, timeout)
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := byFirstHost(ctx, network, addr)
 		if _, otherName := errors.AsType[x509.HostnameError](err); otherName {
