@@ -23,6 +23,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
@@ -34,11 +35,15 @@ import (
 // Several clients of one server are accepted, for tests: locking works, and does not survive the loss of
 // that server. [distlock.Locker.Check] reports them.
 //
-// New returns [distlock.ErrInvalidArgument] for an empty list, a nil client, a client given twice, a
-// multi-database client, and a bad field of cfg.
+// New returns [distlock.ErrInvalidArgument] for an empty list, more than 512 clients, a nil client, a
+// client given twice, a multi-database client, and a bad field of cfg.
 func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
 	if len(clients) == 0 {
 		return nil, fmt.Errorf("%w: clients is empty: give one client for each independent master", distlock.ErrInvalidArgument)
+	}
+	if len(clients) > majority.MaxNodes {
+		return nil, fmt.Errorf("%w: there are %d clients, but the limit is %d: three or five independent masters are enough",
+			distlock.ErrInvalidArgument, len(clients), majority.MaxNodes)
 	}
 	examined := transport.OfAll(clients...)
 	for i, client := range clients {

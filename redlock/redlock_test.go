@@ -23,6 +23,7 @@ func TestNewRejectsInvalidQuorums(t *testing.T) {
 		text    string
 	}{
 		"no client":      {nil, distlock.Config{}, "empty"},
+		"too many":       {make([]redis.UniversalClient, 513), distlock.Config{}, "513 clients, but the limit is 512"},
 		"a nil client":   {[]redis.UniversalClient{client, nil, other}, distlock.Config{}, "clients[1] is nil"},
 		"a nil pointer":  {[]redis.UniversalClient{client, (*redis.Client)(nil)}, distlock.Config{}, "clients[1] is nil"},
 		"a client twice": {[]redis.UniversalClient{client, other, client}, distlock.Config{}, "clients[0] and clients[2]"},

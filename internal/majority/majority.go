@@ -4,3 +4,7 @@ package majority
 
 // Of returns the size of the smallest majority of n nodes. Any two majorities share a node.
 func Of(n int) int { return n/2 + 1 }
+
+// MaxNodes is the largest number of nodes. Real quorums have three to seven, and the connections of
+// each node take about a megabyte.
+const MaxNodes = 512

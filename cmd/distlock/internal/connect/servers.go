@@ -90,6 +90,9 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		return s, err
 	}
 	addresses, incomplete := from.addresses()
+	if err := checkCount(len(addresses)); err != nil {
+		return s, fmt.Errorf("%s: %w", s.name, err)
+	}
 	s.urls = make([]*url.URL, len(addresses))
 	// In rediss://a:1,b:2 the scheme is meant for both, and b must not get the password in the clear.
 	secure := s.tls != nil || slices.ContainsFunc(addresses, hasTLSScheme)

@@ -44,7 +44,11 @@ func parseURL(k kind, address string, secure bool) (*url.URL, error) {
 	if err := checkServer(k, u); err != nil {
 		return nil, err
 	}
-	return u, checkOptions(k, u)
+	if err := checkOptions(k, u); err != nil {
+		return nil, err
+	}
+	u.RawQuery = withUsefulSizes(u.RawQuery)
+	return u, nil
 }
 
 var variable = regexp.MustCompile(`\$[{(A-Za-z_]|%\w\w+%`)
@@ -124,13 +128,11 @@ func checkOptions(k kind, u *url.URL) error {
 			}
 		}
 	}
+	if k == sentinels { // go-redis asks all Sentinels at once, but the servers of a Cluster one by one.
+		return checkCount(1 + len(options["addr"]))
+	}
 	return nil
 }
-
-// maxSize bounds what go-redis allocates in advance.
-const maxSize = 16 << 20
-
-var isSize = regexp.MustCompile(`_(size|conns|dials)$`).MatchString
 
 var invalidOption = regexp.MustCompile(
 	`^redis: (invalid [a-zA-Z_]+ (?:number|duration|boolean)|invalid URL path|empty unix socket path)`)
