@@ -44,7 +44,7 @@ Severities:
           something is slow, or could not be verified
 
 Exit codes:
-  0   nothing is unsafe; without --strict, there may still be a risk or an outage
+  0   nothing is unsafe; without --strict, there may be a risk or an outage
   1   something is unsafe, or with --strict risky
   64  usage: a flag is missing or wrong
   69  unavailable: no server answered`,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -75,7 +76,7 @@ func TestStatusOfAHeldKey(t *testing.T) {
 	require.Equal(t, "held", report["state"])
 	require.Equal(t, true, report["locked"])
 	require.Equal(t, "another", report["token"])
-	require.InDelta(t, 42, report["fencing_token"], 0)
+	require.Zero(t, report["fencing_token"], "the counter is that of an earlier owner")
 	require.InDelta(t, time.Hour.Milliseconds(), report["remaining_ms"], float64(testTimeout.Milliseconds()))
 	require.Equal(t, []string{"held", "free", "held"}, nodeStates(report))
 	first := report["nodes"].([]any)[0].(map[string]any)
@@ -85,10 +86,32 @@ func TestStatusOfAHeldKey(t *testing.T) {
 
 	require.Regexp(t, `(?m)^state +held$`, text)
 	require.Regexp(t, `(?m)^token +another$`, text)
-	require.Regexp(t, `(?m)^fencing token +42$`, text)
+	require.Regexp(t, `(?m)^note +another library .* list leaves it out$`, text)
 	require.Regexp(t, `(?m)^remaining +(1h0m|59m)`, text)
 	require.Regexp(t, `(?m)^127\.0\.0\.1:\d+ +held +(1h0m|59m)`, text)
 	require.Regexp(t, `(?m)^127\.0\.0\.1:\d+ +free +- `, text)
+}
+
+func TestStatusHasTheFencingTokenOfTheOwner(t *testing.T) {
+	nodes := startNodes(t, 1)
+	h := acquire(t, newLocker(t, nodes[0], "web-7"), "job")
+	report, text, _ := statusOf(t, nodes...)
+	require.InDelta(t, h.FencingToken(), report["fencing_token"], 0)
+	require.Regexp(t, fmt.Sprintf(`(?m)^fencing token +%d$`, h.FencingToken()), text)
+	require.NotContains(t, text, "note")
+}
+
+func TestStatusNamesACompanionKeyThatStopsLocks(t *testing.T) {
+	for key, want := range map[string]string{
+		"{job}:fence":   "for processes with fencing tokens: .*{job}:fence.*first stop .* then delete it",
+		"{job}:success": "for jobs of --once: .*{job}:success.*delete",
+	} {
+		nodes := startNodes(t, 1)
+		require.NoError(t, nodes[0].Set(key, "data"))
+		report, text, _ := statusOf(t, nodes...)
+		require.Regexp(t, "no new locks .*"+want, text)
+		require.Len(t, report["nodes"].([]any)[0].(map[string]any)["bad_keys"], 1)
+	}
 }
 
 func TestStatusOfAKeyOnOneNode(t *testing.T) {

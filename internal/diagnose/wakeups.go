@@ -35,7 +35,8 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 	var steps sync.WaitGroup
 	steps.Go(func() { w.queue = p.tryQueue(ctx) })
 	steps.Go(func() {
-		if w.publish = p.publish(ctx, channel); w.publish != nil {
+		w.publish = p.publish(ctx, channel)
+		if w.publish != nil {
 			return
 		}
 		if err := p.eval(ctx, "return redis.call('PUBLISH', '"+channel+"', '')", p.key); remedy.IsRefusedCommand(err) {

@@ -1,6 +1,7 @@
 package quorum_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -26,6 +27,29 @@ func TestInspectReturnsTheFencingTokenAfterRepairs(t *testing.T) {
 		status, err := l.Inspect(background, "k")
 		require.NoError(t, err)
 		require.Equal(t, h.FencingToken(), status.FencingToken)
+		require.NoError(t, h.Release(background))
+	})
+}
+
+func TestAWrongFencingTokenOfAResumedLeaseStopsNoLaterOwner(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		l := r.locker(generous)
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		r.requireEverywhere(h)
+		info := h.Info()
+		info.FencingToken = math.MaxInt64
+		h, err = l.Resume(background, info)
+		require.NoError(t, err)
+		for node := range 2 {
+			r.servers[node].Do("DEL", "k", "{k}:fence")
+			require.NoError(t, h.Extend(background, 0))
+			r.servers[node].Await(func() bool { return r.value(node) == h.Token() })
+		}
+		require.NoError(t, h.Release(background))
+		h, err = l.Acquire(background, "k")
+		require.NoError(t, err)
 		require.NoError(t, h.Release(background))
 	})
 }

@@ -1,0 +1,84 @@
+//go:build integration && unix
+
+package main
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+func TestEachCommandNamesTheWayOutOfAMistypedGuard(t *testing.T) {
+	t.Parallel()
+	const marker = "shop:distlock:guard:1"
+	const wayOut = `(?s)30h.*first\s+stop.*then\s+delete\s+the\s+key\s+"` + marker
+	master := redistest.Start(t)
+	redistest.Start(t).Follow(master)
+	server := args("--node", master.Addr(), "--min-replicas", "1")
+	wrong := args(server, "--key", "shop:long:export", "--failover-guard", "30h")
+	right := args(server, "--key", "shop:order", "--ttl", "3s", "--failover-guard", "3s")
+
+	_, stderr := runUnderLock(t, wrong, "true").endsWith(exit.Unavailable)
+	require.Regexp(t, `shares its guard with the other keys under "shop:".*--guard-prefix`, stderr)
+	_, stderr = runUnderLock(t, right, "true").endsWith(exit.Unavailable)
+	require.Regexp(t, wayOut, stderr)
+	require.NotContains(t, stderr, "--wait")
+	status := newGuardedJob(t, "--node", master.Addr(), "--key", "shop:order").status
+	require.Regexp(t, wayOut, status())
+	require.Regexp(t, wayOut, status("--min-replicas", "1", "--failover-guard", "3s"))
+	stdout, _ := startSession(t, binary, args("check", right, "--strict")...).endsWith(exit.False)
+	require.Regexp(t, "(?s)risky.*"+wayOut, fmt.Sprint(stdout))
+
+	master.Do("DEL", marker)
+	_, stderr = runUnderLock(t, args(wrong, "--guard-prefix", "shop:long:"), "true").endsWith(exit.Unavailable)
+	require.NotContains(t, stderr, "shares its guard")
+	runUnderLock(t, args(right, "--wait", "1m"), "true").endsWith(0)
+}
+
+func TestARunNamesTheWayOutOfAMistypedPeriod(t *testing.T) {
+	t.Parallel()
+	const wayOut = "first correct it .* then free the key with distlock release"
+	nodes := startNodes(t, 3)
+	runUnderLock(t, args(flags(nodes), "--once", "12d"), "true").endsWith(0)
+
+	_, stderr := runUnderLock(t, args(flags(nodes), "--once", "12h"), "false").endsWith(0)
+	require.Regexp(t, "(?s)warning: job is skipped for another 28.*"+wayOut, stderr)
+	for _, silent := range [][]string{{"--once", "12d"}, {"--once", "11d"}, {"--once", "12h", "--quiet"}} {
+		_, stderr = runUnderLock(t, args(flags(nodes), silent), "false").endsWith(0)
+		require.Empty(t, stderr)
+	}
+	_, stderr = runUnderLock(t, flags(nodes), "false").endsWith(exit.Held)
+	require.Regexp(t, wayOut, stderr)
+	require.NotRegexp(t, "held|refused|--wait", stderr)
+	_, text, _ := statusOf(t, nodes...)
+	require.Regexp(t, wayOut, text)
+}
+
+func TestAHeldKeyDoesNotReadLikeARefusedConnection(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 1)
+	lockAsOther(t, nodes...)
+	_, stderr := runUnderLock(t, flags(nodes), "false").endsWith(exit.Held)
+	require.NotContains(t, stderr, "refused")
+	require.Regexp(t, "(?s)--wait.*longer than this run's --ttl.*distlock release", stderr)
+	_, stderr = runUnderLock(t, args(flags(nodes), "--ttl", "1h"), "false").endsWith(exit.Held)
+	require.NotContains(t, stderr, "distlock release")
+}
+
+func TestNoFencingServesAServerWithoutTIME(t *testing.T) {
+	t.Parallel()
+	job := args("--node", redistest.Start(t, "--rename-command", "TIME", "").Addr(), "--key", "job")
+	_, stderr := runUnderLock(t, job, "true").endsWith(exit.Unavailable)
+	require.Contains(t, stderr, "--no-fencing")
+	stdout, _ := startSession(t, binary, args("check", job)...).endsWith(exit.False)
+	require.Contains(t, fmt.Sprint(stdout), "--no-fencing")
+
+	startSession(t, binary, args("check", job, "--no-fencing")...).endsWith(0)
+	inner := args(binary, "run", job, "--no-fencing", "--", "sh", "-c", "echo ${DISTLOCK_FENCING_TOKEN-unset}")
+	stdout, _ = startSession(t, "env", args("DISTLOCK_FENCING_TOKEN=7", inner)...).endsWith(0)
+	require.Equal(t, []string{"unset"}, stdout)
+}
