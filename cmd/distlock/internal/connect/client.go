@@ -58,6 +58,10 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		}
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
 		t.secure(opts.TLSConfig)
+		if len(t.urls) > manyNodes {
+			opts.PoolSize, opts.PipelinePoolSize = smallPool, smallPool
+			opts.PipelineReadBufferSize, opts.PipelineWriteBufferSize = usefulBuffer, usefulBuffer
+		}
 		opts.Dialer = t.dialTLS(opts.TLSConfig, opts.DialTimeout)
 		return t.newServerClient(opts), opts.Addr, nil
 	}

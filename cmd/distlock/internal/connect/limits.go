@@ -12,8 +12,15 @@ import (
 
 // This file bounds the memory that a list of servers can make go-redis allocate.
 
-// maxSize is the largest size of a pool or a buffer that a URL may have.
-const maxSize = 16 << 20
+const (
+	maxSize      = 16 << 20 // the largest size of a pool or a buffer that a URL may have
+	usefulBuffer = 32 << 10 // the default of go-redis, outside of pipelines
+
+	// The pools of a server that hangs fill up, and then take several megabytes. So each of more than
+	// manyNodes servers gets small ones.
+	manyNodes = 64
+	smallPool = 4
+)
 
 var isSize = regexp.MustCompile(`_(size|conns|dials)$`).MatchString
 
@@ -22,8 +29,8 @@ var isSize = regexp.MustCompile(`_(size|conns|dials)$`).MatchString
 var usefulSizes = map[string]int{
 	"pool_size":         256,
 	"min_idle_conns":    2,
-	"read_buffer_size":  32 << 10,
-	"write_buffer_size": 32 << 10,
+	"read_buffer_size":  usefulBuffer,
+	"write_buffer_size": usefulBuffer,
 }
 
 // withUsefulSizes applies usefulSizes to the options of a URL, and to their twins for the pool of pipelines. It keeps the
