@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -43,6 +44,7 @@ type job struct {
 	// The rest is set by run.
 	say         func(text string)
 	conn        *connect.Conn
+	sawLongKey  atomic.Bool  // a server had the key for clearly longer than --once
 	outer       []outerLease // those that may still be held
 	nestedErr   error        // why this run cannot get the lock inside an outer run, or nil
 	releaseErr  error        // of the latest release, which Once does not return

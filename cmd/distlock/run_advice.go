@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,12 +51,22 @@ func (j *job) sharedGuardNote() string {
 		"if their guard is shorter, give this run a --guard-prefix of its own"
 }
 
-// warnOfLongPeriod is a hook for Trace.Attempt. A run that is skipped writes nothing under cron, so one wrong
+// noteLongKey is a hook for Trace.Vote. It spares an ordinary skipped run the request of warnOfLongPeriod.
+func (j *job) noteLongKey(e distlock.Event) {
+	if e.Vote.Outcome == distlock.Refused && isClearlyLonger(e.Vote.Remaining, j.once) {
+		j.sawLongKey.Store(true)
+	}
+}
+
+// warnOfLongPeriod is called after a run was skipped. Such a run writes nothing under cron, so one wrong
 // --once would otherwise stop the job on all machines unnoticed.
-func (j *job) warnOfLongPeriod(e distlock.Event) {
-	if left := keptFor(e.Err); errors.Is(e.Err, distlock.ErrCompleted) && isClearlyLonger(left, j.once) {
+func (j *job) warnOfLongPeriod(ctx context.Context) {
+	if !j.sawLongKey.Load() {
+		return
+	}
+	if st, _ := j.conn.Inspect(ctx, j.Key); st.Completed && isClearlyLonger(st.Remaining, j.once) {
 		j.say(fmt.Sprintf("warning: %s is skipped for another %v, although --once is %v: its last run had a longer period\n%s",
-			output.Quote(j.Key), left.Round(time.Second), j.once, wording.EndThePeriod))
+			output.Quote(j.Key), st.Remaining.Round(time.Second), j.once, wording.EndThePeriod))
 	}
 }
 

@@ -36,8 +36,11 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	if signaled := stopSignals(); signaled != nil {
 		return signaled
 	}
-	if !ran && err == nil && j.explains() {
-		j.say(output.Skipped(ctx, j.Key, j.conn.Inspect))
+	if !ran && err == nil {
+		if j.explains() {
+			j.say(output.Skipped(ctx, j.Key, j.conn.Inspect))
+		}
+		j.warnOfLongPeriod(ctx)
 	}
 	if !ran {
 		return j.refused(j.acquireError(err))

@@ -8,7 +8,7 @@ import (
 )
 
 // trace returns the hooks that observe the wait for the lock, and its release. They run after j.conn is set, and
-// except for Warning on the goroutine that waits.
+// except for Vote and Warning on the goroutine that waits.
 func (j *job) trace() *distlock.Trace {
 	var latest error // of the attempts
 	trace := output.ReportOutage(func(text string) {
@@ -26,7 +26,8 @@ func (j *job) trace() *distlock.Trace {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)
 	}
 	if j.once > 0 && !j.quiet {
-		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say), j.warnOfLongPeriod)
+		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say))
+		trace.Vote = j.noteLongKey
 	}
 	trace.Attempt = func(e distlock.Event) {
 		latest = e.Err
