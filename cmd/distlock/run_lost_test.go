@@ -133,7 +133,7 @@ func TestTheLeaseIsRenewedWhileTheCommandRuns(t *testing.T) {
 
 func TestTheLeaseEndsEarlyEnoughForTheCommandToStop(t *testing.T) {
 	t.Parallel()
-	for name, j := range map[string]job{
+	for name, j := range map[string]*job{
 		"plain": {permits: 1}, "wait": {permits: 1, wait: time.Hour}, "keep": {permits: 1, keep: true},
 		"permits": {permits: 2}, "shared": {shared: true}, "once": {once: time.Hour},
 	} {

@@ -27,7 +27,11 @@ func (j *job) trace() *distlock.Trace {
 	}
 	if j.once > 0 && !j.quiet {
 		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say))
-		trace.Vote = j.noteLongKey
+		noteOutage := trace.Vote
+		trace.Vote = func(e distlock.Event) {
+			noteOutage(e)
+			j.noteLongKey(e)
+		}
 	}
 	trace.Attempt = func(e distlock.Event) {
 		latest = e.Err
