@@ -105,7 +105,9 @@ func TestARunFollowsItsPasswordItsAuthoritiesAndItsCertificate(t *testing.T) {
 			d.reconnect() // The servers do not know it yet.
 			d.do("ACL", "SETUSER", "app", ">second")
 			d.reconnect()
-			d.do("ACL", "SETUSER", "app", "<first")
+			d.do("ACL", "SETUSER", "app", "<second") // as after a restart
+			d.reconnect()
+			d.do("ACL", "SETUSER", "app", ">second", "<first")
 			d.reconnect()
 			d.write(d.password, "thi")
 			d.reconnect()

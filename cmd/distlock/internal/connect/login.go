@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -13,10 +14,12 @@ import (
 
 // A login follows the password file for one server, or for all Sentinels.
 //
-// Nothing in a password shows whether it is half written, or has reached the file before the server. So the last
-// good password is the last one that the server has accepted, and it stays in use while the server refuses the new one.
+// Nothing in a password shows whether it is half written, or has reached the file before the server. A server
+// may also forget a new password, in a restart or a failover. So while it refuses the file's password, the login uses
+// the last one that it has accepted, or else the first.
 type login struct {
 	user     string
+	first    string
 	current  func() string
 	accepted atomic.Pointer[string]
 }
@@ -26,24 +29,28 @@ func (c credentials) newLogin(user, password string) *login {
 	if c.currentPassword == nil || password != c.password {
 		return nil
 	}
-	l := &login{user: user, current: c.currentPassword}
+	l := &login{user: user, first: password, current: c.currentPassword}
 	l.accepted.Store(&password)
 	return l
 }
 
-// choose returns the password for a new connection. If the file has changed, try must log in with its content.
+// choose returns the password for a new connection. Once the file has changed, it calls try, which must log in.
 func (l *login) choose(try func(password string) error) string {
-	password, earlier := l.current(), *l.accepted.Load()
-	if password == earlier {
-		return password
+	passwords := slices.Compact([]string{l.current(), *l.accepted.Load(), l.first})
+	if len(passwords) == 1 {
+		return passwords[0]
 	}
-	switch err := try(password); {
-	case err == nil:
-		l.accepted.Store(&password)
-	case transport.IsAnswer(err):
-		return earlier
+	for _, password := range passwords {
+		err := try(password)
+		if err == nil {
+			l.accepted.Store(&password)
+			return password
+		}
+		if !transport.IsAnswer(err) {
+			break
+		}
 	}
-	return password
+	return passwords[0]
 }
 
 // provider returns the CredentialsProvider of a client, or nil if l is nil. options returns the options of that client,
@@ -84,6 +91,7 @@ func (c credentials) followOnSentinels(opts *redis.FailoverOptions) {
 	}
 	name := opts.ClientName // A connection can get its name only after the login.
 	opts.SentinelUsername, opts.SentinelPassword, opts.SentinelAuthEmptyPassword, opts.ClientName = "", "", false, ""
+	opts.DisableIdentity = true // saves the round trip that this login adds
 	opts.OnConnect = func(ctx context.Context, conn *redis.Conn) (err error) {
 		if isMaster := strings.Contains(conn.String(), transport.SentinelAddr); !isMaster {
 			logIn := func(password string) error { return l.authenticate(ctx, conn, password) }

@@ -49,8 +49,9 @@ func Glossary() wording.Glossary {
 		wording.SetLogin: "give it in --password-file or DISTLOCK_PASSWORD, " +
 			"or before the host, as in redis://:password@host; behind Sentinels, the master's goes in &password=...",
 
-		wording.CheckServerName:   "use one of its names in the URL",
-		wording.TrustAuthority:    "give the CA certificate with --cacert; if the CA has changed, add the new one to that file",
+		wording.CheckServerName: "use one of its names in the URL",
+		wording.TrustAuthority: "give the CA certificate with --cacert; " +
+			"if the CA has changed, add the new one to that file, and renew any --cert too",
 		wording.ClientCertificate: "--cert and --cert-key",
 		wording.EnableTLS:         "use rediss:// instead of redis://",
 		wording.DisableTLS:        "use redis:// instead of rediss://",
