@@ -21,13 +21,14 @@ import (
 func (j *job) adviceFor(err error) (lines string) {
 	switch {
 	case errors.Is(err, distlock.ErrCompleted): // The error has the way out, and a wait would only repeat the job.
-	case errors.Is(err, distlock.ErrHeld) && !j.keep:
-		if j.wait == 0 && j.once == 0 {
+	case errors.Is(err, distlock.ErrHeld):
+		if j.wait == 0 && j.once == 0 && !j.keep {
 			lines += "\nto wait for the lock, use --wait TIME"
 		}
-		if isClearlyLonger(keptFor(err), j.Config.TTL) {
-			lines += "\nthat lease is longer than this run's --ttl; if its owner is dead, " +
-				"free the key with distlock release and the token that distlock status shows"
+		hasName := func(v distlock.Vote) bool { return v.Owner != "" } // Any other key may be a program's data.
+		if isClearlyLonger(keptFor(err), j.Config.TTL) && slices.ContainsFunc(votesOf(err), hasName) {
+			lines += "\nthat lease is longer than this run's --ttl; if its TTL is a mistake, first stop its owner, " +
+				"and then free the key with distlock release and the token that distlock status shows"
 		}
 	case isInOwnGuard(err):
 		if j.wait <= j.Config.FailoverGuard {
@@ -38,9 +39,9 @@ func (j *job) adviceFor(err error) (lines string) {
 	return lines
 }
 
-// sharedGuardNote returns a line that says whom the guard of this run delays, unless the operator has chosen that.
+// sharedGuardNote returns a line that says whom a long guard of this run delays, unless the operator has chosen that.
 func (j *job) sharedGuardNote() string {
-	if j.guardPrefixSet {
+	if j.guardPrefixSet || j.Config.FailoverGuard <= remedy.LongGuard {
 		return ""
 	}
 	others := "all keys without a prefix"
@@ -48,7 +49,7 @@ func (j *job) sharedGuardNote() string {
 		others = "the other keys under " + output.QuoteAlways(j.GuardPrefix)
 	}
 	return "\nthis run shares its guard with " + others + ", which may have to wait as long; " +
-		"if their guard is shorter, give this run a --guard-prefix of its own"
+		"if this guard is intended, and no process with a shorter one locks this key, give this run a --guard-prefix of its own"
 }
 
 // noteLongKey is a hook for Trace.Vote. It spares an ordinary skipped run the request of warnOfLongPeriod.

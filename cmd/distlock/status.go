@@ -44,6 +44,8 @@ With run --permits, the state is that of permit 0, and a table has the others.
 "last success" is left out for an old run, which still counts for its period.
 "held for" is the age of the lease, by its fencing token and the server's time.
 It is left out for readers, completed jobs and leases without a fencing token.
+But if a run with --no-fencing follows one with a fencing token, status shows
+that earlier token and its age for some minutes.
 
 "no new locks" says that a master is within its failover guard, has too few
 replicas, or has other data in a key that the lock needs. "warning" says that

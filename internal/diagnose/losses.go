@@ -119,7 +119,7 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	case loss == deployment.Nothing || s.info["aof_enabled"] == "": // checkHidden reports the second
 		return nil
 	case s.fsyncErr != nil:
-		return unreadable("the setting appendfsync", "CONFIG GET", s.fsyncErr, "grant +config|get, or "+byHand)
+		return unreadable("the setting appendfsync", "CONFIG GET", s.fsyncErr, allow("config|get", s.fsyncErr)+", or "+byHand)
 	case !s.isVolatile():
 		return finding(distlock.Advice, "the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	}

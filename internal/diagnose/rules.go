@@ -82,7 +82,8 @@ func unreadable(what, command string, err error, remedy string) *distlock.Findin
 // allow returns the advice that makes a server accept a command, which it has refused with err.
 func allow(command string, err error) string {
 	if remedy.IsRefusedCommand(err) {
-		return "enable " + strings.ToUpper(command) + " (see rename-command)"
+		name, _, _ := strings.Cut(command, "|")
+		return "enable " + strings.ToUpper(name) + " (see rename-command)"
 	}
 	return "grant +" + command
 }

@@ -80,7 +80,7 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 		why = fmt.Sprintf("another process has stored that time in the key %q, so it applies instead of %v; %s", g.marker, own, why)
 	}
 	reply.Err = fmt.Errorf("%w of %v: %s", kind, length, why)
-	if cmp.Or(reply.VotesIn, length) > own { // Otherwise a new guard would end no sooner.
+	if cmp.Or(reply.VotesIn, length) > cmp.Or(own, remedy.LongGuard) { // Otherwise a new guard would end no sooner.
 		reply.Err = &remedy.Error{Err: reply.Err, Remedy: remedy.ForStoredGuard(g.marker)}
 	}
 	return reply, true

@@ -60,8 +60,8 @@ const AllowCommand = "allow it (see rename-command in the server's configuration
 
 var (
 	withoutFencing = wording.Messagef("if nothing checks fencing tokens, set %s", wording.NoFencing)
-	withoutGuard   = wording.Messagef("turn on appendonly with appendfsync always, set %s to the number of replicas, "+
-		"and only then leave the guard out", wording.MinReplicas)
+	withoutGuard   = wording.Messagef("turn on appendonly and appendfsync always, first with CONFIG SET; "+
+		"set %s to the number of replicas; wait for the longest TTL; and only then leave the guard out", wording.MinReplicas)
 )
 
 // neededBy says what fails without a command, for those that have no remedy of their own.

@@ -1,16 +1,25 @@
 package remedy
 
-import "github.com/lilith/distlock/internal/wording"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/wording"
+)
 
 // This file has the ways out of a value that one process has stored, and that stops the others.
 
 // ForForeignKey is the remedy for a key that another program has set.
 var ForForeignKey = say("%s, or if that program has stopped and does not need the key, delete it", wording.UseAnotherKey)
 
+// LongGuard is the time above which a failover guard may well be a mistake, where there is no other to compare it with.
+const LongGuard = time.Minute
+
 // ForStoredGuard is the remedy for a failover guard that another process has stored in the key marker. The order
 // matters: while that process runs, it may have a lease that the master has lost, and it stores its guard again.
+// The marker has only the longest guard, so a wrong one may hide another that is needed.
 func ForStoredGuard(marker string) Remedy {
-	return say("if that time is a mistake, first stop or correct every process that has it, and wait until its work has ended; "+
-		"only then delete the key %q on this master, which starts the guard again. If the time is intended, wait. "+
-		"A job that shares no key with the others can have a guard of its own: see --guard-prefix in docs/failover.md", marker)
+	return say("if that time is a mistake, first stop every process that has it, and correct its setting; "+
+		"wait until its work has ended, and for the longest TTL of the other processes; "+
+		"only then delete the key %q on this master, which starts the guard again. "+
+		"docs/mistakes.md has the steps, and says when a long job needs --guard-prefix", marker)
 }
