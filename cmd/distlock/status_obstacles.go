@@ -24,9 +24,9 @@ import (
 type obstacles struct {
 	Guard    *guardReport    `json:"failover_guard,omitempty"`
 	Replicas *replicasReport `json:"missing_replicas,omitempty"`
-	BadKeys  []string        `json:"bad_keys,omitempty"` // a text for each companion key that has other data
-	Warning  string          `json:"warning,omitempty"`  // the failover guard does not protect
-	Note     string          `json:"note,omitempty"`     // about a guard that may be out of use, or cannot be read
+	BadKey   string          `json:"bad_key,omitempty"` // about a companion key that has other data
+	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
+	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
 }
 
 type guardReport struct {
@@ -63,43 +63,37 @@ func (o obstacles) writeText(w io.Writer, server string) {
 		line("no new locks", under(r.Condition,
 			fmt.Sprintf("this master has %d of %d replicas, which must confirm each lock and renewal", r.Working, r.Needed)))
 	}
-	for _, text := range o.BadKeys {
-		line("no new locks", text)
-	}
+	line("no new locks", o.BadKey)
 	line("warning", o.Warning)
 	line("note", o.Note)
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
 func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration) []obstacles {
-	found, bad := make([]obstacles, len(conn.Clients)), make([][]string, len(conn.Clients))
+	found, bad := make([]obstacles, len(conn.Clients)), make([]string, len(conn.Clients))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
 		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard) })
-		servers.Go(func() { bad[i] = badKeys(ctx, client, t) })
+		servers.Go(func() { bad[i] = badKey(ctx, client, t) })
 	}
 	servers.Wait()
 	for i := range found {
-		found[i].BadKeys = bad[i]
+		found[i].BadKey = bad[i]
 	}
 	return found
 }
 
-// badKeys describes the companion keys whose content makes a server reject the lock.
-func badKeys(ctx context.Context, client redis.UniversalClient, t *connect.Target) (texts []string) {
-	for _, user := range []struct {
-		condition    string
-		needsSuccess bool
-	}{{"for processes with fencing tokens", false}, {"for jobs of --once", true}} {
-		call := node.InspectCompanion(t.Request(distlock.Request{Key: t.Key, NeedsSuccess: user.needsSuccess}))
-		switch err := askAll(ctx, []redis.UniversalClient{client}, call)[0].Err; {
-		case redis.HasErrorPrefix(err, "WRONGTYPE"):
-			texts = append(texts, under(user.condition, onOneLine(err)))
-		case err != nil:
-			return texts // The server's own line has the error.
-		}
+// badKey describes the first companion key whose content makes a server reject the lock, or returns "".
+func badKey(ctx context.Context, client redis.UniversalClient, t *connect.Target) string {
+	call := node.InspectCompanion(t.Request(distlock.Request{Key: t.Key}))
+	switch err := askAll(ctx, []redis.UniversalClient{client}, call)[0].Err; {
+	case !redis.HasErrorPrefix(err, "WRONGTYPE"):
+		return "" // The server's own line has any other error.
+	case strings.Contains(err.Error(), "holds no fencing counter"):
+		return under("for processes with fencing tokens", onOneLine(err))
+	default:
+		return under("for jobs of --once", onOneLine(err))
 	}
-	return texts
 }
 
 // onOneLine returns the text of an error for a cell of a table.

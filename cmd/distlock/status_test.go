@@ -110,7 +110,7 @@ func TestStatusNamesACompanionKeyThatStopsLocks(t *testing.T) {
 		require.NoError(t, nodes[0].Set(key, "data"))
 		report, text, _ := statusOf(t, nodes...)
 		require.Regexp(t, "no new locks .*"+want, text)
-		require.Len(t, report["nodes"].([]any)[0].(map[string]any)["bad_keys"], 1)
+		require.Regexp(t, want, report["nodes"].([]any)[0].(map[string]any)["bad_key"])
 	}
 }
 
