@@ -149,6 +149,20 @@ func TestARunKeepsTheLastGoodContentOfItsFiles(t *testing.T) {
 	require.Equal(t, 1, strings.Count(stderr, "warning: --password-file"), stderr)
 }
 
+func TestARunFollowsItsPasswordOnAServerWithoutHELLO(t *testing.T) {
+	t.Parallel()
+	d := &secured{t: t, password: fileWith(t, "first")}
+	d.servers = append(d.servers, redistest.Start(t, "--rename-command", "HELLO", ""))
+	d.do("ACL", "SETUSER", "app", "on", ">first", "~*", "&*", "+@all")
+	d.flags = args("--node", "redis://app@"+d.servers[0].Addr()+"?client_name=job", "--key", "job", "--password-file", d.password)
+	standby := d.startStandby()
+	d.write(d.password, "second")
+	d.reconnect()
+	d.do("ACL", "SETUSER", "app", ">second", "<first")
+	d.reconnect()
+	d.requireTakeOver(standby)
+}
+
 func TestARunReadsAPipeOnlyOnce(t *testing.T) {
 	t.Parallel()
 	server, pipe := redistest.Start(t, "--requirepass", "secret"), t.TempDir()+"/pipe"

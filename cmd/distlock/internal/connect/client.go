@@ -46,9 +46,7 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		t.secure(opts.TLSConfig)
 		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
 		t.followOnSentinels(opts)
-		var master *redis.Client
-		opts.CredentialsProvider = t.newLogin(opts.Username, opts.Password).provider(func() *redis.Options { return master.Options() })
-		master = redis.NewFailoverClient(opts)
+		master := t.followOnServer(redis.NewFailoverClient(opts))
 		transport.Of(master).WatchMaster(opts.MasterName)
 		return master, "", nil
 	default:
@@ -68,9 +66,8 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 }
 
 // newServerClient returns the client of one server, which may belong to a Cluster.
-func (t *Target) newServerClient(opts *redis.Options) (client *redis.Client) {
-	opts.CredentialsProvider = t.newLogin(opts.Username, opts.Password).provider(func() *redis.Options { return client.Options() })
-	return redis.NewClient(opts)
+func (t *Target) newServerClient(opts *redis.Options) *redis.Client {
+	return t.followOnServer(redis.NewClient(opts))
 }
 
 // sentinelTimeout returns how long a Sentinel may take to answer.

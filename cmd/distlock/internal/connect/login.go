@@ -34,43 +34,54 @@ func (c credentials) newLogin(user, password string) *login {
 	return l
 }
 
-// choose returns the password for a new connection. Once the file has changed, it calls try, which must log in.
-func (l *login) choose(try func(password string) error) string {
-	passwords := slices.Compact([]string{l.current(), *l.accepted.Load(), l.first})
-	if len(passwords) == 1 {
-		return passwords[0]
-	}
-	for _, password := range passwords {
-		err := try(password)
+// logIn calls try with each password in turn, until the server does not refuse one.
+func (l *login) logIn(try func(password string) error) (err error) {
+	for _, password := range slices.Compact([]string{l.current(), *l.accepted.Load(), l.first}) {
+		err = try(password)
 		if err == nil {
 			l.accepted.Store(&password)
-			return password
 		}
 		if !transport.IsAnswer(err) {
 			break
 		}
 	}
-	return passwords[0]
+	return err
 }
 
-// provider returns the CredentialsProvider of a client, or nil if l is nil. options returns the options of that client,
-// which exists by the time of the first dial.
-func (l *login) provider(options func() *redis.Options) func() (user, password string) {
-	if l == nil {
-		return nil
+// followOnServer makes the connections of client follow the password file, if its password is from there. It uses a
+// hook, because a CredentialsProvider does not learn that the server has refused a password.
+func (c credentials) followOnServer(client *redis.Client) *redis.Client {
+	if l := c.newLogin(client.Options().Username, client.Options().Password); l != nil {
+		client.AddHook(l)
 	}
-	try := func(password string) error {
-		o := options()
-		trial := redis.NewClient(&redis.Options{
-			Network: o.Network, Addr: o.Addr, Dialer: o.Dialer, DialTimeout: o.DialTimeout, DialerRetries: 1,
-			MaxRetries: -1, Protocol: 2, DisableIdentity: true,
+	return client
+}
+
+func (*login) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (*login) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+// ProcessHook replaces the password in the commands with which go-redis opens a connection.
+func (l *login) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	const inHello = 4 // HELLO protocol AUTH user password
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		args := cmd.Args()
+		var at int
+		switch {
+		case cmd.Name() == "auth":
+			at = len(args) - 1
+		case cmd.Name() == "hello" && len(args) > inHello:
+			at = inHello
+		default:
+			return next(ctx, cmd)
+		}
+		return l.logIn(func(password string) error {
+			args[at] = password
+			return next(ctx, cmd)
 		})
-		defer trial.Close()
-		conn := trial.Conn()
-		defer conn.Close()
-		return l.authenticate(context.Background(), conn, password)
 	}
-	return func() (string, string) { return l.user, l.choose(try) }
 }
 
 // authenticate logs in as go-redis would. With a user's name, a server without a password accepts any.
@@ -82,8 +93,8 @@ func (l *login) authenticate(ctx context.Context, conn *redis.Conn, password str
 	return err
 }
 
-// followOnSentinels makes the connections to Sentinels follow the password file. go-redis has no provider for their
-// password, so OnConnect logs in instead.
+// followOnSentinels makes the connections to Sentinels follow the password file. go-redis gives their clients no
+// hooks, so OnConnect logs in instead.
 func (c credentials) followOnSentinels(opts *redis.FailoverOptions) {
 	l := c.newLogin(opts.SentinelUsername, opts.SentinelPassword)
 	if l == nil {
@@ -94,8 +105,7 @@ func (c credentials) followOnSentinels(opts *redis.FailoverOptions) {
 	opts.DisableIdentity = true // saves the round trip that this login adds
 	opts.OnConnect = func(ctx context.Context, conn *redis.Conn) (err error) {
 		if isMaster := strings.Contains(conn.String(), transport.SentinelAddr); !isMaster {
-			logIn := func(password string) error { return l.authenticate(ctx, conn, password) }
-			err = logIn(l.choose(logIn))
+			err = l.logIn(func(password string) error { return l.authenticate(ctx, conn, password) })
 		}
 		if err == nil && name != "" {
 			err = conn.ClientSetName(ctx, name).Err()
