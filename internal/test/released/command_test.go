@@ -197,8 +197,9 @@ func requireFields(t *testing.T, object any, fields map[string]any) {
 
 func TestStatusWritesReleasedFields(t *testing.T) {
 	nodes, flags := startNodes(t, 3)
+	const token = "22a0bd00-d15c-4bd1-a50e-989b2375f64d"
 	for _, n := range nodes {
-		require.NoError(t, n.Set("job", "token"))
+		require.NoError(t, n.Set("job", token))
 		n.SetTTL("job", time.Hour)
 		require.NoError(t, n.Set("{job}:fence", "42"))
 	}
@@ -215,7 +216,7 @@ func TestStatusWritesReleasedFields(t *testing.T) {
 		return report
 	}
 	report := status(0)
-	require.Equal(t, []any{"job", "held", true, "token", 42.0},
+	require.Equal(t, []any{"job", "held", true, token, 42.0},
 		[]any{report["key"], report["state"], report["locked"], report["token"], report["fencing_token"]})
 
 	nodes[0].Close()
