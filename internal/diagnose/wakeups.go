@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -103,6 +104,9 @@ func (p *probe) reportWakeups(ctx context.Context) {
 	advice := "enable PUBLISH, SUBSCRIBE and sorted sets on the server and its proxies"
 	if command := remedy.RefusedCommand(err); command != "" {
 		advice = "let the server and its proxies accept " + command + ", which notifications need"
+		if strings.HasPrefix(command, "Z") {
+			advice += "; shared leases fail without it"
+		}
 	} else if remedy.IsPermissionError(err) {
 		g := p.newGrant(ctx, err)
 		g.Keys, g.Channels = false, p.lacksChannels(ctx)

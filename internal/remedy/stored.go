@@ -20,6 +20,6 @@ const LongGuard = time.Minute
 func ForStoredGuard(marker string) Remedy {
 	return say("if that time is a mistake, first stop every process that has it, and correct its setting; "+
 		"wait until its work has ended, and for the longest TTL of the other processes; "+
-		"only then delete the key %q on this master, which starts the guard again. "+
+		"only then delete the key %q on this master, which starts the guard again. If the time is intended, wait. "+
 		"docs/mistakes.md has the steps, and says when a long job needs --guard-prefix", marker)
 }
