@@ -57,8 +57,10 @@ func (c credentials) followOnServer(client *redis.Client) *redis.Client {
 	return client
 }
 
+// DialHook changes nothing.
 func (*login) DialHook(next redis.DialHook) redis.DialHook { return next }
 
+// ProcessPipelineHook changes nothing.
 func (*login) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return next
 }
