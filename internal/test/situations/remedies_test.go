@@ -67,8 +67,8 @@ var printedRemedies = []struct {
 	{distlock.Advice, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
 	{distlock.Advice, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
 	{distlock.Advice, "CONFIG GET hides it", "always", faultyAnswer("config", resp.Array())},
-	{distlock.Advice, "cannot be read: TIME", "+time", faultyCommand("time")},
-	{distlock.Advice, "waiters poll", "enable PUBLISH", faultyCommand("publish")},
+	{distlock.Advice, "cannot be read: TIME", "enable TIME", faultyCommand("time")},
+	{distlock.Advice, "waiters poll", "accept PUBLISH", faultyCommand("publish")},
 	{distlock.Advice, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},
 	{distlock.Unsafe, "allkeys-lru", "noeviction", faultyTogether(
 		faultyInfo("maxmemory", ""), faultySetting("maxmemory-policy", "allkeys-lru", "noeviction"))},
