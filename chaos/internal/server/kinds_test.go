@@ -74,6 +74,9 @@ func injectWhileHeld(t *testing.T, locker *distlock.Locker, f chaos.Fault, c *ch
 			}
 		}
 		aimed, ok := f.(chaos.Aimed)
+		if e, evicts := f.(chaos.Evict); evicts { // The other nodes may have granted the lock before this one has any key.
+			aimed, ok = chaos.DeleteLock{Node: e.Node}, true
+		}
 		if ok {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			_ = aimed.Aim(ctx, c)
