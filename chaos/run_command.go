@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/internal/shell"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // command returns the command line that repeats the run. It has no passwords, and does not name Options.Client.
@@ -27,7 +27,7 @@ func (o *Options) command() string {
 	addIf(!o.hasServers() && o.given.nodes, "--nodes %d", o.Nodes)
 	addIf(o.Plain, "--plain")
 	for _, u := range o.URLs {
-		line += " --node " + shell.Quote(withoutPassword(u))
+		line += " --node " + wording.ShellQuote(withoutPassword(u))
 	}
 	addIf(o.AllowDestructive, "--allow-destructive")
 	addIf(o.given.ttl, "--ttl %v", o.TTL)
@@ -35,7 +35,7 @@ func (o *Options) command() string {
 	addIf(o.given.guard, "--restart-guard %v", max(o.Guard, 0))
 	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
 	addIf(o.Config.FailoverGuard != 0, "--failover-guard %v", o.Config.FailoverGuard)
-	addIf(o.KeyPrefix != "", "--prefix %s", shell.Quote(o.KeyPrefix))
+	addIf(o.KeyPrefix != "", "--prefix %s", wording.ShellQuote(o.KeyPrefix))
 	var names []string
 	for _, k := range o.Kinds {
 		if name := k.Row.String(); !slices.Contains(names, name) {

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/shell"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // wildcard matches the wildcards of KEYS and SCAN, and the most common ones of regular expressions
@@ -29,7 +29,7 @@ func warnOfPattern(cmd *cli.Command, flag string) {
 	case prefix == "" || output.Quote(prefix) != prefix:
 		advice = "give distlock list the text that the keys begin with, as in --prefix myapp:"
 	default:
-		advice = "to see the locks that begin alike, name the same servers in distlock list --prefix " + shell.Quote(prefix)
+		advice = "to see the locks that begin alike, name the same servers in distlock list --prefix " + wording.ShellQuote(prefix)
 	}
 	output.Message(cmd.Root().ErrWriter,
 		fmt.Sprintf("warning: --%s is text, not a pattern, and no lock matches %s\n%s", flag, output.QuoteAlways(value), advice))

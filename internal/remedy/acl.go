@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/shell"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/internal/wording"
 )
@@ -94,7 +93,7 @@ func (g Grant) Remedy(key string, common int) string {
 		text = "leaving out patterns that the user's ~* or &* covers, " + text
 	}
 	for _, word := range words {
-		text += " " + shell.Quote(word)
+		text += " " + wording.ShellQuote(word)
 	}
 	return text
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/shell"
 	"github.com/lilith/distlock/internal/wording"
 )
 
@@ -150,7 +149,7 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 	}
 	for _, name := range credentialNames() {
 		if cmd.IsSet(name) {
-			line += " --" + name + " " + shell.Quote(cmd.String(name))
+			line += " --" + name + " " + wording.ShellQuote(cmd.String(name))
 		}
 	}
 	return line

@@ -14,7 +14,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
-	"github.com/lilith/distlock/internal/shell"
+	"github.com/lilith/distlock/internal/wording"
 )
 
 // A Deployment is the servers of a chaos run, which makes its own connections: independent nodes, or a
@@ -65,7 +65,7 @@ func ForChaos(ctx context.Context, cmd *cli.Command) (d Deployment, err error) {
 			}
 		}
 		if t.kind != nodes {
-			return Deployment{Client: client, Flag: " " + t.kind.flag + " " + shell.Quote(withoutPasswords(*u))}, nil
+			return Deployment{Client: client, Flag: " " + t.kind.flag + " " + wording.ShellQuote(withoutPasswords(*u))}, nil
 		}
 		_ = client.Close()
 		d.URLs = append(d.URLs, u.String())
