@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // An Outcome is the answer of one node to one request.

@@ -17,7 +17,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/stall"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // command returns the command line that repeats the run. It has no passwords, and does not name Options.Client.

@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Options configures [Run]. The zero value is a run of less than a minute on embedded nodes.

@@ -18,14 +18,14 @@ import (
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
-	table "github.com/lilith/distlock/internal/deployment"
-	"github.com/lilith/distlock/internal/diagnose"
+	table "github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/diagnose"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/advice/wording"
 	redisnode "github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/reword"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // A serverCheck is what a run learns about existing servers before its faults.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/phrase"
-	"github.com/lilith/distlock/internal/deployment"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // A headline is the verdict of a printed report. The Conclusion judges the library alone; the headline also

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/internal/phrase"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
 )
 
 // A printed report spells out each remedy once, in the first answer that needs it. Later answers and

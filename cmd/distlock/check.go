@@ -15,7 +15,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 func newCheck() *cli.Command {

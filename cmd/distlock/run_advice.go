@@ -9,10 +9,10 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
-	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // This file has what a run can add to the library's errors, because it knows its own flags.

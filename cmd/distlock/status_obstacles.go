@@ -14,7 +14,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
 )
 
 // Each deployment is judged with each set of settings: by the manual's table, by Check, and by a chaos run.

@@ -14,7 +14,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/redlock"
 )

@@ -20,7 +20,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Width is the most columns that a line may have.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/lease"
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/transport"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/transport"
 )
 

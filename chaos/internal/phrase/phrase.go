@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/deployment"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Duration rounds a duration to about three digits.

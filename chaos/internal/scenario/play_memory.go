@@ -9,7 +9,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
 )
 
 // Scenarios in which nodes lose a lease that still runs.

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	table "github.com/lilith/distlock/internal/deployment"
+	table "github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	table "github.com/lilith/distlock/internal/deployment"
+	table "github.com/lilith/distlock/internal/advice/deployment"
 )
 
 var trialLayouts = map[table.Kind][]layout{

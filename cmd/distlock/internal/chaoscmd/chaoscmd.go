@@ -19,8 +19,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/reword"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Exit codes of distlock chaos, as in its help.

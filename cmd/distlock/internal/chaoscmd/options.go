@@ -12,7 +12,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Bounds of --ttl of distlock chaos.

@@ -9,7 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/diagnose"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )

@@ -2,8 +2,8 @@ package output
 
 import (
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/reword"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Glossary returns the operator's words for the library's terms: flags and parameters of URLs

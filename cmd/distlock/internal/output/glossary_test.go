@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 func TestTheGlossaryHasEveryTerm(t *testing.T) {
-	source, err := os.ReadFile("../../../../internal/wording/term.go")
+	source, err := os.ReadFile("../../../../internal/advice/wording/term.go")
 	require.NoError(t, err)
 	var terms []wording.Term
 	for _, match := range regexp.MustCompile(`Term = "(.*)"`).FindAllSubmatch(source, -1) {

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/transport"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/reword"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/memory"
 )
 

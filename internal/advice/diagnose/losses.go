@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/deployment"
-	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/transport"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // This file finds what a server would lose in an eviction, a restart or a failover, by [deployment.Table].

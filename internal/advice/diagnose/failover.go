@@ -6,12 +6,12 @@ import (
 	"strconv"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/deployment"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // This file checks the conditions of Config.FailoverGuard. The trial lock shows whether scripts may call INFO.

@@ -3,7 +3,7 @@ package remedy
 import (
 	"time"
 
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // This file has the ways out of a value that one process has stored, and that stops the others.

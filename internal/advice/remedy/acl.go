@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/remedy"
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Error returns an error of a Locker or of a vote in the words of g, and without the library's name

@@ -6,8 +6,8 @@ package deployment
 import (
 	"slices"
 
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/majority"
-	"github.com/lilith/distlock/internal/wording"
 )
 
 // A Kind is a kind of deployment, named as in the manual.

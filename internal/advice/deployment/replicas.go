@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Replicas are those of a master, as its INFO lists them. A tool that only reads the data, such as redis-cli --rdb, is

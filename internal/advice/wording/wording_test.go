@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/lilith/distlock/internal/wording"
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

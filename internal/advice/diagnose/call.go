@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/remedy"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/transport"
 )
