@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/server"
-	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/rig/certs"
 )
 
 // ClusterOptions configures a cluster. The zero value is ready to use.

@@ -14,7 +14,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/effect"
 	"github.com/lilith/distlock/chaos/internal/proxy"
 	"github.com/lilith/distlock/chaos/internal/server"
-	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/rig/certs"
 )
 
 // A node is a server with its proxy.

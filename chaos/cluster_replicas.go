@@ -13,7 +13,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 // startReplicated starts n nodes that can become replicas of one another, for the scenario failover.

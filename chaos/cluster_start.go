@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/internal/server"
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 // StartEmbedded starts n miniredis servers in this process. Close the cluster after use.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
 // A link is the network between one process and one server. It is a proxy that can lose data.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/bench/internal/server"
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 )
 
 // A worker is a process that uses a lock, as the trial sees it. It runs a [Program].

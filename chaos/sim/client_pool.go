@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 // A pooledClient is a go-redis client without connections. It is created outside of any bubble and

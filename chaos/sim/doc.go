@@ -4,7 +4,7 @@
 //
 // The code under test includes everything from the Locker down to the go-redis client. Where
 // go-redis would use a socket, each request is an event in one seeded queue. A node is a
-// small Redis in Go (internal/twin, which a differential test compares with redis-server), or
+// small Redis in Go (internal/rig/twin, which a differential test compares with redis-server), or
 // miniredis, which is slower. Both run the library's Lua scripts. Each node has a clock with an
 // offset and a rate of its own. Clients are paused and killed, and their machine is suspended. They
 // run the same program as the clients of chaos.Run (internal/workload).

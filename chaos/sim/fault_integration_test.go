@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/workload"
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
 )

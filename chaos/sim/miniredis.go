@@ -14,7 +14,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 )
 
 // A miniServer is a node on miniredis. It executes commands on the goroutine of

@@ -16,7 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 // A network is the event queue of a simulation. Everything that happens between clients and nodes

@@ -18,7 +18,7 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// A redisServer is the server of a node: internal/twin or miniredis. now is the time on the node's
+// A redisServer is the server of a node: internal/rig/twin or miniredis. now is the time on the node's
 // clock.
 type redisServer interface {
 	do(now time.Duration, args []any) (any, error)

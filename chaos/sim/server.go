@@ -5,10 +5,10 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
-// A twinServer is the Go implementation of Redis in internal/twin.
+// A twinServer is the Go implementation of Redis in internal/rig/twin.
 type twinServer struct{ *twin.Node }
 
 func newTwin(runID string, now time.Duration, published func(channel, message string, sharded bool) int) redisServer {

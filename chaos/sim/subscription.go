@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 // A subscription is a connection on which a node notifies a client of releases. Data arrives in the

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/rig/certs"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 

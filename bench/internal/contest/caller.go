@@ -15,7 +15,7 @@ import (
 
 	"github.com/lilith/distlock/bench/internal/peer"
 	"github.com/lilith/distlock/bench/internal/server"
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 )
 
 // callerVariable is the environment variable that marks a caller process. It has a job as JSON.

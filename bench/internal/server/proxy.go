@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 )
 
 // A Proxy simulates a Network in front of a server. It runs in a process of its own, so that a

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/internal/resp"
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/resp"
+	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
 // relayVariable is the environment variable with the server's address that marks a relay process.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/lilith/distlock/bench/internal/server"
 	"github.com/lilith/distlock/bench/internal/servertest"
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 )
 
 func client(t *testing.T, addr string) *redis.Client {

@@ -6,7 +6,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/skewed"
+	"github.com/lilith/distlock/internal/rig/skewed"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"

@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/workload"
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 )
 
 // NewProcess returns the client with the given index as a child process. It is not started. ca is the

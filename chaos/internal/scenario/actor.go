@@ -11,7 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/proxy"
-	"github.com/lilith/distlock/internal/skewed"
+	"github.com/lilith/distlock/internal/rig/skewed"
 	"github.com/lilith/distlock/internal/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"sync/atomic"
 
-	"github.com/lilith/distlock/internal/certs"
+	"github.com/lilith/distlock/internal/rig/certs"
 )
 
 // NewAuthority returns an authority for the certificates of nodes.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/child"
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/child"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 // A Process is a redis-server process that can be killed, stopped and restarted. Unlike a

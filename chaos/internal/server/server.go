@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 // ErrUnsupported is chaos.ErrUnsupported. It is returned for what a kind of server cannot do.

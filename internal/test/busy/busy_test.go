@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 )
 
 // A situation is one case of the test.

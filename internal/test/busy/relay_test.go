@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/resp"
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/resp"
+	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
 // maxBacklog is how many requests of one connection can wait for their time. It is more than all

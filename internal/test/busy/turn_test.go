@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/child"
+	"github.com/lilith/distlock/internal/rig/child"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 

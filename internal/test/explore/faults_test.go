@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 // A step is where a plan may have a fault: a request, or a node in a pause between two processes.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // A link is the way from one process to one node.

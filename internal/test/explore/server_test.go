@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // drift is by how much each node's clock is fast: as much as the guarantees allow.

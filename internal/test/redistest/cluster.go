@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 // A Cluster is a Redis Cluster of redis-server processes.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/resp"
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/resp"
+	"github.com/lilith/distlock/internal/rig/tcp"
 	"github.com/lilith/distlock/internal/test/memnet"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/certs"
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/certs"
+	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
 // A Proxy stands before a server and passes bytes, unless told otherwise. Faults apply to the bytes

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 	"github.com/lilith/distlock/internal/test/memnet"
 	"github.com/lilith/distlock/internal/test/tier"
 )

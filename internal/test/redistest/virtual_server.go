@@ -14,7 +14,7 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/tcp"
+	"github.com/lilith/distlock/internal/rig/tcp"
 	"github.com/lilith/distlock/internal/test/memnet"
 )
 

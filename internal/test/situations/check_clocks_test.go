@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/test/compare"
 	"github.com/lilith/distlock/internal/test/memnet"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // The troubles of a server.

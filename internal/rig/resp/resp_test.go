@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 )
 
 func TestAValueIsParsedOnceItIsComplete(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // tolerance is how much later than the twin's the server's clock may be read. Only numbers that

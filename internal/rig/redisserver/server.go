@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/internal/child"
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/child"
+	"github.com/lilith/distlock/internal/rig/resp"
 )
 
 // Program is the name of the server's executable on the PATH.

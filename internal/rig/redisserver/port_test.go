@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/redisserver"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 func TestAReservedPortRefusesConnectionsWhileProcessesStart(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // setup are the steps before a failure. They load all scripts and set some keys.

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 func TestCommandsOfAClientHaveTheirOwnTypes(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock/internal/resp"
+	"github.com/lilith/distlock/internal/rig/resp"
 )
 
 // A Wire is the connection of a subscription without a socket: a net.Conn to which go-redis writes

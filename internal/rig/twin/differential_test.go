@@ -16,8 +16,8 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/test/tier"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // start is the node's clock at the beginning of a program.

@@ -8,8 +8,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/rig/twin"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/twin"
 )
 
 // A nodeTest sends commands to a node and checks the replies.

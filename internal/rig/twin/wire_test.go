@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/twin"
+	"github.com/lilith/distlock/internal/rig/twin"
 )
 
 // A pubSubServer is the server of some wires. It executes each command a millisecond after it was
