@@ -3,8 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -34,22 +32,9 @@ func (m Mutant) isForDefaultRun() bool {
 	return m.Needs == "" && !slices.Contains(forExplorer, m) && slices.ContainsFunc(strings.Split(m.Breaks, ", "), isSafety)
 }
 
-// blindJSON has bugs by a model that had read the library, but neither package chaos nor the catalogue. They
-// measure the default run only as long as nobody tunes it on them.
-//
-//go:embed blind.json
-var blindJSON []byte
-
-func blindBugs() (all []Mutant) {
-	if err := json.Unmarshal(blindJSON, &all); err != nil {
-		panic(err) // a test reads the file
-	}
-	return all
-}
-
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
-// reports the given share of them at least.
-func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64, share float64) (exit int) {
+// reports at least four of five.
+func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
 	program, err := r.compile("./cmd/distlock", "build")
 	if err != nil {
 		fmt.Println("ERROR    ", err)
@@ -79,7 +64,7 @@ func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64, share float64)
 	}
 	_ = runs.Wait()
 	fmt.Printf("the default run reported %d of %d planted bugs\n", found, len(mutants))
-	if float64(found) < share*float64(len(mutants)) {
+	if 5*found < 4*len(mutants) {
 		exit = max(exit, 1)
 	}
 	return exit

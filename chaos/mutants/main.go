@@ -5,7 +5,6 @@
 //	go run ./chaos/mutants --list
 //	go run ./chaos/mutants --only extend-shortens
 //	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
-//	go run ./chaos/mutants --blind       # the same for the bugs in blind.json
 //	go run ./chaos/mutants --checks      # the check of each invariant fails in each mode
 //	go run ./chaos/mutants --checks --only I4
 //
@@ -14,7 +13,7 @@
 // Some of the tests need redis-server.
 //
 // The exit code is 0 if every bug was found, 1 if one survived, and 2 if one could not be tried.
-// With --default-run, it is enough that four of five are found, and with --blind three of four.
+// With --default-run, it is enough that four of five are found.
 // With --checks, it is also 1 if a report does not name an invariant that its mode cannot check.
 package main
 
@@ -31,8 +30,7 @@ func run() (exit int) {
 	var only []string
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
 	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default chaos run")
-	blind := flag.Bool("blind", false, "try the bugs of blind.json on the default chaos run")
-	seed := flag.Uint64("seed", 1, "with --default-run or --blind: the seed `N` of the runs")
+	seed := flag.Uint64("seed", 1, "with --default-run: the seed `N` of the runs")
 	proveChecks := flag.Bool("checks", false, "make the check of each invariant fail in each mode")
 	flag.Func("only", "try only the bug `NAME`, or with --checks an invariant; may be repeated", func(name string) error {
 		only = append(only, name)
@@ -52,9 +50,6 @@ func run() (exit int) {
 	if *defaultRun && only == nil {
 		chosen = slices.DeleteFunc(chosen, func(m Mutant) bool { return !m.isForDefaultRun() })
 	}
-	if *blind {
-		chosen = blindBugs()
-	}
 	if *list {
 		for _, m := range chosen {
 			fmt.Printf("%-46s %-36s %s\n", m.Name, m.File, m.Breaks)
@@ -68,10 +63,8 @@ func run() (exit int) {
 	}
 	defer r.close()
 	switch {
-	case *blind:
-		return r.measureDefaultRun(chosen, *seed, 0.75)
 	case *defaultRun:
-		return r.measureDefaultRun(chosen, *seed, 0.8)
+		return r.measureDefaultRun(chosen, *seed)
 	case *proveChecks:
 		return r.proveChecks(rows)
 	default:

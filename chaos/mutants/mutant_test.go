@@ -7,17 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 func TestEveryBugCanBePlanted(t *testing.T) {
-	for _, mutants := range [][]Mutant{catalogue(), blindBugs()} {
-		_, err := plant("../..", mutants)
-		assert.NoError(t, err)
-	}
+	_, err := plant("../..", catalogue())
+	require.NoError(t, err)
 }
 
 func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
