@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -33,8 +32,8 @@ func (m Mutant) isForDefaultRun() bool {
 }
 
 // measureDefaultRun prints a line for each mutant, and returns the exit code: 0 if the default run
-// reports at least four of five.
-func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
+// reports at least four of five. The flags are passed to each run.
+func (r *runner) measureDefaultRun(mutants []Mutant, flags ...string) (exit int) {
 	program, err := r.compile("./cmd/distlock", "build")
 	if err != nil {
 		fmt.Println("ERROR    ", err)
@@ -46,7 +45,7 @@ func (r *runner) measureDefaultRun(mutants []Mutant, seed uint64) (exit int) {
 	runs.SetLimit(min(runtime.NumCPU(), 2)) // a run takes most of a core
 	for _, m := range mutants {
 		runs.Go(func() error {
-			reported, err := tryDefaultRun(program, m, seed)
+			reported, err := tryDefaultRun(program, m, flags)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -74,10 +73,10 @@ var progressWithViolations = regexp.MustCompile(`  violations [1-9]`)
 
 // tryDefaultRun reports whether "distlock chaos", with the bug, exits with the code for a
 // violation. To save time, it interrupts a run whose progress shows one.
-func tryDefaultRun(program string, m Mutant, seed uint64) (reported bool, err error) {
+func tryDefaultRun(program string, m Mutant, flags []string) (reported bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	run := exec.CommandContext(ctx, program, "chaos", "--seed", strconv.FormatUint(seed, 10), "--report", "")
+	run := exec.CommandContext(ctx, program, append([]string{"chaos", "--report", ""}, flags...)...)
 	run.Env = append(os.Environ(), bugVariable+"="+m.Name)
 	output, err := run.StdoutPipe()
 	if err == nil {

@@ -30,6 +30,7 @@ func run() (exit int) {
 	var only []string
 	list := flag.Bool("list", false, "list the bugs and what each breaks")
 	defaultRun := flag.Bool("default-run", false, "try the bugs that break safety on the default chaos run")
+	noScenarios := flag.Bool("no-scenarios", false, "with --default-run: only the random faults may find the bugs")
 	seed := flag.Uint64("seed", 1, "with --default-run: the seed `N` of the runs")
 	proveChecks := flag.Bool("checks", false, "make the check of each invariant fail in each mode")
 	flag.Func("only", "try only the bug `NAME`, or with --checks an invariant; may be repeated", func(name string) error {
@@ -64,7 +65,7 @@ func run() (exit int) {
 	defer r.close()
 	switch {
 	case *defaultRun:
-		return r.measureDefaultRun(chosen, *seed)
+		return r.measureDefaultRun(chosen, fmt.Sprint("--seed=", *seed), fmt.Sprint("--no-scenarios=", *noScenarios))
 	case *proveChecks:
 		return r.proveChecks(rows)
 	default:
