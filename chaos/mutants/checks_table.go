@@ -1,10 +1,6 @@
 package main
 
-import (
-	"slices"
-
-	"github.com/lilith/distlock/chaos/internal/invariant"
-)
+import "slices"
 
 // A mode is a way to run the checks.
 type mode string
@@ -21,7 +17,7 @@ var modes = []mode{embedded, processes, servers, simulated, verified}
 
 // A check says how to make each mode report a violation of one invariant.
 type check struct {
-	invariant string
+	invariant string          // its number in design/chaos.md
 	bug       string          // the name of a bug in forChecks or in the catalogue
 	verifyBug string          // replaces bug if Verify checks only another part of the invariant
 	options   string          // of the runs in real time
@@ -52,48 +48,48 @@ var countNoLeaks = map[mode]string{
 
 // checks has a row for each invariant, in their order, and a further one for a separate check.
 var checks = []check{
-	{invariant: invariant.OneHolder, bug: "acquire-takes-a-held-lock", options: brief},
-	{invariant: invariant.RisingTokens, bug: "counter-stands-still", options: brief},
+	{invariant: "I1", bug: "acquire-takes-a-held-lock", options: brief},
+	{invariant: "I2", bug: "counter-stands-still", options: brief},
 	{
-		invariant: invariant.NoStaleWrite, bug: "resource-accepts-old-tokens", options: overrun,
+		invariant: "I3", bug: "resource-accepts-old-tokens", options: overrun,
 		unable: map[mode]string{verified: "its hooks do not see the program's resource"},
 	},
 	{
-		invariant: invariant.NoLeftovers, bug: "release-deletes-nothing", options: blocked,
+		invariant: "I4", bug: "release-deletes-nothing", options: blocked,
 		unable: map[mode]string{verified: readsNoKeys},
 	},
-	{invariant: invariant.SafeRelease, bug: "release-hides-the-loss", options: overrun},
-	{invariant: invariant.SafeExtension, bug: "extension-moves-the-end-back", options: brief},
-	{invariant: invariant.EndsBeforeKeys, bug: "lease-lasts-two-ttls", options: brief},
+	{invariant: "I5", bug: "release-hides-the-loss", options: overrun},
+	{invariant: "I6", bug: "extension-moves-the-end-back", options: brief},
+	{invariant: "I7", bug: "lease-lasts-two-ttls", options: brief},
 	{
-		invariant: invariant.BoundedCalls, bug: "extension-takes-five-seconds", options: brief,
+		invariant: "I8", bug: "extension-takes-five-seconds", options: brief,
 		unable: map[mode]string{verified: "its hooks do not know the bound of a call"},
 	},
 	{
-		invariant: invariant.Recovery, bug: "release-keeps-the-key-for-a-day", options: blocked,
+		invariant: "I9", bug: "release-keeps-the-key-for-a-day", options: blocked,
 		unable: map[mode]string{verified: "it sets no deadline for the recovery"},
 	},
-	{invariant: invariant.TimelySignal, bug: "loss-reported-seconds-late", options: overrun},
-	{invariant: invariant.NoLeaks, bug: "close-leaves-a-goroutine", options: brief, unable: countNoLeaks},
-	{invariant: invariant.NoLeaks, bug: "locker-leaves-a-connection", options: brief, unable: countNoLeaks},
+	{invariant: "I10", bug: "loss-reported-seconds-late", options: overrun},
+	{invariant: "I11", bug: "close-leaves-a-goroutine", options: brief, unable: countNoLeaks},
+	{invariant: "I11", bug: "locker-leaves-a-connection", options: brief, unable: countNoLeaks},
 	{
-		invariant: invariant.TrueResults, bug: "free-lock-is-called-held", options: blocked,
+		invariant: "I12", bug: "free-lock-is-called-held", options: blocked,
 		verifyBug: "release-returns-an-undocumented-error", // A client without hooks may hold the lock.
 	},
 	{
-		invariant: invariant.BoundedKeys, bug: "tombstone-never-expires", options: brief,
+		invariant: "I13", bug: "tombstone-never-expires", options: brief,
 		verifyBug: "token-beyond-exact-numbers",
 	},
 	{
-		invariant: invariant.OneSuccess, bug: "success-is-not-recorded", options: brief,
+		invariant: "I14", bug: "success-is-not-recorded", options: brief,
 		unable: map[mode]string{verified: "its hooks record neither the runs nor the period of a job"},
 	},
 	{
-		invariant: invariant.SafeSharing, bug: "reader-joins-a-writer", options: brief,
+		invariant: "I15", bug: "reader-joins-a-writer", options: brief,
 		unable: map[mode]string{simulated: "the command simulates neither permits nor readers"},
 	},
 	{
-		invariant: invariant.ForeignData, bug: "acquire-deletes-foreign-data", options: aimed,
+		invariant: "I16", bug: "acquire-deletes-foreign-data", options: aimed,
 		unable: map[mode]string{
 			servers:   "aimed-faults stores no foreign data on a user's servers",
 			simulated: "it has no scenarios",

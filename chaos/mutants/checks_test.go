@@ -5,13 +5,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 func TestEveryInvariantHasARowWhoseBugsCanBePlanted(t *testing.T) {
 	bugs := bugsOf(checks)
-	_, err := plant("../..", bugs)
+	_, err := plant(moduleRoot, bugs)
 	require.NoError(t, err)
 	require.Subset(t, bugs, forChecks, "a bug has no row")
 
@@ -19,9 +17,9 @@ func TestEveryInvariantHasARowWhoseBugsCanBePlanted(t *testing.T) {
 	for _, m := range bugs {
 		names = append(names, m.Name)
 	}
-	for _, each := range invariant.All {
-		hasRow := slices.ContainsFunc(checks, func(c check) bool { return c.invariant == each.Number })
-		require.True(t, hasRow, "add a row for %s to checks_table.go", each.Number)
+	for _, number := range invariants(t) {
+		hasRow := slices.ContainsFunc(checks, func(c check) bool { return c.invariant == number })
+		require.True(t, hasRow, "add a row for %s to checks_table.go", number)
 	}
 	for _, c := range checks {
 		require.Contains(t, names, c.bug)

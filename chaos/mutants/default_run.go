@@ -15,15 +15,11 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
 // safety are the invariants whose violation the default run of "distlock chaos" has to report.
-var safety = []string{
-	invariant.OneHolder, invariant.RisingTokens, invariant.SafeExtension, invariant.EndsBeforeKeys,
-	invariant.TimelySignal, invariant.OneSuccess, invariant.SafeSharing,
-}
+// design/chaos.md explains the numbers.
+var safety = []string{"I1", "I2", "I6", "I7", "I10", "I14", "I15"}
 
 // isForDefaultRun reports whether the mutant breaks one of safety in a way that embedded nodes can show.
 func (m Mutant) isForDefaultRun() bool {

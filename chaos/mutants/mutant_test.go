@@ -8,19 +8,31 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lilith/distlock/chaos/internal/invariant"
 )
 
+const moduleRoot = "../.."
+
+// invariants returns the numbers of all invariants. A test in chaos keeps their table complete.
+func invariants(t *testing.T) (numbers []string) {
+	t.Helper()
+	page, err := os.ReadFile(moduleRoot + "/design/chaos.md")
+	require.NoError(t, err)
+	for _, row := range regexp.MustCompile(`(?m)^\| (I\d+) \|`).FindAllStringSubmatch(string(page), -1) {
+		numbers = append(numbers, row[1])
+	}
+	require.NotEmpty(t, numbers)
+	return numbers
+}
+
 func TestEveryBugCanBePlanted(t *testing.T) {
-	_, err := plant("../..", catalogue())
+	_, err := plant(moduleRoot, catalogue())
 	require.NoError(t, err)
 }
 
 func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
-	source, err := os.ReadFile("../../internal/test/explore/programs_test.go")
+	source, err := os.ReadFile(moduleRoot + "/internal/test/explore/programs_test.go")
 	require.NoError(t, err)
-	outages, err := os.ReadFile("../../internal/test/explore/outages_test.go")
+	outages, err := os.ReadFile(moduleRoot + "/internal/test/explore/outages_test.go")
 	require.NoError(t, err)
 	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source)+string(outages), -1)
 	require.NotEmpty(t, programs)
@@ -35,11 +47,11 @@ func TestEveryInvariantAndGuaranteeHasABug(t *testing.T) {
 	for _, m := range catalogue() {
 		broken = append(broken, strings.Split(m.Breaks, ", ")...)
 	}
-	for _, each := range invariant.All {
-		require.Contains(t, broken, each.Number)
+	for _, number := range invariants(t) {
+		require.Contains(t, broken, number)
 	}
 
-	readme, err := os.ReadFile("../../README.md")
+	readme, err := os.ReadFile(moduleRoot + "/README.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "\n## Guarantees\n")
 	section, _, _ = strings.Cut(section, "\n## ")
