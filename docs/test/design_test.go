@@ -85,7 +85,7 @@ func TestTheReviewAccountsForEachFileOfTheLibrary(t *testing.T) {
 }
 
 func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
-	planted, err := filepath.Glob(root + "chaos/mutants/planted_*.go")
+	planted, err := filepath.Glob(root + "internal/test/mutants/planted_*.go")
 	require.NoError(t, err)
 	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
 	for _, list := range planted {

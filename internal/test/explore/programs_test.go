@@ -13,7 +13,7 @@ import (
 )
 
 // A program is a short use of the library. Many begin in a state that takes faults to reach, such as with a
-// bare majority, so that one more fault is enough to show a bug. Each has a planted bug in chaos/mutants.
+// bare majority, so that one more fault is enough to show a bug. Each has a planted bug in internal/test/mutants.
 type program struct {
 	name     string
 	nodes    int

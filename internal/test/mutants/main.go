@@ -1,12 +1,12 @@
 // Command mutants shows that the tests find bugs. It plants known bugs into the library, one at a
 // time, and requires that the test named by each one fails with the bug and passes without it.
 //
-//	go run ./chaos/mutants               # all of them, from the root of the repository
-//	go run ./chaos/mutants --list
-//	go run ./chaos/mutants --only extend-shortens
-//	go run ./chaos/mutants --default-run # how many of them "distlock chaos" reports
-//	go run ./chaos/mutants --checks      # the check of each invariant fails in each mode
-//	go run ./chaos/mutants --checks --only I4
+//	go run ./internal/test/mutants               # all of them, from the root of the repository
+//	go run ./internal/test/mutants --list
+//	go run ./internal/test/mutants --only extend-shortens
+//	go run ./internal/test/mutants --default-run # how many of them "distlock chaos" reports
+//	go run ./internal/test/mutants --checks      # the check of each invariant fails in each mode
+//	go run ./internal/test/mutants --checks --only I4
 //
 // The files in the tree stay as they are: "go test -overlay" gives edited copies to the compiler. They
 // have all bugs, of which an environment variable turns one on, so each package is compiled once.

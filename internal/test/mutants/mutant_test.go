@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const moduleRoot = "../.."
+const moduleRoot = "../../.."
 
 // invariants returns the numbers of all invariants. A test in chaos keeps their table complete.
 func invariants(t *testing.T) (numbers []string) {

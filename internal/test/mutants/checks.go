@@ -54,7 +54,7 @@ func (r *runner) proveChecks(rows []check) (exit int) {
 	var err error
 	p.command, err = r.compile("./cmd/distlock", "build")
 	if err == nil {
-		p.test, err = r.compile("./chaos/mutants", "test", "-c", "-vet=off", "-tags=integration")
+		p.test, err = r.compile("./internal/test/mutants", "test", "-c", "-vet=off", "-tags=integration")
 	}
 	if err != nil {
 		fmt.Println("ERROR    ", err)
