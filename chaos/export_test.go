@@ -3,11 +3,11 @@ package chaos
 import (
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // SetLocker sets the function that makes the clients' Lockers.
-func (o *Options) SetLocker(f client.LockerFunc) { o.locker = f }
+func (o *Options) SetLocker(f server.LockerFunc) { o.locker = f }
 
 // SetLeakTimeout sets how long goroutines and connections may take to end.
 func (o *Options) SetLeakTimeout(d time.Duration) { o.leaks = d }

@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/scenario"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/advice/wording"
 )
@@ -88,7 +89,7 @@ type Options struct {
 	clocksDiffer bool                             // those of the clients; no fault may then take a fencing counter
 
 	id     uint32            // random: see prefix
-	locker client.LockerFunc // makes the clients' Lockers; nil: client.NewLocker
+	locker server.LockerFunc // makes the clients' Lockers; nil: server.NewLocker
 	leaks  time.Duration     // how long goroutines and connections may take to end; 0: leakTimeout
 	epoch  time.Duration     // how long clients use the same keys: see archive; 0: epochLength
 }
@@ -164,7 +165,7 @@ func (o *Options) setDefaults() error {
 		return wording.Errorf(nil, "chaos: %s is %v: it must be at least the TTL, %v", wording.ChaosGuard, o.Guard, o.TTL)
 	}
 	if o.locker == nil {
-		o.locker = client.NewLocker
+		o.locker = server.NewLocker
 	}
 	return nil
 }

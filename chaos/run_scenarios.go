@@ -102,7 +102,8 @@ func (d *deployment) scenarioSetup() scenario.Setup {
 		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
 		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
 		NoReaders: d.checked.noReaders, Obstacle: d.checked.timelessDoubt(),
-		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard, Start: o.scenarioCluster, NewLocker: o.locker,
+		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard,
+		Start: o.scenarioCluster, Dial: server.NewDialer(o.locker),
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.
 	setup.Config.KeyPrefix = strings.TrimSuffix(d.cfg.KeyPrefix, ":") + "-scenario:"
@@ -158,7 +159,9 @@ func (c *Cluster) forScenario() *scenario.Cluster {
 		Close: c.Close,
 	}
 	for i, n := range c.nodes {
-		sc.Nodes, sc.Logins = append(sc.Nodes, n), append(sc.Logins, c.options(i))
+		o := c.options(i)
+		sc.Nodes = append(sc.Nodes, n)
+		sc.Logins = append(sc.Logins, server.Login{Addr: o.Addr, Username: o.Username, Password: o.Password, DB: o.DB})
 	}
 	return sc
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
@@ -217,7 +216,7 @@ const probeTimeout = 3 * time.Second
 func tryLock(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) error {
 	const key = "probe"
 	cfg.RetryDelay, cfg.MaxRetryDelay, cfg.NoWakeups = 0, 0, true // the run's delays grow with its TTL
-	locker, err := client.NewLocker(clients, cfg)
+	locker, err := server.NewLocker(clients, cfg)
 	if err != nil {
 		return err
 	}

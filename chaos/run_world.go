@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // A runWorld is the [World] of a run: a cluster and the clients that lock on it.
@@ -34,7 +35,7 @@ func newClients(o *Options, c *Cluster, s *client.Shared) []client.Client {
 		if o.Processes {
 			clients[i] = client.NewProcess(s, i, c.URLs(), c.CA())
 		} else {
-			clients[i] = client.NewLocal(s, i, c.Dial, o.locker)
+			clients[i] = client.NewLocal(s, i, func() server.Clients { return server.ClientsOf(c.Dial(), o.locker) })
 		}
 	}
 	return clients

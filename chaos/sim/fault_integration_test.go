@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/client"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -78,7 +79,7 @@ func (c *cluster) startClients(t *testing.T, kind nodeKind, n int, recorder *cha
 	}}
 	shared.SetKeys(workload.Keys{Locks: []workload.Key{{Name: "a"}, {Name: "b"}}})
 	for i := range n {
-		started := client.NewLocal(shared, i, c.Dial, client.NewLocker)
+		started := client.NewLocal(shared, i, func() server.Clients { return server.ClientsOf(c.Dial(), server.NewLocker) })
 		if kind == processes {
 			started = client.NewProcess(shared, i, c.URLs(), c.CA())
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
@@ -134,17 +135,13 @@ const countEvery = 100 * time.Millisecond
 
 // runWorkload runs the workload until ctx ends, and then closes its clients.
 func (e *processEnv) runWorkload(ctx context.Context, config *processConfig) error {
-	clients, err := dialURLs(config.URLs, config.CA)
+	clients, err := server.DialURLs(config.URLs, config.CA)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		for _, c := range clients {
-			_ = c.Close() // the workload has ended
-		}
-	}()
+	defer clients.Close()
 	wl, err := workload.New(config.Workload, e, func(cfg distlock.Config) (*distlock.Locker, error) {
-		return LockerFunc(NewLocker).withClock(config.Workload.ClockOffset)(clients, cfg)
+		return clients.NewLocker(cfg, config.Workload.ClockOffset)
 	})
 	if err == nil {
 		wl.Run(ctx)

@@ -5,16 +5,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/internal/workload"
 )
 
 // NewLocal returns the client with the given index as goroutines of this process. It is not started.
-func NewLocal(s *Shared, index int, dial func() []redis.UniversalClient, locker LockerFunc) Client {
-	return &localClient{shared: s, index: index, dial: dial, locker: locker}
+func NewLocal(s *Shared, index int, dial func() server.Clients) Client {
+	return &localClient{shared: s, index: index, dial: dial}
 }
 
 // A localClient is a client in this process. It implements [Client]. While it is paused, its
@@ -23,8 +22,7 @@ func NewLocal(s *Shared, index int, dial func() []redis.UniversalClient, locker 
 type localClient struct {
 	shared *Shared
 	index  int
-	dial   func() []redis.UniversalClient
-	locker LockerFunc
+	dial   func() server.Clients
 
 	mu        sync.Mutex
 	instance  *localInstance // the current one
@@ -37,7 +35,7 @@ type localClient struct {
 type localInstance struct {
 	shared *Shared
 	config workload.Config
-	dialed []redis.UniversalClient
+	dialed server.Clients
 	stop   context.CancelFunc
 	ops    pendingOps
 
@@ -55,11 +53,11 @@ func (c *localClient) Start(context.Context) error {
 		shared: c.shared, config: c.shared.configFor(c.index, c.instances), dialed: c.dial(), disconnected: make(chan struct{}),
 	}
 	wl, err := workload.New(l.config, l, func(cfg distlock.Config) (locker *distlock.Locker, err error) {
-		c.shared.withLabel(func() { locker, err = c.locker.withClock(l.config.ClockOffset)(l.dialed, cfg) })
+		c.shared.withLabel(func() { locker, err = l.dialed.NewLocker(cfg, l.config.ClockOffset) })
 		return locker, err
 	})
 	if err != nil {
-		l.close()
+		l.dialed.Close()
 		return err
 	}
 	c.instances++
@@ -69,7 +67,7 @@ func (c *localClient) Start(context.Context) error {
 	c.shared.withLabel(func() {
 		c.all.Go(func() { // Stop waits for it
 			wl.Run(ctx)
-			l.close()
+			l.dialed.Close()
 		})
 	})
 	return nil
@@ -157,16 +155,10 @@ func (l *localInstance) crash() {
 	l.dead = true
 	l.shared.recordKilled(&l.ops)
 	l.mu.Unlock()
-	l.close()
+	l.dialed.Close()
 	close(l.disconnected)
 	l.stop()
 	l.resume()
-}
-
-func (l *localInstance) close() {
-	for _, c := range l.dialed {
-		_ = c.Close() // a crash may have closed it
-	}
 }
 
 // Keys implements [workload.Env].

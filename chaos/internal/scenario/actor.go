@@ -7,12 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/proxy"
-	"github.com/lilith/distlock/internal/rig/skewed"
-	"github.com/lilith/distlock/internal/transport"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // An actor is a Locker that shares nothing but the nodes with other actors, as if it ran in another
@@ -22,7 +19,7 @@ type actor struct {
 	s       *stage
 	name    string
 	links   []*proxy.Proxy
-	clients []redis.UniversalClient
+	clients server.Clients // nil if a link did not start
 	reaches span
 	leases  []*distlock.Handle // all that try has got
 
@@ -51,6 +48,7 @@ func (s *stage) enter(name string, nodes span, offset time.Duration) *actor {
 	}
 	a := &actor{s: s, name: name, reaches: nodes}
 	s.actors = append(s.actors, a)
+	var logins []server.Login
 	for i := range nodes.all {
 		login := s.cluster.Logins[i]
 		link, err := proxy.New(func(ctx context.Context) (net.Conn, error) {
@@ -64,17 +62,13 @@ func (s *stage) enter(name string, nodes span, offset time.Duration) *actor {
 		}
 		link.SetDown(false)
 		link.SetGate(func(words []string) proxy.Fate { return a.gate(request{time.Now(), i, words}) })
-		options := *login
-		options.Addr, options.DisableIdentity = link.Addr(), true // faults make many connections
-		options.ReadBufferSize, options.WriteBufferSize = 4096, 4096
-		a.links, a.clients = append(a.links, link), append(a.clients, redis.NewClient(&options))
+		throughLink := login
+		throughLink.Addr = link.Addr()
+		a.links, logins = append(a.links, link), append(logins, throughLink)
 	}
+	a.clients = s.setup.Dial(logins)
 	var err error
-	if offset == 0 {
-		a.Locker, err = s.setup.NewLocker(a.clients, s.cfg)
-	} else {
-		a.Locker, err = skewed.NewLocker(transport.OfAll(a.clients...), s.cfg, offset)
-	}
+	a.Locker, err = a.clients.NewLocker(s.cfg, offset)
 	s.must(err, "creating a Locker")
 	return a
 }
@@ -100,8 +94,8 @@ func (a *actor) close() {
 	for _, link := range a.links {
 		link.Close()
 	}
-	for _, c := range a.clients {
-		_ = c.Close() // closed once
+	if a.clients != nil {
+		a.clients.Close()
 	}
 	// A lease that is still renewed would go on trying until it expires, even after Close.
 	for _, h := range a.leases {

@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // A fixture has the nodes of a scenario. Its clients share nothing but the nodes, and all use the
@@ -79,7 +80,7 @@ func (s *fixture) locker(cfg distlock.Config) *distlock.Locker {
 
 func lockerOver(t *testing.T, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
 	t.Helper()
-	l, err := newLocker(clients, cfg)
+	l, err := server.NewLocker(clients, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
 	return l

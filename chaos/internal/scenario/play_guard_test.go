@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -26,13 +25,12 @@ func TestAGrantOfAPromotedMasterWithoutReplicasIsReported(t *testing.T) {
 		lockers = 0
 		return replicatedCluster(t, n), nil
 	}
-	setup.NewLocker = func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+	setup.Dial = withConfig(func(cfg *distlock.Config) {
 		lockers++
 		if lockers == 3 { // The rival has the bug.
 			cfg.MinReplicas, cfg.FailoverGuard = 0, 0
 		}
-		return newLocker(clients, cfg)
-	}
+	})
 	got := requireOutcomes(t, setup, map[string]report.Outcome{scenario.Failover: report.Broken})
 	require.Contains(t, got[scenario.Failover].Result, "no replica")
 }
@@ -59,7 +57,7 @@ func replicatedCluster(t *testing.T, n int) *scenario.Cluster {
 		t.Cleanup(p.Close)
 		p.SetDown(false)
 		servers = append(servers, e)
-		c.Nodes, c.Logins = append(c.Nodes, crashingNode{server: e}), append(c.Logins, &redis.Options{Addr: p.Addr()})
+		c.Nodes, c.Logins = append(c.Nodes, crashingNode{server: e}), append(c.Logins, server.Login{Addr: p.Addr()})
 	}
 	c.Follow = func(ctx context.Context, replica, master int) error {
 		for _, e := range servers {

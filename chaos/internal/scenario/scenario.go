@@ -22,11 +22,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/report"
 )
 
@@ -97,7 +97,7 @@ type Node interface {
 // A Cluster is the nodes of one play.
 type Cluster struct {
 	Nodes   []Node
-	Logins  []*redis.Options                          // of each node: its address, without TLS, and credentials
+	Logins  []server.Login                            // of each node
 	Restart func(ctx context.Context, node int) error // starts a node that has crashed, without its data
 	Close   func() error
 
@@ -136,7 +136,7 @@ type Setup struct {
 	MinReplicas     int
 	FailoverGuard   time.Duration
 
-	NewLocker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
+	Dial server.Dialer // makes the clients of each actor
 
 	// Ended, if not nil, is called with each result, from several goroutines.
 	Ended func(Result)

@@ -22,10 +22,9 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/internal/scenario"
+	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/test/tier"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 func TestMain(m *testing.M) {
@@ -43,11 +42,12 @@ var roomy = distlock.Config{
 	RetryDelay: 20 * time.Millisecond, MaxRetryDelay: 200 * time.Millisecond,
 }
 
-func newLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-	if len(clients) == 1 {
-		return single.New(clients[0], cfg)
-	}
-	return redlock.New(clients, cfg)
+// withConfig returns a Dialer whose Lockers have another Config than the scenario believes.
+func withConfig(change func(*distlock.Config)) server.Dialer {
+	return server.NewDialer(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
+		change(&cfg)
+		return server.NewLocker(clients, cfg)
+	})
 }
 
 // setupOf returns a Setup whose plays start n nodes each.
@@ -56,7 +56,7 @@ func setupOf(t *testing.T, start starter, n int, cfg distlock.Config) scenario.S
 	cfg, err := cfg.Validate()
 	require.NoError(t, err)
 	return scenario.Setup{
-		Nodes: n, Config: cfg, NewLocker: newLocker, NeededTrials: 20, // also with the race detector
+		Nodes: n, Config: cfg, Dial: server.NewDialer(server.NewLocker), NeededTrials: 20, // also with the race detector
 		Start: func(string) (*scenario.Cluster, error) {
 			c, err := start(n, chaos.ClusterOptions{})
 			if err != nil {
@@ -77,7 +77,7 @@ func clusterOf(c *chaos.Cluster) *scenario.Cluster {
 	}
 	for i, client := range c.Dial() {
 		sc.Nodes = append(sc.Nodes, c.Nodes()[i])
-		sc.Logins = append(sc.Logins, &redis.Options{Addr: client.(*redis.Client).Options().Addr})
+		sc.Logins = append(sc.Logins, server.Login{Addr: client.(*redis.Client).Options().Addr})
 	}
 	return sc
 }
@@ -178,28 +178,21 @@ func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {
 
 func TestALibraryThatBreaksAPromiseIsReported(t *testing.T) {
 	t.Parallel()
-	type locker func([]redis.UniversalClient, distlock.Config) (*distlock.Locker, error)
-	with := func(change func(*distlock.Config)) locker {
-		return func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-			change(&cfg)
-			return newLocker(clients, cfg)
-		}
-	}
 	for name, c := range map[string]struct {
 		invariant string
-		locker    locker
+		dial      server.Dialer
 	}{
-		"restart-without-data": {"I1", with(func(c *distlock.Config) { c.RestartGuard = 0 })},
-		"aimed-faults":         {"I7", with(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
-		"client-clock":         {"I2", with(func(c *distlock.Config) { c.NoFencing = true })},
-		"extension":            {"I7", with(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
+		"restart-without-data": {"I1", withConfig(func(c *distlock.Config) { c.RestartGuard = 0 })},
+		"aimed-faults":         {"I7", withConfig(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
+		"client-clock":         {"I2", withConfig(func(c *distlock.Config) { c.NoFencing = true })},
+		"extension":            {"I7", withConfig(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg := guardedLease
 			cfg.DriftFactor = 0.2
 			setup := setupOf(t, chaos.StartEmbedded, 3, cfg)
-			setup.NewLocker = c.locker
+			setup.Dial = c.dial
 			r := requireOutcomes(t, setup, map[string]report.Outcome{name: report.Broken})[name]
 			require.Equal(t, c.invariant, r.Violation.Invariant)
 			require.Equal(t, name, r.Violation.Scenario)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/internal/proxy"
-	"github.com/lilith/distlock/single"
+	"github.com/lilith/distlock/chaos/internal/server"
 )
 
 // A plainNode executes commands, and supports no faults.
@@ -37,14 +37,12 @@ func playSteps(t *testing.T, steps func(*trial, *holding)) *stage {
 	t.Helper()
 	addr := miniredis.RunT(t).Addr()
 	admin := redis.NewClient(&redis.Options{Addr: addr})
-	cluster := &Cluster{Nodes: []Node{plainNode{client: admin}}, Logins: []*redis.Options{{Addr: addr}}, Close: admin.Close}
+	cluster := &Cluster{Nodes: []Node{plainNode{client: admin}}, Logins: []server.Login{{Addr: addr}}, Close: admin.Close}
 	cfg, err := distlock.Config{TTL: 20 * time.Second, NodeTimeout: time.Second}.Validate()
 	require.NoError(t, err)
 	s := newStage(t.Context(), &Setup{
 		Nodes: 1, Config: cfg, Start: func(string) (*Cluster, error) { return cluster, nil },
-		NewLocker: func(c []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-			return single.New(c[0], cfg)
-		},
+		Dial: server.NewDialer(server.NewLocker),
 	}, "trial", 0)
 	s.perform(func(s *stage) {
 		a := s.actor("first")

@@ -1,5 +1,6 @@
 // Package server controls the Redis servers behind the proxies of a chaos.Cluster: miniredis in this
-// process, redis-server processes, and servers that exist already.
+// process, redis-server processes, and servers that exist already. It also makes the go-redis clients
+// with which workloads and scenarios reach them.
 package server
 
 import (
