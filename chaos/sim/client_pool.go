@@ -2,41 +2,41 @@ package sim
 
 import (
 	"context"
-	"fmt"
 	"net"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/rig/twin"
 )
 
-// A pooledClient is a go-redis client without connections. It is created outside of any bubble and
-// reused by all runs, because creating one costs as much as a hundred requests.
-type pooledClient struct {
-	client *redis.Client
-
-	// set by each run
-	handle func(context.Context, redis.Cmder) error
-	dial   func(context.Context) (net.Conn, error)
+// A clientSet has a go-redis client without connections for each node. It is created outside of any bubble and
+// reused by all runs, because creating a client costs as much as a hundred requests.
+type clientSet struct {
+	newLocker func(distlock.Config) (*distlock.Locker, error)
+	user      *client // set by each run
 }
 
-// A clientPool has the pooled clients of each node, by the node's index.
-type clientPool [][]*pooledClient
+func (s *clientSet) handle(node int, cmd redis.Cmder) error {
+	r := s.user.run
+	return r.net.roundTrip(s.user, r.nodes[node], cmd)
+}
 
-// grow makes sure that each of the nodes has at least the given number of clients.
-func (p *clientPool) grow(nodes, clients int) {
-	for len(*p) < nodes {
-		*p = append(*p, nil)
-	}
-	for i := range nodes {
-		for len((*p)[i]) < clients {
-			fresh := &pooledClient{}
-			fresh.client = twin.Client(fmt.Sprintf("node-%d", i+1), func(ctx context.Context, cmd redis.Cmder) error {
-				return fresh.handle(ctx, cmd)
-			}, func(ctx context.Context) (net.Conn, error) { return fresh.dial(ctx) })
-			(*p)[i] = append((*p)[i], fresh)
-		}
+func (s *clientSet) dial(ctx context.Context, node int) (net.Conn, error) {
+	r := s.user.run
+	return r.net.subscribe(ctx, s.user, r.nodes[node])
+}
+
+// A clientPool has the sets for each number of nodes.
+type clientPool map[int][]*clientSet
+
+// grow makes sure that there is a set for each of so many clients.
+func (p clientPool) grow(nodes, clients int) {
+	for len(p[nodes]) < clients {
+		s := &clientSet{}
+		s.newLocker = twin.Lockers(nodes, s.handle, s.dial)
+		p[nodes] = append(p[nodes], s)
 	}
 }
 
-var pool clientPool
+var pool = clientPool{}

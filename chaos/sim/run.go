@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"runtime"
 	"slices"
 	"strings"
@@ -16,15 +15,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/workload"
-	"github.com/lilith/distlock/redlock"
-	"github.com/lilith/distlock/single"
 )
 
 // A Result is the result of one run.
@@ -56,7 +51,7 @@ type run struct {
 	mu            sync.Mutex
 	clients       []*client
 	killed        []*client
-	pooledClients int // number of pooled clients in use, for each node
+	pooledClients int // how many sets of the pool are in use
 }
 
 // runMu allows one simulation at a time, because uuid's source of randomness and the clock belong
@@ -173,21 +168,11 @@ func (r *run) startClient(index, successor int) error {
 	c.deadlineOffset = time.Duration(2*draw.IntN(2)-1) * time.Microsecond
 	// go-redis gives up before the caller does, or long after.
 	c.readTimeout = []time.Duration{c.nodeTimeout * 3 / 2, 10 * c.nodeTimeout}[draw.IntN(2)]
-	clients := make([]redis.UniversalClient, len(r.nodes))
-	for i, d := range r.nodes {
-		pooled := pool[i][r.pooledClients]
-		pooled.handle = func(_ context.Context, cmd redis.Cmder) error { return r.net.roundTrip(c, d, cmd) }
-		pooled.dial = func(ctx context.Context) (net.Conn, error) { return r.net.subscribe(ctx, c, d) }
-		clients[i] = pooled.client
-	}
+	set := pool[len(r.nodes)][r.pooledClients]
+	set.user = c
 	r.pooledClients++
 	var err error
-	c.workload, err = workload.New(config, c, func(cfg distlock.Config) (*distlock.Locker, error) {
-		if len(clients) == 1 {
-			return single.New(clients[0], cfg)
-		}
-		return redlock.New(clients, cfg)
-	})
+	c.workload, err = workload.New(config, c, set.newLocker)
 	if err != nil {
 		return fmt.Errorf("simulation of seed %d: %w", r.config.Seed, err)
 	}

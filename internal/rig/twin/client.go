@@ -11,6 +11,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 // Client returns a go-redis client that passes each command to handle, on the goroutine and with the
@@ -39,6 +43,25 @@ func Client(
 	})
 	c.AddHook(hook(handle))
 	return c
+}
+
+// Lockers creates a [Client] for each of n nodes, and returns a constructor of Lockers over them: that of package
+// single for one node, and that of redlock for more. handle and dial get the index of the node.
+func Lockers(
+	n int, handle func(node int, cmd redis.Cmder) error, dial func(ctx context.Context, node int) (net.Conn, error),
+) func(distlock.Config) (*distlock.Locker, error) {
+	clients := make([]redis.UniversalClient, n)
+	for i := range clients {
+		clients[i] = Client(fmt.Sprintf("node-%d", i+1),
+			func(_ context.Context, cmd redis.Cmder) error { return handle(i, cmd) },
+			func(ctx context.Context) (net.Conn, error) { return dial(ctx, i) })
+	}
+	return func(cfg distlock.Config) (*distlock.Locker, error) {
+		if n == 1 {
+			return single.New(clients[0], cfg)
+		}
+		return redlock.New(clients, cfg)
+	}
 }
 
 // A hook handles every command, so that none needs a connection.
