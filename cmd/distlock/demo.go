@@ -2,17 +2,13 @@ package main
 
 import (
 	"context"
-	"io"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/demo"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
-	"github.com/lilith/distlock/redlock"
 )
 
 func newDemo() *cli.Command {
@@ -31,17 +27,7 @@ Exit codes:
 			if cmd.Args().Present() {
 				return exit.Usagef("demo takes no arguments")
 			}
-			return demo.Run(ctx, cmd.Root().Writer, dialDemo, time.Second)
+			return demo.Run(ctx, cmd.Root().Writer, connect.ForDemo, time.Second)
 		},
 	}
-}
-
-// dialDemo is a [demo.Dialer]. Its clients dial once, so that a node that is down fails at once.
-func dialDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Closer, err error) {
-	conn := &connect.Conn{}
-	for _, addr := range addrs {
-		conn.Clients = append(conn.Clients, redis.NewClient(&redis.Options{Addr: addr, DialerRetries: 1}))
-	}
-	conn.Locker, err = redlock.New(conn.Clients, cfg)
-	return conn.Locker, conn, err
 }

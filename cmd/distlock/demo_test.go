@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/demo"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestDemoClaimsAreTrue(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	require.NoError(t, demo.Run(t.Context(), &out, dialDemo, 0), &out)
+	require.NoError(t, demo.Run(t.Context(), &out, connect.ForDemo, 0), &out)
 	for _, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {
 		require.Regexp(t, `^ *\d+\.\d{3}s( |$)`, line)
 	}

@@ -4,9 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
@@ -20,10 +19,14 @@ type answer struct {
 
 // askAll sends a call to all servers and waits for them. It serves where the methods of a Locker do
 // not tell enough, or need a Handle.
-func askAll(ctx context.Context, clients []redis.UniversalClient, call *node.Call) []answer {
+func askAll(ctx context.Context, clients []connect.Client, call *node.Call) []answer {
+	transports := make([]*transport.Client, len(clients))
+	for i, c := range clients {
+		transports[i] = c.Transport()
+	}
 	answers := make([]answer, len(clients))
 	var requests sync.WaitGroup
-	for i, n := range node.New(transport.OfAll(clients...), distlock.Config{}) {
+	for i, n := range node.New(transports, distlock.Config{}) {
 		requests.Go(func() {
 			defer n.Close()
 			reply := n.Do(ctx, call)

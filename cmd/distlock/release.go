@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock"
@@ -103,7 +102,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 // releaseOnAll sends the release to all servers and waits for them. A vote is Granted if the token has
 // no lease afterwards and no other token is in its place; deleted counts the servers that had it.
 func releaseOnAll(
-	ctx context.Context, clients []redis.UniversalClient, req distlock.Request,
+	ctx context.Context, clients []connect.Client, req distlock.Request,
 ) (votes []distlock.Vote, deleted int) {
 	for _, a := range askAll(ctx, clients, node.Release(&req)) {
 		switch {

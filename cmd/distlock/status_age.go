@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/internal/majority"
@@ -67,8 +65,8 @@ func heldFor(ctx context.Context, conn *connect.Conn, t *connect.Target, st dist
 
 // ageOn returns how far a server's clock is past a fencing token, or 0 if that is not the token of the
 // lease on that server.
-func ageOn(ctx context.Context, client redis.UniversalClient, key string, token int64) time.Duration {
-	reply, err := client.Eval(ctx, readAge, []string{key, scripts.FenceKey(key)}).Int64Slice()
+func ageOn(ctx context.Context, client connect.Client, key string, token int64) time.Duration {
+	reply, err := client.Eval(ctx, readAge, key, scripts.FenceKey(key)).Int64Slice()
 	if err != nil || len(reply) != 3 {
 		return 0
 	}

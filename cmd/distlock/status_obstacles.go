@@ -84,9 +84,9 @@ func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, g
 }
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
-func badKey(ctx context.Context, client redis.UniversalClient, t *connect.Target) string {
+func badKey(ctx context.Context, client connect.Client, t *connect.Target) string {
 	call := node.InspectCompanion(t.Request(distlock.Request{Key: t.Key}))
-	switch err := askAll(ctx, []redis.UniversalClient{client}, call)[0].Err; {
+	switch err := askAll(ctx, []connect.Client{client}, call)[0].Err; {
 	case !redis.HasErrorPrefix(err, "WRONGTYPE"):
 		return "" // The server's own line has any other error.
 	case strings.Contains(err.Error(), "holds no fencing counter"):
@@ -103,13 +103,13 @@ func onOneLine(err error) string {
 
 // obstaclesOf returns those of one server. Without --min-replicas it reads the marker for one replica, which nearly all
 // guards have. A marker outlasts the use of its guard, so by itself it proves only what has happened on this master.
-func obstaclesOf(ctx context.Context, client redis.UniversalClient, t *connect.Target, guard time.Duration) (o obstacles) {
+func obstaclesOf(ctx context.Context, client connect.Client, t *connect.Target, guard time.Duration) (o obstacles) {
 	needed := cmp.Or(t.Config.MinReplicas, 1)
 	marker := node.Reply{Outcome: distlock.Granted}
 	if t.MayHaveGuard() {
 		cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: needed}
 		call := node.InspectGuard(t.Request(distlock.Request{Key: t.Key}), cfg)
-		marker = askAll(ctx, []redis.UniversalClient{client}, call)[0].Reply
+		marker = askAll(ctx, []connect.Client{client}, call)[0].Reply
 	}
 	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""
 	if guard == 0 {
@@ -153,16 +153,9 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 }
 
 // replicationInfo returns INFO replication of the master that has the key, or "" if that does not come in time.
-func replicationInfo(ctx context.Context, client redis.UniversalClient, t *connect.Target) string {
+func replicationInfo(ctx context.Context, client connect.Client, t *connect.Target) string {
 	info := make(chan string, 1)
-	go func() { // ends with the client at the latest
-		defer close(info)
-		if cluster, is := client.(*redis.ClusterClient); !is {
-			info <- client.Info(ctx, "replication").Val()
-		} else if master, err := cluster.MasterForKey(ctx, t.Key); err == nil {
-			info <- master.Info(ctx, "replication").Val()
-		}
-	}()
+	go func() { info <- client.ReplicationInfo(ctx, t.Key) }() // ends with the client at the latest
 	select {
 	case text := <-info:
 		return text

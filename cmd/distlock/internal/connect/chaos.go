@@ -53,14 +53,14 @@ func ForChaos(ctx context.Context, cmd *cli.Command) (d Deployment, err error) {
 		return d, err
 	}
 	for i, u := range t.urls {
-		client, _, err := t.newClient(u)
+		client, _, err := newClient(t, u)
 		if err != nil {
 			return d, fmt.Errorf("%s: %w", t.place(i), err)
 		}
 		if t.kind == nodes && len(t.urls) == 1 && isInCluster(ctx, client) {
 			t.kind = cluster
 			_ = client.Close()
-			if client, _, err = t.newClient(u); err != nil {
+			if client, _, err = newClient(t, u); err != nil {
 				return d, fmt.Errorf("%s: %w", t.place(i), err)
 			}
 		}

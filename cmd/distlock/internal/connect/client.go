@@ -12,8 +12,49 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
+// A Client is what the commands need of a go-redis client. No field or method of a Conn or a Target may lead to
+// go-redis's own type, or package main would take seconds longer to compile.
+type Client interface {
+	// Transport returns the client as package node needs it.
+	Transport() *transport.Client
+
+	// Eval runs a script on the server that has the keys.
+	Eval(ctx context.Context, script string, keys ...string) *redis.Cmd
+
+	// ReplicationInfo returns INFO replication of the master that has key, or "" after an error.
+	ReplicationInfo(ctx context.Context, key string) string
+
+	Close() error
+}
+
+type goRedisClient struct{ client redis.UniversalClient }
+
+// Transport implements [Client].
+func (c goRedisClient) Transport() *transport.Client { return transport.Of(c.client) }
+
+// Eval implements [Client].
+func (c goRedisClient) Eval(ctx context.Context, script string, keys ...string) *redis.Cmd {
+	return c.client.Eval(ctx, script, keys)
+}
+
+// ReplicationInfo implements [Client].
+func (c goRedisClient) ReplicationInfo(ctx context.Context, key string) string {
+	cluster, isCluster := c.client.(*redis.ClusterClient)
+	if !isCluster {
+		return c.client.Info(ctx, "replication").Val()
+	}
+	master, err := cluster.MasterForKey(ctx, key)
+	if err != nil {
+		return ""
+	}
+	return master.Info(ctx, "replication").Val()
+}
+
+// Close implements [Client].
+func (c goRedisClient) Close() error { return c.client.Close() }
+
 // newClient returns a client for a URL, and the address that identifies the server.
-func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr string, err error) {
+func newClient(t *Target, u *url.URL) (client redis.UniversalClient, addr string, err error) {
 	// A server that refuses a connection is down. By default, go-redis dials it five times and
 	// reports a timeout.
 	const dials, pause = 1, time.Millisecond
@@ -26,7 +67,7 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		opts.DialerRetries, opts.DialerRetryTimeout = dials, pause
 		t.secure(opts.TLSConfig)
 		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
-		opts.NewClient = t.newServerClient
+		opts.NewClient = func(opts *redis.Options) *redis.Client { return newServerClient(t, opts) }
 		return redis.NewClusterClient(opts), "", nil
 	case sentinels:
 		opts, err := redis.ParseFailoverURL(u.String())
@@ -45,8 +86,8 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 		opts.DialTimeout = cmp.Or(opts.DialTimeout, readsPerDial*max(opts.ReadTimeout, time.Second))
 		t.secure(opts.TLSConfig)
 		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
-		t.followOnSentinels(opts)
-		master := t.followOnServer(redis.NewFailoverClient(opts))
+		followOnSentinels(t.credentials, opts)
+		master := followOnServer(t.credentials, redis.NewFailoverClient(opts))
 		transport.Of(master).WatchMaster(opts.MasterName)
 		return master, "", nil
 	default:
@@ -61,13 +102,13 @@ func (t *Target) newClient(u *url.URL) (client redis.UniversalClient, addr strin
 			opts.PipelineReadBufferSize, opts.PipelineWriteBufferSize = usefulBuffer, usefulBuffer
 		}
 		opts.Dialer = t.dialTLS(opts.TLSConfig, opts.DialTimeout)
-		return t.newServerClient(opts), opts.Addr, nil
+		return newServerClient(t, opts), opts.Addr, nil
 	}
 }
 
 // newServerClient returns the client of one server, which may belong to a Cluster.
-func (t *Target) newServerClient(opts *redis.Options) *redis.Client {
-	return t.followOnServer(redis.NewClient(opts))
+func newServerClient(t *Target, opts *redis.Options) *redis.Client {
+	return followOnServer(t.credentials, redis.NewClient(opts))
 }
 
 // sentinelTimeout returns how long a Sentinel may take to answer.

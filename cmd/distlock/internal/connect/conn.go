@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"errors"
+	"io"
 
 	"github.com/redis/go-redis/v9"
 
@@ -17,7 +18,7 @@ import (
 // A Conn is a Locker with clients of its own.
 type Conn struct {
 	*distlock.Locker
-	Clients []redis.UniversalClient
+	Clients []Client
 
 	dialReplica dialer // behind Sentinels with TLS, and otherwise nil
 }
@@ -30,13 +31,14 @@ func (t *Target) Open() (_ *Conn, err error) {
 			_ = c.Close()
 		}
 	}()
+	var clients []redis.UniversalClient
 	at := make(map[string]int, len(t.urls))
 	for i, u := range t.urls {
-		client, addr, err := t.newClient(u)
+		client, addr, err := newClient(t, u)
 		if err != nil {
 			return nil, exit.Usagef("%s: %v", t.place(i), err)
 		}
-		c.Clients = append(c.Clients, client)
+		clients, c.Clients = append(clients, client), append(c.Clients, goRedisClient{client})
 		if first, duplicate := at[addr]; duplicate {
 			return nil, exit.Usagef("%s: numbers %d and %d are the same server, %s; name each server once",
 				t.name, first+1, i+1, output.Quote(addr))
@@ -45,18 +47,31 @@ func (t *Target) Open() (_ *Conn, err error) {
 	}
 	switch {
 	case t.Config.FailoverGuard > 0 && t.GuardPrefix != "":
-		c.Locker, err = t.newGuardedLocker(c.Clients)
-	case len(c.Clients) == 1:
-		c.Locker, err = single.New(c.Clients[0], t.Config)
+		c.Locker, err = newGuardedLocker(t, clients)
+	case len(clients) == 1:
+		c.Locker, err = single.New(clients[0], t.Config)
 	default:
-		c.Locker, err = redlock.New(c.Clients, t.Config)
+		c.Locker, err = redlock.New(clients, t.Config)
 	}
 	if err == nil && t.kind == sentinels {
-		client := c.Clients[0].(*redis.Client)
+		client := clients[0].(*redis.Client)
 		c.dialReplica = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
 		chooseSentinel(client, t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)
+}
+
+// ForDemo returns a Locker on a quorum of the demo's nodes, and what closes it. Its clients dial once, so that a
+// node that is down fails at once.
+func ForDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Closer, err error) {
+	c := &Conn{}
+	var clients []redis.UniversalClient
+	for _, addr := range addrs {
+		client := redis.NewClient(&redis.Options{Addr: addr, DialerRetries: 1})
+		clients, c.Clients = append(clients, client), append(c.Clients, goRedisClient{client})
+	}
+	c.Locker, err = redlock.New(clients, cfg)
+	return c.Locker, c, err
 }
 
 // Request returns req with the limits that the Locker gives its own requests. Open must have succeeded.

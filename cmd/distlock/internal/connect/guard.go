@@ -62,7 +62,7 @@ func (t *Target) UsualPrefix() string {
 }
 
 // newGuardedLocker returns a Locker for whole keys, whose marker is under t.GuardPrefix.
-func (t *Target) newGuardedLocker(clients []redis.UniversalClient) (*distlock.Locker, error) {
+func newGuardedLocker(t *Target, clients []redis.UniversalClient) (*distlock.Locker, error) {
 	ofNodes := t.Config
 	ofNodes.KeyPrefix = t.GuardPrefix
 	if err := node.Validate(transport.Of(clients[0]), "client", ofNodes); err != nil { // All clients are of one kind.

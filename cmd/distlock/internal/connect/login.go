@@ -25,7 +25,7 @@ type login struct {
 }
 
 // newLogin returns nil unless password comes from a file that is followed.
-func (c credentials) newLogin(user, password string) *login {
+func newLogin(c credentials, user, password string) *login {
 	if c.currentPassword == nil || password != c.password {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (l *login) logIn(try func(password string) error) (err error) {
 
 // followOnServer makes the connections of client follow the password file, if its password is from there. It uses a
 // hook, because a CredentialsProvider does not learn that the server has refused a password.
-func (c credentials) followOnServer(client *redis.Client) *redis.Client {
-	if l := c.newLogin(client.Options().Username, client.Options().Password); l != nil {
+func followOnServer(c credentials, client *redis.Client) *redis.Client {
+	if l := newLogin(c, client.Options().Username, client.Options().Password); l != nil {
 		client.AddHook(l)
 	}
 	return client
@@ -97,8 +97,8 @@ func (l *login) authenticate(ctx context.Context, conn *redis.Conn, password str
 
 // followOnSentinels makes the connections to Sentinels follow the password file. go-redis gives their clients no
 // hooks, so OnConnect logs in instead.
-func (c credentials) followOnSentinels(opts *redis.FailoverOptions) {
-	l := c.newLogin(opts.SentinelUsername, opts.SentinelPassword)
+func followOnSentinels(c credentials, opts *redis.FailoverOptions) {
+	l := newLogin(c, opts.SentinelUsername, opts.SentinelPassword)
 	if l == nil {
 		return
 	}
