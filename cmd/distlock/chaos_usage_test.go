@@ -57,6 +57,17 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 	}
 }
 
+func TestChaosWarnsBeforeItUsesExistingServers(t *testing.T) {
+	t.Parallel()
+	onServer := args("chaos", "--report", "", "--node", redistest.ClosedAddr(t))
+	_, stdout, _ := inProcess(onServer...)
+	require.Contains(t, stdout, "keys named distlock-chaos:*")
+	require.Contains(t, stdout, "No other key, script or setting is touched")
+	_, stdout, _ = inProcess(args(onServer, "--allow-destructive")...)
+	require.Contains(t, stdout, "keys named distlock-chaos:*")
+	require.Contains(t, stdout, "FLUSHALL destroys ALL data")
+}
+
 func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 	code, stdout, stderr := inProcess("chaos", "--help")
 	require.Zero(t, code, stderr)

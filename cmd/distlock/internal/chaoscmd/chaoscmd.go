@@ -19,6 +19,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/cmd/distlock/internal/progress"
 	"github.com/lilith/distlock/internal/advice/reword"
 	"github.com/lilith/distlock/internal/advice/wording"
 )
@@ -77,11 +78,11 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 		}
 		warn(out, &o)
 	}
-	display := newProgressDisplay(out, time.Now)
-	o.Observe = display.show
+	display := progress.New(out, time.Now)
+	o.Observe = display.Show
 	words := glossary()
 	report, err := chaos.Run(wording.NewContext(ctx, words), o)
-	display.end()
+	display.End()
 	if err != nil {
 		err = NoRun(reword.Error(err, words))
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/lilith/distlock/chaos/sim"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/cmd/distlock/internal/progress"
 )
 
 // simulateEnv is set in the processes that run the seeds. A process runs one simulation at a time.
@@ -97,7 +98,7 @@ func simulateShare(ctx context.Context, h sim.Hunt, out io.Writer) error {
 func simulateAll(ctx context.Context, cmd *cli.Command, h sim.Hunt, jobs int) error {
 	out, interrupted := cmd.Root().Writer, ctx
 	_, _ = fmt.Fprintf(out, "%d seeds from %d on, in %s\n", h.Runs, h.From, output.Count(jobs, "process", "processes"))
-	display := newProgressDisplay(out, time.Now)
+	display := progress.New(out, time.Now)
 	began := time.Now()
 	shares := make(chan indexedShare)
 	group, ctx := errgroup.WithContext(ctx)
@@ -114,9 +115,9 @@ func simulateAll(ctx context.Context, cmd *cli.Command, h sim.Hunt, jobs int) er
 	latest := make([]share, jobs)
 	for s := range shares {
 		latest[s.index] = s.share
-		display.print("simulate", totalLine(sumOf(latest), h.Runs, time.Since(began)), "")
+		display.ShowLine(totalLine(sumOf(latest), h.Runs, time.Since(began)))
 	}
-	display.end()
+	display.End()
 	err := <-ended
 	_, _ = fmt.Fprintln(out, totalLine(sumOf(latest), h.Runs, time.Since(began)))
 	for _, s := range latest {

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package chaoscmd
+package progress
 
 import "os"
 

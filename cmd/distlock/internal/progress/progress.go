@@ -1,4 +1,5 @@
-package chaoscmd
+// Package progress shows how far a chaos run has come.
+package progress
 
 import (
 	"cmp"
@@ -13,9 +14,9 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
-// A progressDisplay displays the progress of a run. On a terminal it updates one line. Otherwise it
+// A Display displays the progress of a run. On a terminal it updates one line. Otherwise it
 // prints a line every few seconds. Its methods are safe for concurrent use.
-type progressDisplay struct {
+type Display struct {
 	out  io.Writer
 	room func() int // returns the maximum width of a line; nil if lines cannot be overwritten
 	now  func() time.Time
@@ -38,16 +39,17 @@ const defaultWidth = 80
 // plainEvery is the interval between lines if they cannot be overwritten.
 const plainEvery = 5 * time.Second
 
-func newProgressDisplay(out io.Writer, now func() time.Time) *progressDisplay {
-	b := &progressDisplay{out: out, now: now}
+// New returns a Display that writes to out, and reads the time from now.
+func New(out io.Writer, now func() time.Time) *Display {
+	b := &Display{out: out, now: now}
 	if file, ok := out.(*os.File); ok && output.IsTerminal(file) {
 		b.room = func() int { return terminalWidth(file) - 1 } // a full line would wrap
 	}
 	return b
 }
 
-// show displays the progress if enough time has passed.
-func (b *progressDisplay) show(p chaos.Progress) {
+// Show displays the progress if enough time has passed.
+func (b *Display) Show(p chaos.Progress) {
 	b.warned.Do(func() { // at once, because a run may be long
 		for _, f := range p.Findings {
 			if f.Unsafe() {
@@ -65,8 +67,15 @@ func (b *progressDisplay) show(p chaos.Progress) {
 	b.print(phase, fmt.Sprintf("%-9s %s  violations %d", phase, line, p.Violations), active)
 }
 
+// ShowLine displays a line of the simulation if enough time has passed.
+func (b *Display) ShowLine(line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.print("simulate", line, "")
+}
+
 // describe names the part of the run that p is in, and says how far that has come. The caller holds mu.
-func (b *progressDisplay) describe(p chaos.Progress) (phase, line string) {
+func (b *Display) describe(p chaos.Progress) (phase, line string) {
 	if p.ScenariosLeft > 0 || b.scenariosLeft > 0 { // the first Progress without any left is their last
 		b.scenarios, b.scenariosLeft, b.scenariosTook = max(b.scenarios, p.ScenariosLeft), p.ScenariosLeft, p.Elapsed
 		if p.ScenariosLeft == 0 {
@@ -85,7 +94,7 @@ func (b *progressDisplay) describe(p chaos.Progress) (phase, line string) {
 }
 
 // print displays line, and on a terminal as much of more as fits. The caller holds mu.
-func (b *progressDisplay) print(phase, line, more string) {
+func (b *Display) print(phase, line, more string) {
 	if b.room != nil {
 		text := []rune(line + more)
 		if room := max(b.room(), 1); len(text) > room {
@@ -102,8 +111,8 @@ func (b *progressDisplay) print(phase, line, more string) {
 	}
 }
 
-// end keeps the last line on the terminal.
-func (b *progressDisplay) end() {
+// End keeps the last line on the terminal.
+func (b *Display) End() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.open {

@@ -1,4 +1,4 @@
-package chaoscmd
+package progress
 
 import (
 	"strings"
@@ -21,13 +21,13 @@ func progress(phase string, faults int) chaos.Progress {
 func TestProgressWithoutATerminal(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
-	b := newProgressDisplay(&out, func() time.Time { return now })
+	b := New(&out, func() time.Time { return now })
 	for range 60 {
-		b.show(progress("faults", 3))
+		b.Show(progress("faults", 3))
 		now = now.Add(200 * time.Millisecond)
 	}
-	b.show(progress("settling", 4))
-	b.end()
+	b.Show(progress("settling", 4))
+	b.End()
 	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 	require.Len(t, lines, 4)
 	require.Equal(t, "faults      1.5s of 25s  faults 3  acquired 7  violations 0", lines[0])
@@ -39,14 +39,14 @@ func TestProgressWithoutATerminal(t *testing.T) {
 func TestProgressOnATerminal(t *testing.T) {
 	var out strings.Builder
 	width := 70
-	b := newProgressDisplay(&out, time.Now)
+	b := New(&out, time.Now)
 	b.room = func() int { return width }
 	for faults := range 3 {
-		b.show(progress("faults", faults))
+		b.Show(progress("faults", faults))
 		width -= 30
 	}
 	require.NotContains(t, out.String(), "\n")
-	b.end()
+	b.End()
 	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\r")[1:]
 	require.Len(t, lines, 3)
 	for i, line := range lines {
@@ -61,7 +61,7 @@ func TestProgressCountsTheScenariosAndKeepsItsClockAfterThem(t *testing.T) {
 	var out strings.Builder
 	start := time.Now()
 	now := start
-	b := newProgressDisplay(&out, func() time.Time { return now })
+	b := New(&out, func() time.Time { return now })
 	for _, p := range []chaos.Progress{
 		{Phase: "starting", ScenariosLeft: 20},
 		{Phase: "starting", ScenariosLeft: 3, Elapsed: 29 * time.Second},
@@ -70,7 +70,7 @@ func TestProgressCountsTheScenariosAndKeepsItsClockAfterThem(t *testing.T) {
 		{Phase: "faults", Elapsed: 3 * time.Second, Of: 10 * time.Second, Violations: 1},
 	} {
 		now = start.Add(p.Elapsed)
-		b.show(p)
+		b.Show(p)
 	}
 	require.Equal(t, `scenarios   0.0s  0 of 20 done  violations 0
 scenarios  29.0s  17 of 20 done  violations 0
