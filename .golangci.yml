@@ -31,10 +31,8 @@ linters:
         - name: unreachable-code
         - name: unused-parameter
         - name: var-declaration
-  exclusions:
-    paths: [internal/test/released/d54d32b] # a list of names, which stays as it was released
 formatters:
   enable:
     - gofumpt
   exclusions:
-    paths: [internal/test/released/d54d32b]
+    paths: [internal/test/released/testdata/d54d32b] # a list of names, which stays as it was released
