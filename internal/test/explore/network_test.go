@@ -139,10 +139,8 @@ func (w *world) answerProbe(r *request) {
 // anyClient seems to wrap two clients. The library cannot tell its kind, so it expects the errors of a Cluster.
 type anyClient struct {
 	redis.UniversalClient
-	otherClient //nolint:unused // the library finds it by reflection
+	*anyClient //nolint:unused // the library finds it by reflection
 }
-
-type otherClient struct{ redis.UniversalClient } //nolint:unused // see anyClient
 
 // readScript fills in r from its EVAL or EVALSHA, and reports whether the script is known.
 func (r *request) readScript() bool {

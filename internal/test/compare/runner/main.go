@@ -1,3 +1,5 @@
+//go:build integration
+
 // Runner is the program that .ci/compare builds twice. With -serve it plays the situations that its input
 // names. Otherwise it starts both builds with -serve, and compares their figures.
 package main
