@@ -158,6 +158,7 @@ func TestTimelineFaultLanes(t *testing.T) {
 }
 
 func TestTimelineOfALongHistoryIsASample(t *testing.T) {
+	tier.Slow(t)
 	skipWithRace(t)
 	const seconds, each = 1000, 70 // operations a second
 	r := &report.Report{TTL: 100 * milli, History: &history.History{Elapsed: seconds * time.Second}}
@@ -194,6 +195,7 @@ func TestTimelineOfALongHistoryIsASample(t *testing.T) {
 }
 
 func TestTimelineShowsAViolationAmongManyOperations(t *testing.T) {
+	tier.Slow(t)
 	skipWithRace(t)
 	r := &report.Report{TTL: time.Second, History: &history.History{Elapsed: 100 * time.Second}}
 	for i := range 100_000 { // all within two seconds

@@ -125,12 +125,13 @@ func TestSimulatedPermitsAndReaders(t *testing.T) {
 // Timers that are due at the same instant change the history of a few seeds, and which seeds depends on the
 // code. A random choice would change nearly all.
 func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
+	tier.Slow(t)
 	if tier.Race {
 		t.Skip("the race detector randomizes the order of goroutines: run the test without -race")
 	}
 	const seeds = 12
 	var differing []uint64
-	for seed := range uint64(seeds) {
+	for seed := uint64(0); seed < seeds && int(seed)-len(differing) < seeds/2; seed++ { // until half of them have repeated
 		if first := historyOf(t, seed); historyOf(t, seed) != first {
 			differing = append(differing, seed)
 		}

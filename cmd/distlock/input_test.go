@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // spoilt has the forms in which text comes from shells, editors and environment files.
@@ -34,6 +35,7 @@ func nodesOf(t *testing.T, flags ...string) (addrs []string, stderr string) {
 }
 
 func TestEveryFormOfAnAddressNamesTheSameServer(t *testing.T) {
+	tier.Slow(t)
 	addr := startNodes(t, 1)[0].Addr()
 	for _, clean := range []string{
 		"redis://" + addr, "valkey://" + addr + "/0", "REDIS://" + addr, addr, addr + "/0?protocol=2",

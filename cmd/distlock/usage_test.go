@@ -152,6 +152,7 @@ func TestMessagesQuoteTheUsersTextAsItIs(t *testing.T) {
 }
 
 func TestAdviceIsGivenOnceAndInTermsOfTheCommand(t *testing.T) {
+	t.Parallel() // It waits for retries.
 	for answer, advice := range map[string]string{
 		"MOVED 1 " + redistest.ClosedAddr(t): "--cluster",
 		"READONLY replica":                   "--sentinel",

@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -44,6 +45,7 @@ func TestARequestThatAClientKeepsIsGivenUp(t *testing.T) {
 
 // The test runs on virtual time, so no request expires and no further flight makes room while it fills the queue.
 func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		client := &stuckClient{end: make(chan struct{})}

@@ -20,6 +20,7 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -268,6 +269,7 @@ var operations = map[string]operation{
 }
 
 func TestNoLostOrLateMessageLeavesALease(t *testing.T) {
+	tier.Slow(t)
 	for name, op := range operations {
 		for faultName, fault := range networkFaults {
 			for _, size := range []struct{ faulty, nodes int }{{1, 1}, {1, 3}, {2, 3}} {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // longLease has a node timeout that is longer than any test.
@@ -65,6 +66,7 @@ func TestAnOrphanedKeyAndASlowNodeDoNotBlockTheLock(t *testing.T) {
 // TestAFreeLockThatCannotBeGrantedCausesNoHotLoop has a majority that reports a free lock, but one
 // of its nodes cannot grant it. Each failed attempt releases keys, which notifies the other waiters.
 func TestAFreeLockThatCannotBeGrantedCausesNoHotLoop(t *testing.T) {
+	tier.Slow(t)
 	for _, of := range []struct{ nodes, waiters int }{{3, 1}, {3, 5}, {4, 5}} {
 		redistest.RunVirtual(t, fmt.Sprintf("%d on %d nodes", of.waiters, of.nodes), func(t *testing.T) {
 			r, waiters := newFixture(t, of.nodes), of.waiters

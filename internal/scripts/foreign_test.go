@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // everyCall has each script, with each choice of arguments that makes it write in another way.
@@ -102,6 +103,7 @@ func (r *runner) describe(key string) string {
 }
 
 func TestNoScriptChangesForeignData(t *testing.T) {
+	tier.Slow(t)
 	onEachServer(t, func(t *testing.T, s server) {
 		for _, name := range slices.Sorted(maps.Keys(everyCall)) {
 			t.Run(name, func(t *testing.T) {

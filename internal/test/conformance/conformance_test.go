@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // cases is the table. Each case begins with empty nodes.
@@ -80,11 +81,19 @@ func TestMain(m *testing.M) {
 	redistest.VerifyNoLeaks(m)
 }
 
-// TestConformance runs all cases on all kinds of Locker, on virtual time.
+// TestConformance runs all cases on all kinds of Locker, on virtual time. The gate also runs them on real servers of
+// each size, with the race detector. So five nodes, and the race detector on miniredis, are left to the long run.
 func TestConformance(t *testing.T) {
+	maxNodes := tier.Size(3, 5)
+	if tier.Race {
+		maxNodes = tier.Size(0, 5)
+	}
 	for _, c := range cases {
 		redistest.RunVirtual(t, "memory/"+c.name, func(t *testing.T) { c.run(t, inMemory()) })
 		for name, nodes := range sizes {
+			if nodes > maxNodes {
+				continue
+			}
 			redistest.RunVirtual(t, name+"/"+c.name, func(t *testing.T) { c.run(t, onRedis(t, nodes)) })
 		}
 	}

@@ -2,7 +2,7 @@
 // choose the tiers of a run. Each tier includes those before it.
 //
 //	go test ./...                          virtual time, and tests that only compute
-//	go test -tags integration ./...        processes, terminals and real servers
+//	go test -tags integration ./...        processes, terminals, real servers, and [Slow] tests
 //	go test -tags integration,long ...     minutes of time; .ci/long runs these tests in parts
 //
 // A test of a later tier is in a file with that tier's tag. This package is for tests that run in
@@ -49,6 +49,15 @@ func Size[T any](usual, long T) T {
 
 // Rounds returns how many of n random cases a test runs: all in the long run, and otherwise a sixth.
 func Rounds(n int) int { return Size(max(n/6, 1), n) }
+
+// Slow skips a test in the default tier. It is for a test that needs no server, but computes for a second or more.
+// The gate finds the call, which must be in the test function itself, and runs the test once.
+func Slow(tb testing.TB) {
+	tb.Helper()
+	if !Integration {
+		tb.Skip("takes long: add -tags integration")
+	}
+}
 
 // Seed returns the seed for a test's random choices: DISTLOCK_SEED, or 1 if that is not set.
 func Seed(tb testing.TB) uint64 {

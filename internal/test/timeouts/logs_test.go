@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/sloglock"
 )
 
@@ -53,6 +54,7 @@ func callFor(l *distlock.Locker, d time.Duration, perSecond, keys int) {
 }
 
 func TestAMinuteOfOutageAt500CallsASecondLogsFewLines(t *testing.T) {
+	tier.Slow(t)
 	redistest.Virtual(t, func(t *testing.T) {
 		server, log := redistest.Start(t), new(logBuffer)
 		l := newLocker(t, log.config(), server.Client())

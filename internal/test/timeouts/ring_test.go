@@ -11,9 +11,11 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestADistantRingKeepsManyLeasesAfterClose(t *testing.T) {
+	tier.Slow(t)
 	const ttl, roundTrip = 3 * time.Second, 50 * time.Millisecond
 	redistest.Virtual(t, func(t *testing.T) {
 		link := redistest.NewLink(t, redistest.Start(t).Addr(), roundTrip)

@@ -13,11 +13,13 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/compare"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/single"
 )
 
 // The comparison accepts whatever the last release does. These limits are documented, or follow from the rules.
 func TestFiguresStayWithinTheirLimits(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		situation string
 		figure    compare.Figure

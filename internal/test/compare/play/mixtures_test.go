@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/compare"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // assertNone plays each situation, and asserts that the figure is 0.
@@ -20,6 +21,7 @@ func assertNone(t *testing.T, figure compare.Figure, program func(*world), situa
 }
 
 func TestNeitherHurriedCallsNorASuddenDelayCostALease(t *testing.T) {
+	tier.Slow(t)
 	assertNone(t, compare.LostLeases, nil,
 		"hurried/jump-0.2s/8s/all/one/defaults", "hurried/jump-0.9s/8s/all/one/idle-connections",
 		"shards/late-replica/8s/all/one/defaults")

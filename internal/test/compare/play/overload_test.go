@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/compare"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // A caller makes the i-th call of a test.
@@ -76,6 +77,7 @@ func TestASlowServerWastesNoTimeOnPartsOfGroups(t *testing.T) {
 }
 
 func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
+	tier.Slow(t)
 	const capacity = 100.0 // two scripts of 5 ms
 	for name, c := range map[string]struct {
 		deployment string
@@ -98,6 +100,7 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 }
 
 func TestASlowServerServesItsCapacityWithoutPipelines(t *testing.T) {
+	tier.Slow(t)
 	const capacity = 100.0
 	for _, load := range []float64{1.5, 4} {
 		served := offer(t, "rare/slow/15s/all/one/no-pipelining", 1, load*capacity, callsOf("", time.Second))
@@ -131,6 +134,7 @@ func TestASlowServerServesItsCapacitySoonAlthoughLoginsAreSlowToo(t *testing.T) 
 }
 
 func TestNoCallIsRefusedBecauseOfASlowNetworkOrMinority(t *testing.T) {
+	tier.Slow(t)
 	const rate = 400.0
 	for _, situation := range []string{
 		"rare/bursts/8s/all/regions/defaults", "rare/slow/8s/minority/three/defaults",
@@ -140,6 +144,7 @@ func TestNoCallIsRefusedBecauseOfASlowNetworkOrMinority(t *testing.T) {
 }
 
 func TestOneKeyOnAQuorumKeepsServingInARush(t *testing.T) {
+	tier.Slow(t)
 	const situation = "rare/none/8s/all/regions/defaults" // a lease and a round trip take 50 ms
 	wait := distlock.WithWait(900 * ms)
 	for name, c := range map[string]struct {
@@ -192,6 +197,7 @@ func TestOverloadIsNotBlamedForCloseOrForAWrongArgument(t *testing.T) {
 
 // A worker that comes back is always the newest caller, and must not starve the others.
 func TestAPoolOfWorkersOnASlowServerOnlyTakesLonger(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		deployment string
 		workers    int
@@ -224,6 +230,7 @@ func TestASlowServerGetsEachReleaseOnlyOnce(t *testing.T) {
 
 // A quorum needs a second phase once a request takes a second. Replicas and Once always need a second request.
 func TestASlowServerKeepsServingIfAnAttemptTakesTwoRoundTrips(t *testing.T) {
+	tier.Slow(t)
 	const warmUp, counted = 10 * time.Second, 12
 	for _, c := range []struct {
 		deployment string
@@ -261,6 +268,7 @@ func TestASlowServerKeepsServingIfAnAttemptTakesTwoRoundTrips(t *testing.T) {
 
 // The round trip exceeds half of the deadline, but a shorter backlog would not shorten it.
 func TestAHighRateIsServedAlthoughRepliesComeInBursts(t *testing.T) {
+	tier.Slow(t)
 	const rate = 1000.0
 	require.Greater(t, offer(t, "rare/bursts/8s/all/one/defaults", 1, rate, callsOf("", 500*ms)), 0.6*rate)
 }
