@@ -3,6 +3,7 @@ package transport_test
 import (
 	"context"
 	"encoding"
+	"errors"
 	"io"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
@@ -36,6 +38,8 @@ type server struct {
 	fails         atomic.Bool        // their connections break instead of answering
 
 	inFlight, commands, probes, plain, cancellable atomic.Int64
+
+	crowdedOut atomic.Int64 // attempts of offer whose error says that the node is overloaded
 
 	mu     sync.Mutex
 	freeAt time.Time // when the server has run the commands that it has got
@@ -173,6 +177,9 @@ func (s *server) offer(rate int, lasts, deadline time.Duration) (served int, las
 	for range int(lasts.Seconds() * float64(rate)) {
 		calls.Go(func() {
 			err := s.attempt(deadline)
+			if errors.Is(err, health.ErrOverloaded) {
+				s.crowdedOut.Add(1)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

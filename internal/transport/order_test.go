@@ -70,9 +70,10 @@ func TestLateAttemptsLetNewerOnesPassInOverload(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		const capacity, seconds = 200, 10
 		s.cost.Store(int64(time.Second / capacity))
-		served, err := s.offer(4*capacity, seconds*time.Second, time.Second)
+		served, _ := s.offer(4*capacity, seconds*time.Second, time.Second)
 		require.Greater(t, served, capacity*seconds*9/10)
-		require.ErrorIs(t, err, health.ErrOverloaded)
+		failed := 4*capacity*seconds - served
+		require.Greater(t, int(s.crowdedOut.Load()), failed*99/100)
 	})
 }
 
