@@ -26,7 +26,7 @@ type Recorder struct {
 	seed         uint64        // of StartNemesis; 0 without it
 	asked        []history.Row // the kinds of faults of StartNemesis
 	traced       []string      // the clients of Trace
-	nodes        []*node       // of the clusters that have got faults
+	nodes        []watchedNode // of the clusters that have got faults
 	customNodes  []string      // the nodes that the program implements, whose requests cannot be seen
 }
 

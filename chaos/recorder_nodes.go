@@ -31,14 +31,23 @@ func (r *Recorder) vote(v history.Vote) {
 	r.Amend(func(h *history.History) { h.Votes = append(h.Votes, v) })
 }
 
+// A watchedNode is what a Recorder needs of a node. The node itself leads to a client of go-redis, so each package
+// that uses a Recorder would take seconds longer to compile.
+type watchedNode struct {
+	name   string
+	tokens *tokenSet
+}
+
+func (n *node) watched() watchedNode { return watchedNode{n.name, &n.tokens} }
+
 // noteNodes remembers the nodes of a world for History.Used.
 func (r *Recorder) noteNodes(nodes []Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range nodes {
 		switch ours, isOurs := n.(*node); {
-		case isOurs && !slices.Contains(r.nodes, ours):
-			r.nodes = append(r.nodes, ours)
+		case isOurs && !slices.Contains(r.nodes, ours.watched()):
+			r.nodes = append(r.nodes, ours.watched())
 		case !isOurs && !slices.Contains(r.customNodes, n.Name()):
 			r.customNodes = append(r.customNodes, n.Name())
 		}
