@@ -32,6 +32,7 @@ import (
 var (
 	serves   = flag.Bool("serve", false, "play the situations that the input names")
 	baseline = flag.String("baseline", "", "the other build of this program")
+	kept     = flag.String("record", "", "the file that keeps that build's figures for later runs")
 	commit   = flag.String("commit", "", "the commit of that build's library")
 	seed     = flag.Uint64("seed", 1, "chooses the sample of situations")
 	only     = flag.String("only", "", "play only the situations of the sample that match this regular expression")
@@ -52,16 +53,21 @@ func main() {
 	for _, name := range flag.Args() {
 		situations = append(situations, must(play.Parse(name)))
 	}
-	worse, sums := judgeAll(situations, minRounds)
+	known := readRecord(*kept, *baseline)
+	worse, sums := judgeAll(situations, minRounds, known)
 	text, sumsHold := sums.Report()
 	fmt.Printf("%s%d of %d situations are worse than at %.7s\n", text, worse, len(situations), *commit)
 	if isWholeSample := *only == "" && flag.NArg() == 0; worse > 0 || isWholeSample && !sumsHold {
 		os.Exit(1)
 	}
+	// Only a run that passes is kept, so that a baseline with rare luck cannot fail all later runs.
+	if err := known.write(*kept); err != nil {
+		log.Print("the baseline's figures were not kept: ", err)
+	}
 }
 
 // judgeAll prints the situations that are worse, and returns their number and the sums.
-func judgeAll(situations []compare.Situation, minRounds int) (worse int, sums compare.Sums) {
+func judgeAll(situations []compare.Situation, minRounds int, known *record) (worse int, sums compare.Sums) {
 	var next atomic.Int64
 	var mu sync.Mutex
 	var judges sync.WaitGroup
@@ -75,7 +81,8 @@ func judgeAll(situations []compare.Situation, minRounds int) (worse int, sums co
 				s := situations[i-1]
 				tolerances, trades := limitsOf(s)
 				findings := compare.Judge(minRounds, tolerances, trades, func(round int) (was, is compare.Figures) {
-					if was, is = before.play(s, round), after.play(s, round); round == 0 {
+					was, is = known.play(before, s, round), after.play(s, round)
+					if round == 0 {
 						mu.Lock()
 						defer mu.Unlock()
 						sums.Add(was, is)
