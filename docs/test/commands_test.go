@@ -21,6 +21,7 @@ import (
 
 // TestEveryCommandRuns runs the shell blocks of all pages with "sh -eu", each page in an empty directory.
 func TestEveryCommandRuns(t *testing.T) {
+	t.Parallel()
 	tier.RequireRedis(t)
 	server, sentinels := redistest.Start(t), behindSentinel(t, nil)
 	own := redistest.ClosedAddr(t) // the README starts a server there
@@ -126,7 +127,7 @@ for arg; do # tests and tools of this repository: their packages must exist
 	esac
 done`,
 	"distlock": `case "$*" in
-chaos*) exec "$0.real" "$@" --duration 300ms ;;
+chaos*) exec "$0.real" "$@" --duration 300ms ` + tier.Size("--no-scenarios", "") + ` ;; # the gate has a run with scenarios
 esac
 exec "$0.real" "$@"`,
 	"redis-server": `exec timeout --foreground 600 "$REAL_SERVER" "$@" # also if the test is killed`,

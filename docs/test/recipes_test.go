@@ -152,6 +152,7 @@ func recipe(t *testing.T, heading string) (settings, commands []string) {
 }
 
 func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
+	t.Parallel()
 	tier.RequireRedis(t)
 	require.Equal(t, len(installations), strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
 	for heading, install := range installations {
@@ -187,6 +188,7 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 }
 
 func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {
+	t.Parallel()
 	tier.RequireRedis(t)
 	service := filepath.Join(t.TempDir(), "service")
 	built, err := exec.Command("go", "-C", root, "build", "-ldflags=-w", "-o", service, "./examples/service").CombinedOutput()

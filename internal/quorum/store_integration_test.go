@@ -20,6 +20,7 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -63,7 +64,7 @@ func TestThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 	var wg sync.WaitGroup
 	for g := range 10 {
 		wg.Go(func() {
-			for i := range 1000 {
+			for i := range tier.Size(200, 1000) {
 				h, err := l.WaitForLock(background, fmt.Sprintf("k%d.%d", g, i), time.Minute)
 				if err != nil {
 					t.Error(err)
