@@ -120,11 +120,31 @@ func TestPairsOfFaults(t *testing.T) {
 	})
 }
 
+// Each of these plans finds a planted bug that no single fault shows. If the steps of its program change, that bug
+// survives. TestPairsOfFaults then prints the new plan when it runs with the bug.
+func TestKnownPairs(t *testing.T) {
+	for name, text := range map[string]string{
+		"counters-just-ahead": "0:breaks-and-runs-soon,3:key-deleted-and-late",
+		"outage-once":         "0:shutdown-after-the-reply,6:short-loading",
+	} {
+		t.Run(name, func(t *testing.T) {
+			i := slices.IndexFunc(programs, func(p *program) bool { return p.name == name })
+			programs[i].try(t, parsePlan(t, text))
+		})
+	}
+}
+
 func TestOnePlan(t *testing.T) {
 	text, isSet := os.LookupEnv("DISTLOCK_PLAN")
 	if !isSet {
 		t.Skip("repeats a failure, which prints its DISTLOCK_PLAN")
 	}
+	parsed := parsePlan(t, text)
+	forEachProgram(t, func(t *testing.T, p *program) { t.Log("\n" + p.try(t, parsed).history()) })
+}
+
+func parsePlan(t *testing.T, text string) plan {
+	t.Helper()
 	var parsed plan
 	for word := range strings.FieldsFuncSeq(strings.TrimPrefix(text, noFaults), func(r rune) bool { return r == ',' }) {
 		number, name, _ := strings.Cut(word, ":")
@@ -133,5 +153,5 @@ func TestOnePlan(t *testing.T) {
 		require.True(t, err == nil && i >= 0, "%q is not the number of a step, a colon and the name of a fault", word)
 		parsed = append(parsed, planned{step, faults[i]})
 	}
-	forEachProgram(t, func(t *testing.T, p *program) { t.Log("\n" + p.try(t, parsed).history()) })
+	return parsed
 }

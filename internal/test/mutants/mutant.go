@@ -24,7 +24,7 @@ const (
 	locker   = "./internal/test/locker "                       // the tests of the public API
 	explorer = "./internal/test/explore TestEverySingleFault/" // the name of a program follows
 	inPlay   = "./internal/test/compare/play "                 // tests in the situations of the comparison
-	pairs    = "./internal/test/explore TestPairsOfFaults/"
+	pairs    = "./internal/test/explore TestKnownPairs/"
 )
 
 func catalogue() []Mutant {

@@ -10,7 +10,7 @@ var forExplorer = []Mutant{
 	{
 		Name: "repair-after-the-release", Breaks: "I4",
 		File: "internal/node/acquire.go", Old: "if req.Held() {", New: "if true {",
-		Test: pairs + "extend-quorum",
+		Test: explorer + "extend-quorum",
 	},
 	{
 		Name: "repair-without-the-guard", Breaks: "I1, one owner",
