@@ -30,7 +30,7 @@ func TestEveryCommandRuns(t *testing.T) {
 		"-h redis.example.com", "-p "+portOf(server.Addr()), "redis-server ", "redis-server --port "+portOf(own)+" "))
 	for _, page := range pages(t) {
 		if page == manual("production.md") {
-			continue // see TestCheckFindsNothingAfterEachRecipe
+			continue // see TestCheckFindsNoRiskAfterEachRecipe
 		}
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "password.txt"), []byte("secret\n"), 0o600))

@@ -54,7 +54,6 @@ func TestAWaiterOnAClusterIsAlwaysWokenAtItsFallback(t *testing.T) {
 	}, time.Minute/4, time.Millisecond)
 }
 
-// There are more locks than the clean-up of a node can remember.
 func TestThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, 3)

@@ -57,10 +57,15 @@ func main() {
 	worse, sums := judgeAll(situations, minRounds, known)
 	text, sumsHold := sums.Report()
 	fmt.Printf("%s%d of %d situations are worse than at %.7s\n", text, worse, len(situations), *commit)
-	if isWholeSample := *only == "" && flag.NArg() == 0; worse > 0 || isWholeSample && !sumsHold {
+	isWholeSample := *only == "" && flag.NArg() == 0
+	areSumsWorse := isWholeSample && !sumsHold
+	if worse > 0 || areSumsWorse {
 		os.Exit(1)
 	}
-	// Only a run that passes is kept, so that a baseline with rare luck cannot fail all later runs.
+	if !isWholeSample {
+		return
+	}
+	// Only a whole sample that passes is kept, so that a baseline with rare luck cannot fail all later runs.
 	if err := known.write(*kept); err != nil {
 		log.Print("the baseline's figures were not kept: ", err)
 	}
