@@ -18,6 +18,9 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
+// A cache is a wrapper of a client, as programs have them.
+type cache struct{ redis.UniversalClient }
+
 const goRedis = "github.com/redis/go-redis/v9"
 
 func TestExperimentalClientsAndOptionsAreRecognized(t *testing.T) {

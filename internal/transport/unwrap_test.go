@@ -1,3 +1,5 @@
+//go:build integration
+
 package transport_test
 
 import (
@@ -12,7 +14,6 @@ import (
 
 type (
 	private interface{ redis.UniversalClient }
-	cache   struct{ redis.UniversalClient }
 	service struct {
 		*cache
 		replica *redis.Client

@@ -1,3 +1,5 @@
+//go:build integration
+
 package twin_test
 
 import (

@@ -5,8 +5,8 @@
 //	go test -tags integration ./...        processes, terminals, real servers, and [Slow] tests
 //	go test -tags integration,long ...     minutes of time; .ci/long runs these tests in parts
 //
-// A test of a later tier is in a file with that tier's tag. This package is for tests that run in
-// several tiers, with more cases in the later ones.
+// A test of a later tier is in a file with that tier's tag, or calls Slow. The rest of this package
+// is for tests that run in several tiers, with more cases in the later ones.
 package tier
 
 import (
