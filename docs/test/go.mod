@@ -4,6 +4,12 @@ go 1.26.0
 
 replace github.com/lilith/distlock => ../../
 
+// With other versions than the main module has, Go would compile the library and its test tools a second time.
+replace (
+	go.yaml.in/yaml/v3 => go.yaml.in/yaml/v3 v3.0.5
+	golang.org/x/sync => golang.org/x/sync v0.24.0
+)
+
 replace github.com/lilith/distlock/extra/gocronlock => ../../extra/gocronlock
 
 replace github.com/lilith/distlock/extra/otellock => ../../extra/otellock
