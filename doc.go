@@ -20,14 +20,15 @@
 // # Which method
 //
 //   - [Locker.Do] runs a function in one process at a time. Start with it.
+//   - [Locker.TryDo] skips the function if another process is running it.
 //   - [Locker.Once] runs a scheduled job in one process, and not again within a period. With Do, a
 //     machine that starts a little later would repeat the job.
 //   - [Locker.Lead] runs a function in one process while the others stand by: leader election.
 //   - [Locker.Acquire] returns a [Handle], for a lock that one function cannot enclose. Pass
 //     [WithAutoExtend], give the work [Handle.Context], and call [Handle.Release].
 //
-// A lock is a lease, which expires after a TTL of 30 s unless it is renewed. Do, Once and Lead renew
-// it, cancel the function's context if it is lost, and release it.
+// A lock is a lease, which expires after a TTL of 30 s unless it is renewed. Do, TryDo, Once and
+// Lead renew it, cancel the function's context if it is lost, and release it.
 //
 // If another process holds the lock, Do and Acquire fail with [ErrHeld] after about half a second;
 // [WithWait] sets that time. Once and Lead wait until their context ends. Compare errors with

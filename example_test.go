@@ -130,6 +130,21 @@ func ExampleLocker_Do() {
 	// because the lease was lost: true
 }
 
+func ExampleLocker_TryDo() {
+	locker, _ := memory.New(distlock.Config{}) // or single.New, or redlock.New
+	defer locker.Close()
+	ctx := context.Background()
+	refresh := func(context.Context) error { return nil }
+
+	other, _ := locker.Acquire(ctx, "cache") // stands for another process
+	fmt.Println(locker.TryDo(ctx, "cache", refresh))
+	_ = other.Release(ctx)
+	fmt.Println(locker.TryDo(ctx, "cache", refresh))
+	// Output:
+	// false <nil>
+	// true <nil>
+}
+
 // Three machines start the nightly report, and one of them writes it.
 func ExampleLocker_Once() {
 	var server memory.Server // stands for the Redis

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,13 +17,9 @@ import (
 )
 
 func workIfFree(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	ran := false
-	err := locker.Do(ctx, "job", func(ctx context.Context) error {
-		ran = true
-		return work(ctx) // must stop when this ctx ends
-	})
-	if !ran && errors.Is(err, distlock.ErrHeld) {
-		return nil // another process is doing the job
+	ran, err := locker.TryDo(ctx, "job", work)
+	if !ran && err == nil {
+		log.Print("skipped, because another process is doing the job")
 	}
 	return err
 }

@@ -26,20 +26,18 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the order must be a number", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout) // a hang-up cuts no work short
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout) // go on if the client disconnects
 	defer cancel()
-	ran := false
-	err = s.locker.Do(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
-		ran = true
+	ran, err := s.locker.TryDo(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
 		return s.ship(ctx, order)
 	}, distlock.WithGrace(s.grace))
 	switch {
-	case err == nil:
+	case ran && err == nil:
 		w.WriteHeader(http.StatusNoContent)
-	case ran: // first, because the work's error may be the ErrHeld of another lock
+	case ran:
 		s.log.Error("shipping failed", "order", order, "error", err)
 		http.Error(w, "the order may or may not be shipped", http.StatusInternalServerError)
-	case errors.Is(err, distlock.ErrHeld):
+	case err == nil:
 		http.Error(w, "another request has this order", http.StatusConflict)
 	default:
 		if !errors.Is(err, distlock.ErrUnavailable) && !errors.Is(err, distlock.ErrRejected) { // sloglock logs outages
