@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/bench/internal/servertest"
+	example "github.com/lilith/distlock/examples/mutex"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -128,4 +129,28 @@ func TestResumeTakesRedsyncsValueAndExtendsTheKey(t *testing.T) {
 	unlocked, err := w.mutex("new", redsync.WithValue(info.Token)).Unlock()
 	require.NoError(t, err)
 	require.True(t, unlocked)
+}
+
+// A lockUnlocker is the interface behind which programs keep redsync.
+type lockUnlocker interface {
+	TryLock() error
+	Unlock() (bool, error)
+	Extend() (bool, error)
+	Value() string
+}
+
+func TestTheExampleMutexAndRedsyncsAreInterchangeable(t *testing.T) {
+	w := newWorld(t, distlock.Config{})
+	old, ported := w.mutex("job"), example.New(w.locker, "job", distlock.WithTTL(time.Hour))
+	succeeds := func(ok bool, err error) bool { return ok && err == nil }
+	for holder, other := range map[lockUnlocker]lockUnlocker{old: ported, ported: old} {
+		require.NoError(t, holder.TryLock())
+		require.Error(t, other.TryLock())
+		require.False(t, succeeds(other.Unlock()))
+		require.Equal(t, holder.Value(), w.client.Get(w.ctx, "job").Val())
+		require.True(t, succeeds(holder.Extend()))
+		require.True(t, succeeds(holder.Unlock()))
+		require.False(t, succeeds(holder.Unlock()))
+		require.False(t, succeeds(holder.Extend()))
+	}
 }
