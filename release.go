@@ -141,7 +141,7 @@ func (h *Handle) releasePatience(period time.Duration) time.Duration {
 	return h.l.cfg.Patience(h.ttl)
 }
 
-// sendRelease sends the request r and records its outcome, also if a hook panics.
+// sendRelease sends the request r and records its outcome, even if a hook panics.
 func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, patient bool, waited time.Duration) error {
 	outcome := lease.Failed
 	defer h.l.calls.leave(h.l.calls.enter(h.l.open))

@@ -32,7 +32,7 @@ type Vote struct {
 	Node      string // address, or "node N" if the client has no single one; it never changes
 	Outcome   Outcome
 	Latency   time.Duration // from the request to the answer, or until the node was given up
-	Owner     string        // Config.Owner of the present owner, if refused and known
+	Owner     string        // Config.Owner of the current owner, if refused and known
 	Remaining time.Duration // rest of the owner's lease, if refused; 0 if there is no owner or the key never expires
 	Err       error         // error of the node or of the network, if any; it matches ErrClosed if the client is closed
 
@@ -49,12 +49,17 @@ type Vote struct {
 // String returns the vote on one line, as errors list it.
 func (v Vote) String() string { return v.format(v.Outcome.verb()) }
 
-// verb is String for the line of a vote, where "refused" after an address would read as a refused connection.
+// verb is String for the line of a vote. After an address, "refused" would read as a refused connection,
+// and "abstained" means nothing to the user of one Redis.
 func (o Outcome) verb() string {
-	if o == Refused {
+	switch o {
+	case Refused:
 		return "answered"
+	case Abstained:
+		return "declined"
+	default:
+		return o.String()
 	}
-	return o.String()
 }
 
 // maxErrorText bounds the text of a node's error, which may repeat a long key.
@@ -93,6 +98,8 @@ func (v Vote) format(outcome string) string {
 	}
 	return s
 }
+
+func hasAbstained(v Vote) bool { return v.Outcome == Abstained }
 
 // isGuarded reports whether the node has abstained because of its failover guard.
 func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }

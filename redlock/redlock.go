@@ -51,7 +51,7 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 			return nil, err
 		}
 		if first := indexOf(clients[:i], client); first >= 0 {
-			return nil, fmt.Errorf("%w: clients[%d] and clients[%d] are one client: its node would vote twice; give each master once",
+			return nil, fmt.Errorf("%w: clients[%d] and clients[%d] are one client: its server would count twice; give each master once",
 				distlock.ErrInvalidArgument, first, i)
 		}
 	}

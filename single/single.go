@@ -25,7 +25,7 @@ import (
 // go-redis's settings are supported. The caller closes the client, after the Locker.
 //
 // A key of a Ring belongs to the shard chosen from all configured ones. While that shard is down, its
-// locks are [distlock.ErrUnavailable], also if the Ring would use another shard. After Ring.SetAddrs,
+// locks are [distlock.ErrUnavailable], even if the Ring would use another shard. After Ring.SetAddrs,
 // make a new Ring and a new Locker.
 //
 // New returns [distlock.ErrInvalidArgument] for a nil client, a multi-database client, and a bad field

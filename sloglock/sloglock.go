@@ -2,7 +2,7 @@
 //
 //	locker, err := single.New(client, distlock.Config{Trace: sloglock.New(slog.Default())})
 //
-// It is silent while all is well, also if locks are held by others. The number of its records does not depend on
+// It is silent while all is well, even if locks are held by others. The number of its records does not depend on
 // how many calls fail.
 //
 //	ERROR  distlock: lease lost               key, fencing_token, error

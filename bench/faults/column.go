@@ -33,16 +33,16 @@ var columns = []column{
 	{name: "redsync", hasQuorum: true, open: openRedsync},
 	{name: "redislock", open: openRedislock},
 	{name: "distlock, empty `Config`", hasQuorum: true, open: openDefaults},
-	{name: "distlock, with its recipe", hasQuorum: true, guard: ttl, open: openRecipe},
+	{name: "distlock, with a guard and fencing", hasQuorum: true, guard: ttl, open: openGuarded},
 }
 
 func openDefaults(masters []*redis.Client, _ bool) (acquireFunc, error) {
 	return openDistlock(masters, distlock.Config{}, false)
 }
 
-// openRecipe has the settings of docs/production.md for servers without a disk, and gives the database the
+// openGuarded has the settings of docs/production.md for servers without a disk, and gives the database the
 // fencing token.
-func openRecipe(masters []*redis.Client, replicated bool) (acquireFunc, error) {
+func openGuarded(masters []*redis.Client, replicated bool) (acquireFunc, error) {
 	if replicated {
 		return openDistlock(masters, distlock.Config{MinReplicas: 1, FailoverGuard: ttl}, true)
 	}

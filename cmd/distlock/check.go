@@ -19,7 +19,7 @@ import (
 )
 
 func newCheck() *cli.Command {
-	const keyUsage = "another name for --prefix `PREFIX`; with --failover-guard, the --key of a run, whose guard then starts"
+	const keyUsage = "the `KEY` of a distlock run, instead of --prefix. With --failover-guard, check starts the guard that this run uses"
 	return &cli.Command{
 		Name:  "check",
 		Usage: "find server settings that make locks unsafe",
@@ -30,9 +30,9 @@ Usage:
   distlock check --node URL [options]`,
 		Description: `The command takes a trial lock for a moment, and lists each problem with its
 remedy. Give the --prefix, --ttl, --min-replicas and guard that your locks use.
-"sound" means that no problem was found, either for locks or for the completion
-records of run --once.
-The trial lock starts a --failover-guard, so run check before you deploy one.
+If it finds no problem, it prints "sound: nothing to change".
+A new --failover-guard delays the first locks. The trial lock starts that wait,
+so run check before you deploy the guard.
 
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
@@ -45,7 +45,7 @@ Severities:
 
 Exit codes:
   0   nothing is unsafe; without --strict, there may be a risk or an outage
-  1   something is unsafe, or with --strict risky
+  1   something is unsafe; with --strict, something is unsafe or risky
   64  usage: a flag is missing or wrong
   69  unavailable: no server answered`,
 		Flags: append(

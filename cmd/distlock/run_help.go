@@ -29,14 +29,15 @@ Outages:
   most a third of --ttl, to stop before another owner can start. Raise --ttl to
   outlast a longer outage.
   Keep --ttl at least three times --grace. Otherwise a command that is slow to
-  stop can overlap with the next owner, also after distlock itself is killed.
+  stop can overlap with the next owner. That holds even if distlock is killed.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
-  the lock is held until they have ended. After a second signal, --timeout or a
-  lost lease, they get SIGTERM, and SIGKILL after --grace. SIGHUP counts as
-  neither the first signal nor the second, and a repeat of another one within
-  250ms is dropped. Most other signals go to the command's main process.
+  the lock is held until they have ended. Most other signals go only to the
+  command's main process.
+  A second signal forces the end, and so do --timeout and a lost lease: the
+  processes get SIGTERM, and SIGKILL after --grace. SIGHUP never counts toward
+  those two signals. Neither does a signal that is repeated within 250ms.
   Ctrl-C also ends the script that called distlock, as it would with flock. If
   the command handles it and exits with 0 over 5s later, the script goes on.
   With a pipe or a redirection, a bash script goes on after any exit with 0.` + supervise.Limits + `

@@ -41,4 +41,4 @@ var (
 )
 
 // ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
-var ErrNotAwaited = errors.New("not awaited: the other nodes decided")
+var ErrNotAwaited = errors.New("its answer was not needed, because the other nodes decided")

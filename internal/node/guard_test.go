@@ -68,7 +68,7 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 			r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
 			require.Equal(t, distlock.Abstained, r.Outcome)
 			require.True(t, r.MaySet, "the server has set the key")
-			require.ErrorContains(t, r.Err, "run_id second is new")
+			require.ErrorContains(t, r.Err, "in a restart (run_id second,")
 			clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
 		}
 		require.Equal(t, scripts.None, known.Load())

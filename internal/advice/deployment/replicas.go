@@ -82,10 +82,10 @@ func MakeMajority(replicas, minReplicas int) wording.Message {
 }
 
 // BringBack is the remedy for missing replicas. One that returned to a former master would let that master grant locks.
-const BringBack = "bring each missing server back, but only as a replica of the present master"
+const BringBack = "bring each missing server back, but only as a replica of the current master"
 
 // AfterStoppingMissing must precede each remedy that adds a replica, or lets a master do with fewer. A missing server
 // that still runs may be a master that grants locks, or its replica. No guard waits for those leases if the remaining
 // master is the former one.
-const AfterStoppingMissing = "a missing server may only be cut off, " +
-	"so first stop it for good and wait for the longest TTL; only then"
+const AfterStoppingMissing = "a missing server may still be running, " +
+	"so first stop it permanently and wait for the longest TTL; only then"

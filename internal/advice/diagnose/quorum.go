@@ -82,7 +82,7 @@ func findSharedKeys(ctx context.Context, probes []*probe) (findings []distlock.F
 func sameServer(name, other string) distlock.Finding {
 	return distlock.Finding{
 		Severity: distlock.Unsafe, Node: name,
-		Problem: "this is the same server as " + other + ", so it votes more than once",
+		Problem: "this is the same server as " + other + ", so it counts more than once",
 		Remedy:  "name each independent server once",
 	}
 }

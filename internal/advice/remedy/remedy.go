@@ -91,7 +91,7 @@ func For(err error, c *transport.Client, key string) Remedy {
 	case strings.Contains(text, noSentinel): // it wraps the Sentinels' own errors
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
 	case IsUnconfirmed(err):
-		return say("wait if a failover is under way; otherwise repair the replicas, which must follow the present master "+
+		return say("wait if a failover is under way; otherwise repair the replicas, which must follow the current master "+
 			"(see INFO replication); if they are slow or far away, raise %s and the client's %s, half of which caps WAIT. "+
 			"If that fails: %s add a replica, or lower %s and accept that a failover may lose locks",
 			wording.NodeTimeout, wording.ReadTimeout, deployment.AfterStoppingMissing, wording.MinReplicas)

@@ -36,7 +36,7 @@ var codeRemedies = map[string]Remedy{
 	"READONLY": say("the server is a replica: wait if a failover is under way; otherwise use the "+
 		"address of its master%s", wording.OrSentinel),
 	"MASTERDOWN":  say("the server is a replica without its master: use the master's address%s", wording.OrSentinel),
-	"LOADING":     say("the server reads its data after a start: wait"),
+	"LOADING":     say("the server is loading its data after a start: wait"),
 	"OOM":         say("the server's memory is full: raise maxmemory, or delete data other than locks"),
 	"MISCONF":     say("the server cannot write to its disk: free space, and look at its log"),
 	"NOREPLICAS":  fewReplicas,
@@ -76,7 +76,7 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startIt         = "if the server has a successor, it may return only as a replica of that; " + afterLostLeases + " start it"
+	startIt         = "if another master has replaced the server, it may return only as a replica; " + afterLostLeases + " start it"
 )
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",

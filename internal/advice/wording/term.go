@@ -16,7 +16,7 @@ const (
 )
 
 // GuardPrefix is the prefix of the marker of the failover guard. In a Go program, it is also a part of each lock's name.
-const GuardPrefix Term = "Config.KeyPrefix, and shorten your keys by as much, so that their whole names stay the same"
+const GuardPrefix Term = "Config.KeyPrefix, and remove the added part from your keys, so that their full names stay the same"
 
 // Once is the method of a Locker.
 const Once Term = "Once"
@@ -41,6 +41,7 @@ const (
 // Advice that differs by more than a name.
 const (
 	AcceptPolling Term = "set Config.NoWakeups"
+	RenewInstead  Term = "and let WithMaxHold or WithAutoExtend renew the lock for longer work"
 	UseAnotherKey Term = "use another key or Config.KeyPrefix"
 
 	UseCluster  Term = "use redis.NewClusterClient"
@@ -50,7 +51,7 @@ const (
 
 	CheckLogin    Term = "check Username and Password of the client"
 	CheckPassword Term = "check the Password of the client"
-	OmitPassword  Term = "leave out the client's"
+	OmitPassword  Term = "leave out the client's Password"
 	SetLogin      Term = "set Username and Password of the client"
 
 	CheckServerName   Term = "use one of its names in the client's address, or as ServerName of its TLSConfig"

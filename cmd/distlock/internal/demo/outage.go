@@ -26,7 +26,7 @@ func showMinorityLoss(ctx context.Context, d *state) error {
 	d.print("a process holds the lock until %s", clockTime(before))
 	d.kill(0)
 	d.kill(1)
-	d.claimNil(h.Extend(ctx, 0), "it can still extend its lease")
+	d.claimNil(h.Extend(ctx, time.Minute), "it can still extend its lease, to a minute")
 	d.claim(h.ValidUntil().After(before), "and now holds the lock until %s", clockTime(h.ValidUntil()))
 	d.claimNil(h.Release(ctx), "it releases the lock")
 	d.claim(d.holders("deploy", h.Token(), 2, 3, 4) == 0, "and the remaining nodes have deleted its key")
