@@ -50,7 +50,7 @@ func TestAJobIsSkippedOnlyIfItsOwnLockIsHeld(t *testing.T) {
 func TestEachExampleRenewsItsLeaseAndStopsItsWorkWhenTheLeaseIsLost(t *testing.T) {
 	type work = func(context.Context) error
 	for key, example := range map[string]func(context.Context, *distlock.Locker, work) error{
-		"job": workIfFree, "import": workUntilLost,
+		"job": waitThenWork, "import": workUntilLost,
 		"video": func(ctx context.Context, locker *distlock.Locker, w work) error {
 			handle, _ := locker.Acquire(ctx, "video")
 			message, err := detach(handle)
@@ -75,18 +75,10 @@ func TestEachExampleRenewsItsLeaseAndStopsItsWorkWhenTheLeaseIsLost(t *testing.T
 
 func work(ctx context.Context) error { return ctx.Err() }
 
-func importWithGrace(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	return locker.Do(ctx, "import", work, distlock.WithTTL(time.Minute), distlock.WithGrace(20*time.Second))
-}
-
-func TestTheGraceShortensTheLease(t *testing.T) {
-	locker, err := memory.New(distlock.Config{})
-	require.NoError(t, err)
-	require.NoError(t, importWithGrace(t.Context(), locker, func(ctx context.Context) error {
-		info := distlock.FromContext(ctx).Info()
-		require.InDelta(t, 39.4, info.ValidUntil.Sub(info.AcquiredAt).Seconds(), 0.1)
-		return nil
-	}))
+func waitThenWork(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Do(ctx, "job", func(ctx context.Context) error {
+		return work(ctx) // must stop when this ctx ends
+	}, distlock.WithWait(time.Minute))
 }
 
 func charge(ctx context.Context, locker *distlock.Locker, account string) error {

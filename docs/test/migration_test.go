@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/examples/mutex"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -73,8 +75,8 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 
 func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 	return locker.Do(ctx, "job", work, // work gets a context that ends with the lock
-		distlock.WithTTL(8*time.Second),   // WithExpiry
-		distlock.WithWait(5*time.Second),  // WithTries: about 150 ms for each
+		distlock.WithTTL(8*time.Second),   // redsync's default expiry
+		distlock.WithWait(5*time.Second),  // about as long as redsync's 32 tries
 		distlock.WithMaxHold(time.Minute)) // more than the work ever takes
 }
 
@@ -148,5 +150,27 @@ func TestTheDifferencesAreAsThePageSays(t *testing.T) {
 		_, err = locker.WaitForLock(t.Context(), "free", 10*time.Second)
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.GreaterOrEqual(t, time.Since(start), 10*time.Second)
+	})
+}
+
+func lockAndUnlock(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	m := mutex.New(locker, "job", distlock.WithTTL(20*time.Second)) // was rs.NewMutex("job", redsync.WithExpiry(...))
+	if err := m.LockContext(ctx); err != nil {
+		return err
+	}
+	held, cancel := m.Handle().Context(ctx) // optional: tells the work to stop when the lock expires
+	defer cancel()
+	workErr := work(held)
+	_, err := m.UnlockContext(ctx) // ErrLost if the lock has expired
+	return errors.Join(workErr, err)
+}
+
+func TestTheMutexToCopyStopsWorkThatOutlastsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker, start := newLocker(t, distlock.Config{}), time.Now()
+		require.NoError(t, lockAndUnlock(t.Context(), locker, work))
+		err := lockAndUnlock(t.Context(), locker, func(ctx context.Context) error { <-ctx.Done(); return nil })
+		require.ErrorIs(t, err, distlock.ErrLost)
+		require.InDelta(t, 20, time.Since(start).Seconds(), 0.3)
 	})
 }

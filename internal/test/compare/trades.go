@@ -21,7 +21,7 @@ type Trade struct {
 const tradesAgainst = "d54d32b"
 
 // trades has at most ten entries, each with a bound that can fail. One that loses leases or calls also stands in
-// docs/upgrading.md.
+// "Weak spots" of design/costs.md.
 var trades []Trade
 
 // TradesFor returns the trades that apply to s in a comparison with the commit. s must have trouble.

@@ -1,0 +1,60 @@
+package docs_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/memory"
+)
+
+func importWithGrace(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Do(ctx, "import", work, distlock.WithTTL(time.Minute), distlock.WithGrace(20*time.Second))
+}
+
+func TestTheChosenTTLOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
+	for start := time.Duration(0); start < 14*time.Second; start += 700 * time.Millisecond { // all over one renewal interval
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			locker, err := server.Locker(distlock.Config{})
+			require.NoError(t, err)
+			err = importWithGrace(t.Context(), locker, func(ctx context.Context) error {
+				time.Sleep(start)
+				server.SetDown(true)
+				time.Sleep(25 * time.Second)
+				server.SetDown(false)
+				time.Sleep(time.Minute)
+				require.NoError(t, ctx.Err())
+
+				server.SetDown(true)
+				<-ctx.Done()
+				server.SetDown(false)
+				status, err := locker.Inspect(t.Context(), "import")
+				require.GreaterOrEqual(t, status.Remaining, 20*time.Second)
+				return err
+			})
+			require.ErrorIs(t, err, distlock.ErrLost)
+		})
+	}
+}
+
+func mergeForMinutes(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Do(ctx, "merge", work, distlock.WithTTL(30*time.Second), distlock.WithMaxHold(10*time.Minute))
+}
+
+func TestALongLockFitsUnderAShortGuard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker := newLocker(t, distlock.Config{MinReplicas: 1, FailoverGuard: 30 * time.Second})
+		_, err := locker.Acquire(t.Context(), "merge", distlock.WithTTL(10*time.Minute))
+		require.ErrorIs(t, err, distlock.ErrInvalidArgument)
+
+		began := time.Now()
+		err = mergeForMinutes(t.Context(), locker, func(ctx context.Context) error { <-ctx.Done(); return nil })
+		require.ErrorIs(t, err, distlock.ErrLost)
+		require.WithinRange(t, time.Now(), began.Add(10*time.Minute), began.Add(10*time.Minute+30*time.Second))
+	})
+}
