@@ -248,9 +248,9 @@ func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
   harm that a setting prevents.
 One Redis: UNSAFE in a restart
   - a restart loses locks and completion records of Once: set appendonly to yes
-    and appendfsync to always (CONFIG SET first); or, for locks but not for
-    Once, set RestartGuard (--restart-guard) to your longest TTL (30s by
-    default)
+    and appendfsync to always (with CONFIG SET first, or the next restart loses
+    the data); or, for locks but not for Once, set RestartGuard
+    (--restart-guard) to your longest TTL (30s by default)
 A master with replicas, or a Cluster: UNSAFE in a failover or a restart
   - a failover loses locks and completion records of Once: set MinReplicas
     (--min-replicas) to the number of replicas; locks then stop while a replica

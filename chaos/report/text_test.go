@@ -61,9 +61,10 @@ Safe: No violation found on a quorum of 3, with TTL 800ms, RestartGuard 1s. A
   restart without data can still repeat a job of Once.
 A quorum of 3: safe for locks with RestartGuard (off by default), not for Once
   - a restart without data loses completion records of Once, and without the
-    guard also locks: set appendonly to yes and appendfsync to always (CONFIG
-    SET first); or, for locks but not for Once, set RestartGuard
-    (--restart-guard) to your longest TTL (30s by default)
+    guard also locks: set appendonly to yes and appendfsync to always (with
+    CONFIG SET first, or the next restart loses the data); or, for locks but not
+    for Once, set RestartGuard (--restart-guard) to your longest TTL (30s by
+    default)
 `
 
 const textWith = `

@@ -169,7 +169,7 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 	case j.permits < 1 || j.permits > maxPermits:
 		return exit.Usagef("--permits is %d: it must be from 1 to %d", j.permits, maxPermits)
 	case j.shared && cmd.IsSet("permits"):
-		return exit.Usagef("--shared and --permits do not go together: readers have no limit, and permits no writer")
+		return exit.Usagef("--shared and --permits do not go together: use only one of them")
 	case j.once > 0 && (j.shared || cmd.IsSet("permits")):
 		return exit.Usagef("--once and %s do not go together: --once admits one run at a time", sharing)
 	case j.keep && (j.shared || cmd.IsSet("permits")):

@@ -11,7 +11,7 @@ Usage:
 
 const runDescription = `Several commands:
   Write -- sh -c 'a && b', and the same for a pipe or a redirection. After
-  -- a && b, your shell runs b without the lock; with --once, on every machine.
+  -- a && b, your shell runs b without the lock, even if --once has skipped a.
 
 Scheduled jobs:
   With --once, one machine runs the command, and the others wait for its result.
@@ -29,15 +29,16 @@ Outages:
   most a third of --ttl, to stop before another owner can start. Raise --ttl to
   outlast a longer outage.
   Keep --ttl at least three times --grace. Otherwise a command that is slow to
-  stop can overlap with the next owner. That holds even if distlock is killed.
+  stop can overlap with the next owner.
+  The same overlap is possible if distlock itself is killed.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
   the lock is held until they have ended. Most other signals go only to the
   command's main process.
-  A second signal forces the end, and so do --timeout and a lost lease: the
-  processes get SIGTERM, and SIGKILL after --grace. SIGHUP never counts toward
-  those two signals. Neither does a signal that is repeated within 250ms.
+  A second SIGINT, SIGTERM or SIGQUIT forces the end, and so do --timeout and a
+  lost lease: the processes get SIGTERM, and SIGKILL after --grace. If one of
+  those three signals is repeated within 250ms, the repeat is dropped.
   Ctrl-C also ends the script that called distlock, as it would with flock. If
   the command handles it and exits with 0 over 5s later, the script goes on.
   With a pipe or a redirection, a bash script goes on after any exit with 0.` + supervise.Limits + `

@@ -6,17 +6,22 @@
 //
 // A Mutex differs from redsync's in these ways:
 //
+//   - Its key is Config.KeyPrefix followed by the name. To share a lock with redsync, the two together
+//     must be redsync's name.
 //   - Its errors are those of distlock. Compare them with [errors.Is]. When Lock gives up, the error
 //     also matches [context.DeadlineExceeded], even if the context has no deadline.
 //   - Lock waits for a time, and not for a number of tries. It gives up at once after a permanent error,
-//     such as a wrong password.
+//     such as a wrong password. If Redis hangs, each attempt can take the client's ReadTimeout, unless
+//     you set Config.NodeTimeout.
+//   - The expiry must not be longer than Config.RestartGuard or Config.FailoverGuard, if you set one.
 //   - Extend and Unlock fail once the time of Until has passed, even if Redis still has the key.
 //   - Unlock ends the lock even if Redis is down, so Extend fails afterwards. The Locker goes on trying
 //     to delete the key, so close it before the process exits.
 //   - Unlock works with a cancelled context. No method accepts a nil context.
-//   - After Unlock, Until and Value return zero values.
+//   - After a successful Unlock, Until and Value return zero values.
+//   - There is no Valid, which redsync has deprecated, and nothing like WithSetNXOnExtend.
 //   - A lock that expires counts as lost in logs and metrics. To let it expire on purpose, call
-//     Handle().Detach() instead of Unlock.
+//     Handle().Detach() instead of Unlock. A later Unlock then leaves the key alone.
 //   - Only the Mutex that has taken a lock can unlock it. For redsync's WithValue, see
 //     [distlock.Locker.Resume].
 package mutex
@@ -43,7 +48,7 @@ type Mutex struct {
 	handle atomic.Pointer[distlock.Handle] // nil before Lock and after Unlock
 }
 
-// New returns an unlocked Mutex with redsync's defaults, whatever the Config of locker says: the lock
+// New returns an unlocked Mutex with redsync's defaults, instead of the Locker's TTL and retries: the lock
 // expires after 8 s, and Lock waits for 5 s, which is about as long as redsync's 32 tries take.
 //
 // [distlock.WithTTL] and [distlock.WithWait] change these times. With [distlock.WithMaxHold], the lock
@@ -119,5 +124,5 @@ func (m *Mutex) Value() string { return m.Handle().Token() }
 func (m *Mutex) Until() time.Time { return m.Handle().ValidUntil() }
 
 // Handle returns the current lease, which has a fencing token and a context that ends with the lock.
-// If m is not locked, the result is nil, which acts like a lost lease.
+// Before Lock and after a successful Unlock, the result is nil, which acts like a lost lease.
 func (m *Mutex) Handle() *distlock.Handle { return m.handle.Load() }

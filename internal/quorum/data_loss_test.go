@@ -63,7 +63,7 @@ func TestARestartedNodeAbstainsUntilTheGuardHasPassed(t *testing.T) {
 
 			_, err = waiter.TryAcquire(background, "k")
 			require.ErrorIs(t, err, distlock.ErrUnavailable)
-			require.ErrorContains(t, err, "locks resume in")
+			require.ErrorContains(t, err, "grants locks again in")
 			var failed *distlock.AcquisitionError
 			require.ErrorAs(t, err, &failed)
 			abstained := 0

@@ -56,7 +56,7 @@ func (s *settings) checkSpareReplica() *distlock.Finding {
 	if s.cfg.FailoverGuard == 0 || !s.replicas.IsKnown || working != wanted || s.checkRole() != nil {
 		return nil
 	}
-	advice := s.words.Sprintf("%s. If you want a further replica, with which a failover may repeat a job of %s: %s add one",
+	advice := s.words.Sprintf("%s. With a further replica, a failover may repeat a job of %s. If you accept that: %s add one",
 		deployment.BringBack, wording.Once, deployment.AfterStoppingMissing)
 	if s.connected() > working {
 		advice = "wait for the replica that synchronizes, or repair the one that hangs (see INFO replication)"

@@ -114,7 +114,7 @@ func (s *settings) isVolatile() bool { return volatility(s.info, s.fsync) != "" 
 // checkPersistence looks for a server that loses locks or successes in a restart.
 func (s *settings) checkPersistence() *distlock.Finding {
 	loss := s.loses(deployment.Restart)
-	byHand := "make sure that it is always: otherwise a crash may lose " + s.describe(loss)
+	byHand := "make sure that it is set to always: otherwise a crash may lose " + s.describe(loss)
 	switch {
 	case loss == deployment.Nothing || s.info["aof_enabled"] == "": // checkHidden reports the second
 		return nil
@@ -168,7 +168,7 @@ func (p *probe) checkAsMasters(replicas []replica) {
 			p.report(distlock.Advice, problem(r, setting, deployment.Restart), s.againstRestart(setting))
 		case r.fsync == "" && s.fsync == "always":
 			p.report(distlock.Advice, "the setting appendfsync cannot be read on its replica "+r.addr,
-				"grant +config|get there, or make sure that it is always")
+				"grant +config|get there, or make sure that it is set to always")
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (e *examination) spread(ctx context.Context, servers []string, serverOf fun
 	slices.SortFunc(e.probes, func(a, b *probe) int { return cmp.Compare(a.name, b.name) })
 	if len(servers) > 0 {
 		e.report(distlock.Advice, "no key was found that belongs to "+strings.Join(servers, ", "),
-			e.words.Sprintf("check these servers with a %s whose keys they get", wording.KeyPrefix))
+			e.words.Sprintf("check again with a %s that maps to these servers", wording.KeyPrefix))
 	}
 }
 

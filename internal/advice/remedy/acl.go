@@ -112,7 +112,7 @@ func WithMarker(err error, key, prefix, marker string) error {
 	r = grant.remedyFor(key)
 	if part, _, has := strings.Cut(strings.TrimPrefix(key, prefix), ":"); has && len(part) <= maxCommon {
 		r.Message = wording.Messagef("if the user may use only the keys under a longer prefix, such as %q, "+
-			"the marker of the guard must be among them: give that as %s; otherwise, %s",
+			"the failover guard's key needs that prefix too: give it as %s; otherwise, %s",
 			prefix+part+":", wording.GuardPrefix, r.Message)
 	}
 	return &Error{bare, r}

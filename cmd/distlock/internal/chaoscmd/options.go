@@ -160,7 +160,7 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 func glossary() wording.Glossary {
 	g := output.Glossary()
 	g[wording.KeyPrefix] = "--prefix"
-	g[wording.RenewInstead] = "as your programs must"
+	g[wording.RenewInstead] = "here and in your programs"
 	g[wording.UseAnotherKey] = "use another --prefix"
 	return g
 }

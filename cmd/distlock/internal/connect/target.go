@@ -47,7 +47,8 @@ func ServerFlags() []cli.Flag {
 		},
 		&cli.IntFlag{
 			Category: Faults, Name: "min-replicas", DefaultText: "0",
-			Usage: "a lock counts only when `N` replicas have it; a safe failover needs all replicas, or a failover guard",
+			Usage: "a lock counts only when `N` replicas have it; " +
+				"for a safe failover, set N to the number of replicas, or add a failover guard",
 		},
 	})
 }
