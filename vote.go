@@ -99,7 +99,14 @@ func (v Vote) format(outcome string) string {
 	return s
 }
 
-func hasAbstained(v Vote) bool { return v.Outcome == Abstained }
+// lacksOnlyGuardedNodes reports whether a majority has answered, but some of those nodes are within a guard.
+func lacksOnlyGuardedNodes(votes []Vote) bool {
+	counts := map[Outcome]int{}
+	for _, v := range votes {
+		counts[v.Outcome]++
+	}
+	return counts[Abstained] > 0 && 2*counts[Unreachable] < len(votes)
+}
 
 // isGuarded reports whether the node has abstained because of its failover guard.
 func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }

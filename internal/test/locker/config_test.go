@@ -64,7 +64,7 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 		{distlock.Config{FailoverGuard: -1}, []string{"Config.FailoverGuard", "negative"}},
 		{distlock.Config{FailoverGuard: time.Minute}, []string{"Config.FailoverGuard", "set Config.MinReplicas to 1", "Config.RestartGuard"}},
 		{distlock.Config{FailoverGuard: time.Second, MinReplicas: 1}, []string{"Config.TTL", "30s", "lengthen Config.FailoverGuard"}},
-		{distlock.Config{RestartGuard: time.Second}, []string{"a TTL of at most 1s", "WithMaxHold"}},
+		{distlock.Config{RestartGuard: time.Second}, []string{"TTL to at most 1s", "WithMaxHold"}},
 		{distlock.Config{MaxRetries: -3}, []string{"Config.MaxRetries", "-3", "NoRetries", "RetryForever"}},
 		{distlock.Config{RetryDelay: -1}, []string{"Config.RetryDelay", "negative", "100ms"}},
 		{distlock.Config{MaxRetryDelay: -1}, []string{"Config.MaxRetryDelay", "negative", "2s"}},

@@ -212,7 +212,7 @@ func TestTheRemedyForTheMarkerOffersALongerPrefixFirst(t *testing.T) {
 	s, cfg := redistest.Start(t), guardedConfig()
 	restricted := clientUnder(t, s, "myapp:locks:")
 	cfg.KeyPrefix = "myapp:"
-	require.Regexp(t, `such as "myapp:locks:".*give that as .*whole names stay the same.*ACL SETUSER`,
+	require.Regexp(t, `such as "myapp:locks:".*give it as .*full names stay the same.*ACL SETUSER`,
 		tryOnce(newLocker(t, cfg, restricted), "locks:job"))
 	cfg.KeyPrefix = "myapp:locks:"
 	requireGuarded(t, tryOnce(newLocker(t, cfg, restricted), "job"), "has 0 of 1 replicas")
