@@ -33,7 +33,7 @@ func (o outcome) String() string {
 	add(o.workCancelled, "work cancelled")
 	add(o.failedCall, "failed call")
 	add(o.falseError, "false error")
-	add(o.noLock >= noticeable, "no lock for "+seconds(o.noLock))
+	add(o.noLock >= noticeable, "blocked for "+seconds(o.noLock))
 	add(o.toStop > 0, "told to stop "+seconds(o.toStop)+" ahead")
 	add(len(seen) == 0, "no harm")
 	return strings.Join(seen, ", ")

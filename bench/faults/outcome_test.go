@@ -12,7 +12,7 @@ func TestACellHasEachHarmAndHidesNoOverlap(t *testing.T) {
 		"no harm":                       {twoOwners: -time.Second, noLock: time.Second},
 		"**two owners for 0.1 s**":      {twoOwners: time.Microsecond},
 		"**stale write**, false error":  {staleWrite: true, falseError: true},
-		"failed call, no lock for 30 s": {failedCall: true, noLock: 29600 * time.Millisecond},
+		"failed call, blocked for 30 s": {failedCall: true, noLock: 29600 * time.Millisecond},
 		"work cancelled":                {workCancelled: true},
 		"told to stop 0.3 s ahead":      {toStop: 310 * time.Millisecond},
 	} {

@@ -40,8 +40,8 @@ func TestAPermitSelectsAFreeGPU(t *testing.T) {
 	require.ElementsMatch(t, gpus, used)
 }
 
-// withGPUs runs work with need of the 8 permits. All callers use it, also for one permit.
-func withGPUs(ctx context.Context, locker *distlock.Locker, need int, work func(context.Context, []int) error) (err error) {
+// withGPUs runs work while it holds n of the 8 permits. All callers must use it, even for one permit.
+func withGPUs(ctx context.Context, locker *distlock.Locker, n int, work func(context.Context, []int) error) (err error) {
 	wait, renew := distlock.WithWait(time.Minute), distlock.WithAutoExtend()
 	gate, err := locker.Acquire(ctx, "gpu-gate", wait, renew) // only orders the callers, so its loss does no harm
 	if err != nil {
@@ -49,7 +49,7 @@ func withGPUs(ctx context.Context, locker *distlock.Locker, need int, work func(
 	}
 	defer gate.Release(ctx)
 	held, permits := ctx, []int{}
-	for range need {
+	for range n {
 		handle, failed := locker.Acquire(ctx, "gpu", distlock.WithPermits(8), wait, renew)
 		if failed != nil {
 			return failed

@@ -28,7 +28,7 @@ func newBehindSentinel(
 		SentinelAddrs:    sentinels,
 		Password:         password,
 		SentinelPassword: sentinelPassword,
-		ReadTimeout:      time.Second, // a hung Sentinel stops locks for about four times as long
+		ReadTimeout:      time.Second, // keep it short: a hung Sentinel can stop locks for four such timeouts
 	})
 	locker, err := single.New(client, distlock.Config{
 		KeyPrefix:     "myapp:",
@@ -42,7 +42,7 @@ func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.Univ
 	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs:       addrs,
 		Password:    password,
-		ReadTimeout: time.Second, // go-redis may ask a hung master for its successor, and waits that long
+		ReadTimeout: time.Second, // limits how long a hung master delays the search for the new one
 	})
 	locker, err := single.New(client, distlock.Config{KeyPrefix: "{myapp}:", MinReplicas: 1, FailoverGuard: 30 * time.Second})
 	return locker, client, err

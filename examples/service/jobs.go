@@ -18,7 +18,7 @@ func (s *service) everyNight(ctx context.Context) {
 			written = err == nil
 			return err
 		}, distlock.WithGrace(s.grace),
-			distlock.WithWait(10*time.Second), // so that a long outage ends with the report of the right night
+			distlock.WithWait(10*time.Second), // give up soon, so that the loop computes the date again
 			distlock.WithMaxHold(6*time.Hour)) // in case the job hangs
 		switch {
 		case written && err == nil:
