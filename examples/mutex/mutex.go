@@ -52,7 +52,7 @@ type Mutex struct {
 // expires after 8 s, and Lock waits for 5 s, which is about as long as redsync's 32 tries take.
 //
 // [distlock.WithTTL] and [distlock.WithWait] change these times. With [distlock.WithMaxHold], the lock
-// is renewed in the background.
+// is renewed in the background. Extend does not restart that limit, so it must cover all of the work.
 func New(locker *distlock.Locker, name string, opts ...distlock.Option) *Mutex {
 	defaults := []distlock.Option{distlock.WithTTL(8 * time.Second), distlock.WithWait(5 * time.Second)}
 	return &Mutex{locker: locker, name: name, opts: slices.Concat(defaults, opts)}
