@@ -116,8 +116,8 @@ func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) er
 		return err
 	}
 	if errors.Is(ended, ErrReleased) {
-		ended = fmt.Errorf("%w: another goroutine has ended the lease on %q while a nested Do was running; release the lock only after that Do has returned",
-			ErrReleased, shortKey(h.redisKey))
+		ended = fmt.Errorf("%w: another goroutine has ended the lease on %q while a nested Do was running; "+
+			"release the lock only after that Do has returned", ErrReleased, shortKey(h.redisKey))
 	}
 	return joinLoss(err, ended)
 }

@@ -19,7 +19,8 @@ import (
 )
 
 func newCheck() *cli.Command {
-	const keyUsage = "the `KEY` of a distlock run, instead of --prefix. With --failover-guard, check starts the guard that this run uses"
+	const keyUsage = "the `KEY` of a distlock run, instead of --prefix. " +
+		"With --failover-guard, check starts the guard that this run uses"
 	return &cli.Command{
 		Name:  "check",
 		Usage: "find server settings that make locks unsafe",

@@ -41,7 +41,7 @@ func TestAJobIsSkippedOnlyIfItsOwnLockIsHeld(t *testing.T) {
 		_, err := locker.Acquire(t.Context(), "inner")
 		require.NoError(t, err)
 		require.ErrorIs(t, workIfFree(t.Context(), locker, func(ctx context.Context) error {
-			require.NoError(t, workIfFree(t.Context(), locker, func(context.Context) error { panic("it ran") }), "another process, meanwhile")
+			require.NoError(t, workIfFree(t.Context(), locker, func(context.Context) error { panic("it ran") }), "another process")
 			return locker.Do(ctx, "inner", work)
 		}), distlock.ErrHeld)
 	})

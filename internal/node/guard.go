@@ -82,6 +82,6 @@ func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 		wait = min(wait, time.Duration(uptimeFor(length)-uptime)*time.Second)
 	}
 	r.VotesIn = max(wait, 0)
-	r.Err = fmt.Errorf("restart guard of %v: the server may have lost locks in a restart (run_id %.8s, uptime %ds); it grants locks again in %v",
-		length, run, uptime, r.VotesIn.Round(time.Millisecond))
+	r.Err = fmt.Errorf("restart guard of %v: the server may have lost locks in a restart (run_id %.8s, uptime %ds); "+
+		"it grants locks again in %v", length, run, uptime, r.VotesIn.Round(time.Millisecond))
 }

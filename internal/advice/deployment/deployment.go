@@ -171,7 +171,8 @@ func OrFailoverGuard(replicas int, guard string, lacksTag bool) wording.Message 
 }
 
 // SetPersistence begins the remedy against a restart. A server that gets appendonly only from its file starts empty.
-const SetPersistence = "set appendonly to yes and appendfsync to always (with CONFIG SET first, or the next restart loses the data)"
+const SetPersistence = "set appendonly to yes and appendfsync to always " +
+	"(with CONFIG SET first, or the next restart loses the data)"
 
 // ThenLocksStop follows the remedy against a failover.
 const ThenLocksStop = "; locks then stop while a replica is down"

@@ -96,7 +96,9 @@ func (p *probe) checkPriorities(replicas []replica) {
 
 // guardFinding returns the finding about a trial lock that the failover guard has refused with err.
 func guardFinding(server string, err error) distlock.Finding {
-	f := distlock.Finding{Severity: distlock.Advice, Node: server, Problem: err.Error(), Remedy: "wait until locks resume before you deploy"}
+	f := distlock.Finding{
+		Severity: distlock.Advice, Node: server, Problem: err.Error(), Remedy: "wait until locks resume before you deploy",
+	}
 	if errors.Is(err, health.ErrGuardedSlotMoves) {
 		f.Severity = distlock.Risky
 		f.Remedy = "wait for the resharding; if it was interrupted, run redis-cli --cluster fix while all masters are up"
