@@ -23,7 +23,7 @@ import (
 func manualsTable(t *testing.T) (rows []deployment.Row) {
 	words := map[string]deployment.Protections{
 		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard, "`FailoverGuard`": deployment.FailoverGuard,
-		"`MinReplicas`": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
+		"`MinReplicas` for all replicas": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
 	}
 	page := read(t, manual("production.md"))
 	lines := strings.Split(regexp.MustCompile(`(?s)\| deployment \|.*?\|\n\n`).FindString(page), "\n")
@@ -32,7 +32,8 @@ func manualsTable(t *testing.T) (rows []deployment.Row) {
 	for _, line := range lines[2 : len(lines)-2] {
 		cells := strings.Split(line, "|")
 		for i := 2; i < len(cells); i++ {
-			if needs, forLocks, _ := strings.Cut(strings.TrimSpace(cells[i]), "; for locks alone, "); needs != "" {
+			cell := strings.TrimSuffix(strings.TrimSpace(cells[i]), " (protects only locks)")
+			if needs, forLocks, _ := strings.Cut(cell, ", or "); needs != "" {
 				rows = append(rows, deployment.Row{
 					Kind: deployment.Kind(strings.TrimSpace(cells[1])), Event: deployment.Event(strings.TrimSpace(events[i])),
 					Needs: words[needs], ForLocks: words[forLocks],
