@@ -23,7 +23,7 @@ import (
 func manualsTable(t *testing.T) (rows []deployment.Row) {
 	words := map[string]deployment.Protections{
 		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard, "`FailoverGuard`": deployment.FailoverGuard,
-		"`MinReplicas` for all replicas": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
+		"`MinReplicas` set to the number of replicas": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
 	}
 	page := read(t, manual("production.md"))
 	lines := strings.Split(regexp.MustCompile(`(?s)\| deployment \|.*?\|\n\n`).FindString(page), "\n")
