@@ -16,5 +16,5 @@ func ExampleRun_scenarioOutput() {
 	ExampleRun_scenario()
 	// Output:
 	// needs-setting
-	// set appendonly to yes and appendfsync to always (CONFIG SET first); or, for locks but not for Once, set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
+	// set appendonly to yes and appendfsync to always (with CONFIG SET first, or the next restart loses the data); or, for locks but not for Once, set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
 }

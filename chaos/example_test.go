@@ -76,7 +76,7 @@ func ExampleRun_scenario() {
 	fmt.Println(report.Scenarios[0].Remedy)
 	// It prints:
 	// needs-setting
-	// set appendonly to yes and appendfsync to always (CONFIG SET first); or, for locks but not for Once, set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
+	// set appendonly to yes and appendfsync to always (with CONFIG SET first, or the next restart loses the data); or, for locks but not for Once, set RestartGuard (--restart-guard) to 30s, or to your longest TTL if that is longer
 }
 
 // A nemesis injects a plan of faults while your program runs.

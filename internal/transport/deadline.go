@@ -154,7 +154,7 @@ func (r *Request) whatIsMissing(err *TimeoutError) error {
 		err.Missing = NoFreeConnection
 		return fmt.Errorf("%w: all of the client's connection pool is in use", err)
 	case f == nil || isWritten:
-		return fmt.Errorf("%w to earlier requests, so this one was not sent", err)
+		return fmt.Errorf("this request was not sent, because earlier requests got %w", err)
 	default:
 		err.Missing = NoConnection
 	}
