@@ -59,7 +59,7 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 				s.Do(c.breakIt...)
 			}
 			result, err := chaos.Run(t.Context(), chaos.Options{
-				URLs: []string{url}, Config: distlock.Config{MinReplicas: c.replicas},
+				URLs: []string{url}, TTL: time.Minute, Config: distlock.Config{MinReplicas: c.replicas},
 				Observe: func(chaos.Progress) { t.Error("the run has begun") },
 			})
 			require.ErrorContains(t, err, want)
@@ -78,7 +78,7 @@ func TestARunStopsAtOnceOnANodeOfACluster(t *testing.T) {
 	t.Parallel()
 	addr := redistest.StartCluster(t, 1, 0).Nodes[0].Addr()
 	_, err := chaos.Run(t.Context(), chaos.Options{
-		URLs: []string{"redis://" + addr}, Observe: func(chaos.Progress) { t.Error("the run has begun") },
+		URLs: []string{"redis://" + addr}, TTL: time.Minute, Observe: func(chaos.Progress) { t.Error("the run has begun") },
 	})
 	require.ErrorContains(t, err, addr+": it belongs to a Cluster")
 }
