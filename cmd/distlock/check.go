@@ -76,7 +76,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	if cmd.IsSet("prefix") && cmd.IsSet("key") {
-		return exit.Usagef("--prefix and --key mean the same here: give only --prefix")
+		return exit.Usagef("give only --prefix, for the locks of a program, or only --key, for those of distlock run")
 	}
 	t.Config.KeyPrefix = cmp.Or(cmd.String("prefix"), t.Key)
 	if strings.HasSuffix(t.Config.KeyPrefix, "*") { // as in an ACL rule

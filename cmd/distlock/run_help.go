@@ -29,8 +29,8 @@ Outages:
   most a third of --ttl, to stop before another owner can start. Raise --ttl to
   outlast a longer outage.
   Keep --ttl at least three times --grace. Otherwise a command that is slow to
-  stop can overlap with the next owner.
-  The same overlap is possible if distlock itself is killed.
+  stop can overlap with the next owner, both in an outage and after distlock
+  itself has been killed.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and

@@ -76,7 +76,7 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startIt         = "if another master has replaced the server, restart it only as a replica; " + afterLostLeases + " start it"
+	startIt         = "a master that has been replaced may return only as a replica; " + afterLostLeases + " start it"
 )
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",
