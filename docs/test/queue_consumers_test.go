@@ -45,6 +45,15 @@ func TestAMessageIsAcknowledgedOnlyOnceItHasBeenHandled(t *testing.T) {
 		time.Sleep(59 * time.Minute)
 		deliver("a", failing, true, nil)
 
+		deliver("hangs", func(ctx context.Context) error {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(6 * time.Minute):
+				return nil
+			}
+		}, false, distlock.ErrLost)
+
 		deliver("b", func(context.Context) error { server.SetDown(true); return nil }, true, distlock.ErrUnavailable)
 		deliver("c", failing, false, distlock.ErrUnavailable)
 	})

@@ -100,6 +100,17 @@ func TestTryDoDoesNotTakeItsCallerForAnotherOwner(t *testing.T) {
 	}
 }
 
+func TestTryDoSkipsACompletedJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, l := busyServer(t)
+		_, err := l.Once(t.Context(), "job", time.Hour, func(context.Context) error { return nil })
+		require.NoError(t, err)
+		ran, err := l.TryDo(t.Context(), "job", failingWork)
+		require.NoError(t, err)
+		require.False(t, ran)
+	})
+}
+
 func TestTryDoRejectsInvalidArguments(t *testing.T) {
 	l, _ := newLocker(t, distlock.Config{})
 	_, err := l.TryDo(t.Context(), "k", nil)
