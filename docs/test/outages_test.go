@@ -21,7 +21,8 @@ func impatientLocker(client *redis.Client) (*distlock.Locker, error) {
 
 func refreshEvenWithoutRedis(ctx context.Context, locker *distlock.Locker, refresh func(context.Context) error) error {
 	ran, err := locker.TryDo(ctx, "cache", refresh)
-	if !ran && errors.Is(err, distlock.ErrUnavailable) && ctx.Err() == nil {
+	isOutage := errors.Is(err, distlock.ErrUnavailable) && !errors.Is(err, distlock.ErrClosed) && ctx.Err() == nil
+	if !ran && isOutage {
 		return refresh(ctx) // without the lock, so other processes may be doing the same
 	}
 	return err
@@ -48,4 +49,14 @@ func TestNeitherAHeldLockNorAnErrorOfTheWorkCountsAsAnOutage(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, refreshEvenWithoutRedis(t.Context(), locker, refresh))
 	require.Equal(t, 1, runs)
+}
+
+func TestAClosedClientDoesNotCountAsAnOutage(t *testing.T) {
+	client := redis.NewClient(&redis.Options{Addr: miniredis.RunT(t).Addr()})
+	locker, err := impatientLocker(client)
+	require.NoError(t, err)
+	defer locker.Close()
+	require.NoError(t, client.Close())
+	err = refreshEvenWithoutRedis(t.Context(), locker, func(context.Context) error { return nil })
+	require.ErrorIs(t, err, distlock.ErrClosed)
 }
