@@ -5,6 +5,7 @@ package situations_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -176,6 +177,34 @@ func BenchmarkPermitBesideEightHolders(b *testing.B) {
 			}
 			b.ReportMetric((stat("total_commands_processed")-commands)/float64(b.N), "commands/node")
 			b.ReportMetric((stat("total_net_input_bytes")-bytes)/float64(b.N), "bytes/node")
+		})
+	}
+}
+
+// BenchmarkMemory measures how much the memory of Redis grows for each lock with a name of 20 characters.
+func BenchmarkMemory(b *testing.B) {
+	noWork := func(context.Context) error { return nil }
+	for state, lock := range map[string]func(*distlock.Locker, string) error{
+		"held":      func(l *distlock.Locker, key string) error { return second(l.Acquire(background, key)) },
+		"released":  lockOnce,
+		"completed": func(l *distlock.Locker, key string) error { return second(l.Once(background, key, time.Hour, noWork)) },
+	} {
+		b.Run(state, func(b *testing.B) {
+			client := redistest.Start(b).Client()
+			l, err := lockerOn(patientConfig(), client)
+			require.NoError(b, err)
+			defer redistest.Close(b, l)
+			used := func() float64 {
+				size, err := strconv.ParseFloat(client.InfoMap(background, "memory").Item("Memory", "used_memory"), 64)
+				require.NoError(b, err)
+				return size
+			}
+			require.NoError(b, lock(l, "loads the scripts"))
+			before := used()
+			for i := 0; b.Loop(); i++ {
+				require.NoError(b, lock(l, fmt.Sprintf("order:%014d", i)))
+			}
+			b.ReportMetric((used()-before)/float64(b.N), "B/lock")
 		})
 	}
 }
