@@ -26,6 +26,9 @@ import (
 const lockRules = "&distlock:wake:* +evalsha +eval +get +set +del +exists +pttl +pexpire +time +info " +
 	"+zadd +zrem +zrange +ping +publish +subscribe +wait"
 
+// patiently ends a URL. With the race detector, the runs of other tests can delay an answer by seconds.
+const patiently = "?read_timeout=30s&dial_timeout=30s"
+
 // serverWithUser starts a server, and returns the URL of a user with the given ACL rules.
 func serverWithUser(t *testing.T, rules string) (*redistest.Server, string) {
 	s := redistest.Start(t)
@@ -59,7 +62,7 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 				s.Do(c.breakIt...)
 			}
 			result, err := chaos.Run(t.Context(), chaos.Options{
-				URLs: []string{url}, TTL: time.Minute, Config: distlock.Config{MinReplicas: c.replicas},
+				URLs: []string{url + patiently}, TTL: time.Minute, Config: distlock.Config{MinReplicas: c.replicas},
 				Observe: func(chaos.Progress) { t.Error("the run has begun") },
 			})
 			require.ErrorContains(t, err, want)
@@ -78,7 +81,8 @@ func TestARunStopsAtOnceOnANodeOfACluster(t *testing.T) {
 	t.Parallel()
 	addr := redistest.StartCluster(t, 1, 0).Nodes[0].Addr()
 	_, err := chaos.Run(t.Context(), chaos.Options{
-		URLs: []string{"redis://" + addr}, TTL: time.Minute, Observe: func(chaos.Progress) { t.Error("the run has begun") },
+		URLs: []string{"redis://" + addr + patiently}, TTL: time.Minute,
+		Observe: func(chaos.Progress) { t.Error("the run has begun") },
 	})
 	require.ErrorContains(t, err, addr+": it belongs to a Cluster")
 }
