@@ -155,11 +155,9 @@ func (s *stage) accuse(end ending, invariant, text string) {
 	runtime.Goexit()
 }
 
-// A request and its answer wake about that many goroutines, and each may be late.
-const wakeUps = 10
-
-// wasCalm reports whether the allowance of a play that ended late was ample.
-func (s *stage) wasCalm() bool { return wakeUps*(s.stalls.Worst()+s.roundTrip) < s.allowance }
+// wasCalm reports whether the allowance of a play that ended late was ample. A request and its answer
+// wake about ten goroutines, and each may be late.
+func (s *stage) wasCalm() bool { return 10*(s.stalls.Worst()+s.roundTrip) < s.allowance }
 
 // patience returns how long to wait for what takes a few requests.
 func (s *stage) patience() time.Duration { return 4*s.cfg.NodeTimeout + time.Second }

@@ -50,10 +50,6 @@ type trial struct {
 // seconds for which they keep the turn of a waiter that has gone.
 const settling = 4 * time.Second
 
-// answerAllowance is the allowance for a result that needs an answer of the nodes. A machine that stalls for
-// a NodeTimeout can make each request fail, however long the trial waits, so it must not count as calm.
-func (t *trial) answerAllowance() time.Duration { return min(settling, wakeUps*t.cfg.NodeTimeout) }
-
 func playTrial(s *stage, r *rand.Rand) {
 	t := &trial{stage: s, rand: r, keys: []string{"a"}}
 	takesTurns, isNotified := t.oneIn(5), false
@@ -221,7 +217,7 @@ func (t *trial) awaitSubject(j *job) {
 		if isClosed(j.returned) && errors.Is(j.err, distlock.ErrRejected) {
 			t.must(j.err, t.call.name)
 		}
-		t.late(invariant.Recovery, t.answerAllowance(), "%s did not get a lock that was free", t.call.name)
+		t.late(invariant.Recovery, settling, "%s did not get a lock that was free", t.call.name)
 	}
 	t.job, t.subject = j, nil
 	for _, key := range t.keys {

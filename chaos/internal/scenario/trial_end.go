@@ -117,7 +117,7 @@ func (t *trial) judgeEnd(l *holding, have nodeSet, f *fault, result, err error, 
 			t.late(invariant.OneSuccess, settling, "the job ran again for a caller that had waited for its success")
 		}
 		if !isClosed(waiter.returned) || waiter.err != nil {
-			t.late(invariant.OneSuccess, t.answerAllowance(), "a caller that had waited for the job was not told of the success")
+			t.late(invariant.OneSuccess, settling, "a caller that had waited for the job was not told of the success")
 		}
 	case waiter != nil && result != nil:
 		t.awaitSubject(waiter)
@@ -180,7 +180,7 @@ func (t *trial) callOnceAgain() {
 		}
 		t.late(invariant.OneSuccess, time.Second/4, "Once skipped a run that was due")
 	case errors.Is(err, distlock.ErrHeld), !ran && errors.Is(err, distlock.ErrUnavailable):
-		t.late(invariant.OneSuccess, t.answerAllowance(), "Once neither ran the job nor found it done")
+		t.late(invariant.OneSuccess, settling, "Once neither ran the job nor found it done")
 	}
 }
 

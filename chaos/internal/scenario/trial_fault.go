@@ -180,7 +180,7 @@ func (f *fault) lift() {
 func (t *trial) repeat(method string, again func() error) (err error) {
 	t.fault.lift()
 	if !t.await(settling, func() bool { err = again(); return !errors.Is(err, distlock.ErrUnavailable) }) {
-		t.late(invariant.Recovery, t.answerAllowance(), "%s went on failing after the fault", method)
+		t.late(invariant.Recovery, settling, "%s went on failing after the fault", method)
 	}
 	t.step("%s is repeated: %s", method, history.OutcomeOf(err))
 	return err

@@ -107,20 +107,3 @@ func TestACallThatNeverAnswersDoesNotPassATrial(t *testing.T) {
 		})
 	}
 }
-
-// Delays far below the time that a trial waits can still make each request miss a short NodeTimeout.
-func TestRequestsThatABusyMachineTimesOutAreNoFinding(t *testing.T) {
-	t.Parallel()
-	s := playSteps(t, func(tr *trial, _ *holding) {
-		tr.cfg.NodeTimeout = 40 * time.Millisecond
-		a := tr.newcomer("hasty")
-		a.trouble(proxy.Faults{Delay: time.Minute})
-		tr.stalls.Note(100 * time.Millisecond)
-		_ = tr.repeat("Inspect", func() error {
-			_, err := a.Inspect(tr.ctx, "a")
-			return err
-		})
-	})
-	require.Equal(t, tooLate, s.end, s.result.Result)
-	require.False(t, s.wasCalm(), "a second such play would count as a violation")
-}

@@ -88,7 +88,7 @@ func (t *trial) awaitTurn(granted <-chan *turn) (w *turn) {
 	select {
 	case w = <-granted:
 	case <-time.After(settling):
-		t.late(invariant.Recovery, t.answerAllowance(), "no caller that waited got %q when it was free", "a")
+		t.late(invariant.Recovery, settling, "no caller that waited got %q when it was free", "a")
 	}
 	if errors.Is(w.err, context.Canceled) {
 		return w
