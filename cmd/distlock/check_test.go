@@ -58,7 +58,7 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Equal(t, exit.Unavailable, code)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, server.Addr())
-	require.Contains(t, stderr, "start it")
+	require.Contains(t, stderr, "start the server")
 }
 
 func TestCheckReportsOnlyTheSentinelTimeoutsOfTheURL(t *testing.T) {

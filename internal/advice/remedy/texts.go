@@ -76,7 +76,7 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startIt         = "a master that has been replaced may return only as a replica; " + afterLostLeases + " start it"
+	startServer     = "a master that has been replaced may return only as a replica; " + afterLostLeases + " start the server"
 )
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",
@@ -136,9 +136,9 @@ var poolInUse = say("the program uses all connections of the client, or the serv
 
 // causeRemedies are for errors that also explain a timeout.
 var causeRemedies = []rule{
-	{"connection refused", say("no server listens there: check the address, or wait for a failover; %s", startIt)},
+	{"connection refused", say("no server listens there: check the address, or wait for a failover; %s", startServer)},
 	{"no such host", say("check the host name in the client's address")},
-	{"no such file or directory", say("no server listens there: check the path of its socket; %s", startIt)},
+	{"no such file or directory", say("no server listens there: check the path of its socket; %s", startServer)},
 	{"permission denied", say("this user may not use the server's socket: see unixsocketperm")},
 	{"connection pool", poolInUse},
 	{"ring shards are down", say("no server listens at the addresses of the Ring: %s start them", afterLostLeases)},

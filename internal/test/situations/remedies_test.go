@@ -92,7 +92,7 @@ var printedRemedies = []struct {
 	{distlock.Risky, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
 	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
 	{distlock.Risky, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
-	{distlock.Risky, "connection refused", "start it", besideSoundNodes((*checkedSite).stopped)},
+	{distlock.Risky, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
 	{distlock.Risky, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
 	{distlock.Risky, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
