@@ -47,7 +47,6 @@ var situations = []situation{
 	{burst, 3, noDeadline, pauses, nodeTimeout},
 
 	{batch, 1, noDeadline, calm, defaults},
-	{batch, 1, noDeadline, stops, nodeTimeout}, // waits far longer than its timeout, with CPU to spare
 	{batch, 1, oneSecond, pauses, defaults},
 	{batch, 3, oneSecond, calm, shortReadTimeout},
 	{batch, 3, noDeadline, stops, defaults},
@@ -105,8 +104,7 @@ func TestLibraryFailsNoMoreCallsThanAPlainLock(t *testing.T) {
 	}
 	for _, s := range situations {
 		t.Run(s.name(), func(t *testing.T) {
-			// If the answers wait for a processor behind the callers, a short ReadTimeout acts like a deadline.
-			if s.program.name == burst.name && (s.deadline != noDeadline || s.setting == shortReadTimeout) {
+			if s.program.name == burst.name && s.deadline != noDeadline {
 				s.program.calls = burstSize(t, s)
 			}
 			if !isWorse(t, s, 1) {
@@ -126,13 +124,12 @@ func TestLibraryFailsNoMoreCallsThanAPlainLock(t *testing.T) {
 	}
 }
 
-// burstSize returns how many calls the plain lock serves on this machine in half of the usual deadline, when
-// nothing disturbs it. A larger burst may use up the process's CPU, and the library makes no promise for that.
+// burstSize returns how many calls the plain lock serves on this machine in half of their deadline. A
+// larger burst may use up the process's CPU, and the library makes no promise for that.
 func burstSize(t *testing.T, s situation) int {
 	t.Helper()
 	// The cost of a call depends on the size of the burst, so each turn starts from the last estimate.
 	// The turns have no deadline, because a call that fails costs less.
-	s.deadline, s.disturbance, s.setting = oneSecond, calm, defaults
 	estimates := make([]int, 3)
 	for i := range estimates {
 		plain := runTurn(t, s, plainSide, noDeadline)

@@ -27,8 +27,8 @@ var (
 	// job at once, so a lock that refuses quickly drops most of the list.
 	pool = program{name: "pool", calls: 10_000, drive: byWorkers(2000), computing: 250 * time.Microsecond}
 
-	// A burst is about as many calls as two processors can serve in a second. With a deadline or a short
-	// ReadTimeout, it is sized to the machine: see burstSize.
+	// A burst is about as many calls as two processors can serve in a second. With a deadline, it is
+	// sized to the machine: see burstSize.
 	burst = program{name: "burst", calls: 20_000, drive: atOnce}
 
 	// A batch arrives for seven seconds. A call takes two requests, so the server has time for 625 calls
