@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/lilith/distlock/internal/health"
@@ -49,7 +50,33 @@ func (r *Request) longestSilence() time.Duration {
 	if r.wasSilent && r.lane.answeredAt < r.sentAt {
 		wait = retry.WaitOnSilentNode(r.Timeout)
 	}
-	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
+	lag := r.sender.totalLag() - r.lagBefore
+	patience := min(r.Patience-lag, r.lane.readTimeout) + lag // NoTimeout plus the lag would overflow
+	return max(wait, patience-r.Waited)
+}
+
+// measureLag is called while an answer is overdue, and finds out how long this process would take to read it. In a
+// burst, a flight waits for a processor and for the mutex behind thousands of callers, whose timers still fire on time.
+// That lag is no silence of the server, so it does not count against the ReadTimeout.
+func (s *Sender) measureLag(now instant) {
+	if s.laggingSince != 0 {
+		return
+	}
+	s.laggingSince = now
+	go func() {
+		runtime.Gosched() // Wait behind the other goroutines, as a flight does.
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.pastLag, s.laggingSince = s.totalLag(), 0
+	}()
+}
+
+// totalLag returns the sum of all that measureLag has measured up to now.
+func (s *Sender) totalLag() time.Duration {
+	if s.laggingSince == 0 {
+		return s.pastLag
+	}
+	return s.pastLag + s.now() - s.laggingSince
 }
 
 // TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.
