@@ -30,7 +30,7 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	ran, err := s.locker.TryDo(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
 		return s.ship(ctx, order)
-	}, distlock.WithGrace(s.grace), distlock.WithWait(500*time.Millisecond))
+	}, distlock.WithGrace(s.grace), distlock.WithWait(2*time.Second))
 	switch {
 	case ran && err == nil:
 		w.WriteHeader(http.StatusNoContent)

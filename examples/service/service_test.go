@@ -66,6 +66,17 @@ func TestAnOrderIsShippedByOneRequestAtATime(t *testing.T) {
 	})
 }
 
+func TestARequestOutlastsAQuickRestartOfRedis(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		s := newService(t, &server, distlock.Config{})
+		s.ship = func(context.Context, uint64) error { return nil }
+		server.SetDown(true)
+		time.AfterFunc(1600*time.Millisecond, func() { server.SetDown(false) })
+		require.Equal(t, http.StatusNoContent, s.post("42"))
+	})
+}
+
 func TestWorkThatHasBegunNeverLooksLikeARefusal(t *testing.T) {
 	for name, ship := range map[string]func(context.Context, *memory.Server) error{
 		"an inner lock is held":        func(context.Context, *memory.Server) error { return distlock.ErrHeld },
