@@ -41,7 +41,7 @@ Usage:
   unknown  too few servers answered
 
 With run --permits, the state is that of permit 0, and a table has the others.
-"last success" disappears after about two hours, even if the period is longer.
+"last success" disappears after 1h45m, but that run still counts for its period.
 "held for" is the age of the lease, by its fencing token and the server's time.
 It is left out for readers, completed jobs and leases without a fencing token.
 But if a run with --no-fencing follows one with a fencing token, status shows

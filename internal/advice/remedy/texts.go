@@ -76,7 +76,8 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startServer     = "a master that has been replaced may return only as a replica; " + afterLostLeases + " start the server"
+	startServer     = "a master that has been replaced may return only as a replica of the new one; " +
+		afterLostLeases + " start the server"
 )
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",

@@ -36,7 +36,7 @@ func Glossary() wording.Glossary {
 			"master_name, user, password and read_timeout",
 
 		wording.AcceptPolling: "accept polling",
-		wording.RenewInstead:  "which does not limit a job, because distlock run renews its lock",
+		wording.RenewInstead:  "which is enough for work that renews its lock, as distlock run does until its job ends",
 		wording.UseAnotherKey: "use another --key",
 
 		wording.UseCluster:  "use --cluster instead of --node",
