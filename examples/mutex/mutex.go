@@ -16,7 +16,8 @@
 //   - The expiry must not be longer than Config.RestartGuard or Config.FailoverGuard, if you set one.
 //   - Extend and Unlock fail once the time of Until has passed, even if Redis still has the key.
 //   - Unlock ends the lock even if Redis is down, so Extend fails afterwards. The Locker goes on trying
-//     to delete the key, so close it before the process exits.
+//     to delete the key, so close it before the process exits. If you repeat that Unlock, it can
+//     succeed even after the expiry.
 //   - Unlock works with a cancelled context. No method accepts a nil context.
 //   - After a successful Unlock, Until and Value return zero values.
 //   - There is no Valid, which redsync has deprecated, and nothing like WithSetNXOnExtend.
