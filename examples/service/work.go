@@ -14,7 +14,7 @@ import (
 // later one. Its writes must check the fencing token, or a process that was paused could still make them.
 func ship(ctx context.Context, order uint64) error {
 	slog.Info("shipping", "order", order, "fencing_token", distlock.FromContext(ctx).FencingToken())
-	return sleep(ctx, 2*time.Second)
+	return sleep(ctx, 4*time.Second) // longer than another request waits for the order
 }
 
 // report must return an error if it was interrupted, or no machine writes the rest.
