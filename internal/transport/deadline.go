@@ -23,9 +23,10 @@ var ErrTimeout = errors.New("no answer in time")
 // one that is ahead of r. An attempt's wait still ends after its MaxDelay.
 func (r *Request) deadline() instant {
 	r.lastProgressAt = max(r.lastProgressAt, r.answerAhead())
-	end := max(r.since, r.lastProgressAt) + r.longestSilence()
+	silence := r.silenceWithLag()
+	end := max(r.since, r.lastProgressAt) + silence
 	if r.isAttempt() {
-		return min(end, max(r.since+r.longestSilence(), r.sentAt+r.MaxDelay))
+		return min(end, max(r.since+silence, r.sentAt+r.MaxDelay))
 	}
 	return end
 }
@@ -50,9 +51,13 @@ func (r *Request) longestSilence() time.Duration {
 	if r.wasSilent && r.lane.answeredAt < r.sentAt {
 		wait = retry.WaitOnSilentNode(r.Timeout)
 	}
-	lag := r.sender.totalLag() - r.lagBefore
-	patience := min(r.Patience-lag, r.lane.readTimeout) + lag // NoTimeout plus the lag would overflow
-	return max(wait, patience-r.Waited)
+	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
+}
+
+// silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
+func (r *Request) silenceWithLag() time.Duration {
+	silence, lag := r.longestSilence(), r.sender.totalLag()-r.lagBefore
+	return max(silence, min(silence+lag, r.Patience-r.Waited))
 }
 
 // measureLag is called while an answer is overdue, and finds out how long this process would take to read it. In a
@@ -76,7 +81,10 @@ func (s *Sender) totalLag() time.Duration {
 	if s.laggingSince == 0 {
 		return s.pastLag
 	}
-	return s.pastLag + s.now() - s.laggingSince
+	// A flight waits for its turn to write, and again to read. The factor also makes the time that a caller has left
+	// grow during a measurement, so one that is close to its deadline does not keep waking up.
+	const turnsPerFlight = 2
+	return s.pastLag + turnsPerFlight*(s.now()-s.laggingSince)
 }
 
 // TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.

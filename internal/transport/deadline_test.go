@@ -1,10 +1,14 @@
 package transport
 
 import (
+	"net"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // lagFor keeps a measurement of s from the mutex for at least d, as a burst of callers does. It returns how long r
@@ -15,7 +19,7 @@ func lagFor(t *testing.T, s *Sender, d time.Duration, r *Request) time.Duration 
 	s.measureLag(s.now())
 	time.Sleep(d)
 	s.measureLag(s.now()) // A further round of probes must not restart it.
-	wait := r.longestSilence()
+	wait := r.silenceWithLag()
 	s.mu.Unlock()
 	require.Eventually(t, func() bool {
 		s.mu.Lock()
@@ -37,11 +41,43 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 	}
 
 	r := request(time.Second, time.Hour)
-	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+lag, "it counts before it is over")
-	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+2*lag, "it adds up")
-	require.Equal(t, time.Second, request(time.Second, time.Hour).longestSilence(), "a later request gains nothing")
+	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+2*lag, "it counts before it is over")
+	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+4*lag, "it adds up")
+	require.Equal(t, time.Second, r.longestSilence(), "it delays no probe")
+	require.Equal(t, time.Second, request(time.Second, time.Hour).silenceWithLag(), "a later request gains nothing")
 
 	require.Equal(t, time.Second+lag/2, lagFor(t, s, lag, request(time.Second, time.Second+lag/2)), "half of the TTL")
 	require.Equal(t, time.Hour, lagFor(t, s, lag, request(NoTimeout, time.Hour)), "a client without a timeout")
 	require.Equal(t, 350*time.Millisecond, lagFor(t, s, lag, request(time.Second, 0)), "a NodeTimeout")
+}
+
+// An awaited is a Receiver that is closed with the result.
+type awaited chan struct{}
+
+func (awaited) IsWanted() bool   { return true }
+func (awaited) MayCopy() bool    { return false }
+func (awaited) CopyRan()         {}
+func (a awaited) Receive(Result) { close(a) }
+
+func TestARequestGainsOnlyTheLagWhileItIsOverdue(t *testing.T) {
+	hung, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	client := redis.NewClient(&redis.Options{Addr: hung.Addr().String(), ReadTimeout: time.Hour, DialTimeout: time.Hour})
+	s, ended := New(Of(client), Options{}), make(awaited)
+	s.pastLag = 5 * time.Hour
+	r := &Request{
+		Eval: scripts.Extend.EvalOn("job", "token"), Context: t.Context(), Receiver: ended,
+		Timeout: time.Millisecond, Patience: 10 * time.Hour,
+	}
+	s.Send(r)
+	defer func() {
+		_, _ = client.Close(), hung.Close()
+		<-ended
+	}()
+	require.Less(t, r.TimeLeft(), 2*time.Hour)
+	require.Eventually(t, func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return r.deadline() > r.sentAt+time.Hour
+	}, time.Minute, time.Millisecond)
 }
