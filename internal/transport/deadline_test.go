@@ -43,12 +43,16 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 	r := request(time.Second, time.Hour)
 	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+2*lag, "it counts before it is over")
 	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+4*lag, "it adds up")
-	require.Equal(t, time.Second, r.longestSilence(), "it delays no probe")
+	require.Equal(t, time.Second, r.longestSilence(), "probes are planned without it")
 	require.Equal(t, time.Second, request(time.Second, time.Hour).silenceWithLag(), "a later request gains nothing")
 
 	require.Equal(t, time.Second+lag/2, lagFor(t, s, lag, request(time.Second, time.Second+lag/2)), "half of the TTL")
 	require.Equal(t, time.Hour, lagFor(t, s, lag, request(NoTimeout, time.Hour)), "a client without a timeout")
 	require.Equal(t, 350*time.Millisecond, lagFor(t, s, lag, request(time.Second, 0)), "a NodeTimeout")
+
+	r = request(time.Second, time.Second)
+	r.Waited = time.Second / 2
+	require.Equal(t, time.Second/2, lagFor(t, s, lag, r), "earlier requests count against half of the TTL")
 }
 
 // An awaited is a Receiver that is closed with the result.
@@ -59,7 +63,7 @@ func (awaited) MayCopy() bool    { return false }
 func (awaited) CopyRan()         {}
 func (a awaited) Receive(Result) { close(a) }
 
-func TestARequestGainsOnlyTheLagWhileItIsOverdue(t *testing.T) {
+func TestAnOverdueRequestGainsOnlyTheLagSinceSend(t *testing.T) {
 	hung, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	client := redis.NewClient(&redis.Options{Addr: hung.Addr().String(), ReadTimeout: time.Hour, DialTimeout: time.Hour})
@@ -67,7 +71,7 @@ func TestARequestGainsOnlyTheLagWhileItIsOverdue(t *testing.T) {
 	s.pastLag = 5 * time.Hour
 	r := &Request{
 		Eval: scripts.Extend.EvalOn("job", "token"), Context: t.Context(), Receiver: ended,
-		Timeout: time.Millisecond, Patience: 10 * time.Hour,
+		Timeout: time.Millisecond, Patience: 10 * time.Hour, MaxDelay: 10 * time.Hour,
 	}
 	s.Send(r)
 	defer func() {

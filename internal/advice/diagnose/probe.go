@@ -146,8 +146,9 @@ func (e *examination) newGrant(ctx context.Context, err error) remedy.Grant {
 func (e *examination) grantRemedy(g remedy.Grant) string {
 	advice := g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
 	if g.Keys && e.cfg.KeyPrefix == "" { // the line grants all keys
-		return e.words.Sprintf("if the user is restricted to a prefix, give it as %s and check again, "+
-			"but keep the full names of your locks the same; otherwise, %s", wording.KeyPrefix, advice)
+		return e.words.Sprintf("if the user is restricted to a prefix, give it as %s and check again "+
+			"(a program that gets a new prefix must remove it from its lock names, so that its keys in Redis stay the same); "+
+			"otherwise, %s", wording.KeyPrefix, advice)
 	}
 	return advice
 }
