@@ -19,7 +19,7 @@
 //     to delete the key, so close it before the process exits. If you repeat that Unlock, it can
 //     succeed even after the expiry.
 //   - Unlock works with a cancelled context. No method accepts a nil context.
-//   - After a successful Unlock, Until and Value return zero values.
+//   - After an Unlock that succeeds or returns ErrLost, Until and Value return zero values.
 //   - There is no Valid, which redsync has deprecated, and nothing like WithSetNXOnExtend.
 //   - A lock that expires counts as lost in logs and metrics. To let it expire on purpose, call
 //     Handle().Detach() instead of Unlock. A later Unlock then leaves the key alone.
