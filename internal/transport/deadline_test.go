@@ -11,13 +11,15 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// lagFor keeps a measurement of s from the mutex for at least d, as a burst of callers does. It returns how long r
+const lag = 10 * time.Millisecond
+
+// causeLag keeps a measurement of s from the mutex for at least lag, as a burst of callers does. It returns how long r
 // would wait for an answer just before the measurement ends.
-func lagFor(t *testing.T, s *Sender, d time.Duration, r *Request) time.Duration {
+func causeLag(t *testing.T, s *Sender, r *Request) time.Duration {
 	t.Helper()
 	s.mu.Lock()
 	s.measureLag(s.now())
-	time.Sleep(d)
+	time.Sleep(lag)
 	s.measureLag(s.now()) // A further round of probes must not restart it.
 	wait := r.silenceWithLag()
 	s.mu.Unlock()
@@ -31,7 +33,6 @@ func lagFor(t *testing.T, s *Sender, d time.Duration, r *Request) time.Duration 
 
 // Virtual time has no lag. Package busy has the burst itself, on a real server.
 func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
-	const lag = 10 * time.Millisecond
 	s := &Sender{epoch: time.Now().Add(-time.Second)}
 	request := func(readTimeout, patience time.Duration) *Request {
 		return &Request{
@@ -41,18 +42,18 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 	}
 
 	r := request(time.Second, time.Hour)
-	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+2*lag, "it counts before it is over")
-	require.GreaterOrEqual(t, lagFor(t, s, lag, r), time.Second+4*lag, "it adds up")
+	require.GreaterOrEqual(t, causeLag(t, s, r), time.Second+2*lag, "it counts before it is over")
+	require.GreaterOrEqual(t, causeLag(t, s, r), time.Second+4*lag, "it adds up")
 	require.Equal(t, time.Second, r.longestSilence(), "probes are planned without it")
 	require.Equal(t, time.Second, request(time.Second, time.Hour).silenceWithLag(), "a later request gains nothing")
 
-	require.Equal(t, time.Second+lag/2, lagFor(t, s, lag, request(time.Second, time.Second+lag/2)), "half of the TTL")
-	require.Equal(t, time.Hour, lagFor(t, s, lag, request(NoTimeout, time.Hour)), "a client without a timeout")
-	require.Equal(t, 350*time.Millisecond, lagFor(t, s, lag, request(time.Second, 0)), "a NodeTimeout")
+	require.Equal(t, time.Second+lag/2, causeLag(t, s, request(time.Second, time.Second+lag/2)), "half of the TTL")
+	require.Equal(t, time.Hour, causeLag(t, s, request(NoTimeout, time.Hour)), "a client without a timeout")
+	require.Equal(t, 350*time.Millisecond, causeLag(t, s, request(time.Second, 0)), "a NodeTimeout")
 
 	r = request(time.Second, time.Second)
 	r.Waited = time.Second / 2
-	require.Equal(t, time.Second/2, lagFor(t, s, lag, r), "earlier requests count against half of the TTL")
+	require.Equal(t, time.Second/2, causeLag(t, s, r), "earlier requests count against half of the TTL")
 }
 
 // An awaited is a Receiver that is closed with the result.
