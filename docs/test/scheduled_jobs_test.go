@@ -19,7 +19,7 @@ import (
 func reportOnce(ctx context.Context, locker *distlock.Locker, report func(context.Context) error) (bool, error) {
 	ran, err := locker.Once(ctx, "report", 30*time.Minute, func(ctx context.Context) error {
 		return report(ctx) // must stop when this ctx ends
-	}, distlock.WithWait(20*time.Minute)) // or calls pile up while Redis is down
+	}, distlock.WithWait(20*time.Minute)) // without this limit, calls pile up while Redis is down
 	return ran, err
 }
 
