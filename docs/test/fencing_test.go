@@ -77,7 +77,7 @@ func TestTheDatabaseRefusesALateWrite(t *testing.T) {
 	require.Equal(t, 150, balance)
 }
 
-// fencedSet stores a fencing token in a hash, and any fields that follow it, unless the hash has a larger one.
+// fencedSet writes a fencing token and the given fields to a hash. It fails if the hash has a larger token.
 var fencedSet = redis.NewScript(`
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
 	return redis.error_reply("STALE a later owner has begun")
