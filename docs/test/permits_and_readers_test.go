@@ -59,7 +59,7 @@ func withGPUs(ctx context.Context, locker *distlock.Locker, n int, work func(con
 		defer cancel()
 		held, permits = next, append(permits, handle.Permit())
 	}
-	_ = gate.Release(ctx) // the next caller may collect during the work
+	_ = gate.Release(ctx) // the next caller may acquire its permits during this work
 	return work(held, permits)
 }
 
