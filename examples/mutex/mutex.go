@@ -17,7 +17,8 @@
 //   - Extend and Unlock fail once the time of Until has passed, even if Redis still has the key.
 //   - Unlock ends the lock even if Redis is down, so Extend fails afterwards. The Locker goes on trying
 //     to delete the key, so close it before the process exits. If you repeat that Unlock, it can
-//     succeed even after the expiry.
+//     succeed even if the key has expired, is gone or belongs to another owner, because the first
+//     request may have deleted it.
 //   - Unlock works with a cancelled context. No method accepts a nil context.
 //   - After an Unlock that succeeds or returns ErrLost, Until and Value return zero values.
 //   - There is no Valid, which redsync has deprecated, and nothing like WithSetNXOnExtend.

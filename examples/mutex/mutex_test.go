@@ -97,6 +97,20 @@ func TestUnlockCanBeRepeatedAfterAnOutage(t *testing.T) {
 	})
 }
 
+func TestARepeatedUnlockSucceedsAndLeavesTheNextOwnerAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, a, b := twoProcesses(t)
+		require.NoError(t, a.Lock())
+		server.Delete(a.Name())
+		require.NoError(t, b.TryLock())
+		server.SetDown(true)
+		requireResult(t, a.Unlock, distlock.ErrUnavailable)
+		server.SetDown(false)
+		requireResult(t, a.Unlock, nil)
+		requireResult(t, b.Extend, nil)
+	})
+}
+
 func TestARenewedLockOutlastsItsContextButNotItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b := twoProcesses(t, distlock.WithMaxHold(150*time.Second))
