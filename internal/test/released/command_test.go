@@ -425,3 +425,20 @@ func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
 	master.AwaitReplicas(3)
 	requireFields(t, status(guard...), map[string]any{"warning": ""})
 }
+
+// The tests from here on are for what 6b2645f added.
+
+func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
+	server := redistest.Start(t, "--save", "")
+	lock := []string{"--node", server.Addr(), "--node-timeout", "10s", "--key", "job"}
+	start(t, nil, join([]string{"check", "--no-fencing"}, lock)...).endsWith(0)
+	start(t, nil, join([]string{"check", "--strict"}, lock)...).endsWith(1)
+	start(t, nil, join([]string{"run", "--no-fencing"}, lock, []string{"--", "true"})...).endsWith(0)
+
+	server.Do("RPUSH", "{job}:fence", "data")
+	var report struct{ Nodes []map[string]any }
+	out := start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)
+	require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+	require.Len(t, report.Nodes, 1)
+	requireFields(t, report.Nodes[0], map[string]any{"bad_key": ""})
+}
