@@ -97,10 +97,7 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 		client = l.server // The program's client would choose a server of its own.
 	}
 	if f.isLastResort {
-		// If a Cluster has replaced the master, only the program's client finds the new one.
-		if server, _ := c.ServerOf(f.requests[0].Key()); l.direct || server == l.server {
-			client = l.server.withTimeout(lastResortTimeout)
-		}
+		client = l.server.withTimeout(lastResortTimeout)
 	}
 	switch {
 	case waits:

@@ -33,6 +33,9 @@ const (
 	Commands     Figure = "commands"
 	ErrorReplies Figure = "error replies"
 	Connections  Figure = "connections"
+
+	// A circuit breaker on the program's client counts these, also if the library hides them from its callers.
+	ClientFailures Figure = "failures that the program's client reports"
 )
 
 // Figures are the result of one play. A figure that the play could not measure is missing.

@@ -10,7 +10,15 @@ import (
 var sumLimits = []struct {
 	figure Figure
 	factor float64
-}{{Successes, 0.98}, {LostLeases, 1.05}, {Requests, 1.15}, {Commands, 1.15}, {ErrorReplies, 1.15}, {Connections, 1.15}}
+}{
+	{Successes, 0.98},
+	{LostLeases, 1.05},
+	{Requests, 1.15},
+	{Commands, 1.15},
+	{ErrorReplies, 1.15},
+	{Connections, 1.15},
+	{ClientFailures, 1.15},
+}
 
 // Sums add up one round of each situation, for both builds.
 type Sums struct{ before, after Figures }

@@ -38,6 +38,8 @@ var WithoutTrouble = Tolerances{
 	Commands:     {factor: 1.3, amount: 100},
 	ErrorReplies: {factor: 1.5, amount: 8},
 	Connections:  {factor: 1.4, amount: 10},
+
+	ClientFailures: {factor: 1.25, amount: 1.5},
 }
 
 // InTrouble is coarse: it reports what a user would complain about. With finer limits, each refinement
@@ -67,6 +69,8 @@ var InTrouble = Tolerances{
 
 	CalmTakeOver: {factor: 2, amount: 0.1}, // A trouble must leave no lasting harm, such as polling instead of notifications.
 	Requests:     {factor: 2, amount: 100},
+
+	ClientFailures: {factor: 2, amount: 5},
 }
 
 var anyTime = tolerance{factor: 2, amount: 1}

@@ -2,6 +2,7 @@ package play
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -86,6 +87,7 @@ func (w *world) newProcess() *process {
 			PoolSize:         20, // the default on two cores
 			MaxActiveConns:   w.setting.maxConns,
 			PipelinePoolSize: -w.setting.maxConns,
+			Limiter:          p,
 
 			// These options save processor time. The last one also keeps virtual time from standing still.
 			Protocol: 2, DisableIdentity: true,
@@ -107,6 +109,16 @@ func (w *world) newProcess() *process {
 		}
 	}
 	return p
+}
+
+// Allow implements redis.Limiter.
+func (*process) Allow() error { return nil }
+
+// ReportResult implements redis.Limiter. It counts what a circuit breaker would: each error that is no reply of Redis.
+func (p *process) ReportResult(err error) {
+	if _, isReply := errors.AsType[redis.Error](err); err != nil && !isReply && !p.exited.Load() {
+		p.w.add(compare.ClientFailures, 1)
+	}
 }
 
 // fillPools leaves idle connections, as a burst of the program's own commands does.

@@ -43,6 +43,7 @@ var Aimed = parseAll(
 	"followers/moving/8s/all/one/slow-retries",
 	"overtaken/slow/33s/all/one/defaults",
 	"shutdowns/hang/8s/all/one/idle-connections",
+	"stream/hang/8s/all/one/full-pools",
 )
 
 func parseAll(names ...string) []compare.Situation {

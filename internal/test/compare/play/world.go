@@ -96,7 +96,7 @@ func newWorld(s compare.Situation, round int) *world {
 		samples: make(map[compare.Figure]float64), renewedAt: make(map[string]time.Time),
 		figures: compare.Figures{
 			compare.Successes: 0, compare.Failures: 0, compare.WrongErrors: 0, compare.LostLeases: 0, compare.Orphans: 0,
-			compare.ErrorReplies: 0, compare.LeadersGone: 0, compare.LostSuccesses: 0,
+			compare.ErrorReplies: 0, compare.LeadersGone: 0, compare.LostSuccesses: 0, compare.ClientFailures: 0,
 		},
 	}
 	w.setting.Trace = &distlock.Trace{Acquired: w.onAcquired, Extended: w.onExtended, Ended: w.onEnded}
