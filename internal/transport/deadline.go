@@ -54,9 +54,13 @@ func (r *Request) longestSilence() time.Duration {
 	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
 }
 
+// maxLag is the most that a request gains from the lag of this process. Busy goroutines cause lag in each round of
+// probes, so without a limit the process would wait for a hung server for half of a long TTL.
+const maxLag = 5 * time.Second
+
 // silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
 func (r *Request) silenceWithLag() time.Duration {
-	silence, lag := r.longestSilence(), r.sender.totalLag()-r.lagBefore
+	silence, lag := r.longestSilence(), min(r.sender.totalLag()-r.lagBefore, maxLag)
 	return max(silence, min(silence+lag, r.Patience-r.Waited))
 }
 

@@ -56,6 +56,12 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 	require.Equal(t, time.Second/2, causeLag(t, s, r), "earlier requests count against half of the TTL")
 }
 
+func TestAProcessThatAlwaysLagsStillGivesUpOnAHungServer(t *testing.T) {
+	s := &Sender{epoch: time.Now(), pastLag: time.Minute}
+	r := &Request{sender: s, lane: &lane{readTimeout: time.Second}, Timeout: time.Millisecond, Patience: time.Hour}
+	require.Equal(t, 6*time.Second, r.silenceWithLag())
+}
+
 // An awaited is a Receiver that is closed with the result.
 type awaited chan struct{}
 
