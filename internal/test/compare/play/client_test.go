@@ -1,0 +1,108 @@
+package play
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/compare"
+)
+
+// These tests watch the program's client. Each stall ends within its ReadTimeout, so the program's own commands would
+// not fail.
+
+// callsAndAShortLease makes all rounds of probes due: the lease would end in the stall.
+func callsAndAShortLease(w *world) {
+	service{leases: 3, ttl: 3 * time.Second, rate: 20, group: 1, deadline: time.Minute}.play(w)
+}
+
+func TestAStallCausesFewFailuresInTheProgramsClient(t *testing.T) {
+	for _, c := range []struct {
+		situation   string
+		readTimeout time.Duration
+	}{
+		{"rare/hang/3s/all/one/full-pools", 5 * time.Second},
+		{"rare/hang/3s/all/one/defaults", 5 * time.Second},
+		{"rare/hang/8s/all/one/full-pools", 30 * time.Second},
+		{"rare/hang/15s/all/one-far/full-pools", 30 * time.Second},
+		{"rare/hang/15s/all/one/full-pools", -1},
+	} {
+		for _, replicas := range []int{0, 1} {
+			figures := playWith(t, c.situation, func(w *world) {
+				w.setting.readTimeout, w.setting.MinReplicas = c.readTimeout, replicas
+				callsAndAShortLease(w)
+			})
+			assert.LessOrEqual(t, figures[compare.ClientFailures], 2.0, "one to make room in each pool: %v, %d replicas", c, replicas)
+		}
+	}
+}
+
+// In a pause of writes, new connections are answered. So are the idle ones, if they get the time for a round trip.
+func TestAPauseOfADistantServerLeavesTheProgramItsIdleConnections(t *testing.T) {
+	playWith(t, "rare/pause/8s/all/one-far/full-pools", func(w *world) {
+		p := w.newProcess()
+		p.do(background, "first", 0)
+		time.Sleep(time.Until(w.begins.Add(ms)))
+		for i := range 20 {
+			w.running.Go(func() { p.do(background, ownKey(i), 0) })
+			time.Sleep(100 * ms)
+		}
+		time.Sleep(time.Until(w.ends.Add(-ms)))
+		assert.LessOrEqual(t, w.add(compare.ClientFailures, 0), 5.0, "two to make room, and a probe in every two seconds")
+	})
+}
+
+func TestAProbeLeavesTheLastConnectionToTheProgram(t *testing.T) {
+	figures := playWith(t, "rare/pause/8s/all/one/full-pools", func(w *world) {
+		p := w.newProcess()
+		for range 19 { // of 20
+			conn := p.clients[0].(*redis.Client).Conn()
+			defer conn.Close()
+			conn.Ping(background)
+		}
+		w.running.Go(func() { service{rate: 20, group: 1, deadline: time.Minute}.playIn(p) })
+		for time.Sleep(time.Until(w.begins)); time.Until(w.ends) > 0; time.Sleep(30 * ms) {
+			began := time.Now()
+			p.clients[0].Get(background, "price")
+			w.longest(compare.OwnCommand, time.Since(began))
+		}
+	})
+	assert.Less(t, figures[compare.OwnCommand], 0.01)
+}
+
+// The main pool has an idle connection for each release, and the probes have taken the other pool. Whether the
+// releases leave must not depend on the timers of the queue or of the clean-up.
+func TestCloseSendsItsReleasesWheneverItBeginsInAStall(t *testing.T) {
+	for i := range 40 {
+		figures := playWith(t, "rare/hang/8s/all/one/defaults", func(w *world) {
+			w.setting.readTimeout = 30 * time.Second
+			p := w.newProcess()
+			defer p.exit()
+			for range 20 { // fills only the main pool
+				w.running.Go(func() { p.clients[0].Ping(background) })
+			}
+			ctx, stop := context.WithDeadline(background, w.begins.Add(300*ms+time.Duration(i)*37*ms))
+			defer stop()
+			p.do(ctx, "first", 0)
+			for job := range 10 {
+				time.Sleep(10 * ms)
+				w.running.Go(func() {
+					_ = p.locker().Do(ctx, fmt.Sprint("job:", job), func(ctx context.Context) error {
+						<-ctx.Done()
+						time.Sleep(time.Duration(job*i) * 2 * ms) // The work takes a while to stop.
+						return nil
+					}, distlock.WithTTL(5*time.Minute))
+				})
+			}
+			time.Sleep(time.Until(w.begins.Add(ms)))
+			_, _ = p.locker().IsLocked(ctx, "other")
+			<-ctx.Done()
+		})
+		assert.Zero(t, figures[compare.Orphans], i)
+	}
+}
