@@ -2,6 +2,7 @@ package connect
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -50,6 +51,9 @@ type files struct{ password, authorities, certificate, key *file }
 type file struct {
 	flag, name string
 	first      *string // its text at the start; nil until that is read
+
+	pool parsed[*x509.CertPool]  // of --cacert
+	pair parsed[certificateFunc] // of --cert, together with its key
 }
 
 func fileOf(cmd *cli.Command, flag string) *file {
@@ -97,13 +101,16 @@ func (f *file) read(limit int) (string, error) {
 
 // readFile returns the text of the file that a flag names, without a byte order mark.
 func readFile(flag, name string, limit int) (string, error) {
-	var content []byte
+	var content strings.Builder
 	file, err := os.Open(name)
 	if err == nil {
 		defer file.Close()
-		content, err = io.ReadAll(io.LimitReader(file, int64(limit)+1))
+		if info, err := file.Stat(); err == nil { // A run reads the file for each connection.
+			content.Grow(int(min(max(info.Size(), 0), int64(limit))))
+		}
+		_, err = io.Copy(&content, io.LimitReader(file, int64(limit)+1))
 	}
-	text := string(content)
+	text := content.String()
 	switch failed, _ := errors.AsType[*fs.PathError](err); {
 	case failed != nil:
 		return "", fmt.Errorf("--%s: cannot read %s: %w", flag, describeFile(name), failed.Err)

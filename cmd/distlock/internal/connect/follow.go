@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
+	"slices"
 	"sync"
 )
 
@@ -34,6 +35,24 @@ func (f *followed[T]) get() T {
 		f.say("warning: " + f.problem + "; new connections use its earlier content")
 	}
 	return f.last
+}
+
+// A parsed remembers what the texts of some files gave, also if that was an error. Parsing a large
+// bundle or a key for each connection would use up the time of the dial. It compares the texts,
+// because a file can be renewed without a change of its size or its time.
+type parsed[T any] struct {
+	texts []string
+	value T
+	err   error
+}
+
+// of returns the result of parse, which it calls only if the texts differ from the previous ones.
+func (p *parsed[T]) of(parse func() (T, error), texts ...string) (T, error) {
+	if !slices.Equal(texts, p.texts) {
+		p.texts = texts
+		p.value, p.err = parse()
+	}
+	return p.value, p.err
 }
 
 // FollowFiles makes each connection of a later Open use the files of [CredentialFlags] as they are at that moment.

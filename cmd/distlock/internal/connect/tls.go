@@ -17,6 +17,9 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 )
 
+// maxPEM is the most bytes that a file with certificates or a key may have.
+const maxPEM = 4 << 20
+
 // readTLS returns the authorities and the client certificate that the flags name, or nil.
 func (f files) readTLS() (config *tls.Config, err error) {
 	switch {
@@ -38,7 +41,15 @@ func (f files) readAuthorities() (*x509.CertPool, error) {
 	if f.authorities == nil {
 		return nil, nil
 	}
-	text, err := f.authorities.readPEM()
+	text, err := f.authorities.read(maxPEM)
+	if err != nil {
+		return nil, err
+	}
+	return f.authorities.pool.of(func() (*x509.CertPool, error) { return f.parseAuthorities(text) }, text)
+}
+
+func (f files) parseAuthorities(text string) (*x509.CertPool, error) {
+	text, err := f.authorities.cleanPEM(text)
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +69,24 @@ func (f files) readCertificate() (certificateFunc, error) {
 	if f.certificate == nil {
 		return nil, nil
 	}
-	chain, err := f.certificate.readPEM()
+	chain, err := f.certificate.read(maxPEM)
+	var key string
+	if err == nil && f.key != nil {
+		key, err = f.key.read(maxPEM)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f.certificate.pair.of(func() (certificateFunc, error) { return f.parseCertificate(chain, key) }, chain, key)
+}
+
+// parseCertificate ignores keyText without --cert-key.
+func (f files) parseCertificate(chainText, keyText string) (certificateFunc, error) {
+	chain, err := f.certificate.cleanPEM(chainText)
 	key, keyFlag := chain, "--cert"
 	if err == nil && f.key != nil {
 		keyFlag = "--cert-key"
-		key, err = f.key.readPEM()
+		key, err = f.key.cleanPEM(keyText)
 	}
 	switch {
 	case err != nil:
@@ -81,14 +105,13 @@ func (f files) readCertificate() (certificateFunc, error) {
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }, nil
 }
 
-// readPEM refuses a file that has changed and ends inside a block. Go would use the blocks before that one, and so a
-// half-written file would lack an authority or a part of its chain.
-func (f *file) readPEM() (string, error) {
-	text, err := f.read(4 << 20)
-	if err == nil && text != *f.first && endsInBlock(text) {
-		err = errors.New("--" + f.flag + ": the file is incomplete")
+// cleanPEM returns a text of the file without byte order marks. It refuses a text that has changed and ends inside a
+// block. Go would use the blocks before that one, and so a half-written file would lack an authority or a part of its chain.
+func (f *file) cleanPEM(text string) (string, error) {
+	if text != *f.first && endsInBlock(text) {
+		return "", errors.New("--" + f.flag + ": the file is incomplete")
 	}
-	return strings.ReplaceAll(text, input.ByteOrderMark, ""), err // files that were joined have several
+	return strings.ReplaceAll(text, input.ByteOrderMark, ""), nil // files that were joined have several
 }
 
 func endsInBlock(text string) bool {
