@@ -85,15 +85,17 @@ func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, g
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
 func badKey(ctx context.Context, client connect.Client, t *connect.Target) string {
-	call := node.InspectCompanion(t.Request(distlock.Request{Key: t.Key}))
-	switch err := askAll(ctx, []connect.Client{client}, call)[0].Err; {
-	case !redis.HasErrorPrefix(err, "WRONGTYPE"):
-		return "" // The server's own line has any other error.
-	case strings.Contains(err.Error(), "holds no fencing counter"):
-		return under("for processes with fencing tokens", onOneLine(err))
-	default:
-		return under("for jobs of --once", onOneLine(err))
+	req, clients := t.Request(distlock.Request{Key: t.Key}), []connect.Client{client}
+	condition := "for processes with fencing tokens"
+	err := askAll(ctx, clients, node.InspectCounter(req))[0].Err
+	if err == nil { // Only the record of the last success is left to be at fault.
+		condition = "for jobs of --once"
+		err = askAll(ctx, clients, node.InspectCompanion(req))[0].Err
 	}
+	if !redis.HasErrorPrefix(err, "WRONGTYPE") {
+		return "" // The server's own line has any other error.
+	}
+	return under(condition, onOneLine(err))
 }
 
 // onOneLine returns the text of an error for a cell of a table.

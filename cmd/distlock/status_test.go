@@ -114,6 +114,14 @@ func TestStatusNamesACompanionKeyThatStopsLocks(t *testing.T) {
 	}
 }
 
+func TestStatusTellsCompanionKeysApartWhateverTheirNames(t *testing.T) {
+	const key = "holds no fencing counter"
+	node := startNodes(t, 1)[0]
+	require.NoError(t, node.Set("{"+key+"}:success", "data"))
+	_, stdout, stderr := inProcess("status", "--node", node.Addr(), "--node-timeout", "10s", "--key", key)
+	require.Contains(t, stdout, "for jobs of --once", stderr)
+}
+
 func TestStatusOfAKeyOnOneNode(t *testing.T) {
 	nodes := startNodes(t, 1)
 	require.NoError(t, nodes[0].Set("job", "foreign")) // by a program that sets no expiry
