@@ -101,7 +101,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	case cause == retry.Closed:
 		ended = append(ended, errClientClosed)
 	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.stop.Stops(cause):
-		ended = []error{context.DeadlineExceeded}
+		ended = []error{retry.WaitOverError(a.ctx)}
 	}
 	err := a.errorOf(&a.failure, ended)
 	err.byCaller = a.isRefusedByCaller()

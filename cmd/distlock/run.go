@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // A job is a command to run under a lock.
@@ -67,6 +67,7 @@ func (j *job) run(ctx context.Context) error {
 	}
 	defer conn.Close()
 	j.conn, j.outer = conn, outerLeases(j.Key, j.permits)
+	ctx = retry.WithWaitOverError(ctx, waitOver(j.wait))
 	if j.once > 0 {
 		return j.runOnce(ctx, conn.Locker, signals)
 	}
@@ -165,12 +166,15 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 // owner starts. The limit leaves two thirds of the TTL for renewals.
 func (j *job) withGrace() distlock.Option { return distlock.WithGrace(min(j.grace, j.Config.TTL/3)) }
 
-// acquireError is [exit.FromLock], with advice. It names the flag if --wait has ended the call.
+// waitOver is the part of an acquisition's error that says that --wait has ended the call.
+type waitOver time.Duration
+
+func (w waitOver) Error() string { return fmt.Sprintf("--wait %v is over", time.Duration(w)) }
+func (waitOver) Unwrap() error   { return context.DeadlineExceeded }
+
+// acquireError is [exit.FromLock], with advice.
 func (j *job) acquireError(err error) error {
 	failure := exit.FromLock(err)
-	if e, ok := errors.AsType[*exit.Error](failure); ok && errors.Is(err, context.DeadlineExceeded) {
-		e.Text = strings.Replace(e.Text, "; "+context.DeadlineExceeded.Error(), fmt.Sprintf("; --wait %v is over", j.wait), 1)
-	}
 	if e, ok := errors.AsType[*exit.Error](failure); ok {
 		e.Text += j.adviceFor(err)
 	}
