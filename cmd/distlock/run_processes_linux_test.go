@@ -90,9 +90,6 @@ func TestASecondSignalKillsAllProcessesAfterTheGrace(t *testing.T) {
 func TestAllProcessesEndIfDistlockIsKilled(t *testing.T) {
 	t.Parallel()
 	for name, command := range workers {
-		if strings.Contains(command, "env -i") {
-			continue // the watchdog does not find it
-		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, ended := runWorker(t, flags(startNodes(t, 1)), command)

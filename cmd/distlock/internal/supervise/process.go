@@ -11,6 +11,8 @@ import (
 // in signal_unix.go and signal_other.go.
 type process struct {
 	cmd       *exec.Cmd
+	grace     time.Duration // how long the command has to end if distlock is killed
+	say       func(string)  // see Supervisor.Say
 	exited    chan struct{} // closed when the command has ended, after code and endSignal are set
 	code      int           // the command's exit code, or 128+N after signal N
 	endSignal os.Signal     // the signal that ended the command, or nil
@@ -26,14 +28,13 @@ type process struct {
 // ends. Sending it to a process does nothing.
 const endOfReports = syscall.Signal(0)
 
-// start starts cmd, whose standard streams are files. If distlock is killed, the command
-// has the grace period to end.
-func start(cmd *exec.Cmd, grace time.Duration) (*process, error) {
+// start starts cmd, whose standard streams are files.
+func start(cmd *exec.Cmd, grace time.Duration, say func(string)) (*process, error) {
 	p := &process{
-		cmd: cmd, exited: make(chan struct{}), changed: make(chan struct{}, 1),
+		cmd: cmd, grace: grace, say: say, exited: make(chan struct{}), changed: make(chan struct{}, 1),
 		stopped: make(chan os.Signal, 16), direct: make(chan os.Signal, 16),
 	}
-	if err := p.launch(grace); err != nil {
+	if err := p.launch(); err != nil {
 		return nil, err
 	}
 	go p.wait() // ends with the last child process

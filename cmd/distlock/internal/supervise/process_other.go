@@ -18,7 +18,7 @@ const Limits = `
 // system is empty, because there are no process groups.
 type system struct{}
 
-func (p *process) launch(time.Duration) error { return p.startCommand() }
+func (p *process) launch() error { return p.startCommand() }
 
 func (p *process) wait() {
 	_ = p.cmd.Wait() // ProcessState has the result
@@ -37,6 +37,10 @@ func (p *process) forbidden() int { return 0 }
 func (p *process) idle() bool { return false }
 
 func (p *process) askForReports() bool { return false }
+
+func (p *process) watchdogEnded() <-chan struct{} { return nil }
+
+func (p *process) replaceWatchdog() {}
 
 func (p *process) cleanUp() {}
 

@@ -3,6 +3,7 @@
 package supervise
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/signal"
@@ -16,9 +17,11 @@ import (
 
 // system has the fields of a process on Unix.
 type system struct {
-	group        int           // the command's process group
-	watchdog     *watchdog     // leads the group, or nil
-	watchdogDone chan struct{} // closed when the watchdog has ended
+	group        int       // the command's process group
+	watchdog     *watchdog // in the group, or nil
+	replacements int       // of the watchdog
+	groupWire    tripwire  // for the group of the first watchdog
+	commandWire  tripwire  // for a group that the command leads, as under timeout(1) or without a watchdog
 	terminal     *tty
 	halted       atomic.Bool // the command itself is stopped
 	exitedAt     time.Time   // set before process.exited is closed
@@ -27,12 +30,13 @@ type system struct {
 }
 
 // launch starts the process in a group of its own, so that distlock can signal all of it.
-func (p *process) launch(grace time.Duration) error {
+func (p *process) launch() error {
 	adoptOrphans()
 	// Ctrl-Z would stop the command, but not distlock, which would keep the lock. The command
 	// inherits this.
 	signal.Ignore(syscall.SIGTSTP)
-	p.watchdog = startWatchdog(p.cmd.Env, grace, p.direct)
+	p.groupWire, p.commandWire = newTripwire(), newTripwire()
+	p.startFirstWatchdog()
 	p.terminal = openTerminal()
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: p.watchdog.pid()}
 	if p.terminal.free() && p.terminal.is(os.Stdin) && p.terminal.is(os.Stdout) {
@@ -40,24 +44,73 @@ func (p *process) launch(grace time.Duration) error {
 		p.cmd.SysProcAttr.Foreground, p.cmd.SysProcAttr.Ctty = true, int(p.terminal.file.Fd())
 	}
 	err := p.startCommand()
+	if err == nil {
+		p.commandWire.arm(p.cmd.Process.Pid)
+	}
 	keyboard.lent.Store(p.terminal != nil && p.terminal.lent) // only now: until the start, Ctrl-C reaches distlock
 	// After the start, so that the command does not inherit it: distlock may write to the terminal
 	// and take it back from the background, and sees a Ctrl-Z that stopped its pipeline.
 	signal.Ignore(syscall.SIGTTOU)
 	signal.Notify(p.stopped, syscall.SIGTSTP)
-	p.watchdogDone = make(chan struct{})
-	if err != nil || p.watchdog == nil {
-		close(p.watchdogDone)
-	}
 	if err != nil {
 		p.cleanUp()
-		p.watchdog.reap()
 		return err
 	}
 	if p.group = p.watchdog.pid(); p.group == 0 {
 		p.group = p.cmd.Process.Pid
 	}
 	return nil
+}
+
+// startFirstWatchdog starts the watchdog whose group the command will join.
+func (p *process) startFirstWatchdog() {
+	w, err := p.startWatchdog(0)
+	if err == nil {
+		err = w.awaitReady()
+	}
+	switch {
+	case err != nil:
+		w.stop()
+		p.warnOfNoWatchdog(err)
+	case w != nil:
+		p.watchdog = w
+		p.groupWire.arm(w.pid())
+	}
+}
+
+func (p *process) watchdogEnded() <-chan struct{} { return p.watchdog.ended() }
+
+// maxReplacements keeps distlock from starting watchdogs for ever if each of them dies.
+const maxReplacements = 10
+
+// replaceWatchdog is called when the watchdog has ended. It does not wait until the new one is
+// ready, because the watch must stay free to handle a lost lease.
+func (p *process) replaceWatchdog() {
+	p.watchdog.stop()
+	p.watchdog = nil
+	if !p.hasProcesses() {
+		return
+	}
+	if p.replacements == maxReplacements {
+		p.warnOfNoWatchdog(errors.New("too many of them have ended"))
+		return
+	}
+	p.replacements++
+	p.say("warning: the watchdog process has ended: starting another one")
+	w, err := p.startWatchdog(p.group)
+	if errors.Is(err, syscall.EPERM) { // The group no longer exists, because the command has left it.
+		w, err = p.startWatchdog(0)
+		p.group = cmp.Or(w.pid(), p.group)
+	}
+	if err != nil {
+		p.warnOfNoWatchdog(err)
+	}
+	p.watchdog = w
+}
+
+func (p *process) warnOfNoWatchdog(err error) {
+	p.say("warning: cannot start a watchdog process: " + err.Error() +
+		"\nif distlock is killed, the command's process group gets SIGKILL at once, without --grace")
 }
 
 // wait waits for all child processes. These are the command, the watchdog, and orphans that
@@ -85,8 +138,6 @@ func (p *process) wait() {
 				p.code, p.endSignal = exit.Signal+int(status.Signal()), status.Signal()
 			}
 			close(p.exited)
-		case pid == p.watchdog.pid():
-			close(p.watchdogDone)
 		default:
 			select {
 			case p.changed <- struct{}{}:
@@ -145,8 +196,9 @@ func (p *process) cleanUp() {
 	p.terminal.takeBack()
 	p.noteLastKeystrokes()
 	p.terminal.close()
+	p.groupWire.remove()
+	p.commandWire.remove()
 	p.watchdog.stop()
-	<-p.watchdogDone // otherwise it may stay a zombie in a container
 	signal.Stop(p.stopped)
 	signal.Reset(syscall.SIGTSTP, syscall.SIGTTOU)
 }

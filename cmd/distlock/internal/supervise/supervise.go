@@ -26,7 +26,7 @@ type Supervisor struct {
 	Timeout time.Duration     // a command that has run for this long is ended; 0 for no limit
 	Say     func(text string) // writes a message for the operator, unless text is ""; must not block
 
-	NoFencing bool // the command gets no fencing token, not even that of an outer run
+	NoFencing bool   // the command gets no fencing token, not even that of an outer run
 }
 
 // Command returns a command with the standard streams of distlock, or an error with an exit code if
@@ -58,12 +58,13 @@ func (s Supervisor) Run(cmd *exec.Cmd, lease *distlock.Handle) (lost bool, ended
 	if s.NoFencing {
 		cmd.Env = slices.DeleteFunc(cmd.Env, func(variable string) bool { return strings.HasPrefix(variable, fencingToken) })
 	}
-	p, err := start(cmd, s.Grace)
+	p, err := start(cmd, s.Grace, s.Say)
 	if err != nil {
 		return false, startError(cmd.Args[0], cmd.Path, err)
 	}
 	w := watch{Supervisor: s, process: p, reported: make(map[os.Signal]bool)}
 	lost = w.untilEnd(lease)
+	p.cleanUp()                          // not deferred: after a panic, the watchdog must end the command
 	if p.code == 0 && w.phase < forced { // a command that distlock had to end has outlived nothing
 		p.forgetOutlivedKeystrokes()
 	}

@@ -35,10 +35,15 @@ type task struct {
 	foreground         bool // its group has the terminal
 }
 
-// tasks returns all processes that /proc shows, or none if it is missing or shows another
-// PID namespace.
+// hasProc reports whether /proc is mounted and shows this PID namespace.
+func hasProc() bool {
+	self, err := os.Readlink("/proc/self")
+	return err == nil && self == strconv.Itoa(os.Getpid())
+}
+
+// tasks returns all processes that /proc shows, or none without a usable /proc.
 func tasks() []task {
-	if self, err := os.Readlink("/proc/self"); err != nil || self != strconv.Itoa(os.Getpid()) {
+	if !hasProc() {
 		return nil
 	}
 	dir, err := os.Open("/proc")
@@ -169,7 +174,7 @@ func (p *process) forbidden() int {
 // distlock has waited for it, because the first process of a container may not do so. It looks twice before it
 // says no, as find does.
 func (p *process) hasProcesses() bool {
-	if p.watchdog == nil { // and no /proc
+	if !hasProc() {
 		return syscall.Kill(-p.group, 0) == nil
 	}
 	for range 2 {
@@ -182,7 +187,7 @@ func (p *process) hasProcesses() bool {
 
 // remaining describes each process of the command that has not ended, parents first.
 func (p *process) remaining() (names []string) {
-	if p.watchdog == nil { // and no /proc
+	if !hasProc() {
 		return p.remainingGroup()
 	}
 	for _, t := range p.tree(none) {
@@ -196,7 +201,7 @@ func (p *process) remaining() (names []string) {
 // idle reports whether each process of the command is stopped, or waits for one that is. A process
 // that has the terminal is not idle, for instance an interactive shell with a stopped job.
 func (p *process) idle() bool {
-	if p.watchdog == nil {
+	if !hasProc() {
 		return p.halted.Load()
 	}
 	tree := slices.DeleteFunc(p.tree(none), func(t task) bool { return t.ended })

@@ -4,7 +4,6 @@ package supervise
 
 import (
 	"errors"
-	"os"
 	"syscall"
 	"time"
 )
@@ -44,13 +43,22 @@ const orderReports = 0
 // A watchdog exists on Linux only.
 type watchdog struct{}
 
-func startWatchdog([]string, time.Duration, chan<- os.Signal) *watchdog { return nil }
+func (p *process) startWatchdog(int) (*watchdog, error) { return nil, nil }
 
-func (w *watchdog) pid() int              { return 0 }
-func (w *watchdog) expect(syscall.Signal) {}
-func (w *watchdog) order(byte) bool       { return false }
-func (w *watchdog) stop()                 {}
-func (w *watchdog) reap()                 {}
+func (w *watchdog) pid() int               { return 0 }
+func (w *watchdog) expect(syscall.Signal)  {}
+func (w *watchdog) order(byte) bool        { return false }
+func (w *watchdog) stop()                  {}
+func (w *watchdog) awaitReady() error      { return nil }
+func (w *watchdog) ended() <-chan struct{} { return nil }
+
+// A tripwire exists on Linux only.
+type tripwire struct{}
+
+func newTripwire() tripwire { return tripwire{} }
+
+func (tripwire) arm(int) {}
+func (tripwire) remove() {}
 
 // RunWatchdog does nothing, because this system has no watchdog.
 func RunWatchdog() {}

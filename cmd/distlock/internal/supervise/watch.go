@@ -51,7 +51,6 @@ type watch struct {
 // untilEnd waits until the command has ended. If a signal ended it, untilEnd also waits for the
 // processes that it started. If the lease is lost, it ends the command and returns true.
 func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
-	defer w.process.cleanUp()
 	done, exited := handle.Done(), w.process.exited
 	ticker := time.NewTicker(max(w.TTL/4, checkInterval))
 	defer ticker.Stop()
@@ -95,6 +94,8 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 				w.onExit()
 			}
 			w.expectEnd()
+		case <-w.watchdogEnded():
+			w.process.replaceWatchdog()
 		case <-w.process.changed:
 		case <-ticker.C:
 			w.checkStopped()
@@ -106,6 +107,15 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 			return lost
 		}
 	}
+}
+
+// watchdogEnded returns a channel that is closed when the watchdog needs a successor. It needs none
+// once distlock kills the group, and with it the watchdog.
+func (w *watch) watchdogEnded() <-chan struct{} {
+	if w.phase == killed {
+		return nil
+	}
+	return w.process.watchdogEnded()
 }
 
 // onReport handles a signal that the command's group has got from the terminal. It may be a copy

@@ -1,6 +1,7 @@
 package supervise
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -17,12 +18,15 @@ import (
 // watchdogEnv is set for the watchdog, to the grace period.
 const watchdogEnv = "DISTLOCK_WATCHDOG"
 
-// A watchdog is a helper process that leads the command's process group. It reports signals that a
-// terminal sends to the group but not to distlock, and ends the command if distlock is killed. A
-// nil watchdog does nothing.
+// A watchdog is a helper process in the command's process group. It reports signals that a
+// terminal sends to the group but not to distlock, and ends the command if distlock is killed. It
+// keeps the tripwires open meanwhile, so that the command gets its grace period. A nil watchdog
+// does nothing.
 type watchdog struct {
 	cmd    *exec.Cmd
-	orders *os.File // if it is closed without orderStop, distlock has been killed
+	orders *os.File   // if it is closed without orderStop, distlock has been killed
+	ready  chan error // receives the result of its start
+	done   chan struct{}
 
 	mu     sync.Mutex
 	echoes map[syscall.Signal]int // signals that distlock sent to the group and that will be reported
@@ -34,43 +38,64 @@ const (
 	orderReports = 2 // report the signals that arrive within signalDelay, and then endOfReports
 )
 
-// startWatchdog returns nil without a /proc of this PID namespace, or if the watchdog does not start.
-func startWatchdog(env []string, grace time.Duration, report chan<- os.Signal) *watchdog {
-	if tasks() == nil {
-		return nil
+// startWatchdog starts a watchdog in a process group, or in a new one if group is 0. It returns nil
+// and no error without a /proc of this PID namespace.
+func (p *process) startWatchdog(group int) (*watchdog, error) {
+	if !hasProc() {
+		return nil, nil
 	}
 	stdin, orders, err := os.Pipe()
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer stdin.Close()
 	reports, stdout, err := os.Pipe()
 	if err != nil {
 		_ = orders.Close()
-		return nil
+		return nil, err
 	}
 	defer stdout.Close()
-	w := &watchdog{cmd: exec.Command("/proc/self/exe"), orders: orders, echoes: make(map[syscall.Signal]int)}
-	w.cmd.Args = []string{"lock-watchdog"}
-	w.cmd.Env = append(slices.Clip(env), watchdogEnv+"="+grace.String())
-	w.cmd.Stdin, w.cmd.Stdout, w.cmd.Stderr = stdin, stdout, os.Stderr
-	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	ready := make([]byte, 1)
-	if err = w.cmd.Start(); err == nil {
-		_ = stdout.Close() // so that reads fail when the watchdog ends
-		_, err = reports.Read(ready)
+	w := &watchdog{
+		cmd: exec.Command("/proc/self/exe"), orders: orders,
+		ready: make(chan error, 1), done: make(chan struct{}), echoes: make(map[syscall.Signal]int),
 	}
-	if err != nil {
+	w.cmd.Args = []string{"lock-watchdog"}
+	w.cmd.Env = append(slices.Clip(p.cmd.Env), watchdogEnv+"="+p.grace.String())
+	w.cmd.Stdin, w.cmd.Stdout, w.cmd.Stderr = stdin, stdout, os.Stderr
+	w.cmd.ExtraFiles = slices.Concat(p.groupWire, p.commandWire)
+	// A watchdog that was stopped along with the group must wake up when distlock is killed.
+	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: group, Pdeathsig: syscall.SIGCONT}
+	if err := w.cmd.Start(); err != nil {
 		_, _ = orders.Close(), reports.Close()
+		return nil, err
+	}
+	go w.read(reports, p.direct) // ends with the watchdog
+	return w, nil
+}
+
+// awaitReady waits until signals to the group can no longer end the watchdog.
+func (w *watchdog) awaitReady() error {
+	if w != nil && <-w.ready != nil {
+		return errors.New("it has ended at once")
+	}
+	return nil
+}
+
+// ended returns a channel that is closed when the watchdog has ended.
+func (w *watchdog) ended() <-chan struct{} {
+	if w == nil {
 		return nil
 	}
-	go w.read(reports, report) // ends with the watchdog
-	return w
+	return w.done
 }
 
 func (w *watchdog) read(reports *os.File, report chan<- os.Signal) {
+	defer close(w.done)
 	defer reports.Close()
-	for b := make([]byte, 1); ; {
+	b := make([]byte, 1)
+	_, err := reports.Read(b)
+	w.ready <- err
+	for {
 		if _, err := reports.Read(b); err != nil {
 			report <- endOfReports // if distlock waits for it
 			return
@@ -107,11 +132,13 @@ func (w *watchdog) pid() int {
 	return w.cmd.Process.Pid
 }
 
-// stop ends the watchdog and leaves the processes of the group alone.
+// stop ends the watchdog and leaves the processes of the group alone. It waits for the watchdog,
+// which could otherwise stay a zombie in a container.
 func (w *watchdog) stop() {
 	if w != nil {
 		w.order(orderStop)
 		_ = w.orders.Close()
+		_ = w.cmd.Wait() // fails if process.wait was quicker
 	}
 }
 
@@ -123,13 +150,6 @@ func (w *watchdog) order(order byte) bool {
 	_ = w.cmd.Process.Signal(syscall.SIGCONT) // a signal to the group may have stopped it
 	_, err := w.orders.Write([]byte{order})
 	return err == nil
-}
-
-// reap waits for a watchdog that was dismissed before process.wait was called.
-func (w *watchdog) reap() {
-	if w != nil {
-		_ = w.cmd.Wait()
-	}
 }
 
 // RunWatchdog is the main function of the watchdog's process. In others it returns at once.
@@ -174,27 +194,33 @@ func RunWatchdog() {
 func endOrphans(grace time.Duration) {
 	own, group := os.Getpid(), syscall.Getpgrp()
 	token := "\x00DISTLOCK_TOKEN=" + os.Getenv("DISTLOCK_TOKEN") + "\x00"
-	orphans := func() []task {
+	var known map[int]bool // the result of the last search, because a process may lose its parent
+	orphans := func(skip func(task) bool) []task {
 		found := descendants(tasks(), func(t task) bool {
 			env, _ := os.ReadFile("/proc/" + strconv.Itoa(t.pid) + "/environ")
-			return t.group == group || strings.Contains("\x00"+string(env), token)
-		}, none)
-		return slices.DeleteFunc(found, func(t task) bool { return t.pid == own || t.ended })
+			return known[t.pid] || t.group == group || strings.Contains("\x00"+string(env), token)
+		}, skip)
+		found = slices.DeleteFunc(found, func(t task) bool { return t.pid == own || t.ended })
+		known = make(map[int]bool, len(found))
+		for _, t := range found {
+			known[t.pid] = true
+		}
+		return found
 	}
-	signalAll := func(sig syscall.Signal) {
-		for _, t := range orphans() {
+	signalAll := func(sig syscall.Signal, skip func(task) bool) {
+		for _, t := range orphans(skip) {
 			_ = syscall.Kill(t.pid, sig)
 		}
 	}
-	signalAll(syscall.SIGTERM)
-	signalAll(syscall.SIGCONT)
+	signalAll(syscall.SIGTERM, isDistlock)
+	signalAll(syscall.SIGCONT, none)
 	say, flush := output.InBackground(os.Stderr)
 	defer flush()
 	say("distlock was killed: ending the command")
 	const interval = 50 * time.Millisecond
-	for end := time.Now().Add(grace); len(orphans()) > 0; time.Sleep(interval) {
+	for end := time.Now().Add(grace); len(orphans(none)) > 0; time.Sleep(interval) {
 		if time.Now().After(end) {
-			signalAll(syscall.SIGKILL)
+			signalAll(syscall.SIGKILL, none)
 		}
 	}
 }
