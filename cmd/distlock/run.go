@@ -186,6 +186,7 @@ func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended err
 	j.command.Env = append(os.Environ(), leasesEnv+"="+leasesWith(handle))
 	s := supervise.Supervisor{
 		Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say, NoFencing: j.Config.NoFencing,
+		LongerTTL: j.longerTTLNote(),
 	}
 	j.lossReported, ended = s.Run(j.command, handle)
 	return j.replaceHeldCode(ended)

@@ -31,10 +31,43 @@ func (j *job) adviceFor(err error) (lines string) {
 				"and then free the key with distlock release and the token that distlock status shows"
 		}
 	case isInOwnGuard(err):
-		if j.wait <= j.Config.FailoverGuard {
+		switch {
+		case j.keep: // Its --wait must be shorter than --ttl, which the guard is not.
+			lines += "\nwith --keep, no --wait is long enough to outlast the whole guard: run again when the guard is over"
+		case j.wait <= j.Config.FailoverGuard:
 			lines += "\nto outlast the guard, give a --wait that is longer than --failover-guard"
 		}
 		lines += j.sharedGuardNote()
+	}
+	return lines
+}
+
+// glossary returns the words for an error about the settings of this run.
+func (j *job) glossary() wording.Glossary {
+	g := output.Glossary()
+	if j.keep {
+		g[wording.RenewInstead] = "but --keep then holds the lock for only that time after the command, " +
+			"because nothing renews a kept lock"
+	}
+	return g
+}
+
+// longerTTLNote returns the lines that say what else follows from a longer --ttl, each after a line end.
+func (j *job) longerTTLNote() string {
+	if j.keep {
+		return j.guardLimitNote() + "\nwith --keep, a longer --ttl also keeps the lock for longer after the command"
+	}
+	return j.guardLimitNote()
+}
+
+// guardLimitNote returns a line for each guard of this run, because a --ttl above a guard is refused.
+func (j *job) guardLimitNote() (lines string) {
+	const limit = "\nfor a --ttl above %v, lengthen %s too"
+	if guard := j.Config.RestartGuard; guard > 0 {
+		lines += fmt.Sprintf(limit, guard, "--restart-guard")
+	}
+	if guard := j.Config.FailoverGuard; guard > 0 {
+		lines += fmt.Sprintf(limit, guard, "--failover-guard")
 	}
 	return lines
 }

@@ -87,3 +87,34 @@ func TestNoFencingServesAServerWithoutTIME(t *testing.T) {
 	stdout, _ = startSession(t, "env", args("DISTLOCK_FENCING_TOKEN=7", inner)...).endsWith(0)
 	require.Equal(t, []string{"unset"}, stdout)
 }
+
+func TestAdviceOnAGuardConsidersKeep(t *testing.T) {
+	t.Parallel()
+	master := redistest.Start(t)
+	redistest.Start(t).Follow(master)
+	job := args("--node", master.Addr(), "--key", "job", "--min-replicas", "1", "--node-timeout", "10s")
+	for _, guard := range []string{"--restart-guard", "--failover-guard"} {
+		tooLong := args(job, guard, "30s", "--ttl", "30m")
+		_, stderr := runUnderLock(t, tooLong, "true").endsWith(exit.Usage)
+		require.Contains(t, stderr, "is enough")
+		_, stderr = runUnderLock(t, args(tooLong, "--keep"), "true").endsWith(exit.Usage)
+		require.NotContains(t, stderr, "is enough")
+		require.Contains(t, stderr, "--keep then holds the lock for only that time")
+		_, stderr = runUnderLock(t, args(job, guard, "30s", "--keep", "--wait", "1m"), "true").endsWith(exit.Usage)
+		require.Contains(t, stderr, "for a --ttl above 30s, lengthen "+guard)
+	}
+
+	_, stderr := runUnderLock(t, args(job, "--failover-guard", "1h", "--keep"), "true").endsWith(exit.Unavailable)
+	require.NotContains(t, stderr, "give a --wait", "--keep refuses such a wait")
+	require.Contains(t, stderr, "run again when the guard is over")
+}
+
+func TestAdviceToRaiseTheTTLConsidersKeep(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 1)
+	s := runUnderLock(t, shortLease(nodes, "--keep"), "echo held; exec sleep 1000")
+	require.Equal(t, "held", s.line())
+	nodes[0].Close()
+	_, stderr := s.endsWith(exit.Lost)
+	require.Regexp(t, "(?s)raise --ttl.*also keeps the lock for longer", stderr)
+}

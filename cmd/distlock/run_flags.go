@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
+	"github.com/lilith/distlock/internal/advice/reword"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -139,7 +140,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		return nil, exit.Usagef("the command is missing: give it after --, as in -- ./report --full")
 	}
 	if _, err := t.Config.Validate(); err != nil {
-		return nil, exit.FromLock(err)
+		return nil, exit.Usagef("%v", reword.Error(err, j.glossary()))
 	}
 	j.command, err = supervise.Command(command)
 	return j, err
@@ -176,7 +177,7 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 		return exit.Usagef("--keep and %s do not go together: the kept lock would not prevent another run", sharing)
 	case j.keep && j.wait >= j.Config.TTL:
 		return exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the command would run again; "+
-			"use a longer --ttl or a shorter --wait", j.wait, j.Config.TTL)
+			"use a longer --ttl or a shorter --wait%s", j.wait, j.Config.TTL, j.guardLimitNote())
 	case j.heldCode < 0 || j.heldCode >= exit.CannotRun || j.heldCode != exit.Held && slices.Contains(distlockCodes, j.heldCode):
 		return exit.Usagef("--held-code is %d: it must be from 0 to 125, and none of distlock's other exit codes", j.heldCode)
 	case j.heldCode == exit.TimedOut && j.timeout > 0:

@@ -27,6 +27,7 @@ type Supervisor struct {
 	Say     func(text string) // writes a message for the operator, unless text is ""; must not block
 
 	NoFencing bool   // the command gets no fencing token, not even that of an outer run
+	LongerTTL string // lines that follow the advice to raise --ttl, each after a line end
 }
 
 // Command returns a command with the standard streams of distlock, or an error with an exit code if

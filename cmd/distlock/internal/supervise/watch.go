@@ -159,6 +159,7 @@ func (w *watch) onLost(handle *distlock.Handle) {
 			why += fmt.Sprintf("\nanother owner may start %v after the end of the lease, before --grace is over: "+
 				"for all of it, set --ttl %v", (ttl / 3).Round(time.Millisecond), 3*w.Grace)
 		}
+		why += w.LongerTTL
 	}
 	if w.phase >= forced {
 		w.Say(why)
