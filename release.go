@@ -149,7 +149,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	req := Request{
 		Key:         h.leaseKey,
 		Token:       h.token,
-		TTL:         r.MaxTTL, // of the tombstone, which must outlast any request in flight
+		TTL:         r.MaxTTL, // for the tombstone, which should outlast any request in flight
 		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
 		Shared:      h.mode.Shared,
 		Repeated:    r.Repeated,

@@ -26,6 +26,8 @@ type fixture struct {
 
 var background = context.Background()
 
+func noWork(context.Context) error { return nil }
+
 func newFixture(t *testing.T, n int) *fixture {
 	t.Helper()
 	r := &fixture{t: t, servers: redistest.StartN(t, n)}

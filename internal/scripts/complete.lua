@@ -4,7 +4,8 @@
 -- KEYS  1 lock   2 tombstone of this token   3 record of the last success (left out to copy another
 --       process's success to this node)   4 queue of waiters (left out to notify none); 2 to 4 are
 --       left out while a Cluster moves the slot
--- ARGV  1 token  2 TTL in ms   3 new value of the key   4 its TTL in ms, or 0 to delete the key
+-- ARGV  1 token  2 TTL of the tombstone in ms
+--       3 new value of the key   4 its TTL in ms, or 0 to delete the key
 --       5 when to leave a tombstone: 'if-missing' or 'always'   6 entry in the queue to remove without
 --       a notification (5 and 6 may be left out)
 --
