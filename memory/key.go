@@ -36,9 +36,10 @@ type completion struct {
 
 // A waiter is the subscription of one Locker to one key.
 type waiter struct {
-	store *store
-	since clock.Instant
-	wake  func(released bool)
+	store   *store
+	since   clock.Instant
+	permits int // see distlock.Request.Permits
+	wake    func(released bool)
 }
 
 // completionKept is how long a completion is remembered at least.
@@ -165,13 +166,15 @@ func (k *key) dequeue(s *store) {
 	k.waiters = slices.DeleteFunc(k.waiters, func(w *waiter) bool { return w.store == s })
 }
 
-// next removes and returns the first waiter. It returns nil if there is none.
-func (k *key) next() *waiter {
+// next removes and returns the first waiter that can use the permit, or else the first of all, as
+// scripts/lib/permit.lua does. It returns nil if there is none.
+func (k *key) next(permit int) *waiter {
 	if len(k.waiters) == 0 {
 		return nil
 	}
-	w := k.waiters[0]
-	k.waiters = slices.Delete(k.waiters, 0, 1)
+	i := max(0, slices.IndexFunc(k.waiters, func(w *waiter) bool { return permit < max(w.permits, 1) }))
+	w := k.waiters[i]
+	k.waiters = slices.Delete(k.waiters, i, i+1)
 	return w
 }
 

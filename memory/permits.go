@@ -10,6 +10,14 @@ import (
 // PermitKey implements [distlock.Semaphore]. Permits have the same names as on Redis.
 func (s *store) PermitKey(key string, permit int) string { return scripts.PermitKey(key, permit) }
 
+// permitOf returns the number of the permit that req is about, which is 0 for a plain lock.
+func permitOf(req *distlock.Request) (permit int) {
+	if req.PermitOf != "" {
+		_, permit, _ = scripts.LockOf(req.Key, "")
+	}
+	return permit
+}
+
 // FreePermits implements [distlock.Semaphore].
 func (s *store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
 	return s.do(ctx, &req, func(*key) distlock.Result {

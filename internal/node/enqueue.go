@@ -23,8 +23,11 @@ func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
 	} else if req.Completed != "" {
 		mode = scripts.TryIfFree
 	}
-	place := placeInQueue(req, entry, waited)
-	return &Call{op: &enqueue{req.Key, slices.Insert(place, 3, mode)}, limits: limitsOf(req)}
+	args := slices.Insert(placeInQueue(req, entry, waited), 3, mode)
+	if req.Permits > 1 {
+		args = append(args, strconv.Itoa(req.Permits))
+	}
+	return &Call{op: &enqueue{req.Key, args}, limits: limitsOf(req)}
 }
 
 // placeInQueue returns the arguments of lib/enter.lua.

@@ -90,6 +90,9 @@ func (n *Node) Subscribe(req *distlock.Request, notify func(token string)) *Subs
 	}
 	if previous := s.byKey[req.Key]; previous != nil && previous.storedKey == req.Key {
 		sub.queuedUntil, sub.notified = previous.queuedUntil, previous.notified
+		if previous.req.Permits != req.Permits {
+			sub.queuedUntil = 0 // the entry in the node's queue has the previous limit
+		}
 	}
 	s.byKey[req.Key], s.latest = sub, sub
 	if !s.running {

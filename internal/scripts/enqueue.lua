@@ -3,7 +3,7 @@
 -- KEYS  1 lock   2 queue of waiting processes, by the time when they began to wait
 -- ARGV  1 entry of the process, see lib/queue.lua   2 what it has waited in µs   3 how long the queue
 --       is to be kept, in ms   4 when it should try: see below   5 when it began to wait by its own
---       clock, in µs since 1970 (4 and 5 may be left out)
+--       clock, in µs since 1970   6 its limit, if it waits for a permit (4 to 6 may be left out)
 --   or  1 'pass-on', to notify the next waiter   2 the token that was released (may be left out)
 --
 -- Returns -2 if the process should try to get the lock. That depends on ARGV[4]:
@@ -19,14 +19,17 @@
 local left = redis.call('PTTL', KEYS[1])
 if ARGV[1] == 'pass-on' then
   local token = ARGV[2] or ''
-  if left == -2 or string.sub(token, 1, #PERMIT) == PERMIT then
+  if string.sub(token, 1, #PERMIT) == PERMIT then
+    --#include lib/permit.lua
+    notifyOfPermit(KEYS[2], KEYS[1], token)
+  elseif left == -2 then
     notify(KEYS[2], KEYS[1], token)
   end
   return left
 end
 
 --#include lib/enter.lua
-local added, err = enter(KEYS[2], ARGV[1], ARGV[2], ARGV[3], ARGV[5])
+local added, err = enter(KEYS[2], ARGV[1], ARGV[2], ARGV[3], ARGV[5], ARGV[6] and ARGV[6] + 0)
 if ARGV[4] == 'if-new' then
   left = added == 1 and -2 or -1
 elseif left == -2 and added and redis.call('ZRANGE', KEYS[2], '0', '0')[1] ~= ARGV[1] then

@@ -41,8 +41,12 @@ if mine then
       return 1
     end
   end
-  local token = KEYS[5] and PERMIT .. ARGV[1] or ARGV[1]
-  return KEYS[4] and notify(KEYS[4], KEYS[5] or KEYS[1], token, ARGV[4]) and 2 or 1
+  if KEYS[5] then
+    --#include lib/permit.lua
+    local number = string.match(KEYS[1], '^.*:distlock:permit:(%d+)') or '0'
+    return notifyOfPermit(KEYS[4], KEYS[5], PERMIT .. number .. ':' .. ARGV[1], ARGV[4]) and 2 or 1
+  end
+  return KEYS[4] and notify(KEYS[4], KEYS[1], ARGV[1], ARGV[4]) and 2 or 1
 end
 
 --#include lib/holder.lua

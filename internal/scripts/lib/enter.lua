@@ -1,8 +1,11 @@
 -- enter adds entry to the queue, and keeps the queue for keep ms. The process has waited for waited µs,
 -- and by its own clock since began, which may be nil. enter returns 1 if the entry is new, and 0 if it
 -- was there. It returns nil if the key holds foreign data, and nil and an error reply without permission.
-local function enter(queue, entry, waited, keep, began)
-  local entries, err = readQueue(queue)
+--
+-- limit is nil unless the process waits for one of so many permits. An entry that had a smaller limit
+-- counts as new, because a release may have passed it over.
+local function enter(queue, entry, waited, keep, began, limit)
+  local entries, err = readQueue(queue, limit)
   if not entries then
     return nil, err
   end
@@ -14,7 +17,11 @@ local function enter(queue, entry, waited, keep, began)
   if began and math.abs(began - since) <= MAX_SKEW then
     since = tonumber(began)
   end
-  local added = redis.call('ZADD', queue, string.format('%.0f', since), entry)
+  local score = limit and string.format('%.1f', since - since % MAX_LIMIT + limit - 0.5) or string.format('%.0f', since)
+  local added = redis.call('ZADD', queue, score, entry)
+  if limit and (entries.limits[entry] or limit) < limit then
+    added = 1
+  end
   if redis.call('PTTL', queue) < tonumber(keep) then
     local expiry = redis.pcall('PEXPIRE', queue, keep)
     if type(expiry) == 'table' then -- no permission: a new queue would stay for ever

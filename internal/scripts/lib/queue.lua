@@ -4,9 +4,16 @@
 --   c  PUBLISH on a Cluster. The receiver may be connected to another node, so the number of
 --      receivers says nothing.
 --   s  SPUBLISH, for processes of format 1 on a Cluster.
+--
+-- The score is the start of the wait in µs. That of a process which waits for one of n permits also
+-- tells n, its limit: the start is rounded down to a multiple of MAX_LIMIT, and n - 0.5 is added. All
+-- other scores are whole numbers. Earlier versions use a score only for the order.
+--
 -- These functions raise no error: a user without permissions for the queue can still release a lock.
 
 local PERMIT = 'permit:' -- precedes the token in a notification about a permit other than 0
+local MAX_LIMIT = 1024   -- of WithPermits
+local WINDOW = 16        -- how many entries readQueue reads
 
 local function isEntry(member)
   local SUFFIX_LENGTH = 42 -- of ':wake:' and a UUID, which follow the lock's name in format 1
@@ -14,18 +21,30 @@ local function isEntry(member)
     or string.find(member, '^s') and string.find(string.sub(member, -SUFFIX_LENGTH), '^:wake:[%x%-]+$')
 end
 
+-- withLimits returns the entries in an answer of ZRANGE WITHSCORES. The field limits has the limit of
+-- each entry, or 0 if its score tells none.
+local function withLimits(answer)
+  local entries = {limits = {}}
+  for i = 1, #answer, 2 do
+    local score = answer[i + 1] + 0 -- see lib/leases.lua
+    entries[#entries + 1] = answer[i]
+    entries.limits[answer[i]] = score % 1 == 0.5 and score % MAX_LIMIT + 0.5 or 0
+  end
+  return entries
+end
+
 -- readQueue returns the first entries of the queue, or nil if the key holds foreign data. To bound
 -- its time, it judges a long set by those members and the last one. If the queue cannot be read, the
--- second result is the error.
-local function readQueue(key)
-  local WINDOW = 16
-  local entries = redis.pcall('ZRANGE', key, '0', tostring(WINDOW - 1))
+-- second result is the error. With needsLimits, the entries are those of withLimits.
+local function readQueue(key, needsLimits)
+  local entries = redis.pcall('ZRANGE', key, '0', tostring(WINDOW - 1), unpack(needsLimits and {'WITHSCORES'} or {}))
   if entries.err and not string.find(entries.err, 'WRONGTYPE', 1, true) then
     return nil, {err = entries.err .. " (command 'ZRANGE')"} -- A caught error has no line that would tell.
   end
   if entries.err or redis.pcall('PTTL', key) == -1 then
     return nil
   end
+  entries = needsLimits and withLimits(entries) or entries
   for _, member in ipairs(entries) do
     if not isEntry(member) then
       return nil
@@ -35,6 +54,15 @@ local function readQueue(key)
     return nil
   end
   return entries
+end
+
+-- tell removes entry, and tells its process that token has released lock. It returns whether the process
+-- may have got the message.
+local function tell(key, entry, lock, token)
+  redis.pcall('ZREM', key, entry)
+  local kind, channel = string.sub(entry, 1, 1), string.sub(entry, 2)
+  local receivers = redis.pcall(kind == 's' and 'SPUBLISH' or 'PUBLISH', channel, token .. ' ' .. lock)
+  return type(receivers) == 'number' and (receivers > 0 or kind == 'c')
 end
 
 -- notify tells the process that has waited longest that token has released lock, and removes its
@@ -49,13 +77,8 @@ local function notify(key, lock, token, own)
     redis.pcall('ZREM', key, own)
   end
   for _, entry in ipairs(entries) do
-    if entry ~= own then
-      redis.pcall('ZREM', key, entry)
-      local kind, channel = string.sub(entry, 1, 1), string.sub(entry, 2)
-      local receivers = redis.pcall(kind == 's' and 'SPUBLISH' or 'PUBLISH', channel, token .. ' ' .. lock)
-      if type(receivers) == 'number' and (receivers > 0 or kind == 'c') then
-        return true
-      end
+    if entry ~= own and tell(key, entry, lock, token) then
+      return true
     end
   end
   return false

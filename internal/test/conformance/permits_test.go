@@ -83,6 +83,39 @@ func aPermitNotifiesAnotherProcess(t *testing.T, f fixture) {
 	require.ElementsMatch(t, []int{0, 1}, []int{(<-got).Permit(), (<-got).Permit()})
 }
 
+// aPermitReachesAWaiterThatCanUseIt has callers with the given limits wait, in that order. Each inner list is one process.
+// Only the limit 8 admits the permit that is released.
+func aPermitReachesAWaiterThatCanUseIt(processes ...[]int) func(*testing.T, fixture) {
+	const permits = 8
+	return func(t *testing.T, f fixture) {
+		var last *distlock.Handle
+		holder := f.locker(t, notifiedOnly)
+		for range permits {
+			last = f.takePermit(t, holder, permits)
+		}
+		ctx, cancel := context.WithCancel(background)
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		defer cancel()
+		var served atomic.Bool
+		for _, limits := range processes {
+			l := f.locker(t, notifiedOnly)
+			for i, limit := range limits {
+				callers.Go(func() {
+					redistest.MarkCaller(l)
+					if _, err := l.Acquire(ctx, "k", distlock.WithPermits(limit)); err == nil {
+						served.Store(true)
+					}
+				})
+				requireWaiters(t, l, i+1)
+				time.Sleep(20 * time.Millisecond) // If it is not in the nodes' queues by then, it finds the permit by itself.
+			}
+		}
+		require.NoError(t, last.Release(background))
+		require.Eventually(t, served.Load, 10*time.Second, 3*time.Millisecond)
+	}
+}
+
 func permitsNeverOverlap(t *testing.T, f fixture) {
 	const n = 3
 	var holders [n]atomic.Int32

@@ -192,7 +192,7 @@ var forWaiting = []Mutant{
 	},
 	{
 		Name: "release-wakes-each-unpipelined-caller", Breaks: "rule 9, no more load",
-		File: "internal/queue/wakeup.go", Old: "if n >= few {", New: "if false {",
+		File: "internal/queue/wakeup.go", Old: "< few &&", New: "< few<<20 &&",
 		Test: locker + "TestWithoutPipeliningEachWaiterAsksForItself",
 	},
 
