@@ -18,6 +18,8 @@ type failure struct {
 	votes  []Vote // nil if no request has shown the failure
 	owner  string // the value of the key on a majority, if that is known
 	detail string // what the votes do not show
+
+	hasOwner bool // of a split vote: the call that met it has found another owner all the same
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
@@ -58,14 +60,17 @@ func (a *acquisition) recordFailure(f failure, res *Result) {
 	// A last try in an outage has no time left, and its error would blame the node timeout.
 	isLast := a.plan.State == retry.LastTry || a.limit.IsWaitOver()
 	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.Patience > 0
-	if !isShortRepeat {
-		a.failure = f
-	}
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
 		TimedOut:     isUnanswered && (res.Verdict == Agreed || !failedFast(res.Votes)),
 		InGuard:      isUnanswered && slices.ContainsFunc(res.Votes, isGuarded),
 		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
+	}
+	if a.skipsIfHeld {
+		a.seekOwner(&f, &failed)
+	}
+	if !isShortRepeat {
+		a.failure = f
 	}
 	a.history.Record(failed, a.limit.NodeTimeout)
 	if a.stage == inQueue {
@@ -105,6 +110,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	}
 	err := a.errorOf(&a.failure, ended)
 	err.byCaller = a.isRefusedByCaller()
+	err.undecided = !err.byCaller && a.isUndecided(&a.failure)
 	return err
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -68,6 +69,7 @@ func (j *job) run(ctx context.Context) error {
 	defer conn.Close()
 	j.conn, j.outer = conn, outerLeases(j.Key, j.permits)
 	ctx = retry.WithWaitOverError(ctx, waitOver(j.wait))
+	ctx = context.WithValue(ctx, owner.SkipsIfHeld{}, true) // the exit code for a held key must mean another owner
 	if j.once > 0 {
 		return j.runOnce(ctx, conn.Locker, signals)
 	}

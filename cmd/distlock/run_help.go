@@ -54,7 +54,8 @@ The command gets the environment of distlock, and:
 
 Exit codes: the command's own, or
   64     usage: a flag is missing or wrong, or an outer run holds the key
-  69     unavailable: too few servers answered, or they rejected the request
+  69     unavailable: too few servers answered, they rejected the request, or
+         runs that started together split them so that none got the lock
   70     internal error
   75     held: another owner has the key; --held-code changes it
   79     lost: the lease was lost while the command ran

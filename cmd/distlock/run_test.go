@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alicebob/miniredis/v2/server"
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
@@ -102,6 +104,37 @@ func TestAHeldLockIsReported(t *testing.T) {
 	require.Contains(t, stderr, "distlock: ")
 	require.Contains(t, stderr, "held by another owner")
 	require.Equal(t, "another", must(nodes[0].Get("job")))
+}
+
+// Each node has another token, and so nobody has the lock. The tokens change, like those of runs that try again.
+func TestAVoteThatStaysSplitIsNotReportedAsHeld(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 3)
+	for _, n := range nodes {
+		n.Server().SetPreHook(func(_ *server.Peer, command string, _ ...string) bool {
+			if strings.HasPrefix(command, "EVAL") {
+				_ = n.Set("job", uuid.NewString())
+			}
+			return false
+		})
+	}
+	for _, mode := range [][]string{nil, {"--keep"}, {"--once", "1h", "--wait", "0"}} {
+		code, _, stderr := inProcess(args("run", flags(nodes), mode, "--held-code", "0", "--", "true")...)
+		require.Equal(t, exit.Unavailable, code, mode)
+		require.Contains(t, stderr, "the vote stayed split")
+	}
+}
+
+func TestAnOwnerBesideADeadNodeIsReportedAsHeld(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 3)
+	spec := flags(nodes) // before the node is closed
+	lockAsOther(t, nodes[0])
+	nodes[2].Close()
+	for _, mode := range [][]string{nil, {"--keep"}, {"--once", "1h", "--wait", "0"}} {
+		code, _, stderr := inProcess(args("run", spec, mode, "--", "true")...)
+		require.Equal(t, exit.Held, code, stderr)
+	}
 }
 
 func TestWaitRunsTheCommandAfterTheRelease(t *testing.T) {

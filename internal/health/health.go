@@ -40,5 +40,8 @@ var (
 	ErrUnconfirmed = errors.New("waiting for replicas to confirm the write")
 )
 
+// ErrUndecided says that the servers are split among callers, none of which is known to have got the lock.
+var ErrUndecided = errors.New("the vote stayed split, and no caller is known to have got the lock")
+
 // ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
 var ErrNotAwaited = errors.New("its answer was not needed, because the other nodes decided")

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -63,6 +64,9 @@ type Reply struct {
 
 // IsWithdrawn reports whether the node was not asked in the end, because the caller had left.
 func (r *Reply) IsWithdrawn() bool { return r.Err != nil && errors.Is(r.Err, transport.ErrUnwanted) }
+
+// Token returns the token behind Owner: the same, or that of one of the readers.
+func (r *Reply) Token() string { return cmp.Or(r.token, r.Owner) }
 
 // Special values of PTTL.
 const (

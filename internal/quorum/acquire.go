@@ -44,6 +44,9 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	if i := slices.IndexFunc(grant.replies, hasYielded); i >= 0 && res.Split { // a release is on its way through the nodes
 		res.Owner, res.Split, res.Remaining = owner.Waiters, false, grant.replies[i].Remaining
 	}
+	if found := wantedSuspects(ctx); found != nil && res.Split {
+		*found = owner.Suspects{suspects(grant.replies)}
+	}
 	replaced := s.copySuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)
 	return res
@@ -70,6 +73,30 @@ func majorityOwner(replies []node.Reply) (value string, held bool) {
 		}
 	}
 	return "", false
+}
+
+// wantedSuspects returns where the caller wants the suspects of a split vote, or nil.
+func wantedSuspects(ctx context.Context) *owner.Suspects {
+	found, _ := ctx.Value(owner.SuspectsKey{}).(*owner.Suspects)
+	return found
+}
+
+// suspects returns the tokens whose owners have a majority if the nodes that have not voted are theirs.
+func suspects(replies []node.Reply) (tokens []string) {
+	nodes, unknown := make(map[string]int), 0
+	for _, r := range replies {
+		if b := ballotOf(r); b != yes && b != no {
+			unknown++
+		} else if b == no && !r.Absent {
+			nodes[r.Owner]++
+		}
+	}
+	for _, r := range replies {
+		if r.Outcome == distlock.Refused && !r.Absent && nodes[r.Owner]+unknown >= majority.Of(len(replies)) {
+			tokens = append(tokens, r.Token())
+		}
+	}
+	return tokens
 }
 
 func hasYielded(r node.Reply) bool { return r.Owner == owner.Waiters }

@@ -36,7 +36,7 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		return s.FreePermits(ctx, req)
 	}
 	res.Verdict = distlock.Denied
-	votes := make([]node.Reply, len(s.nodes))
+	votes, found := make([]node.Reply, len(s.nodes)), wantedSuspects(ctx)
 	for permit := range req.Permits {
 		for i, r := range e.replies {
 			if r.Permits != nil {
@@ -45,6 +45,9 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		}
 		_, held := majorityOwner(votes)
 		res.Split = res.Split || !held
+		if found != nil && !held {
+			*found = append(*found, suspects(votes))
+		}
 		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {
 			res.Remaining = left
 		}

@@ -37,6 +37,11 @@ type Attempt struct {
 	SilentHolder bool // the holder will not notify of its release
 	MetReaders   bool // readers have the lock, or a reservation
 	Unrequested  bool // the call has not chosen to make it, as with a hand-over, so it uses up no retry
+	SeeksOwner   bool // the call must find out whether an owner is behind a split vote
+
+	// StaysSince, with SeeksOwner, is the start of the earliest attempt that has met the same token, if that may be an
+	// owner's. It is 0 if no token has stayed since the previous attempt.
+	StaysSince clock.Instant
 }
 
 // A History is what the failed attempts of one call add up to. The zero value has none.
@@ -48,7 +53,9 @@ type History struct {
 	HungSince clock.Instant
 
 	splitSince clock.Instant // start of the first of the latest split votes in a row, or 0
+	splitFrom  clock.Instant // start of their window
 	splitUntil clock.Instant // end of their window, as the latest one has set it
+	proofAt    clock.Instant // from when one more attempt can show that the token which stays is an owner's, or 0
 }
 
 // Callers that start together can split the vote, which leaves the lock free. So for a limited time, the split
@@ -57,18 +64,36 @@ type History struct {
 //	min(node timeout, max(enoughSplitTime, enoughSplitAttempts × the time of an attempt))
 //
 // A vote that is split for longer has another cause, such as the keys of a dead process.
+//
+// The window begins with the first split attempt. For a call that seeks an owner it begins at the end of that attempt,
+// which may have used up a node timeout: one attempt alone cannot show that a token stays.
 const (
 	enoughSplitTime     = 500 * time.Millisecond
 	enoughSplitAttempts = 10 // for nodes that are so distant that few attempts fit into enoughSplitTime
 )
 
+// splitWindow returns the length of the split window after a.
+func (a *Attempt) splitWindow(nodeTimeout time.Duration) time.Duration {
+	window := min(nodeTimeout, max(enoughSplitTime, enoughSplitAttempts*a.End.Sub(a.Start)))
+	return window - MinDelay // A shorter rest would only allow a hot loop.
+}
+
+// rivalsEnd returns when the token that stays would be gone if it were a rival's. A rival keeps its token while it waits
+// for a hung node. The split window stands in for the node timeout, so that a long one does not delay the call.
+func (a *Attempt) rivalsEnd(nodeTimeout time.Duration) clock.Instant {
+	return a.StaysSince.Add(TimeoutsOnHungNode * a.splitWindow(nodeTimeout))
+}
+
+// ShowsOwner reports whether a token has stayed for longer than that of a rival's attempt.
+func (a *Attempt) ShowsOwner(nodeTimeout time.Duration) bool {
+	return a.StaysSince != 0 && !a.Start.Before(a.rivalsEnd(nodeTimeout))
+}
+
 // Record adds a failed attempt of a call with the given node timeout.
 func (h *History) Record(a Attempt, nodeTimeout time.Duration) {
-	h.Last = a
+	h.Last, h.proofAt = a, 0
 	if a.Cause == Split {
-		window := min(nodeTimeout, max(enoughSplitTime, enoughSplitAttempts*a.End.Sub(a.Start)))
-		h.splitSince = cmp.Or(h.splitSince, a.Start)
-		h.splitUntil = h.splitSince.Add(window - MinDelay) // A shorter rest would only allow a hot loop.
+		h.recordSplit(nodeTimeout)
 	} else {
 		h.splitSince = 0
 	}
@@ -79,6 +104,22 @@ func (h *History) Record(a Attempt, nodeTimeout time.Duration) {
 	}
 	if h.lastUsedRetry() {
 		h.Failures++
+	}
+}
+
+// recordSplit is the part of Record for a split vote.
+func (h *History) recordSplit(nodeTimeout time.Duration) {
+	a := &h.Last
+	if h.splitSince == 0 {
+		h.splitSince, h.splitFrom = a.Start, a.Start
+		if a.SeeksOwner {
+			h.splitFrom = a.End
+		}
+	}
+	h.splitUntil = h.splitFrom.Add(a.splitWindow(nodeTimeout))
+	// Only a token from within the window is awaited, or one rival after the other could prolong the call.
+	if a.StaysSince != 0 && a.StaysSince.Before(h.splitUntil) && !a.ShowsOwner(nodeTimeout) {
+		h.proofAt = a.rivalsEnd(nodeTimeout)
 	}
 }
 

@@ -32,6 +32,15 @@ const AnnouncementTTL = 2 * time.Second
 // Next plans the next step of a call that does not have the lock. It is a pure function: it reads no clock, and
 // changes nothing.
 func Next(f *Facts) Plan {
+	p := f.next()
+	if p.State == Exhausted && f.proofAt != 0 { // One more attempt tells an owner from a rival that waits for a hung node.
+		return Plan{State: Runoff, Delay: max(f.proofAt.Sub(f.Now), 0)}
+	}
+	return p
+}
+
+// next is Next for a call that needs no proof of an owner.
+func (f *Facts) next() Plan {
 	hasHadLastTry := f.Previous == LastTry || f.Previous == Runoff
 	isOutOfTime := !f.Now.Before(f.lastTryAt()) || f.Queue.Place == Left
 	switch {

@@ -19,7 +19,8 @@ import "time"
 //
 // The six retry states follow an attempt of the call itself, whose result chooses among them. A follower also has a
 // LastTry if its retries are over and the head has not seen the lock held. A call leaves any state when it gets the
-// lock, or for one of the three states that give up.
+// lock, or for one of the three states that give up. One that seeks an owner behind a split vote may have a further Runoff
+// before it is Exhausted.
 type State uint8
 
 // The states. IsRetry and GivesUp depend on their order.

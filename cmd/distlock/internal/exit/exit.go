@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/health"
 )
 
 // Exit codes of distlock itself. Where possible they are from sysexits(3), which few programs use,
@@ -16,7 +17,7 @@ import (
 const (
 	False       = 1   // demo: a claim was false; check: unsafe, or risky with --strict; run: see --held-code
 	Usage       = 64  // EX_USAGE
-	Unavailable = 69  // EX_UNAVAILABLE: too few nodes answered, or they rejected the request
+	Unavailable = 69  // EX_UNAVAILABLE: too few nodes answered, they rejected the request, or their vote stayed split
 	Internal    = 70  // EX_SOFTWARE
 	Held        = 75  // EX_TEMPFAIL: try again later
 	Lost        = 79  // the first code after those of sysexits
@@ -55,7 +56,7 @@ func FromLock(err error) error {
 		code = Usage
 	case errors.Is(err, distlock.ErrLost):
 		code = Lost
-	case errors.Is(err, distlock.ErrHeld):
+	case errors.Is(err, distlock.ErrHeld) && !errors.Is(err, health.ErrUndecided):
 		code = Held
 	}
 	return &Error{code, output.Error(err)}

@@ -1,0 +1,178 @@
+package quorum_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/retry"
+	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
+)
+
+// lastMasters has what may have happened to the last node.
+var lastMasters = map[string]func(r *fixture){
+	"healthy": func(*fixture) {},
+	"dead":    func(r *fixture) { r.servers[len(r.servers)-1].Kill() },
+	"hung":    func(r *fixture) { r.freeze(len(r.servers) - 1) },
+}
+
+// regionalLockers returns a Locker beside each node. The other nodes are a round trip away.
+func (r *fixture) regionalLockers(roundTrip time.Duration) (lockers []*distlock.Locker) {
+	for region := range r.servers {
+		clients := make([]redis.UniversalClient, len(r.servers))
+		for i, s := range r.servers {
+			if clients[i] = s.Client(); i != region {
+				clients[i] = redistest.NewLink(r.t, s.Addr(), roundTrip).Client()
+			}
+		}
+		l := newLocker(r.t, clients, distlock.Config{})
+		r.warmUp(l)
+		lockers = append(lockers, l)
+	}
+	return lockers
+}
+
+// tryTogether has all lockers call TryDo at one moment, and counts the results that are no errors.
+func tryTogether(lockers []*distlock.Locker, key string, opts ...distlock.Option) (runs, skips int64) {
+	var ran, skipped atomic.Int64
+	var all sync.WaitGroup
+	for _, l := range lockers {
+		all.Go(func() {
+			hasRun, err := l.TryDo(background, key, func(context.Context) error {
+				time.Sleep(2 * time.Second)
+				return nil
+			}, opts...)
+			if hasRun {
+				ran.Add(1)
+			} else if err == nil {
+				skipped.Add(1)
+			}
+		})
+	}
+	all.Wait()
+	return ran.Load(), skipped.Load()
+}
+
+func TestRegionsThatStartTogetherSkipAJobOnlyIfOneRunsIt(t *testing.T) {
+	rounds := tier.Size(4, 20)
+	for _, nodes := range []int{3, 5} {
+		for name, fault := range lastMasters {
+			for _, roundTrip := range []time.Duration{2 * time.Millisecond, 100 * time.Millisecond} {
+				redistest.RunVirtual(t, fmt.Sprintf("%d nodes %v apart, the last %s", nodes, roundTrip, name), func(t *testing.T) {
+					r := newFixture(t, nodes)
+					lockers := r.regionalLockers(roundTrip)
+					fault(r)
+					var served, failed int64
+					for round := range rounds {
+						runs, skips := tryTogether(lockers, fmt.Sprint("job:", round))
+						assert.False(t, runs == 0 && skips > 0, "round %d: %d calls skipped a job that none ran", round, skips)
+						served, failed = served+runs, failed+int64(nodes)-runs-skips
+					}
+					t.Logf("%d runs and %d failed calls in %d rounds", served, failed, rounds)
+				})
+			}
+		}
+	}
+}
+
+// A rival has the key on the first node, with a new token every so often, and the last node is dead or hung.
+func TestTryDoFailsIfOnlyRivalsSplitTheVote(t *testing.T) {
+	modes := map[string][]distlock.Option{
+		"a writer": nil, "a reader": {distlock.WithShared()}, "a permit": {distlock.WithPermits(2)},
+		"a wait": {distlock.WithWait(time.Second)},
+	}
+	for mode, opts := range modes {
+		for _, master := range []string{"dead", "hung"} {
+			redistest.RunVirtual(t, mode+", "+master, func(t *testing.T) {
+				r := newFixture(t, 3)
+				l := r.locker(distlock.Config{})
+				for _, s := range r.servers {
+					s.Do("SET", scripts.PermitKey("k", 1), "owner", "PX", time.Hour.Milliseconds())
+				}
+				lastMasters[master](r)
+				var rival sync.WaitGroup
+				defer rival.Wait()
+				r.servers[0].Do("SET", "k", "rival", "PX", time.Hour.Milliseconds())
+				rival.Go(func() {
+					for attempt := range 100 {
+						time.Sleep(50 * time.Millisecond)
+						r.servers[0].Do("SET", "k", attempt, "PX", time.Hour.Milliseconds())
+					}
+				})
+				ran, err := l.TryDo(background, "k", noWork, opts...)
+				require.False(t, ran)
+				require.ErrorContains(t, err, "the vote stayed split")
+			})
+		}
+	}
+}
+
+// Two rivals have a node each, and give it up when their wait for the hung third node ends.
+func TestTryDoOutlastsRivalsThatWaitForAHungMaster(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 3)
+		l := r.locker(distlock.Config{})
+		r.warmUp(l)
+		r.freeze(2)
+		for i, s := range r.servers[:2] {
+			s.Do("SET", "k", i, "PX", retry.LongestWait(200*time.Millisecond).Milliseconds())
+		}
+		ran, err := l.TryDo(background, "k", noWork)
+		require.NoError(t, err)
+		require.True(t, ran)
+	})
+}
+
+// The owners have the smallest majority, and one of its nodes fails.
+func TestTryDoSkipsForOwnersBesideAFailedMaster(t *testing.T) {
+	permits, shared := []distlock.Option{distlock.WithPermits(2)}, []distlock.Option{distlock.WithShared()}
+	for kind, c := range map[string]struct {
+		owners       int
+		held, wanted []distlock.Option
+		wait         time.Duration
+	}{
+		"a writer": {1, nil, nil, 0}, "permits": {2, permits, permits, 0}, "readers": {2, shared, nil, 0},
+		"a writer before a reader": {1, nil, shared, 0},
+		"a wait":                   {1, nil, []distlock.Option{distlock.WithWait(time.Second)}, time.Second},
+	} {
+		for _, nodes := range []int{3, 5} {
+			for _, master := range []string{"dead", "hung"} {
+				redistest.RunVirtual(t, fmt.Sprintf("%s on %d nodes, %s", kind, nodes, master), func(t *testing.T) {
+					r := newFixture(t, nodes)
+					for range c.owners {
+						_, err := r.locker(distlock.Config{}).TryAcquire(background, "k", c.held...)
+						require.NoError(t, err)
+						time.Sleep(time.Second) // for the nodes that were not awaited
+					}
+					for _, s := range r.servers[:nodes/2] {
+						s.Do("FLUSHALL")
+					}
+					lastMasters[master](r)
+					l := r.locker(distlock.Config{})
+					for _, callers := range []int{1, 3} {
+						var all sync.WaitGroup
+						for range callers {
+							all.Go(func() {
+								ran, err := l.TryDo(background, "k", noWork, c.wanted...)
+								assert.False(t, ran)
+								assert.NoError(t, err)
+							})
+						}
+						// A token must stay for four node timeouts, and the last attempt takes less than one.
+						require.LessOrEqual(t, redistest.Took(t, all.Wait), c.wait+time.Second)
+					}
+				})
+			}
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package distlock
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// This file tells an owner from rivals, for a call that skips its work if another owner has the key.
+//
+// Both can split the vote. Rivals that start together each get a minority, and none has the lock. An owner shows on a
+// minority if the rest of its majority does not answer. But an owner's token stays, and a rival's ends with its attempt.
+
+// An ownerSearch is what the failed attempts of a call have shown of other owners.
+type ownerSearch struct {
+	sawMajority bool                     // another owner has had a majority of the nodes during the call
+	suspects    owner.Suspects           // of the current attempt
+	since       map[string]clock.Instant // for each suspect of the previous attempt, the start of the first attempt that met it
+}
+
+// storeContext returns the context for a request of the current attempt.
+func (a *acquisition) storeContext() context.Context {
+	if !a.skipsIfHeld {
+		return a.ctx
+	}
+	a.owners.suspects = nil
+	return context.WithValue(a.ctx, owner.SuspectsKey{}, &a.owners.suspects)
+}
+
+// note adds the suspects of the attempt that began at start, and returns retry.Attempt.StaysSince.
+func (s *ownerSearch) note(start clock.Instant) (staysSince clock.Instant) {
+	since := make(map[string]clock.Instant)
+	for _, tokens := range s.suspects {
+		oldest := start
+		for _, token := range tokens {
+			since[token] = cmp.Or(s.since[token], start)
+			oldest = min(oldest, since[token])
+		}
+		staysSince = max(staysSince, oldest) // Each permit needs an owner.
+	}
+	s.since, s.suspects = since, nil
+	if staysSince == start {
+		return 0
+	}
+	return staysSince
+}
+
+// seekOwner completes the records of the current attempt with what it shows of an owner.
+func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt) {
+	a.owners.sawMajority = a.owners.sawMajority || f.cause == retry.Held
+	if !a.owners.sawMajority {
+		failed.SeeksOwner, failed.StaysSince = true, a.owners.note(failed.Start)
+	}
+	f.hasOwner = a.owners.sawMajority || failed.ShowsOwner(a.limit.NodeTimeout)
+}
+
+// isUndecided reports whether the call must not skip its work after f, because nothing but a split vote was in its way.
+func (a *acquisition) isUndecided(f *failure) bool {
+	return a.skipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.sawMajority
+}
