@@ -63,8 +63,10 @@ func (r *Recorder) usedNodesLocked() map[string][]string {
 	used := make(map[string][]string)
 	for _, client := range r.traced {
 		used[client] = nil
-		if r.isUnobservedLocked(client) {
-			used[client] = slices.Clone(r.customNodes)
+		for _, name := range r.customNodes {
+			if r.isUnobservedLocked(client) || slices.Contains(r.h.Nodes[client], name) {
+				used[client] = append(used[client], name)
+			}
 		}
 	}
 	for _, n := range r.nodes {

@@ -53,7 +53,7 @@ func (r *Recorder) inSection() bool {
 //   - no lease was recorded: see [Recorder.Trace]
 //   - after [StartNemesis], no section has the key of a lease, or all have the name of one client that
 //     has no lease
-//   - after [StartNemesis], no operation has met a fault, as when the program uses another Redis
+//   - after [StartNemesis], no client has used the nodes, as when the program uses another Redis
 //
 // It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
@@ -62,7 +62,8 @@ func (r *Recorder) inSection() bool {
 // If two clients that got in each other's way have different values of Config.KeyPrefix or different nodes,
 // the message names that difference, and no invariant.
 //
-// The log calls the program verified only if it has met a fault: see [Reached]. It counts only such faults, and
+// The log calls the program verified only if it has met a fault: see [Reached]. A program that uses the nodes
+// but misses all faults passes as "not verified". The log counts only the faults that were met, and
 // names the kinds that were asked for or injected but never met, and what Verify cannot check. If you implement
 // [Node] yourself, let Name return the address that the clients use. Otherwise Verify cannot tell whether they
 // have met a fault, and only says so in the log.

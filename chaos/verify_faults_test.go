@@ -42,11 +42,18 @@ func verifyUnderSlowNode(t *testing.T, cluster *chaos.Cluster, client redis.Univ
 	return spy
 }
 
-func TestVerifyFailsAProgramThatMeetsNoFault(t *testing.T) {
+func TestVerifyFailsAProgramThatUsesOtherNodes(t *testing.T) {
 	t.Parallel()
 	cluster, usual := chaos.Embedded(t, 2), chaos.Embedded(t, 1)
 	require.Contains(t, verifyUnderSlowNode(t, cluster, usual.Dial()[0]).text, `met no fault: "web-1" asked `+usual.Nodes()[0].Name())
-	require.Contains(t, verifyUnderSlowNode(t, cluster, cluster.Dial()[1]).text, "met no fault")
+}
+
+func TestAProgramThatUsesTheNodesAndMissesTheFaultsPassesButIsNotVerified(t *testing.T) {
+	t.Parallel()
+	cluster := chaos.Embedded(t, 2)
+	spy := verifyUnderSlowNode(t, cluster, cluster.Dial()[1])
+	require.Empty(t, spy.text)
+	require.Contains(t, spy.log, "not verified, because the program met no fault")
 }
 
 func TestVerifyPassesAProgramThatReachesItsFaultsByAnyAddress(t *testing.T) {

@@ -32,7 +32,8 @@ func (p Program) Verify() (message string, ok bool) {
 	failures := slices.Concat(describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps), v.violations(),
 		v.missingLeases(), v.missingSections())
 	hasMissedAll := len(v.met) == 0 && Counts(v.h)["faults"] > 0 && !p.IsUnobserved
-	if len(failures) == 0 && v.seed != "" && hasMissedAll {
+	// A program that uses the nodes can miss their faults by chance, and a seed must not fail it for that.
+	if len(failures) == 0 && v.seed != "" && hasMissedAll && !v.hasUsedNodes() {
 		failures = []string{"nothing was tested, because " + v.whyNoneMet()}
 	}
 	if len(failures) > 0 {

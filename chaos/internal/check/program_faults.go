@@ -49,12 +49,24 @@ func (v *verifier) whyNoneMet() string {
 
 // outsiders returns the first few clients that have asked only nodes outside the cluster, sorted.
 func (v *verifier) outsiders() []string {
-	clients := slices.DeleteFunc(slices.Sorted(maps.Keys(v.h.Nodes)), func(client string) bool {
-		used, wasWatched := v.h.Used[client]
-		hasFault := func(in history.Injection) bool { return len(v.usedNodes(&in, client)) > 0 }
-		return !wasWatched || len(used) > 0 || slices.ContainsFunc(v.h.Injections, hasFault)
-	})
-	return firstN(clients, describedFailures)
+	return firstN(slices.DeleteFunc(slices.Sorted(maps.Keys(v.h.Nodes)), v.isInsider), describedFailures)
+}
+
+// isInsider reports whether the client has used a node of the cluster, or may have.
+func (v *verifier) isInsider(client string) bool {
+	used, wasWatched := v.h.Used[client]
+	hasFault := func(in history.Injection) bool { return len(v.usedNodes(&in, client)) > 0 }
+	return !wasWatched || len(used) > 0 || slices.ContainsFunc(v.h.Injections, hasFault)
+}
+
+// hasUsedNodes reports whether any client has tried to acquire a lock on the cluster, or may have.
+func (v *verifier) hasUsedNodes() bool {
+	for id := range v.attempts {
+		if v.isInsider(id.client) {
+			return true
+		}
+	}
+	return false
 }
 
 func (v *verifier) describeOutsider(client string) string {
