@@ -62,10 +62,7 @@ func needLockKeys(ctx context.Context, w World, n Node) error {
 	if s := sharedServer(n); s == nil || s.Prefix == "" { // Without a prefix, the jump is unsupported.
 		return nil
 	}
-	k, err := keysOf(ctx, w, n)
-	if err == nil && len(k.all) == 0 {
-		return errNoKey
-	}
+	_, err := pickKey(ctx, w, n, 0, func(k nodeKeys) []string { return k.all })
 	return err
 }
 

@@ -8,9 +8,11 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/chaos/internal/wait"
 )
 
 // An observation is what a fault of this package has really done. Fault.Inject cannot return that,
@@ -19,6 +21,9 @@ type observation struct {
 	recorder *Recorder
 	in       history.Injection
 	changed  []string // the nodes that a fault has changed, or may have changed, before it failed
+
+	patience  time.Duration // how long the fault may wait for its target
+	retriedAt time.Duration // on the recorder's clock: when the fault last looked for its target again, or 0
 
 	mu     sync.Mutex
 	claims int    // that have not ended
@@ -33,7 +38,25 @@ func observed(ctx context.Context) *observation {
 	if o, ok := ctx.Value(observationKey{}).(*observation); ok {
 		return o
 	}
-	return &observation{recorder: NewRecorder()}
+	return &observation{recorder: NewRecorder(), patience: aimWithin}
+}
+
+// awaitTarget waits briefly until isThere finds the connection or the key that a fault needs on n, and reports
+// whether it has. A call on a quorum returns with the majority, so its request to n may still be on its way.
+// Only the nodes of a Cluster are waited for, because an event of the simulation must not wait.
+func awaitTarget(ctx context.Context, n Node, isThere func() bool) bool {
+	const pause = 5 * time.Millisecond
+	o := observed(ctx)
+	_, isOfCluster := n.(*node)
+	for deadline := time.Now().Add(o.patience); !isThere(); {
+		if !isOfCluster || !time.Now().Before(deadline) || !wait.For(ctx, pause) {
+			return false
+		}
+		if o.changed == nil { // otherwise the fault is already in effect on another node
+			o.retriedAt = o.recorder.Now()
+		}
+	}
+	return true
 }
 
 // countClaims adds n to the open claims, and records the end of the fault after the last one.

@@ -16,12 +16,20 @@ import (
 // recorded. A fault that failed is recorded with its error, and so is one that would do nothing,
 // such as [LoseReplies] without a Count.
 //
+// On a [Cluster], a fault that needs an open connection or a key, such as [Deaden] or [DeleteLock], waits up to
+// two seconds for one. So it can follow an acquisition whose request has not reached every node yet.
+//
 // A node has one fault of its network, one [Condition] and one clock rate at a time. A second one
 // replaces the first, and the history shows that the first has ended. The second is refused if it
 // would replace a fault on only some of that fault's nodes.
 func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() error, err error) {
+	return injectWithin(ctx, f, w, r, aimWithin)
+}
+
+// injectWithin is Inject for a fault that may wait for its target for the given time.
+func injectWithin(ctx context.Context, f Fault, w World, r *Recorder, patience time.Duration) (heal func() error, err error) {
 	f = byValue(f)
-	o := &observation{recorder: r, in: injectionOf(f, w)}
+	o := &observation{recorder: r, in: injectionOf(f, w), patience: patience}
 	o.in.Start = r.Now()
 	var nodes []Node
 	if w != nil { // A program's own fault may need no world.
@@ -30,10 +38,13 @@ func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() err
 	r.noteNodes(nodes)
 	undo, err := f.Inject(context.WithValue(ctx, observationKey{}, o), w)
 	in := o.in
-	if !isBuiltIn(f) {
+	if isBuiltIn(f) {
+		in.Start = max(in.Start, o.retriedAt) // no operation has met the fault while it waited
+		if in.Row.Traits().Instant || in.Key != "" {
+			in.Applied = r.Now()
+		}
+	} else {
 		in.Key = ""
-	} else if in.Row.Traits().Instant || in.Key != "" {
-		in.Applied = r.Now()
 	}
 	_, isSnapshot := f.(Remember)
 	switch {

@@ -1,7 +1,9 @@
 package chaos_test
 
 import (
+	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -51,6 +53,7 @@ func (b bench) requireInEffect(faults ...chaos.Fault) {
 func TestAFaultThatWouldDoNothingIsRefused(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 1)
+	var all sync.WaitGroup
 	for _, f := range []chaos.Fault{
 		chaos.LoseReplies{},
 		chaos.CutReplies{Count: -1},
@@ -70,9 +73,38 @@ func TestAFaultThatWouldDoNothingIsRefused(t *testing.T) {
 		chaos.Evict{},
 		chaos.Usurp{},
 	} {
-		require.Error(t, b.try(f), "%v", f)
+		all.Go(func() { // some wait for a target first
+			if b.try(f) == nil {
+				t.Errorf("%v was not refused", f)
+			}
+		})
 	}
+	all.Wait()
 	require.Zero(t, chaos.Counts(b.History())["faults"])
+}
+
+func TestAFaultWaitsForATargetThatIsOnItsWay(t *testing.T) {
+	t.Parallel()
+	for _, f := range []chaos.Fault{chaos.Deaden{}, chaos.DeleteLock{}, chaos.Evict{}, chaos.Usurp{Overwrite: true}} {
+		injectBeforeRequest := func() error {
+			b, sent := newBench(t, 1), make(chan time.Duration, 1)
+			client := b.Dial()[0]
+			time.AfterFunc(100*ms, func() {
+				sent <- b.Now()
+				_ = client.Set(t.Context(), "k", "token", 0) // the fault may hit this request
+			})
+			err := b.try(f)
+			if err == nil && b.History().Injections[0].Start < <-sent {
+				return fmt.Errorf("the record of %v includes the wait", f)
+			}
+			return errors.Join(err, b.Close())
+		}
+		err := injectBeforeRequest()
+		for try := 0; err != nil && try < 5; try++ { // a busy machine may delay the request for too long
+			err = injectBeforeRequest()
+		}
+		require.NoError(t, err, "%v", f)
+	}
 }
 
 func TestTheHistoryShowsThatASecondFaultHasEndedTheFirst(t *testing.T) {

@@ -131,11 +131,7 @@ func (f Usurp) Inject(ctx context.Context, w World) (func(context.Context) error
 	if err != nil {
 		return nil, err
 	}
-	k, err := keysOf(ctx, w, n)
-	if err != nil {
-		return nil, err
-	}
-	key, err := pick(f.names(k), f.Pick)
+	key, err := pickKey(ctx, w, n, f.Pick, f.names)
 	if err != nil {
 		return nil, err
 	}

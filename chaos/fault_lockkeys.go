@@ -103,7 +103,18 @@ func (k *nodeKeys) add(name, prefix string, counters []string) []string {
 
 var errNoKey = errors.New("chaos: the node has no suitable key")
 
-func pick(names []string, i int) (string, error) {
+// pickKey returns one of the keys that from selects on n. It waits briefly if there is none.
+func pickKey(ctx context.Context, w World, n Node, i int, from func(nodeKeys) []string) (string, error) {
+	var k nodeKeys
+	var err error
+	awaitTarget(ctx, n, func() bool {
+		k, err = keysOf(ctx, w, n)
+		return err != nil || len(from(k)) > 0
+	})
+	if err != nil {
+		return "", err
+	}
+	names := from(k)
 	if len(names) == 0 {
 		return "", errNoKey
 	}
@@ -116,11 +127,7 @@ func deleteOne(ctx context.Context, w World, i, which int, from func(nodeKeys) [
 	if err != nil {
 		return nil, err
 	}
-	k, err := keysOf(ctx, w, n)
-	if err != nil {
-		return nil, err
-	}
-	key, err := pick(from(k), which)
+	key, err := pickKey(ctx, w, n, which, from)
 	if err != nil {
 		return nil, err
 	}

@@ -173,7 +173,8 @@ func (f CutReplies) Inject(ctx context.Context, w World) (func(context.Context) 
 }
 
 // Deaden makes the open connections of a node half-open: both sides consider them established, but
-// no data passes. New connections work. Healing resets the half-open ones.
+// no data passes. New connections work. Healing resets the half-open ones. If no connection is open,
+// the fault waits briefly for one: see [Inject].
 type Deaden struct{ Node int }
 
 // Row implements [Fault].
@@ -201,8 +202,10 @@ func trouble(ctx context.Context, w World, i int, t Trouble) (heal func(context.
 	if t == (Trouble{}) || t.Delay < 0 || t.LoseReplies < 0 || t.CutReplies < 0 {
 		return nil, noEffect("its By or Count is not positive")
 	}
-	if n, ok := n.(*node); ok && t.HalfOpen && n.p.Connections() == 0 {
-		return nil, noEffect("no connection to " + n.name + " is open")
+	if n, ok := n.(*node); ok && t.HalfOpen {
+		if !awaitTarget(ctx, n, func() bool { return n.p.Connections() > 0 }) {
+			return nil, noEffect("no connection to " + n.name + " is open")
+		}
 	}
 	set := func(t Trouble) step { return func(ctx context.Context) error { return n.Trouble(ctx, t) } }
 	return occupy(ctx, n, effect.Network, set(t), set(Trouble{}))

@@ -159,7 +159,9 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 		n.skip(p.Fault, nil)
 		return nil
 	}
+	patience := min(max(p.For, minWait), aimWithin) // the node's next fault waits meanwhile
 	if f, ok := p.Fault.(Aimed); ok {
+		patience = 0 // Aim does the waiting
 		aiming, cancel := context.WithTimeout(ctx, max(p.For, aimWithin))
 		if f.Aim(aiming, w) != nil {
 			p.Fault = unaimed(f)
@@ -170,7 +172,7 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 		return nil
 	}
 	name := p.Fault.String()
-	heal, err := Inject(ctx, p.Fault, w, r)
+	heal, err := injectWithin(ctx, p.Fault, w, r, patience)
 	if err != nil {
 		n.skip(p.Fault, err)
 		return nil
@@ -189,7 +191,7 @@ func (n *Nemesis) runFault(ctx context.Context, p Planned, t turn, w World, r *R
 
 const (
 	minWait   = 100 * time.Millisecond // minimum wait for a node that has another fault
-	aimWithin = 2 * time.Second        // minimum wait for the moment of an Aimed fault
+	aimWithin = 2 * time.Second        // the wait for the target of a fault, and at least for the moment of an Aimed one
 )
 
 func (n *Nemesis) begin(fault string) {
