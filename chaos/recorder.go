@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/stall"
 )
 
 // A Recorder records what happens in a test: the operations of Lockers with [Recorder.Trace], the
@@ -28,6 +29,7 @@ type Recorder struct {
 	traced       []string      // the clients of Trace
 	nodes        []watchedNode // of the clusters that have got faults
 	customNodes  []string      // the nodes that the program implements, whose requests cannot be seen
+	stalls       *stall.Log    // nil before the first call of Trace
 }
 
 // NewRecorder returns a Recorder for a history that starts now.

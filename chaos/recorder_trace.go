@@ -2,11 +2,13 @@ package chaos
 
 import (
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/chaos/internal/stall"
 )
 
 // Trace returns hooks that record the operations of one Locker under the given client name:
@@ -23,6 +25,10 @@ import (
 func (r *Recorder) Trace(client string) *distlock.Trace {
 	r.mu.Lock()
 	r.h.Partial, r.traced = true, append(r.traced, client)
+	if r.stalls == nil {
+		r.stalls = stall.StartLog(r.now())
+		runtime.AddCleanup(r, (*stall.Log).Stop, r.stalls) // a Recorder has no Close, and may be verified again
+	}
 	r.mu.Unlock()
 	record := func(kind history.OpKind) func(distlock.Event) {
 		return func(e distlock.Event) { r.Op(r.opOf(client, kind, e)) }

@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/chaos/internal/stall"
 )
 
 // doubts returns Report.Doubts. The headline has only the first, so causes come before their effects.
@@ -74,9 +75,8 @@ func (g *leaseGaps) tooLong(ttl time.Duration) bool {
 	return g.longest > 0 && g.longest == g.total || g.longest > max(g.total/2, phaseTTLs*ttl)
 }
 
-// slack returns the tolerance for late operations and signals. It allows for three of the longest
-// delays, because up to three goroutines run between a timer and the record.
-func (r *run) slack() time.Duration { return max(check.UsualSlack, 3*r.stalls.Worst()) }
+// slack returns the tolerance for late operations and signals.
+func (r *run) slack() time.Duration { return max(check.UsualSlack, stall.Allowance(r.stalls.Worst())) }
 
 // delayed reports whether healthy nodes may have missed their timeout recently. A request through a proxy and
 // its answer wake about six goroutines, and each may be late.

@@ -20,8 +20,8 @@ import (
 // With permits or shared leases, sections may overlap if each can be given a lease of its own, and
 // these leases admit each other: no two have the same permit, and none is shared if one has permit 0,
 // which is the plain lock. A section can be given any lease that its client had acquired and not
-// released when the section began, unless the lease had ended more than a second before. If several
-// goroutines have one client name, Verify assumes the assignment that excuses them.
+// released when the section began, unless the lease had ended more than a second before, not counting
+// stalls. If several goroutines have one client name, Verify assumes the assignment that excuses them.
 func (r *Recorder) Section(client, key string) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,6 +58,10 @@ func (r *Recorder) inSection() bool {
 // It says when, which clients, and after which faults, and names the seed of [StartNemesis]. The test
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
 // been recorded so far.
+//
+// The time in which the test's process has stalled, as on a busy CI runner, does not count against a section, and
+// the Slack grows to three times the longest stall. Stalls are measured from the first call of [Recorder.Trace].
+// Sections that overlap fail the test even after a stall, and the message then names the stall.
 //
 // If two clients that got in each other's way have different values of Config.KeyPrefix or different nodes,
 // the message names that difference, and no invariant.
@@ -100,6 +104,9 @@ func (r *Recorder) program() check.Program {
 	p := check.Program{History: r.historyLocked(), Sections: slices.Clone(r.sections), FirstTTL: r.firstTTL}
 	isObserved := func(client string) bool { return !r.isUnobservedLocked(client) }
 	p.Asked, p.IsUnobserved = r.asked, len(r.traced) > 0 && !slices.ContainsFunc(r.traced, isObserved)
+	if r.stalls != nil {
+		p.Stalls = r.stalls.Stalls()
+	}
 	if r.seed != 0 {
 		p.Seed = describeSeed(r.seed)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/chaos/internal/stall"
 )
 
 // A Program is what was recorded in the test of a program.
@@ -20,6 +21,7 @@ type Program struct {
 	FirstTTL time.Duration // of the first lease
 	Seed     string        // says how to repeat the faults of a nemesis; "" without one
 	Asked    []history.Row // the kinds of faults that the nemesis had to choose from
+	Stalls   []stall.Stall // of the test's process, in order
 
 	// IsUnobserved is set if nothing shows whether the clients use the nodes of the faults.
 	IsUnobserved bool
@@ -37,7 +39,7 @@ func (p Program) Verify() (message string, ok bool) {
 		failures = []string{"nothing was tested, because " + v.whyNoneMet()}
 	}
 	if len(failures) > 0 {
-		return v.message(failures), false
+		return v.message(append(failures, v.stalls.describe()...)), false
 	}
 	return v.success(p), true
 }
@@ -72,7 +74,7 @@ type section struct {
 	leases []*lease
 }
 
-// verifySlack is how late the goroutines of a test may run.
+// verifySlack is how late the goroutines of a test may run, apart from the stalls that were measured.
 const verifySlack = time.Second
 
 // A verifier judges a Program.
@@ -81,6 +83,7 @@ type verifier struct {
 	sections []section
 	seed     string
 	firstTTL time.Duration
+	stalls   stalls
 	met      map[history.Row]int         // faults that have met an operation
 	attempts map[clientKey][]*history.Op // acquisitions with any outcome, sorted by End
 	grants   map[clientKey][]*history.Op // the successful ones
@@ -96,13 +99,13 @@ func newVerifier(p Program) *verifier {
 	v := &verifier{
 		attempts: make(map[clientKey][]*history.Op), grants: make(map[clientKey][]*history.Op), lasting: make(map[clientKey][]*lease),
 	}
-	v.seed, v.firstTTL = p.Seed, p.FirstTTL
+	v.seed, v.firstTTL, v.stalls = p.Seed, p.FirstTTL, p.Stalls
 	for _, s := range p.Sections {
 		v.sections = append(v.sections, section{Section: s})
 	}
 	h := p.History
 	slices.SortStableFunc(h.Ops, func(a, b history.Op) int { return cmp.Compare(a.End, b.End) })
-	limits := history.Limits{Slack: verifySlack}
+	limits := history.Limits{Slack: max(verifySlack, stall.Allowance(v.stalls.longest()))}
 	for i := range h.Ops {
 		o := &h.Ops[i]
 		if o.Kind != history.OpAcquire {
@@ -171,14 +174,19 @@ func (v *verifier) isUnprotected(s section) bool {
 	if grants := v.grants[clientKey{s.Client, s.Key}]; l == nil && len(grants) > 0 {
 		l = v.leases[grants[0].Token] // granted after the start
 	}
-	for l != nil && l.graceEnd()+verifySlack < end { // further leases may follow without a long gap
-		next := v.lastLease(s, l.graceEnd()+verifySlack)
+	for l != nil && v.mustStopBy(l) < end { // further leases may follow without a long gap
+		next := v.lastLease(s, v.mustStopBy(l))
 		if next == nil || next.end() <= l.end() {
 			return true
 		}
 		l = next
 	}
 	return false
+}
+
+// mustStopBy returns the latest time at which the work under l may end.
+func (v *verifier) mustStopBy(l *lease) time.Duration {
+	return v.stalls.afterRunning(l.end(), l.graceEnd()-l.end()+verifySlack)
 }
 
 // hasLeases reports whether the client of s ever acquired its key.

@@ -22,7 +22,7 @@ func (v *verifier) assignLeases() {
 			s.leases = append(s.leases, v.leases[grants[seen[id]].Token])
 		}
 		s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool {
-			return l.releasedBefore(s.Start) || l.end()+verifySlack < s.Start
+			return l.releasedBefore(s.Start) || v.stalls.afterRunning(l.end(), verifySlack) < s.Start
 		})
 		held[id] = s.leases
 	}

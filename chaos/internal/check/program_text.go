@@ -83,6 +83,8 @@ func (v *verifier) describeSection(s section) string {
 		return fmt.Sprintf("%s, but released its lease at %v", text, phrase.Time(l.end()))
 	case l.detached():
 		return fmt.Sprintf("%s, but detached its lease at %v", text, phrase.Time(l.end()))
+	case v.stalls.during(l.end(), l.graceEnd()) && min(s.End, v.h.Elapsed) <= v.mustStopBy(l):
+		return fmt.Sprintf("%s, but its lease ended at %v, and a stall took its time to stop", text, phrase.Time(l.end()))
 	case len(l.extensions) == 0:
 		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it", text, phrase.Time(l.end()))
 	default:

@@ -1,5 +1,5 @@
-// Package stall measures how late goroutines run on this machine. The checks of a run allow for that
-// delay, because it is not the library's fault.
+// Package stall measures how late goroutines run on this machine. The checks allow for that delay,
+// because neither the library nor the program under test is to blame for it.
 package stall
 
 import (
@@ -61,3 +61,7 @@ func (m *Meter) Recent() time.Duration { return time.Duration(m.recent.Load()) }
 
 // Reset restarts the measurement of Recent.
 func (m *Meter) Reset() { m.recent.Store(0) }
+
+// Allowance returns how late an event may be recorded if a goroutine can be late by worst. Up to three
+// goroutines run between a timer and the record.
+func Allowance(worst time.Duration) time.Duration { return 3 * worst }
