@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
@@ -23,7 +24,8 @@ import (
 // Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one
 // fault at the moment that matters. Then it injects random faults while clients compete for locks, heals
 // them, lets the clients continue for a few seconds, and checks the history. It takes Options.Duration
-// plus about fifteen TTLs and fifteen seconds, and waits for the restart guard of new nodes.
+// plus about fifteen TTLs and fifteen seconds, and waits for the restart guard of new nodes. If the clients
+// got too few leases during the faults, as on a busy machine, the faults go on for up to another Duration.
 //
 // Unless o names nodes, scenarios or faults, it tests three deployments: see Report.Others.
 //
@@ -114,13 +116,15 @@ type run struct {
 	archive archive
 	before  map[string]int // connections to each node before the clients start
 	version map[string]string
-	plan    []Planned
 	live    liveCheck
 	stalls  *stall.Meter
 	checked serverCheck
 	earlier int // violations that the scenarios have found
 	gaps    leaseGaps
 	auditor auditor
+
+	rotation keyRotation
+	overtime time.Duration // how long faults went on after the planned ones
 
 	recorder    *Recorder
 	lastFailure atomic.Pointer[error] // see lastError; client processes do not set it
@@ -141,7 +145,6 @@ func newRun(o Options, lockerConfig distlock.Config) (*run, error) {
 		world:   &runWorld{Cluster: c, prefix: o.prefix(), clients: newClients(&o, c, shared)},
 		auditor: auditor{cluster: c, recorder: recorder, cfg: lockerConfig},
 		archive: archive{limits: o.limits(lockerConfig)},
-		plan:    lightPace.plan(o.Seed, o.kinds(), o.Nodes, o.Clients, o.TTL, o.Duration),
 	}
 	shared.Config.OnError = func(err error) { r.lastFailure.Store(&err) }
 	shared.Resources.Auditor, shared.ClocksDiffer = r.auditor.audit, o.clocksDiffer
@@ -170,9 +173,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	}
 	r.gaps.leases = r.acquired()
 	defer r.letClocksDrift()()
-	done := make(chan error, 1)
-	go func() { done <- r.nemesis.Run(ctx, r.plan, r.world, r.recorder) }() // observeFaults waits for it
-	if err = r.observeFaults(done); err == nil {
+	if err = r.injectFaults(ctx); err == nil {
 		r.awaitProgress(ctx)
 		err = r.pingServers(ctx)
 	}
@@ -228,11 +229,35 @@ func (r *run) acquiredSince(since time.Duration) map[string]bool {
 	return keys
 }
 
-// observeFaults reports progress and rotates keys until the nemesis is done.
-func (r *run) observeFaults(done <-chan error) error {
+// injectFaults injects faults for Options.Duration. If the clients have got too few leases meanwhile, as on a
+// busy machine, it goes on with short plans for about another Options.Duration at most.
+func (r *run) injectFaults(ctx context.Context) error {
+	const extraTTLs = 5 // the length of a further plan
+	err := r.runPlan(ctx, r.o.Seed, r.o.Duration)
+	seeds, began := rand.New(rand.NewPCG(r.o.Seed, 0)), r.recorder.Now()
+	for left := r.o.Duration; left > 0 && err == nil && ctx.Err() == nil && r.lacksLeases(); {
+		length := min(left, extraTTLs*r.o.TTL)
+		err = r.runPlan(ctx, seeds.Uint64(), length)
+		r.overtime = r.recorder.Now() - began
+		left = min(left-length, r.o.Duration-r.overtime) // a plan may take more or less time than its length
+	}
+	return err
+}
+
+// lacksLeases reports whether the run has had faults, but too few leases during them to be conclusive.
+func (r *run) lacksLeases() bool {
+	leases := r.archive.counts[check.FaultLeases]
+	r.recorder.Amend(func(h *history.History) { leases += check.LeasesDuringFaults(h) })
+	return r.nemesis.Injected() > 0 && leases < r.o.wantedLeases()
+}
+
+// runPlan injects and heals the faults of one plan. Meanwhile it reports progress and rotates keys.
+func (r *run) runPlan(ctx context.Context, seed uint64, length time.Duration) error {
+	plan := lightPace.plan(seed, r.o.kinds(), r.o.Nodes, r.o.Clients, r.o.TTL, length)
+	done := make(chan error, 1)
+	go func() { done <- r.nemesis.Run(ctx, plan, r.world, r.recorder) }() // the loop waits for it
 	tick := time.NewTicker(observeEvery)
 	defer tick.Stop()
-	var rotation keyRotation
 	for {
 		select {
 		case err := <-done:
@@ -240,7 +265,7 @@ func (r *run) observeFaults(done <-chan error) error {
 		case <-tick.C:
 			r.observe("faults", r.violations())
 			r.gaps.sample(r.acquired(), observeEvery)
-			rotation.rotate(r)
+			r.rotation.rotate(r)
 		}
 	}
 }
@@ -250,8 +275,7 @@ const observeEvery = 200 * time.Millisecond
 
 // awaitProgress waits until each key has been acquired after the last fault was healed, or until
 // LiveWithin has passed. If threads run so late that healthy nodes may miss their timeouts, it
-// extends LiveWithin, usually up to maxSettleTime. On such a machine it also continues, for at most
-// another Options.Duration, until Options.wantedLeases have been recorded.
+// extends LiveWithin, usually up to maxSettleTime.
 func (r *run) awaitProgress(ctx context.Context) {
 	recorder, limits := r.recorder, &r.archive.limits
 	r.stalls.Reset() // the faults themselves keep a machine busy
@@ -267,7 +291,7 @@ func (r *run) awaitProgress(ctx context.Context) {
 			limits.LiveWithin = max(limits.LiveWithin, since)
 		}
 		switch {
-		case live && since >= r.o.TTL*2 && (since >= r.o.Duration || r.acquired() >= r.o.wantedLeases()):
+		case live && since >= r.o.TTL*2:
 			return
 		case live:
 		case since > longest && r.slack() > check.UsualSlack:

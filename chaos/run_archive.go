@@ -106,6 +106,7 @@ func (a *archive) add(h *history.History) history.Verdict {
 	for what, n := range Counts(&ops) {
 		a.counts[what] += n
 	}
+	a.counts[check.FaultLeases] += check.LeasesDuringFaults(h)
 	return v
 }
 

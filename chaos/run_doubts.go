@@ -29,12 +29,13 @@ func (r *run) doubts() []string {
 		}
 		all = append(all, text)
 	}
-	if leases, wanted := r.archive.counts["acquired"], r.o.wantedLeases(); leases < wanted {
-		all = append(all, fmt.Sprintf("The run needs %d leases, and had %d: use a longer duration or an idle machine",
+	leases, wanted := r.archive.counts[check.FaultLeases], r.o.wantedLeases()
+	if leases < wanted && r.nemesis.Injected() > 0 { // without a fault, the report names that as the cause
+		all = append(all, fmt.Sprintf("The run needs %d leases, and had %d during its faults: use a longer duration or an idle machine",
 			wanted, leases))
 	}
 	late := r.nemesis.late.Load()
-	overran := r.gaps.total > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs
+	overran := r.gaps.total-r.overtime > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs
 	if late > int64(r.nemesis.Injected())/2 || late > 0 && overran {
 		all = append(all, "The run skipped "+phrase.Plural(int(late), "fault")+
 			" because earlier ones took too long, as on a busy machine or a database with many keys")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
@@ -35,8 +36,8 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 		{"skipped 6 faults", func(r *run) { r.nemesis.late.Store(6) }},
 		{"skipped 1 fault", func(r *run) { r.nemesis.late.Store(1); r.gaps.total = time.Hour }},
 		{"too busy", func(r *run) { r.archive.limits.LiveWithin = 0 }},
-		{"needs 500 leases, and had 210", func(r *run) { r.o.Clients, r.archive.counts["acquired"] = 6, 210 }},
-		{"needs 100 leases, and had 99", func(r *run) { r.o.Duration, r.archive.counts["acquired"] = 3*time.Second, 99 }},
+		{"needs 500 leases, and had 210", func(r *run) { r.o.Clients, r.archive.counts[check.FaultLeases] = 6, 210 }},
+		{"needs 100 leases, and had 99", func(r *run) { r.o.Duration, r.archive.counts[check.FaultLeases] = 3*time.Second, 99 }},
 		{"no competitor", func(r *run) { r.o.Clients = 1 }},
 		{"never injected: crash$", func(r *run) {
 			r.o.Kinds, r.archive.counts["fault slow"] = []Kind{{Row: history.NodeCrash}, {Row: history.SlowNode}}, 1
@@ -46,7 +47,7 @@ func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {
 	} {
 		r := &run{o: Options{TTL: time.Second, Duration: time.Minute}, world: &runWorld{Cluster: &Cluster{}}}
 		r.nemesis.injected, r.archive.limits.LiveWithin = 10, time.Second
-		r.archive.counts = map[string]int{"acquired": 500}
+		r.archive.counts = map[string]int{"acquired": 1000, check.FaultLeases: 500}
 		r.archive.hasMetFault = true
 		c.change(r)
 		require.Regexp(t, c.want, strings.Join(r.doubts(), ". "))

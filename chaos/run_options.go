@@ -27,7 +27,7 @@ type Options struct {
 	// repeats runs exactly.
 	Seed uint64
 
-	Duration time.Duration // how long faults are injected; default 25 s
+	Duration time.Duration // how long faults are injected, or up to twice that to get enough leases; default 25 s
 	Nodes    int           // default 5, and also 1 and 4 in runs of their own; ignored with existing servers
 	Clients  int           // default 6; in half of them several workers share a Locker
 	Keys     int           // of plain locks, default 12; permits, readers, Once and Lead have one more each
@@ -193,8 +193,8 @@ func (o *Options) choosesNothing() bool {
 	return o.Nodes == 0 && !o.hasServers() && len(o.Scenarios) == 0 && o.Kinds == nil
 }
 
-// wantedLeases returns how many leases a run needs to be conclusive. That is a quarter of what a quiet machine
-// gets, within bounds.
+// wantedLeases returns how many leases a run needs during its faults to be conclusive. That is a quarter of
+// what a quiet machine gets, within bounds.
 func (o *Options) wantedLeases() int {
 	const perClientAndTTL, least, most = 2.5, 100, 500
 	return min(max(int(perClientAndTTL*float64(o.Clients)*float64(o.Duration)/float64(o.TTL)), least), most)

@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,7 @@ import (
 	"github.com/lilith/distlock/chaos/internal/client"
 	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/internal/stall"
+	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/chaos/report"
 )
@@ -29,6 +31,43 @@ func TestAScenarioIsLeftUntilItHasEndedOnEveryDeployment(t *testing.T) {
 		count.end(scenario.Result{Scenario: report.Scenario{Name: step.ends}})
 		left, _ := count.get()
 		require.Equal(t, step.left, left)
+	}
+}
+
+// An idleFault does nothing, and needs no node.
+type idleFault struct{ Slow }
+
+func (idleFault) Inject(context.Context, World) (func(context.Context) error, error) {
+	return nothing, nil
+}
+
+func TestARunThatLacksLeasesGoesOnWithFaults(t *testing.T) {
+	t.Parallel()
+	const duration = 20 * time.Second
+	kind := Kind{Row: history.SlowNode, New: func(*rand.Rand, int, int, time.Duration) Fault { return idleFault{} }}
+	for _, tc := range []struct {
+		leaseEvery           time.Duration
+		goesOn, isConclusive bool
+	}{{50 * time.Millisecond, false, true}, {250 * time.Millisecond, true, true}, {time.Second, true, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &run{
+				o:     Options{Seed: 1, Nodes: 3, Clients: 2, TTL: time.Second, Duration: duration, Kinds: []Kind{kind}, epoch: time.Hour},
+				began: time.Now(), recorder: NewRecorder(), world: &runWorld{Cluster: &Cluster{}},
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go func() {
+				for wait.For(ctx, tc.leaseEvery) {
+					r.recorder.Op(history.Op{Kind: history.OpAcquire, Outcome: history.Done, End: r.recorder.Now()})
+				}
+			}()
+			require.NoError(t, r.injectFaults(ctx))
+			h := r.recorder.History()
+			require.Equal(t, tc.goesOn, h.Injections[len(h.Injections)-1].Start > duration, tc)
+			require.Less(t, h.Elapsed, 2*duration+2*r.o.TTL, tc)
+			time.Sleep(5 * duration) // these leases do not count
+			require.Equal(t, tc.isConclusive, !r.lacksLeases(), tc)
+		})
 	}
 }
 

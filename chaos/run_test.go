@@ -56,6 +56,11 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	require.Greater(t, report.Counts["faults"], 5)
 	require.Positive(t, report.Counts["acquired"])
 	require.Positive(t, report.History.Healed)
+	require.Contains(t, report.Counts, "leases during faults")
+	inCalm := slices.DeleteFunc(slices.Clone(report.History.Ops), func(o history.Op) bool {
+		return o.Kind != history.OpAcquire || o.Outcome != history.Done || o.End <= report.History.Healed
+	})
+	require.LessOrEqual(t, report.Counts["leases during faults"], report.Counts["acquired"]-len(inCalm))
 	require.Positive(t, report.History.Settled)
 	require.NotEmpty(t, report.Latency)
 	require.NotEmpty(t, report.Version["go"])

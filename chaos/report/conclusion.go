@@ -22,7 +22,7 @@ const (
 // Conclusion judges the library. A run without violations is [Inconclusive] if it ended early, if it
 // had fewer than ten leases or no fault, if a scenario missed its timing, if a setting of the servers is
 // unsafe, or if it has warnings in Doubts, as it does with too few leases for its duration.
-// The same goes for each of Others.
+// Only the leases during the faults count. The same goes for each of Others.
 // With OnlyScenarios, leases and faults are not counted; instead, each scenario must have run.
 //
 // Safe does not mean that leases never overlapped: Verdict and Scenarios have the harm that only a
@@ -67,8 +67,7 @@ func (r *Report) whyInconclusive() []string {
 
 // ownDoubts is whyInconclusive without Others.
 func (r *Report) ownDoubts() []string {
-	leases := r.count("acquired")
-	if leases == 0 && !r.OnlyScenarios {
+	if r.count("acquired") == 0 && !r.OnlyScenarios {
 		switch {
 		case len(r.Scenarios) == 0:
 			return []string{"No lease was acquired"}
@@ -86,11 +85,12 @@ func (r *Report) ownDoubts() []string {
 		all = append(all, "The run ended early")
 	}
 	all = slices.Concat(all, r.Doubts, r.missedScenarios())
-	if !r.OnlyScenarios && r.count("faults") == 0 {
+	switch {
+	case r.OnlyScenarios:
+	case r.count("faults") == 0:
 		all = append(all, "No fault was injected")
-	}
-	if !r.OnlyScenarios && leases < r.neededLeases() && len(r.Doubts) == 0 {
-		all = append(all, "The run had only "+phrase.Plural(leases, "lease"))
+	case r.leases() < r.neededLeases() && len(r.Doubts) == 0:
+		all = append(all, "The run had only "+phrase.Plural(r.leases(), "lease")+" during its faults")
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"io"
 	"strings"
 	"testing"
 
@@ -58,4 +59,21 @@ func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 		require.Contains(t, head, want)
 	}
 	require.Regexp(t, `(?s)evicts.*n0, n2.*forgets.*n1`, section(t, page, "check"))
+}
+
+func TestOnlyLeasesDuringFaultsAreClaimedAndMakeARunConclusive(t *testing.T) {
+	r := &report.Report{
+		Layer: "embedded", Nodes: []string{"node-1"}, NeededLeases: 500,
+		Counts: map[string]int{"ops": 2000, "acquired": 504, "leases during faults": 155, "faults": 20},
+	}
+	require.Equal(t, report.Inconclusive, r.Conclusion())
+	require.Contains(t, r.Summary(), "(155 leases, 20 faults")
+	for _, write := range []func(io.Writer) error{r.WriteText, r.WriteHTML} {
+		var out strings.Builder
+		require.NoError(t, write(&out))
+		require.Contains(t, out.String(), "155 leases during 20 faults")
+		require.NotRegexp(t, `504 leases|operations during`, out.String())
+	}
+	r.Counts["leases during faults"] = 500
+	require.Equal(t, report.Safe, r.Conclusion())
 }

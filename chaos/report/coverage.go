@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/internal/phrase"
 )
@@ -155,8 +156,14 @@ func (r *Report) count(name string) int {
 	return n
 }
 
-// leases returns the number of leases. One that has moved is acquired twice.
-func (r *Report) leases() int { return r.count("acquired") - r.count("resumed") }
+// leases returns the number of leases during the random faults. The report of an earlier version lacks that count,
+// so all its leases are taken. One that has moved was acquired twice.
+func (r *Report) leases() int {
+	if n, ok := r.Counts[check.FaultLeases]; ok {
+		return n
+	}
+	return r.count("acquired") - r.count("resumed")
+}
 
 // matrix returns the report's matrix, or an empty one.
 func (r *Report) matrix() *history.Matrix {

@@ -206,8 +206,9 @@ func (r *Report) pageLimits() (can, cannot []string) {
 		can = append(can, "Each scenario that ran injected one fault at a critical moment, with the settings above.")
 	}
 	if !r.OnlyScenarios {
-		can = append(can, fmt.Sprintf("%s during %s were checked against the invariants of the library.",
-			phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.count("faults"), "random fault")))
+		can = append(can, fmt.Sprintf("%s were checked against the invariants of the library. The clients got %s during %s.",
+			phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.leases(), "lease"),
+			phrase.Plural(r.count("faults"), "random fault")))
 	}
 	cannot = []string{"That the library has no bugs. A run without violations proves nothing about what it did not reach."}
 	switch r.Layer {

@@ -58,7 +58,10 @@ type Report struct {
 	// Once, or "locks" too. It is "" if the persistence of a server is not known, or if only a replica lacks it.
 	RestartLoses string `json:"restartLoses,omitempty"`
 
-	NeededLeases int `json:"neededLeases,omitempty"` // under random faults; with fewer, the run is inconclusive
+	// NeededLeases is the least Counts["leases during faults"] of a conclusive run. That count has the leases that
+	// were granted between the start of the first random fault and the end of the last. Counts["acquired"] also has
+	// those before and after.
+	NeededLeases int `json:"neededLeases,omitempty"`
 
 	ClocksDiffer bool `json:"clocksDiffer,omitempty"` // those of the clients, during the random faults
 

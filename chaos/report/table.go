@@ -74,9 +74,9 @@ func (r *Report) randomRow() row {
 	case r.overlappedAfterRestart():
 		s.Outcome = NeedsSetting
 		s.Remedy = r.againstRestart(r.server().Kind())
-	case leases == 0 || faults == 0:
+	case r.count("acquired") == 0 || faults == 0:
 		s.Outcome, s.Result = NotRun, "nothing was tested"
-	case r.count("acquired") < r.neededLeases():
+	case leases < r.neededLeases():
 		s.Outcome, s.Derailed, s.Result = NotRun, true, fmt.Sprintf("too few leases: the run needs %d", r.neededLeases())
 	case s.Result != "":
 		s.Outcome, s.Remedy = NeedsFencing, phrase.UseFencing

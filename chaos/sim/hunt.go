@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 )
 
 // A Hunt is a search for violations in consecutive seeds.
@@ -43,6 +44,9 @@ type Totals struct {
 	Refused        int `json:"refused,omitempty"`
 	JudgedRefusals int `json:"judgedRefusals,omitempty"`
 	Undecided      int `json:"undecided,omitempty"`
+
+	// LeasesDuringFaults counts the leases between the start of a run's first fault and the end of its last.
+	LeasesDuringFaults int `json:"leasesDuringFaults,omitempty"`
 }
 
 // Add adds the result of one run.
@@ -70,6 +74,7 @@ func (t *Totals) Add(r *Result) {
 			t.Permits += min(o.Permit, 1)
 		}
 	}
+	t.LeasesDuringFaults += check.LeasesDuringFaults(r.History)
 	t.Refused += chaos.Counts(r.History)["refused"]
 	t.JudgedRefusals += r.Verdict.JudgedRefusals
 	t.Undecided += r.Verdict.Undecided
@@ -85,6 +90,7 @@ func (t *Totals) Merge(other *Totals) {
 	t.Faults += other.Faults
 	t.Ops += other.Ops
 	t.Acquired += other.Acquired
+	t.LeasesDuringFaults += other.LeasesDuringFaults
 	t.Shared += other.Shared
 	t.Permits += other.Permits
 	t.HandOvers += other.HandOvers

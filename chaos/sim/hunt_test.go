@@ -165,3 +165,21 @@ func TestASimulationRecordsItsFaultsAsTheyHappened(t *testing.T) {
 		require.Equal(t, step, in.End-in.Start, in.Fault)
 	}
 }
+
+func TestTheReportsOfASimulationClaimOnlyTheLeasesDuringItsFaults(t *testing.T) {
+	h := &history.History{Injections: []history.Injection{
+		{Row: history.SlowNode, Start: 2, End: 3},
+		{Row: history.SlowNode, Start: 4, End: 5},
+		{Row: history.SlowNode, Start: 7, End: 8, Err: "failed"},
+	}}
+	for at := range time.Duration(20) {
+		h.Ops = append(h.Ops, history.Op{Kind: history.OpAcquire, Outcome: history.Done, Start: at, End: at, Resumed: at == 4})
+	}
+	result := &sim.Result{History: h}
+	require.Regexp(t, `^Inconclusive.*\(3 leases, 2 faults`, result.Report().Summary())
+	var one, both sim.Totals
+	one.Add(result)
+	both.Merge(&one)
+	both.Merge(&one)
+	require.Regexp(t, `^Inconclusive.*\(6 leases, 4 faults`, sim.Hunt{}.Report(&both).Summary())
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/internal/invariant"
 	"github.com/lilith/distlock/chaos/report"
 )
@@ -29,6 +30,7 @@ func unchecked(isSharing bool) map[string]string {
 // Report returns a report of the totals of a hunt without violations. It has no history.
 func (h Hunt) Report(t *Totals) *report.Report {
 	counts := map[string]int{"ops": t.Ops, "acquired": t.Acquired, "faults": t.Faults, "refused": t.Refused}
+	counts[check.FaultLeases] = t.LeasesDuringFaults
 	for row, n := range t.ByRow {
 		counts["fault "+row] = n
 	}
@@ -62,6 +64,7 @@ func (r *Result) Report() *report.Report {
 		Latency: chaos.Latencies(r.History), History: r.History, Unreached: unreachableFaults(),
 		Asked: history.Rows(), Unchecked: unchecked(c.sharing()),
 	}
+	report.Counts[check.FaultLeases] = check.LeasesDuringFaults(r.History)
 	if c.Library.NoFencing {
 		report.Unchecked[invariant.RisingTokens], report.Unchecked[invariant.NoStaleWrite] = "NoFencing is set", "NoFencing is set"
 	}

@@ -73,3 +73,25 @@ func countName(o *history.Op) string {
 		return ""
 	}
 }
+
+// FaultLeases is the name of the result of [LeasesDuringFaults] in the counts of a report.
+const FaultLeases = "leases during faults"
+
+// LeasesDuringFaults returns the number of leases that were granted between the start of the first fault and the
+// end of the last. A lease that has moved to another handle counts once.
+func LeasesDuringFaults(h *history.History) int {
+	from, to := Forever, -Forever
+	for i := range h.Injections {
+		if in := &h.Injections[i]; in.Err == "" {
+			from, to = min(from, in.Start), max(to, in.End)
+		}
+	}
+	n := 0
+	for i := range h.Ops {
+		o := &h.Ops[i]
+		if o.Kind == history.OpAcquire && o.Outcome == history.Done && !o.Resumed && from <= o.End && o.End <= to {
+			n++
+		}
+	}
+	return n
+}

@@ -204,7 +204,7 @@ func sumOf(shares []share) *sim.Totals {
 
 func totalLine(t *sim.Totals, of int, took time.Duration) string {
 	return fmt.Sprintf("%.0fs  %d of %d seeds  %.1f simulated days  %d faults  %d leases  %d overlaps after broken assumptions, %d stale writes refused",
-		took.Seconds(), t.Runs, of, t.Virtual.Hours()/24, t.Faults, t.Acquired, t.Overlaps, t.StaleWrites)
+		took.Seconds(), t.Runs, of, t.Virtual.Hours()/24, t.Faults, t.LeasesDuringFaults, t.Overlaps, t.StaleWrites)
 }
 
 // simulateOne runs one seed. If it has a violation, it searches for a smaller plan of faults with a
