@@ -81,12 +81,14 @@ func (c *Cluster) Prefix() string { return c.prefix }
 //	locker, err := single.New(cluster.Dial()[0], cfg) // one node
 //
 // [Cluster.Close] closes the clients; they may be closed earlier.
-func (c *Cluster) Dial() []redis.UniversalClient {
+func (c *Cluster) Dial() []redis.UniversalClient { return c.dial(redis.NewClient) }
+
+func (c *Cluster) dial(newClient func(*redis.Options) *redis.Client) []redis.UniversalClient {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clients := make([]redis.UniversalClient, len(c.nodes))
 	for i := range c.nodes {
-		client := redis.NewClient(c.options(i))
+		client := newClient(c.options(i))
 		c.clients = append(c.clients, client)
 		clients[i] = client
 	}

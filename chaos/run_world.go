@@ -35,7 +35,8 @@ func newClients(o *Options, c *Cluster, s *client.Shared) []client.Client {
 		if o.Processes {
 			clients[i] = client.NewProcess(s, i, c.URLs(), c.CA())
 		} else {
-			clients[i] = client.NewLocal(s, i, func() server.Clients { return server.ClientsOf(c.Dial(), o.locker) })
+			dial := func() server.Clients { return server.ClientsOf(c.dial(server.NewClient), o.locker) }
+			clients[i] = client.NewLocal(s, i, dial)
 		}
 	}
 	return clients

@@ -68,6 +68,15 @@ func TestChaosWarnsBeforeItUsesExistingServers(t *testing.T) {
 	require.Contains(t, stdout, "FLUSHALL destroys ALL data")
 }
 
+func TestChaosWarnsBeforeALargeRun(t *testing.T) {
+	t.Parallel()
+	unplayable := args("chaos", "--report", "", "--scenario", "twice") // so that no node is started
+	_, stdout, _ := inProcess(args(unplayable, "--nodes", "64")...)
+	require.Regexp(t, `large run: 6 clients on 64 nodes .* MB of memory`, stdout)
+	_, stdout, _ = inProcess(args(unplayable, "--nodes", "9")...)
+	require.Empty(t, stdout)
+}
+
 func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 	code, stdout, stderr := inProcess("chaos", "--help")
 	require.Zero(t, code, stderr)

@@ -61,6 +61,14 @@ func (s *clientSet) Close() {
 	}
 }
 
+// NewClient returns a client for a run, after it has set small buffers in o. By default, go-redis takes 64 KiB for a
+// connection, and 256 KiB for one that carries pipelines. A run on many nodes opens thousands, for short messages.
+func NewClient(o *redis.Options) *redis.Client {
+	const size = 4 << 10
+	o.ReadBufferSize, o.WriteBufferSize, o.PipelineReadBufferSize, o.PipelineWriteBufferSize = size, size, size, size
+	return redis.NewClient(o)
+}
+
 // A Login says how a client reaches a node without TLS.
 type Login struct {
 	Addr, Username, Password string
@@ -75,17 +83,16 @@ func NewDialer(newLocker LockerFunc) Dialer {
 	return func(logins []Login) Clients {
 		clients := make([]redis.UniversalClient, len(logins))
 		for i, l := range logins {
-			clients[i] = redis.NewClient(&redis.Options{
-				Addr: l.Addr, Username: l.Username, Password: l.Password, DB: l.DB,
-				DisableIdentity: true, ReadBufferSize: 4096, WriteBufferSize: 4096,
+			clients[i] = NewClient(&redis.Options{
+				Addr: l.Addr, Username: l.Username, Password: l.Password, DB: l.DB, DisableIdentity: true,
 			})
 		}
 		return ClientsOf(clients, newLocker)
 	}
 }
 
-// DialURLs returns a client with default settings for each URL of a cluster, for use in another
-// process. ca is Cluster.CA.
+// DialURLs returns a client for each URL of a cluster, for use in another process.
+// ca is Cluster.CA.
 func DialURLs(urls []string, ca []byte) (Clients, error) {
 	var roots *x509.CertPool
 	if ca != nil {
@@ -105,7 +112,7 @@ func DialURLs(urls []string, ca []byte) (Clients, error) {
 			o.TLSConfig = Trust(roots)
 			o.TLSConfig.ServerName = name
 		}
-		clients[i] = redis.NewClient(o)
+		clients[i] = NewClient(o)
 	}
 	return ClientsOf(clients, NewLocker), nil
 }

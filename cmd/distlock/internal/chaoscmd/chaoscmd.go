@@ -78,6 +78,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 		}
 		warn(out, &o)
 	}
+	warnOfSize(out, &o)
 	display := progress.New(out, time.Now)
 	o.Observe = display.Show
 	words := glossary()
@@ -107,4 +108,24 @@ func warn(out io.Writer, o *chaos.Options) {
 	} else {
 		_, _ = fmt.Fprintln(out, "No other key, script or setting is touched.")
 	}
+}
+
+// warnOfSize says what a run on many nodes or with many clients costs. It only warns, because the cost depends on
+// the machine: the later the nodes answer, the more connections the clients open.
+func warnOfSize(out io.Writer, o *chaos.Options) {
+	const (
+		usualNodes, usualClients, most = 5, 6, 64 // as in chaos.Options
+		manyPairs                      = 100      // of a node and a client
+		megabytesPerPair               = 2
+	)
+	nodes, clients := cmp.Or(len(o.URLs), o.Nodes, usualNodes), cmp.Or(o.Clients, usualClients)
+	if o.Client != nil {
+		nodes = 1
+	}
+	if nodes*clients < manyPairs || max(nodes, clients) > most { // chaos.Run refuses the latter
+		return
+	}
+	_, _ = fmt.Fprintf(out, "This is a large run: %d clients on %d nodes open thousands of connections, and may need %d MB of memory.\n"+
+		"If the machine runs out of memory or is too slow for a verdict, use fewer nodes or clients.\n",
+		clients, nodes, nodes*clients*megabytesPerPair)
 }
