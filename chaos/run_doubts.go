@@ -31,8 +31,8 @@ func (r *run) doubts() []string {
 	}
 	leases, wanted := r.archive.counts[check.FaultLeases], r.o.wantedLeases()
 	if leases < wanted && r.nemesis.Injected() > 0 { // without a fault, the report names that as the cause
-		all = append(all, fmt.Sprintf("The run needs %d leases, and had %d during its faults: use a longer duration or an idle machine",
-			wanted, leases))
+		all = append(all, fmt.Sprintf(
+			"The run needs %d leases, and had %d during its faults: use a longer duration or an idle machine", wanted, leases))
 	}
 	late := r.nemesis.late.Load()
 	overran := r.gaps.total-r.overtime > 2*(r.o.Duration+2*r.o.TTL)+aimWithin // the last fault may last two TTLs

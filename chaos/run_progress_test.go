@@ -51,7 +51,9 @@ func TestARunThatLacksLeasesGoesOnWithFaults(t *testing.T) {
 	}{{50 * time.Millisecond, false, true}, {250 * time.Millisecond, true, true}, {time.Second, true, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			r := &run{
-				o:     Options{Seed: 1, Nodes: 3, Clients: 2, TTL: time.Second, Duration: duration, Kinds: []Kind{kind}, epoch: time.Hour},
+				o: Options{
+					Seed: 1, Nodes: 3, Clients: 2, TTL: time.Second, Duration: duration, Kinds: []Kind{kind}, epoch: time.Hour,
+				},
 				began: time.Now(), recorder: NewRecorder(), world: &runWorld{Cluster: &Cluster{}},
 			}
 			ctx, cancel := context.WithCancel(t.Context())

@@ -29,7 +29,9 @@ func TestAStallExcusesOnlyTheDelayThatItCanHaveCaused(t *testing.T) {
 		"a signal after the stall":          {stopped, nil, signal, ""},
 		"a release whose hook ran too late": {stopped, nil, []history.Op{released(3000 * ms)}, ""},
 		"a late signal without a stall":     {nil, nil, signal, "I10"},
-		"work that goes on":                 {stopped, work(20*ms, 4100*ms), nil, "(?s)ran without the lock.*use Do.*stalled 1 time"},
+		"work that goes on": {
+			stopped, work(20*ms, 4100*ms), nil, "(?s)ran without the lock.*use Do.*stalled 1 time",
+		},
 		"two stalls in a row": {
 			append([]stall.Stall{stopped[0]}, stall.Stall{Start: 3100 * ms, End: 5000 * ms}), work(20*ms, 5500*ms), nil, "",
 		},
@@ -37,7 +39,8 @@ func TestAStallExcusesOnlyTheDelayThatItCanHaveCaused(t *testing.T) {
 			[]stall.Stall{{Start: 5000 * ms, End: 9000 * ms}}, work(20*ms, 2000*ms), nil, "ran without the lock",
 		},
 		"an overlap after the stall": {
-			stopped, append(work(20*ms, 3050*ms), check.Section{Client: "c2", Key: "k", Start: 3020 * ms, End: 3030 * ms, Next: 2}),
+			stopped,
+			append(work(20*ms, 3050*ms), check.Section{Client: "c2", Key: "k", Start: 3020 * ms, End: 3030 * ms, Next: 2}),
 			[]history.Op{acquired("c2", "b", 3010*ms, 2)},
 			"(?s)overlap.*a stall took its time to stop.*from 50ms to 3s",
 		},

@@ -125,7 +125,7 @@ func warnOfSize(out io.Writer, o *chaos.Options) {
 	if nodes*clients < manyPairs || max(nodes, clients) > most { // chaos.Run refuses the latter
 		return
 	}
-	_, _ = fmt.Fprintf(out, "This is a large run: %d clients on %d nodes open thousands of connections, and may need %d MB of memory.\n"+
+	_, _ = fmt.Fprintf(out, "This is a large run: %d clients on %d nodes may need %d MB of memory for their connections.\n"+
 		"If the machine runs out of memory or is too slow for a verdict, use fewer nodes or clients.\n",
 		clients, nodes, nodes*clients*megabytesPerPair)
 }
