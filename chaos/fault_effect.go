@@ -38,7 +38,7 @@ func observed(ctx context.Context) *observation {
 	if o, ok := ctx.Value(observationKey{}).(*observation); ok {
 		return o
 	}
-	return &observation{recorder: NewRecorder(), patience: aimWithin}
+	return &observation{recorder: NewRecorder()}
 }
 
 // awaitTarget waits briefly until isThere finds the connection or the key that a fault needs on n, and reports

@@ -174,7 +174,7 @@ func (f CutReplies) Inject(ctx context.Context, w World) (func(context.Context) 
 
 // Deaden makes the open connections of a node half-open: both sides consider them established, but
 // no data passes. New connections work. Healing resets the half-open ones. If no connection is open,
-// the fault waits briefly for one: see [Inject].
+// [Inject] waits briefly for one.
 type Deaden struct{ Node int }
 
 // Row implements [Fault].
