@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -48,6 +49,7 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 		return nil, err
 	}
 	first := all[0]
+	defer runtime.KeepAlive(first.o.ballast())
 	if first.o.hasServers() {
 		if first.checked, err = first.o.checkServers(ctx, first.cfg); err != nil {
 			return first.earlyReport(stopReason(first.checked.findings, err)), err

@@ -219,6 +219,17 @@ func (o *Options) layer() string {
 	}
 }
 
+// ballast returns memory that a run keeps but never touches, so that the garbage collector runs less often. An
+// embedded node makes a Lua state for each script, and on a small heap, collecting those would halve the number
+// of leases. A run on many nodes has a large heap anyway. GOGC would do the same, but belongs to the program.
+func (o *Options) ballast() []byte {
+	const size, manyNodes = 64 << 20, 16
+	if o.layer() != "embedded" || o.Nodes >= manyNodes {
+		return nil
+	}
+	return make([]byte, size)
+}
+
 // prefix returns the prefix of the run's keys. On existing servers it is unique to the run: another run
 // with the same seed may be under way, or may have left keys.
 func (o *Options) prefix() string {
