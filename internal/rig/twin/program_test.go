@@ -216,6 +216,12 @@ func (g *generator) enqueue(lock string) step {
 	if g.below(3) == 0 {
 		return g.script(scripts.Enqueue, keys, []any{scripts.PassOn, pick(g, tokens...)}[:1+g.below(2)]...)
 	}
+	switch g.below(4) {
+	case 0: // Only one process waits for permits, because their places are rounded, and two could swap.
+		return g.script(scripts.Enqueue, keys, entries[0], int64(5e10), g.ttl(), scripts.TryIfNew, 0, pick(g, 2, 4, 1024))
+	case 1:
+		return g.script(scripts.Enqueue, keys, scripts.PassOn, pick(g, "permit:1:token", "permit:3:token", "permit:token"))
+	}
 	return g.script(scripts.Enqueue, keys, pick(g, entries...), pick[any](g, 0, "0", int64(1e10), "100000000000"), g.ttl())
 }
 

@@ -17,7 +17,10 @@ local function enter(queue, entry, waited, keep, began, limit)
   if began and math.abs(began - since) <= MAX_SKEW then
     since = tonumber(began)
   end
-  local score = limit and string.format('%.1f', since - since % MAX_LIMIT + limit - 0.5) or string.format('%.0f', since)
+  local score = string.format('%.0f', since)
+  if limit then -- see lib/queue.lua
+    score = string.format('%.0f', since - since % MAX_LIMIT + limit - 1) .. '.5'
+  end
   local added = redis.call('ZADD', queue, score, entry)
   if limit and (entries.limits[entry] or limit) < limit then
     added = 1
