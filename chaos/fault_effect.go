@@ -45,11 +45,11 @@ func observed(ctx context.Context) *observation {
 // whether it has. A call on a quorum returns with the majority, so its request to n may still be on its way.
 // Only the nodes of a Cluster are waited for, because an event of the simulation must not wait.
 func awaitTarget(ctx context.Context, n Node, isThere func() bool) bool {
-	const pause = 5 * time.Millisecond
+	pause := 5 * time.Millisecond // It doubles, because a search for a key scans the whole database.
 	o := observed(ctx)
 	_, isOfCluster := n.(*node)
-	for deadline := time.Now().Add(o.patience); !isThere(); {
-		if !isOfCluster || !time.Now().Before(deadline) || !wait.For(ctx, pause) {
+	for deadline := time.Now().Add(o.patience); !isThere(); pause *= 2 {
+		if !isOfCluster || !time.Now().Before(deadline) || !wait.For(ctx, min(pause, time.Until(deadline))) {
 			return false
 		}
 		if o.changed == nil { // otherwise the fault is already in effect on another node
