@@ -16,9 +16,9 @@ import (
 
 // An ownerSearch is what the failed attempts of a call have shown of other owners.
 type ownerSearch struct {
-	sawMajority bool                     // another owner has had a majority of the nodes during the call
-	suspects    owner.Suspects           // of the current attempt
-	since       map[string]clock.Instant // for each suspect of the previous attempt, the start of the first attempt that met it
+	hasFound bool                     // another owner has had the lock during the call
+	suspects owner.Suspects           // of the current attempt
+	since    map[string]clock.Instant // for each suspect of the previous attempt, the start of the first attempt that met it
 }
 
 // storeContext returns the context for a request of the current attempt.
@@ -50,14 +50,14 @@ func (s *ownerSearch) note(start clock.Instant) (staysSince clock.Instant) {
 
 // seekOwner completes the records of the current attempt with what it shows of an owner.
 func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt) {
-	a.owners.sawMajority = a.owners.sawMajority || f.cause == retry.Held
-	if !a.owners.sawMajority {
+	a.owners.hasFound = a.owners.hasFound || f.cause == retry.Held
+	if !a.owners.hasFound {
 		failed.SeeksOwner, failed.StaysSince = true, a.owners.note(failed.Start)
 	}
-	f.hasOwner = a.owners.sawMajority || failed.ShowsOwner(a.limit.NodeTimeout)
+	f.hasOwner = a.owners.hasFound || failed.ShowsOwner(a.limit.NodeTimeout)
 }
 
 // isUndecided reports whether the call must not skip its work after f, because nothing but a split vote was in its way.
 func (a *acquisition) isUndecided(f *failure) bool {
-	return a.skipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.sawMajority
+	return a.skipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.hasFound
 }

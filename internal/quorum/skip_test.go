@@ -3,6 +3,7 @@ package quorum_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -79,6 +80,9 @@ func TestRegionsThatStartTogetherSkipAJobOnlyIfOneRunsIt(t *testing.T) {
 						served, failed = served+runs, failed+int64(nodes)-runs-skips
 					}
 					t.Logf("%d runs and %d failed calls in %d rounds", served, failed, rounds)
+					if name == "healthy" && roundTrip < 10*time.Millisecond {
+						assert.Positive(t, served)
+					}
 				})
 			}
 		}
@@ -175,4 +179,59 @@ func TestTryDoSkipsForOwnersBesideAFailedMaster(t *testing.T) {
 			}
 		}
 	}
+}
+
+// besideAHiddenOwner returns a Locker that sees the owner of "k" on only the second node. The third is dead.
+func besideAHiddenOwner(t *testing.T) (*fixture, *distlock.Locker) {
+	r := newFixture(t, 3)
+	_, err := r.locker(distlock.Config{}).TryAcquire(background, "k")
+	require.NoError(t, err)
+	time.Sleep(time.Second) // for the node that was not awaited
+	r.servers[0].Do("FLUSHALL")
+	r.servers[2].Kill()
+	l := r.locker(distlock.Config{})
+	_, err = l.TryDo(background, "k", noWork) // Later calls know of the dead node.
+	require.NoError(t, err)
+	return r, l
+}
+
+func TestACrowdOfCallsSkipsForAnOwnerBesideADeadMaster(t *testing.T) {
+	for wait, limit := range map[time.Duration]time.Duration{
+		0: 1500 * time.Millisecond, 300 * time.Millisecond: 1800 * time.Millisecond,
+		2 * time.Second: 2500 * time.Millisecond, // The head has found the owner for all.
+	} {
+		redistest.RunVirtual(t, wait.String(), func(t *testing.T) {
+			_, l := besideAHiddenOwner(t)
+			began := time.Now()
+			_, skips := tryTogether(slices.Repeat([]*distlock.Locker{l}, 20), "k", distlock.WithWait(wait))
+			require.EqualValues(t, 20, skips)
+			require.Less(t, time.Since(began), limit)
+		})
+	}
+}
+
+func TestACallThatWatchesAnOwnerDelaysNoOtherCall(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		r, l := besideAHiddenOwner(t)
+		var watcher sync.WaitGroup
+		defer watcher.Wait()
+		watcher.Go(func() { _, _ = l.TryDo(background, "k", noWork) })
+		time.Sleep(450 * time.Millisecond)
+		r.servers[1].Do("DEL", "k")
+		ctx, cancel := context.WithTimeout(background, 50*time.Millisecond)
+		defer cancel()
+		_, err := l.TryAcquire(ctx, "k")
+		require.NoError(t, err)
+	})
+}
+
+func TestTryDoDoesNotWaitForAProofThatItsDeadlineRulesOut(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		_, l := besideAHiddenOwner(t)
+		ctx, cancel := context.WithTimeout(background, 500*time.Millisecond)
+		defer cancel()
+		_, err := l.TryDo(ctx, "k", noWork)
+		require.ErrorContains(t, err, "the vote stayed split")
+		require.NoError(t, ctx.Err())
+	})
 }

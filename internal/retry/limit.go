@@ -28,7 +28,8 @@ type Limit struct {
 
 	// Deadline is Until, or the deadline of the context if that is earlier. It is used only for planning.
 	// Until and the context end the call.
-	Deadline clock.Instant
+	Deadline   clock.Instant
+	ContextEnd clock.Instant // the deadline of the context, or Never
 
 	NodeTimeout time.Duration
 	Patience    time.Duration // half of the TTL, or 0 if the program has set Config.NodeTimeout
@@ -37,12 +38,13 @@ type Limit struct {
 	MaxHang time.Duration
 }
 
-// SetDeadline derives Deadline from Until and the context of the call.
+// SetDeadline derives ContextEnd and Deadline from Until and the context of the call.
 func (l *Limit) SetDeadline(ctx context.Context) {
-	l.Deadline = l.Until
+	l.ContextEnd = Never
 	if deadline, has := ctx.Deadline(); has {
-		l.Deadline = min(l.Until, clock.Now().Add(min(time.Until(deadline), Forever)))
+		l.ContextEnd = clock.Now().Add(min(time.Until(deadline), Forever))
 	}
+	l.Deadline = min(l.Until, l.ContextEnd)
 }
 
 // SetMaxHang derives MaxHang from the other fields. readTimeout is how long the clients wait at most.

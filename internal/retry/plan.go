@@ -33,8 +33,9 @@ const AnnouncementTTL = 2 * time.Second
 // changes nothing.
 func Next(f *Facts) Plan {
 	p := f.next()
-	if p.State == Exhausted && f.proofAt != 0 { // One more attempt tells an owner from a rival that waits for a hung node.
-		return Plan{State: Runoff, Delay: max(f.proofAt.Sub(f.Now), 0)}
+	// One more attempt tells an owner from a rival that waits for a hung node.
+	if p.State == Exhausted && f.proofAt != 0 && f.proofAt.Before(f.ContextEnd) {
+		return Plan{State: Runoff, Delay: max(f.proofAt.Sub(f.Now), 0), IsProof: true}
 	}
 	return p
 }

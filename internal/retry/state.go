@@ -59,4 +59,7 @@ type Plan struct {
 
 	// Fallback is a shorter delay for the case that the Store fails to subscribe the call, or 0.
 	Fallback time.Duration
+
+	// IsProof marks the last Runoff of a call that seeks an owner. Its attempt shows whether a token has stayed.
+	IsProof bool
 }

@@ -3,7 +3,7 @@
 -- KEYS  1 lock   2 tombstone of this token   3 waiting readers   4 queue of waiters (left out to notify
 --       none)   5 the key that they wait for, if the lock is one of its permits; 2 to 5 are left out
 --       while a Cluster moves the slot
--- ARGV  1 token  2 TTL in ms  3 when to leave a tombstone (may be left out for the first):
+-- ARGV  1 token  2 TTL of the tombstone in ms  3 when to leave one (may be left out for the first):
 --         'if-missing'  if this token does not own the lock
 --         'always'
 --         'resumed'     also if it does, unless there is a tombstone already

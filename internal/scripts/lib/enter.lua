@@ -3,7 +3,8 @@
 -- was there. It returns nil if the key holds foreign data, and nil and an error reply without permission.
 --
 -- limit is nil unless the process waits for one of so many permits. An entry that had a smaller limit
--- counts as new, because a release may have passed it over.
+-- counts as new, because a release may have passed it over. That is seen only among the entries that
+-- readQueue reads; a process further back finds such a permit with its next poll.
 local function enter(queue, entry, waited, keep, began, limit)
   local entries, err = readQueue(queue, limit)
   if not entries then
