@@ -27,6 +27,7 @@ type Server interface {
 	withTimeout(time.Duration) Commander
 	poolSizes() (main, pipelines int)
 	poolStats() *redis.PoolStats
+	processOutsidePools(ctx context.Context, cmd redis.Cmder, timeout time.Duration) (roundTrip time.Duration, err error)
 }
 
 // A Dialer is the option of go-redis with that name.
@@ -62,6 +63,33 @@ func (s server) poolSizes() (main, pipelines int) {
 		pipelines = cmp.Or(o.PipelinePoolSize, redis.DefaultPipelinePoolSize)
 	}
 	return min(o.PoolSize, cmp.Or(o.MaxActiveConns, o.PoolSize)), pipelines
+}
+
+// processOutsidePools sends cmd on a connection of its own, and closes that. timeout is for each answer, also of the login.
+//
+// Only a PubSub gets such a connection with the client's dial hooks and credentials. It takes no other commands, so cmd
+// is sent at the end of its login. WithTimeout copies the options, so those of the program stay as they are.
+func (s server) processOutsidePools(ctx context.Context, cmd redis.Cmder, timeout time.Duration) (roundTrip time.Duration, err error) {
+	clone := s.client.WithTimeout(timeout)
+	onConnect := clone.Options().OnConnect
+	clone.Options().OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+		if onConnect != nil {
+			if err := onConnect(ctx, conn); err != nil {
+				return err
+			}
+		}
+		sentAt := time.Now()
+		err := conn.Process(ctx, cmd)
+		roundTrip = time.Since(sentAt)
+		if IsAnswer(err) { // The login has not failed, whatever the server has replied.
+			return nil
+		}
+		return err
+	}
+	pubSub := clone.Subscribe(ctx)
+	defer pubSub.Close()
+	err = pubSub.Ping(ctx) // connects, and waits for no answer of its own
+	return roundTrip, err
 }
 
 // RouteTo implements [Server].

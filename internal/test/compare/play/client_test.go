@@ -3,6 +3,7 @@ package play
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/compare"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // These tests watch the program's client. Each stall ends within its ReadTimeout, so the program's own commands would
@@ -42,7 +44,7 @@ func TestAStallCausesFewFailuresInTheProgramsClient(t *testing.T) {
 	}
 }
 
-// In a pause of writes, new connections are answered. So are the idle ones, if they get the time for a round trip.
+// In a pause of writes, the server answers the login of a new connection, but not its probe.
 func TestAPauseOfADistantServerLeavesTheProgramItsIdleConnections(t *testing.T) {
 	playWith(t, "rare/pause/8s/all/one-far/full-pools", func(w *world) {
 		p := w.newProcess()
@@ -53,18 +55,28 @@ func TestAPauseOfADistantServerLeavesTheProgramItsIdleConnections(t *testing.T) 
 			time.Sleep(100 * ms)
 		}
 		time.Sleep(time.Until(w.ends.Add(-ms)))
-		assert.LessOrEqual(t, w.add(compare.ClientFailures, 0), 5.0, "two to make room, and a probe in every two seconds")
+		assert.LessOrEqual(t, w.add(compare.ClientFailures, 0), 2.0, "one to make room in each pool")
 	})
+}
+
+// occupyAllButOneConnection takes connections of the main pool until free is called, as blocking commands do.
+func (p *process) occupyAllButOneConnection() (free func()) {
+	conns := make([]*redis.Conn, 19)
+	for i := range conns {
+		conns[i] = p.clients[0].(*redis.Client).Conn()
+		conns[i].Ping(background)
+	}
+	return func() {
+		for _, conn := range conns {
+			_ = conn.Close()
+		}
+	}
 }
 
 func TestAProbeLeavesTheLastConnectionToTheProgram(t *testing.T) {
 	figures := playWith(t, "rare/pause/8s/all/one/full-pools", func(w *world) {
 		p := w.newProcess()
-		for range 19 { // of 20
-			conn := p.clients[0].(*redis.Client).Conn()
-			defer conn.Close()
-			conn.Ping(background)
-		}
+		defer p.occupyAllButOneConnection()()
 		w.running.Go(func() { service{rate: 20, group: 1, deadline: time.Minute}.playIn(p) })
 		for time.Sleep(time.Until(w.begins)); time.Until(w.ends) > 0; time.Sleep(30 * ms) {
 			began := time.Now()
@@ -105,4 +117,65 @@ func TestCloseSendsItsReleasesWheneverItBeginsInAStall(t *testing.T) {
 		})
 		assert.Zero(t, figures[compare.Orphans], i)
 	}
+}
+
+// The program's reads keep its last connection working, while all others are dead.
+func TestLeasesOutlastAnOutageThatHasLeftOneConnection(t *testing.T) {
+	assertNone(t, compare.LostLeases, func(w *world) {
+		p := w.newProcess()
+		defer p.occupyAllButOneConnection()()
+		w.running.Go(func() {
+			for time.Sleep(time.Until(w.ends)); time.Since(w.ends) < 10*time.Second; time.Sleep(30 * ms) {
+				p.clients[0].(*redis.Client).WithTimeout(50*ms).Get(background, "price")
+			}
+		})
+		time.Sleep(time.Until(w.begins.Add(ms - 3*time.Second))) // so that its renewal is due in the outage
+		p.do(background, "job", 12*time.Second, distlock.WithTTL(9*time.Second))
+	}, "rare/dropped/0.7s/all/one/full-pools")
+}
+
+func TestCloseInAPauseOfWritesLeavesTheProgramAConnection(t *testing.T) {
+	playWith(t, "rare/pause/8s/all/one/defaults", func(w *world) {
+		p := w.newProcess()
+		for range 20 { // fills only the main pool
+			w.running.Go(func() { p.clients[0].Ping(background) })
+		}
+		ctx, stop := context.WithDeadline(background, w.begins.Add(ms))
+		defer stop()
+		p.do(ctx, "first", 0)
+		for i := range 30 {
+			time.Sleep(10 * ms)
+			w.running.Go(func() {
+				_ = p.locker().Do(ctx, ownKey(i), func(ctx context.Context) error {
+					<-ctx.Done()
+					time.Sleep(time.Duration(i) * 20 * ms)
+					return nil
+				}, distlock.WithTTL(5*time.Minute))
+			})
+		}
+		<-ctx.Done()
+		assert.NoError(t, p.locker().Close())
+		assert.Less(t, redistest.Took(t, func() { p.clients[0].Get(background, "price") }), 10*ms)
+	})
+}
+
+// The library's share is dead, and the program has replaced its own connections. They need longer than half a node timeout.
+func TestTheLastResortClosesNoWorkingConnectionToADistantServer(t *testing.T) {
+	playWith(t, "rare/dropped/0.7s/all/one-far/full-pools", func(w *world) {
+		p := w.newProcess()
+		p.do(background, "first", 0)
+		time.Sleep(time.Until(w.begins.Add(ms)))
+		var call, reads sync.WaitGroup
+		call.Go(func() { assert.NoError(t, p.work(background, "job", 0)) })
+		time.Sleep(3 * time.Second)
+		for range 2 { // The first reads find the dead connections, and the next ones open new ones.
+			for range 6 {
+				reads.Go(func() { p.clients[0].(*redis.Client).WithTimeout(400*ms).Get(background, "price") })
+			}
+			reads.Wait()
+		}
+		before := w.add(compare.ClientFailures, 0)
+		call.Wait()
+		assert.Equal(t, before, w.add(compare.ClientFailures, 0))
+	})
 }
