@@ -31,12 +31,12 @@ func watchdogOf(s *session, former int) (pid int) {
 	return pid
 }
 
-// killWatchdog kills the watchdog of the run, and returns its successor.
-func killWatchdog(s *session) int {
+// killWatchdog kills the watchdog of the run, and waits for its successor.
+func killWatchdog(s *session) {
 	s.t.Helper()
 	pid := watchdogOf(s, 0)
 	require.NoError(s.t, syscall.Kill(pid, syscall.SIGKILL))
-	return watchdogOf(s, pid)
+	watchdogOf(s, pid)
 }
 
 // killWithWatchdog kills the run and its watchdog. It stops the run first, so that no new watchdog starts.
