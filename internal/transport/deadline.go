@@ -121,7 +121,7 @@ func (r *Request) blame(reason error, now instant) error {
 		return r.timeoutError(now, r.limit())
 	}
 	waited := now - r.sentAt
-	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.roundTrip, retry.LongestWait(r.Timeout))) ||
+	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.RoundTrip, retry.LongestWait(r.Timeout))) ||
 		r.Waited >= retry.LongestWait(r.Timeout) // an earlier step of the call was
 	isInTrouble := r.lane.state(now).IsSilent() || r.isCrowdedOut(now)
 	if isOverdue || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
@@ -167,7 +167,7 @@ func (r *Request) timeoutError(now instant, limit TimeoutError) error {
 func (r *Request) hasMasterFailed(now instant) bool {
 	const minDelay = 200 * time.Millisecond // Redis looks for expired waits ten times a second.
 	l, f := r.lane, r.flightAhead()
-	delay := l.window.roundTrip + max(r.Timeout, minDelay)
+	delay := l.window.RoundTrip + max(r.Timeout, minDelay)
 	isLate := f != nil && f.isWritten && now > f.since+l.replicasTime(f.replicas)+delay
 	return l.dialErr != nil || r.stalls > 0 || isLate
 }

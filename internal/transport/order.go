@@ -28,7 +28,7 @@ func (l *lane) isFullFor(r *Request) bool {
 // waiting for long. Otherwise it keeps its turn, or a wave of releases would make attempts miss their deadlines.
 func (l *lane) hasBatch() bool {
 	const long = 2 * time.Second // as long as Close waits for a release
-	return time.Duration(l.patient)*l.window.perRequest > long
+	return time.Duration(l.patient)*l.window.Pace > long
 }
 
 // countPatient notes that r enters the queue, or leaves it if n is -1.
@@ -70,8 +70,8 @@ func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 // urgentRenewals returns how many renewals must not wait for the window. The window is an estimate, and hurried
 // callers may have sized it. So a renewal waits only while its lease has twice the time that all queued renewals need.
 func (l *lane) urgentRenewals(now instant) int {
-	rounds := time.Duration(2 + l.queuedRenewals()/l.window.size) // with the flights under way, and its own
-	return l.renewalsEndingBy(now + 2*rounds*l.window.roundTrip)
+	rounds := time.Duration(2 + l.queuedRenewals()/l.window.Size) // with the flights under way, and its own
+	return l.renewalsEndingBy(now + 2*rounds*l.window.RoundTrip)
 }
 
 // isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
@@ -83,8 +83,8 @@ func (l *lane) urgentRenewals(now instant) int {
 func (l *lane) isLate(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
-	began, needed := r.sentAt.Truncate(cohort), l.window.roundTrip
-	if needed+time.Duration(len(l.queue))*l.window.perRequest > r.usefulFor*7/8 {
+	began, needed := r.sentAt.Truncate(cohort), l.window.RoundTrip
+	if needed+time.Duration(len(l.queue))*l.window.Pace > r.usefulFor*7/8 {
 		needed = 3*needed + r.sentAt - began
 	}
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed

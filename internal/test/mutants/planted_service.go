@@ -40,7 +40,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "long-queue-looks-like-light-traffic", Breaks: "rule 7, progress",
-		File: "internal/transport/window.go", Old: "f.backlog+queued", New: "f.backlog",
+		File: "internal/transport/window/window.go", Old: "a.Backlog+a.Queued", New: "a.Backlog",
 		Test: inTransport + "TestAClosedWindowAheadOfALongQueueIsNoLightTraffic",
 	},
 	{

@@ -31,32 +31,32 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "isTooLarge := w.roundTrip > w.target()", New: "isTooLarge := false",
+		File: "internal/transport/window/window.go", Old: "isStillLate := w.RoundTrip > w.Target()", New: "isStillLate := false",
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
 		Name: "window-never-opens", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "|| fits > w.size", New: "",
+		File: "internal/transport/window/window.go", Old: " && fits <= w.Size", New: "",
 		Test: inTransport + "TestPausesOfTheServerFailNoAttempt",
 	},
 	{
 		Name: "window-stays-closed-in-light-traffic", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "max(w.size, firstWindow)", New: "max(w.size, minWindow)",
+		File: "internal/transport/window/window.go", Old: "max(w.Size, Initial)", New: "max(w.Size, Min)",
 		Test: inTransport + "TestLightTrafficOpensTheWindowAfterAnOverload",
 	},
 	{
 		Name: "distance-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "2*max(w.distance, w.detour)", New: "0",
+		File: "internal/transport/window/window.go", Old: "distanceRoom.of(w.likelyDistance())", New: "0",
 		Test: inTransport + "TestTheWindowOpensAgainAfterTheNetworkHasBecomeSlow",
 	},
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window.go", Old: "hadNoBacklog &&", New: "hadNoBacklog && false &&",
+		File: "internal/transport/window/window.go", Old: "hadNoBacklog &&", New: "hadNoBacklog && false &&",
 		Test: inTransport + "TestLightTrafficShowsALongerDistanceThatMakesNoAnswerLate",
 	},
 	{
 		Name: "detour-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/detour.go", Old: "w.showsDetour(f, now)", New: "false",
+		File: "internal/transport/window/detour.go", Old: "finding := w.whyLate(leaseLeft)", New: "finding := Backlog",
 		Test: inTransport + "TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem",
 	},
 	{

@@ -1,0 +1,128 @@
+package window
+
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/retry"
+)
+
+// This file finds out why an answer is late. No single measurement tells a backlog from a detour, so a detour is at
+// first only suspected:
+//
+//	            a late answer at a much slower pace
+//	no detour ──────────────────────────────────────► suspected: the target grows at once
+//	    ▲                                                 │ the answer to the first flight that is written afterwards
+//	    ├───── about as slow: it becomes the distance ◄───┤
+//	    └───── much quicker: it was only a pause ◄────────┘
+
+// The factors that show a backlog in an answer that is on time. Its requests must have needed more than both.
+var (
+	busyDistance = ratio{3, 2} // of the distance
+	busyShare    = ratio{1, 4} // of the target; a server whose distance is below this share counts as near
+)
+
+// The factors of the UsualPace that show a detour. They are larger if the lane shares its server.
+var (
+	suddenSlowdown        = ratio{2, 1}
+	suddenSlowdownShared  = ratio{3, 1}
+	lastingSlowdown       = ratio{5, 4}
+	lastingSlowdownShared = ratio{5, 2}
+)
+
+var (
+	clearlyLate  = ratio{9, 8} // of the target: a window that fits its server misses the target by less
+	confirmation = ratio{2, 3} // of a suspected detour: a round trip of at least this length confirms it
+)
+
+const (
+	// roundsToAdapt is how many late round trips the window needs to fit a server that has slowed down. The first one
+	// still shows part of the earlier rate.
+	roundsToAdapt = 2
+
+	// smallWindow is the largest window that gives too few answers to measure a rate. If it shrinks to Min, the round
+	// trip is taken as the distance anyway.
+	smallWindow = 3 * Min
+
+	// detoursPerLease is how many lasting detours must fit into a waiting lease: the target is two of them, and one is
+	// to spare.
+	detoursPerLease = 3
+)
+
+// settleDetour confirms or dismisses a suspected detour, if the flight was written after the suspicion arose.
+func (w *Window) settleDetour(a Answer) {
+	if w.Detour == 0 || a.WrittenAt < w.DetourAt {
+		return
+	}
+	if w.RoundTrip >= confirmation.of(w.Detour) {
+		w.Distance = max(w.Distance, w.Detour)
+	}
+	w.Detour = 0
+}
+
+// classify returns what the answer shows. One that is on time updates the load, and a late one may begin a detour.
+func (w *Window) classify(a Answer, leaseLeft func() time.Duration) Finding {
+	w.countLateRounds(a)
+	if w.RoundTrip <= w.Target() {
+		w.updateLoad(a)
+		return OnTime
+	}
+	finding := w.whyLate(leaseLeft)
+	switch finding {
+	case SuddenDetour:
+		w.Detour, w.DetourAt, w.UsualPace = w.RoundTrip, a.Now, w.Pace
+	case LastingDetour:
+		// Urgent renewals pass the window, so they may only have kept up the backlog of a server that has slowed down.
+		// The detour would double that backlog, so it is limited to what the waiting leases can afford.
+		w.Detour, w.DetourAt = min(w.RoundTrip, max(leaseLeft(), 0)/detoursPerLease), a.Now
+	}
+	return finding
+}
+
+func (w *Window) countLateRounds(a Answer) {
+	switch {
+	case w.RoundTrip <= clearlyLate.of(w.Target()):
+		w.LateRounds = 0
+	case a.WrittenAt >= w.LateAt:
+		w.LateRounds, w.LateAt = w.LateRounds+1, a.Now
+	}
+}
+
+// updateLoad learns from an answer that is on time.
+func (w *Window) updateLoad(a Answer) {
+	// Weight the flight by its length. A lone request that is answered just after a long pipeline shows far too high a rate.
+	w.UsualPace += (w.Pace - w.UsualPace) * time.Duration(a.Requests) / time.Duration(a.Answered)
+	needed := time.Duration(a.Answered) * w.UsualPace
+	showsBacklog := needed > max(busyDistance.of(w.Distance), busyShare.of(w.Target()))
+	switch {
+	case !showsBacklog, w.Detour > 0: // A suspected detour explains the time as well as a backlog does.
+		w.Load = Light
+	case a.Queued > w.Size:
+		w.Load = Overloaded
+	default:
+		w.Load = Busy
+	}
+}
+
+// whyLate returns the likely cause of a late answer. It changes nothing.
+func (w *Window) whyLate(leaseLeft func() time.Duration) Finding {
+	sudden, lasting := suddenSlowdown, lastingSlowdown
+	if w.SharesServer {
+		sudden, lasting = suddenSlowdownShared, lastingSlowdownShared
+	}
+	closingHasFailed := w.LateRounds > roundsToAdapt
+	switch {
+	case closingHasFailed && w.Pace > lasting.of(w.UsualPace):
+		return LastingDetour
+	case closingHasFailed:
+		return Backlog
+	case w.Size <= smallWindow:
+		return TooFewAnswers
+	case w.Load == Overloaded:
+		return WasOverloaded
+	case w.Load == Busy && retry.Patience(leaseLeft()) < distanceRoom.of(w.RoundTrip):
+		return LeaseAtRisk
+	case w.Pace >= sudden.of(w.UsualPace):
+		return SuddenDetour
+	}
+	return Backlog
+}

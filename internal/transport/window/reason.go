@@ -1,0 +1,64 @@
+package window
+
+// A Reason explains one step of a Window.
+type Reason struct {
+	Finding Finding
+	Change  Change
+}
+
+// A Finding is what an answer shows about the server.
+type Finding string
+
+// The findings. All except the first two are about a late answer.
+const (
+	// OnTime is an answer within the target.
+	OnTime Finding = "on time"
+
+	// NoAnswer is a flight that has timed out.
+	NoAnswer Finding = "no answer"
+
+	// Backlog is a late answer at about the usual pace.
+	Backlog Finding = "backlog"
+
+	// TooFewAnswers counts as a backlog, because the window is too small to show a pace.
+	TooFewAnswers Finding = "backlog (too few answers)"
+
+	// WasOverloaded counts as a backlog. An overloaded server has more likely paused or slowed down than moved, and must
+	// not get a longer backlog.
+	WasOverloaded Finding = "backlog (was overloaded)"
+
+	// LeaseAtRisk counts as a backlog. If a busy server were wrongly taken for distant, its round trip would double, and
+	// a waiting renewal does not have the patience for that.
+	LeaseAtRisk Finding = "backlog (lease at risk)"
+
+	// SuddenDetour is a late answer at a much slower pace.
+	SuddenDetour Finding = "sudden detour"
+
+	// LastingDetour is a late answer at a somewhat slower pace, after closing the window has not helped.
+	LastingDetour Finding = "lasting detour"
+)
+
+// A Change says which rule has set the size.
+type Change string
+
+// The changes. Each leaves the size between Min and Max.
+const (
+	Kept          Change = "kept"           // Nothing speaks for a smaller or a larger window.
+	Fitted        Change = "fitted"         // The size is what the server answers within the target, at the answer's pace.
+	GrowthLimit   Change = "growth limit"   // More would fit, but the answer proves no more: see maxGrowth.
+	CapacityLimit Change = "capacity limit" // More would fit, but the server has shown its capacity while it was busy.
+	LightTraffic  Change = "light traffic"  // The size is at least Initial again.
+	Closed        Change = "closed"         // The size is Min.
+)
+
+// A Load says how much a server has to do.
+type Load uint8
+
+// The loads.
+const (
+	Light      Load = iota // Requests do not wait in the server.
+	Busy                   // Requests wait in the server.
+	Overloaded             // The server is busy, and the queue is longer than the window.
+)
+
+func (l Load) String() string { return [...]string{"light", "busy", "overloaded"}[l] }
