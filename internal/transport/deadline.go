@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"time"
 
 	"github.com/lilith/distlock/internal/health"
@@ -52,43 +51,6 @@ func (r *Request) longestSilence() time.Duration {
 		wait = retry.WaitOnSilentNode(r.Timeout)
 	}
 	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
-}
-
-// maxLag is the most that a request gains from the lag of this process. Busy goroutines cause lag in each round of
-// probes, so without a limit the process would wait for a hung server for half of a long TTL.
-const maxLag = 5 * time.Second
-
-// silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
-func (r *Request) silenceWithLag() time.Duration {
-	silence, lag := r.longestSilence(), min(r.sender.totalLag()-r.lagBefore, maxLag)
-	return max(silence, min(silence+lag, r.Patience-r.Waited))
-}
-
-// measureLag is called while an answer is overdue, and finds out how long this process would take to read it. In a
-// burst, a flight waits for a processor and for the mutex behind thousands of callers, whose timers still fire on time.
-// That lag is no silence of the server, so it does not count against the ReadTimeout.
-func (s *Sender) measureLag(now instant) {
-	if s.laggingSince != 0 {
-		return
-	}
-	s.laggingSince = now
-	go func() {
-		runtime.Gosched() // Wait behind the other goroutines, as a flight does.
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.pastLag, s.laggingSince = s.totalLag(), 0
-	}()
-}
-
-// totalLag returns the sum of all that measureLag has measured up to now.
-func (s *Sender) totalLag() time.Duration {
-	if s.laggingSince == 0 {
-		return s.pastLag
-	}
-	// A flight waits for its turn to write, and again to read. The factor also makes the time that a caller has left
-	// grow during a measurement, so one that is close to its deadline does not keep waking up.
-	const turnsPerFlight = 2
-	return s.pastLag + turnsPerFlight*(s.now()-s.laggingSince)
 }
 
 // TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.
