@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 
+	"github.com/lilith/distlock/internal/transport/probe"
 	"github.com/lilith/distlock/internal/transport/window"
 )
 
@@ -47,6 +48,15 @@ func (l *oldLane) compareRecord(f *flight, err error, now instant) error {
 		(got.dialErr == nil) == (want.dialErr == nil)
 	if !isSame || l.lane.window != l.window.asNew(l.lane) || l.answered != l.window.answered {
 		return fmt.Errorf("the window was %+v\nold: %+v %+v\nnew: %+v %+v", was, *l.window, want, l.lane.window, got)
+	}
+	return nil
+}
+
+// compareRound returns how the lane's next round of probes, and the time at which it is due, differ from the oracle's.
+func (l *oldLane) compareRound(r probe.Round, now instant) error {
+	want, got := l.probe(now), oldRound{r.Probes, r.Reason.IsLastResort(), r.MakesRoom, r.PingTimeout, r.Interval}
+	if got != want || l.probeDueAt() != l.lane.probeDueAt() {
+		return fmt.Errorf("old: %+v at %v\nnew: %+v at %v", want, l.probeDueAt(), r, l.lane.probeDueAt())
 	}
 	return nil
 }

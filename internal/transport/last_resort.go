@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// The last resort is a probe beyond the library's share of the connections, which dead ones may have filled.
+// The last resort is a probe beyond the library's share of the connections, which dead ones may have filled. Package
+// probe decides when it is due.
 //
 // The other connections are the program's, and each one that the library closes is a failure for the program's circuit
 // breaker. So the last resort needs evidence: the server has answered a probe on a new connection, and has not answered
@@ -19,29 +20,6 @@ const (
 	// one, so they would pile up during a long outage.
 	maxNewConnectionTime = time.Minute
 )
-
-// lastResortAfter returns how long the server must be silent before a probe exceeds the library's share.
-func (l *lane) lastResortAfter() time.Duration {
-	if l.sender.options.Confirms { // Two lanes use up the share sooner.
-		return maxProbeInterval
-	}
-	return defaultReadTimeout // so a longer ReadTimeout does not make dead connections cost more time
-}
-
-// needsLastResort reports whether a probe may exceed the library's share, which dead connections may have filled.
-// Otherwise nothing would be sent until the client's ReadTimeout.
-func (l *lane) needsLastResort(isFirstRound bool, now instant) bool {
-	silence := now - l.flights[0].since
-	switch {
-	case silence >= l.readTimeout, !l.canShortenTimeout():
-		return false
-	case l.confirms: // It is overdue only after the replicas' time, in which the other lane has made the first rounds.
-		return true
-	case isFirstRound:
-		return false
-	}
-	return silence >= l.lastResortAfter() || l.firstLeaseEnd(now) < now+maxProbeInterval
-}
 
 // tryLastResort sends probe if the server answers on a new connection. Before that, it drops each idle connection that
 // does not answer a PING. The mutex must not be held.

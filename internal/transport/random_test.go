@@ -121,3 +121,56 @@ func answer(d dice, l *oldLane, now instant) (instant, error) {
 }
 
 func TestTheWindowAgreesWithTheOracle(t *testing.T) { eachSequence(t, answer) }
+
+// shuffle gives the lane random flights, pools and times. Now and then it gets an answer, which changes the window.
+func shuffle(d dice, l *oldLane, now instant, flights int) (instant, error) {
+	if d.oneIn(2) {
+		var err error
+		if now, err = answer(d, l, now); err != nil {
+			return now, err
+		}
+	}
+	w := l.window
+	now += time.Minute
+	l.answeredAt = oneOf[instant](d, 1, 1, 1, 1, 1, 0) * (now - near(d, 0, time.Millisecond, 2*w.quickest, 5*time.Millisecond, d.span()))
+	l.answeredAt = max(l.answeredAt, 0)
+	l.probedAt, l.nextProbeAt = near(d, 0, l.answeredAt, l.answeredAt-w.roundTrip, now), now+d.span()-d.span()
+	l.flights, l.calls = nil, near(d, 0, flights, 12)
+	for range flights {
+		r := l.request(d, now)
+		if !d.oneIn(3) {
+			r.LeaseLeft = near(d, time.Hour, time.Hour, time.Hour, time.Second, 2*time.Second, 3*time.Second)
+		}
+		age := near(d, 0, 0, 0, 0, 5*time.Millisecond)
+		if len(l.flights) == 0 && !d.oneIn(3) {
+			age = near(d, r.Timeout, 2*w.roundTrip, time.Second, 2*time.Second, 5*time.Second, min(l.readTimeout, time.Minute), d.span())
+		}
+		f := &flight{lane: l.lane, requests: []*Request{r}, since: now - age, timeout: r.Timeout, isWritten: !d.oneIn(5)}
+		l.flights = append(l.flights, f)
+	}
+	l.sender.connecting.Store(int64(d.IntN(3)))
+	if p, is := l.server.(*randomPools); is {
+		fill := func(size int) (total, idle uint32) {
+			all := min(near(d, 0, size*2/3, size, size, d.IntN(size+1)), size)
+			return uint32(all), uint32(min(near(d, 0, 1, all, d.IntN(all+1)), all))
+		}
+		p.stats = redis.PoolStats{PendingRequests: uint32(oneOf(d, 0, 0, 0, 1)), PipelineStats: zeroLike(p.stats.PipelineStats)}
+		p.stats.TotalConns, p.stats.IdleConns = fill(p.main)
+		p.stats.PipelineStats.TotalConns, p.stats.PipelineStats.IdleConns = fill(p.pipelines)
+	}
+	return now, nil
+}
+
+func TestTheRoundsAgreeWithTheOracle(t *testing.T) {
+	eachSequence(t, func(d dice, l *oldLane, now instant) (instant, error) {
+		now, err := shuffle(d, l, now, 1+d.IntN(2))
+		if err != nil {
+			return now, err
+		}
+		leaseEnd := now + near(d, time.Second, 2*time.Second, 4*time.Second, d.span())
+		l.fillQueue(d, now, [2]instant{leaseEnd, now + time.Hour}, [2]int{d.IntN(2), d.IntN(2)}, d.IntN(3))
+		return now, l.compareRound(l.planRound(now), now)
+	})
+}
+
+func zeroLike[T any](*T) *T { return new(T) }

@@ -66,12 +66,12 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "probe-tries-one-connection", Breaks: "rule 7, progress",
-		File: "internal/transport/probe.go", Old: ":= idle+1,", New: ":= 1,",
+		File: "internal/transport/probe/probe.go", Old: "= f.Idle + 1", New: "= 1",
 		Test: "./internal/test/timeouts TestCallsOutliveDeadIdleConnections",
 	},
 	{
 		Name: "pause-looks-like-a-dead-connection", Breaks: "rule 9, no more load",
-		File: "internal/transport/probe.go", Old: " && now-earlier.since > 2*(now-f.since)", New: "",
+		File: "internal/transport/probe.go", Old: " && now-earlier.since > stuckFactor*(now-f.since)", New: "",
 		Test: inTransport + "TestAPauseOfTheServerCausesNoCopy",
 	},
 	{
