@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 
+	"github.com/lilith/distlock/internal/transport/admit"
 	"github.com/lilith/distlock/internal/transport/probe"
 	"github.com/lilith/distlock/internal/transport/window"
 )
@@ -57,6 +58,16 @@ func (l *oldLane) compareRound(r probe.Round, now instant) error {
 	want, got := l.probe(now), oldRound{r.Probes, r.Reason.IsLastResort(), r.MakesRoom, r.PingTimeout, r.Interval}
 	if got != want || l.probeDueAt() != l.lane.probeDueAt() {
 		return fmt.Errorf("old: %+v at %v\nnew: %+v at %v", want, l.probeDueAt(), r, l.lane.probeDueAt())
+	}
+	return nil
+}
+
+// compareRoom returns how the lane's room, and the times at which that changes, differ from the oracle's.
+func (l *oldLane) compareRoom(room int, now instant) error {
+	got := [...]any{room, l.hasHeadStart(now), l.lane.probeDueAt(), admit.SlowRoundTrip, admit.HeadStartTime}
+	want := [...]any{l.room(now), l.needsShortFlights(now), l.probeDueAt(), oldSlowRoundTrip, oldSlowRoundTrip}
+	if got != want {
+		return fmt.Errorf("%+v\nold: %v\nnew: %v", l.admitFacts(now), want, got)
 	}
 	return nil
 }

@@ -67,13 +67,6 @@ func (l *lane) renewalsEndingBy(end instant) int {
 
 func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 
-// urgentRenewals returns how many renewals must not wait for the window. The window is an estimate, and hurried
-// callers may have sized it. So a renewal waits only while its lease has twice the time that all queued renewals need.
-func (l *lane) urgentRenewals(now instant) int {
-	rounds := time.Duration(2 + l.queuedRenewals()/l.window.Size) // with the flights under way, and its own
-	return l.renewalsEndingBy(now + 2*rounds*l.window.RoundTrip)
-}
-
 // isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
 // the queue is too long to be served in time anyway, r needs two more: for a further step of its call, and for the work.
 //

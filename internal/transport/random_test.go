@@ -174,3 +174,24 @@ func TestTheRoundsAgreeWithTheOracle(t *testing.T) {
 }
 
 func zeroLike[T any](*T) *T { return new(T) }
+
+func TestTheRoomAgreesWithTheOracle(t *testing.T) {
+	eachSequence(t, func(d dice, l *oldLane, now instant) (instant, error) {
+		now, err := shuffle(d, l, now, min(near(d, 0, 1, 1, 1, 3, 8, l.share()/2, l.share()), 24))
+		if err != nil {
+			return now, err
+		}
+		w := l.window
+		if d.oneIn(4) { // Answers rarely hit this boundary.
+			w.quickest = near(d, 500*time.Microsecond, time.Microsecond)
+			l.lane.window.Quickest = w.quickest
+		}
+		l.inFlight = min(len(l.flights), 1) * max(len(l.flights), near(d, 1, 4, 8, 12, w.size/2, w.size-4, w.size, 2*w.size))
+		renewals := [2]int{near(d, 0, 0, 1, 4, w.size/2, w.size-l.inFlight), near(d, 0, 0, 0, 1, w.size)}
+		urgent := 2 * time.Duration(2+(renewals[0]+renewals[1])/w.size) * w.roundTrip
+		ends := [2]instant{now + near(d, w.roundTrip, urgent, 0), now + near(d, urgent, time.Hour)}
+		l.fillQueue(d, now, ends, renewals, near(d, 0, 1, l.inFlight/3, 200))
+		room, _ := l.lane.room(now)
+		return now, l.compareRoom(room, now)
+	})
+}

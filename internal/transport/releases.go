@@ -3,6 +3,8 @@ package transport
 import (
 	"slices"
 	"time"
+
+	"github.com/lilith/distlock/internal/transport/admit"
 )
 
 // This file sends the releases that would otherwise wait for a server that stalls.
@@ -14,7 +16,7 @@ func (l *lane) sendReleases(now instant) (sent []*flight) {
 	flights, isPipeline := l.flightsWithoutLogin()
 	size := 1
 	if isPipeline {
-		size = maxPipeline
+		size = admit.MaxPipeline
 	}
 	most := flights * size
 	if !l.sender.isClosing() { // After the stall, renewals must not find a slow server busy with releases.

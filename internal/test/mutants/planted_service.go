@@ -35,7 +35,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "long-pipeline-follows-a-pause", Breaks: "rule 7, progress",
-		File: "internal/transport/lane.go", Old: "return l.wasProbed() &&", New: "return false &&",
+		File: "internal/transport/admit/admit.go", Old: "return f.WasProbed &&", New: "return false &&",
 		Test: explorer + "outage-many-leases",
 	},
 	{

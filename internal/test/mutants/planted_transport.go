@@ -76,7 +76,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "hung-server-gets-new-attempts", Breaks: "rule 9, no more load",
-		File: "internal/transport/lane.go", Old: "case now >= l.overdueAt(),", New: "case false,",
+		File: "internal/transport/admit/admit.go", Old: "case f.IsOverdue:", New: "case false:",
 		Test: inTransport + "TestTheQueueWaitsWhileAnAnswerIsOverdue",
 	},
 	{
