@@ -16,19 +16,25 @@ import (
 // ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
 var ErrTimeout = errors.New("no answer in time")
 
-// deadline brings lastProgressAt up to date, and returns when the wait for r ends.
+// deadline returns when the wait for r ends.
 //
 // Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
 // one that is ahead of r. An attempt's wait still ends after its MaxDelay.
 func (r *Request) deadline() instant {
-	r.lastProgressAt = max(r.lastProgressAt, r.answerAhead())
 	silence := r.silenceWithLag()
-	end := max(r.since, r.lastProgressAt) + silence
+	end := max(r.since, r.progressAt()) + silence
 	if r.isAttempt() {
 		return min(end, max(r.since+silence, r.sentAt+r.MaxDelay))
 	}
 	return end
 }
+
+// progressAt returns when the server last answered a request ahead of r, as far as that has gained r time.
+func (r *Request) progressAt() instant { return max(r.earlierProgressAt, r.answerAhead()) }
+
+// keepProgress must be called before each change of r that answerAhead depends on. Otherwise r would lose the time
+// that it has gained, for example when it moves from the queue into a flight.
+func (r *Request) keepProgress() { r.earlierProgressAt = r.progressAt() }
 
 // answerAhead returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
 func (r *Request) answerAhead() instant {
@@ -65,7 +71,7 @@ func (r *Request) TimeLeft() time.Duration {
 func (r *Request) Unawaited() {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.lastProgressAt = max(r.lastProgressAt, r.answerAhead())
+	r.keepProgress()
 	r.isUnawaited, r.Patience = true, 0
 }
 
@@ -105,7 +111,7 @@ func (r *Request) limit() TimeoutError {
 
 // isCrowdedOut reports whether r has spent most of its time behind requests that the server has answered.
 func (r *Request) isCrowdedOut(now instant) bool {
-	lastProgressAt := max(r.lastProgressAt, r.answerAhead())
+	lastProgressAt := r.progressAt()
 	if r.flight == nil {
 		lastProgressAt = r.lane.answeredAt
 	}
