@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The rule of order: whose turn is it?
+// This file decides whose turn it is.
 //
 // Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
 // in the connection pool of a plain lock. Behind a batch, a release counts from the grant of its lock, so it passes
@@ -41,7 +41,9 @@ func (l *lane) countPatient(r *Request, n int) {
 // rank returns the place of r in a queue. The lowest goes first.
 func (r *Request) rank() instant {
 	if r.isRenewal() {
-		return r.leaseEnd() - never // before all others
+		// Subtracting a huge constant sorts each renewal before all other requests, and keeps the renewals in the order
+		// of their leases' ends.
+		return r.leaseEnd() - never
 	}
 	return r.sentAt - max(r.Waited, r.HeldFor)
 }
