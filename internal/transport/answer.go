@@ -25,7 +25,8 @@ func (l *lane) record(f *flight, err error, now instant) {
 	case !f.isWritten:
 		l.dialErr = err
 	case state == health.Hanging && !IsAnswer(err):
-		l.window.TimedOut(f.backlog)
+		why := l.window.TimedOut(f.backlog)
+		l.reportResize(f, why)
 	}
 }
 
@@ -38,7 +39,8 @@ func (l *lane) recordAnswer(f *flight, now instant) {
 		Requests: len(f.requests), Answered: l.answered - f.answeredBefore, Backlog: f.backlog, Queued: len(l.queue),
 		CallersTime: f.callersTime, SinceLastAttempt: now - l.lastAttemptAt, RenewalsWait: l.queuedRenewals() > 0,
 	}
-	l.window.Observe(answer, func() time.Duration { return l.firstLeaseEnd(now) - now })
+	why := l.window.Observe(answer, func() time.Duration { return l.firstLeaseEnd(now) - now })
+	l.reportResize(f, why)
 
 	if f.hasMoreThanRenewals() {
 		l.advancedAt = now
@@ -47,5 +49,11 @@ func (l *lane) recordAnswer(f *flight, now instant) {
 		if other.isWritten && other.since >= f.since {
 			other.lastProgressAt = now
 		}
+	}
+}
+
+func (l *lane) reportResize(f *flight, why window.Reason) {
+	if o := l.sender.observer; o != nil {
+		o.resized(f, why)
 	}
 }

@@ -173,8 +173,6 @@ func TestTheRoundsAgreeWithTheOracle(t *testing.T) {
 	})
 }
 
-func zeroLike[T any](*T) *T { return new(T) }
-
 func TestTheRoomAgreesWithTheOracle(t *testing.T) {
 	eachSequence(t, func(d dice, l *oldLane, now instant) (instant, error) {
 		now, err := shuffle(d, l, now, min(near(d, 0, 1, 1, 1, 3, 8, l.share()/2, l.share()), 24))
