@@ -1,0 +1,196 @@
+package distlock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// An Entry is a held lock, found by [Locker.List].
+type Entry struct {
+	Key string // without Config.KeyPrefix
+	Status
+
+	// Permits has the held permits of a semaphore in rising order, and Status is that of the first. It
+	// is nil if only the key itself is held, which is permit 0: see [WithPermits].
+	Permits []int
+}
+
+// A Lister is a [Store] that can search its nodes for locks, for
+// [Locker.List].
+type Lister interface {
+	// List returns keys that begin with req.Key, in any order and with Config.KeyPrefix. If the
+	// verdict is Agreed, they include each lock that is held throughout the call. They may include
+	// duplicates, companion keys and locks that are not held, but no data for which Inspect fails.
+	// A [Semaphore] adds the keys of their permits, if it names permits as package single does.
+	//
+	// req.NodeTimeout and req.Patience bound each request, not the call. A node's vote is Granted if
+	// all of its keys were searched.
+	List(ctx context.Context, req Request) (keys []string, res Result)
+}
+
+// maxInspections is how many keys List inspects at a time. That many requests fit into the
+// first window of a server, so List delays a renewal by about one round trip.
+const maxInspections = 128
+
+// List returns the held locks whose keys begin with prefix, sorted by key. Each has the Status that
+// [Locker.Inspect] returns. prefix is text, not a pattern. It may be empty only if Config.KeyPrefix
+// is not.
+//
+// List returns only what has the form of this library's locks, including keys that are held because
+// a run of Once succeeded. It leaves out the locks of other libraries, which look like any other data,
+// although Inspect reports them as held. A semaphore with any holder has one Entry.
+//
+// Companion keys, which the library stores beside a lock, are not listed. Neither is a lock whose
+// name looks like a companion key: a name that has a hash tag, and after the tag contains ":distlock:"
+// or ends in ":success". Other data is listed only if it expires and holds a UUID, alone or after a
+// name and "/".
+//
+// The list is not a snapshot: a lock may be missing if it is acquired or released during the call,
+// or if its key moves to another server, in a failover or with its slot. List uses SCAN on every
+// master, so its time grows with the number of all keys there. [Config].NodeTimeout bounds each
+// request, and only ctx bounds the call. A hung minority delays it once, by up to four node
+// timeouts. List inspects 128 keys at a time, so that renewals get through. Trace.Vote reports each
+// node's scan, but not the inspections.
+//
+// List fails with an [OperationError] unless a majority of the nodes was searched completely, and if
+// the nodes that answer cannot tell whether one of the keys is held. A Cluster or a Ring counts only if
+// all of its masters answer. The error matches [ErrRejected] if a permission is missing, if the client
+// neither is nor embeds one of go-redis, or if a hook renames keys other than by a prefix. If the Store
+// does not implement [Lister], List fails with [errors.ErrUnsupported].
+func (l *Locker) List(ctx context.Context, prefix string) ([]Entry, error) {
+	if ctx != nil && prefix == "" && l.cfg.KeyPrefix == "" {
+		return nil, invalid("the prefix of List and Config.KeyPrefix are both empty: give the text that the keys begin with")
+	}
+	if err := l.check(ctx, cmp.Or(prefix, "*")); err != nil { // check refuses "", so "*" stands in
+		return nil, err
+	}
+	if l.lister == nil {
+		return nil, fmt.Errorf("distlock: list: %w: the Store does not implement Lister", errors.ErrUnsupported)
+	}
+	entries, err := l.list(ctx, strings.Clone(prefix)) // Requests to slow nodes outlive the call.
+	if err == nil {
+		return entries, nil
+	}
+	err.context = contextErrors(ctx)
+	if l.isClosed() {
+		err.context = append(err.context, ErrClosed)
+	}
+	return nil, err
+}
+
+// list does the work of List until ctx ends or the Locker is closed. List adds to the error which
+// of the two it was.
+func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationError) {
+	onVote := l.onVote(ctx, prefix, "", "list", 0)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	defer context.AfterFunc(l.open, func() { stop(ErrClosed) })()
+
+	keys, res := l.lister.List(ctx, l.withTimeouts(Request{Key: l.cfg.KeyPrefix + prefix, OnVote: onVote}))
+	if res.Verdict != Agreed {
+		return nil, l.failed(ctx, "list", prefix, &res)
+	}
+	candidates := l.candidates(keys, prefix)
+	if err := l.inspectAll(ctx, candidates); err != nil {
+		if failed, ok := errors.AsType[*OperationError](err); ok && (ctx.Err() == nil || failed.verdict != nil) {
+			failed.Op, failed.Key, failed.inspected = "list", prefix, failed.Key
+			return nil, failed
+		}
+		return nil, l.failed(ctx, "list", prefix, &Result{Votes: res.Votes})
+	}
+	return entriesOf(candidates), nil
+}
+
+// A candidate is a key in Redis that could be a lock, or a permit of one.
+type candidate struct {
+	stored string // the name in Redis
+	key    string // of the lock, without Config.KeyPrefix
+	permit int
+	Status
+}
+
+// candidates returns a candidate without a Status for each distinct name that could belong to a lock
+// with the prefix. They are sorted by key and permit.
+func (l *Locker) candidates(names []string, prefix string) (all []candidate) {
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		key, permit, ok := scripts.LockOf(name, l.cfg.KeyPrefix+prefix)
+		if ok && key != l.cfg.KeyPrefix && !scripts.IsCompanion(key, len(l.cfg.KeyPrefix)) {
+			all = append(all, candidate{stored: name, key: key[len(l.cfg.KeyPrefix):], permit: permit})
+		}
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.key, b.key), a.permit-b.permit) })
+	return all
+}
+
+// entriesOf returns an Entry for each key of which a candidate is held.
+func entriesOf(candidates []candidate) []Entry {
+	entries := make([]Entry, 0, len(candidates))
+	for _, c := range candidates {
+		switch last := len(entries) - 1; {
+		case !c.isOwnLock():
+		case last >= 0 && entries[last].Key == c.key:
+			if entries[last].Permits == nil {
+				entries[last].Permits = []int{0}
+			}
+			entries[last].Permits = append(entries[last].Permits, c.permit)
+		case c.permit > 0:
+			entries = append(entries, Entry{Key: c.key, Status: c.Status, Permits: []int{c.permit}})
+		default:
+			entries = append(entries, Entry{Key: c.key, Status: c.Status})
+		}
+	}
+	return entries
+}
+
+// inspectAll fills in the Status of each candidate. It stops at the first error.
+func (l *Locker) inspectAll(ctx context.Context, candidates []candidate) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var workers sync.WaitGroup
+	var first atomic.Pointer[error]
+	var taken atomic.Int64
+	for range min(maxInspections, len(candidates)) {
+		workers.Go(func() {
+			for i := taken.Add(1) - 1; i < int64(len(candidates)); i = taken.Add(1) - 1 {
+				if err := l.inspectCandidate(ctx, &candidates[i]); err != nil {
+					first.CompareAndSwap(nil, &err) // first, or the errors that cancel causes could win
+					cancel()
+					return
+				}
+			}
+		})
+	}
+	workers.Wait()
+	if err := first.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// inspectCandidate fills in the Status of c. If the nodes disagree, the lock may be changing hands, so
+// it asks once more. The Store cannot do that itself if a node that hangs has used up its timeout.
+func (l *Locker) inspectCandidate(ctx context.Context, c *candidate) (err error) {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	c.Status, err = l.status(ctx, c.key, Request{Key: c.stored})
+	if err != nil && ctx.Err() == nil && slices.ContainsFunc(c.Votes, func(v Vote) bool { return v.Outcome == Refused }) {
+		c.Status, err = l.status(ctx, c.key, Request{Key: c.stored})
+	}
+	return err
+}
+
+// isOwnLock reports whether the key is held, and has the form of this library's locks.
+func (s *Status) isOwnLock() bool {
+	return s.Locked && s.Remaining > 0 && (s.Readers > 0 || owner.IsValue(s.Token))
+}
