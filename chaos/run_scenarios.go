@@ -101,7 +101,7 @@ func (d *deployment) scenarioSetup() scenario.Setup {
 	setup := scenario.Setup{
 		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
 		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
-		NoReaders: d.checked.noReaders, Obstacle: d.checked.timelessDoubt(),
+		NoReaders: d.checked.noReaders, Obstacle: d.checked.noExpiryWarning(),
 		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard,
 		Start: o.scenarioCluster, Dial: server.NewDialer(o.locker),
 	}

@@ -143,14 +143,14 @@ func (c *serverCheck) doubts() (all []string) {
 		all = append(all, "INFO does not show the maxmemory-policy of "+strings.Join(c.unknownPolicy, ", ")+
 			", which must be noeviction")
 	}
-	if doubt := c.timelessDoubt(); doubt != "" {
-		all = append(all, doubt)
+	if warning := c.noExpiryWarning(); warning != "" {
+		all = append(all, warning)
 	}
 	return all
 }
 
-// timelessDoubt returns a sentence about the servers whose keys do not expire, or "" if there are none.
-func (c *serverCheck) timelessDoubt() string {
+// noExpiryWarning returns a sentence about the servers whose keys do not expire, or "" if there are none.
+func (c *serverCheck) noExpiryWarning() string {
 	if len(c.timeless) == 0 {
 		return ""
 	}

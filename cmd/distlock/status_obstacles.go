@@ -103,8 +103,9 @@ func onOneLine(err error) string {
 	return output.Printable(strings.ReplaceAll(output.Error(err), "\n", " "))
 }
 
-// obstaclesOf returns those of one server. Without --min-replicas it reads the marker for one replica, which nearly all
-// guards have. A marker outlasts the use of its guard, so by itself it proves only what has happened on this master.
+// obstaclesOf returns why one server would refuse a free lock. Without --min-replicas it reads the marker for one
+// replica, which nearly all guards have. A marker outlasts the use of its guard, so by itself it proves only what has
+// happened on this master.
 func obstaclesOf(ctx context.Context, client connect.Client, t *connect.Target, guard time.Duration) (o obstacles) {
 	needed := cmp.Or(t.Config.MinReplicas, 1)
 	marker := node.Reply{Outcome: distlock.Granted}

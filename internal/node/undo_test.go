@@ -33,7 +33,7 @@ func TestOnlyAnAcquisitionThatMayHaveSetTheLockIsUndone(t *testing.T) {
 					<-answered
 				}
 				var calls atomic.Int64
-				r.IfItMayHaveSet(time.Hour, func() { calls.Add(1) })
+				r.UndoUnlessRefused(time.Hour, func() { calls.Add(1) })
 				if !answersFirst {
 					require.Zero(t, calls.Load())
 					close(mayAnswer)

@@ -51,7 +51,7 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
-			grant.exchanges[i].IfItMayHaveSet(rollbackTime(req), send)
+			grant.exchanges[i].UndoUnlessRefused(rollbackTime(req), send)
 		default:
 			send()
 		}
