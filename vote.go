@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -46,6 +47,15 @@ type Vote struct {
 
 // String returns the vote on one line, as errors list it.
 func (v Vote) String() string { return v.format(v.Outcome.verb()) }
+
+// isGuarded reports whether the node has abstained because of its failover guard.
+func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }
+
+// isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
+func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
+
+// isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
+func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }
 
 // A Verdict is the joint answer of all nodes of a [Store].
 type Verdict uint8

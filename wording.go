@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/advice/wording"
-	"github.com/lilith/distlock/internal/health"
 )
 
 // This file has the parts of the texts of errors and votes.
@@ -187,15 +186,6 @@ func lacksOnlyGuardedNodes(votes []Vote) bool {
 	}
 	return counts[Abstained] > 0 && 2*counts[Unreachable] < len(votes)
 }
-
-// isGuarded reports whether the node has abstained because of its failover guard.
-func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }
-
-// isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
-func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
-
-// isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
-func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }
 
 // completedVotes is failedVotes for a key that has the completion record of owner, and so no lease.
 func completedVotes(votes []Vote, owner string) string {
