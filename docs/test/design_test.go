@@ -105,6 +105,10 @@ func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
 		"lease": {internal + "clock", internal + "retry"},
 		"retry": {internal + "clock"},
 		"queue": {internal + "clock", internal + "retry"},
+
+		"transport/window": {internal + "retry"},
+		"transport/probe":  {internal + "retry"},
+		"transport/admit":  {internal + "transport/window"},
 	} {
 		p, err := build.ImportDir(root+"internal/"+name, 0)
 		require.NoError(t, err)
@@ -140,6 +144,29 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 		"Init":      {"newHandle"},
 		"Apply":     {"applyExtension"},
 	}, callers)
+}
+
+func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {
+	const transport = root + "internal/transport/"
+	var code strings.Builder
+	for _, file := range glob(t, transport+"*.go", transport+"*/*.go", root+"internal/test/compare/play/*_test.go") {
+		code.WriteString(read(t, file))
+	}
+	page := read(t, root+"design/transport.md")
+	rows := regexp.MustCompile("(?m)^\\|.*\\| `(\\w+)` \\| `([\\w.]+)` \\|$").FindAllStringSubmatch(page, -1)
+	require.NotEmpty(t, rows)
+	for _, row := range rows {
+		for _, name := range row[1:] {
+			if strings.HasSuffix(name, ".txt") {
+				require.FileExists(t, transport+"testdata/"+name)
+			} else {
+				require.True(t, regexp.MustCompile(`\nfunc (\(.*?\) )?`+name+`\(`).MatchString(code.String()), "there is no %s", name)
+			}
+		}
+	}
+	for _, transcript := range glob(t, transport+"testdata/*.txt") {
+		require.Contains(t, page, "`"+filepath.Base(transcript)+"`")
+	}
 }
 
 func TestContributingNamesEachPackageBelowChaos(t *testing.T) {

@@ -2,7 +2,7 @@ package main
 
 const inTransport = "./internal/transport "
 
-// forTransport has bugs in the three rules of the transport: order, window and probe.
+// forTransport has bugs in the decisions of the transport: order, window, admission and probe.
 var forTransport = []Mutant{
 	{
 		Name: "newest-request-goes-first", Breaks: "rule 6, its own bound",
