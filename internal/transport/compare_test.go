@@ -23,8 +23,8 @@ func (w *oldWindow) asNew(l *lane) window.Window {
 	}
 	return window.Window{
 		UsualTime: min(l.readTimeout, oldUsualTime), SharesServer: l.sender.options.Confirms,
-		Size: w.size, CallersTime: w.callersTime, RoundTrip: w.roundTrip, Pace: w.perRequest, Quickest: w.quickest,
-		Distance: w.distance, Detour: w.detour, DetourAt: w.detourAt, UsualPace: w.usualPace, Load: load,
+		Size: w.size, CallersTime: w.callersTime, RoundTrip: w.roundTrip, PerRequest: w.perRequest, Quickest: w.quickest,
+		Distance: w.distance, Detour: w.detour, DetourAt: w.detourAt, UsualPerRequest: w.usualPace, Load: load,
 		LateRounds: w.lateRounds, LateAt: w.lateAt,
 	}
 }

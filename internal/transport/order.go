@@ -28,7 +28,7 @@ func (l *lane) isFullFor(r *Request) bool {
 // waiting for long. Otherwise it keeps its turn, or a wave of releases would make attempts miss their deadlines.
 func (l *lane) hasBatch() bool {
 	const long = 2 * time.Second // as long as Close waits for a release
-	return time.Duration(l.patient)*l.window.Pace > long
+	return time.Duration(l.patient)*l.window.PerRequest > long
 }
 
 // countPatient notes that r enters the queue, or leaves it if n is -1.
@@ -79,7 +79,7 @@ func (l *lane) isLate(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
 	began, needed := r.sentAt.Truncate(cohort), l.window.RoundTrip
-	if needed+time.Duration(len(l.queue))*l.window.Pace > r.usefulFor*7/8 {
+	if needed+time.Duration(len(l.queue))*l.window.PerRequest > r.usefulFor*7/8 {
 		needed = 3*needed + r.sentAt - began
 	}
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed

@@ -40,7 +40,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "long-queue-looks-like-light-traffic", Breaks: "rule 7, progress",
-		File: "internal/transport/window/window.go", Old: "a.Backlog+a.Queued", New: "a.Backlog",
+		File: "internal/transport/window/window.go", Old: "a.InFlight+a.Queued", New: "a.InFlight",
 		Test: inTransport + "TestAClosedWindowAheadOfALongQueueIsNoLightTraffic",
 	},
 	{

@@ -117,10 +117,11 @@ func Next(f *Facts, freeConnections func() int) (int, Reason) {
 		return 0, QueueEmpty
 	}
 	room, why := f.room()
-	switch {
-	case room == 0:
+	if room == 0 { // never without flights
 		return 0, why
-	case f.Flights == 0: // One flight may always leave, or nothing would notice that the server is back.
+	}
+	switch {
+	case f.Flights == 0: // None of the cases below stops a first flight, or nothing would notice that the server is back.
 	case f.IsOverdue:
 		return 0, Overdue
 	case f.Pipelines && f.InFlight >= window.Min && f.InFlight > maxImbalance*f.Queued:
@@ -156,13 +157,13 @@ func (f *Facts) room() (int, Reason) {
 		room, why = 0, WindowFull
 	}
 	// Urgent renewals pass the window. Their pipelines double in length, so the most urgent ones get a short one.
-	longest = max(longest, f.InFlight)
-	if urgent := min(f.Urgent, longest); urgent > room {
+	longestToPass := max(longest, f.InFlight)
+	if urgent := min(f.Urgent, longestToPass); urgent > room {
 		room, why = urgent, UrgentPass
 	}
 	// If renewals alone fill the window, the other requests still get a turn, in the pipeline of the last renewal.
 	isFilledByRenewals := !f.OthersInFlight && f.Urgent == f.Renewals
-	if withOthers := min(f.Urgent+shortPipeline, longest); isFilledByRenewals && withOthers > room {
+	if withOthers := min(f.Urgent+shortPipeline, longestToPass); isFilledByRenewals && withOthers > room {
 		room, why = withOthers, TurnForOthers
 	}
 	return room, why

@@ -148,7 +148,8 @@ func (f *Facts) lastResortAfter() time.Duration {
 }
 
 // interval returns the time until the next round, if this one leaves so many spare connections. They must last until
-// relief comes: the last resort, or the ReadTimeout of the oldest flight. But a lease gets another round before it ends.
+// relief comes: the last resort, or the ReadTimeout of the oldest flight. But the next round is due halfway to the end of a
+// lease at the latest. Like each round, it is sent only if a request still waits then.
 func (f *Facts) interval(spare int) time.Duration {
 	relief := f.ReadTimeout
 	if f.CanShortenTimeout && f.Silence < f.lastResortAfter() {

@@ -9,7 +9,7 @@ import (
 // This file finds out why an answer is late. No single measurement tells a backlog from a detour, so a detour is at
 // first only suspected:
 //
-//	            a late answer at a much slower pace
+//	            a late answer at a much lower rate
 //	no detour ──────────────────────────────────────► suspected: the target grows at once
 //	    ▲                                                 │ the answer to the first flight that is written afterwards
 //	    ├───── about as slow: it becomes the distance ◄───┤
@@ -18,10 +18,10 @@ import (
 // The factors that show a backlog in an answer that is on time. Its requests must have needed more than both.
 var (
 	busyDistance = ratio{3, 2} // of the distance
-	busyShare    = ratio{1, 4} // of the target; a server whose distance is below this share counts as near
+	busyShare    = ratio{1, 4} // of the target
 )
 
-// The factors of the UsualPace that show a detour. They are larger if the lane shares its server.
+// The factors of the UsualPerRequest that show a detour. They are larger if the lane shares its server.
 var (
 	suddenSlowdown        = ratio{2, 1}
 	suddenSlowdownShared  = ratio{3, 1}
@@ -69,7 +69,7 @@ func (w *Window) classify(a Answer, leaseLeft func() time.Duration) Finding {
 	finding := w.whyLate(leaseLeft)
 	switch finding {
 	case SuddenDetour:
-		w.Detour, w.DetourAt, w.UsualPace = w.RoundTrip, a.Now, w.Pace
+		w.Detour, w.DetourAt, w.UsualPerRequest = w.RoundTrip, a.Now, w.PerRequest
 	case LastingDetour:
 		// Urgent renewals pass the window, so they may only have kept up the backlog of a server that has slowed down.
 		// The detour would double that backlog, so it is limited to what the waiting leases can afford.
@@ -87,11 +87,12 @@ func (w *Window) countLateRounds(a Answer) {
 	}
 }
 
-// updateLoad learns from an answer that is on time.
+// updateLoad learns from an answer that is on time. The first answer meets a Distance of 0, so a distant server can look
+// busy until the second.
 func (w *Window) updateLoad(a Answer) {
 	// Weight the flight by its length. A lone request that is answered just after a long pipeline shows far too high a rate.
-	w.UsualPace += (w.Pace - w.UsualPace) * time.Duration(a.Requests) / time.Duration(a.Answered)
-	needed := time.Duration(a.Answered) * w.UsualPace
+	w.UsualPerRequest += (w.PerRequest - w.UsualPerRequest) * time.Duration(a.Requests) / time.Duration(a.Answered)
+	needed := time.Duration(a.Answered) * w.UsualPerRequest
 	showsBacklog := needed > max(busyDistance.of(w.Distance), busyShare.of(w.Target()))
 	switch {
 	case !showsBacklog, w.Detour > 0: // A suspected detour explains the time as well as a backlog does.
@@ -109,11 +110,11 @@ func (w *Window) whyLate(leaseLeft func() time.Duration) Finding {
 	if w.SharesServer {
 		sudden, lasting = suddenSlowdownShared, lastingSlowdownShared
 	}
-	closingHasFailed := w.LateRounds > roundsToAdapt
+	shrinkingHasFailed := w.LateRounds > roundsToAdapt
 	switch {
-	case closingHasFailed && w.Pace > lasting.of(w.UsualPace):
+	case shrinkingHasFailed && w.PerRequest > lasting.of(w.UsualPerRequest):
 		return LastingDetour
-	case closingHasFailed:
+	case shrinkingHasFailed:
 		return Backlog
 	case w.Size <= smallWindow:
 		return TooFewAnswers
@@ -121,7 +122,7 @@ func (w *Window) whyLate(leaseLeft func() time.Duration) Finding {
 		return WasOverloaded
 	case w.Load == Busy && retry.Patience(leaseLeft()) < distanceRoom.of(w.RoundTrip):
 		return LeaseAtRisk
-	case w.Pace >= sudden.of(w.UsualPace):
+	case w.PerRequest >= sudden.of(w.UsualPerRequest):
 		return SuddenDetour
 	}
 	return Backlog

@@ -9,7 +9,7 @@ import (
 	"github.com/lilith/distlock/internal/transport/window"
 )
 
-// In these tables, a flight that takes 100 ms is at the target and at the usual pace: see observe.
+// In these tables, a flight that takes 100 ms is at the target and at the usual rate: see observe.
 
 func TestWhyAnAnswerIsLate(t *testing.T) {
 	type row struct {
@@ -104,7 +104,7 @@ func TestTheCountOfLateRounds(t *testing.T) {
 	})
 }
 
-func TestTheUsualPace(t *testing.T) {
+func TestTheUsualTimePerRequest(t *testing.T) {
 	type row struct {
 		before before
 		flight flight
@@ -118,7 +118,7 @@ func TestTheUsualPace(t *testing.T) {
 		"a lasting detour may still be a slower server":  {before{LateRounds: 2}, flight{took: 300 * ms}, ms},
 	}, func(t *testing.T, r row) {
 		w, _ := observe(r.before, r.flight)
-		require.Equal(t, r.want, w.UsualPace)
+		require.Equal(t, r.want, w.UsualPerRequest)
 	})
 }
 
@@ -149,6 +149,6 @@ func TestTheLoad(t *testing.T) {
 func TestOrdinaryAnswersDoNotAskForTheLeases(t *testing.T) {
 	w := window.New(time.Second, false)
 	for _, took := range []time.Duration{10 * ms, 150 * ms} {
-		require.NotPanics(t, func() { w.Observe(window.Answer{Now: took, Requests: 50, Answered: 50, Backlog: 50}, nil) })
+		require.NotPanics(t, func() { w.Observe(window.Answer{Now: took, Requests: 50, Answered: 50, InFlight: 50}, nil) })
 	}
 }

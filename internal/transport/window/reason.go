@@ -9,7 +9,8 @@ type Reason struct {
 // A Finding is what an answer shows about the server.
 type Finding string
 
-// The findings. All except the first two are about a late answer.
+// The findings. All except the first two are about a late answer. A backlog shrinks the window. A detour raises the
+// target instead, so the same answer is usually no longer late when the size is set.
 const (
 	// OnTime is an answer within the target.
 	OnTime Finding = "on time"
@@ -17,10 +18,10 @@ const (
 	// NoAnswer is a flight that has timed out.
 	NoAnswer Finding = "no answer"
 
-	// Backlog is a late answer at about the usual pace.
+	// Backlog is a late answer at about the usual rate.
 	Backlog Finding = "backlog"
 
-	// TooFewAnswers counts as a backlog, because the window is too small to show a pace.
+	// TooFewAnswers counts as a backlog, because the window is too small to show a rate.
 	TooFewAnswers Finding = "backlog (too few answers)"
 
 	// WasOverloaded counts as a backlog. An overloaded server has more likely paused or slowed down than moved, and must
@@ -31,10 +32,10 @@ const (
 	// a waiting renewal does not have the patience for that.
 	LeaseAtRisk Finding = "backlog (lease at risk)"
 
-	// SuddenDetour is a late answer at a much slower pace.
+	// SuddenDetour is a late answer at a much lower rate.
 	SuddenDetour Finding = "sudden detour"
 
-	// LastingDetour is a late answer at a somewhat slower pace, after closing the window has not helped.
+	// LastingDetour is a late answer at a somewhat lower rate, after shrinking the window has not helped.
 	LastingDetour Finding = "lasting detour"
 )
 
@@ -44,7 +45,7 @@ type Change string
 // The changes. Each leaves the size between Min and Max.
 const (
 	Kept          Change = "kept"           // Nothing speaks for a smaller or a larger window.
-	Fitted        Change = "fitted"         // The size is what the server answers within the target, at the answer's pace.
+	Fitted        Change = "fitted"         // The size is what the server answers within the target, at the answer's rate.
 	GrowthLimit   Change = "growth limit"   // More would fit, but the answer proves no more: see maxGrowth.
 	CapacityLimit Change = "capacity limit" // More would fit, but the server has shown its capacity while it was busy.
 	LightTraffic  Change = "light traffic"  // The size is at least Initial again.

@@ -61,7 +61,7 @@ type Window struct {
 	UsualTime time.Duration
 
 	// SharesServer is true with MinReplicas, where the confirmations have a lane of their own. That lane can take half
-	// of a busy server's time, so the pace must slow down further before it shows a detour. It never changes.
+	// of a busy server's time, so the rate must fall further before it shows a detour. It never changes.
 	SharesServer bool
 
 	// Size is how many requests may be in flight. It is always between Min and Max.
@@ -74,9 +74,9 @@ type Window struct {
 	// RoundTrip is that of the latest answer. It counts from the writing, so a login is no backlog. It is positive.
 	RoundTrip time.Duration
 
-	// Pace is RoundTrip divided by the requests that were answered in it, so a higher Pace is a lower rate. It is
+	// PerRequest is RoundTrip divided by the requests that were answered in it, which is the inverse of the rate. It is
 	// positive, and at most RoundTrip.
-	Pace time.Duration
+	PerRequest time.Duration
 
 	// Quickest is the shortest RoundTrip so far. It never rises, not even after a failover.
 	Quickest time.Duration
@@ -90,9 +90,9 @@ type Window struct {
 	Detour   time.Duration
 	DetourAt Instant
 
-	// UsualPace is the mean Pace of the latest answers that were on time, or the Pace of a sudden detour since then.
-	// Unless Load is Light, it is the server's capacity.
-	UsualPace time.Duration
+	// UsualPerRequest is the mean PerRequest of the latest answers that were on time, or that of a sudden detour since
+	// then. Unless Load is Light, it gives the server's capacity.
+	UsualPerRequest time.Duration
 
 	// Load is what the latest answer that was on time has shown. Late answers leave it as it is.
 	Load Load
@@ -114,7 +114,7 @@ type Answer struct {
 
 	Requests int // in the flight; at least 1
 	Answered int // between WrittenAt and Now, in all flights of the lane; at least Requests
-	Backlog  int // the requests that were in flight when this flight left, with its own
+	InFlight int // when this flight left, with its own
 	Queued   int // the requests that wait in the queue now
 
 	CallersTime      time.Duration // the longest time that an attempt of the flight has; 0 without attempts
@@ -131,15 +131,15 @@ func (w *Window) Observe(a Answer, leaseLeft func() time.Duration) Reason {
 	w.measure(a)
 	w.settleDetour(a)
 	finding := w.classify(a, leaseLeft)
-	isStillLate := w.RoundTrip > w.Target() // A new detour may have raised the target above the round trip.
+	isStillLate := w.RoundTrip > w.Target() // A new detour usually raises the target above the round trip.
 	w.updateDistance(a)
 	return Reason{finding, w.resize(a, isStillLate)}
 }
 
 // TimedOut closes the window after a flight has outlasted the client's ReadTimeout, because its backlog may have taken
-// that long. backlog is as in Answer.
-func (w *Window) TimedOut(backlog int) Reason {
-	if backlog <= Min {
+// that long. inFlight is as in Answer.
+func (w *Window) TimedOut(inFlight int) Reason {
+	if inFlight <= Min {
 		return Reason{NoAnswer, Kept}
 	}
 	w.Size = Min
@@ -160,7 +160,7 @@ func (w *Window) measure(a Answer) {
 	w.CallersTime = w.callersTimeAfter(a)
 	w.RoundTrip = max(a.Now-a.WrittenAt, 1)
 	w.Quickest = min(cmp.Or(w.Quickest, w.RoundTrip), w.RoundTrip)
-	w.Pace = max(w.RoundTrip/time.Duration(a.Answered), 1)
+	w.PerRequest = max(w.RoundTrip/time.Duration(a.Answered), 1)
 }
 
 // callersTimeAfter returns the new CallersTime. Earlier attempts stop counting once their deadlines have passed, or if
@@ -180,7 +180,7 @@ func (w *Window) callersTimeAfter(a Answer) time.Duration {
 // updateDistance takes the round trip for the distance if no backlog can have lengthened it. While a detour is
 // suspected, the next flight decides instead.
 func (w *Window) updateDistance(a Answer) {
-	hadNoBacklog := max(a.Backlog, a.Answered) <= Min // Later flights may have passed this one during its login.
+	hadNoBacklog := max(a.InFlight, a.Answered) <= Min // Later flights may have passed this one during its login.
 	switch {
 	case w.Distance == 0: // Nothing better is known, however long the first pipeline was.
 		w.Distance = w.RoundTrip
@@ -191,23 +191,23 @@ func (w *Window) updateDistance(a Answer) {
 	}
 }
 
-// resize sets the size to the requests that fit into the target at the answer's pace. An answer that is not late never
-// closes the window, because the server may only have had little to do.
+// resize sets the size to the requests that fit into the target at the answer's rate. An answer that is not late never
+// shrinks the window, because the server may only have had little to do.
 func (w *Window) resize(a Answer, isLate bool) Change {
-	if a.Backlog+a.Queued <= Min { // So few requests show no capacity, so the next burst is treated like the first.
+	if a.InFlight+a.Queued <= Min { // So few requests show no capacity, so the next burst is treated like the first.
 		w.Size = max(w.Size, Initial)
 		return LightTraffic
 	}
 	target := w.Target()
-	fits, change := int(target/w.Pace), Fitted
+	fits, change := int(target/w.PerRequest), Fitted
 	if proven := maxGrowth * a.Answered; proven < fits {
 		fits, change = proven, GrowthLimit
 	}
 	// A short pipeline can be answered right after a long one, which overstates the server's rate. So cap the window at
-	// the capacity that was measured while the server was busy. The pace of a distant server shows no capacity.
-	isNear := busyShare.of(target) > w.likelyDistance()
-	if !isLate && w.Load != Light && isNear {
-		if capacity := int(target / w.UsualPace); capacity < fits {
+	// the capacity that was measured while the server was busy. With much distance, that rate was no capacity.
+	isDistanceSmall := w.likelyDistance() < busyShare.of(target)
+	if !isLate && w.Load != Light && isDistanceSmall {
+		if capacity := int(target / w.UsualPerRequest); capacity < fits {
 			fits, change = capacity, CapacityLimit
 		}
 	}

@@ -29,12 +29,12 @@ type flight struct {
 // observe returns w after the answer to f. Unless the row says otherwise, w has a size of 100 and a target of 100 ms.
 // Its server is 10 ms away, and has answered a request each millisecond.
 func observe(w before, f flight) (window.Window, window.Reason) {
-	w.Size, w.CallersTime, w.UsualPace = cmp.Or(w.Size, 100), cmp.Or(w.CallersTime, 800*ms), cmp.Or(w.UsualPace, ms)
+	w.Size, w.CallersTime, w.UsualPerRequest = cmp.Or(w.Size, 100), cmp.Or(w.CallersTime, 800*ms), cmp.Or(w.UsualPerRequest, ms)
 	w.Quickest, w.Distance = cmp.Or(w.Quickest, 10*ms), cmp.Or(w.Distance, 10*ms)
 	answered := cmp.Or(f.answered, 100)
 	why := w.Observe(window.Answer{
 		WrittenAt: written, Now: written + f.took, CallersTime: w.CallersTime,
-		Requests: cmp.Or(f.requests, answered), Answered: answered, Backlog: cmp.Or(f.backlog, answered), Queued: f.queued,
+		Requests: cmp.Or(f.requests, answered), Answered: answered, InFlight: cmp.Or(f.backlog, answered), Queued: f.queued,
 	}, func() time.Duration { return cmp.Or(f.leaseLeft, time.Hour) })
 	return w, why
 }
@@ -49,16 +49,16 @@ func eachRow[Row any](t *testing.T, table map[string]Row, check func(*testing.T,
 func TestTheFirstAnswerSetsEachMeasurement(t *testing.T) {
 	w := window.New(5*time.Second, true)
 	require.Equal(t, window.Window{UsualTime: 5 * time.Second, SharesServer: true, Size: 128}, w)
-	w.Observe(window.Answer{Now: 20 * ms, Requests: 64, Answered: 64, Backlog: 64, CallersTime: time.Second}, nil)
+	w.Observe(window.Answer{Now: 20 * ms, Requests: 64, Answered: 64, InFlight: 64, CallersTime: time.Second}, nil)
 	require.Equal(t, window.Window{
 		UsualTime: 5 * time.Second, SharesServer: true, Size: 256, CallersTime: time.Second,
-		RoundTrip: 20 * ms, Quickest: 20 * ms, Distance: 20 * ms, Pace: 20 * ms / 64, UsualPace: 20 * ms / 64,
+		RoundTrip: 20 * ms, Quickest: 20 * ms, Distance: 20 * ms, PerRequest: 20 * ms / 64, UsualPerRequest: 20 * ms / 64,
 	}, w)
 }
 
 func TestAClockThatIsTooCoarseForAnAnswerCausesNoDivisionByZero(t *testing.T) {
 	w, _ := observe(before{}, flight{took: 0})
-	require.Equal(t, []time.Duration{1, 1, 1}, []time.Duration{w.RoundTrip, w.Pace, w.Quickest})
+	require.Equal(t, []time.Duration{1, 1, 1}, []time.Duration{w.RoundTrip, w.PerRequest, w.Quickest})
 }
 
 func TestTheTarget(t *testing.T) {
@@ -144,14 +144,14 @@ func TestTheSize(t *testing.T) {
 		"a burst has ended":           {before{Size: 900}, flight{took: 10 * ms, answered: 1}, 900, window.LightTraffic},
 		"a closed window has a queue": {before{Size: 8}, flight{took: 100 * ms, answered: 4, queued: 5}, 8, window.Kept},
 
-		// In the next four rows, one request is answered right after a long pipeline, at a quicker pace than usual.
+		// In the next four rows, one request is answered right after a long pipeline, at a higher rate than usual.
 		"a renewal passes the backlog of a busy server": {
 			before{Size: 50, Load: window.Busy}, flight{took: 30 * ms, requests: 1}, 100, window.CapacityLimit,
 		},
 		"a renewal passes the backlog of a server that is almost distant": {
 			before{Size: 50, Distance: 25*ms - 1}, flight{took: 30 * ms, requests: 1}, 100, window.CapacityLimit,
 		},
-		"a distant server seems busy, but its pace is no capacity": {
+		"a distant server seems busy, but its rate is no capacity": {
 			before{Size: 50, Distance: 25 * ms}, flight{took: 30 * ms, requests: 1}, 333, window.Fitted,
 		},
 		"an idle server has not shown its capacity": {
@@ -159,7 +159,7 @@ func TestTheSize(t *testing.T) {
 		},
 
 		"a server that was much slower is still a little late": {
-			before{Size: 50, UsualPace: 5 * ms, Load: window.Busy}, flight{took: 125 * ms}, 80, window.Fitted,
+			before{Size: 50, UsualPerRequest: 5 * ms, Load: window.Busy}, flight{took: 125 * ms}, 80, window.Fitted,
 		},
 	}, func(t *testing.T, r row) {
 		w, why := observe(r.before, r.flight)
