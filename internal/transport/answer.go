@@ -32,7 +32,7 @@ func (l *lane) record(f *flight, err error, now instant) {
 
 // recordAnswer adapts the window to the answer to f, and notes that the requests behind f have advanced.
 func (l *lane) recordAnswer(f *flight, now instant) {
-	l.answeredAt = now
+	l.setAnsweredAt(now)
 	l.answered += len(f.requests)
 	answer := window.Answer{
 		WrittenAt: f.since, Now: now,
@@ -43,13 +43,17 @@ func (l *lane) recordAnswer(f *flight, now instant) {
 	l.reportResize(f, why)
 
 	if f.hasMoreThanRenewals() {
-		l.advancedAt = now
+		l.othersAdvancedAt = max(l.othersAdvancedAt, now)
 	}
 	for _, other := range l.flights {
 		if other.isWritten && other.since >= f.since {
-			other.lastProgressAt = now
+			other.lastProgressAt = max(other.lastProgressAt, now)
 		}
 	}
+}
+
+func (l *lane) setAnsweredAt(now instant) {
+	l.answeredAt, l.renewalsAdvancedAt = now, max(l.renewalsAdvancedAt, now)
 }
 
 func (l *lane) reportResize(f *flight, why window.Reason) {

@@ -38,7 +38,12 @@ func (l *oldLane) compareRecord(f *flight, err error, now instant) error {
 	}
 	read := func() trace { return trace{int(l.outcome), l.dialErr, l.endedAt, l.answeredAt} }
 	outcome, before, callersTime, was := l.outcome, read(), f.callersTime, *l.window
+	advancedAt := l.renewalsAdvancedAt
+	if !stateAfter(err).IsSilent() { // The deadlines of renewals once read answeredAt.
+		l.renewalsAdvancedAt = max(advancedAt, now)
+	}
 	l.record(f, err, now)
+	l.renewalsAdvancedAt = advancedAt
 	want := read()
 	l.outcome, l.dialErr, l.endedAt, l.answeredAt = outcome, before.dialErr, before.endedAt, before.answeredAt
 	f.callersTime = callersTime

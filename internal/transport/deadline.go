@@ -44,10 +44,10 @@ func (r *Request) answerAhead() instant {
 	case r.flight != nil:
 		return r.flight.lastProgressAt
 	case r.isRenewal():
-		return r.lane.answeredAt
+		return r.lane.renewalsAdvancedAt
 	}
 	// Ignore answers to renewals: they overtake r, and could prolong its wait for ever.
-	return r.lane.advancedAt
+	return r.lane.othersAdvancedAt
 }
 
 // longestSilence returns how long r waits without an answer. Patience only lengthens that.

@@ -81,7 +81,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "time-in-the-queue-counts", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/deadline.go", Old: "return r.lane.advancedAt", New: "return 0",
+		File: "internal/transport/deadline.go", Old: "return r.lane.othersAdvancedAt", New: "return 0",
 		Test: inTransport + "TestAnAttemptWaitsForAServerThatAnswersUntilItsMaxDelay",
 	},
 	{
