@@ -42,11 +42,11 @@ func (l *lane) admitFacts(now instant) admit.Facts {
 		RoundTrip:      w.RoundTrip,
 		Quickest:       w.Quickest,
 
-		Share:       l.share(),
-		Pipelines:   s.pipelines(),
-		HasSiblings: s.options.InQuorum || s.client.IsSharded(),
-		HasTwoLanes: s.options.Confirms,
-		Confirms:    l.confirms,
+		Share:              l.share(),
+		Pipelines:          s.pipelines(),
+		HasSiblings:        s.options.InQuorum || s.client.IsSharded(),
+		HasTwoLanes:        s.options.Confirms,
+		IsConfirmationLane: l.confirms,
 	}
 	if f.Renewals > 0 {
 		f.Urgent = l.renewalsEndingBy(now + admit.UrgentTime(f.Renewals, w.Size, w.RoundTrip))

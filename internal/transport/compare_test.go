@@ -22,7 +22,7 @@ func (w *oldWindow) asNew(l *lane) window.Window {
 		load = window.Busy
 	}
 	return window.Window{
-		UsualTime: min(l.readTimeout, oldUsualTime), SharesServer: l.sender.options.Confirms,
+		UsualTime: min(l.readTimeout, oldUsualTime), HasTwoLanes: l.sender.options.Confirms,
 		Size: w.size, CallersTime: w.callersTime, RoundTrip: w.roundTrip, PerRequest: w.perRequest, Quickest: w.quickest,
 		Distance: w.distance, Detour: w.detour, DetourAt: w.detourAt, UsualPerRequest: w.usualPace, Load: load,
 		LateRounds: w.lateRounds, LateAt: w.lateAt,

@@ -49,7 +49,7 @@ type scriptedCall struct {
 	isPipeline bool
 	timeout    time.Duration
 
-	pool        *scriptedPool // nil for aNewConnection
+	pool        *scriptedPool // aNewConnection has one of its own
 	isLoggingIn bool
 	sentAt      instant // of the login or the commands
 	dueAt       instant // when that is answered, or fails with err
@@ -94,8 +94,8 @@ func (c *scriptedCall) answerAt(at instant) {
 	}
 }
 
-// accept gives c a connection, and reports false if there is none. A login takes no time unless the server is in trouble.
-func (s *scriptedServer) accept(c *scriptedCall, now instant) bool {
+// accept gives c a connection. A login takes no time unless the server is in trouble.
+func (s *scriptedServer) accept(c *scriptedCall, now instant) {
 	s.calls, c.sentAt = append(s.calls, c), now
 	p := new(scriptedPool)
 	if c.kind != aNewConnection {
@@ -103,13 +103,13 @@ func (s *scriptedServer) accept(c *scriptedCall, now instant) bool {
 		if c.isPipeline && s.pipelines.inUse < s.pipelines.size {
 			p = &s.pipelines
 		}
-		if p.inUse == p.size {
-			return false
-		}
 	}
+	hasNoConnection := c.kind != aNewConnection && p.inUse >= p.size
 	c.pool = p
 	p.inUse++
 	switch {
+	case hasNoConnection: // It waits in vain.
+		c.answerAt(never)
 	case p.alive > 0:
 		p.alive--
 		s.write(c, now)
@@ -126,7 +126,6 @@ func (s *scriptedServer) accept(c *scriptedCall, now instant) bool {
 	default:
 		s.write(c, now)
 	}
-	return true
 }
 
 // write sends the commands of c on a connection that works. The server runs them after all earlier ones.
@@ -235,6 +234,10 @@ type scriptedPipeline struct {
 }
 
 func (p *scriptedPipeline) Process(_ context.Context, cmd redis.Cmder) error {
+	if wait, is := cmd.(*redis.IntCmd); is { // The replica confirms within the distance.
+		wait.SetVal(1)
+		return nil
+	}
 	p.call.commands = append(p.call.commands, cmd)
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -52,12 +51,12 @@ type transcript struct {
 	began instant
 
 	// The goroutines of the lane change these fields under the server's mutex. The transcript uses them while those are blocked.
-	out             strings.Builder
-	isQuiet, isOver bool
-	numbers         map[*flight]int
-	wantsToStart    bool            // The lane has asked for a goroutine for its next flight.
-	idleWorkers     []time.Duration // the time of each worker's next attempt
-	served, failed  int
+	out                  strings.Builder
+	isQuiet, isOver      bool
+	numbers              map[*flight]int
+	wantsToStart         bool            // The lane has asked for a goroutine for its next flight.
+	idleWorkers          []time.Duration // the time of each worker's next attempt
+	served, late, failed int
 }
 
 // play returns the text of a transcript with new output.
@@ -70,13 +69,15 @@ func play(t *testing.T, text string) string {
 		}
 		p.out.WriteString(line)
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
-			p.execute(words[0], arguments{t, words[1:]})
+			args := &arguments{t, words[1:]}
+			p.execute(words[0], args)
+			require.Empty(t, args.words, "unknown words in %q", line)
 		}
 	}
 	return p.out.String()
 }
 
-func (p *transcript) execute(name string, args arguments) {
+func (p *transcript) execute(name string, args *arguments) {
 	if p.lane == nil {
 		require.Equal(p.t, "client", name, "the first command")
 		p.connect(args)
@@ -94,8 +95,9 @@ func (p *transcript) execute(name string, args arguments) {
 		p.outage(now, args.length())
 		return
 	case "send":
-		for range args.count() {
-			p.send(args.words[1], args.duration("time", time.Second))
+		count, kind, limit := args.count(), args.next(), args.duration("time", time.Second)
+		for range count {
+			p.send(kind, limit)
 		}
 		p.settle()
 	case "run", "skip":
@@ -108,7 +110,7 @@ func (p *transcript) execute(name string, args arguments) {
 	p.summarize()
 }
 
-func (p *transcript) connect(args arguments) {
+func (p *transcript) connect(args *arguments) {
 	p.timeout = args.duration("read-timeout", defaultReadTimeout)
 	p.main.size, p.pipelines.size = args.number("pool", 20), args.number("pipeline-pool", 10)
 	p.main.alive, p.pipelines.alive = args.number("idle", 0), args.number("pipeline-idle", 0)
@@ -116,7 +118,7 @@ func (p *transcript) connect(args arguments) {
 		Options{NoPipelining: args.has("no-pipelining"), Confirms: args.has("min-replicas"), InQuorum: args.has("quorum")})
 	s.observer = p
 	time.Sleep(time.Minute) // An instant of 0 means that something has not happened yet.
-	p.lane, p.began = s.laneOf(route{server: p.scriptedServer}), s.now()
+	p.lane, p.began = s.laneOf(route{server: p.scriptedServer, confirms: args.has("confirmations")}), s.now()
 	p.lane.start = func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -131,6 +133,9 @@ func (p *transcript) send(kind string, limit time.Duration) {
 	r := &c.request
 	r.Eval, r.Context, r.Receiver = scripts.Extend.EvalOn("job", "token"), context.Background(), c
 	r.Timeout, r.Patience = 200*time.Millisecond, limit
+	if p.lane.confirms {
+		r.Replicas = Replicas{Count: 1, Within: time.Second}
+	}
 	switch strings.TrimSuffix(kind, "s") {
 	case "attempt":
 		r.MaxDelay = limit
@@ -189,6 +194,7 @@ func (p *transcript) settle() {
 func (p *transcript) acceptCalls() {
 	for _, f := range p.lane.flights {
 		if p.numbers[f] == 0 {
+			require.True(p.t, f.requests[0].EndsLease, "only sendReleases starts flights that were not admitted")
 			p.admitted(f, "releases leave in a stall")
 		}
 	}
@@ -198,7 +204,7 @@ func (p *transcript) acceptCalls() {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(p.numbers[a.flight], p.numbers[b.flight]))
 	})
 	for _, c := range calls {
-		require.True(p.t, p.accept(c, p.lane.sender.now()), "both pools are used up")
+		p.accept(c, p.lane.sender.now())
 	}
 }
 
@@ -226,7 +232,7 @@ func (p *transcript) advance(c *scriptedCall) {
 
 func (p *transcript) summarize() {
 	l := p.lane
-	text := fmt.Sprintf("%d served, %d failed, %d in flight", p.served, p.failed, l.inFlight)
+	text := fmt.Sprintf("%d served, %d late, %d failed, %d in flight", p.served, p.late, p.failed, l.inFlight)
 	if len(l.queue) > 0 {
 		_, why := l.room(l.sender.now())
 		text += fmt.Sprintf(", %d queued: %s", len(l.queue), why)
@@ -303,48 +309,16 @@ func (c *caller) MayCopy() bool {
 func (c *caller) Receive(res Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if res.Err == nil {
-		c.served++
-	} else {
+	switch r := &c.request; {
+	case res.Err != nil:
 		c.failed++
+	case r.sender.now() > r.sentAt+max(r.Patience, r.LeaseLeft):
+		c.late++
+	default:
+		c.served++
 	}
 	if c.repeatsWith > 0 && !c.isOver {
 		c.idleWorkers = append(c.idleWorkers, c.repeatsWith)
 		c.wake()
 	}
-}
-
-// arguments are the words of a command after its name.
-type arguments struct {
-	t     *testing.T
-	words []string
-}
-
-func (a arguments) has(word string) bool { return slices.Contains(a.words, word) }
-func (a arguments) count() int           { return parse(a.t, strconv.Atoi, a.words[0]) }
-func (a arguments) length() time.Duration {
-	return parse(a.t, time.ParseDuration, a.words[0])
-}
-
-func (a arguments) number(key string, otherwise int) int {
-	return option(a, strconv.Atoi, key, otherwise)
-}
-
-func (a arguments) duration(key string, otherwise time.Duration) time.Duration {
-	return option(a, time.ParseDuration, key, otherwise)
-}
-
-func option[T any](a arguments, parser func(string) (T, error), key string, otherwise T) T {
-	for _, word := range a.words {
-		if text, found := strings.CutPrefix(word, key+"="); found {
-			return parse(a.t, parser, text)
-		}
-	}
-	return otherwise
-}
-
-func parse[T any](t *testing.T, parser func(string) (T, error), text string) T {
-	value, err := parser(text)
-	require.NoError(t, err)
-	return value
 }

@@ -22,27 +22,33 @@ const (
 
 // A server is distant if its quickest round trip is longer than farRoundTrip, and slow while a flight takes at least
 // SlowRoundTrip. Waiting for a flight to return would then cost more than a longer pipeline saves.
-const farRoundTrip, SlowRoundTrip = 500 * time.Microsecond, 5 * time.Millisecond
+const (
+	farRoundTrip  = 500 * time.Microsecond
+	SlowRoundTrip = 5 * time.Millisecond
+)
 
 // HeadStartTime is how long the most urgent renewals have the server to themselves: see [Facts.NeedsHeadStart].
 const HeadStartTime = 5 * time.Millisecond
 
 const (
-	// pipelinesPerWindow gives the server work while an answer is on its way.
+	// A pipeline takes at most 1/pipelinesPerWindow of the window, so the server has work while an answer is on its way.
 	pipelinesPerWindow = 2
 
 	// shortPipeline is the length of a pipeline in a head start, and of the turn that urgent renewals leave to others.
 	shortPipeline = window.Min / pipelinesPerWindow
 
-	// maxImbalance is how many times longer than the queue the flights may be. A shorter pipeline waits, or short ones
+	// The queue waits while it is shorter than 1/maxImbalance of the requests in flight. Otherwise short pipelines
 	// would occupy all flights, and the next requests would wait for most of a round trip.
 	maxImbalance = 3
 
-	// leaseMargin is how many times the time for all queued renewals a lease must have left, or its renewal is urgent.
+	// A renewal is urgent unless its lease has leaseMargin times the time that all queued renewals need.
 	leaseMargin = 2
 
 	// extraRounds is what a renewal needs beyond the full windows ahead of it: the flights under way, and its own.
 	extraRounds = 2
+
+	// lanesWithReplicas is how many lanes divide the share between them if HasTwoLanes is true.
+	lanesWithReplicas = 2
 
 	// Answers keep coming if the latest one is more recent than recentRoundTrips of the quickest, or than recentTime.
 	recentRoundTrips, recentTime = 2, time.Millisecond
@@ -80,11 +86,11 @@ type Facts struct {
 	RoundTrip, Quickest time.Duration
 
 	// The remaining fields are settings.
-	Share       int  // how many connections the library may use
-	Pipelines   bool // Requests may share a flight.
-	HasSiblings bool // The server is a shard, or a node of a quorum.
-	HasTwoLanes bool // With MinReplicas, each server has a second lane, for the confirmations.
-	Confirms    bool // This is that second lane.
+	Share              int  // how many connections the library may use
+	Pipelines          bool // Requests may share a flight.
+	HasSiblings        bool // The server is a shard, or a node of a quorum.
+	HasTwoLanes        bool // With MinReplicas, each server has a second lane, for the confirmations.
+	IsConfirmationLane bool
 }
 
 // A Reason says which rule has decided.
@@ -141,7 +147,7 @@ func Next(f *Facts, freeConnections func() int) (int, Reason) {
 func (f *Facts) room() (int, Reason) {
 	// The round trip of a confirmation depends on the replicas. It follows an answer in the other lane, whose window
 	// therefore paces it.
-	if f.Confirms {
+	if f.IsConfirmationLane {
 		return MaxPipeline, Confirmations
 	}
 	if f.NeedsHeadStart() {
@@ -186,12 +192,12 @@ func UrgentTime(renewals, windowSize int, roundTrip time.Duration) time.Duration
 // maxFlights returns how many flights may be under way.
 func (f *Facts) maxFlights() int {
 	// Confirmations are always pipelines, so with NoPipelining they have the pool for pipelines to themselves.
-	share, hasOwnPool := f.Share, f.Confirms && !f.Pipelines
+	share, hasOwnPool := f.Share, f.IsConfirmationLane && !f.Pipelines
 	if f.HasTwoLanes && !hasOwnPool {
-		share /= 2 // for each of the two lanes
+		share /= lanesWithReplicas
 	}
 	switch {
-	case f.Confirms: // They wait for the replicas, so they are always slow.
+	case f.IsConfirmationLane: // They wait for the replicas, so they are always slow.
 		return min(farFlights, share)
 	case !f.Pipelines:
 		return share

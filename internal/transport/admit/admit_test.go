@@ -51,7 +51,7 @@ func TestHowMuchTheWindowLetsThrough(t *testing.T) {
 		"a burst nearly fills the window":       {facts{InFlight: 99, OthersInFlight: true}, 1, admit.WithinWindow},
 		"a burst has filled the window":         {facts{InFlight: 100, OthersInFlight: true}, 0, admit.WindowFull},
 		"the window has closed behind a burst":  {facts{InFlight: 300, OthersInFlight: true}, 0, admit.WindowFull},
-		"confirmations wait for a slow replica": {facts{InFlight: 300, Confirms: true}, 128, admit.Confirmations},
+		"confirmations wait for a slow replica": {facts{InFlight: 300, IsConfirmationLane: true}, 128, admit.Confirmations},
 
 		"renewals of long leases meet a full window": {facts{InFlight: 100, Renewals: 30}, 0, admit.WindowFull},
 		"urgent renewals meet a full window":         {facts{InFlight: 100, Renewals: 40, Urgent: 30}, 30, admit.UrgentPass},
@@ -59,10 +59,10 @@ func TestHowMuchTheWindowLetsThrough(t *testing.T) {
 		"many urgent renewals meet a closed window": {
 			facts{Window: 8, InFlight: 16, Renewals: 90, Urgent: 80}, 16, admit.UrgentPass,
 		},
-		"the most urgent of them get a short pipeline": {facts{Window: 8, Renewals: 80, Urgent: 80}, 4, admit.WithinWindow},
+		"the most urgent renewals get a short pipeline": {facts{Window: 8, Renewals: 80, Urgent: 80}, 4, admit.WithinWindow},
 
-		"renewals alone fill the window":   {facts{InFlight: 100}, 4, admit.TurnForOthers},
-		"urgent renewals keep on doing so": {facts{InFlight: 100, Renewals: 30, Urgent: 30}, 34, admit.TurnForOthers},
+		"renewals alone fill the window":        {facts{InFlight: 100}, 4, admit.TurnForOthers},
+		"urgent renewals alone fill the window": {facts{InFlight: 100, Renewals: 30, Urgent: 30}, 34, admit.TurnForOthers},
 		"other requests have had their turn": {
 			facts{InFlight: 100, Renewals: 30, Urgent: 30, OthersInFlight: true}, 30, admit.UrgentPass,
 		},
@@ -78,7 +78,7 @@ func TestAHeadStartAfterAPause(t *testing.T) {
 	check(t, true, 1, map[string]row{
 		"a lease is nearly used up":      {after(func(*facts) {}), 4, admit.HeadStart},
 		"some requests are in flight":    {after(func(f *facts) { f.InFlight = 7 }), 1, admit.HeadStart},
-		"the most urgent ones have left": {after(func(f *facts) { f.InFlight = 8 }), 0, admit.HeadStartFull},
+		"eight renewals have left":       {after(func(f *facts) { f.InFlight = 8 }), 0, admit.HeadStartFull},
 		"the other renewals cannot wait": {after(func(f *facts) { f.SinceAnswer++ }), 50, admit.WithinWindow},
 		"all leases have more time":      {after(func(f *facts) { f.LeaseLeft++ }), 50, admit.WithinWindow},
 		"only attempts wait":             {after(func(f *facts) { f.Renewals, f.LeaseLeft = 0, 0 }), 50, admit.WithinWindow},
@@ -91,40 +91,40 @@ func TestWhetherAnotherPipelineMayStart(t *testing.T) {
 		"the server hangs": {facts{Flights: 1, IsOverdue: true}, 0, admit.Overdue},
 
 		"many callers return one after the other": {facts{InFlight: 31, Queued: 10}, 0, admit.TooShort},
-		"enough of them have returned":            {facts{InFlight: 30, Queued: 10}, 50, admit.WithinWindow},
+		"a third of the callers have returned":    {facts{InFlight: 30, Queued: 10}, 50, admit.WithinWindow},
 		"eight callers share a server":            {facts{InFlight: 8, Queued: 1}, 0, admit.TooShort},
 		"a few callers do not wait for others":    {facts{InFlight: 7, Queued: 1}, 50, admit.WithinWindow},
 
 		"a nearby server has two flights": {facts{Flights: 2}, 50, admit.WithinWindow},
-		"a nearby server has three": {
+		"a nearby server has three flights": {
 			facts{Flights: 3, Quickest: 500 * us, OldestFlight: 5*ms - 1}, 0, admit.TooManyFlights,
 		},
 		"a nearby server is slow":            {facts{Flights: 7, OldestFlight: 5 * ms}, 50, admit.WithinWindow},
 		"a distant server has seven flights": {facts{Flights: 7, Quickest: 500*us + 1}, 50, admit.WithinWindow},
-		"a distant server has eight":         {facts{Flights: 8, Quickest: ms}, 0, admit.TooManyFlights},
-		"a nearby node of a quorum has one":  {facts{Flights: 1, HasSiblings: true}, 0, admit.TooManyFlights},
-		"a distant node of a quorum has one": {facts{Flights: 1, HasSiblings: true, Quickest: ms}, 50, admit.WithinWindow},
+		"a distant server has eight flights": {facts{Flights: 8, Quickest: ms}, 0, admit.TooManyFlights},
+		"a nearby node of a quorum is busy":  {facts{Flights: 1, HasSiblings: true}, 0, admit.TooManyFlights},
+		"a distant node of a quorum is busy": {facts{Flights: 1, HasSiblings: true, Quickest: ms}, 50, admit.WithinWindow},
 		"a nearby server has a tiny pool":    {facts{Flights: 2, Share: 2}, 0, admit.TooManyFlights},
 		"a distant server has a tiny pool":   {facts{Flights: 4, Share: 4, Quickest: ms}, 0, admit.TooManyFlights},
-		"seven flights wait for replicas":    {facts{Flights: 7, HasTwoLanes: true, Confirms: true}, 128, admit.Confirmations},
-		"eight flights wait for replicas":    {facts{Flights: 8, HasTwoLanes: true, Confirms: true}, 0, admit.TooManyFlights},
+		"seven flights wait for replicas":    {facts{Flights: 7, HasTwoLanes: true, IsConfirmationLane: true}, 128, admit.Confirmations},
+		"eight flights wait for replicas":    {facts{Flights: 8, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights},
 		"confirmations share a small pool": {
-			facts{Flights: 5, Share: 10, HasTwoLanes: true, Confirms: true}, 0, admit.TooManyFlights,
+			facts{Flights: 5, Share: 10, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights,
 		},
 	})
 }
 
 func TestWhetherAnotherRequestMayLeaveWithoutPipelines(t *testing.T) {
 	check(t, false, 1, map[string]row{
-		"each caller needs a connection":         {facts{Flights: 22, Queued: 1}, 1, admit.WithinWindow},
-		"a slow server has closed the window":    {facts{Flights: 8, Window: 8, OthersInFlight: true}, 0, admit.WindowFull},
-		"the rest of the pool is the program's":  {facts{Flights: 23}, 0, admit.TooManyFlights},
-		"with MinReplicas, ten are in flight":    {facts{Flights: 10, HasTwoLanes: true}, 1, admit.WithinWindow},
-		"with MinReplicas, half of the share is": {facts{Flights: 11, HasTwoLanes: true}, 0, admit.TooManyFlights},
+		"each caller needs a connection":        {facts{Flights: 22, Queued: 1}, 1, admit.WithinWindow},
+		"a slow server has closed the window":   {facts{Flights: 8, Window: 8, OthersInFlight: true}, 0, admit.WindowFull},
+		"the rest of the pool is the program's": {facts{Flights: 23}, 0, admit.TooManyFlights},
+		"with MinReplicas, ten callers wait":    {facts{Flights: 10, HasTwoLanes: true}, 1, admit.WithinWindow},
+		"confirmations need half of the share":  {facts{Flights: 11, HasTwoLanes: true}, 0, admit.TooManyFlights},
 		"confirmations have a pool of their own": {
-			facts{Flights: 7, Share: 10, HasTwoLanes: true, Confirms: true}, 1, admit.Confirmations,
+			facts{Flights: 7, Share: 10, HasTwoLanes: true, IsConfirmationLane: true}, 1, admit.Confirmations,
 		},
-		"confirmations fill that pool": {facts{Flights: 8, HasTwoLanes: true, Confirms: true}, 0, admit.TooManyFlights},
+		"confirmations fill their own pool": {facts{Flights: 8, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights},
 	})
 }
 
@@ -137,7 +137,7 @@ func TestWhetherAFlightMayStartWithoutAFreeConnection(t *testing.T) {
 		"the program keeps its pool busy":                 {answered(ms-1, 100*us), 50, admit.WithinWindow},
 		"the program's commands block":                    {answered(ms, 100*us), 0, admit.ShareUsedUp},
 		"the program keeps the pool of a far server busy": {answered(40*ms-1, 20*ms), 50, admit.WithinWindow},
-		"its commands block on that server":               {answered(40*ms, 20*ms), 0, admit.ShareUsedUp},
+		"the program's commands block on a far server":    {answered(40*ms, 20*ms), 0, admit.ShareUsedUp},
 		"a new Locker finds the pool in use":              {facts{Flights: 1}, 0, admit.ShareUsedUp},
 	})
 }

@@ -14,9 +14,12 @@ import (
 
 // Rounds are repeated, because an outage of the network swallows the probes too.
 const (
-	minInterval   = 500 * time.Millisecond // finds a server soon after its return
-	stallInterval = time.Second            // the least while no login hangs, because the network is then not the likely cause
-	maxInterval   = 2 * time.Second        // applies if connections must be saved
+	minInterval = 500 * time.Millisecond // finds a server soon after its return
+	maxInterval = 2 * time.Second        // applies if connections must be saved
+
+	// minIntervalIfLoginsWork applies to further rounds while no login hangs, as in a pause of writes. The network is then
+	// not the likely cause.
+	minIntervalIfLoginsWork = time.Second
 )
 
 // A server must be silent for this long before the last resort.
@@ -25,12 +28,12 @@ const (
 	lastResortAfterTwoLanes = 2 * time.Second // Two lanes use up the share sooner.
 )
 
-// pingsPerTimeout limits a PING to a part of the node timeout, because the probes wait for it.
-const pingsPerTimeout = 2
+// pingTimeoutDivisor limits a PING to a part of the node timeout, because the probes wait for it.
+const pingTimeoutDivisor = 2
 
 // Facts are what a lane knows when a round is due.
 type Facts struct {
-	// IsRepeat is true if the server has answered nothing since the previous round.
+	// IsRepeat is true if no flight was answered, or found to be stuck, since the previous round.
 	IsRepeat bool
 
 	// Silence is the age of the lane's oldest flight.
@@ -52,12 +55,12 @@ type Facts struct {
 	Free int
 
 	// The remaining fields are settings.
-	NodeTimeout       time.Duration
-	ReadTimeout       time.Duration // of the client, which ends a flight that hangs
-	CanShortenTimeout bool          // One command can get a shorter timeout than that. The last resort needs it.
-	HasPipelinePool   bool          // The lane uses go-redis's second pool, which is for pipelines.
-	HasTwoLanes       bool          // With MinReplicas, each server has a second lane, for the confirmations.
-	Confirms          bool          // This is that second lane.
+	NodeTimeout        time.Duration
+	ReadTimeout        time.Duration // of the client, which ends a flight that hangs
+	CanShortenTimeout  bool          // One command can get a shorter timeout than that. The last resort needs it.
+	HasPipelinePool    bool          // The lane uses go-redis's second pool, which is for pipelines.
+	HasTwoLanes        bool          // With MinReplicas, each server has a second lane, for the confirmations.
+	IsConfirmationLane bool
 }
 
 // A Round is a plan for one round of probes.
@@ -102,7 +105,7 @@ func (r Reason) IsLastResort() bool { return r != EachConnection && r != RestOfS
 
 // Plan returns the round that is due.
 func Plan(f Facts) Round {
-	r := Round{Reason: f.reason(), PingTimeout: f.NodeTimeout / pingsPerTimeout}
+	r := Round{Reason: f.reason(), PingTimeout: f.NodeTimeout / pingTimeoutDivisor}
 	switch r.Reason {
 	case EachConnection:
 		r.Probes = f.Idle + 1
@@ -126,7 +129,7 @@ func (f *Facts) reason() Reason {
 		return RestOfShare
 	case !f.CanShortenTimeout:
 		return RestOfShare
-	case f.Confirms:
+	case f.IsConfirmationLane:
 		// A confirmation is overdue only after its WAIT has timed out. By then the main lane has sent the ordinary
 		// probes, so skip them.
 		return ConfirmationDue
@@ -157,7 +160,7 @@ func (f *Facts) interval(spare int) time.Duration {
 	}
 	shortest := minInterval
 	if f.IsRepeat && !f.LoginHangs {
-		shortest = stallInterval
+		shortest = minIntervalIfLoginsWork
 	}
 	affordable := (relief - f.Silence) / time.Duration(spare+1)
 	return max(min(affordable, retry.Patience(f.LeaseLeft), maxInterval), shortest)

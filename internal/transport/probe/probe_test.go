@@ -2,6 +2,7 @@ package probe_test
 
 import (
 	"cmp"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,9 +49,9 @@ func TestHowManyProbesLeave(t *testing.T) {
 			probe.Facts{IsRepeat: true, Idle: 7}, noPipelinePool, 0, probe.RestOfShare,
 		},
 
-		"a stall has used up the share":   {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfShare},
-		"an outage has used up the share": {probe.Facts{IsRepeat: true, Silence: 5 * second, Idle: 7}, nil, 1, probe.LongSilence},
-		"an outage has left connections": {
+		"a silence under 5 s has used up the share": {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfShare},
+		"a silence of 5 s has used up the share":    {probe.Facts{IsRepeat: true, Silence: 5 * second, Idle: 7}, nil, 1, probe.LongSilence},
+		"a silence of 5 s has left connections": {
 			probe.Facts{IsRepeat: true, Silence: 5 * second, Free: 1}, nil, 1, probe.EachConnection,
 		},
 		"the default ReadTimeout frees the share anyway": {
@@ -63,19 +64,19 @@ func TestHowManyProbesLeave(t *testing.T) {
 		"a lease can wait for the next round":    {probe.Facts{IsRepeat: true, LeaseLeft: 2 * second}, nil, 0, probe.RestOfShare},
 		"a lease cannot wait for the next round": {probe.Facts{IsRepeat: true, LeaseLeft: 2*second - 1}, nil, 1, probe.LeaseEnds},
 
-		"with MinReplicas, a short stall": {
+		"with MinReplicas, a silence under 2 s": {
 			probe.Facts{IsRepeat: true, HasTwoLanes: true, Silence: 2*second - 1}, nil, 0, probe.RestOfShare,
 		},
-		"with MinReplicas, an outage": {
+		"with MinReplicas, a silence of 2 s": {
 			probe.Facts{IsRepeat: true, HasTwoLanes: true, Silence: 2 * second}, nil, 1, probe.LongSilence,
 		},
-		"a confirmation finds the share used up": {probe.Facts{HasTwoLanes: true, Confirms: true}, nil, 1, probe.ConfirmationDue},
+		"a confirmation finds the share used up": {probe.Facts{HasTwoLanes: true, IsConfirmationLane: true}, nil, 1, probe.ConfirmationDue},
 	} {
 		t.Run(situation, func(t *testing.T) {
 			round := plan(row.facts, row.setting)
 			require.Equal(t, row.reason, round.Reason)
 			require.Equal(t, row.probes, round.Probes)
-			require.Equal(t, row.reason != probe.EachConnection && row.reason != probe.RestOfShare, round.Reason.IsLastResort())
+			require.Equal(t, strings.HasPrefix(string(row.reason), "last resort"), round.Reason.IsLastResort())
 		})
 	}
 }
@@ -89,7 +90,7 @@ func TestWhenAPingMakesRoom(t *testing.T) {
 		"go-redis can still dial":                {probe.Facts{Idle: 1, Free: 5}, false},
 		"all connections are in use":             {probe.Facts{IsPoolFull: true, Free: 5}, false},
 		"the idle connections are the program's": {probe.Facts{IsPoolFull: true, Idle: 7}, false},
-		"the last resort needs evidence first":   {probe.Facts{IsPoolFull: true, Idle: 7, Confirms: true}, false},
+		"the last resort needs evidence first":   {probe.Facts{IsPoolFull: true, Idle: 7, IsConfirmationLane: true}, false},
 	} {
 		t.Run(situation, func(t *testing.T) {
 			round := plan(row.facts, nil)

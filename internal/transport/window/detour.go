@@ -21,7 +21,7 @@ var (
 	busyShare    = ratio{1, 4} // of the target
 )
 
-// The factors of the UsualPerRequest that show a detour. They are larger if the lane shares its server.
+// The factors of the UsualPerRequest that show a detour. They are larger if two lanes share the server.
 var (
 	suddenSlowdown        = ratio{2, 1}
 	suddenSlowdownShared  = ratio{3, 1}
@@ -30,8 +30,8 @@ var (
 )
 
 var (
-	clearlyLate  = ratio{9, 8} // of the target: a window that fits its server misses the target by less
-	confirmation = ratio{2, 3} // of a suspected detour: a round trip of at least this length confirms it
+	clearlyLate = ratio{9, 8} // of the target: a window that fits its server misses the target by less
+	detourProof = ratio{2, 3} // of a suspected detour: a round trip of at least this length confirms it
 )
 
 const (
@@ -53,7 +53,7 @@ func (w *Window) settleDetour(a Answer) {
 	if w.Detour == 0 || a.WrittenAt < w.DetourAt {
 		return
 	}
-	if w.RoundTrip >= confirmation.of(w.Detour) {
+	if w.RoundTrip >= detourProof.of(w.Detour) {
 		w.Distance = max(w.Distance, w.Detour)
 	}
 	w.Detour = 0
@@ -107,7 +107,7 @@ func (w *Window) updateLoad(a Answer) {
 // whyLate returns the likely cause of a late answer. It changes nothing.
 func (w *Window) whyLate(leaseLeft func() time.Duration) Finding {
 	sudden, lasting := suddenSlowdown, lastingSlowdown
-	if w.SharesServer {
+	if w.HasTwoLanes {
 		sudden, lasting = suddenSlowdownShared, lastingSlowdownShared
 	}
 	shrinkingHasFailed := w.LateRounds > roundsToAdapt

@@ -18,8 +18,8 @@ func TestWhyAnAnswerIsLate(t *testing.T) {
 		finding window.Finding
 		detour  time.Duration
 	}
-	withReplicas, busy := before{SharesServer: true}, before{Load: window.Busy}
-	lateTwice, lateWithReplicas := before{LateRounds: 2}, before{LateRounds: 2, SharesServer: true}
+	withReplicas, busy := before{HasTwoLanes: true}, before{Load: window.Busy}
+	lateTwice, lateWithReplicas := before{LateRounds: 2}, before{LateRounds: 2, HasTwoLanes: true}
 	eachRow(t, map[string]row{
 		"the server uses all of the target":     {before{}, flight{took: 100 * ms}, window.OnTime, 0},
 		"other processes lengthen the backlog":  {before{}, flight{took: 199 * ms}, window.Backlog, 0},

@@ -49,17 +49,18 @@ const (
 	GrowthLimit   Change = "growth limit"   // More would fit, but the answer proves no more: see maxGrowth.
 	CapacityLimit Change = "capacity limit" // More would fit, but the server has shown its capacity while it was busy.
 	LightTraffic  Change = "light traffic"  // The size is at least Initial again.
-	Closed        Change = "closed"         // The size is Min.
+	Smallest      Change = "smallest"       // The size is Min, although fewer may fit.
+	Largest       Change = "largest"        // The size is Max, although more would fit.
 )
 
-// A Load says how much a server has to do.
+// A Load is an estimate of how much a server has to do. A long round trip can make an idle server look busy.
 type Load uint8
 
 // The loads.
 const (
-	Light      Load = iota // Requests do not wait in the server.
-	Busy                   // Requests wait in the server.
-	Overloaded             // The server is busy, and the queue is longer than the window.
+	Light      Load = iota // Requests do not seem to wait in the server.
+	Busy                   // Requests seem to wait in the server.
+	Overloaded             // The server seems busy, and the queue is longer than the window.
 )
 
 func (l Load) String() string { return [...]string{"light", "busy", "overloaded"}[l] }

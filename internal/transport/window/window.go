@@ -60,9 +60,9 @@ type Window struct {
 	// UsualTime stands in for the callers' time while no attempt waits. It never changes.
 	UsualTime time.Duration
 
-	// SharesServer is true with MinReplicas, where the confirmations have a lane of their own. That lane can take half
+	// HasTwoLanes is true with MinReplicas, where the confirmations have a lane of their own. That lane can take half
 	// of a busy server's time, so the rate must fall further before it shows a detour. It never changes.
-	SharesServer bool
+	HasTwoLanes bool
 
 	// Size is how many requests may be in flight. It is always between Min and Max.
 	Size int
@@ -91,7 +91,7 @@ type Window struct {
 	DetourAt Instant
 
 	// UsualPerRequest is the mean PerRequest of the latest answers that were on time, or that of a sudden detour since
-	// then. Unless Load is Light, it gives the server's capacity.
+	// then. It gives the capacity of a busy server that is not far away.
 	UsualPerRequest time.Duration
 
 	// Load is what the latest answer that was on time has shown. Late answers leave it as it is.
@@ -104,8 +104,8 @@ type Window struct {
 }
 
 // New returns the window for a server that has not answered yet.
-func New(usualTime time.Duration, sharesServer bool) Window {
-	return Window{UsualTime: usualTime, SharesServer: sharesServer, Size: Initial}
+func New(usualTime time.Duration, hasTwoLanes bool) Window {
+	return Window{UsualTime: usualTime, HasTwoLanes: hasTwoLanes, Size: Initial}
 }
 
 // An Answer has the facts of a flight that the server has just answered, and those of its lane.
@@ -143,7 +143,7 @@ func (w *Window) TimedOut(inFlight int) Reason {
 		return Reason{NoAnswer, Kept}
 	}
 	w.Size = Min
-	return Reason{NoAnswer, Closed}
+	return Reason{NoAnswer, Smallest}
 }
 
 // Target returns the round trip that the window aims at. An answer that takes longer is late.
@@ -214,6 +214,12 @@ func (w *Window) resize(a Answer, isLate bool) Change {
 	if !isLate && fits <= w.Size {
 		return Kept
 	}
-	w.Size = min(max(fits, Min), Max)
+	switch {
+	case fits < Min:
+		fits, change = Min, Smallest
+	case fits > Max:
+		fits, change = Max, Largest
+	}
+	w.Size = fits
 	return change
 }

@@ -48,10 +48,10 @@ func eachRow[Row any](t *testing.T, table map[string]Row, check func(*testing.T,
 
 func TestTheFirstAnswerSetsEachMeasurement(t *testing.T) {
 	w := window.New(5*time.Second, true)
-	require.Equal(t, window.Window{UsualTime: 5 * time.Second, SharesServer: true, Size: 128}, w)
+	require.Equal(t, window.Window{UsualTime: 5 * time.Second, HasTwoLanes: true, Size: 128}, w)
 	w.Observe(window.Answer{Now: 20 * ms, Requests: 64, Answered: 64, InFlight: 64, CallersTime: time.Second}, nil)
 	require.Equal(t, window.Window{
-		UsualTime: 5 * time.Second, SharesServer: true, Size: 256, CallersTime: time.Second,
+		UsualTime: 5 * time.Second, HasTwoLanes: true, Size: 256, CallersTime: time.Second,
 		RoundTrip: 20 * ms, Quickest: 20 * ms, Distance: 20 * ms, PerRequest: 20 * ms / 64, UsualPerRequest: 20 * ms / 64,
 	}, w)
 }
@@ -129,11 +129,13 @@ func TestTheSize(t *testing.T) {
 		"a burst finds room in the server":      {before{}, flight{took: 50 * ms}, 200, window.Fitted},
 		"the server has room for far more":      {before{}, flight{took: 25 * ms}, 400, window.Fitted},
 		"a quick flight may have passed others": {before{}, flight{took: 10 * ms, answered: 50}, 200, window.GrowthLimit},
-		"a burst finds a very quick server":     {before{}, flight{took: 20 * ms, answered: 500}, 1024, window.GrowthLimit},
+		"a burst finds a very quick server":     {before{}, flight{took: 20 * ms, answered: 500}, 1024, window.Largest},
+		"a burst just fills the window":         {before{}, flight{took: 20 * ms, answered: 256}, 1024, window.GrowthLimit},
+		"the server is slow":                    {before{Size: 20}, flight{took: 250 * ms, answered: 20}, 8, window.Fitted},
 		"the server has little to do":           {before{}, flight{took: 50 * ms, answered: 20}, 100, window.Kept},
 		"the server keeps up exactly":           {before{}, flight{took: 100 * ms}, 100, window.Kept},
 		"the server has slowed down":            {before{}, flight{took: 125 * ms}, 80, window.Fitted},
-		"the server is very slow":               {before{Size: 20}, flight{took: time.Second, answered: 20}, 8, window.Fitted},
+		"the server is very slow":               {before{Size: 20}, flight{took: time.Second, answered: 20}, 8, window.Smallest},
 
 		"a failover to a distant master": {before{}, flight{took: 200 * ms}, 200, window.Fitted},
 		"a lone request has met a pause ahead of a burst": {
@@ -145,10 +147,10 @@ func TestTheSize(t *testing.T) {
 		"a closed window has a queue": {before{Size: 8}, flight{took: 100 * ms, answered: 4, queued: 5}, 8, window.Kept},
 
 		// In the next four rows, one request is answered right after a long pipeline, at a higher rate than usual.
-		"a renewal passes the backlog of a busy server": {
+		"a lone renewal makes a busy server look quick": {
 			before{Size: 50, Load: window.Busy}, flight{took: 30 * ms, requests: 1}, 100, window.CapacityLimit,
 		},
-		"a renewal passes the backlog of a server that is almost distant": {
+		"a lone renewal makes a busy server at some distance look quick": {
 			before{Size: 50, Distance: 25*ms - 1}, flight{took: 30 * ms, requests: 1}, 100, window.CapacityLimit,
 		},
 		"a distant server seems busy, but its rate is no capacity": {
@@ -175,7 +177,7 @@ func TestAFlightThatTimesOut(t *testing.T) {
 	}
 	eachRow(t, map[string]row{
 		"a few requests have met a hung server":             {8, 128, window.Kept},
-		"a backlog may have outlasted the client's timeout": {9, 8, window.Closed},
+		"a backlog may have outlasted the client's timeout": {9, 8, window.Smallest},
 	}, func(t *testing.T, r row) {
 		w := window.New(time.Second, false)
 		require.Equal(t, window.Reason{Finding: window.NoAnswer, Change: r.change}, w.TimedOut(r.backlog))
