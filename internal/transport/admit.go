@@ -16,7 +16,7 @@ func (l *lane) room(now instant) (int, admit.Reason) {
 
 // hasRoom reports whether a flight may leave.
 func (l *lane) hasRoom(now instant) bool {
-	n, _ := l.checkedRoom(now)
+	n, _ := l.room(now)
 	return n > 0
 }
 

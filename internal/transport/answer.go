@@ -43,12 +43,10 @@ func (l *lane) recordAnswer(f *flight, now instant) {
 	l.reportResize(f, why)
 
 	if f.hasMoreThanRenewals() {
-		l.oldAdvancedAt = now
 		l.othersAdvancedAt = max(l.othersAdvancedAt, now)
 	}
 	for _, other := range l.flights {
 		if other.isWritten && other.since >= f.since {
-			other.oldProgressAt = now
 			other.lastProgressAt = max(other.lastProgressAt, now)
 		}
 	}

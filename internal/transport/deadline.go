@@ -21,7 +21,6 @@ var ErrTimeout = errors.New("no answer in time")
 // Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
 // one that is ahead of r. An attempt's wait still ends after its MaxDelay.
 func (r *Request) deadline() instant {
-	r.checkProgress()
 	silence := r.silenceWithLag()
 	end := max(r.since, r.progressAt()) + silence
 	if r.isAttempt() {
@@ -72,7 +71,6 @@ func (r *Request) TimeLeft() time.Duration {
 func (r *Request) Unawaited() {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.checkProgress()
 	r.keepProgress()
 	r.isUnawaited, r.Patience = true, 0
 }
