@@ -34,7 +34,7 @@ const (
 	// A pipeline takes at most 1/pipelinesPerWindow of the window, so the server has work while an answer is on its way.
 	pipelinesPerWindow = 2
 
-	// shortPipeline is the length of a pipeline in a head start, and of the turn that urgent renewals leave to others.
+	// shortPipeline is the length of a pipeline in a head start, and of the turn that renewals leave to others.
 	shortPipeline = window.Min / pipelinesPerWindow
 
 	// The queue waits while it is shorter than 1/maxImbalance of the requests in flight. Otherwise short pipelines

@@ -21,7 +21,7 @@ import (
 const (
 	Min     = 8    // So few requests cannot be the cause of a slow answer.
 	Initial = 128  // It serves a burst to a distant server in a few round trips, and does not swamp a slow one.
-	Max     = 1024 // The most pipelines of the greatest length carry no more: see package admit.
+	Max     = 1024 // This fills the eight pipelines of 128 that package admit allows.
 )
 
 // The factors of [Window.Target].
@@ -41,12 +41,12 @@ const (
 	// jitter would look like a backlog.
 	smoothing = 16
 
-	// hopelessRoundTrips is the least number of distances that an attempt needs. Callers with less time do not size
-	// the window while renewals wait.
+	// Attempts are hopeless if their time is less than hopelessRoundTrips times the distance. They do not size the
+	// window while renewals wait.
 	hopelessRoundTrips = 2
 )
 
-// A ratio is a factor of the rules.
+// A ratio is a factor of the rules: ratio{3, 4} is three quarters.
 type ratio struct{ numerator, denominator time.Duration }
 
 func (r ratio) of(d time.Duration) time.Duration { return d * r.numerator / r.denominator }
@@ -204,7 +204,7 @@ func (w *Window) resize(a Answer, isLate bool) Change {
 		fits, change = proven, GrowthLimit
 	}
 	// A short pipeline can be answered right after a long one, which overstates the server's rate. So cap the window at
-	// the capacity that was measured while the server was busy. With much distance, that rate was no capacity.
+	// the capacity that was measured while the server was busy. That is not known for a distant server.
 	isDistanceSmall := w.likelyDistance() < busyShare.of(target)
 	if !isLate && w.Load != Light && isDistanceSmall {
 		if capacity := int(target / w.UsualPerRequest); capacity < fits {
