@@ -65,6 +65,7 @@ func play(t *testing.T, text string) string {
 	defer p.shutDown()
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, " ") {
+			require.Contains(t, line, " ms  window ", "only output is indented")
 			continue
 		}
 		p.out.WriteString(line)
@@ -163,8 +164,12 @@ func (p *transcript) runUntil(end instant) {
 		if s.now() >= end {
 			return
 		}
+		// The lane's timer may fire during the wait. It takes this mutex, and so comes after all that was done up to here.
+		s.mu.Lock()
+		due := time.After(min(dueAt, end) - s.now())
+		s.mu.Unlock()
 		select {
-		case <-time.After(min(dueAt, end) - s.now()):
+		case <-due:
 		case <-p.woken:
 		}
 	}
