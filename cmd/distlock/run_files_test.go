@@ -72,12 +72,17 @@ func (d *secured) startStandby() *session {
 	return standby
 }
 
-// reconnect closes the connections of the command, and waits until a new one works.
+// reconnect closes the connections of the command, and waits until a new one works on each server.
 func (d *secured) reconnect() {
 	for _, server := range slices.Backward(d.servers) {
 		server.Do("CLIENT", "KILL", "USER", "app")
 	}
 	d.awaitRequest()
+	// A connection to the master that had not logged in yet survives, so the request may have needed no Sentinel.
+	hasLoggedIn := regexp.MustCompile(`name=job .*user=app`).MatchString
+	for _, sentinel := range d.servers[1:] {
+		sentinel.Await(func() bool { return hasLoggedIn(fmt.Sprint(sentinel.Do("CLIENT", "LIST"))) })
+	}
 }
 
 func (d *secured) awaitRequest() {
