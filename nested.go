@@ -18,8 +18,8 @@ import (
 
 // WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
 // on the same key that is still held, however many other locks lie between. The inner call then neither
-// extends nor releases the lease, and its options do not change the TTL or the grace. Otherwise Do
-// acquires the lock as usual. The option works in the same way for [Locker.TryDo].
+// extends nor releases the lease, and its options do not change the TTL, the grace or the renewals.
+// Otherwise Do acquires the lock as usual. The option works in the same way for [Locker.TryDo].
 //
 // The context of the inner function ends with the lease. If the lease ends before that function has
 // returned, as when the outer call returns first, the inner Do fails with [ErrLost] or

@@ -19,6 +19,7 @@ var cases = []struct {
 	{"extend lengthens on every node", extendLengthens},
 	{"an expired lease is lost, and another owner gets the lock", expiredLease},
 	{"a lease whose keys are deleted is lost", deletedKeys},
+	{"each call with WithRenewEvery finds a lost key early", earlyRenewalsFindALostKey},
 	{"a waiter gets the lock when it is released", waiterGetsIt},
 	{"waiters of a process get the lock in FIFO order", fifoInAProcess},
 	{"a release notifies another process", notifiesAnotherProcess},

@@ -123,6 +123,9 @@ func TestAnInvalidCallSendsNoRequest(t *testing.T) {
 			"TTL over the guard": acquire("k", distlock.WithTTL(time.Minute+time.Millisecond)),
 			"MaxHold of 0":       acquire("k", distlock.WithMaxHold(0)),
 			"negative MaxHold":   acquire("k", distlock.WithMaxHold(-1)),
+			"interval of 250ns":  acquire("k", distlock.WithRenewEvery(250)),
+			"interval of 9ms":    acquire("k", distlock.WithRenewEvery(9*time.Millisecond)),
+			"negative interval":  acquire("k", distlock.WithRenewEvery(-time.Second)),
 			"no time to wait":    noWait,
 			"negative wait":      negativeWait,
 		} {

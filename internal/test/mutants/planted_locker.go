@@ -108,7 +108,7 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "renewal-gives-up", Breaks: "renewal",
-		File: "internal/lease/timer.go", Old: "; failed {", New: "; failed { r.next = never; return",
+		File: "internal/lease/timer.go", Old: "r.failures++", New: "r.next = never; return",
 		Test: locker + "TestARetriedRenewalKeepsTheLease",
 	},
 	{

@@ -1,0 +1,75 @@
+package lease
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// This file adds early renewals to the schedule of timer.go. They come before the lease needs one, so that its holder
+// learns sooner that the nodes have lost the key. They never postpone a renewal or a retry of the usual schedule.
+
+// MinInterval is the shortest interval that a caller may ask for. A shorter one is most likely a number without a unit.
+const MinInterval = 10 * time.Millisecond
+
+// earlyRate is the number of renewals a second that the leases of a Budget share. Renewals go before all other
+// requests, so without a limit many leases would leave no turn for an attempt or a release.
+const earlyRate = 400
+
+// A Budget spaces the early renewals of the leases that share it. Its zero value is ready to use.
+type Budget struct {
+	leases atomic.Int64 // that are held, and have early renewals
+}
+
+// early is the schedule of early renewals. Its zero value has none.
+type early struct {
+	every  time.Duration
+	budget *Budget
+}
+
+// RenewEvery adds early renewals: one begins d after the previous renewal began, whether that has succeeded or not.
+// The interval is longer while b has too many leases for d. Call it at most once, before StartRenewal.
+//
+// If d is 0 or not shorter than the usual interval, RenewEvery does nothing, and the lease takes no share of b.
+func (l *Lease) RenewEvery(d time.Duration, b *Budget) {
+	if d == 0 || d >= l.renewalInterval() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == held {
+		l.early = early{d, b}
+		b.leases.Add(1)
+	}
+}
+
+// leaveBudget must be called once, when the lease ends.
+func (e early) leaveBudget() {
+	if e.budget != nil {
+		e.budget.leases.Add(-1)
+	}
+}
+
+// renewalTimeLocked returns when the next renewal begins, early or not. The timer asks at least once in each
+// suspendCheck, so a lease soon follows a change in the number of leases.
+func (l *Lease) renewalTimeLocked() clock.Instant {
+	r, e := &l.renewal, l.early
+	if e.budget == nil || r.next == never {
+		return r.next
+	}
+	shortest := time.Duration(e.budget.leases.Load()) * time.Second / earlyRate
+	return min(r.next, r.began.Add(max(e.every, shortest)))
+}
+
+// IsRenewalEarly reports whether the lease has early renewals, and the usual schedule needs no renewal yet. Call it
+// before Renewed, to judge the renewal that has just returned.
+func (l *Lease) IsRenewalEarly() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.isRenewalEarlyLocked()
+}
+
+func (l *Lease) isRenewalEarlyLocked() bool {
+	return l.early.budget != nil && clock.Since(l.renewal.last) < l.renewalInterval()
+}

@@ -1,0 +1,66 @@
+package conformance_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// earlyRenewalsFindALostKey has leases whose usual renewal comes only after the test has given up.
+func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
+	l := f.locker(t, distlock.Config{TTL: time.Hour})
+	often := distlock.WithRenewEvery(20 * time.Millisecond)
+	ctx, cancel := context.WithTimeout(background, time.Minute)
+	defer cancel()
+	losesItsKey := func(ctx context.Context) error {
+		h := distlock.FromContext(ctx)
+		require.Eventually(t, func() bool { return h.Info().Extensions > 1 }, 30*time.Second, time.Millisecond)
+		for ctx.Err() == nil { // A renewal may put the key back on a node before the others have lost it.
+			for _, n := range f.nodes {
+				n.delete(t, scripts.PermitKey(h.Key(), h.Permit()))
+			}
+			time.Sleep(time.Millisecond)
+		}
+		require.ErrorIs(t, context.Cause(ctx), distlock.ErrLost, h.Key())
+		return nil
+	}
+	hold := func(h *distlock.Handle, err error) error {
+		require.NoError(t, err)
+		held, cancel := h.Context(ctx)
+		defer cancel()
+		_ = losesItsKey(held)
+		return h.Release(ctx)
+	}
+	result := func(_ bool, err error) error { return err }
+	moved, err := l.Acquire(ctx, "Resume")
+	require.NoError(t, err)
+	f.requireEverywhere(t, "Resume", moved.Token())
+	info, err := moved.Detach()
+	require.NoError(t, err)
+	for i, err := range []error{
+		hold(l.Acquire(ctx, "Acquire", often)),
+		hold(l.TryAcquire(ctx, "TryAcquire", often)),
+		hold(l.WaitForLock(ctx, "WaitForLock", time.Minute, often)),
+		hold(l.Resume(ctx, info, often)),
+		l.Do(ctx, "Do", losesItsKey, often),
+		l.Do(ctx, "reader", losesItsKey, often, distlock.WithShared()),
+		l.Do(ctx, "permit", losesItsKey, often, distlock.WithPermits(2)),
+		l.DoAll(ctx, []string{"DoAll", "other"}, func(ctx context.Context, _ *distlock.Group) error { return losesItsKey(ctx) }, often),
+		result(l.TryDo(ctx, "TryDo", losesItsKey, often)),
+		result(l.Once(ctx, "Once", time.Hour, losesItsKey, often)),
+	} {
+		require.ErrorIs(t, err, distlock.ErrLost, "call %d", i)
+	}
+
+	leading, resign := context.WithCancel(ctx)
+	defer resign()
+	require.ErrorIs(t, l.Lead(leading, "Lead", func(ctx context.Context) error {
+		defer resign()
+		return losesItsKey(ctx)
+	}, often), context.Canceled)
+}
