@@ -27,6 +27,7 @@ type job struct {
 	*connect.Target
 	wait, grace  time.Duration
 	waitSet      bool          // --wait was given
+	renewEvery   time.Duration // 0 without --renew-every
 	timeout      time.Duration // 0 without --timeout
 	once         time.Duration // the period; 0 without --once
 	keep         bool          // keep the key if the command succeeds
@@ -142,7 +143,7 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	if j.shared {
 		mode = distlock.WithShared()
 	}
-	opts := []distlock.Option{mode, distlock.WithAutoExtend(), j.withGrace()}
+	opts := []distlock.Option{mode, distlock.WithRenewEvery(j.renewEvery), j.withGrace()}
 	var handle *distlock.Handle
 	var err error
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -71,6 +72,8 @@ func runFlags() []cli.Flag {
 		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
 		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+
 			"give at least the longest --ttl (default: off)"),
+		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the command "+
+			"sooner if Redis loses the lock (default: at most a third of --ttl)"),
 		duration(connect.Faults, "grace", 10*time.Second, "give the command `TIME` between SIGTERM and SIGKILL"),
 		&cli.IntFlag{
 			Category: sharing, Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
@@ -120,6 +123,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		wait:        cmd.Duration("wait"),
 		waitSet:     cmd.IsSet("wait"),
 		grace:       cmd.Duration("grace"),
+		renewEvery:  cmd.Duration("renew-every"),
 		timeout:     cmd.Duration("timeout"),
 		once:        cmd.Duration("once"),
 		keep:        cmd.Bool("keep"),
@@ -159,6 +163,8 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 		return exit.Usagef("--wait is %v: it must not be negative; give the longest wait, or 0 for none", j.wait)
 	case j.grace < 0:
 		return exit.Usagef("--grace is %v: it must not be negative; 0 kills at once", j.grace)
+	case j.renewEvery != 0 && j.renewEvery < lease.MinInterval:
+		return exit.Usagef("--renew-every is %v: it must be at least %v; leave it out for the usual interval", j.renewEvery, lease.MinInterval)
 	case cmd.IsSet("once") && j.once <= 0:
 		return exit.Usagef("--once is %v: it must be positive; give half of the time between two runs", j.once)
 	case cmd.IsSet("timeout") && j.timeout <= 0:

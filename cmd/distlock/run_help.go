@@ -31,6 +31,9 @@ Outages:
   Keep --ttl at least three times --grace. Otherwise a command that is slow to
   stop can overlap with the next owner, both in an outage and after distlock
   itself has been killed.
+  If Redis loses the lock, as a failover can, another owner may start at once,
+  and this run learns of it only at its next renewal. --renew-every shortens
+  that overlap, but does not prevent it.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and

@@ -67,6 +67,21 @@ func TestALostLeaseEndsTheCommandBySIGTERM(t *testing.T) {
 	}
 }
 
+func TestRenewEveryEndsTheCommandLongBeforeTheUsualRenewal(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"--verbose", "--once=1h", "--shared"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			nodes := startNodes(t, 1)
+			s := runUnderLock(t, args(flags(nodes), "--ttl", "1h", "--renew-every", "50ms", mode), `echo held; exec sleep 3600`)
+			require.Equal(t, "held", s.line())
+			nodes[0].Del("job")
+			_, stderr := s.endsWith(exit.Lost)
+			require.Contains(t, stderr, "lease lost")
+		})
+	}
+}
+
 func TestACommandThatIgnoresSIGTERMIsKilledAfterTheGrace(t *testing.T) {
 	t.Parallel()
 	for _, grace := range []string{"0s", "300ms"} {

@@ -39,6 +39,7 @@ func TestUsageErrorsNameTheFlag(t *testing.T) {
 		"a negative wait":              {args(good, "--wait", "-1s", "--", "true"), "--wait"},
 		"a wait beyond the key":        {args(good, "--keep", "--wait", "30s", "--", "true"), "--wait"},
 		"an invalid wait":              {args(good, "--wait", "long", "--", "true"), "--wait"},
+		"too frequent renewals":        {args(good, "--renew-every", "9ms", "--", "true"), "--renew-every is 9ms"},
 		"a negative grace":             {args(good, "--grace", "-1s", "--", "true"), "--grace"},
 		"a node timeout of 0":          {args(good, "--node-timeout", "0s", "--", "true"), "--node-timeout"},
 		"a node timeout above the TTL": {args(good, "--node-timeout", "31s", "--", "true"), "--node-timeout"},
