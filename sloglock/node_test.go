@@ -89,3 +89,21 @@ func TestANodeThatHasLoadedOlderDataWorksAgain(t *testing.T) {
 		require.Equal(t, []string{"WARN a node is failing", "INFO a node works again"}, f.summary())
 	})
 }
+
+func TestAnOutageOfEarlyRenewalsIsNoFailingMinority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		renew := func(b distlock.Vote, err error) {
+			for range 15 {
+				f.vote(t, "extend", "leader", full)
+				f.vote(t, "extend", "leader", b)
+				f.hooks.Extended(distlock.Event{Key: "leader", Err: err, Early: true})
+				time.Sleep(time.Second)
+			}
+		}
+		renew(distlock.Vote{Node: "b", Err: full.Err}, distlock.ErrUnavailable)
+		require.Empty(t, f.lines())
+		renew(distlock.Vote{Node: "b", Outcome: distlock.Granted}, nil)
+		require.Equal(t, []string{"WARN a node is failing"}, f.summary())
+	})
+}

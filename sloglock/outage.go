@@ -33,6 +33,10 @@ type outageLog struct {
 	mu      sync.Mutex
 	current *outage       // or nil
 	nextEnd clock.Instant // the earliest end of the next outage
+
+	// earlyFails means that an early renewal has failed since the latest success. That begins no outage, but it shows
+	// that the failing nodes are no minority.
+	earlyFails bool
 }
 
 type outage struct {
@@ -46,11 +50,12 @@ type outage struct {
 	elapsed  time.Duration // by the latest failure
 }
 
-// isFailing reports whether an outage has had a recent failure.
+// isFailing reports whether an outage has had a recent failure, or early renewals are failing.
 func (l *outageLog) isFailing() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.current != nil && clock.Since(l.current.failedAt) < reminderInterval
+	hasRecentFailure := l.current != nil && clock.Since(l.current.failedAt) < reminderInterval
+	return hasRecentFailure || l.earlyFails
 }
 
 func (l *outageLog) attempted(e distlock.Event) {
@@ -65,10 +70,16 @@ func (l *outageLog) attempted(e distlock.Event) {
 }
 
 func (l *outageLog) extended(e distlock.Event) {
-	if e.Err == nil {
+	switch {
+	case e.Err == nil:
 		l.noteSuccess(renewal, e.Key)
+	case e.Early:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.earlyFails = true
+	default:
+		l.noteFailure(e)
 	}
-	l.noteFailure(e)
 }
 
 // noteFailure does nothing unless Redis has caused the error of e.
@@ -107,6 +118,7 @@ func (l *outageLog) addFailure(e distlock.Event, c cause) *record {
 func (l *outageLog) noteSuccess(s success, key string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.earlyFails = false
 	o := l.current
 	if o == nil || o.settling != nil || !o.latest.isEndedBy(s, key) {
 		return

@@ -94,3 +94,24 @@ func TestFailuresBetweenSuccessesWriteFewLines(t *testing.T) {
 		})
 	}
 }
+
+func TestFrequentRenewalsLogOnlyAnOutageThatMakesARenewalOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond))
+		require.NoError(t, err)
+		outage := func(d time.Duration) {
+			f.server.SetDown(true)
+			time.Sleep(d)
+			f.server.SetDown(false)
+			time.Sleep(time.Minute)
+		}
+		for seconds := range 10 {
+			outage(time.Duration(seconds) * time.Second)
+		}
+		require.Empty(t, f.lines())
+		outage(11 * time.Second)
+		require.Equal(t, []string{"WARN locks are failing: no answer", "INFO locks work again"}, f.summary())
+		require.NoError(t, h.Release(t.Context()))
+	})
+}

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -40,11 +41,18 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 		"a loss before the first scrape":  {0, (*monitored).loseALease, "DistlockLeaseLost"},
 		"an outage as long as a failover": {2 * time.Minute, outage(45 * time.Second), ""},
 		"two short outages":               {2 * time.Minute, func(m *monitored) { outage(time.Second)(m); time.Sleep(90 * time.Second); outage(time.Second)(m) }, ""},
-		"a long outage":                   {2 * time.Minute, outage(4 * time.Minute), "DistlockRedisUnavailable"},
-		"a rejection at the start":        {0, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
-		"a third replica for a while":     {2 * time.Minute, (*monitored).addAReplica, "DistlockLocksAtRisk"},
-		"a third replica at the start":    {0, (*monitored).addAReplica, "DistlockLocksAtRisk"},
-		"one rejected request":            {12 * time.Minute, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
+		"short outages, renewed often": {2 * time.Minute, func(m *monitored) {
+			defer m.renewOften()()
+			for range 5 {
+				outage(5 * time.Second)(m)
+				time.Sleep(time.Minute)
+			}
+		}, ""},
+		"a long outage":                {2 * time.Minute, outage(4 * time.Minute), "DistlockRedisUnavailable"},
+		"a rejection at the start":     {0, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
+		"a third replica for a while":  {2 * time.Minute, (*monitored).addAReplica, "DistlockLocksAtRisk"},
+		"a third replica at the start": {0, (*monitored).addAReplica, "DistlockLocksAtRisk"},
+		"one rejected request":         {12 * time.Minute, func(m *monitored) { m.rejects.Store(true) }, "DistlockRedisRejects"},
 	} {
 		for _, interval := range []time.Duration{15 * time.Second, time.Minute} {
 			t.Run(fmt.Sprint(name, " ", interval), func(t *testing.T) {
@@ -71,6 +79,8 @@ type monitored struct {
 	warns   atomic.Bool // with each attempt
 	locker  *distlock.Locker
 	mux     *http.ServeMux
+
+	endStandby context.CancelFunc
 }
 
 func newMonitored(t *testing.T) *monitored {
@@ -82,7 +92,9 @@ func newMonitored(t *testing.T) *monitored {
 	require.NoError(t, err)
 	_, err = m.locker.Acquire(t.Context(), "leader", distlock.WithTTL(time.Hour))
 	require.NoError(t, err)
-	go func() { _ = m.locker.Lead(t.Context(), "leader", work) }()
+	var ctx context.Context
+	ctx, m.endStandby = context.WithCancel(t.Context())
+	go func() { _ = m.locker.Lead(ctx, "leader", work) }()
 	return m
 }
 
@@ -111,6 +123,13 @@ func (m *monitored) contend() {
 		}()
 		time.Sleep(100 * time.Millisecond)
 	}
+}
+
+// renewOften holds a lease with frequent renewals until release is called. It ends the standby, which has errors of its own.
+func (m *monitored) renewOften() (release func()) {
+	m.endStandby()
+	h, _ := m.locker.Acquire(m.t.Context(), "export", distlock.WithRenewEvery(250*time.Millisecond))
+	return func() { assert.NoError(m.t, h.Release(m.t.Context())) }
 }
 
 func (m *monitored) loseALease() {

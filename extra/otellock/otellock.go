@@ -188,7 +188,12 @@ func (r *recorder) attempted(e distlock.Event) {
 	}
 }
 
-func (r *recorder) extended(e distlock.Event) { r.countError(e, "extend") }
+// extended leaves out early renewals. They meet each short interruption, and a few of those would fire an alert.
+func (r *recorder) extended(e distlock.Event) {
+	if !e.Early {
+		r.countError(e, "extend")
+	}
+}
 
 func (r *recorder) warned(e distlock.Event) { r.warnings.Add(e.Context, 1, r.attributes(e)) }
 

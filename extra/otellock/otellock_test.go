@@ -393,3 +393,24 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestFrequentRenewalsAddNoSpanAndCountOnlyOverdueFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t, distlock.Config{})
+		h, err := r.Acquire(background, "leader", distlock.WithRenewEvery(250*time.Millisecond))
+		require.NoError(t, err)
+		outage := func(d time.Duration) {
+			r.server.SetDown(true)
+			time.Sleep(d)
+			r.server.SetDown(false)
+			time.Sleep(time.Minute)
+		}
+		outage(9 * time.Second)
+		require.Empty(t, r.errors())
+		outage(11 * time.Second)
+		require.Len(t, r.errors(), 1)
+		require.NoError(t, h.Release(background))
+		require.Len(t, r.spans.GetSpans(), 2)
+		require.Empty(t, r.span("hold lock").Events)
+	})
+}
