@@ -17,8 +17,9 @@ var errUnconfirmed = errors.New("gocronlock: the lock may be the leftover of a f
 // A failed attempt can leave a grant on the nodes, which looks like a running job. Other instances
 // skip the job because of it, so the instance that may have left it must not.
 type claim struct {
-	locker *distlock.Locker
-	key    string
+	locker  *distlock.Locker
+	key     string
+	renewal distlock.Option
 
 	// trustOwner accepts any owner with a majority, without the wait for confirmation.
 	trustOwner bool
@@ -32,7 +33,7 @@ type claim struct {
 // attempt sets c.handle, or fails. Its errors are meant for retry.
 func (c *claim) attempt(ctx context.Context) (err error) {
 	c.attempts++
-	c.handle, err = c.locker.TryAcquire(ctx, c.key, distlock.WithAutoExtend())
+	c.handle, err = c.locker.TryAcquire(ctx, c.key, c.renewal)
 	if errors.Is(err, distlock.ErrHeld) && !errors.Is(err, distlock.ErrCompleted) {
 		return c.checkOwner(ctx, err)
 	}

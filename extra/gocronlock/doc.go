@@ -11,7 +11,7 @@
 // Give each job a name, because it is the key of the lock. gocron's default is the name of the function, like
 // "main.main.func1", which may refer to a different job after the program changes.
 //
-// With [NewElector], one instance runs all jobs until that instance stops.
+// With [NewElector], one instance runs all jobs until that instance stops. A [Config] has options for both.
 //
 // # The period
 //

@@ -16,6 +16,7 @@ import (
 // An Elector chooses one of several instances to run all jobs. It implements gocron.Elector.
 type Elector struct {
 	key       string
+	renewal   distlock.Option
 	handle    atomic.Pointer[distlock.Handle] // nil while another instance leads
 	failed    atomic.Pointer[error]           // why it takes no part in the election, or nil
 	undecided atomic.Pointer[error]           // why the first election has no result yet, or nil
@@ -37,16 +38,20 @@ var _ gocron.Elector = (*Elector)(nil)
 //
 // Jobs that are due between two leaders are skipped, so use [New] for a job that runs once a day.
 // The package documentation has the details.
-func NewElector(l *distlock.Locker, key string) *Elector {
+func NewElector(l *distlock.Locker, key string) *Elector { return Config{}.NewElector(l, key) }
+
+// NewElector is the function [NewElector] with the options of cfg.
+func (cfg Config) NewElector(l *distlock.Locker, key string) *Elector {
+	renewal := cfg.renewal()
 	key = strings.Clone(key) // The caller may reuse the bytes of its own string.
 	ctx, cancel := context.WithCancel(context.Background())
 	first, decide := context.WithTimeout(ctx, firstElectionTimeout)
-	e := &Elector{key: key, cancel: cancel, ended: make(chan struct{}), decided: first.Done()}
+	e := &Elector{key: key, renewal: renewal, cancel: cancel, ended: make(chan struct{}), decided: first.Done()}
 	go func() { // ends with ctx
 		defer close(e.ended)
 		// Unlike Lead, a claim reports that another instance has won. A follower must not wait for
 		// confirmation: if it took over meanwhile, it would repeat the jobs that were waiting.
-		c := claim{locker: l, key: key, trustOwner: true}
+		c := claim{locker: l, key: key, renewal: renewal, trustOwner: true}
 		// The claim outlasts the timeout, because Lead does not report why it is still waiting.
 		err := retry(ctx, func() error {
 			err := c.attempt(ctx)
@@ -89,7 +94,7 @@ func (e *Elector) campaign(ctx context.Context, l *distlock.Locker, err error) {
 				return
 			}
 		}
-		err = l.Lead(ctx, e.key, e.lead)
+		err = l.Lead(ctx, e.key, e.lead, e.renewal)
 		e.failed.Store(new(err))
 	}
 }

@@ -29,16 +29,20 @@ import (
 // that other instances that waited too learn of it.
 //
 // New panics if period is not positive, because gocron would skip every run and report nothing.
-func New(l *distlock.Locker, period time.Duration) gocron.Locker {
+func New(l *distlock.Locker, period time.Duration) gocron.Locker { return Config{}.New(l, period) }
+
+// New is the function [New] with the options of cfg.
+func (cfg Config) New(l *distlock.Locker, period time.Duration) gocron.Locker {
 	if period <= 0 {
 		panic("gocronlock: the period must be positive")
 	}
-	return &locker{l, period, make(chan struct{}, maxInFlight)}
+	return &locker{l, period, cfg.renewal(), make(chan struct{}, maxInFlight)}
 }
 
 type locker struct {
 	locker   *distlock.Locker
 	period   time.Duration
+	renewal  distlock.Option
 	inFlight chan struct{} // a semaphore for attempts
 }
 
@@ -51,7 +55,7 @@ func (l *locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, l.period)
 	defer cancel()
-	c := claim{locker: l.locker, key: key}
+	c := claim{locker: l.locker, key: key, renewal: l.renewal}
 	err := retry(ctx, func() error {
 		select {
 		case l.inFlight <- struct{}{}:

@@ -1,0 +1,27 @@
+package gocronlock
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/lease"
+)
+
+// A Config has the options of a locker or an elector. The functions [New] and [NewElector] use the zero Config.
+type Config struct {
+	// RenewEvery is the interval of [distlock.WithRenewEvery]: at least 10 ms, or 0 for the usual one. The methods of
+	// Config panic for any other value, because gocron would skip every run and report nothing.
+	//
+	// With it, a leader whose key Redis has lost stops starting jobs sooner. It stops no job that is running, because
+	// gocron's context does not end with the lease. For that, call [distlock.Locker.Once] in the task, with the option.
+	RenewEvery time.Duration
+}
+
+// renewal returns the option that renews the leases of cfg.
+func (cfg Config) renewal() distlock.Option {
+	if cfg.RenewEvery != 0 && cfg.RenewEvery < lease.MinInterval {
+		panic(fmt.Sprintf("gocronlock: Config.RenewEvery is %v: it must be at least %v, or 0", cfg.RenewEvery, lease.MinInterval))
+	}
+	return distlock.WithRenewEvery(cfg.RenewEvery)
+}

@@ -1,0 +1,54 @@
+package gocronlock_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/extra/gocronlock"
+	"github.com/lilith/distlock/memory"
+)
+
+var often = gocronlock.Config{RenewEvery: 250 * time.Millisecond}
+
+func TestALeaderThatRenewsOftenStepsDownSoonAfterItsKeyIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		rival := lockerOn(t, server.Store())
+		e := often.NewElector(lockerOn(t, server.Store()), "leader")
+		for range 2 { // The first election and the later ones are different calls.
+			time.Sleep(time.Minute + time.Millisecond)
+			require.NoError(t, e.IsLeader(background))
+			server.Delete("leader")
+			h, err := rival.TryAcquire(background, "leader")
+			require.NoError(t, err)
+			time.Sleep(often.RenewEvery)
+			require.Error(t, e.IsLeader(background))
+			require.NoError(t, h.Release(background))
+		}
+		require.NoError(t, e.Close())
+	})
+}
+
+func TestARunThatRenewsOftenReportsItsLossSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		lost := make(chan time.Time, 1)
+		l, err := server.Locker(distlock.Config{Trace: &distlock.Trace{Lost: func(distlock.Event) { lost <- time.Now() }}})
+		require.NoError(t, err)
+		run := lock(t, often.New(l, time.Hour))
+		server.Delete("job")
+		deleted := time.Now()
+		require.Equal(t, often.RenewEvery, (<-lost).Sub(deleted))
+		require.ErrorIs(t, run.Unlock(background), distlock.ErrLost)
+	})
+}
+
+func TestAnIntervalWithoutAUnitPanics(t *testing.T) {
+	l, plain := lockerOn(t, new(memory.Server).Store()), gocronlock.Config{RenewEvery: 250}
+	require.Panics(t, func() { plain.New(l, time.Hour) })
+	require.Panics(t, func() { plain.NewElector(l, "leader") })
+}
