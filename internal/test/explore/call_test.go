@@ -26,6 +26,10 @@ func withWait(d time.Duration) option {
 	}
 }
 
+func withRenewEvery(d time.Duration) option {
+	return func(*call) distlock.Option { return distlock.WithRenewEvery(d) }
+}
+
 func withReentry(*call) distlock.Option { return distlock.WithReentry() }
 
 // withDeadline gives the call's context a deadline.

@@ -138,6 +138,7 @@ var outagePrograms = []*program{
 	{name: "outage-long-lease", nodes: 1, faults: outageFaults, play: func(w *world) {
 		w.process().do(k, works(3*ttl), withTTL(5*ttl))
 	}},
+	{name: "outage-renew-every", nodes: 1, faults: outageFaults, play: func(w *world) { losesItsKey(w, 2*time.Second) }},
 	{name: "outage-rare-calls", nodes: 1, faults: outageFaults, play: func(w *world) {
 		p := w.process()
 		w.apply(func() { w.outage.resetsUntil = w.beginOutage(longOutage) })

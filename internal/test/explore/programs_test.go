@@ -76,6 +76,7 @@ var programs = slices.Concat([]*program{
 		a.do(k, briefly)
 	}},
 	{name: "repair", nodes: 3, play: func(w *world) { missesTheGrant(w.process(), 2).do(k, renewed) }},
+	{name: "renew-every", nodes: 3, play: func(w *world) { losesItsKey(w, 600*ms) }},
 	{name: "extend", nodes: 1, play: extends},
 	{name: "extend-quorum", nodes: 3, play: func(w *world) {
 		w.process().do(k, func(ctx context.Context) error {
@@ -251,6 +252,26 @@ func handsOver(p *process, l lock) {
 	})
 	p.do(l, briefly)
 	<-done
+}
+
+// losesItsKey has a lease with early renewals, whose key all nodes lose when the work has taken the given time.
+func losesItsKey(w *world, after time.Duration) {
+	const every = 400 * ms
+	w.process().do(k, func(ctx context.Context) error {
+		if _ = works(after)(ctx); ctx.Err() != nil {
+			return nil
+		}
+		w.apply(func() {
+			for _, n := range w.nodes {
+				n.lose()
+				_, _ = n.do("del", prefix+k.name)
+			}
+		})
+		lost := w.now()
+		_ = works(ttl)(ctx)
+		w.apply(func() { w.checkLossIsNoticed(lost, every) })
+		return nil
+	}, withRenewEvery(every))
 }
 
 // extends lengthens a lease by hand, with a longer and a shorter TTL at once, and lets it expire.

@@ -128,7 +128,7 @@ func (w *world) checkProgress(c *call, err error) {
 
 // Rule 7 for a lease: if it is renewed, it outlasts an outage of nearly two thirds of its length.
 func (w *world) checkLeaseOutlasts(c *call) {
-	if w.hasOutages() && !c.endedInLease && w.outage.until-w.outage.since <= (c.ttl-grace)*2/3*9/10 {
+	if w.hasOutages() && !c.endedInLease && !w.hasLostKeys && w.outage.until-w.outage.since <= (c.ttl-grace)*2/3*9/10 {
 		w.violate("rule 7: the lease of the call from %v has not outlasted an outage of %v", c.began, w.outage.until-w.outage.since)
 	}
 }
@@ -143,6 +143,15 @@ func (w *world) checkRenewalIsPrompt(r *request) {
 		w.violate("rule 7: %v comes %v after the outage", r, late)
 	}
 	t.isOverdue = false
+}
+
+// Rule 7 for WithRenewEvery: work whose key is lost stops within that interval, or as soon after the end of an outage.
+// The faults of other programs may never end, so only their run without faults is checked.
+func (w *world) checkLossIsNoticed(lost, every time.Duration) {
+	const roundTrip = 10 * ms
+	if late := w.now() - max(lost, w.outage.until); late > every+roundTrip && (w.hasOutages() || len(w.plan) == 0) {
+		w.violate("rule 7: the work has gone on for %v without its key, in spite of a renewal every %v", late, every)
+	}
 }
 
 // Rule 8, the other side: Close does not wait for a failing minority, whose keys block no lock.

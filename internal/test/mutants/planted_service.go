@@ -39,6 +39,16 @@ var forService = []Mutant{
 		Test: explorer + "outage-many-leases",
 	},
 	{
+		Name: "interval-is-ignored", Breaks: "rule 7, progress",
+		File: "attempt.go", Old: "RenewEvery(a.renewEvery,", New: "RenewEvery(0,",
+		Test: explorer + "renew-every",
+	},
+	{
+		Name: "backoff-outlasts-the-interval", Breaks: "rule 7, progress",
+		File: "internal/lease/early.go", Old: "|| r.next == never {", New: "|| r.next == never || r.failures > 0 {",
+		Test: explorer + "outage-renew-every",
+	},
+	{
 		Name: "long-queue-looks-like-light-traffic", Breaks: "rule 7, progress",
 		File: "internal/transport/window/window.go", Old: "a.InFlight+a.Queued", New: "a.InFlight",
 		Test: inTransport + "TestAClosedWindowAheadOfALongQueueIsNoLightTraffic",
