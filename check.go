@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // A Severity says what a [Finding] means for the locks.
@@ -33,6 +35,10 @@ type Finding struct {
 	Problem  string // what Check has found
 	Remedy   string // what to do about it, with the name of the setting if there is one
 	Server   string // as in Vote; "" if it concerns all
+
+	// ID names the kind of finding, such as "no-persistence". It never changes, unlike the texts, so compare it to
+	// accept a known risk. The manual lists the ids in docs/findings.md.
+	ID string
 }
 
 func (f Finding) String() string {
@@ -40,7 +46,7 @@ func (f Finding) String() string {
 	if f.Node != "" {
 		s += cmp.Or(f.Server, f.Node) + ": "
 	}
-	return s + f.Problem + ": " + f.Remedy
+	return s + f.Problem + wording.Tag(f.ID) + ": " + f.Remedy
 }
 
 // A Checker is a [Store] that can check its nodes.

@@ -75,7 +75,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		}
 		c.findings = append(c.findings, report.Finding{
 			Severity: f.Severity.String(), Node: f.Node, Problem: f.Problem,
-			Remedy: f.Remedy, Server: f.Server,
+			Remedy: f.Remedy, Server: f.Server, ID: f.ID,
 		})
 	}
 	if err := tryLock(ctx, clients, cfg); err != nil {

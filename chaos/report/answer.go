@@ -114,6 +114,9 @@ func (r *Report) answer() answer {
 		if server.Sharded || server.InQuorum {
 			remedy += ", and each master needs that many"
 		}
+		if r.Replicas == 1 {
+			remedy += phrase.WithOneReplica(r.advises(deployment.UseTwoReplicas))
+		}
 		a.addFailover(remedy)
 	}
 	a.addRestart(r)
@@ -148,7 +151,7 @@ func (r *Report) answer() answer {
 func (r *Report) answerWithReplicas(s *Scenario, violated bool) answer {
 	a := answer{Deployment: replicated, kind: deployment.Replicated}
 	if s.Outcome == NeedsSetting {
-		a.addFailover(s.Remedy)
+		a.addFailover(s.Remedy + phrase.AcceptFailovers)
 	}
 	if r.FailoverGuard > 0 {
 		a.has, a.failover = deployment.FailoverGuard, deployment.Successes
@@ -242,8 +245,11 @@ func (r *Report) againstRestart(kind deployment.Kind) string {
 }
 
 // offersGuard reports whether Check has tried a guard on the servers, and has advised it.
-func (r *Report) offersGuard() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Remedy, "for locks but not for") })
+func (r *Report) offersGuard() bool { return r.advises("for locks but not for") }
+
+// advises reports whether a remedy of Check contains text.
+func (r *Report) advises(text string) bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Remedy, text) })
 }
 
 func (a *answer) hasFailoverGuard() bool { return a.has&deployment.FailoverGuard != 0 }

@@ -45,6 +45,7 @@ type Finding struct {
 	Problem  string `json:"problem"`
 	Remedy   string `json:"remedy"`
 	Server   string `json:"server,omitempty"` // where the node is, if Node is no address
+	ID       string `json:"id"`
 }
 
 // Unsafe reports whether the severity is [distlock.Unsafe].
@@ -126,7 +127,7 @@ func (r *Report) groupedFindings() []Finding {
 	var groups []Finding
 	for _, f := range r.Findings {
 		f.Node = cmp.Or(f.Server, f.Node)
-		i := slices.IndexFunc(groups, func(g Finding) bool { return g == Finding{f.Severity, g.Node, f.Problem, f.Remedy, g.Server} })
+		i := slices.IndexFunc(groups, func(g Finding) bool { return g == Finding{f.Severity, g.Node, f.Problem, f.Remedy, g.Server, f.ID} })
 		if i < 0 {
 			groups = append(groups, f)
 		} else {

@@ -187,7 +187,7 @@ func (r *Report) findingsText() []string {
 	}
 	lines := []string{"", "Check of the servers:"}
 	for _, f := range r.groupedFindings() {
-		label, problem := phrase.Printable(fmt.Sprintf("  %-8s", f.Severity)), cmp.Or(f.Node, "all")+": "+f.Problem
+		label, problem := phrase.Printable(fmt.Sprintf("  %-8s", f.Severity)), cmp.Or(f.Node, "all")+": "+f.Problem+wording.Tag(f.ID)
 		lines = append(lines, wording.FillFinding(label, phrase.Printable(problem), phrase.Printable(f.Remedy))...)
 	}
 	return lines

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 )
 
@@ -35,6 +38,10 @@ If it finds no problem, it prints "sound: nothing to change".
 A new --failover-guard delays the first locks. The trial lock starts that wait,
 so run check before you deploy the guard.
 
+Each problem ends with its id in brackets. If you have decided to live with a
+risk, give its id to --accept. The finding is still printed, but --strict fails
+only for the others. No unsafe finding can be accepted.
+
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
   risky   one more event, such as a restart, can give a lock two owners; or a
@@ -46,7 +53,7 @@ Severities:
 
 Exit codes:
   0   nothing is unsafe; without --strict, there may be a risk or an outage
-  1   something is unsafe; with --strict, something is unsafe or risky
+  1   something is unsafe; with --strict, also a risk that is not accepted
   64  usage: a flag is missing or wrong
   69  unavailable: no server answered`,
 		Flags: append(
@@ -64,6 +71,7 @@ Exit codes:
 			},
 			connect.NoFencingFlag(""),
 			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky, as a deployment pipeline should"},
+			&cli.StringSliceFlag{Name: "accept", Usage: "let the risky findings with this `ID` pass --strict; repeat it for several"},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,
@@ -77,6 +85,10 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	}
 	if cmd.IsSet("prefix") && cmd.IsSet("key") {
 		return exit.Usagef("give only --prefix, for the locks of a program, or only --key, for those of distlock run")
+	}
+	accepted, err := acceptedRisks(cmd.StringSlice("accept"))
+	if err != nil {
+		return err
 	}
 	t.Config.KeyPrefix = cmp.Or(cmd.String("prefix"), t.Key)
 	if strings.HasSuffix(t.Config.KeyPrefix, "*") { // as in an ACL rule
@@ -105,33 +117,59 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if cmd.Bool("json") {
 		write = writeFindingsJSON
 	}
-	if err := write(cmd.Root().Writer, findings); err != nil {
+	if err := write(cmd.Root().Writer, findings, accepted); err != nil {
 		return err
 	}
 	failsFrom := distlock.Unsafe
 	if cmd.Bool("strict") {
 		failsFrom = distlock.Risky
 	}
-	if len(findings) > 0 && findings[0].Severity <= failsFrom { // the worst one is the first
+	if slices.ContainsFunc(findings, func(f distlock.Finding) bool { return f.Severity <= failsFrom && !accepted[f.ID] }) {
 		return &exit.Error{Code: exit.False}
 	}
 	return nil
 }
 
-func writeFindings(w io.Writer, findings []distlock.Finding) error {
+// acceptedRisks returns the set of those values of --accept that name a risky kind of finding.
+func acceptedRisks(ids []string) (map[string]bool, error) {
+	kinds, accepted := finding.Kinds(), make(map[string]bool)
+	for _, id := range ids {
+		i := slices.IndexFunc(kinds, func(k finding.Kind) bool { return k.ID == id })
+		if i < 0 {
+			return nil, unknownID(id)
+		}
+		accepted[id] = kinds[i].Severity == distlock.Risky
+	}
+	return accepted, nil
+}
+
+// unknownID repeats the value only if it has the form of ids, because a misplaced URL may have a password.
+func unknownID(id string) error {
+	what := "a value of --accept"
+	if regexp.MustCompile(`^[\w, \[\]-]{0,80}$`).MatchString(id) {
+		what = fmt.Sprintf("--accept %q", id)
+	}
+	return exit.Usagef("%s is not the id of a finding: give one id for each --accept, "+
+		"as check prints it between brackets, such as %s", what, finding.NoPersistence.ID)
+}
+
+func writeFindings(w io.Writer, findings []distlock.Finding, accepted map[string]bool) error {
 	if len(findings) == 0 {
 		_, err := fmt.Fprintln(w, "sound: nothing to change")
 		return err
 	}
 	for _, f := range findings {
-		where := ""
+		problem := f.Problem + wording.Tag(f.ID)
 		if f.Node != "" {
-			where = f.Server + ": "
+			problem = f.Server + ": " + problem
+		}
+		if accepted[f.ID] {
+			problem += " (accepted)"
 		}
 		label := fmt.Sprintf("%-8s", f.Severity)
-		lines := []string{label + where + f.Problem, "        " + f.Remedy}
+		lines := []string{label + problem, "        " + f.Remedy}
 		if output.IsTerminal(w) { // in a pipe or a log, each finding has two lines
-			lines = wording.FillFinding(label, where+f.Problem, f.Remedy)
+			lines = wording.FillFinding(label, problem, f.Remedy)
 		}
 		if _, err := fmt.Fprintln(w, strings.Join(lines, "\n")); err != nil {
 			return err
@@ -141,20 +179,22 @@ func writeFindings(w io.Writer, findings []distlock.Finding) error {
 }
 
 // writeFindingsJSON writes an array of findings. The JSON names are stable.
-func writeFindingsJSON(w io.Writer, findings []distlock.Finding) error {
-	type finding struct {
+func writeFindingsJSON(w io.Writer, findings []distlock.Finding, accepted map[string]bool) error {
+	type entry struct {
+		ID       string            `json:"id"`
 		Severity distlock.Severity `json:"severity"`
 		Node     string            `json:"node"` // "" if it concerns all
 		Problem  string            `json:"problem"`
 		Remedy   string            `json:"remedy"`
 		Server   string            `json:"server,omitempty"` // if Node is no address
+		Accepted bool              `json:"accepted"`
 	}
-	list := make([]finding, 0, len(findings))
+	list := make([]entry, 0, len(findings))
 	for _, f := range findings {
 		if f.Server == f.Node {
 			f.Server = ""
 		}
-		list = append(list, finding{f.Severity, f.Node, f.Problem, f.Remedy, f.Server})
+		list = append(list, entry{f.ID, f.Severity, f.Node, f.Problem, f.Remedy, f.Server, accepted[f.ID]})
 	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

@@ -39,7 +39,7 @@ func TestCheckExitsWith1ForAnUnsafeServer(t *testing.T) {
 
 	code, stdout, _ = inProcess(append(flags, "--json", "--restart-guard", "30s")...)
 	require.Equal(t, exit.False, code)
-	var findings []map[string]string
+	var findings []map[string]any
 	require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stdout)
 	require.Len(t, findings, 2, "the guard keeps no success")
 	require.Equal(t, "unsafe", findings[0]["severity"])
@@ -59,6 +59,56 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, server.Addr())
 	require.Contains(t, stderr, "start the server")
+}
+
+func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
+	server := redistest.Start(t, "--maxmemory", "1gb")
+	redistest.Start(t).Follow(server)
+	check := func(more string) (int, string) {
+		code, stdout, stderr := inProcess(strings.Fields("check --strict --node-timeout 5s --node " + server.Addr() + " " + more)...)
+		require.Empty(t, stderr)
+		return code, stdout
+	}
+	const both = "--accept no-persistence --accept failover-loses-locks"
+	code, stdout := check("--accept no-persistence")
+	require.Equal(t, exit.False, code)
+	require.Regexp(t, `(?m)^risky .* \[no-persistence\] \(accepted\)$`, stdout)
+	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*run --renew-every.* --accept failover-loses-locks`, stdout)
+	code, stdout = check(both)
+	require.Zero(t, code, stdout)
+
+	server.Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	code, stdout = check(both + " --accept eviction --json")
+	require.Equal(t, exit.False, code)
+	type finding struct {
+		ID       string
+		Accepted bool
+	}
+	var findings []finding
+	require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stdout)
+	require.Equal(t, []finding{{"eviction", false}, {"no-persistence", true}, {"failover-loses-locks", true}}, findings)
+}
+
+func TestCheckAcceptsTheFailureOfANodeButNotThatOfAMajority(t *testing.T) {
+	servers := redistest.StartN(t, 3, "--appendonly", "yes", "--appendfsync", "always")
+	nodes := servers[0].Addr() + "," + servers[1].Addr() + "," + servers[2].Addr()
+	for i, want := range []int{0, exit.False} {
+		servers[i].Kill()
+		code, stdout, _ := inProcess("check", "--strict", "--accept", "server-unreachable", "--node-timeout", "5s", "--node", nodes)
+		require.Equal(t, want, code, stdout)
+		require.Equal(t, want != 0, strings.Contains(stdout, "[no-majority]"), stdout)
+	}
+}
+
+func TestCheckRefusesAnIDThatDoesNotExist(t *testing.T) {
+	server := redistest.Start(t)
+	for _, id := range []string{"no-persistance", "", "no-persistence,no-fsync", "redis://:secret@" + server.Addr()} {
+		code, stdout, stderr := inProcess("check", "--node", server.Addr(), "--accept", id)
+		require.Equal(t, exit.Usage, code, id)
+		require.Empty(t, stdout)
+		require.Contains(t, stderr, "--accept")
+		require.NotContains(t, stderr, "secret")
+	}
 }
 
 func TestCheckReportsOnlyTheSentinelTimeoutsOfTheURL(t *testing.T) {
@@ -92,7 +142,7 @@ func TestCheckGivesOneRemedyForOneFaultInTermsOfTheCommand(t *testing.T) {
 	} {
 		t.Run(c.remedy, func(t *testing.T) {
 			_, stdout, stderr := inProcess(strings.Fields("check --json --node-timeout 5s " + c.flags)...)
-			var findings []map[string]string
+			var findings []map[string]any
 			require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stderr)
 			require.Len(t, findings, 1)
 			require.Regexp(t, c.remedy, findings[0]["remedy"])

@@ -136,7 +136,8 @@ func (s *service) check(ctx context.Context) {
 		if f.Severity == distlock.Advice {
 			level = slog.LevelInfo
 		}
-		s.log.Log(ctx, level, "finding", "severity", f.Severity, "server", f.Server, "problem", f.Problem, "remedy", f.Remedy)
+		s.log.Log(ctx, level, "finding",
+			"id", f.ID, "severity", f.Severity, "server", f.Server, "problem", f.Problem, "remedy", f.Remedy)
 	}
 	s.log.Info("Redis checked", "findings", len(findings))
 }

@@ -91,6 +91,7 @@ func Remedy(kind deployment.Kind, event deployment.Event, v deployment.Values) s
 
 var bothNames = wording.Glossary{
 	wording.RestartGuard: "RestartGuard (--restart-guard)", wording.MinReplicas: "MinReplicas (--min-replicas)",
+	wording.RenewEvery: "WithRenewEvery (run --renew-every)", wording.FailoverGuard: "FailoverGuard (--failover-guard)",
 }
 
 // UseFencing is the remedy for harm that no lease can prevent.
@@ -116,6 +117,12 @@ func SetMinReplicas(replicas string) string {
 	v := deployment.Values{Replicas: cmp.Or(replicas, "the number of replicas")}
 	return Remedy(deployment.Replicated, deployment.Failover, v) + deployment.ThenLocksStop
 }
+
+// WithOneReplica is [deployment.WithOneReplica], with the names for programs and for the command.
+func WithOneReplica(hasGuard bool) string { return deployment.WithOneReplica(bothNames, hasGuard) }
+
+// AcceptFailovers is the short form of WithOneReplica, for a run that does not know the user's replicas.
+const AcceptFailovers = "; or accept the risk, with fencing tokens and WithRenewEvery"
 
 // Missed names kinds of faults that no operation has met, and says whether they were injected.
 func Missed(rows []history.Row, wasInjected func(history.Row) bool) string {

@@ -6,6 +6,7 @@ package deployment
 import (
 	"slices"
 
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/majority"
 )
@@ -176,6 +177,21 @@ const SetPersistence = "set appendonly to yes and appendfsync to always " +
 
 // ThenLocksStop follows the remedy against a failover.
 const ThenLocksStop = "; locks then stop while a replica is down"
+
+// WithOneReplica follows ThenLocksStop for a master with one replica, whose locks cannot be both safe and available.
+// It has the manual's recipe for that deployment. hasGuard means that the servers support a failover guard.
+func WithOneReplica(g wording.Glossary, hasGuard bool) string {
+	both := "use a quorum"
+	if hasGuard {
+		both = g.Sprintf("%s and %s", UseTwoReplicas, wording.FailoverGuard)
+	}
+	return g.Sprintf(". To keep locks available instead, check fencing tokens in the work, renew long work often with %s, "+
+		"and accept the risk with distlock check --accept %s. To be both safe and available, %s",
+		wording.RenewEvery, finding.FailoverLosesLocks.ID, both)
+}
+
+// UseTwoReplicas is the part of WithOneReplica from which a report of chaos learns that Check has offered a guard.
+const UseTwoReplicas = "use two replicas"
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.
 const InTheFile = "put a server's settings into its configuration file, too"

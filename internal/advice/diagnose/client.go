@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/transport"
@@ -17,13 +17,13 @@ const useKnownClient = "give the go-redis client itself, or a struct that embeds
 func (e *examination) checkClient() {
 	switch {
 	case e.client.Kind == transport.Unknown:
-		e.report(distlock.Risky, fmt.Sprintf("no go-redis client was found in the %s, so the check cannot see its "+
+		e.report(finding.UnknownClient, fmt.Sprintf("no go-redis client was found in the %s, so the check cannot see its "+
 			"timeouts, or more than one of its servers; waiters poll, and with a Ring inside a lock can have "+
 			"two owners", e.client.Type), useKnownClient)
 	case e.client.Settings.UsesSentinels:
 		e.checkSentinelTimeouts()
 	case slices.ContainsFunc(e.probes, (*probe).lacksReadTimeout):
-		e.report(distlock.Advice,
+		e.report(finding.NoReadTimeout,
 			e.words.Sprintf("the client has no %s: it never closes a dead connection, "+
 				"for example after its host name has moved", wording.ReadTimeout),
 			e.words.Sprintf("set the client's %s to a few seconds, if its connections support deadlines", wording.ReadTimeout))
@@ -46,7 +46,7 @@ func (e *examination) checkSentinelTimeouts() {
 	}
 	problem := e.words.Sprintf("the client's %s is %s and its %s %s: one Sentinel that hangs can stop locks for a long time",
 		wording.ReadTimeout, formatTimeout(read), wording.DialTimeout, formatTimeout(dial))
-	e.report(distlock.Risky, problem, remedy.SentinelSettings.In(e.words))
+	e.report(finding.SentinelTimeouts, problem, remedy.SentinelSettings.In(e.words))
 }
 
 func formatTimeout(d time.Duration) string {

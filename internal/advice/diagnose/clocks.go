@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -90,7 +90,7 @@ func (e *examination) compareMasters(masters []*probe) {
 	byClock := func(a, b *probe) int { return cmp.Compare(a.settings.ahead, b.settings.ahead) }
 	slow, fast := slices.MinFunc(masters, byClock), slices.MaxFunc(masters, byClock)
 	if fast.settings.differsFrom(slow.settings.clock, e.skewMargin()) {
-		e.report(distlock.Risky, fmt.Sprintf("the clock of %s is %s that of %s: locks may end that much too early "+
+		e.report(finding.ClusterClocks, fmt.Sprintf("the clock of %s is %s that of %s: locks may end that much too early "+
 			"when their slot moves", fast.name, fast.settings.relativeTo(slow.settings.clock), slow.name), syncClocks)
 	}
 }
@@ -103,17 +103,17 @@ func (p *probe) compareReplicas(replicas []replica) {
 		if r.err != nil {
 			unread = cmp.Or(unread, r.err)
 		} else if r.differsFrom(p.settings.clock, p.skewMargin()) {
-			p.report(distlock.Risky, fmt.Sprintf("the clock of its replica %s is %s its own: locks may end that much "+
+			p.report(finding.ReplicaClock, fmt.Sprintf("the clock of its replica %s is %s its own: locks may end that much "+
 				"too early after a failover", r.addr, r.relativeTo(p.settings.clock)), syncClocks)
 		}
 	}
-	// Without MinReplicas, another finding says that a failover loses locks whatever the clocks are.
-	if unread != nil && p.locked && p.cfg.MinReplicas > 0 {
+	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
+	if unread != nil && p.locked {
 		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME, " +
 			"or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
 		if p.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"
 		}
-		p.report(distlock.Advice, "the clock of a replica cannot be read: "+unread.Error(), advice)
+		p.report(finding.ReplicaUnknown, "the clock of a replica cannot be read: "+unread.Error(), advice)
 	}
 }

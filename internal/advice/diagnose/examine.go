@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
@@ -145,9 +146,15 @@ func unavailable(findings []distlock.Finding) error {
 	return fmt.Errorf("%w%s", distlock.ErrUnavailable, reasons)
 }
 
-func (e *examination) report(severity distlock.Severity, problem, advice string) {
-	f := distlock.Finding{Severity: severity, Node: e.node.Name(), Problem: remedy.WithoutPassword(problem), Remedy: advice}
-	e.findings = append(e.findings, f)
+func (e *examination) report(kind finding.Kind, problem, advice string) {
+	e.findings = append(e.findings, on(e.node.Name(), kind.New(problem, advice)))
+}
+
+// on returns f as a finding about the named node or server.
+func on(name string, f *distlock.Finding) distlock.Finding {
+	named := *f
+	named.Node, named.Problem = name, remedy.WithoutPassword(f.Problem)
+	return named
 }
 
 func mapInParallel[T, R any](items []T, do func(T) R) []R {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
@@ -40,10 +41,10 @@ func (s *settings) longestTTL() string {
 // state says how many.
 func (s *settings) checkGuardedFailover(state string) *distlock.Finding {
 	if loss := s.loses(deployment.Failover); loss == deployment.Successes {
-		return finding(distlock.Advice, state+"a failover may lose "+s.describe(loss),
+		return finding.FailoverRepeatsJobs.New(state+"a failover may lose "+s.describe(loss),
 			"make such jobs idempotent, or "+s.remedy(deployment.Failover)+deployment.ThenLocksStop)
 	}
-	return finding(distlock.Risky,
+	return finding.GuardWithoutMajority.New(
 		s.words.Sprintf("%sthat is no majority, so in spite of %s, a failover may lose %s",
 			state, wording.FailoverGuard, s.describe(deployment.Locks)),
 		deployment.MakeMajority(s.connected(), s.cfg.MinReplicas).In(s.words))
@@ -61,7 +62,7 @@ func (s *settings) checkSpareReplica() *distlock.Finding {
 	if s.connected() > working {
 		advice = "wait for the replica that synchronizes, or repair the one that hangs (see INFO replication)"
 	}
-	return finding(distlock.Advice, s.words.Sprintf("its number of working replicas is %d, and %s is %d: "+
+	return finding.NoSpareReplica.New(s.words.Sprintf("its number of working replicas is %d, and %s is %d: "+
 		"no replica is to spare, so locks stop while one more server is down", working, wording.MinReplicas, wanted), advice)
 }
 
@@ -81,7 +82,7 @@ func (p *probe) checkPriorities(replicas []replica) {
 		priority, err := strconv.Atoi(value)
 		isPassedOver := priority == 0 || priority > formerMastersPriority
 		if err == nil && isPassedOver && p.settings.prioritiesMatter() {
-			p.report(distlock.Risky, p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
+			p.report(finding.ReplicaPriority, p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
 				"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
 				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each; "+deployment.InTheFile)
 		}
@@ -96,15 +97,12 @@ func (p *probe) checkPriorities(replicas []replica) {
 
 // guardFinding returns the finding about a trial lock that the failover guard has refused with err.
 func guardFinding(server string, err error) distlock.Finding {
-	f := distlock.Finding{
-		Severity: distlock.Advice, Node: server, Problem: err.Error(), Remedy: "wait until locks resume before you deploy",
+	switch wayOut, bare := remedy.Split(err); {
+	case !wayOut.IsZero(): // Locks stop for longer than the Config says.
+		return on(server, finding.GuardTooLong.New(bare.Error(), wayOut.String()))
+	case errors.Is(err, health.ErrGuardedSlotMoves):
+		return on(server, finding.GuardedSlotMoves.New(err.Error(),
+			"wait for the resharding; if it was interrupted, run redis-cli --cluster fix while all masters are up"))
 	}
-	if errors.Is(err, health.ErrGuardedSlotMoves) {
-		f.Severity = distlock.Risky
-		f.Remedy = "wait for the resharding; if it was interrupted, run redis-cli --cluster fix while all masters are up"
-	}
-	if wayOut, bare := remedy.Split(err); !wayOut.IsZero() { // Locks stop for longer than the Config says.
-		f.Severity, f.Problem, f.Remedy = distlock.Risky, bare.Error(), wayOut.String()
-	}
-	return f
+	return on(server, finding.GuardPause.New(err.Error(), "wait until locks resume before you deploy"))
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
+var errVanished = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
+
 func (e *examination) newRequest(key string) *distlock.Request {
 	token := owner.Token(e.cfg.Owner, uuid.New())
 	return &distlock.Request{
@@ -58,7 +60,7 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	}
 	switch {
 	case reply.Outcome == distlock.Refused && !reply.Resent: // else the first copy has freed the lock
-		reply.Err = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
+		reply.Err = errVanished
 	case reply.Err != nil && maySet:
 		p.node.Abandon(ctx, req)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/transport"
@@ -91,7 +92,7 @@ func (s *settings) checkEviction() *distlock.Finding {
 	if loss == deployment.Nothing {
 		return nil
 	}
-	return finding(distlock.Unsafe,
+	return finding.Eviction.New(
 		"maxmemory-policy is "+evictingPolicy(s.info)+": once its memory is full, it deletes "+s.describe(loss),
 		s.remedy(deployment.Eviction)+onTheServer)
 }
@@ -119,19 +120,33 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	case loss == deployment.Nothing || s.info["aof_enabled"] == "": // checkHidden reports the second
 		return nil
 	case s.fsyncErr != nil:
-		return unreadable("the setting appendfsync", "CONFIG GET", s.fsyncErr, allow("config|get", s.fsyncErr)+", or "+byHand)
+		return unreadable(finding.FsyncUnknown, "the setting appendfsync", "CONFIG GET", s.fsyncErr,
+			allow("config|get", s.fsyncErr)+", or "+byHand)
 	case !s.isVolatile():
-		return finding(distlock.Advice, "the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
+		return finding.FsyncUnknown.New("the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	}
-	severity, effect := distlock.Risky, ": a restart loses "
+	kind, effect := s.kindOfVolatility(), ": a restart loses "
 	if loss == deployment.Successes {
-		severity = distlock.Advice // locks work, and the program may have no jobs
+		kind = finding.RestartRepeatsJobs // locks work, and the program may have no jobs
 	}
 	if s.fsync != "" {
 		effect = ": a crash loses the latest "
 	}
 	setting := volatility(s.info, s.fsync)
-	return finding(severity, setting+effect+s.describe(loss), s.againstRestart(setting))
+	return kind.New(setting+effect+s.describe(loss), s.againstRestart(setting))
+}
+
+// kindOfVolatility tells the settings of a volatile server apart, because they lose very different amounts.
+func (s *settings) kindOfVolatility() finding.Kind {
+	switch {
+	case s.fsync == "":
+		return finding.NoPersistence
+	case s.fsync == "everysec":
+		return finding.FsyncEverySecond
+	case strings.HasSuffix(s.fsync, exceptInRewrites):
+		return finding.NoFsyncInRewrites
+	}
+	return finding.NoFsync
 }
 
 // againstRestart returns the remedy for a server with the given result of volatility.
@@ -160,14 +175,14 @@ func (p *probe) checkAsMasters(replicas []replica) {
 			continue // compareReplicas reports it
 		}
 		if policy := evictingPolicy(r.info); policy != "" && evictingPolicy(s.info) == "" {
-			p.report(distlock.Risky, problem(r, "maxmemory-policy is "+policy, deployment.Eviction),
+			p.report(finding.ReplicaEviction, problem(r, "maxmemory-policy is "+policy, deployment.Eviction),
 				s.remedy(deployment.Eviction)+onTheServer)
 		}
 		switch setting := volatility(r.info, r.fsync); {
 		case setting != "" && !s.isVolatile(): // it takes two events
-			p.report(distlock.Advice, problem(r, setting, deployment.Restart), s.againstRestart(setting))
+			p.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart), s.againstRestart(setting))
 		case r.fsync == "" && s.fsync == "always":
-			p.report(distlock.Advice, "the setting appendfsync cannot be read on its replica "+r.addr,
+			p.report(finding.ReplicaFsyncUnknown, "the setting appendfsync cannot be read on its replica "+r.addr,
 				"grant +config|get there, or make sure that it is set to always")
 		}
 	}
@@ -201,7 +216,7 @@ func (s *settings) checkGuard() *distlock.Finding {
 	if s.cfg.RestartGuard == 0 || !s.defeatsGuard() {
 		return nil
 	}
-	return finding(distlock.Risky,
+	return finding.NoRunID.New(
 		s.words.Sprintf("it has no run_id of its own, so %s cannot notice a restart", wording.RestartGuard),
 		"leave the guard out, and make sure that the server keeps its data in a restart"+orElsewhere)
 }
@@ -234,33 +249,35 @@ func (s *settings) checkReplicas() *distlock.Finding {
 	case wanted > 0: // the attempt to lock has shown it
 		return nil
 	default:
-		return finding(distlock.Risky,
+		return finding.FailoverLosesLocks.New(
 			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr),
 			"enable WAIT and check again"+orElsewhere)
 	}
 	confirmAll := advice + deployment.ThenLocksStop
-	if connected > 1 { // With one replica, locks stop with the guard too.
+	if connected > 1 {
 		confirmAll += s.orFailoverGuard()
+	} else { // With one replica, locks stop with the guard too.
+		confirmAll += deployment.WithOneReplica(s.words, s.mayAdviseFailoverGuard())
 	}
 	switch {
 	case s.checkRole() != nil || !s.replicas.IsKnown: // only the replicas of a master count
 		return nil
 	case s.lacksReplicas() && s.cfg.FailoverGuard > 0:
-		return finding(distlock.Unsafe, state+"no lock is granted", againstMissingReplicas)
+		return finding.TooFewReplicas.New(state+"no lock is granted", againstMissingReplicas)
 	case s.lacksReplicas():
-		return finding(distlock.Unsafe, state+"no lock is granted",
+		return finding.TooFewReplicas.New(state+"no lock is granted",
 			againstMissingReplicas+", or "+advice+" and accept that a failover may lose locks")
 	case s.loses(deployment.Failover) == deployment.Nothing:
 		return nil
 	case s.cfg.FailoverGuard > 0:
 		return s.checkGuardedFailover(state)
 	case connected == 0:
-		return finding(distlock.Risky, state+"a replica that is not connected may be promoted, and "+forgets,
+		return finding.ReplicaDisconnected.New(state+"a replica that is not connected may be promoted, and "+forgets,
 			deployment.BringBack+", and check again")
 	case wanted == 0:
-		return finding(distlock.Risky, state+forgets, confirmAll)
+		return finding.FailoverLosesLocks.New(state+forgets, confirmAll)
 	}
-	return finding(distlock.Risky,
+	return finding.PartlyConfirmed.New(
 		s.words.Sprintf("%sa failover may promote a replica that lacks a lock or a completion record of %s", state, wording.Once),
 		confirmAll)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
@@ -70,7 +71,7 @@ func (p *probe) run(ctx context.Context) {
 		return // unreadable settings are no second fault
 	}
 	for _, f := range p.settings.findings() {
-		p.report(f.Severity, f.Problem, f.Remedy)
+		p.findings = append(p.findings, on(p.name, f))
 	}
 }
 
@@ -84,17 +85,28 @@ func (p *probe) reach(ctx context.Context) node.Reply {
 	return p.node.Do(ctx, node.Inspect(p.newRequest(p.key)))
 }
 
-func (p *probe) report(severity distlock.Severity, problem, advice string) {
-	f := distlock.Finding{Severity: severity, Node: p.name, Problem: remedy.WithoutPassword(problem), Remedy: advice}
-	p.findings = append(p.findings, f)
+func (p *probe) report(kind finding.Kind, problem, advice string) {
+	p.findings = append(p.findings, on(p.name, kind.New(problem, advice)))
+}
+
+// kindOfFailure returns the kind of finding for the reply with which the lock failed.
+func kindOfFailure(reply node.Reply) finding.Kind {
+	switch {
+	case reply.Rejected || redis.IsReadOnlyError(reply.Err):
+		return finding.LockRejected
+	case errors.Is(reply.Err, errVanished):
+		return finding.LockVanishes
+	case remedy.IsUnconfirmed(reply.Err):
+		return finding.NoConfirmation
+	case isAnswered(reply.Err):
+		return finding.ServerFails
+	}
+	return finding.ServerUnreachable
 }
 
 // reportLock reports the reply with which the lock failed.
 func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
-	severity := distlock.Risky
-	if reply.Rejected || redis.IsReadOnlyError(reply.Err) {
-		severity = distlock.Unsafe
-	}
+	kind := kindOfFailure(reply)
 	problem, advice := p.explain(ctx, reply.Err)
 	if remedy.IsPermissionError(reply.Err) && p.server != nil {
 		g := p.newGrant(ctx, reply.Err)
@@ -103,16 +115,20 @@ func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
 		advice = p.grantRemedy(g)
 	}
 	p.failure = problem
-	p.report(severity, problem, advice)
-	if severity == distlock.Unsafe && remedy.IsPermissionError(reply.Err) {
+	p.report(kind, problem, advice)
+	if kind == finding.LockRejected && remedy.IsPermissionError(reply.Err) {
 		p.forbidden = new(p.findings[len(p.findings)-1])
 	}
 }
 
-func (p *probe) rewordFailure(problem string) {
-	if i := slices.IndexFunc(p.findings, func(f distlock.Finding) bool { return f.Problem == p.failure }); i >= 0 {
-		p.findings[i].Problem, p.failure = problem, problem
+// rewordFailure changes the finding that says why the lock failed, and returns it. It returns nil if there is none.
+func (p *probe) rewordFailure(problem string) *distlock.Finding {
+	i := slices.IndexFunc(p.findings, func(f distlock.Finding) bool { return f.Problem == p.failure })
+	if i < 0 {
+		return nil
 	}
+	p.findings[i].Problem, p.failure = problem, problem
+	return &p.findings[i]
 }
 
 // hasKeys reports whether the user may write the lock and all its companions.
@@ -160,10 +176,11 @@ func (p *probe) reportOptionalCommands(ctx context.Context) {
 		return
 	}
 	isRefused := func(err error) bool { return remedy.IsPermissionError(err) || remedy.IsRefusedCommand(err) }
-	what, err := "shared leases fail", p.eval(ctx, "redis.call('ZSCORE', KEYS[1], '') return 1", scripts.ReadersKey(p.key))
+	kind, what := finding.NoSharedLeases, "shared leases fail"
+	err := p.eval(ctx, "redis.call('ZSCORE', KEYS[1], '') return 1", scripts.ReadersKey(p.key))
 	if !isRefused(err) {
 		scan := redis.NewCmd(ctx, "scan", 0, "match", "distlock:check", "count", 1)
-		what, err = "locks cannot be listed", p.send(ctx, p.server, scan)
+		kind, what, err = finding.NoList, "locks cannot be listed", p.send(ctx, p.server, scan)
 	}
 	if !isRefused(err) {
 		return
@@ -174,5 +191,5 @@ func (p *probe) reportOptionalCommands(ctx context.Context) {
 		g.Keys, g.Channels = false, false
 		advice = p.grantRemedy(g)
 	}
-	p.report(distlock.Advice, what+": "+problem, advice)
+	p.report(kind, what+": "+problem, advice)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
@@ -22,16 +23,15 @@ func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlo
 		findings = findSharedKeys(ctx, probes)
 	}
 	if n%2 == 0 {
-		findings = append(findings, distlock.Finding{
-			Severity: distlock.Advice,
-			Problem:  fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-majority.Of(n), n-1),
-			Remedy:   fmt.Sprintf("use %d or %d nodes", n-1, n+1),
-		})
+		findings = append(findings, *finding.EvenQuorum.New(
+			fmt.Sprintf("%d nodes survive the failure of %d, as %d would", n, n-majority.Of(n), n-1),
+			fmt.Sprintf("use %d or %d nodes", n-1, n+1)))
 	}
 	return findings
 }
 
-// noteMissingMajority adds to the finding of each failed lock that the quorum is lost, if it is.
+// noteMissingMajority adds to the finding of each failed lock that the quorum is lost, if it is. A risky one then
+// gets another id, because a team that accepts the failure of one node does not accept that of a majority.
 func noteMissingMajority(nodes []*examination) {
 	locked := 0
 	for _, e := range nodes {
@@ -45,7 +45,9 @@ func noteMissingMajority(nodes []*examination) {
 	note := fmt.Sprintf("; %d of %d nodes could lock, so no lock can be acquired", locked, len(nodes))
 	for _, e := range nodes {
 		for _, p := range e.probes {
-			p.rewordFailure(p.failure + note)
+			if f := p.rewordFailure(p.failure + note); f != nil && f.Severity == finding.NoMajority.Severity {
+				f.ID = finding.NoMajority.ID
+			}
 		}
 	}
 }
@@ -80,9 +82,6 @@ func findSharedKeys(ctx context.Context, probes []*probe) (findings []distlock.F
 }
 
 func sameServer(name, other string) distlock.Finding {
-	return distlock.Finding{
-		Severity: distlock.Unsafe, Node: name,
-		Problem: "this is the same server as " + other + ", so it counts more than once",
-		Remedy:  "name each independent server once",
-	}
+	return on(name, finding.SameServer.New("this is the same server as "+other+", so it counts more than once",
+		"name each independent server once"))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
@@ -63,20 +64,16 @@ func (s *settings) failedWith(err error) bool {
 		(strings.Contains(err.Error(), s.infoErr.Error()) || remedy.IsUnknownMaster(s.infoErr))
 }
 
-func finding(severity distlock.Severity, problem, remedy string) *distlock.Finding {
-	return &distlock.Finding{Severity: severity, Problem: problem, Remedy: remedy}
-}
-
-// unreadable returns the finding about a command that failed. remedy is for one that was refused.
-func unreadable(what, command string, err error, remedy string) *distlock.Finding {
+// unreadable returns the finding about a command that failed. kind and remedy are for one that was refused.
+func unreadable(kind finding.Kind, what, command string, err error, remedy string) *distlock.Finding {
 	problem := fmt.Sprintf("%s cannot be read: %s: %v", what, command, err)
 	switch {
 	case !isAnswered(err):
-		return finding(distlock.Risky, problem, "check that the server runs and answers "+command)
+		return finding.CommandUnanswered.New(problem, "check that the server runs and answers "+command)
 	case node.IsTransient(err):
 		remedy = checkAgain
 	}
-	return finding(distlock.Advice, problem, remedy)
+	return kind.New(problem, remedy)
 }
 
 // allow returns the advice that makes a server accept a command, which it has refused with err.
@@ -114,16 +111,16 @@ func (s *settings) checkHidden() *distlock.Finding {
 	byHand := "make sure that " + strings.Join(conditions, ", that ") + orElsewhere
 	switch {
 	case s.infoErr != nil:
-		return unreadable("its settings", "INFO", s.infoErr, allow("info", s.infoErr)+", or "+byHand)
+		return unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+", or "+byHand)
 	case len(fields) > 0:
-		return finding(distlock.Advice, "some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
+		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
 	}
 	return nil
 }
 
 func (s *settings) checkRole() *distlock.Finding {
 	if role := s.info["role"]; role != "" && role != "master" {
-		return finding(distlock.Unsafe, "its role is "+role+": it loses locks, or refuses them",
+		return finding.NotAMaster.New("its role is "+role+": it loses locks, or refuses them",
 			s.words.Sprintf("use the address of its master%s", wording.OrSentinel))
 	}
 	return nil
@@ -132,7 +129,7 @@ func (s *settings) checkRole() *distlock.Finding {
 func (s *settings) checkCluster() *distlock.Finding {
 	mayRedirect := s.client.Kind == transport.Cluster || s.client.Kind == transport.Unknown
 	if !mayRedirect && s.info["cluster_enabled"] == "1" {
-		return finding(distlock.Unsafe, "it belongs to a Cluster and refuses the keys of other nodes",
+		return finding.NoClusterClient.New("it belongs to a Cluster and refuses the keys of other nodes",
 			s.words.Sprintf("%s", wording.UseCluster))
 	}
 	return nil
@@ -140,7 +137,7 @@ func (s *settings) checkCluster() *distlock.Finding {
 
 func (s *settings) checkMemory() *distlock.Finding {
 	if used, limit := s.number("used_memory"), s.number("maxmemory"); limit > 0 && used >= fullMemory*limit {
-		return finding(distlock.Risky,
+		return finding.MemoryNearlyFull.New(
 			fmt.Sprintf("it uses %.0f%% of its maxmemory: a full server refuses new locks", 100*used/limit),
 			"raise maxmemory, or delete data other than locks")
 	}
@@ -150,7 +147,8 @@ func (s *settings) checkMemory() *distlock.Finding {
 func (s *settings) checkClock() *distlock.Finding {
 	const advice = "synchronize the clocks of both machines with NTP" + bySlewing
 	if s.clockErr != nil {
-		return unreadable("its clock and round trip", "TIME", s.clockErr, allow("time", s.clockErr)+", or "+advice)
+		return unreadable(finding.ClockUnknown, "its clock and round trip", "TIME", s.clockErr,
+			allow("time", s.clockErr)+", or "+advice)
 	}
 	var local clock
 	if !s.differsFrom(local, clockMargin) {
@@ -164,7 +162,7 @@ func (s *settings) checkClock() *distlock.Finding {
 	default:
 		effect += "; fencing tokens follow the server's clock, and can fall if it is set back"
 	}
-	return finding(distlock.Risky, "its clock is "+s.relativeTo(local)+" this machine's: "+effect, advice)
+	return finding.ServerClock.New("its clock is "+s.relativeTo(local)+" this machine's: "+effect, advice)
 }
 
 func (s *settings) checkRoundTrip() *distlock.Finding {
@@ -173,7 +171,7 @@ func (s *settings) checkRoundTrip() *distlock.Finding {
 		return nil
 	}
 	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower
-	return finding(distlock.Risky,
+	return finding.SlowRoundTrip.New(
 		s.words.Sprintf("a round trip takes %v, and %s is %v: a latency spike counts as a failure",
 			s.roundTrip.Round(10*time.Microsecond), wording.NodeTimeout, s.cfg.NodeTimeout),
 		s.words.Sprintf("raise %s to %v or more", wording.NodeTimeout, advised))

@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
@@ -47,7 +47,7 @@ func (e *examination) findMasters(ctx context.Context) {
 		if addrs := e.client.Settings.Seeds; len(addrs) > 0 {
 			problem = strings.Join(addrs, ", ") + ": " + problem
 		}
-		e.report(distlock.Risky, "its masters cannot be listed: "+problem, advice)
+		e.report(finding.MastersUnknown, "its masters cannot be listed: "+problem, advice)
 		if isAnswered(err) {
 			e.addProbe(e.node.Name(), e.newKey())
 		}
@@ -61,7 +61,7 @@ func (e *examination) findMasters(ctx context.Context) {
 	}
 	masterOf := func(key string) string { return masters[scripts.Slot(key)] }
 	if missing := clusterSlots - len(masters); missing > 0 && (!e.hasHashTag() || masterOf(e.newKey()) == "") {
-		e.report(distlock.Unsafe,
+		e.report(finding.UnassignedSlots,
 			fmt.Sprintf("%d of %d slots have no master: their keys cannot be locked", missing, clusterSlots),
 			"once their former master has been stopped for the longest TTL, "+
 				"assign them with CLUSTER ADDSLOTS, or redis-cli --cluster fix")
@@ -107,7 +107,7 @@ func (e *examination) spread(ctx context.Context, servers []string, serverOf fun
 	}
 	slices.SortFunc(e.probes, func(a, b *probe) int { return cmp.Compare(a.name, b.name) })
 	if len(servers) > 0 {
-		e.report(distlock.Advice, "no key was found that belongs to "+strings.Join(servers, ", "),
+		e.report(finding.ServersUnchecked, "no key was found that belongs to "+strings.Join(servers, ", "),
 			e.words.Sprintf("check again with a %s that maps to these servers", wording.KeyPrefix))
 	}
 }

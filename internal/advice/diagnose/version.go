@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 )
 
 // faults are the versions of servers that break locks.
@@ -13,15 +14,15 @@ var faults = []struct {
 	field      string // of INFO, which has the version
 	from, to   string // the first version with the fault, and the first without it; to may be "": all
 	onlySynced bool   // it matters only if appendfsync is always
-	severity   distlock.Severity
+	kind       finding.Kind
 	problem    string
 }{
-	{"redis_version", "0", "5", false, distlock.Unsafe, "its scripts may not write after they have read the clock"},
+	{"redis_version", "0", "5", false, finding.OldRedis, "its scripts may not write after they have read the clock"},
 	// Release notes of 7.0.5: "Fix AOF rewrite to fsync the old AOF file when a new one is created".
-	{"redis_version", "7", "7.0.5", true, distlock.Risky, "a crash during an AOF rewrite may lose locks"},
+	{"redis_version", "7", "7.0.5", true, finding.RewriteBug, "a crash during an AOF rewrite may lose locks"},
 	// github.com/dragonflydb/dragonfly/issues/2105
-	{"dragonfly_version", "1.11.0", "1.11.1", false, distlock.Unsafe, "a lock that was extended never expires"},
-	{"garnet_version", "0", "", false, distlock.Risky, "its scripts are atomic only with LuaTransactionMode"},
+	{"dragonfly_version", "1.11.0", "1.11.1", false, finding.DragonflyExpiryBug, "a lock that was extended never expires"},
+	{"garnet_version", "0", "", false, finding.GarnetScripts, "its scripts are atomic only with LuaTransactionMode"},
 }
 
 func (s *settings) checkVersion() *distlock.Finding {
@@ -38,7 +39,7 @@ func (s *settings) checkVersion() *distlock.Finding {
 		if f.to == "" {
 			remedy = "enable it, or use another server"
 		}
-		return finding(f.severity, f.field+" is "+version+": "+f.problem, remedy)
+		return f.kind.New(f.field+" is "+version+": "+f.problem, remedy)
 	}
 	return nil
 }

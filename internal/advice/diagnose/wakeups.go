@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
@@ -117,5 +118,5 @@ func (p *probe) reportWakeups(ctx context.Context) {
 		advice = checkAgain
 	}
 	_, bare := remedy.Split(err)
-	p.report(distlock.Advice, "waiters poll instead of being notified: "+bare.Error(), advice)
+	p.report(finding.NoNotifications, "waiters poll instead of being notified: "+bare.Error(), advice)
 }

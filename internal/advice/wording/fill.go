@@ -40,3 +40,11 @@ func FillFinding(label, problem, remedy string) []string {
 	}
 	return lines
 }
+
+// Tag returns the id of a finding as it follows the problem. The findings of another Store may have none.
+func Tag(id string) string {
+	if id == "" {
+		return ""
+	}
+	return " [" + id + "]"
+}

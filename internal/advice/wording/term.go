@@ -21,6 +21,9 @@ const GuardPrefix Term = "Config.KeyPrefix, and remove the added part from your 
 // Once is the method of a Locker.
 const Once Term = "Once"
 
+// RenewEvery is the option of a call.
+const RenewEvery Term = "WithRenewEvery"
+
 // The fields of chaos.Options.
 const (
 	ChaosClients   Term = "Options.Clients"

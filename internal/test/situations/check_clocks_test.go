@@ -96,7 +96,8 @@ func TestCheckSaysThatItCannotReadTheClockOfAReplica(t *testing.T) {
 	} {
 		clients := d.clients(t, clientOptions{Dialer: divert(d.replicas[0], addr)})
 		requireFindingOf(t, clockFindings(t, replicatedConfig(5*time.Second), clients...), distlock.Advice, reason)
-		require.Empty(t, clockFindings(t, checkConfig, clients...), "without MinReplicas, the clock is no further risk")
+		// A team that accepts lost locks relies on fencing tokens, which follow that clock after a failover.
+		requireFindingOf(t, clockFindings(t, checkConfig, clients...), distlock.Advice, reason)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -34,90 +35,91 @@ type checkedSite struct {
 type siteFault func(*checkedSite) (mend func())
 
 var printedRemedies = []struct {
-	severity        distlock.Severity
+	kind            finding.Kind
 	problem, remedy string
 	spoil           siteFault
 }{
-	{distlock.Unsafe, "volatile-lru", "noeviction", faultySetting("maxmemory-policy", "volatile-lru", "noeviction")},
-	{distlock.Risky, "appendonly is no", "appendonly to yes", faultySetting("appendonly", "no", "yes")},
-	{distlock.Advice, "on its replica", "or it restarts empty", faultyReplica("appendonly", "no", "yes")},
-	{distlock.Advice, "completion records of Once, so a job", "appendonly to yes", (*checkedSite).onlyGuarded},
-	{distlock.Advice, "on its replica", "also on the replicas", faultyReplica("appendfsync", "everysec", "always")},
-	{distlock.Risky, "on its replica", "also on the replicas", faultyReplica("maxmemory-policy", "volatile-lru", "noeviction")},
-	{distlock.Risky, "is everysec", "appendfsync to always", faultySetting("appendfsync", "everysec", "always")},
-	{distlock.Risky, "on-rewrite is yes", "on-rewrite to no", faultySetting("no-appendfsync-on-rewrite", "yes", "no")},
-	{distlock.Advice, "read on its replica", "+config|get", (*checkedSite).secretiveReplica},
-	{distlock.Risky, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
-	{distlock.Risky, "NOREPLICAS", "lower min-replicas-to-write", faultySetting("min-replicas-to-write", "1", "0")},
-	{distlock.Risky, "MISCONF", "cannot write to its disk", (*checkedSite).failedSnapshot},
-	{distlock.Risky, "BUSY", "SCRIPT KILL", (*checkedSite).endlessScript},
-	{distlock.Risky, "LOADING", "wait", faultyAnswer("evalsha", "-LOADING the dataset\r\n")},
-	{distlock.Risky, "a round trip takes", "raise Config.NodeTimeout", (*checkedSite).distant},
-	{distlock.Risky, "behind this", "NTP", faultyAnswer("time", resp.Array("1600000000", "0"))},
-	{distlock.Unsafe, "version is 4.", "upgrade to 5", faultyInfo("redis_version", "4.0.14")},
-	{distlock.Risky, "version is 7.0.4", "upgrade to 7.0.5", faultyInfo("redis_version", "7.0.4")},
-	{distlock.Unsafe, "never expires", "upgrade to 1.11.1", faultyInfo("dragonfly_version", "df-v1.11.0")},
-	{distlock.Risky, "LuaTransactionMode", "another server", faultyInfo("garnet_version", "1.0.84")},
-	{distlock.Unsafe, "unknown command", "enable EVAL", faultyCommand("evalsha")},
+	{finding.Eviction, "volatile-lru", "noeviction", faultySetting("maxmemory-policy", "volatile-lru", "noeviction")},
+	{finding.NoPersistence, "appendonly is no", "appendonly to yes", faultySetting("appendonly", "no", "yes")},
+	{finding.ReplicaPersistence, "on its replica", "or it restarts empty", faultyReplica("appendonly", "no", "yes")},
+	{finding.RestartRepeatsJobs, "completion records of Once, so a job", "appendonly to yes", (*checkedSite).onlyGuarded},
+	{finding.ReplicaPersistence, "on its replica", "also on the replicas", faultyReplica("appendfsync", "everysec", "always")},
+	{finding.ReplicaEviction, "on its replica", "also on the replicas", faultyReplica("maxmemory-policy", "volatile-lru", "noeviction")},
+	{finding.FsyncEverySecond, "is everysec", "appendfsync to always", faultySetting("appendfsync", "everysec", "always")},
+	{finding.NoFsync, "appendfsync is no", "appendfsync to always", faultySetting("appendfsync", "no", "always")},
+	{finding.NoFsyncInRewrites, "on-rewrite is yes", "on-rewrite to no", faultySetting("no-appendfsync-on-rewrite", "yes", "no")},
+	{finding.ReplicaFsyncUnknown, "read on its replica", "+config|get", (*checkedSite).secretiveReplica},
+	{finding.MemoryNearlyFull, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
+	{finding.ServerFails, "NOREPLICAS", "lower min-replicas-to-write", faultySetting("min-replicas-to-write", "1", "0")},
+	{finding.ServerFails, "MISCONF", "cannot write to its disk", (*checkedSite).failedSnapshot},
+	{finding.ServerFails, "BUSY", "SCRIPT KILL", (*checkedSite).endlessScript},
+	{finding.ServerFails, "LOADING", "wait", faultyAnswer("evalsha", "-LOADING the dataset\r\n")},
+	{finding.SlowRoundTrip, "a round trip takes", "raise Config.NodeTimeout", (*checkedSite).distant},
+	{finding.ServerClock, "behind this", "NTP", faultyAnswer("time", resp.Array("1600000000", "0"))},
+	{finding.OldRedis, "version is 4.", "upgrade to 5", faultyInfo("redis_version", "4.0.14")},
+	{finding.RewriteBug, "version is 7.0.4", "upgrade to 7.0.5", faultyInfo("redis_version", "7.0.4")},
+	{finding.DragonflyExpiryBug, "never expires", "upgrade to 1.11.1", faultyInfo("dragonfly_version", "df-v1.11.0")},
+	{finding.GarnetScripts, "LuaTransactionMode", "another server", faultyInfo("garnet_version", "1.0.84")},
+	{finding.LockRejected, "unknown command", "enable EVAL", faultyCommand("evalsha")},
 
-	{distlock.Advice, "hides maxmemory", "not full", faultyInfo("maxmemory", "")},
-	{distlock.Advice, "hides maxmemory_policy", "noeviction", faultyInfo("maxmemory_policy", "")},
-	{distlock.Advice, "hides aof_enabled", "restart", faultyInfo("aof_enabled", "")},
-	{distlock.Advice, "hides role", "master", faultyInfo("role", "")},
-	{distlock.Advice, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
-	{distlock.Advice, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
-	{distlock.Advice, "CONFIG GET hides it", "always", faultyAnswer("config", resp.Array())},
-	{distlock.Advice, "cannot be read: TIME", "enable TIME", faultyCommand("time")},
-	{distlock.Advice, "waiters poll", "accept PUBLISH", faultyCommand("publish")},
-	{distlock.Advice, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},
-	{distlock.Unsafe, "allkeys-lru", "noeviction", faultyTogether(
+	{finding.SettingsUnknown, "hides maxmemory", "not full", faultyInfo("maxmemory", "")},
+	{finding.SettingsUnknown, "hides maxmemory_policy", "noeviction", faultyInfo("maxmemory_policy", "")},
+	{finding.SettingsUnknown, "hides aof_enabled", "restart", faultyInfo("aof_enabled", "")},
+	{finding.SettingsUnknown, "hides role", "master", faultyInfo("role", "")},
+	{finding.SettingsUnknown, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
+	{finding.SettingsUnknown, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
+	{finding.FsyncUnknown, "CONFIG GET hides it", "always", faultyAnswer("config", resp.Array())},
+	{finding.ClockUnknown, "cannot be read: TIME", "enable TIME", faultyCommand("time")},
+	{finding.NoNotifications, "waiters poll", "accept PUBLISH", faultyCommand("publish")},
+	{finding.NoNotifications, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},
+	{finding.Eviction, "allkeys-lru", "noeviction", faultyTogether(
 		faultyInfo("maxmemory", ""), faultySetting("maxmemory-policy", "allkeys-lru", "noeviction"))},
 
-	{distlock.Unsafe, "NOPERM", "ACL SETUSER app '~app:*' '~{app:*'", faultyUser("resetkeys ~app:*")},
-	{distlock.Unsafe, "NOPERM", "'&distlock:wake:*'", faultyUser("resetkeys resetchannels")},
-	{distlock.Unsafe, "NOPERM", "+evalsha", faultyUser("-@scripting")},
-	{distlock.Unsafe, "script", "+time", faultyUser("-time")},
-	{distlock.Unsafe, "script", "+del", faultyUser("-del")},
-	{distlock.Unsafe, "script", "+pexpire", faultyUser("-pexpire")},
-	{distlock.Advice, "waiters poll", "'&distlock:wake:*'", faultyUser("resetchannels")},
-	{distlock.Advice, "waiters poll", "+zrem", faultyUser("-zrem")},
-	{distlock.Advice, "waiters poll", "+subscribe", faultyUser("-subscribe")},
-	{distlock.Advice, "waiters poll", "+ping", faultyUser("-ping")},
-	{distlock.Advice, "settings cannot be read", "grant +info", faultyUser("-info")},
-	{distlock.Advice, "appendfsync cannot be read", "grant +config|get", faultyUser("-config")},
-	{distlock.Unsafe, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
-	{distlock.Unsafe, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
-	{distlock.Unsafe, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
+	{finding.LockRejected, "NOPERM", "ACL SETUSER app '~app:*' '~{app:*'", faultyUser("resetkeys ~app:*")},
+	{finding.LockRejected, "NOPERM", "'&distlock:wake:*'", faultyUser("resetkeys resetchannels")},
+	{finding.LockRejected, "NOPERM", "+evalsha", faultyUser("-@scripting")},
+	{finding.LockRejected, "script", "+time", faultyUser("-time")},
+	{finding.LockRejected, "script", "+del", faultyUser("-del")},
+	{finding.LockRejected, "script", "+pexpire", faultyUser("-pexpire")},
+	{finding.NoNotifications, "waiters poll", "'&distlock:wake:*'", faultyUser("resetchannels")},
+	{finding.NoNotifications, "waiters poll", "+zrem", faultyUser("-zrem")},
+	{finding.NoNotifications, "waiters poll", "+subscribe", faultyUser("-subscribe")},
+	{finding.NoNotifications, "waiters poll", "+ping", faultyUser("-ping")},
+	{finding.SettingsUnknown, "settings cannot be read", "grant +info", faultyUser("-info")},
+	{finding.FsyncUnknown, "appendfsync cannot be read", "grant +config|get", faultyUser("-config")},
+	{finding.LockRejected, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
+	{finding.LockRejected, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
+	{finding.LockRejected, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
 
-	{distlock.Risky, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
-	{distlock.Risky, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
-	{distlock.Risky, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
-	{distlock.Risky, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
-	{distlock.Risky, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
+	{finding.ServerUnreachable, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
+	{finding.ServerUnreachable, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
+	{finding.ServerUnreachable, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
+	{finding.ServerUnreachable, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
+	{finding.ServerUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
-	{distlock.Risky, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
-	{distlock.Risky, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
-	{distlock.Unsafe, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
-	{distlock.Unsafe, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
-	{distlock.Risky, "a failover loses", "; then", faultyTogether(
+	{finding.FailoverLosesLocks, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
+	{finding.PartlyConfirmed, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
+	{finding.TooFewReplicas, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
+	{finding.TooFewReplicas, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
+	{finding.FailoverLosesLocks, "a failover loses", "; then", faultyTogether(
 		faultyReplicas(1, 0), (*checkedSite).hiddenClient)},
-	{distlock.Risky, "replicas confirmed", "repair the replicas", (*checkedSite).hungReplica},
-	{distlock.Unsafe, "NOPERM", "+wait", faultyTogether(faultyReplicas(1, 1), faultyUser("-wait"))},
-	{distlock.Unsafe, "'wait'", "WAIT: enable it", faultyTogether(faultyReplicas(1, 1), faultyCommand("wait"))},
-	{distlock.Unsafe, "its role is slave", "its master", (*checkedSite).onReplica},
+	{finding.NoConfirmation, "replicas confirmed", "repair the replicas", (*checkedSite).hungReplica},
+	{finding.LockRejected, "NOPERM", "+wait", faultyTogether(faultyReplicas(1, 1), faultyUser("-wait"))},
+	{finding.LockRejected, "'wait'", "WAIT: enable it", faultyTogether(faultyReplicas(1, 1), faultyCommand("wait"))},
+	{finding.NotAMaster, "its role is slave", "its master", (*checkedSite).onReplica},
 
-	{distlock.Unsafe, "belongs to a Cluster", "redis.NewClusterClient", (*checkedSite).onClusterNode},
-	{distlock.Unsafe, "masters cannot be listed", "redis.NewClient", (*checkedSite).noCluster},
-	{distlock.Unsafe, "1 of 16384 slots", "CLUSTER ADDSLOTS", (*checkedSite).uncoveredSlot},
-	{distlock.Risky, "shard b", "restart that shard", (*checkedSite).deadShard},
-	{distlock.Risky, "no go-redis client", "the go-redis client itself", (*checkedSite).hiddenClient},
-	{distlock.Advice, "no ReadTimeout", "ReadTimeout", (*checkedSite).noReadTimeout},
+	{finding.NoClusterClient, "belongs to a Cluster", "redis.NewClusterClient", (*checkedSite).onClusterNode},
+	{finding.LockRejected, "masters cannot be listed", "redis.NewClient", (*checkedSite).noCluster},
+	{finding.UnassignedSlots, "1 of 16384 slots", "CLUSTER ADDSLOTS", (*checkedSite).uncoveredSlot},
+	{finding.ServerUnreachable, "shard b", "restart that shard", (*checkedSite).deadShard},
+	{finding.UnknownClient, "no go-redis client", "the go-redis client itself", (*checkedSite).hiddenClient},
+	{finding.NoReadTimeout, "no ReadTimeout", "ReadTimeout", (*checkedSite).noReadTimeout},
 
-	{distlock.Advice, "2 nodes survive", "use 1 or 3 nodes", (*checkedSite).even},
-	{distlock.Risky, "127.0.0.1:", "the server", (*checkedSite).hungNode},
-	{distlock.Unsafe, "server as 127.", "once", faultyTwin("localhost", 1)},
-	{distlock.Unsafe, "server as 127.", "once", faultyTogether(faultyCommand("info"), faultyTwin("127.0.0.1", 1))},
-	{distlock.Unsafe, "as another node", "once", faultyTogether(faultyCommand("info"), faultyTwin("localhost", 0))},
+	{finding.EvenQuorum, "2 nodes survive", "use 1 or 3 nodes", (*checkedSite).even},
+	{finding.ServerUnreachable, "127.0.0.1:", "the server", (*checkedSite).hungNode},
+	{finding.SameServer, "server as 127.", "once", faultyTwin("localhost", 1)},
+	{finding.SameServer, "server as 127.", "once", faultyTogether(faultyCommand("info"), faultyTwin("127.0.0.1", 1))},
+	{finding.SameServer, "as another node", "once", faultyTogether(faultyCommand("info"), faultyTwin("localhost", 0))},
 }
 
 func TestEachRemedyOfCheckHelps(t *testing.T) {
@@ -130,7 +132,9 @@ func TestEachRemedyOfCheckHelps(t *testing.T) {
 			s.cfg.KeyPrefix = "app:"
 			s.useServer()
 			mend := c.spoil(s)
-			s.remedy = requireFindingOf(t, check(t, s.cfg, s.clients...), c.severity, c.problem).Remedy
+			found := requireFindingOf(t, check(t, s.cfg, s.clients...), c.kind.Severity, c.problem)
+			require.Equal(t, c.kind.ID, found.ID)
+			s.remedy = found.Remedy
 			require.Contains(t, s.remedy, c.remedy)
 
 			mend()

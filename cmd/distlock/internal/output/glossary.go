@@ -20,6 +20,7 @@ func Glossary() wording.Glossary {
 		wording.NodeTimeout:   "--node-timeout",
 		wording.Once:          "--once",
 		wording.Owner:         "--owner",
+		wording.RenewEvery:    "run --renew-every",
 		wording.RestartGuard:  "--restart-guard",
 		wording.TTL:           "--ttl",
 
