@@ -33,29 +33,35 @@ var columns = []column{
 	{name: "redsync", hasQuorum: true, open: openRedsync},
 	{name: "redislock", open: openRedislock},
 	{name: "distlock, empty `Config`", hasQuorum: true, open: openDefaults},
+	{name: "distlock, renewed every 250 ms", hasQuorum: true, open: openRenewedOften},
 	{name: "distlock, with a guard and fencing", hasQuorum: true, guard: ttl, open: openGuarded},
 }
 
 func openDefaults(masters []*redis.Client, _ bool) (acquireFunc, error) {
-	return openDistlock(masters, distlock.Config{}, false)
+	return openDistlock(masters, distlock.Config{}, 0, false)
+}
+
+func openRenewedOften(masters []*redis.Client, _ bool) (acquireFunc, error) {
+	return openDistlock(masters, distlock.Config{}, 250*time.Millisecond, false)
 }
 
 // openGuarded has the settings of docs/production.md for servers without a disk, and gives the database the
 // fencing token.
 func openGuarded(masters []*redis.Client, replicated bool) (acquireFunc, error) {
 	if replicated {
-		return openDistlock(masters, distlock.Config{MinReplicas: 1, FailoverGuard: ttl}, true)
+		return openDistlock(masters, distlock.Config{MinReplicas: 1, FailoverGuard: ttl}, 0, true)
 	}
-	return openDistlock(masters, distlock.Config{RestartGuard: ttl}, true)
+	return openDistlock(masters, distlock.Config{RestartGuard: ttl}, 0, true)
 }
 
-func openDistlock(masters []*redis.Client, cfg distlock.Config, fenced bool) (acquireFunc, error) {
+// openDistlock renews each lease every so often, or as usual if that is 0.
+func openDistlock(masters []*redis.Client, cfg distlock.Config, every time.Duration, fenced bool) (acquireFunc, error) {
 	locker, err := newLocker(masters, cfg)
 	if err != nil {
 		return nil, err
 	}
 	return func(ctx context.Context, key string) (lease, error) {
-		handle, err := locker.Acquire(ctx, key, distlock.WithAutoExtend(), distlock.WithWait(longestWait))
+		handle, err := locker.Acquire(ctx, key, distlock.WithRenewEvery(every), distlock.WithWait(longestWait))
 		if err != nil {
 			return lease{}, err
 		}

@@ -1,6 +1,10 @@
 package main
 
-import "time"
+import (
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
 
 // A fault is a row of the table. Its function knows nothing of the library that the workers use.
 type fault struct {
@@ -18,6 +22,7 @@ var faults = []fault{
 	{"the reply to a release is lost", oneServer, releaseLost},
 	{"eight idle connections are dead", oneServer, deadConnections},
 	{"one of three masters hangs", quorum, minorityHangs},
+	{"the key is deleted", oneServer, keyDeleted},
 	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
 	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
@@ -98,6 +103,16 @@ func minorityHangs(t *trial) (o outcome) {
 	return o
 }
 
+func keyDeleted(t *trial) outcome {
+	t.mustLock(t.first)
+	admin := redis.NewClient(&redis.Options{Addr: t.servers[0].Addr()})
+	defer admin.Close()
+	deleted, err := admin.Del(t.ctx, key).Result()
+	t.check(err)
+	t.require(deleted == 1, "there was no key to delete")
+	return t.afterLoss()
+}
+
 // restartInMajority keeps the holder from the third master. With all three, a restart of one would do no harm.
 func restartInMajority(t *trial) outcome {
 	t.first.links[2].cut()
@@ -123,6 +138,9 @@ func (t *trial) afterLoss() outcome {
 	o, _ := t.compete(2 * ttl)
 	if o.twoOwners <= 0 {
 		o.noLock = time.Since(began)
+	}
+	if o.twoOwners <= 0 && o.noLock < noticeable {
+		t.fail(errLateRival)
 	}
 	return o
 }

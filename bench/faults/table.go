@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -11,6 +12,9 @@ import (
 
 // stagger separates the starts of two trials, so that starting the processes of one does not delay another.
 const stagger = 300 * time.Millisecond
+
+// maxRepeats bounds how often a trial is played again after errLateRival.
+const maxRepeats = 5
 
 // A table has a cell for each fault and column.
 type table struct {
@@ -33,6 +37,9 @@ func measure(ctx context.Context, faults []fault, columns []column) (*table, err
 			}
 			trials.Go(func() error {
 				seen, err := play(ctx, f, c)
+				for repeats := 0; errors.Is(err, errLateRival) && repeats < maxRepeats; repeats++ {
+					seen, err = play(ctx, f, c)
+				}
 				if err != nil {
 					return fmt.Errorf("%s, with %s: %w", f.name, c.name, err)
 				}

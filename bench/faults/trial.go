@@ -36,6 +36,10 @@ type trial struct {
 
 var errNoEnd = errors.New("the trial did not end")
 
+// errLateRival ends a trial whose holder has noticed its loss before the other worker asked for the lock. That was
+// luck, and no merit of the library, so the trial is repeated.
+var errLateRival = errors.New("the second worker has asked too late to meet the first")
+
 // play returns what came of a fault, or why the trial could not be played.
 func play(ctx context.Context, f fault, c column) (o outcome, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*longestWait, errNoEnd)
