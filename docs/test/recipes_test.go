@@ -102,10 +102,15 @@ func behindSentinel(t *testing.T, settings []string) installation {
 	s[2].Follow(s[0])
 	s[0].AwaitReplicas(2)
 	addrs := redistest.StartSentinels(t, 3, s[0], time.Hour).Addrs()
-	return installation{guarded: s[0], locker: closed(t)(newBehindSentinel(redistest.MasterName, addrs, "", "")), addresses: []string{
+	locker := closed(t)(newBehindSentinel(redistest.MasterName, addrs, "", ""))
+	return installation{guarded: s[0], locker: locker, addresses: sentinelAddresses(addrs)}
+}
+
+func sentinelAddresses(addrs []string) []string {
+	return []string{
 		"s1.example.com:26379", addrs[0], "s2.example.com:26379", addrs[1], "s3.example.com:26379", addrs[2],
 		"master_name=main", "master_name=" + redistest.MasterName, "-master main", "-master " + redistest.MasterName,
-	}}
+	}
 }
 
 // managed stands for a service without persistence: a master with TLS, a user and two replicas.
@@ -154,7 +159,8 @@ func recipe(t *testing.T, heading string) (settings, commands []string) {
 func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 	t.Parallel()
 	tier.RequireRedis(t)
-	require.Equal(t, len(installations), strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
+	const withARisk = 1 // the recipe for one replica, which has a test of its own
+	require.Equal(t, len(installations)+withARisk, strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
 	for heading, install := range installations {
 		t.Run(heading, func(t *testing.T) {
 			settings, commands := recipe(t, heading)
@@ -185,6 +191,37 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 			require.True(t, ran)
 		})
 	}
+}
+
+func TestTheRecipeForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
+	t.Parallel()
+	tier.RequireRedis(t)
+	settings, commands := recipe(t, "One replica")
+	s := redistest.StartN(t, 2, append([]string{"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"}, settings...)...)
+	s[1].Follow(s[0])
+	addrs := redistest.StartSentinels(t, 3, s[0], time.Hour).Addrs()
+	sh, locker := newShell(t, sentinelAddresses(addrs)), closed(t)(newWithOneReplica(redistest.MasterName, addrs, "", ""))
+	requireResult := func(want string) {
+		var output string
+		for try := 0; try < 20 && !regexp.MustCompile(want).MatchString(output); try++ { // a busy machine has findings of its own
+			output = sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+" && echo passed || echo failed")
+		}
+		require.Regexp(t, want, output)
+	}
+	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\n.*\npassed\n$`)
+	require.NoError(t, exportWithOneReplica(t.Context(), locker, func(context.Context, int64) error { return nil }))
+
+	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+
+		"'redis://s1.example.com:26379?master_name=main' || true")
+	require.Regexp(t, "UNSAFE in a failover.*WithRenewEvery.*--accept failover-loses-locks", strings.Join(strings.Fields(verdict), " "))
+
+	for i, id := range []string{"eviction", "replica-eviction"} {
+		s[i].Do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+		requireResult(`(?s)\[` + id + `\].*\nfailed\n$`)
+		s[i].Do("CONFIG", "SET", "maxmemory-policy", "noeviction")
+	}
+	s[1].Kill()
+	requireResult(`(?s)\[replica-disconnected\].*\nfailed\n$`)
 }
 
 func TestTheServiceRunsBehindSentinelWithTheRecipesFlags(t *testing.T) {

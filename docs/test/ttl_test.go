@@ -42,6 +42,30 @@ func TestTheChosenTTLOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
 	}
 }
 
+func dispatchAndRenewOften(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Lead(ctx, "dispatcher", work, distlock.WithRenewEvery(250*time.Millisecond))
+}
+
+func TestALeaderThatRenewsOftenOutlastsAnOutageButNotItsKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		locker, err := server.Locker(distlock.Config{})
+		require.NoError(t, err)
+		ctx, resign := context.WithCancel(t.Context())
+		require.ErrorIs(t, dispatchAndRenewOften(ctx, locker, func(ctx context.Context) error {
+			defer resign()
+			server.SetDown(true)
+			time.Sleep(25 * time.Second)
+			server.SetDown(false)
+			time.Sleep(time.Minute)
+			require.NoError(t, ctx.Err())
+			server.Delete("dispatcher")
+			time.Sleep(251 * time.Millisecond)
+			return context.Cause(ctx)
+		}), distlock.ErrLost)
+	})
+}
+
 func mergeForMinutes(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 	return locker.Do(ctx, "merge", work, distlock.WithTTL(30*time.Second), distlock.WithMaxHold(10*time.Minute))
 }
