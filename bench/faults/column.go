@@ -54,7 +54,7 @@ func openGuarded(masters []*redis.Client, replicated bool) (acquireFunc, error) 
 	return openDistlock(masters, distlock.Config{RestartGuard: ttl}, 0, true)
 }
 
-// openDistlock renews each lease every so often, or as usual if that is 0.
+// openDistlock passes every to WithRenewEvery, for which 0 means the usual interval.
 func openDistlock(masters []*redis.Client, cfg distlock.Config, every time.Duration, fenced bool) (acquireFunc, error) {
 	locker, err := newLocker(masters, cfg)
 	if err != nil {

@@ -127,7 +127,9 @@ func (r *Report) groupedFindings() []Finding {
 	var groups []Finding
 	for _, f := range r.Findings {
 		f.Node = cmp.Or(f.Server, f.Node)
-		i := slices.IndexFunc(groups, func(g Finding) bool { return g == Finding{f.Severity, g.Node, f.Problem, f.Remedy, g.Server, f.ID} })
+		i := slices.IndexFunc(groups, func(g Finding) bool {
+			return g == Finding{f.Severity, g.Node, f.Problem, f.Remedy, g.Server, f.ID}
+		})
 		if i < 0 {
 			groups = append(groups, f)
 		} else {

@@ -94,7 +94,7 @@ func TestCheckAcceptsTheFailureOfANodeButNotThatOfAMajority(t *testing.T) {
 	nodes := servers[0].Addr() + "," + servers[1].Addr() + "," + servers[2].Addr()
 	for i, want := range []int{0, exit.False} {
 		servers[i].Kill()
-		code, stdout, _ := inProcess("check", "--strict", "--accept", "server-unreachable", "--node-timeout", "5s", "--node", nodes)
+		code, stdout, _ := inProcess("check", "--strict", "--accept", "node-unreachable", "--node-timeout", "5s", "--node", nodes)
 		require.Equal(t, want, code, stdout)
 		require.Equal(t, want != 0, strings.Contains(stdout, "[no-majority]"), stdout)
 	}

@@ -164,7 +164,8 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 	case j.grace < 0:
 		return exit.Usagef("--grace is %v: it must not be negative; 0 kills at once", j.grace)
 	case j.renewEvery != 0 && j.renewEvery < lease.MinInterval:
-		return exit.Usagef("--renew-every is %v: it must be at least %v; leave it out for the usual interval", j.renewEvery, lease.MinInterval)
+		return exit.Usagef("--renew-every is %v: it must be at least %v; leave it out for the usual interval",
+			j.renewEvery, lease.MinInterval)
 	case cmd.IsSet("once") && j.once <= 0:
 		return exit.Usagef("--once is %v: it must be positive; give half of the time between two runs", j.once)
 	case cmd.IsSet("timeout") && j.timeout <= 0:

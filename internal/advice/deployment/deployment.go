@@ -179,7 +179,7 @@ const SetPersistence = "set appendonly to yes and appendfsync to always " +
 const ThenLocksStop = "; locks then stop while a replica is down"
 
 // WithOneReplica follows ThenLocksStop for a master with one replica, whose locks cannot be both safe and available.
-// It has the manual's recipe for that deployment. hasGuard means that the servers support a failover guard.
+// The text summarizes the manual's recipe. hasGuard means that the servers support a failover guard.
 func WithOneReplica(g wording.Glossary, hasGuard bool) string {
 	both := "use a quorum"
 	if hasGuard {

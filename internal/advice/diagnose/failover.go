@@ -82,8 +82,9 @@ func (p *probe) checkPriorities(replicas []replica) {
 		priority, err := strconv.Atoi(value)
 		isPassedOver := priority == 0 || priority > formerMastersPriority
 		if err == nil && isPassedOver && p.settings.prioritiesMatter() {
-			p.report(finding.ReplicaPriority, p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
-				"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
+			p.report(finding.ReplicaPriority,
+				p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
+					"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
 				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each; "+deployment.InTheFile)
 		}
 	}

@@ -143,15 +143,15 @@ func (s *settings) kindOfVolatility() finding.Kind {
 		return finding.NoPersistence
 	case s.fsync == "everysec":
 		return finding.FsyncEverySecond
-	case strings.HasSuffix(s.fsync, exceptInRewrites):
+	case s.fsync == "always"+exceptInRewrites:
 		return finding.NoFsyncInRewrites
 	}
-	return finding.NoFsync
+	return finding.NoFsync // also for everysec with that exception, because neither of their ids covers the other
 }
 
 // againstRestart returns the remedy for a server with the given result of volatility.
 func (s *settings) againstRestart(setting string) string {
-	if strings.HasSuffix(setting, exceptInRewrites) {
+	if strings.HasSuffix(setting, "always"+exceptInRewrites) {
 		return "set no-appendfsync-on-rewrite to no" + onTheServer
 	}
 	remedy := s.remedy(deployment.Restart) + s.orFailoverGuard()
@@ -228,6 +228,14 @@ func (s *settings) lacksReplicas() bool {
 	return s.replicas.IsKnown && s.connected() < s.cfg.MinReplicas
 }
 
+// orStayAvailable returns the alternative to confirming each lock on all replicas, or "".
+func (s *settings) orStayAvailable() string {
+	if s.connected() > 1 {
+		return s.orFailoverGuard()
+	}
+	return deployment.WithOneReplica(s.words, s.mayAdviseFailoverGuard()) // Locks would stop with the guard too.
+}
+
 // checkReplicas looks for a master that loses locks in a failover, or has too few replicas to grant any.
 func (s *settings) checkReplicas() *distlock.Finding {
 	connected, wanted := s.connected(), s.cfg.MinReplicas
@@ -251,14 +259,9 @@ func (s *settings) checkReplicas() *distlock.Finding {
 	default:
 		return finding.FailoverLosesLocks.New(
 			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr),
-			"enable WAIT and check again"+orElsewhere)
+			"enable WAIT and check again"+orElsewhere+s.orStayAvailable())
 	}
-	confirmAll := advice + deployment.ThenLocksStop
-	if connected > 1 {
-		confirmAll += s.orFailoverGuard()
-	} else { // With one replica, locks stop with the guard too.
-		confirmAll += deployment.WithOneReplica(s.words, s.mayAdviseFailoverGuard())
-	}
+	confirmAll := advice + deployment.ThenLocksStop + s.orStayAvailable()
 	switch {
 	case s.checkRole() != nil || !s.replicas.IsKnown: // only the replicas of a master count
 		return nil

@@ -90,7 +90,11 @@ func (p *probe) report(kind finding.Kind, problem, advice string) {
 }
 
 // kindOfFailure returns the kind of finding for the reply with which the lock failed.
-func kindOfFailure(reply node.Reply) finding.Kind {
+func (p *probe) kindOfFailure(reply node.Reply) finding.Kind {
+	fails, unreachable := finding.ServerFails, finding.ServerUnreachable
+	if p.inQuorum { // Locks work without this node, unless noteMissingMajority finds otherwise.
+		fails, unreachable = finding.NodeFails, finding.NodeUnreachable
+	}
 	switch {
 	case reply.Rejected || redis.IsReadOnlyError(reply.Err):
 		return finding.LockRejected
@@ -99,14 +103,14 @@ func kindOfFailure(reply node.Reply) finding.Kind {
 	case remedy.IsUnconfirmed(reply.Err):
 		return finding.NoConfirmation
 	case isAnswered(reply.Err):
-		return finding.ServerFails
+		return fails
 	}
-	return finding.ServerUnreachable
+	return unreachable
 }
 
 // reportLock reports the reply with which the lock failed.
 func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
-	kind := kindOfFailure(reply)
+	kind := p.kindOfFailure(reply)
 	problem, advice := p.explain(ctx, reply.Err)
 	if remedy.IsPermissionError(reply.Err) && p.server != nil {
 		g := p.newGrant(ctx, reply.Err)

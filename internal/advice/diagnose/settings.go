@@ -77,7 +77,7 @@ func readSetting(ctx context.Context, send func(redis.Cmder) error, name string)
 // readFsync is readSetting for appendfsync.
 func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error) {
 	fsync, err := readSetting(ctx, send, "appendfsync")
-	if fsync == "always" {
+	if fsync == "always" || fsync == "everysec" {
 		if suspends, _ := readSetting(ctx, send, "no-appendfsync-on-rewrite"); suspends == "yes" { // by default it is no
 			fsync += exceptInRewrites
 		}

@@ -51,6 +51,8 @@ var (
 
 	ServerUnreachable = define(distlock.Risky, "server-unreachable")
 	ServerFails       = define(distlock.Risky, "server-fails")
+	NodeUnreachable   = define(distlock.Risky, "node-unreachable")
+	NodeFails         = define(distlock.Risky, "node-fails")
 	NoMajority        = define(distlock.Risky, "no-majority")
 	NoConfirmation    = define(distlock.Risky, "no-confirmation")
 	LockVanishes      = define(distlock.Risky, "lock-vanishes")

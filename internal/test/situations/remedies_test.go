@@ -47,6 +47,8 @@ var printedRemedies = []struct {
 	{finding.ReplicaEviction, "on its replica", "also on the replicas", faultyReplica("maxmemory-policy", "volatile-lru", "noeviction")},
 	{finding.FsyncEverySecond, "is everysec", "appendfsync to always", faultySetting("appendfsync", "everysec", "always")},
 	{finding.NoFsync, "appendfsync is no", "appendfsync to always", faultySetting("appendfsync", "no", "always")},
+	{finding.NoFsync, "everysec, but", "appendfsync to always", faultyTogether(
+		faultySetting("appendfsync", "everysec", "always"), faultySetting("no-appendfsync-on-rewrite", "yes", "no"))},
 	{finding.NoFsyncInRewrites, "on-rewrite is yes", "on-rewrite to no", faultySetting("no-appendfsync-on-rewrite", "yes", "no")},
 	{finding.ReplicaFsyncUnknown, "read on its replica", "+config|get", (*checkedSite).secretiveReplica},
 	{finding.MemoryNearlyFull, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
@@ -91,13 +93,15 @@ var printedRemedies = []struct {
 	{finding.LockRejected, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
 	{finding.LockRejected, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
 
-	{finding.ServerUnreachable, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
-	{finding.ServerUnreachable, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
-	{finding.ServerUnreachable, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
-	{finding.ServerUnreachable, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
-	{finding.ServerUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
+	{finding.NodeUnreachable, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
+	{finding.NodeUnreachable, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
+	{finding.NodeUnreachable, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
+	{finding.NodeUnreachable, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
+	{finding.NodeFails, "NOREPLICAS", "min-replicas-to-write", besideSoundNodes(faultySetting("min-replicas-to-write", "1", "0"))},
+	{finding.NodeUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
 	{finding.FailoverLosesLocks, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
+	{finding.FailoverLosesLocks, "refuses WAIT", "WithRenewEvery", faultyTogether(faultyReplicas(1, 0), faultyCommand("wait"))},
 	{finding.PartlyConfirmed, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
 	{finding.TooFewReplicas, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
 	{finding.TooFewReplicas, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
@@ -116,7 +120,7 @@ var printedRemedies = []struct {
 	{finding.NoReadTimeout, "no ReadTimeout", "ReadTimeout", (*checkedSite).noReadTimeout},
 
 	{finding.EvenQuorum, "2 nodes survive", "use 1 or 3 nodes", (*checkedSite).even},
-	{finding.ServerUnreachable, "127.0.0.1:", "the server", (*checkedSite).hungNode},
+	{finding.NodeUnreachable, "127.0.0.1:", "the server", (*checkedSite).hungNode},
 	{finding.SameServer, "server as 127.", "once", faultyTwin("localhost", 1)},
 	{finding.SameServer, "server as 127.", "once", faultyTogether(faultyCommand("info"), faultyTwin("127.0.0.1", 1))},
 	{finding.SameServer, "as another node", "once", faultyTogether(faultyCommand("info"), faultyTwin("localhost", 0))},

@@ -72,7 +72,9 @@ func TestFrequentRenewalsFindALockThatAFailoverHasLost(t *testing.T) {
 		case p.cluster != nil:
 			p.replica.Do("CLUSTER", "FAILOVER", "TAKEOVER") // Any other kind would wait for the lost writes, or for votes.
 		default:
-			await(t, "the failover begins", func() bool { return p.sentinels[0].Try("SENTINEL", "FAILOVER", redistest.MasterName) == nil })
+			await(t, "the failover begins", func() bool {
+				return p.sentinels[0].Try("SENTINEL", "FAILOVER", redistest.MasterName) == nil
+			})
 		}
 		namesReplica := func(s *redistest.Server) bool {
 			addr := s.Do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", redistest.MasterName).([]any)
