@@ -34,8 +34,8 @@ type outageLog struct {
 	current *outage       // or nil
 	nextEnd clock.Instant // the earliest end of the next outage
 
-	// earlyFails means that an early renewal has failed since the latest success. That begins no outage, but it shows
-	// that the failing nodes are no minority.
+	// earlyFails means that Redis has failed an early renewal since the latest success. That begins no outage, but it
+	// shows that the quorum does not work, so the nodes must not be logged as a failing minority.
 	earlyFails bool
 }
 
@@ -73,7 +73,7 @@ func (l *outageLog) extended(e distlock.Event) {
 	switch {
 	case e.Err == nil:
 		l.noteSuccess(renewal, e.Key)
-	case e.Early:
+	case e.Early && isOfRedis(e.Err):
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.earlyFails = true
@@ -84,9 +84,13 @@ func (l *outageLog) extended(e distlock.Event) {
 
 // noteFailure does nothing unless Redis has caused the error of e.
 func (l *outageLog) noteFailure(e distlock.Event) {
-	if errors.Is(e.Err, distlock.ErrUnavailable) || errors.Is(e.Err, distlock.ErrRejected) {
+	if isOfRedis(e.Err) {
 		l.write(e.Context, l.addFailure(e, causeOf(e.Err)))
 	}
+}
+
+func isOfRedis(err error) bool {
+	return errors.Is(err, distlock.ErrUnavailable) || errors.Is(err, distlock.ErrRejected)
 }
 
 func (l *outageLog) addFailure(e distlock.Event, c cause) *record {

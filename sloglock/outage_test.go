@@ -95,23 +95,28 @@ func TestFailuresBetweenSuccessesWriteFewLines(t *testing.T) {
 	}
 }
 
-func TestFrequentRenewalsLogOnlyAnOutageThatMakesARenewalOverdue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond))
-		require.NoError(t, err)
-		outage := func(d time.Duration) {
-			f.server.SetDown(true)
-			time.Sleep(d)
-			f.server.SetDown(false)
-			time.Sleep(time.Minute)
-		}
-		for seconds := range 10 {
-			outage(time.Duration(seconds) * time.Second)
-		}
-		require.Empty(t, f.lines())
-		outage(11 * time.Second)
-		require.Equal(t, []string{"WARN locks are failing: no answer", "INFO locks work again"}, f.summary())
-		require.NoError(t, h.Release(t.Context()))
-	})
+func TestFrequentRenewalsLogTheOutagesThatTheUsualOnesMeet(t *testing.T) {
+	for name, c := range map[string]struct {
+		up, down time.Duration // in turns
+		want     []string
+	}{
+		"between the usual renewals": {4 * time.Second, time.Second, nil},
+		"nearly all the time":        {1100 * time.Millisecond, 8 * time.Second, []string{"WARN locks are failing: no answer"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t)
+			h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond))
+			require.NoError(t, err)
+			time.Sleep(2 * time.Second)
+			for range 20 {
+				f.server.SetDown(true)
+				time.Sleep(c.down)
+				f.server.SetDown(false)
+				time.Sleep(c.up)
+			}
+			require.NoError(t, h.Release(t.Context()))
+			logged := f.summary()
+			require.Equal(t, c.want, logged[:min(len(logged), 1)], name)
+		})
+	}
 }

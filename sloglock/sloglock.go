@@ -28,8 +28,8 @@
 // [distlock.ErrRejected]. It is logged at once, again for each new cause, and every 30 seconds while requests
 // fail. The cause is "no answer", "error reply", "rejected", "replicas missing", "guard" or "too slow".
 //
-// A renewal that only [distlock.WithRenewEvery] has caused begins no outage, so that option does not make each short
-// interruption a warning. Its failures count once the usual renewal is due.
+// The renewals that [distlock.WithRenewEvery] adds begin no outage, so that option does not turn each short
+// interruption into a warning: see [distlock.Event].Early.
 //
 // The end is logged once a request has succeeded and none has failed for a few seconds. The package sends no
 // requests, so a process that makes no calls notices neither an outage nor its end. The attribute duration

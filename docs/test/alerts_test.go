@@ -44,8 +44,8 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 		"short outages, renewed often": {2 * time.Minute, func(m *monitored) {
 			defer m.renewOften()()
 			for range 5 {
-				outage(5 * time.Second)(m)
-				time.Sleep(time.Minute)
+				outage(2 * time.Second)(m)
+				time.Sleep(65 * time.Second)
 			}
 		}, ""},
 		"a long outage":                {2 * time.Minute, outage(4 * time.Minute), "DistlockRedisUnavailable"},

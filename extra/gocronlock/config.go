@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/lease"
 )
 
 // A Config has the options of a locker or an elector. The functions [New] and [NewElector] use the zero Config.
@@ -18,10 +17,13 @@ type Config struct {
 	RenewEvery time.Duration
 }
 
+// minRenewEvery is the limit of [distlock.WithRenewEvery].
+const minRenewEvery = 10 * time.Millisecond
+
 // renewal returns the option that renews the leases of cfg.
 func (cfg Config) renewal() distlock.Option {
-	if cfg.RenewEvery != 0 && cfg.RenewEvery < lease.MinInterval {
-		panic(fmt.Sprintf("gocronlock: Config.RenewEvery is %v: it must be at least %v, or 0", cfg.RenewEvery, lease.MinInterval))
+	if cfg.RenewEvery != 0 && cfg.RenewEvery < minRenewEvery {
+		panic(fmt.Sprintf("gocronlock: Config.RenewEvery is %v: it must be at least %v, or 0", cfg.RenewEvery, minRenewEvery))
 	}
 	return distlock.WithRenewEvery(cfg.RenewEvery)
 }

@@ -45,8 +45,8 @@
 // For a lost lease, the status of "hold lock" is Error, and error.type is lost.
 //
 // Once and Lead wait through an outage, and a renewed lease may outlast it, so alert on distlock.lock.errors. It has
-// error.type, and distlock.lock.operation, which is acquire or extend. With [distlock.WithRenewEvery], a failed renewal
-// counts only once the usual one is due.
+// error.type, and distlock.lock.operation, which is acquire or extend. The renewals that [distlock.WithRenewEvery] adds
+// are not counted: see [distlock.Event].Early.
 //
 // # Long and binary strings
 //

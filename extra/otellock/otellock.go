@@ -188,7 +188,7 @@ func (r *recorder) attempted(e distlock.Event) {
 	}
 }
 
-// extended leaves out early renewals. They meet each short interruption, and a few of those would fire an alert.
+// extended leaves out early renewals. Several of them fail in even a short interruption, which would fire alerts.
 func (r *recorder) extended(e distlock.Event) {
 	if !e.Early {
 		r.countError(e, "extend")

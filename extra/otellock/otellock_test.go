@@ -394,7 +394,7 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 	}
 }
 
-func TestFrequentRenewalsAddNoSpanAndCountOnlyOverdueFailures(t *testing.T) {
+func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
 		h, err := r.Acquire(background, "leader", distlock.WithRenewEvery(250*time.Millisecond))
@@ -407,8 +407,8 @@ func TestFrequentRenewalsAddNoSpanAndCountOnlyOverdueFailures(t *testing.T) {
 		}
 		outage(9 * time.Second)
 		require.Empty(t, r.errors())
-		outage(11 * time.Second)
-		require.Len(t, r.errors(), 1)
+		outage(6 * time.Second) // It includes a usual renewal, and five seconds of retries.
+		require.Equal(t, map[string]int64{"distlock.lock.operation=extend,error.type=unavailable": 5}, r.errors())
 		require.NoError(t, h.Release(background))
 		require.Len(t, r.spans.GetSpans(), 2)
 		require.Empty(t, r.span("hold lock").Events)

@@ -8,7 +8,7 @@ import (
 )
 
 // This file adds early renewals to the schedule of timer.go. They come before the lease needs one, so that its holder
-// learns sooner that the nodes have lost the key. They never postpone a renewal or a retry of the usual schedule.
+// learns sooner that the nodes have lost the key. Only one renewal is in flight at a time, early or not.
 
 // MinInterval is the shortest interval that a caller may ask for. A shorter one is most likely a number without a unit.
 const MinInterval = 10 * time.Millisecond
@@ -26,6 +26,8 @@ type Budget struct {
 type early struct {
 	every  time.Duration
 	budget *Budget
+
+	usualAt clock.Instant // the next renewal that returns from then on counts as a usual one: see CountRenewal
 }
 
 // RenewEvery adds early renewals: one begins d after the previous renewal began, whether that has succeeded or not.
@@ -39,7 +41,7 @@ func (l *Lease) RenewEvery(d time.Duration, b *Budget) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == held {
-		l.early = early{d, b}
+		l.early = early{every: d, budget: b, usualAt: l.renewal.last.Add(l.renewalInterval())}
 		b.leases.Add(1)
 	}
 }
@@ -62,14 +64,36 @@ func (l *Lease) renewalTimeLocked() clock.Instant {
 	return min(r.next, r.began.Add(max(e.every, shortest)))
 }
 
-// IsRenewalEarly reports whether the lease has early renewals, and the usual schedule needs no renewal yet. Call it
-// before Renewed, to judge the renewal that has just returned.
-func (l *Lease) IsRenewalEarly() bool {
+// IsAhead reports whether the lease has early renewals, and does not need a renewal yet. The holder may then leave one
+// out. That does not count as a failure, and neither does one that fails: otherwise the backoff would already be long
+// when the lease does need a renewal.
+func (l *Lease) IsAhead() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.isRenewalEarlyLocked()
+	return l.isAheadLocked()
 }
 
-func (l *Lease) isRenewalEarlyLocked() bool {
+func (l *Lease) isAheadLocked() bool {
 	return l.early.budget != nil && clock.Since(l.renewal.last) < l.renewalInterval()
+}
+
+// CountRenewal notes the result of the renewal that began at start, and reports whether to count it as an early one.
+//
+// About as many renewals count as usual ones as a lease without early renewals has: one in each usual interval, and
+// one a second while those fail. An early success does not postpone the next one, or a server that keeps failing and
+// recovering would never be reported.
+func (l *Lease) CountRenewal(start clock.Instant, succeeded bool) (isEarly bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e, now := &l.early, clock.Now()
+	switch {
+	case e.budget == nil:
+	case now.Before(e.usualAt):
+		return true
+	case succeeded:
+		e.usualAt = start.Add(l.renewalInterval())
+	default:
+		e.usualAt = now.Add(min(l.renewalInterval(), maxRenewalDelay))
+	}
+	return false
 }

@@ -51,19 +51,6 @@ func TestAFailedEarlyRenewalPostponesNeitherTheUsualOneNorItsRetry(t *testing.T)
 	})
 }
 
-func TestARenewalIsEarlyUntilTheUsualOneIsDue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		require.False(t, hold().IsRenewalEarly())
-		h := holdEvery(100*ms, new(lease.Budget))
-		h.renew(time.Hour, unknown)
-		time.Sleep(time.Second - time.Nanosecond)
-		require.True(t, h.IsRenewalEarly())
-		time.Sleep(time.Nanosecond)
-		require.False(t, h.IsRenewalEarly())
-		<-h.Done()
-	})
-}
-
 func TestABudgetCountsOnlyHeldLeasesWithEarlyRenewals(t *testing.T) {
 	for name, c := range map[string]struct {
 		others int

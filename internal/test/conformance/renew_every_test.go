@@ -2,6 +2,7 @@ package conformance_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
 	often := distlock.WithRenewEvery(20 * time.Millisecond)
 	ctx, cancel := context.WithTimeout(background, time.Minute)
 	defer cancel()
+	errStopped := errors.New("the work has stopped")
 	losesItsKey := func(ctx context.Context) error {
 		h := distlock.FromContext(ctx)
 		require.Eventually(t, func() bool { return h.Info().Extensions > 1 }, 30*time.Second, time.Millisecond)
@@ -27,14 +29,13 @@ func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
 			time.Sleep(time.Millisecond)
 		}
 		require.ErrorIs(t, context.Cause(ctx), distlock.ErrLost, h.Key())
-		return nil
+		return errStopped
 	}
 	hold := func(h *distlock.Handle, err error) error {
 		require.NoError(t, err)
 		held, cancel := h.Context(ctx)
 		defer cancel()
-		_ = losesItsKey(held)
-		return h.Release(ctx)
+		return errors.Join(losesItsKey(held), h.Release(ctx))
 	}
 	result := func(_ bool, err error) error { return err }
 	moved, err := l.Acquire(ctx, "Resume")
@@ -55,6 +56,7 @@ func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
 		result(l.Once(ctx, "Once", time.Hour, losesItsKey, often)),
 	} {
 		require.ErrorIs(t, err, distlock.ErrLost, "call %d", i)
+		require.ErrorIs(t, err, errStopped, "call %d", i)
 	}
 
 	leading, resign := context.WithCancel(ctx)
@@ -62,5 +64,5 @@ func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
 	require.ErrorIs(t, l.Lead(leading, "Lead", func(ctx context.Context) error {
 		defer resign()
 		return losesItsKey(ctx)
-	}, often), context.Canceled)
+	}, often), errStopped)
 }

@@ -2,6 +2,7 @@ package locker_test
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -114,27 +115,29 @@ func TestALeaderHasItsIntervalBackWithinASecondOfABatch(t *testing.T) {
 	})
 }
 
-func TestOnlyARenewalThatTheLeaseDoesNotNeedYetIsEarly(t *testing.T) {
+func TestTheRenewalsThatAreNotEarlyAreAsFewAsWithoutTheOption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		early := make(map[string][]bool)
+		began, usual := time.Now(), make(map[string][]float64)
 		l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{Extended: func(e distlock.Event) {
 			mu.Lock()
 			defer mu.Unlock()
-			early[e.Key] = append(early[e.Key], e.Early)
+			if !e.Early {
+				usual[e.Key] = append(usual[e.Key], time.Since(began).Seconds())
+			}
 		}}})
-		h := acquire(t, l, distlock.WithRenewEvery(4*time.Second))
+		h := acquire(t, l, often)
 		require.NoError(t, h.Extend(background, 0))
-		time.AfterFunc(5*time.Second, func() { store.setVerdict("extend", distlock.Rejected) })
+		time.AfterFunc(17100*time.Millisecond, func() { store.setVerdict("extend", distlock.Rejected) })
+		time.AfterFunc(22100*time.Millisecond, func() { store.setVerdict("extend", distlock.Agreed) })
 		require.NoError(t, l.Do(background, "plain", func(context.Context) error {
-			time.Sleep(14*time.Second + time.Millisecond)
+			time.Sleep(35 * time.Second)
 			return nil
 		}))
 		require.NoError(t, h.Release(background))
 		mu.Lock()
 		defer mu.Unlock()
-		require.Equal(t, []bool{false, true, true, true, false}, early["k"], "by hand, and after 4, 8, 12 and 14 s")
-		require.NotEmpty(t, early["plain"])
-		require.NotContains(t, early["plain"], true)
+		require.Equal(t, []float64{0, 10, 20, 21, 22, 23, 33}, usual["k"])
+		require.Len(t, usual["plain"], len(slices.DeleteFunc(store.requests("extend"), func(c storeCall) bool { return c.req.Key == "k" })))
 	})
 }

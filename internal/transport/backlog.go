@@ -1,0 +1,34 @@
+package transport
+
+import "time"
+
+// This file tells a caller how far behind a server is, so that it can leave out a request that it does not need. No
+// decision of the transport depends on it.
+
+// Backlog returns about how long the oldest request for the server of key has waited, beyond the quickest round trip.
+func (s *Sender) Backlog(key string) time.Duration {
+	server, _ := s.client.ServerOf(key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, l := s.now(), s.laneOf(route{server: server})
+	longest := l.longestQueued(now)
+	for _, f := range l.flights {
+		// The Distance would not do here, because a lasting backlog raises it.
+		longest = max(longest, now-f.requests[0].sentAt-l.window.Quickest)
+	}
+	if s.options.Confirms { // Its flights do not count, because they wait for replicas and not for their turn.
+		longest = max(longest, s.laneOf(route{server: server, confirms: true}).longestQueued(now))
+	}
+	return longest
+}
+
+// longestQueued returns the longer wait of the first renewal and the first other request in the queue. Each is about
+// the oldest of its kind.
+func (l *lane) longestQueued(now instant) (longest time.Duration) {
+	for _, first := range []int{0, l.queuedRenewals()} {
+		if first < len(l.queue) {
+			longest = max(longest, now-l.queue[first].sentAt)
+		}
+	}
+	return longest
+}
