@@ -17,9 +17,18 @@ const MinInterval = 10 * time.Millisecond
 // requests, so without a limit many leases would leave no turn for an attempt or a release.
 const earlyRate = 400
 
+// assuredRate is the part of earlyRate that is never left out. Even a slow server has room for it. Without it, a holder
+// that wrongly assumes a backlog would leave out the renewals of the same leases each time.
+const assuredRate = 10
+
 // A Budget spaces the early renewals of the leases that share it. Its zero value is ready to use.
 type Budget struct {
 	leases atomic.Int64 // that are held, and have early renewals
+}
+
+// intervalAt returns the interval at which the leases of b make so many renewals a second together.
+func (b *Budget) intervalAt(rate int) time.Duration {
+	return time.Duration(b.leases.Load()) * time.Second / time.Duration(rate)
 }
 
 // early is the schedule of early renewals. Its zero value has none.
@@ -60,19 +69,18 @@ func (l *Lease) renewalTimeLocked() clock.Instant {
 	if e.budget == nil || r.next == never {
 		return r.next
 	}
-	shortest := time.Duration(e.budget.leases.Load()) * time.Second / earlyRate
-	return min(r.next, r.began.Add(max(e.every, shortest)))
+	return min(r.next, r.began.Add(max(e.every, e.budget.intervalAt(earlyRate))))
 }
 
-// IsAhead reports whether the lease has early renewals, and does not need a renewal yet. The holder may then leave one
-// out. That does not count as a failure, and neither does one that fails: otherwise the backoff would already be long
-// when the lease does need a renewal.
-func (l *Lease) IsAhead() bool {
+// MayLeaveOutRenewal reports whether the renewal that is due is an early one which the holder may leave out.
+func (l *Lease) MayLeaveOutRenewal() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.isAheadLocked()
+	return l.isAheadLocked() && clock.Since(l.renewal.last) < l.early.budget.intervalAt(assuredRate)
 }
 
+// isAheadLocked reports whether the lease has early renewals, and does not need a renewal yet. Meanwhile, a renewal that
+// fails or is left out does not lengthen the backoff, which would otherwise be long when the lease does need one.
 func (l *Lease) isAheadLocked() bool {
 	return l.early.budget != nil && clock.Since(l.renewal.last) < l.renewalInterval()
 }

@@ -1,6 +1,10 @@
 package transport
 
-import "time"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/transport/window"
+)
 
 // This file tells a caller how far behind a server is, so that it can leave out a request that it does not need. No
 // decision of the transport depends on it.
@@ -12,11 +16,14 @@ func (s *Sender) Backlog(key string) time.Duration {
 	defer s.mu.Unlock()
 	now, l := s.now(), s.laneOf(route{server: server})
 	longest := l.longestQueued(now)
-	for _, f := range l.flights {
-		// The Distance would not do here, because a lasting backlog raises it.
-		longest = max(longest, now-f.requests[0].sentAt-l.window.Quickest)
+	if l.inFlight > window.Min { // Fewer requests are no backlog, however long the server takes for them.
+		for _, f := range l.flights {
+			// The Distance would not do here, because a lasting backlog raises it.
+			longest = max(longest, now-f.requests[0].sentAt-l.window.Quickest)
+		}
 	}
-	if s.options.Confirms { // Its flights do not count, because they wait for replicas and not for their turn.
+	if s.options.Confirms {
+		// Confirmations that are in flight do not count, because they wait for replicas and not for their turn.
 		longest = max(longest, s.laneOf(route{server: server, confirms: true}).longestQueued(now))
 	}
 	return longest

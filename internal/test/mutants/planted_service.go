@@ -45,7 +45,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "backoff-outlasts-the-interval", Breaks: "rule 7, progress",
-		File: "internal/lease/early.go", Old: "|| r.next == never {", New: "|| r.next == never || r.failures > 0 {",
+		File: "internal/lease/early.go", Old: "|| r.next == never {", New: "|| r.next == never || r.last.Before(r.began) {",
 		Test: explorer + "outage-renew-every",
 	},
 	{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -83,36 +84,45 @@ func TestEarlyRenewalsLeaveRoomForOtherCallsIfFewerFitThanTheirBudget(t *testing
 	}
 }
 
-func TestDistanceDoesNotHoldBackEarlyRenewals(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		l := newLocker(t, distlock.Config{}, redistest.NewLink(t, redistest.Start(t).Addr(), 150*time.Millisecond).Client())
-		handles := make([]*distlock.Handle, 5)
-		for i := range handles {
-			var err error
-			handles[i], err = l.Acquire(background, fmt.Sprint("shard:", i), often)
-			require.NoError(t, err)
-		}
-		time.Sleep(5 * time.Second) // for the logins
-		for _, h := range handles {
-			before := h.Info().Extensions
-			time.Sleep(time.Second)
-			require.Equal(t, before+4, h.Info().Extensions)
-		}
-		for _, h := range handles {
-			require.NoError(t, h.Release(background))
-		}
-	})
+// After such a move, the quickest round trip that the client has seen makes each answer look late.
+func TestAMasterThatBecomesDistantDoesNotEndEarlyRenewals(t *testing.T) {
+	for leases, least := range map[int]int{2: 40, 10: 40, 50: 2} { // of each lease in ten seconds
+		redistest.Virtual(t, func(t *testing.T) {
+			proxy := redistest.NewProxy(t, redistest.Start(t).Addr())
+			l := newLocker(t, distlock.Config{TTL: time.Hour}, proxy.Client())
+			handles, before := make([]*distlock.Handle, leases), make([]int, leases)
+			for i := range handles {
+				var err error
+				handles[i], err = l.Acquire(background, fmt.Sprint("shard:", i), often)
+				require.NoError(t, err)
+				time.Sleep(65 * time.Millisecond)
+			}
+			proxy.Delay(80 * time.Millisecond)
+			time.Sleep(5 * time.Second) // for the logins
+			for i, h := range handles {
+				before[i] = h.Info().Extensions
+			}
+			time.Sleep(10*time.Second + 300*time.Millisecond)
+			for i, h := range handles {
+				require.GreaterOrEqual(t, h.Info().Extensions-before[i], least, "lease %d of %d", i, leases)
+			}
+			for _, h := range handles {
+				require.NoError(t, h.Release(background))
+			}
+		})
+	}
 }
 
 func TestAHungMinorityDoesNotHoldBackEarlyRenewals(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 3)
-		h, err := newLocker(t, distlock.Config{}, redistest.Clients(servers)...).Acquire(background, "leader", often)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		group, err := l.AcquireAll(background, strings.Split("abcdefghijkl", ""), often) // enough keys for renewals to be left out
 		require.NoError(t, err)
 		servers[0].Freeze()
 		defer servers[0].Thaw()
 		time.Sleep(5*time.Second + 100*time.Millisecond)
-		require.Equal(t, 20, h.Info().Extensions)
-		require.NoError(t, h.Release(background))
+		require.Equal(t, 20, group.Handle("a").Info().Extensions)
+		require.NoError(t, group.Release(background))
 	})
 }
