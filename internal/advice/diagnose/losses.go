@@ -138,12 +138,12 @@ func (s *settings) checkPersistence() *distlock.Finding {
 
 // kindOfVolatility tells the settings of a volatile server apart, because they lose very different amounts.
 func (s *settings) kindOfVolatility() finding.Kind {
-	switch {
-	case s.fsync == "":
+	switch s.fsync {
+	case "":
 		return finding.NoPersistence
-	case s.fsync == "everysec":
+	case "everysec":
 		return finding.FsyncEverySecond
-	case s.fsync == "always"+exceptInRewrites:
+	case "always" + exceptInRewrites:
 		return finding.NoFsyncInRewrites
 	}
 	return finding.NoFsync // also for everysec with that exception, because neither of their ids covers the other
