@@ -84,6 +84,28 @@ func TestEarlyRenewalsLeaveRoomForOtherCallsIfFewerFitThanTheirBudget(t *testing
 	}
 }
 
+func TestDistanceDoesNotHoldBackEarlyRenewals(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		l := newLocker(t, distlock.Config{}, redistest.NewLink(t, redistest.Start(t).Addr(), 150*time.Millisecond).Client())
+		handles := make([]*distlock.Handle, 30) // so many that their requests in flight could be a backlog
+		for i := range handles {
+			var err error
+			handles[i], err = l.Acquire(background, fmt.Sprint("shard:", i), often)
+			require.NoError(t, err)
+			time.Sleep(7 * time.Millisecond) // spreads the renewals over their interval
+		}
+		time.Sleep(5 * time.Second) // for the logins
+		for _, h := range handles[:5] {
+			before := h.Info().Extensions
+			time.Sleep(time.Second)
+			require.GreaterOrEqual(t, h.Info().Extensions-before, 3, "an answer may wait for the next flight")
+		}
+		for _, h := range handles {
+			require.NoError(t, h.Release(background))
+		}
+	})
+}
+
 // After such a move, the quickest round trip that the client has seen makes each answer look late.
 func TestAMasterThatBecomesDistantDoesNotEndEarlyRenewals(t *testing.T) {
 	for leases, least := range map[int]int{2: 40, 10: 40, 50: 2} { // of each lease in ten seconds
