@@ -64,6 +64,18 @@ func completedBy(owner string, remaining time.Duration) string {
 	return fmt.Sprintf("done by %s, period ends in %v", cmp.Or(owner, "another owner"), rounded(remaining))
 }
 
+// leaseTimes returns the settings that decide which outage a lease survives, as the start of a list. It returns "" for
+// an error that a program has made itself.
+func leaseTimes(ttl, grace time.Duration) string {
+	switch {
+	case ttl == 0:
+		return ""
+	case grace == 0:
+		return fmt.Sprintf("TTL %v, ", ttl)
+	}
+	return fmt.Sprintf("TTL %v, grace %v, ", ttl, grace)
+}
+
 func rounded(remaining time.Duration) time.Duration {
 	if remaining > time.Second {
 		return remaining.Round(100 * time.Millisecond)

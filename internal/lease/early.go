@@ -76,7 +76,8 @@ func (l *Lease) renewalTimeLocked() clock.Instant {
 func (l *Lease) MayLeaveOutRenewal() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.isAheadLocked() && clock.Since(l.renewal.last) < l.early.budget.intervalAt(assuredRate)
+	sent := max(l.renewal.last, l.extensions.latest) // A failure counts too, or a failing server would get the full rate.
+	return l.isAheadLocked() && clock.Since(sent) < l.early.budget.intervalAt(assuredRate)
 }
 
 // isAheadLocked reports whether the lease has early renewals, and does not need a renewal yet. Meanwhile, a renewal that

@@ -1,6 +1,10 @@
 package lease
 
-import "time"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
 
 // extensions is what a lease knows about the requests that extend it.
 type extensions struct {
@@ -8,6 +12,9 @@ type extensions struct {
 	inFlight  int
 	maxTTL    time.Duration // the longest TTL that any request may have sent to a node
 	failure   error         // set while the latest extension is unanswered: see Apply
+
+	latest      clock.Instant // start of the latest one
+	tryingSince clock.Instant // start of the first one since the last confirmation; valid while one is in flight or has failed
 }
 
 // BeginExtension starts an extension for ttl, or returns the error of a lease that has ended. The
@@ -24,6 +31,10 @@ func (l *Lease) BeginExtension(ttl time.Duration) (t Term, repairTTL time.Durati
 	}
 	t = NewTerm(ttl, l.margin)
 	repairTTL = max(ttl, l.margin.ttlFor(l.term.End.Sub(t.Start)))
+	if l.extensions.inFlight == 0 && l.extensions.failure == nil {
+		l.extensions.tryingSince = t.Start
+	}
+	l.extensions.latest = t.Start
 	l.extensions.inFlight++
 	l.extensions.maxTTL = max(l.extensions.maxTTL, repairTTL)
 	return t, repairTTL, nil
@@ -35,6 +46,18 @@ func (l *Lease) FinishExtension() {
 	defer l.mu.Unlock()
 	l.extensions.inFlight--
 	l.changed.Broadcast()
+}
+
+// Outage returns for how long the holder has tried in vain to extend the lease. Call it for an extension that has failed.
+func (l *Lease) Outage() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.outageLocked()
+}
+
+// outageLocked counts only until the end of the term, because a process that was paused notices that end late.
+func (l *Lease) outageLocked() time.Duration {
+	return min(clock.Now(), l.term.End).Sub(l.extensions.tryingSince)
 }
 
 // An Answer is what the nodes said to an extension.

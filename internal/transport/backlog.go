@@ -10,6 +10,7 @@ import (
 // decision of the transport depends on it.
 
 // Backlog returns about how long the oldest request for the server of key has waited, beyond the quickest round trip.
+// Requests in flight count only if there are more than [window.Min].
 func (s *Sender) Backlog(key string) time.Duration {
 	server, _ := s.client.ServerOf(key)
 	s.mu.Lock()
