@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,11 +31,15 @@ func TestEveryBugCanBePlanted(t *testing.T) {
 }
 
 func TestEveryProgramOfTheExplorerHasABug(t *testing.T) {
-	source, err := os.ReadFile(moduleRoot + "/internal/test/explore/programs_test.go")
+	files, err := filepath.Glob(moduleRoot + "/internal/test/explore/*_test.go")
 	require.NoError(t, err)
-	outages, err := os.ReadFile(moduleRoot + "/internal/test/explore/outages_test.go")
-	require.NoError(t, err)
-	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(string(source)+string(outages), -1)
+	var source strings.Builder
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		source.Write(text)
+	}
+	programs := regexp.MustCompile(`\{name: "(.+?)", nodes:`).FindAllStringSubmatch(source.String(), -1)
 	require.NotEmpty(t, programs)
 	for _, p := range programs {
 		finds := func(m Mutant) bool { return m.Test == explorer+p[1] || m.Test == pairs+p[1] }
