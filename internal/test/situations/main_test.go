@@ -24,9 +24,7 @@ func TestMain(m *testing.M) {
 	logging.Disable()                  // go-redis logs each broken connection
 	_ = flag.Set("test.parallel", "8") // the tests mostly wait
 	// go-redis leaves this goroutine behind for each client of a server that announces its maintenance.
-	redistest.VerifyNoLeaks(m, goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/maintnotifications.(*CircuitBreakerManager).cleanupLoop"),
-		// This one waits for a login, which can take go-redis ten seconds.
-		goleak.IgnoreAnyFunction("github.com/lilith/distlock/internal/node.(*Node).learnTimeouts"))
+	redistest.VerifyNoLeaks(m, goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/maintnotifications.(*CircuitBreakerManager).cleanupLoop"))
 }
 
 var background = context.Background()
