@@ -81,7 +81,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	warnOfSize(out, &o)
 	display := progress.New(out, time.Now)
 	o.Observe = display.Show
-	words := glossary()
+	words := glossary(cmd)
 	report, err := chaos.Run(wording.NewContext(ctx, words), o)
 	display.End()
 	if err != nil {

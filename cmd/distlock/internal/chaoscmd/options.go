@@ -156,11 +156,17 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 }
 
 // glossary returns the operator's words for distlock chaos, whose flag for keys differs
-// from that of the other subcommands.
-func glossary() wording.Glossary {
+// from that of the other subcommands. The number of nodes is named after the flag that has set it.
+func glossary(cmd *cli.Command) wording.Glossary {
 	g := output.Glossary()
 	g[wording.KeyPrefix] = "--prefix"
 	g[wording.RenewInstead] = "here and in your programs"
 	g[wording.UseAnotherKey] = "use another --prefix"
+	switch {
+	case cmd.IsSet("node"):
+		g[wording.ChaosNodes] = "the number of servers given with --node"
+	case cmd.Bool("nodes-from-env"):
+		g[wording.ChaosNodes] = "the number of servers given with --nodes-from-env"
+	}
 	return g
 }
