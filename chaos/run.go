@@ -28,7 +28,8 @@ import (
 // plus about fifteen TTLs and fifteen seconds, and waits for the restart guard of new nodes. If the clients
 // got too few leases during the faults, as on a busy machine, the faults go on for up to another Duration.
 //
-// Unless o names nodes, scenarios or faults, it tests three deployments: see Report.Others.
+// Unless o names nodes, scenarios or faults, it tests four deployments. The report is that of a quorum of
+// five, and its scenario "failover" tests a master with a replica. Report.Others has one Redis and a quorum of four.
 //
 // On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
 // them, or a permission is missing, it injects no fault, and returns an error and an inconclusive report.
