@@ -169,10 +169,10 @@ func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {
 	}
 }
 
-func TestContributingNamesEachPackageBelowChaos(t *testing.T) {
+func TestThePageOfTheTestsNamesEachPackageBelowChaos(t *testing.T) {
 	packages, err := os.ReadDir(root + "chaos/internal")
 	require.NoError(t, err)
 	for _, p := range packages {
-		require.Contains(t, read(t, root+".github/CONTRIBUTING.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
+		require.Contains(t, read(t, root+"design/tests.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
 	}
 }

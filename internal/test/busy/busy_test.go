@@ -3,6 +3,7 @@
 package busy_test
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/lilith/distlock/internal/rig/child"
 )
+
+var fixedBurst = flag.Int("burst", 0, "the number of `calls` in a burst with a deadline; 0 sizes it to the machine")
 
 // A situation is one case of the test.
 type situation struct {
@@ -126,8 +129,12 @@ func TestLibraryFailsNoMoreCallsThanAPlainLock(t *testing.T) {
 
 // burstSize returns how many calls the plain lock serves on this machine in half of their deadline. A
 // larger burst may use up the process's CPU, and the library makes no promise for that.
+// The flag -burst overrides the size, to measure such a burst.
 func burstSize(t *testing.T, s situation) int {
 	t.Helper()
+	if *fixedBurst > 0 {
+		return *fixedBurst
+	}
 	// The cost of a call depends on the size of the burst, so each turn starts from the last estimate.
 	// The turns have no deadline, because a call that fails costs less.
 	estimates := make([]int, 3)
