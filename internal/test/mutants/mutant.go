@@ -5,7 +5,7 @@ import "slices"
 // A Mutant is a bug to plant: in File, New replaces Old.
 type Mutant struct {
 	Name     string
-	Breaks   string // invariants of design/chaos.md, rules of DESIGN.md and promises of the README, separated by ", "
+	Breaks   string // invariants of design/chaos.md, rules of DESIGN.md and promises of docs/guarantees.md, separated by ", "
 	File     string // from the module's root
 	Old, New string // Old occurs once, in a script or a function; the shorter it is, the fewer changes outdate it
 	Test     string // the package and the test that must fail, such as "./internal/quorum TestX/y"

@@ -56,11 +56,9 @@ func TestEveryInvariantAndGuaranteeHasABug(t *testing.T) {
 		require.Contains(t, broken, number)
 	}
 
-	readme, err := os.ReadFile(moduleRoot + "/README.md")
+	page, err := os.ReadFile(moduleRoot + "/docs/guarantees.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "\n## Guarantees\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	guarantees := regexp.MustCompile(`(?m)^\*\*(.+?)\.\*\*`).FindAllStringSubmatch(section, -1)
+	guarantees := regexp.MustCompile(`(?m)^\*\*(.+?)\.\*\*`).FindAllStringSubmatch(string(page), -1)
 	require.NotEmpty(t, guarantees)
 	for _, g := range guarantees {
 		require.Contains(t, broken, strings.ToLower(g[1]))
