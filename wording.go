@@ -209,5 +209,8 @@ func completedVotes(votes []Vote, owner string) string {
 			b.WriteString("\n\t" + v.String())
 		}
 	}
-	return b.String() + "\n\t" + wording.EndThePeriod
+	if remaining(votes, owner) > wording.LongPeriod {
+		b.WriteString("\n\t" + wording.EndThePeriod)
+	}
+	return b.String()
 }

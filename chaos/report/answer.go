@@ -100,7 +100,7 @@ func (r *Report) answer() answer {
 	againstEviction := phrase.Remedy(a.kind, deployment.Eviction, deployment.Values{}) // on a replica it is only risky
 	isMinor := func(f Finding) bool { return !f.Unsafe() && !strings.HasPrefix(f.Remedy, againstEviction) }
 	for _, f := range firstN(slices.DeleteFunc(r.groupedFindings(), isMinor), 2) {
-		remedy, _, _ := strings.Cut(f.Remedy, "; "+deployment.InTheFile)
+		remedy, _, _ := strings.Cut(f.Remedy, ". "+deployment.InTheFile)
 		a.addUnsafe("", phrase.Truncate(f.Problem, 2*textWidth)+": "+phrase.Truncate(remedy, 2*textWidth))
 	}
 	switch a.failover = a.kind.Against(deployment.Failover).Loses(a.has); {
@@ -130,7 +130,7 @@ func (r *Report) answer() answer {
 		}
 	}
 	if r.Layer == "servers" && len(a.ToDo) > 0 {
-		a.ToDo = append(a.ToDo, deployment.OrElsewhere)
+		a.ToDo = append(a.ToDo, "if "+deployment.Elsewhere)
 	}
 	isOtherRisk := func(f Finding) bool {
 		return f.Severity == "risky" && !strings.Contains(f.Problem, "completion record")

@@ -167,8 +167,11 @@ func writeFindings(w io.Writer, findings []distlock.Finding, accepted map[string
 			problem += " (accepted)"
 		}
 		label := fmt.Sprintf("%-8s", f.Severity)
-		lines := []string{label + problem, "        " + f.Remedy}
-		if output.IsTerminal(w) { // in a pipe or a log, each finding has two lines
+		lines := []string{label + problem}
+		for _, step := range wording.Steps(f.Remedy) {
+			lines = append(lines, "        "+step)
+		}
+		if output.IsTerminal(w) { // in a pipe or a log, no sentence is broken
 			lines = wording.FillFinding(label, problem, f.Remedy)
 		}
 		if _, err := fmt.Fprintln(w, strings.Join(lines, "\n")); err != nil {

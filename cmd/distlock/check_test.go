@@ -34,8 +34,9 @@ func TestCheckExitsWith1ForAnUnsafeServer(t *testing.T) {
 	require.Equal(t, exit.False, code, stderr)
 	require.Empty(t, stderr)
 	require.Contains(t, stdout, "unsafe  "+server.Addr()+": maxmemory-policy is allkeys-lru")
-	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction; ")
-	require.Contains(t, stdout, "for locks but not for --once, set --restart-guard to", "a remedy names the flag")
+	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction.\n        Change the ")
+	require.NotContains(t, stdout, "service", "this server lets its settings be changed")
+	require.Contains(t, stdout, "\n        Or, for locks but not for --once, set --restart-guard to", "a remedy names the flag")
 
 	code, stdout, _ = inProcess(append(flags, "--json", "--restart-guard", "30s")...)
 	require.Equal(t, exit.False, code)
@@ -58,7 +59,7 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Equal(t, exit.Unavailable, code)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, server.Addr())
-	require.Contains(t, stderr, "start the server")
+	require.Contains(t, stderr, "(no server listens there: check the address and that Redis is running)")
 }
 
 func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
@@ -73,7 +74,7 @@ func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
 	code, stdout := check("--accept no-persistence")
 	require.Equal(t, exit.False, code)
 	require.Regexp(t, `(?m)^risky .* \[no-persistence\] \(accepted\)$`, stdout)
-	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*run --renew-every.* --accept failover-loses-locks`, stdout)
+	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*\n.*run --renew-every.* --accept failover-loses-locks`, stdout)
 	code, stdout = check(both)
 	require.Zero(t, code, stdout)
 

@@ -20,7 +20,7 @@ import (
 // adviceFor returns the lines that follow the error of an acquisition, each after a line end.
 func (j *job) adviceFor(err error) (lines string) {
 	switch {
-	case errors.Is(err, distlock.ErrCompleted): // The error has the way out, and a wait would only repeat the job.
+	case errors.Is(err, distlock.ErrCompleted): // A wait would only repeat the job.
 	case errors.Is(err, distlock.ErrHeld):
 		if j.wait == 0 && j.once == 0 && !j.keep {
 			lines += "\nto wait for the lock, use --wait TIME"

@@ -60,6 +60,16 @@ func TestARunNamesTheWayOutOfAMistypedPeriod(t *testing.T) {
 	require.Regexp(t, wayOut, text)
 }
 
+func TestAUsualPeriodGetsNoAdvice(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 1)
+	runUnderLock(t, args(flags(nodes), "--once", "3d"), "true").endsWith(0)
+	_, stderr := runUnderLock(t, flags(nodes), "false").endsWith(exit.Held)
+	_, text, _ := statusOf(t, nodes...)
+	require.Contains(t, text, "completed")
+	require.NotContains(t, stderr+text, "mistake")
+}
+
 func TestAHeldKeyDoesNotReadLikeARefusedConnection(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 1)

@@ -41,6 +41,7 @@ Usage:
   unknown  too few servers answered
 
 With run --permits, the state is that of permit 0, and a table has the others.
+To let a completed job run again sooner, give its token to distlock release.
 "last success" disappears after 1h45m, but that run still counts for its period.
 "held for" is the age of the lease, by its fencing token and the server's time.
 It is left out for readers, completed jobs and leases without a fencing token.
@@ -231,7 +232,9 @@ func (r *statusReport) writeText(w io.Writer) error {
 	}
 	if r.Completed {
 		fmt.Fprintln(tw, "completed\tyes: the job may run again after the remaining time")
-		fmt.Fprintln(tw, "note\t"+wording.EndThePeriod)
+		if r.RemainingMS > wording.LongPeriod.Milliseconds() {
+			fmt.Fprintln(tw, "note\t"+wording.EndThePeriod)
+		}
 	}
 	if r.Readers > 0 {
 		fmt.Fprintf(tw, "readers\t%d\nremaining\t%s\n", r.Readers, lasting(r.RemainingMS))

@@ -157,13 +157,18 @@ func (r Row) Remedy(has Protections, v Values) wording.Message {
 	case r.ForLocks != Guard || has&Guard != 0 || v.Guard == "":
 		return wording.Messagef("%s", persist)
 	}
-	return wording.Messagef("%s; or, for locks but not for %s, set %s to %s", persist, wording.Once, wording.RestartGuard, v.Guard)
+	return wording.Messagef("%s; or, %s", persist, SetRestartGuard(v.Guard))
+}
+
+// SetRestartGuard returns the alternative to persistence on a master without replicas. guard is the value to name.
+func SetRestartGuard(guard string) wording.Message {
+	return wording.Messagef("for locks but not for %s, set %s to %s", wording.Once, wording.RestartGuard, guard)
 }
 
 // OrFailoverGuard returns the alternative that follows a remedy for a master with so many replicas. guard is the
 // value to name. lacksTag means that the keys of a Cluster are not yet in one slot.
 func OrFailoverGuard(replicas int, guard string, lacksTag bool) wording.Message {
-	const text = "; or, for locks but not for %s, set %s to %d and %s to %s"
+	const text = ". Or, for locks but not for %s, set %s to %d and %s to %s"
 	args := []any{wording.Once, wording.MinReplicas, ForMajority(replicas), wording.FailoverGuard, guard}
 	if lacksTag {
 		return wording.Messagef(text+", with a hash tag in %s", append(args, wording.KeyPrefix)...)
@@ -194,8 +199,8 @@ func WithOneReplica(g wording.Glossary, hasGuard bool) string {
 const UseTwoReplicas = "use two replicas"
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.
-const InTheFile = "put a server's settings into its configuration file, too"
+const InTheFile = "Change the server's configuration file too"
 
-// OrElsewhere follows a remedy that a managed service may not let its users apply.
-const OrElsewhere = "if the service does not allow such a setting, check fencing tokens in the work, " +
+// Elsewhere follows the word "if", after a remedy that a managed service may not let its users apply.
+const Elsewhere = "the service does not allow such a setting, check fencing tokens in the work, " +
 	"or keep the locks on another server or on a quorum of your own"

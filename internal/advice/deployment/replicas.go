@@ -88,4 +88,4 @@ const BringBack = "bring each missing server back, but only as a replica of the 
 // that still runs may be a master that grants locks, or its replica. No guard waits for those leases if the remaining
 // master is the former one.
 const AfterStoppingMissing = "a missing server may still be running, " +
-	"so first stop it permanently and wait for the longest TTL; only then"
+	"so first stop it permanently and wait for the longest TTL. Only then"

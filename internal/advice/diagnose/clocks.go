@@ -109,8 +109,8 @@ func (p *probe) compareReplicas(replicas []replica) {
 	}
 	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
 	if unread != nil && p.locked {
-		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME, " +
-			"or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
+		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME. " +
+			"Or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
 		if p.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"
 		}

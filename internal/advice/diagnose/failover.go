@@ -85,7 +85,7 @@ func (p *probe) checkPriorities(replicas []replica) {
 			p.report(finding.ReplicaPriority,
 				p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
 					"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
-				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each; "+deployment.InTheFile)
+				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each"+inTheFile)
 		}
 	}
 	check("", p.settings.priority)

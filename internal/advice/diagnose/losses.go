@@ -15,11 +15,19 @@ import (
 
 // This file finds what a server would lose in an eviction, a restart or a failover, by [deployment.Table].
 
-// onTheServer follows a remedy that changes a server's settings.
-const onTheServer = "; " + deployment.InTheFile + orElsewhere
+// inTheFile follows a remedy that changes a server's settings.
+const inTheFile = ". " + deployment.InTheFile
 
 // afterTheRewrite protects a server's data. With appendonly, Redis ignores its snapshot at the start.
 const afterTheRewrite = ", but only once its first AOF rewrite has finished, or it restarts empty"
+
+// orElsewhereOnAService returns the way out for the user of a managed service, or "" if the server shows no sign of one.
+func (s *settings) orElsewhereOnAService() string {
+	if s.hidesConfig || s.info["run_id"] == "" || isRefusal(s.guardErr) {
+		return orElsewhere
+	}
+	return ""
+}
 
 func (s *settings) connected() int { return s.replicas.Connected }
 
@@ -58,11 +66,11 @@ func (s *settings) loses(e deployment.Event) deployment.Loss {
 
 // remedy returns what to set against an event.
 func (s *settings) remedy(e deployment.Event) string {
-	v := deployment.Values{Replicas: strconv.Itoa(s.connected())}
-	if s.mayAdviseGuard() {
-		v.Guard = s.longestTTL()
-	}
-	return s.against(e).Remedy(s.protections(), v).In(s.words)
+	return s.against(e).Remedy(s.protections(), deployment.Values{Replicas: strconv.Itoa(s.connected())}).In(s.words)
+}
+
+func (s *settings) againstEviction() string {
+	return s.remedy(deployment.Eviction) + inTheFile + s.orElsewhereOnAService()
 }
 
 // describe returns what is lost, as the object of a sentence.
@@ -94,7 +102,7 @@ func (s *settings) checkEviction() *distlock.Finding {
 	}
 	return finding.Eviction.New(
 		"maxmemory-policy is "+evictingPolicy(s.info)+": once its memory is full, it deletes "+s.describe(loss),
-		s.remedy(deployment.Eviction)+onTheServer)
+		s.againstEviction())
 }
 
 const noAppendOnly = "appendonly is no"
@@ -152,13 +160,16 @@ func (s *settings) kindOfVolatility() finding.Kind {
 // againstRestart returns the remedy for a server with the given result of volatility.
 func (s *settings) againstRestart(setting string) string {
 	if strings.HasSuffix(setting, "always"+exceptInRewrites) {
-		return "set no-appendfsync-on-rewrite to no" + onTheServer
+		return "set no-appendfsync-on-rewrite to no" + inTheFile + s.orElsewhereOnAService()
 	}
-	remedy := s.remedy(deployment.Restart) + s.orFailoverGuard()
+	remedy := s.remedy(deployment.Restart) + inTheFile
 	if setting == noAppendOnly {
-		return remedy + "; " + deployment.InTheFile + afterTheRewrite + orElsewhere
+		remedy += afterTheRewrite
 	}
-	return remedy + onTheServer
+	if s.mayAdviseGuard() {
+		remedy += s.words.Sprintf(". Or, %s", deployment.SetRestartGuard(s.longestTTL()))
+	}
+	return remedy + s.orFailoverGuard() + s.orElsewhereOnAService()
 }
 
 // checkAsMasters looks for replicas that would lose locks once they are promoted. If their master has the same
@@ -176,7 +187,7 @@ func (p *probe) checkAsMasters(replicas []replica) {
 		}
 		if policy := evictingPolicy(r.info); policy != "" && evictingPolicy(s.info) == "" {
 			p.report(finding.ReplicaEviction, problem(r, "maxmemory-policy is "+policy, deployment.Eviction),
-				s.remedy(deployment.Eviction)+onTheServer)
+				s.againstEviction())
 		}
 		switch setting := volatility(r.info, r.fsync); {
 		case setting != "" && !s.isVolatile(): // it takes two events

@@ -152,7 +152,11 @@ func (e *examination) explain(ctx context.Context, err error) (problem, advice s
 	case errors.Is(bare, context.Cause(ctx)):
 		advice = "the server hangs or is slow: check it, and give the check ten seconds"
 	default:
-		advice = remedy.For(bare, e.client, e.cfg.KeyPrefix).In(e.words)
+		found := remedy.For(bare, e.client, e.cfg.KeyPrefix)
+		if e.inQuorum || e.cfg.MinReplicas > 0 {
+			found = found.AmongServers()
+		}
+		advice = found.In(e.words)
 	}
 	return bare.Error(), cmp.Or(advice, "look at the server's log")
 }
@@ -167,8 +171,8 @@ func (e *examination) grantRemedy(g remedy.Grant) string {
 	advice := g.Remedy(e.cfg.KeyPrefix, len(e.cfg.KeyPrefix))
 	if g.Keys && e.cfg.KeyPrefix == "" { // the line grants all keys
 		return e.words.Sprintf("if the user is restricted to a prefix, give it as %s and check again "+
-			"(a program that gets a new prefix must remove it from its lock names, so that its keys in Redis stay the same); "+
-			"otherwise, %s", wording.KeyPrefix, advice)
+			"(a program that gets a new prefix must remove it from its lock names, so that its keys in Redis stay the same). "+
+			"Otherwise, %s", wording.KeyPrefix, advice)
 	}
 	return advice
 }

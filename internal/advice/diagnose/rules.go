@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,7 @@ const (
 
 const (
 	checkAgain  = "the error is transient: check again"
-	orElsewhere = "; " + deployment.OrElsewhere
+	orElsewhere = ". If " + deployment.Elsewhere
 )
 
 // findings returns what is wrong with the settings.
@@ -108,10 +109,14 @@ func (s *settings) checkHidden() *distlock.Finding {
 			fields, conditions = append(fields, f.field), append(conditions, f.condition)
 		}
 	}
-	byHand := "make sure that " + strings.Join(conditions, ", that ") + orElsewhere
+	var sentences []string
+	for some := range slices.Chunk(conditions, 4) { // All of them would make a sentence of fifty words.
+		sentences = append(sentences, "make sure that "+strings.Join(some, ", that "))
+	}
+	byHand := strings.Join(sentences, ". Also ") + orElsewhere
 	switch {
 	case s.infoErr != nil:
-		return unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+", or "+byHand)
+		return unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+". Or "+byHand)
 	case len(fields) > 0:
 		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
 	}

@@ -31,6 +31,8 @@ type settings struct {
 	fsync    string // the setting appendfsync, or "" if it is not known
 	fsyncErr error
 
+	hidesConfig bool // CONFIG GET does not tell, as on most managed services
+
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
 	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised
 	timeErr  error // of TIME in a script, which the failover guard needs; likewise
@@ -96,6 +98,12 @@ func (p *probe) tryRemedies(ctx context.Context, s *settings) {
 	}
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && s.guardErr == nil && s.mayAdviseFailoverGuard() {
 		s.timeErr = p.eval(ctx, "redis.call('TIME') return 1", p.key)
+	}
+	s.hidesConfig = s.fsync == ""
+	answers := isAnswered(s.clockErr) && isAnswered(s.waitErr) && isAnswered(s.guardErr) && isAnswered(s.timeErr)
+	if answers && s.info["aof_enabled"] == "0" { // Otherwise readFsync has tried it.
+		value, _ := readSetting(ctx, func(cmd redis.Cmder) error { return p.send(ctx, p.server, cmd) }, "appendonly")
+		s.hidesConfig = value == ""
 	}
 }
 

@@ -112,7 +112,7 @@ func WithMarker(err error, key, prefix, marker string) error {
 	r = grant.remedyFor(key)
 	if part, _, has := strings.Cut(strings.TrimPrefix(key, prefix), ":"); has && len(part) <= maxCommon {
 		r.Message = wording.Messagef("if the user may use only the keys under a longer prefix, such as %q, "+
-			"the failover guard's key needs that prefix too: give it as %s; otherwise, %s",
+			"the failover guard's key needs that prefix too: give it as %s. Otherwise, %s",
 			prefix+part+":", wording.GuardPrefix, r.Message)
 	}
 	return &Error{bare, r}
@@ -120,7 +120,7 @@ func WithMarker(err error, key, prefix, marker string) error {
 
 // remedyFor returns the Remedy for all locks of the program that has key.
 func (g Grant) remedyFor(key string) Remedy {
-	return Remedy{wording.Messagef("%s", g.Remedy(key, programPart(key))), &g}
+	return Remedy{Message: wording.Messagef("%s", g.Remedy(key, programPart(key))), Grant: &g}
 }
 
 // commandsOf returns the commands that locks, the client's login and its routing need.

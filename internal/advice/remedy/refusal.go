@@ -87,9 +87,9 @@ func refusalRemedy(err error) Remedy {
 	switch command := RefusedCommand(err); {
 	case command == "TIME" && inScript.isGuarded:
 		return say("the failover guard and fencing tokens need TIME in scripts, which this server refuses: %s. "+
-			"To do without it, %s; and %s", AllowCommand, withoutGuard, withoutFencing)
+			"To do without it, %s. Also, %s", AllowCommand, withoutGuard, withoutFencing)
 	case command == "TIME":
-		return say("fencing tokens need TIME in scripts, which this server refuses: %s; otherwise %s", withoutFencing, AllowCommand)
+		return say("fencing tokens need TIME in scripts, which this server refuses: %s. Otherwise %s", withoutFencing, AllowCommand)
 	case command == "INFO":
 		return say("%s and %s need INFO in scripts, which this server refuses: %s. To do without it, %s",
 			wording.RestartGuard, wording.FailoverGuard, AllowCommand, withoutGuard)
@@ -97,7 +97,7 @@ func refusalRemedy(err error) Remedy {
 		return say("%s need the command %s, which this server refuses: %s", neededBy[command], command, AllowCommand)
 	case refusedInScript.MatchString(err.Error()):
 		return say("the server refuses a command of a script, most likely TIME or INFO: %s. Fencing tokens need TIME: %s. "+
-			"%s and %s need INFO in scripts: to do without it, %s",
+			"%s and %s need INFO in scripts. To do without it, %s",
 			AllowCommand, withoutFencing, wording.RestartGuard, wording.FailoverGuard, withoutGuard)
 	}
 	return Remedy{}

@@ -1,4 +1,5 @@
 // Package remedy adds to the errors of Redis and go-redis what an operator can do about them.
+// The likely remedy comes first. Each alternative is a sentence of its own, which distlock check prints on its own line.
 // It recognizes the library's own errors by their type, and only those of servers and go-redis by their text.
 package remedy
 
@@ -25,6 +26,17 @@ var ForOverload = say("more calls arrive than Redis or this process can serve: l
 type Remedy struct {
 	wording.Message
 	Grant *Grant // not nil if the error is a missing permission
+
+	isDown bool // no server listens at the address
+}
+
+// AmongServers returns r for a server that is one of several. To start such a server carelessly can give a lock two
+// owners, while the other servers still work.
+func (r Remedy) AmongServers() Remedy {
+	if !r.isDown {
+		return r
+	}
+	return say("%s, or wait for a failover. %s. %s", r.Message, onlyAsAReplica, beforeAStart)
 }
 
 func say(format string, args ...any) Remedy {
@@ -92,7 +104,7 @@ func For(err error, c *transport.Client, key string) Remedy {
 		return say("check that the Sentinels run, and %s; their user needs +sentinel and +subscribe", wording.SentinelOptions)
 	case IsUnconfirmed(err):
 		return say("wait if a failover is under way; otherwise repair the replicas, which must follow the current master "+
-			"(see INFO replication); if they are slow or far away, raise %s and the client's %s, half of which caps WAIT. "+
+			"(see INFO replication). If they are slow or far away, raise %s and the client's %s, half of which caps WAIT. "+
 			"If that fails: %s add a replica, or lower %s and accept that a failover may lose locks",
 			wording.NodeTimeout, wording.ReadTimeout, deployment.AfterStoppingMissing, wording.MinReplicas)
 	case c.Settings.UsesSentinels && strings.Contains(text, "connection refused"):
@@ -134,16 +146,20 @@ func connectionRemedy(err error, c *transport.Client) Remedy {
 		advice = say("%s restart that shard; with %s instead of the hook, the others keep working", afterLostLeases, wording.KeyPrefix)
 	}
 	if c.Settings.UsesSentinels && (missing == transport.NoAnswer || missing == transport.NoConnection || timedOut.MatchString(err.Error())) {
-		advice = say("check the master and each Sentinel; to get past a Sentinel that hangs, %s; "+
-			"if these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
+		advice = say("check the master and each Sentinel. To get past a Sentinel that hangs, %s. "+
+			"If these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
 	}
 	switch {
-	case !c.Settings.UsesTLS:
+	case advice.isDown && c.Kind == transport.Cluster:
+		return advice.AmongServers()
+	case advice.isDown && c.Kind == transport.Ring:
+		return say("%s. %s", advice.Message, beforeAStart)
+	case advice.isDown, !c.Settings.UsesTLS:
 	case err.Error() == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
-		return say("the TLS handshake timed out; if the server does not use TLS on this port, %s; "+
-			"otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)
+		return say("the TLS handshake timed out: if the server does not use TLS on this port, %s. "+
+			"Otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)
 	case missing == transport.NoConnection:
-		return say("if the server does not use TLS on this port, %s; otherwise %s", wording.OmitTLS, advice.Message)
+		return say("if the server does not use TLS on this port, %s. Otherwise %s", wording.OmitTLS, advice.Message)
 	case advice.String() == closed.String():
 		return closedWithTLS
 	}
@@ -181,6 +197,9 @@ func answerRemedy(err error, c *transport.Client) Remedy {
 		}
 		if c.Kind == transport.Plain && (code == "CLUSTERDOWN" || code == "CROSSSLOT") {
 			return say("%s; if it still fails, look at CLUSTER NODES", codeRemedies["MOVED"].Message)
+		}
+		if c.Settings.UsesSentinels && code == "NOAUTH" {
+			return say("the master needs a password: %s", wording.SetMastersLogin)
 		}
 		if remedy := codeRemedies[code]; !remedy.IsZero() {
 			return remedy

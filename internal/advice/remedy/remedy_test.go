@@ -102,3 +102,16 @@ func TestErrorsDoNotWaitForATokenService(t *testing.T) {
 		require.Equal(t, 1, calls)
 	})
 }
+
+func TestOnlyAServerAmongOthersGetsTheConditionsOfARestart(t *testing.T) {
+	const short = "no server listens there: check the address and that Redis is running"
+	refused := errors.New("connect: connection refused")
+	for _, err := range []error{refused, &transport.TimeoutError{Missing: transport.NoConnection, Cause: refused}} {
+		for _, usesTLS := range []bool{false, true} {
+			client := &transport.Client{Kind: transport.Plain, Settings: transport.Settings{UsesTLS: usesTLS}}
+			require.Equal(t, short, remedy.For(err, client, "job").String())
+			client.Kind = transport.Cluster
+			require.Regexp(t, short+".*only as a replica.*longest TTL", remedy.For(err, client, "job").String())
+		}
+	}
+}

@@ -62,8 +62,8 @@ var answerRemedies = []rule{
 	{"DB index is out of range", say("use a lower DB, or raise databases on the server")},
 	{"SELECT is not allowed", say("a Cluster has only the DB 0: leave DB out, and %s", wording.UseCluster)},
 	{"scripts are disabled", say("the server runs no scripts: enable Lua")},
-	{"hides master_replid", say("%s cannot notice a failover of this server: %s", wording.FailoverGuard, withoutGuard)},
-	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server: %s", wording.RestartGuard, withoutGuard)},
+	{"hides master_replid", say("%s cannot notice a failover of this server. To do without it, %s", wording.FailoverGuard, withoutGuard)},
+	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server. To do without it, %s", wording.RestartGuard, withoutGuard)},
 	{"is no lock: it has another type", foreignData},
 	{
 		"holds no fencing counter",
@@ -76,9 +76,17 @@ var answerRemedies = []rule{
 // A server that starts empty grants the locks that are still held, and a former master grants those of its successor.
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
-	startServer     = "a master that has been replaced may return only as a replica of the new one; " +
-		afterLostLeases + " start the server"
+	onlyAsAReplica  = "A master that has been replaced may return only as a replica of the new one"
+	beforeAStart    = "If its data is lost, wait for the longest TTL before you start the server"
 )
+
+// down returns the remedy for an address at which no server listens. It is the first error that most new users see, so
+// it leaves the conditions of a restart to [Remedy.AmongServers] and to the manual.
+func down(address string) Remedy {
+	r := say("no server listens there: check %s and that Redis is running", address)
+	r.isDown = true
+	return r
+}
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",
 	deployment.BringBack, deployment.AfterStoppingMissing)
@@ -100,12 +108,12 @@ var SentinelSettings = wording.Messagef("set the client's %s to 1s and its %s to
 
 const noSentinel = "all sentinels specified in configuration are unreachable"
 
-var closed = say("the server closed the connection: if it uses TLS, %s; "+otherwiseClosed, wording.EnableTLS)
+var closed = say("the server closed the connection: if it uses TLS, %s. "+otherwiseClosed, wording.EnableTLS)
 
-const otherwiseClosed = "if it is a proxy, such as HAProxy, check that it has a backend; otherwise see its log, and its maxclients"
+const otherwiseClosed = "If it is a proxy, such as HAProxy, check that it has a backend. Otherwise see its log, and its maxclients"
 
 // With TLS 1.3 the server judges a client's certificate after the handshake, and its alert may be lost.
-var closedWithTLS = say("the server closed the connection: if it wants a client certificate, check %s; "+
+var closedWithTLS = say("the server closed the connection: if it wants a client certificate, check %s. "+
 	otherwiseClosed, wording.ClientCertificate)
 
 var noCertificate = say("the server wants a client certificate: see %s", wording.ClientCertificate)
@@ -137,9 +145,9 @@ var poolInUse = say("the program uses all connections of the client, or the serv
 
 // causeRemedies are for errors that also explain a timeout.
 var causeRemedies = []rule{
-	{"connection refused", say("no server listens there: check the address, or wait for a failover; %s", startServer)},
+	{"connection refused", down("the address")},
 	{"no such host", say("check the host name in the client's address")},
-	{"no such file or directory", say("no server listens there: check the path of its socket; %s", startServer)},
+	{"no such file or directory", down("the path of its socket")},
 	{"permission denied", say("this user may not use the server's socket: see unixsocketperm")},
 	{"connection pool", poolInUse},
 	{"ring shards are down", say("no server listens at the addresses of the Ring: %s start them", afterLostLeases)},

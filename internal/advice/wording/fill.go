@@ -1,6 +1,7 @@
 package wording
 
 import (
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -25,20 +26,36 @@ func Fill(label, indent, text string) []string {
 	return lines
 }
 
-// FillFinding returns a finding of Check in lines, which are indented to the end of label. An ACL command at the
-// end of the remedy stays on one line, so that it can be copied.
+// FillFinding returns a finding of Check in lines, which are indented to the end of label. Each step of the remedy
+// begins a line. An ACL command stays on one line, so that it can be copied.
 func FillFinding(label, problem, remedy string) []string {
-	const command = "ACL SETUSER "
 	indent := strings.Repeat(" ", utf8.RuneCountInString(label))
 	lines := Fill(label, indent, problem)
-	advice, rule, hasCommand := strings.Cut(remedy, command)
-	if advice = strings.TrimSpace(advice); advice != "" {
-		lines = append(lines, Fill(indent, indent, advice)...)
-	}
-	if hasCommand {
-		lines = append(lines, indent+command+rule)
+	for _, step := range Steps(remedy) {
+		if strings.HasPrefix(step, aclCommand) {
+			lines = append(lines, indent+step)
+		} else {
+			lines = append(lines, Fill(indent, indent, step)...)
+		}
 	}
 	return lines
+}
+
+const aclCommand = "ACL SETUSER "
+
+// sentence matches up to a full stop and a space, or the end. A key in quotation marks may contain those.
+var sentence = regexp.MustCompile(`(?s)(?:"(?:[^"\\]|\\.)*"|.)+?(?:\. |$)`)
+
+// Steps splits a remedy into its sentences. An ACL command at its end is a step of its own.
+func Steps(remedy string) (steps []string) {
+	advice, rule, hasCommand := strings.Cut(remedy, aclCommand)
+	for _, s := range sentence.FindAllString(strings.TrimSpace(advice), -1) {
+		steps = append(steps, strings.TrimSpace(s))
+	}
+	if hasCommand {
+		steps = append(steps, aclCommand+rule)
+	}
+	return steps
 }
 
 // Tag returns the id of a finding as it follows the problem. The findings of another Store may have none.

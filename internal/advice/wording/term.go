@@ -1,5 +1,7 @@
 package wording
 
+import "time"
+
 // A Term is a part of a message that depends on the reader. Its value has the words for Go programs.
 type Term string
 
@@ -57,6 +59,8 @@ const (
 	OmitPassword  Term = "leave out the client's Password"
 	SetLogin      Term = "set Username and Password of the client"
 
+	SetMastersLogin Term = "set Username and Password of the client, besides any SentinelPassword"
+
 	CheckServerName   Term = "use one of its names in the client's address, or as ServerName of its TLSConfig"
 	TrustAuthority    Term = "add the CA certificate to RootCAs of the client's TLSConfig"
 	ClientCertificate Term = "Certificates of the client's TLSConfig"
@@ -68,3 +72,7 @@ const (
 // EndThePeriod is the way out of a completion record that lasts too long. It is the same for all readers.
 const EndThePeriod = "if that period is a mistake, first correct it where the job ran; " +
 	"then free the key with distlock release and the token that distlock status shows"
+
+// LongPeriod is the remaining time above which a completion record may well be a mistake, such as 12d for 12h, where
+// there is no other period to compare it with. The periods of daily and weekly jobs are shorter.
+const LongPeriod = 7 * 24 * time.Hour

@@ -27,3 +27,9 @@ func TestAnErrorUnwrapsToItsKind(t *testing.T) {
 	require.Same(t, kind, errors.Unwrap(err))
 	require.EqualError(t, wording.Errorf(nil, "%s is %d", wording.TTL, 0), "Config.TTL is 0")
 }
+
+func TestTheStepsOfARemedyAreItsSentencesAndItsCommand(t *testing.T) {
+	require.Empty(t, wording.Steps(""))
+	require.Equal(t, []string{"set Config.TTL to 1.5s.", `Or delete "a. \"B. C".`, "Or grant:", "ACL SETUSER 'a. B' +get"},
+		wording.Steps(`set Config.TTL to 1.5s. Or delete "a. \"B. C". Or grant: ACL SETUSER 'a. B' +get`))
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -32,6 +33,11 @@ func check(t *testing.T, cfg distlock.Config, clients ...redis.UniversalClient) 
 		findings, err = l.Check(background) // this process was paused
 	}
 	require.NoError(t, err)
+	for _, f := range findings {
+		for _, step := range wording.Steps(f.Remedy) {
+			require.LessOrEqual(t, len(strings.Fields(step)), 40, "a sentence of a remedy is too long: %s", step)
+		}
+	}
 	return findings
 }
 

@@ -219,7 +219,7 @@ func faultyUser(rules string) siteFault {
 		s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), Username: "app", Password: "secret"}))
 		return func() {
 			require.Empty(s.t, s.server.Do("KEYS", "*:fence"))
-			if m := regexp.MustCompile(`^grant (\+[^,]+)`).FindStringSubmatch(s.remedy); m != nil {
+			if m := regexp.MustCompile(`^grant (\+[^,.]+)`).FindStringSubmatch(s.remedy); m != nil {
 				s.remedy = "ACL SETUSER app " + m[1]
 			}
 			runPrintedACLLine(s.t, s.server, s.remedy)

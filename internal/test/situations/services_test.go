@@ -132,6 +132,13 @@ func TestCheckHasAdviceForAServiceWhoseSettingsAreFixed(t *testing.T) {
 	noInfoInScripts := refusing(t, server.Addr(), "ERR command is not supported for scripts", func(request []string) bool {
 		return request[0] == "eval" && strings.HasPrefix(request[1], "redis.call('INFO'")
 	})
+	for _, f := range check(t, checkConfig, server.Client()) {
+		require.NotContains(t, f.Remedy, "service", "the owner of this server can change its settings")
+	}
+	noConfig := refusing(t, server.Addr(), "ERR unknown command 'config'", isCommand("config"))
+	for _, f := range check(t, checkConfig, redistest.NewClient(t, noConfig)) {
+		require.Contains(t, f.Remedy, "another server")
+	}
 	for _, client := range []redis.UniversalClient{withoutRunID(t, server), redistest.NewClient(t, noInfoInScripts)} {
 		findings := check(t, checkConfig, client)
 		require.Contains(t, requireFindingOf(t, findings, distlock.Unsafe, "volatile-lru").Remedy, "another server")

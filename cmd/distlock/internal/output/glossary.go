@@ -48,8 +48,9 @@ func Glossary() wording.Glossary {
 		wording.CheckLogin:    "check the user and " + password,
 		wording.CheckPassword: "check " + password,
 		wording.OmitPassword:  "leave it out of the URL, --password-file and DISTLOCK_PASSWORD",
-		wording.SetLogin: "give it in --password-file or DISTLOCK_PASSWORD, " +
-			"or before the host, as in redis://:password@host; behind Sentinels, the master's goes in &password=...",
+		wording.SetLogin:      "give it in --password-file or DISTLOCK_PASSWORD, or before the host, as in redis://:password@host",
+
+		wording.SetMastersLogin: "give it in --password-file or DISTLOCK_PASSWORD, or in the URL as &password=...",
 
 		wording.CheckServerName: "use one of its names in the URL",
 		wording.TrustAuthority: "give the CA certificate with --cacert; " +
