@@ -1,5 +1,5 @@
 // Command faults gives redsync, redislock and distlock the same faults on real redis-server processes,
-// and prints what a user of each would see, as the table of the README:
+// and prints what a user of each would see, as the table of docs/comparison.md:
 //
 //	go -C bench run ./faults
 //

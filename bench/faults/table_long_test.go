@@ -12,15 +12,15 @@ import (
 	"github.com/lilith/distlock/internal/test/tier"
 )
 
-func TestTheTableOfTheREADMEIsWhatTheLibrariesDo(t *testing.T) {
+func TestTheTableOfTheManualIsWhatTheLibrariesDo(t *testing.T) {
 	tier.RequireRedis(t)
 	measured, err := measure(t.Context(), faults, columns)
 	require.NoError(t, err)
 	t.Log("\n", measured)
 
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/comparison.md")
 	require.NoError(t, err)
-	printed := regexp.MustCompile(`(?m)^\| fault \|.*\n(\|.*\n)+`).Find(readme)
+	printed := regexp.MustCompile(`(?m)^\| fault \|.*\n(\|.*\n)+`).Find(page)
 	times := regexp.MustCompile(`[0-9.]+ s\b`)
 	require.Equal(t, times.ReplaceAllString(string(printed), "N s"), times.ReplaceAllString(measured.String(), "N s"))
 }

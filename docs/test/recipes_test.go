@@ -208,7 +208,7 @@ func TestTheRecipeForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
 		}
 		require.Regexp(t, want, output)
 	}
-	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\n.*\npassed\n$`)
+	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\n( .*\n)+passed\n$`)
 	require.NoError(t, exportWithOneReplica(t.Context(), locker, func(context.Context, int64) error { return nil }))
 
 	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+

@@ -1,0 +1,60 @@
+//go:build integration && unix
+
+package docs_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"os/signal"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/single"
+	"github.com/lilith/distlock/sloglock"
+)
+
+func runUntilAShutdown(addr string, server *http.Server, report, dispatch func(context.Context) error) error {
+	client := redis.NewClient(&redis.Options{Addr: addr}) // the same Redis on each machine
+	locker, err := single.New(client, distlock.Config{
+		KeyPrefix: "myapp:",                     // the lock "report" is the key "myapp:report" in Redis
+		Trace:     sloglock.New(slog.Default()), // logs lost leases and outages
+	})
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	var jobs sync.WaitGroup
+	jobs.Go(func() { everyHour(ctx, locker, report) })
+	jobs.Go(func() { campaign(ctx, locker, dispatch) })
+	<-ctx.Done()
+	serverErr := server.Shutdown(context.Background()) // your running http.Server; this waits for its handlers
+	jobs.Wait()
+	return errors.Join(serverErr, locker.Close(), client.Close())
+}
+
+func TestTheShutdownOfTheGuideLeavesNoLockAndNoFalseSuccess(t *testing.T) {
+	server := redistest.Start(t)
+	var started sync.WaitGroup
+	started.Add(2)
+	work := func(ctx context.Context) error {
+		started.Done()
+		<-ctx.Done()
+		return context.Cause(ctx)
+	}
+	go func() {
+		started.Wait()
+		_ = syscall.Kill(syscall.Getpid(), syscall.SIGTERM)
+	}()
+	require.NoError(t, runUntilAShutdown(server.Addr(), &http.Server{ReadHeaderTimeout: time.Second}, work, work))
+	require.Zero(t, server.Do("EXISTS", "myapp:report", "myapp:dispatcher"))
+}

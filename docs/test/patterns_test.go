@@ -1,0 +1,118 @@
+package docs_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/memory"
+)
+
+var errGaveWay = errors.New("gave way to urgent work")
+
+func inBackground(ctx context.Context, locker *distlock.Locker, step func(context.Context) (done bool, err error)) error {
+	return locker.Do(ctx, "index", func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			if wanted, _ := locker.IsLocked(ctx, "index:wanted"); wanted { // after an error, the work goes on
+				return errGaveWay
+			}
+			if done, err := step(ctx); done || err != nil {
+				return err
+			}
+		}
+		return context.Cause(ctx)
+	}, distlock.WithWait(time.Minute))
+}
+
+func urgently(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+	return locker.Do(ctx, "index:wanted", func(ctx context.Context) error {
+		return locker.Do(ctx, "index", work, distlock.WithWait(time.Minute))
+	}, distlock.WithWait(time.Minute))
+}
+
+func TestBackgroundWorkGivesWayAfterItsStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		began, result := time.Now(), make(chan error, 1)
+		go func() {
+			result <- inBackground(t.Context(), lockerOn(t, &server), func(ctx context.Context) (bool, error) {
+				return false, process(ctx)
+			})
+		}()
+		time.Sleep(time.Minute + time.Second)
+		require.NoError(t, urgently(t.Context(), lockerOn(t, &server), func(context.Context) error {
+			require.InDelta(t, 65, time.Since(began).Seconds(), 1, "the steps take five seconds")
+			return nil
+		}))
+		require.ErrorIs(t, <-result, errGaveWay)
+		require.NoError(t, inBackground(t.Context(), lockerOn(t, &server), func(context.Context) (bool, error) { return true, nil }))
+	})
+}
+
+// enqueue fails with ErrHeld if the job is queued or running already.
+func enqueue(ctx context.Context, locker *distlock.Locker, id string, push func(context.Context, distlock.Info) error) error {
+	handle, err := locker.TryAcquire(ctx, "job:"+id, distlock.WithTTL(time.Hour)) // longer than a job waits in the queue
+	if err != nil {
+		return err
+	}
+	defer handle.Release(ctx) // does nothing after Detach
+	if err := push(ctx, handle.Info()); err != nil {
+		return err
+	}
+	_, err = handle.Detach()
+	return err
+}
+
+func freeJobs(ctx context.Context, locker *distlock.Locker, isGone func(distlock.Entry) bool) error {
+	entries, err := locker.List(ctx, "job:")
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !isGone(entry) {
+			continue
+		}
+		handle, err := locker.Resume(ctx, distlock.Info{Key: entry.Key, Token: entry.Token})
+		if err == nil {
+			err = handle.Release(ctx)
+		}
+		if err != nil && !errors.Is(err, distlock.ErrLost) { // ErrLost means that this lease has ended meanwhile
+			return err
+		}
+	}
+	return nil
+}
+
+func TestAJobIsQueuedAgainOnlyOnceItIsDoneOrFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		ctx, queue := t.Context(), map[string][]byte{}
+		add := func(id string) error {
+			return enqueue(ctx, lockerOn(t, &server), id, func(_ context.Context, info distlock.Info) (err error) {
+				queue[id], err = json.Marshal(info)
+				return err
+			})
+		}
+		errQueue := errors.New("the queue is down")
+		require.ErrorIs(t, enqueue(ctx, lockerOn(t, &server), "a", func(context.Context, distlock.Info) error { return errQueue }), errQueue)
+		require.NoError(t, add("a"))
+		require.NoError(t, add("b"))
+		time.Sleep(50 * time.Minute)
+		require.ErrorIs(t, add("a"), distlock.ErrHeld)
+		require.NoError(t, resume(ctx, lockerOn(t, &server), queue["a"], func(context.Context) error {
+			require.ErrorIs(t, add("a"), distlock.ErrHeld)
+			return nil
+		}))
+		require.NoError(t, add("a"))
+
+		require.NoError(t, freeJobs(ctx, lockerOn(t, &server), func(e distlock.Entry) bool { return e.Key == "job:b" }))
+		require.ErrorIs(t, add("a"), distlock.ErrHeld)
+		require.NoError(t, add("b"))
+	})
+}
