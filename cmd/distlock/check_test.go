@@ -34,7 +34,7 @@ func TestCheckExitsWith1ForAnUnsafeServer(t *testing.T) {
 	require.Equal(t, exit.False, code, stderr)
 	require.Empty(t, stderr)
 	require.Contains(t, stdout, "unsafe  "+server.Addr()+": maxmemory-policy is allkeys-lru")
-	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction.\n        Change the ")
+	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction.\n        Make that change ")
 	require.NotContains(t, stdout, "service", "this server lets its settings be changed")
 	require.Contains(t, stdout, "\n        Or, for locks but not for --once, set --restart-guard to", "a remedy names the flag")
 
@@ -99,6 +99,8 @@ func TestCheckAcceptsTheFailureOfANodeButNotThatOfAMajority(t *testing.T) {
 		require.Equal(t, want, code, stdout)
 		require.Equal(t, want != 0, strings.Contains(stdout, "[no-majority]"), stdout)
 	}
+	_, stdout, _ := inProcess("status", "--key", "job", "--node-timeout", "5s", "--node", nodes)
+	require.Contains(t, stdout, "wait for the longest TTL before you start it", "two empty nodes would grant a held lock")
 }
 
 func TestCheckRefusesAnIDThatDoesNotExist(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 func TestEachCommandNamesTheWayOutOfAMistypedGuard(t *testing.T) {
 	t.Parallel()
 	const marker = "shop:distlock:guard:1"
-	const wayOut = `(?s)30h.*first\s+stop.*then\s+delete\s+the\s+key\s+"` + marker
+	const wayOut = `(?s)30h.*First\s+stop.*then\s+delete\s+the\s+key\s+"` + marker
 	master := redistest.Start(t)
 	redistest.Start(t).Follow(master)
 	server := args("--node", master.Addr(), "--min-replicas", "1")

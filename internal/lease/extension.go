@@ -57,7 +57,7 @@ func (l *Lease) Outage() time.Duration {
 
 // outageLocked counts only until the end of the term, because a process that was paused notices that end late.
 func (l *Lease) outageLocked() time.Duration {
-	return min(clock.Now(), l.term.End).Sub(l.extensions.tryingSince)
+	return max(min(clock.Now(), l.term.End).Sub(l.extensions.tryingSince), 0)
 }
 
 // An Answer is what the nodes said to an extension.
@@ -90,7 +90,7 @@ func (l *Lease) Apply(t Term, a Answer, cause error) (justLost bool, err error) 
 			l.term = t
 		}
 		l.extensions.confirmed++
-		l.extensions.failure = nil
+		l.extensions.failure, l.extensions.tryingSince = nil, l.extensions.latest // That one may still be in flight.
 	case a == Refused:
 		l.endLocked(lost, cause)
 		justLost = true

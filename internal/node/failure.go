@@ -22,7 +22,7 @@ func (n *Node) explain(err error, key string) error {
 	if errors.Is(err, health.ErrOverloaded) {
 		return &remedy.Error{Err: err, Remedy: remedy.ForOverload}
 	}
-	explained := remedy.Explain(err, n.client, key)
+	explained := remedy.Explain(err, n.client, key, remedy.Role{InQuorum: n.inQuorum, HasReplicas: n.minReplicas > 0})
 	switch {
 	case n.failover.length > 0 && redis.HasErrorPrefix(err, "CROSSSLOT"):
 		return &remedy.Error{Err: err, Remedy: remedy.ForMarkerInAnotherSlot}

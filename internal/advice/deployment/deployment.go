@@ -199,7 +199,7 @@ func WithOneReplica(g wording.Glossary, hasGuard bool) string {
 const UseTwoReplicas = "use two replicas"
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.
-const InTheFile = "Change the server's configuration file too"
+const InTheFile = "Make that change in the server's configuration file or flags too"
 
 // Elsewhere follows the word "if", after a remedy that a managed service may not let its users apply.
 const Elsewhere = "the service does not allow such a setting, check fencing tokens in the work, " +

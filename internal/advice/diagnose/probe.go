@@ -152,11 +152,8 @@ func (e *examination) explain(ctx context.Context, err error) (problem, advice s
 	case errors.Is(bare, context.Cause(ctx)):
 		advice = "the server hangs or is slow: check it, and give the check ten seconds"
 	default:
-		found := remedy.For(bare, e.client, e.cfg.KeyPrefix)
-		if e.inQuorum || e.cfg.MinReplicas > 0 {
-			found = found.AmongServers()
-		}
-		advice = found.In(e.words)
+		role := remedy.Role{InQuorum: e.inQuorum, HasReplicas: e.cfg.MinReplicas > 0}
+		advice = remedy.For(bare, e.client, e.cfg.KeyPrefix).WithRole(role).In(e.words)
 	}
 	return bare.Error(), cmp.Or(advice, "look at the server's log")
 }

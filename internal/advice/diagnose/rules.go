@@ -111,9 +111,9 @@ func (s *settings) checkHidden() *distlock.Finding {
 	}
 	var sentences []string
 	for some := range slices.Chunk(conditions, 4) { // All of them would make a sentence of fifty words.
-		sentences = append(sentences, "make sure that "+strings.Join(some, ", that "))
+		sentences = append(sentences, "make sure that "+listOf(some))
 	}
-	byHand := strings.Join(sentences, ". Also ") + orElsewhere
+	byHand := strings.Join(sentences, ". Likewise, ") + orElsewhere
 	switch {
 	case s.infoErr != nil:
 		return unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+". Or "+byHand)
@@ -121,6 +121,15 @@ func (s *settings) checkHidden() *distlock.Finding {
 		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
 	}
 	return nil
+}
+
+// listOf joins conditions as in "a, that b and that c".
+func listOf(conditions []string) string {
+	last := len(conditions) - 1
+	if last == 0 {
+		return conditions[0]
+	}
+	return strings.Join(conditions[:last], ", that ") + " and that " + conditions[last]
 }
 
 func (s *settings) checkRole() *distlock.Finding {

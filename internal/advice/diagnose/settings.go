@@ -10,6 +10,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
@@ -31,7 +32,7 @@ type settings struct {
 	fsync    string // the setting appendfsync, or "" if it is not known
 	fsyncErr error
 
-	hidesConfig bool // CONFIG GET does not tell, as on most managed services
+	hidesConfig bool // the server has no CONFIG GET, or that hides settings, as on most managed services
 
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
 	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised
@@ -53,6 +54,7 @@ func (p *probe) readSettings(ctx context.Context) settings {
 	}
 	if s.info["aof_enabled"] == "1" {
 		s.fsync, s.fsyncErr = readFsync(ctx, send)
+		s.hidesConfig = isHidden(s.fsync, s.fsyncErr)
 	}
 	if isAnswered(s.infoErr) && isAnswered(s.fsyncErr) {
 		s.clock, s.clockErr = readClock(ctx, send)
@@ -60,8 +62,20 @@ func (p *probe) readSettings(ctx context.Context) settings {
 		if s.prioritiesMatter() && isAnswered(s.clockErr) && isAnswered(s.waitErr) {
 			s.priority, _ = readSetting(ctx, send, "slave-priority") // INFO has it only on a replica.
 		}
+		answers := isAnswered(s.clockErr) && isAnswered(s.waitErr) && isAnswered(s.guardErr) && isAnswered(s.timeErr)
+		if answers && s.info["aof_enabled"] == "0" {
+			s.hidesConfig = isHidden(readSetting(ctx, send, "appendonly"))
+		}
 	}
 	return s
+}
+
+// isHidden reports whether the result of readSetting shows a server that tells the setting to no user.
+func isHidden(value string, err error) bool {
+	if err != nil {
+		return isRefusal(err) && !remedy.IsPermissionError(err)
+	}
+	return value == ""
 }
 
 // exceptInRewrites follows the value of appendfsync if another setting suspends it.
@@ -98,12 +112,6 @@ func (p *probe) tryRemedies(ctx context.Context, s *settings) {
 	}
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && s.guardErr == nil && s.mayAdviseFailoverGuard() {
 		s.timeErr = p.eval(ctx, "redis.call('TIME') return 1", p.key)
-	}
-	s.hidesConfig = s.fsync == ""
-	answers := isAnswered(s.clockErr) && isAnswered(s.waitErr) && isAnswered(s.guardErr) && isAnswered(s.timeErr)
-	if answers && s.info["aof_enabled"] == "0" { // Otherwise readFsync has tried it.
-		value, _ := readSetting(ctx, func(cmd redis.Cmder) error { return p.send(ctx, p.server, cmd) }, "appendonly")
-		s.hidesConfig = value == ""
 	}
 }
 

@@ -60,8 +60,13 @@ const AllowCommand = "allow it (see rename-command in the server's configuration
 
 var (
 	withoutFencing = wording.Messagef("if nothing checks fencing tokens, set %s", wording.NoFencing)
-	withoutGuard   = wording.Messagef("turn on appendonly and appendfsync always, first with CONFIG SET; "+
-		"set %s to the number of replicas; wait for the longest TTL; and only then leave the guard out", wording.MinReplicas)
+	withoutGuard   = wording.Messagef("%s; set %s to the number of replicas; %s", persist, wording.MinReplicas, leaveGuardOut)
+)
+
+const (
+	persist             = "turn on appendonly and appendfsync always, first with CONFIG SET"
+	leaveGuardOut       = "wait for the longest TTL; and only then leave the guard out"
+	withoutRestartGuard = persist + "; " + leaveGuardOut
 )
 
 // neededBy says what fails without a command, for those that have no remedy of their own.
@@ -90,6 +95,9 @@ func refusalRemedy(err error) Remedy {
 			"To do without it, %s. Also, %s", AllowCommand, withoutGuard, withoutFencing)
 	case command == "TIME":
 		return say("fencing tokens need TIME in scripts, which this server refuses: %s. Otherwise %s", withoutFencing, AllowCommand)
+	case command == "INFO" && inScript.error != nil && !inScript.isGuarded:
+		return say("%s needs INFO in scripts, which this server refuses: %s. To do without it, %s",
+			wording.RestartGuard, AllowCommand, withoutRestartGuard)
 	case command == "INFO":
 		return say("%s and %s need INFO in scripts, which this server refuses: %s. To do without it, %s",
 			wording.RestartGuard, wording.FailoverGuard, AllowCommand, withoutGuard)

@@ -27,16 +27,23 @@ type Remedy struct {
 	wording.Message
 	Grant *Grant // not nil if the error is a missing permission
 
-	isDown bool // no server listens at the address
+	deadAddress string // what to check if no server listens, such as "the address"; otherwise ""
 }
 
-// AmongServers returns r for a server that is one of several. To start such a server carelessly can give a lock two
-// owners, while the other servers still work.
-func (r Remedy) AmongServers() Remedy {
-	if !r.isDown {
-		return r
+// A Role says what a server's restart means for the others of its deployment.
+type Role struct{ InQuorum, HasReplicas bool }
+
+// WithRole adds the conditions of a restart to the remedy for a server that is down, unless the server is alone. While
+// other servers work, a careless start can give a lock two owners.
+func (r Remedy) WithRole(role Role) Remedy {
+	switch {
+	case r.deadAddress == "":
+	case role.HasReplicas:
+		return say("%s: check %s, or wait for a failover. %s. If %s", noListener, r.deadAddress, onlyAsAReplica, beforeAStart)
+	case role.InQuorum:
+		return say("%s: check %s; if %s", noListener, r.deadAddress, beforeAStart)
 	}
-	return say("%s, or wait for a failover. %s. %s", r.Message, onlyAsAReplica, beforeAStart)
+	return r
 }
 
 func say(format string, args ...any) Remedy {
@@ -60,11 +67,11 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 }
 
 // Explain adds to an error what to do about it. key is the lock's.
-func Explain(err error, c *transport.Client, key string) error {
+func Explain(err error, c *transport.Client, key string, role Role) error {
 	if echoedLogin.MatchString(err.Error()) {
 		err = censored{err}
 	}
-	if remedy := For(err, c, key); !remedy.IsZero() {
+	if remedy := For(err, c, key).WithRole(role); !remedy.IsZero() {
 		return &Error{err, remedy}
 	}
 	return err
@@ -150,11 +157,10 @@ func connectionRemedy(err error, c *transport.Client) Remedy {
 			"If these are set, or the servers are far away, retry or raise %s", SentinelSettings, wording.NodeTimeout)
 	}
 	switch {
-	case advice.isDown && c.Kind == transport.Cluster:
-		return advice.AmongServers()
-	case advice.isDown && c.Kind == transport.Ring:
-		return say("%s. %s", advice.Message, beforeAStart)
-	case advice.isDown, !c.Settings.UsesTLS:
+	case advice.deadAddress != "":
+		// As with a node of a quorum, the program goes on while one shard of a Ring is down.
+		return advice.WithRole(Role{InQuorum: c.Kind == transport.Ring, HasReplicas: c.Kind == transport.Cluster})
+	case !c.Settings.UsesTLS:
 	case err.Error() == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
 		return say("the TLS handshake timed out: if the server does not use TLS on this port, %s. "+
 			"Otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)

@@ -72,7 +72,7 @@ func TestTheRemedySuitsTheErrorAndTheClient(t *testing.T) {
 		{transport.Unknown, answer("NOPERM User app has no permissions to run the 'wait' command"), "SETUSER app +"},
 	} {
 		client := &transport.Client{Kind: c.kind, Settings: transport.Settings{UsesSentinels: c.kind == transport.Sentinel}}
-		advice, _ := remedy.Split(remedy.Explain(c.err, client, "job"))
+		advice, _ := remedy.Split(remedy.Explain(c.err, client, "job", remedy.Role{}))
 		require.Contains(t, advice.String(), c.want, c.err)
 	}
 }
@@ -94,11 +94,11 @@ func TestErrorsDoNotWaitForATokenService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		for range 100 {
-			require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job"), "SETUSER '<user>'")
+			require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job", remedy.Role{}), "SETUSER '<user>'")
 		}
 		require.LessOrEqual(t, time.Since(began), 20*time.Millisecond)
 		time.Sleep(time.Second)
-		require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job"), "SETUSER app")
+		require.ErrorContains(t, remedy.Explain(answer("NOPERM"), c, "job", remedy.Role{}), "SETUSER app")
 		require.Equal(t, 1, calls)
 	})
 }
@@ -110,8 +110,11 @@ func TestOnlyAServerAmongOthersGetsTheConditionsOfARestart(t *testing.T) {
 		for _, usesTLS := range []bool{false, true} {
 			client := &transport.Client{Kind: transport.Plain, Settings: transport.Settings{UsesTLS: usesTLS}}
 			require.Equal(t, short, remedy.For(err, client, "job").String())
+			inQuorum := remedy.For(err, client, "job").WithRole(remedy.Role{InQuorum: true}).String()
+			require.Contains(t, inQuorum, "longest TTL")
+			require.NotRegexp(t, `replica|failover|\. `, inQuorum)
 			client.Kind = transport.Cluster
-			require.Regexp(t, short+".*only as a replica.*longest TTL", remedy.For(err, client, "job").String())
+			require.Regexp(t, "only as a replica.*longest TTL", remedy.For(err, client, "job").String())
 		}
 	}
 }

@@ -18,8 +18,9 @@ const LongGuard = time.Minute
 // matters: while that process runs, it may have a lease that the master has lost, and it stores its guard again.
 // The marker has only the longest guard, so a wrong one may hide another that is needed.
 func ForStoredGuard(marker string) Remedy {
-	return say("if that time is a mistake, first stop every process that uses it, and correct its setting. "+
+	return say("if that time is intended, wait. If it is a mistake, take these steps in order. "+
+		"First stop every process that uses it, and correct its setting. "+
 		"Wait until its work has ended, and for the longest TTL of the other processes. "+
-		"Only then delete the key %q on this master, which starts the guard again. If the time is intended, wait. "+
+		"Only then delete the key %q on this master, which starts the guard again. "+
 		"docs/mistakes.md has the steps, and says when a long job needs --guard-prefix", marker)
 }

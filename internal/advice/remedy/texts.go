@@ -63,7 +63,7 @@ var answerRemedies = []rule{
 	{"SELECT is not allowed", say("a Cluster has only the DB 0: leave DB out, and %s", wording.UseCluster)},
 	{"scripts are disabled", say("the server runs no scripts: enable Lua")},
 	{"hides master_replid", say("%s cannot notice a failover of this server. To do without it, %s", wording.FailoverGuard, withoutGuard)},
-	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server. To do without it, %s", wording.RestartGuard, withoutGuard)},
+	{"hides uptime_in_seconds", say("%s cannot notice a restart of this server. To do without it, %s", wording.RestartGuard, withoutRestartGuard)},
 	{"is no lock: it has another type", foreignData},
 	{
 		"holds no fencing counter",
@@ -77,14 +77,16 @@ var answerRemedies = []rule{
 const (
 	afterLostLeases = "if data is lost, wait for the longest TTL; then"
 	onlyAsAReplica  = "A master that has been replaced may return only as a replica of the new one"
-	beforeAStart    = "If its data is lost, wait for the longest TTL before you start the server"
+	beforeAStart    = "the server has lost its data, wait for the longest TTL before you start it"
 )
 
+const noListener = "no server listens there"
+
 // down returns the remedy for an address at which no server listens. It is the first error that most new users see, so
-// it leaves the conditions of a restart to [Remedy.AmongServers] and to the manual.
+// it leaves the conditions of a restart to [Remedy.WithRole] and to the manual.
 func down(address string) Remedy {
-	r := say("no server listens there: check %s and that Redis is running", address)
-	r.isDown = true
+	r := say("%s: check %s and that Redis is running", noListener, address)
+	r.deadAddress = address
 	return r
 }
 

@@ -177,9 +177,12 @@ func connectionSetups(t *testing.T) map[string]wrongSetup {
 		"TLS on a plain port":  {cause: "no connection", remedy: "leave out TLSConfig", options: redis.Options{Addr: server.Addr(), TLSConfig: trusting}, cfg: short},
 		"no TLS on a TLS port": {remedy: "set TLSConfig", options: redis.Options{Addr: secure}},
 		"an unknown authority": {cause: "certificate", remedy: "RootCAs", options: redis.Options{Addr: secure, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}}},
-		"no server":            {cause: "connection refused", remedy: "that Redis is running)", options: redis.Options{Addr: closed}},
-		"no socket":            {cause: "no such file", remedy: "path of its socket", options: redis.Options{Network: "unix", Addr: filepath.Join(socketDir, "none")}},
-		"a server that hangs":  {cause: "within 300ms", remedy: "raise Config.NodeTimeout", options: redis.Options{Addr: frozen.Addr()}, cfg: short},
+		"no master": {
+			cause: "connection refused", remedy: "only as a replica", options: redis.Options{Addr: closed}, cfg: distlock.Config{MinReplicas: 1},
+		},
+		"no server":           {cause: "connection refused", remedy: "that Redis is running)", options: redis.Options{Addr: closed}},
+		"no socket":           {cause: "no such file", remedy: "path of its socket", options: redis.Options{Network: "unix", Addr: filepath.Join(socketDir, "none")}},
+		"a server that hangs": {cause: "within 300ms", remedy: "raise Config.NodeTimeout", options: redis.Options{Addr: frozen.Addr()}, cfg: short},
 	}
 }
 

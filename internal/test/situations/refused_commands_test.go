@@ -53,7 +53,7 @@ func TestEachRefusedCommandIsNamedWithItsRemedy(t *testing.T) {
 		for command := range strings.FieldsSeq("GET SET DEL EXISTS PTTL PEXPIRE TIME INFO ZADD ZREM ZRANGE ZSCORE PUBLISH") {
 			t.Run(command, func(t *testing.T) {
 				_, client := serverWithout(t, command, how)
-				remedy := `(need|the command|accept) ` + command + `\b`
+				remedy := `(needs?|the command|accept) ` + command + `\b`
 				if how == "denied" {
 					remedy = `ACL SETUSER .* \+` + strings.ToLower(command)
 				}

@@ -96,7 +96,7 @@ var printedRemedies = []struct {
 	{finding.NodeUnreachable, "127.0.0.1:", "set TLSConfig", besideSoundNodes(faultyTLS(nil))},
 	{finding.NodeUnreachable, "certificate", "RootCAs", besideSoundNodes(faultyTLS(trustsNobody))},
 	{finding.NodeUnreachable, "no connection", "leave out TLSConfig", besideSoundNodes((*checkedSite).needlessTLS)},
-	{finding.NodeUnreachable, "connection refused", "start the server", besideSoundNodes((*checkedSite).stopped)},
+	{finding.NodeUnreachable, "connection refused", "TTL before you start it", besideSoundNodes((*checkedSite).stopped)},
 	{finding.NodeFails, "NOREPLICAS", "min-replicas-to-write", besideSoundNodes(faultySetting("min-replicas-to-write", "1", "0"))},
 	{finding.NodeUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 

@@ -132,7 +132,8 @@ func TestCheckHasAdviceForAServiceWhoseSettingsAreFixed(t *testing.T) {
 	noInfoInScripts := refusing(t, server.Addr(), "ERR command is not supported for scripts", func(request []string) bool {
 		return request[0] == "eval" && strings.HasPrefix(request[1], "redis.call('INFO'")
 	})
-	for _, f := range check(t, checkConfig, server.Client()) {
+	noPermission := refusing(t, server.Addr(), "NOPERM this user has no permissions to run the 'config|get' command", isCommand("config"))
+	for _, f := range slices.Concat(check(t, checkConfig, server.Client()), check(t, checkConfig, redistest.NewClient(t, noPermission))) {
 		require.NotContains(t, f.Remedy, "service", "the owner of this server can change its settings")
 	}
 	noConfig := refusing(t, server.Addr(), "ERR unknown command 'config'", isCommand("config"))

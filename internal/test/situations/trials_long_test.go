@@ -16,6 +16,7 @@ import (
 
 	"github.com/lilith/distlock"
 	table "github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -127,9 +128,12 @@ var advisedSetting = regexp.MustCompile(`(?:set|and) ([\w.-]+) to (?:the longest
 // apply does what the text of a remedy says, and no more.
 func (s *trialSite) apply(f distlock.Finding, onlyLocks bool) {
 	s.t.Log(f)
-	remedy, rest, _ := strings.Cut(f.Remedy, "; ")
-	if _, alternative, has := strings.Cut(rest, "or, for locks but not for Once"); onlyLocks && has {
-		remedy, _, _ = strings.Cut(alternative, "; ")
+	steps := wording.Steps(f.Remedy)
+	remedy := steps[0]
+	for _, step := range steps {
+		if onlyLocks && strings.HasPrefix(step, "Or, for locks but not for Once") {
+			remedy = step
+		}
 	}
 	for _, match := range advisedSetting.FindAllStringSubmatch(remedy, -1) {
 		var err error
