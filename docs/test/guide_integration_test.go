@@ -37,7 +37,9 @@ func runUntilAShutdown(addr string, server *http.Server, report, dispatch func(c
 	jobs.Go(func() { everyHour(ctx, locker, report) })
 	jobs.Go(func() { campaign(ctx, locker, dispatch) })
 	<-ctx.Done()
-	serverErr := server.Shutdown(context.Background()) // your running http.Server; this waits for its handlers
+	drain, cancel := context.WithTimeout(context.Background(), 20*time.Second) // less than your supervisor allows
+	defer cancel()
+	serverErr := server.Shutdown(drain) // your running http.Server; this lets its handlers finish
 	jobs.Wait()
 	return errors.Join(serverErr, locker.Close(), client.Close())
 }

@@ -42,13 +42,16 @@ func TestTheWorkStopsWhenItsLockIsDeleted(t *testing.T) {
 	})
 }
 
-func shipHandler(locker *distlock.Locker, ship func(context.Context) error) http.HandlerFunc {
+// shipHandler serves the route "POST /orders/{id}/ship".
+func shipHandler(locker *distlock.Locker, ship func(ctx context.Context, id string) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ran, err := locker.TryDo(r.Context(), "order:"+r.PathValue("id"), ship)
+		id := r.PathValue("id")
+		ran, err := locker.TryDo(r.Context(), "order:"+id, func(ctx context.Context) error { return ship(ctx, id) })
 		switch {
 		case ran && err == nil:
 			w.WriteHeader(http.StatusNoContent)
 		case ran: // the work has failed, or its lease was lost
+			slog.Error("shipping failed", "order", id, "error", err)
 			http.Error(w, "the order may or may not be shipped", http.StatusInternalServerError)
 		case err == nil:
 			http.Error(w, "another request has this order", http.StatusConflict)
@@ -72,7 +75,7 @@ func TestTheHandlerTellsItsFourResultsApart(t *testing.T) {
 		post := func(ship func(context.Context) error) int {
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
 			r.SetPathValue("id", "42")
-			shipHandler(lockerOn(t, &server), ship)(w, r)
+			shipHandler(lockerOn(t, &server), func(ctx context.Context, _ string) error { return ship(ctx) })(w, r)
 			return w.Code
 		}
 		require.Equal(t, http.StatusNoContent, post(func(ctx context.Context) error {
@@ -91,7 +94,8 @@ func TestTheHandlerTellsItsFourResultsApart(t *testing.T) {
 
 func everyHour(ctx context.Context, locker *distlock.Locker, report func(context.Context) error) {
 	for ctx.Err() == nil {
-		ran, err := locker.Once(ctx, "report", time.Hour, report, distlock.WithMaxHold(30*time.Minute))
+		ran, err := locker.Once(ctx, "report", time.Hour, report,
+			distlock.WithMaxHold(50*time.Minute)) // stops a run that hangs, so choose more than the job ever takes
 		if err != nil && ctx.Err() == nil {
 			slog.Error("report failed", "ran", ran, "error", err)
 		}

@@ -18,18 +18,23 @@ import (
 )
 
 func cached(ctx context.Context, locker *distlock.Locker, client *redis.Client, key string, load loader) (value string, err error) {
+	loaded := false
 	fill := func(ctx context.Context) (err error) {
 		if value, err = load(ctx); err != nil {
 			return err
 		}
+		loaded = true
 		return client.Set(ctx, key, value, time.Hour).Err()
 	}
 	if value, err = client.Get(ctx, key).Result(); !errors.Is(err, redis.Nil) {
 		return value, err
 	}
-	ran, err := locker.Once(ctx, "fill:"+key, 10*time.Second, fill, distlock.WithWait(time.Minute), distlock.WithMaxHold(time.Minute))
-	if ran || err != nil {
-		return value, err
+	_, err = locker.Once(ctx, "fill:"+key, 10*time.Second, fill, distlock.WithWait(time.Minute), distlock.WithMaxHold(time.Minute))
+	if loaded { // the value is good, even if Redis has failed since
+		return value, nil
+	}
+	if err != nil {
+		return "", err
 	}
 	if value, err = client.Get(ctx, key).Result(); errors.Is(err, redis.Nil) {
 		err = fill(ctx) // the entry was deleted within the period, so other callers may be loading it too
