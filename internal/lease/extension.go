@@ -14,7 +14,7 @@ type extensions struct {
 	failure   error         // set while the latest extension is unanswered: see Apply
 
 	latest      clock.Instant // start of the latest one
-	tryingSince clock.Instant // start of the first one since the last confirmation; valid while one is in flight or has failed
+	tryingSince clock.Instant // start of the one from which an outage counts; valid while one is in flight or has failed
 }
 
 // BeginExtension starts an extension for ttl, or returns the error of a lease that has ended. The
@@ -90,7 +90,8 @@ func (l *Lease) Apply(t Term, a Answer, cause error) (justLost bool, err error) 
 			l.term = t
 		}
 		l.extensions.confirmed++
-		l.extensions.failure, l.extensions.tryingSince = nil, l.extensions.latest // That one may still be in flight.
+		l.extensions.failure = nil
+		l.extensions.tryingSince = l.extensions.latest // A later extension may still be in flight.
 	case a == Refused:
 		l.endLocked(lost, cause)
 		justLost = true

@@ -23,7 +23,7 @@ const afterTheRewrite = ", but only once its first AOF rewrite has finished, or 
 
 // orElsewhereOnAService returns the way out for the user of a managed service, or "" if the server shows no sign of one.
 func (s *settings) orElsewhereOnAService() string {
-	if s.hidesConfig || s.info["run_id"] == "" || isRefusal(s.guardErr) {
+	if s.hidesConfig || s.info["aof_enabled"] == "" || s.info["run_id"] == "" || isRefusal(s.guardErr) {
 		return orElsewhere
 	}
 	return ""

@@ -32,7 +32,7 @@ type settings struct {
 	fsync    string // the setting appendfsync, or "" if it is not known
 	fsyncErr error
 
-	hidesConfig bool // the server has no CONFIG GET, or that hides settings, as on most managed services
+	hidesConfig bool // CONFIG GET is missing or hides settings, as on most managed services
 
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
 	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised

@@ -41,7 +41,7 @@ func (r Remedy) WithRole(role Role) Remedy {
 	case role.HasReplicas:
 		return say("%s: check %s, or wait for a failover. %s. If %s", noListener, r.deadAddress, onlyAsAReplica, beforeAStart)
 	case role.InQuorum:
-		return say("%s: check %s; if %s", noListener, r.deadAddress, beforeAStart)
+		r.Message = wording.Messagef("%s: check %s; if %s", noListener, r.deadAddress, beforeAStart)
 	}
 	return r
 }
