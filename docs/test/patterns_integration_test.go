@@ -50,7 +50,7 @@ func TestManyCallersFillACacheOnce(t *testing.T) {
 	load := func(ctx context.Context) (string, error) {
 		loads.Add(1)
 		pause(ctx, 100*time.Millisecond)
-		return "prices", nil
+		return "prices", ctx.Err()
 	}
 	var get func() error
 	var callers errgroup.Group
