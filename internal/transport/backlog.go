@@ -27,7 +27,17 @@ func (s *Sender) Backlog(key string) time.Duration {
 		// Confirmations that are in flight do not count, because they wait for replicas and not for their turn.
 		longest = max(longest, s.laneOf(route{server: server, confirms: true}).longestQueued(now))
 	}
+	// Even if the server keeps up, a request can wait one round trip for the next pipeline.
+	if s.pipelines() && l.answersAtOnce() {
+		longest = max(longest-l.window.Quickest, 0)
+	}
 	return longest
+}
+
+// answersAtOnce reports whether the latest answer took hardly longer than the quickest one.
+func (l *lane) answersAtOnce() bool {
+	const jitter = 8 // An eighth more is no sign of a backlog.
+	return l.window.RoundTrip-l.window.Quickest < l.window.Quickest/jitter
 }
 
 // longestQueued returns the longer wait of the first renewal and the first other request in the queue. Each is about

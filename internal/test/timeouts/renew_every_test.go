@@ -87,7 +87,7 @@ func TestEarlyRenewalsLeaveRoomForOtherCallsIfFewerFitThanTheirBudget(t *testing
 func TestDistanceDoesNotHoldBackEarlyRenewals(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		l := newLocker(t, distlock.Config{}, redistest.NewLink(t, redistest.Start(t).Addr(), 150*time.Millisecond).Client())
-		handles := make([]*distlock.Handle, 30) // so many that their requests in flight could be a backlog
+		handles := make([]*distlock.Handle, 100) // so many that they wait for pipelines, which could look like a backlog
 		for i := range handles {
 			var err error
 			handles[i], err = l.Acquire(background, fmt.Sprint("shard:", i), often)
@@ -95,10 +95,15 @@ func TestDistanceDoesNotHoldBackEarlyRenewals(t *testing.T) {
 			time.Sleep(7 * time.Millisecond) // spreads the renewals over their interval
 		}
 		time.Sleep(5 * time.Second) // for the logins
-		for _, h := range handles[:5] {
-			before := h.Info().Extensions
+		before := make([]int, len(handles))
+		for range 5 {
+			for i, h := range handles {
+				before[i] = h.Info().Extensions
+			}
 			time.Sleep(time.Second)
-			require.GreaterOrEqual(t, h.Info().Extensions-before, 3, "an answer may wait for the next flight")
+			for i, h := range handles {
+				require.GreaterOrEqual(t, h.Info().Extensions-before[i], 3, "an answer may wait for the next flight")
+			}
 		}
 		for _, h := range handles {
 			require.NoError(t, h.Release(background))
