@@ -10,7 +10,8 @@ import (
 // decision of the transport depends on it.
 
 // Backlog returns about how long the oldest request for the server of key has waited, beyond the quickest round trip.
-// Requests in flight count only if there are more than [window.Min].
+// While answers come on time, one more round trip does not count, because a request can wait that long for the next
+// pipeline. Requests in flight count only if there are more than [window.Min].
 func (s *Sender) Backlog(key string) time.Duration {
 	server, _ := s.client.ServerOf(key)
 	s.mu.Lock()
@@ -27,7 +28,6 @@ func (s *Sender) Backlog(key string) time.Duration {
 		// Confirmations that are in flight do not count, because they wait for replicas and not for their turn.
 		longest = max(longest, s.laneOf(route{server: server, confirms: true}).longestQueued(now))
 	}
-	// Even if the server keeps up, a request can wait one round trip for the next pipeline.
 	if s.pipelines() && l.answersAtOnce() {
 		longest = max(longest-l.window.Quickest, 0)
 	}

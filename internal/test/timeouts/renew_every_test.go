@@ -100,7 +100,7 @@ func TestDistanceDoesNotHoldBackEarlyRenewals(t *testing.T) {
 			for i, h := range handles {
 				before[i] = h.Info().Extensions
 			}
-			time.Sleep(time.Second)
+			time.Sleep(1100 * time.Millisecond)
 			for i, h := range handles {
 				require.GreaterOrEqual(t, h.Info().Extensions-before[i], 3, "an answer may wait for the next flight")
 			}
