@@ -405,9 +405,10 @@ func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
 			r.server.SetDown(false)
 			time.Sleep(time.Minute)
 		}
+		time.Sleep(100 * time.Millisecond) // No outage may begin or end with a renewal: either could come first.
 		outage(9 * time.Second)
 		require.Empty(t, r.errors())
-		outage(6 * time.Second) // It includes a usual renewal, and five seconds of retries.
+		outage(5 * time.Second) // It includes a usual renewal, and four seconds of retries.
 		require.Equal(t, map[string]int64{"distlock.lock.operation=extend,error.type=unavailable": 5}, r.errors())
 		require.NoError(t, h.Release(background))
 		require.Len(t, r.spans.GetSpans(), 2)
