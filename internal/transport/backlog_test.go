@@ -10,7 +10,8 @@ import (
 
 func TestTheWaitForAPipelineIsABacklogOnlyIfTheServerIsLate(t *testing.T) {
 	const quickest, waited = 100 * time.Millisecond, 80 * time.Millisecond
-	for latest, want := range map[time.Duration]time.Duration{quickest: 0, 110 * time.Millisecond: 0, 130 * time.Millisecond: waited} {
+	backlogs := map[time.Duration]time.Duration{quickest: 0, 110 * time.Millisecond: 0, 130 * time.Millisecond: waited}
+	for latest, want := range backlogs {
 		withServer(t, func(t *testing.T, s *server) {
 			for _, roundTrip := range []time.Duration{quickest, latest} {
 				s.takes(0, roundTrip)
