@@ -24,17 +24,18 @@ func TestASplitVoteDoesNotWaitForANodeThatWasSilentBefore(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		r := newFixture(t, 3)
 		cfg := longLease
-		silent := make(chan struct{}, 16)
+		silent, markSilent := context.WithCancel(background)
+		defer markSilent()
 		cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
 			if e.Vote.Outcome == distlock.Unreachable {
-				silent <- struct{}{}
+				markSilent()
 			}
 		}}
 		l := r.locker(cfg)
 		r.freeze(2)
 		h, err := l.TryAcquire(background, "warm", distlock.WithTTL(2*time.Second)) // TryAcquire waits up to half the TTL for the frozen node
 		require.NoError(t, err)
-		<-silent
+		<-silent.Done()
 		_ = h.Release(background) // the lease may have ended
 
 		r.servers[1].Do("SET", "k", "another", "PX", time.Minute.Milliseconds())
