@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -36,6 +37,8 @@ func TestCredentialsGoOnlyWhereTheClientCouldSendThem(t *testing.T) {
 	} {
 		client := redis.NewClient(&redis.Options{
 			Addr: c.addr,
+			// As in a client for Sentinel. With these notifications, go-redis would look up Addr in the DNS.
+			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 			Dialer: func(context.Context, string, string) (net.Conn, error) {
 				conn, _ := net.Pipe()
 				return relayedConn{conn, c.master}, nil
