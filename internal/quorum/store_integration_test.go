@@ -78,8 +78,9 @@ func TestThousandsOfLocksLeaveNoKeyOnAHungNode(t *testing.T) {
 	}
 	wg.Wait()
 	r.thaw(2)
-	// Far fewer requests than locks were sent, because they share the connections of one pool.
-	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "*:dead:*").([]any)) > 0 })
+	// A node that has read nothing has no lock either. So first wait for the fence of a grant, or for the
+	// tombstone of a release that has overtaken its attempt.
+	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "{k*}:*").([]any)) > 0 })
 	r.servers[2].Await(func() bool { return len(r.servers[2].Do("keys", "k*").([]any)) == 0 })
 }
 
