@@ -405,7 +405,7 @@ func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
 			r.server.SetDown(false)
 			time.Sleep(time.Minute)
 		}
-		time.Sleep(100 * time.Millisecond) // No outage may begin or end with a renewal: either could come first.
+		time.Sleep(100 * time.Millisecond) // No outage may begin or end at the instant of a renewal: either could come first.
 		outage(9 * time.Second)
 		require.Empty(t, r.errors())
 		outage(5 * time.Second) // It includes a usual renewal, and four seconds of retries.

@@ -37,7 +37,7 @@ func TestCredentialsGoOnlyWhereTheClientCouldSendThem(t *testing.T) {
 	} {
 		client := redis.NewClient(&redis.Options{
 			Addr: c.addr,
-			// As in a client for Sentinel. With these notifications, go-redis would look up Addr in the DNS.
+			// Off, as in a client for Sentinel. Otherwise go-redis looks up Addr in the DNS.
 			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 			Dialer: func(context.Context, string, string) (net.Conn, error) {
 				conn, _ := net.Pipe()
