@@ -35,4 +35,4 @@ formatters:
   enable:
     - gofumpt
   exclusions:
-    paths: [internal/test/released/testdata/6b2645f] # a list of names, which stays as it was released
+    paths: [internal/test/released/testdata/c4f6f1a] # a list of names, which stays as it was released

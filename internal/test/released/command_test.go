@@ -442,3 +442,16 @@ func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
 	require.Len(t, report.Nodes, 1)
 	requireFields(t, report.Nodes[0], map[string]any{"bad_key": ""})
 }
+
+// The tests from here on are for what c4f6f1a added.
+
+func TestAcceptedFindingsAndFrequentRenewalsStay(t *testing.T) {
+	lock := []string{"--node", redistest.Start(t, "--save", "").Addr(), "--node-timeout", "10s", "--key", "job"}
+	start(t, nil, join([]string{"run", "--renew-every", "250ms"}, lock, []string{"--", "true"})...).endsWith(0)
+
+	var findings []map[string]any
+	out := start(t, nil, join([]string{"check", "--json", "--strict", "--accept", "no-persistence"}, lock)...).endsWith(0)
+	require.NoError(t, json.Unmarshal([]byte(out), &findings), out)
+	require.NotEmpty(t, findings)
+	require.Equal(t, []any{"no-persistence", true}, []any{findings[0]["id"], findings[0]["accepted"]})
+}

@@ -25,12 +25,12 @@ const (
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
 	format3 = "cb0c885" // adds permits, readers and leases that move
-	format4 = "6b2645f" // has the marker of the failover guard; it is the latest version
+	format4 = "c4f6f1a" // has the marker of the failover guard; it is the latest version
 )
 
 var (
 	// The long run adds the other versions of each format.
-	sinceFormat4 = append([]string{format4}, tier.Size(nil, []string{"20d5a66", "d54d32b"})...)
+	sinceFormat4 = append([]string{format4}, tier.Size(nil, []string{"20d5a66", "d54d32b", "6b2645f"})...)
 	sinceFormat3 = slices.Concat([]string{format3}, tier.Size(nil, []string{"a012ded", "8107580", "f080778"}), sinceFormat4)
 	sinceFormat2 = append([]string{format2}, sinceFormat3...)
 	released     = append([]string{format1}, sinceFormat2...)
