@@ -29,6 +29,8 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"faults in simulation":     {[]string{"--simulate", "--faults", "slow"}, "--faults"},
 		"an unknown fault":         {[]string{"--faults", "slow,sloth"}, `"sloth"`},
 		"an unknown scenario":      {[]string{"--scenario", "once,twice"}, `"twice"; the scenarios are minority-down`},
+		"faults in quotes":         {[]string{"--faults", "\"slow, sloth\"\r"}, `"sloth"`},
+		"scenarios in quotes":      {[]string{"--scenario", "'once,twice'\r"}, `"twice"`},
 		"an empty scenario":        {[]string{"--scenario", ""}, "unknown scenario"},
 		"a scenario and faults":    {[]string{"--scenario", "once", "--faults", "slow"}, "--faults is for the random faults"},
 		"a simulated scenario":     {[]string{"--scenario", "once", "--simulate"}, "--simulate"},

@@ -16,6 +16,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
@@ -134,6 +135,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 func acceptedRisks(ids []string) (map[string]bool, error) {
 	kinds, accepted := finding.Kinds(), make(map[string]bool)
 	for _, id := range ids {
+		id = input.Bare(id)
 		i := slices.IndexFunc(kinds, func(k finding.Kind) bool { return k.ID == id })
 		if i < 0 {
 			return nil, unknownID(id)

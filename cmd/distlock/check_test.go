@@ -103,6 +103,14 @@ func TestCheckAcceptsTheFailureOfANodeButNotThatOfAMajority(t *testing.T) {
 	require.Contains(t, stdout, "wait for the longest TTL before you start it", "two empty nodes would grant a held lock")
 }
 
+func TestCheckAcceptsEveryFormOfAnID(t *testing.T) {
+	addr := redistest.Start(t).Addr()
+	for _, id := range spoilt("no-persistence") {
+		code, _, stderr := inProcess("check", "--strict", "--node-timeout", "5s", "--node", addr, "--accept", id)
+		require.Zero(t, code, "%q: %s", id, stderr)
+	}
+}
+
 func TestCheckRefusesAnIDThatDoesNotExist(t *testing.T) {
 	server := redistest.Start(t)
 	for _, id := range []string{"no-persistance", "", "no-persistence,no-fsync", "redis://:secret@" + server.Addr()} {

@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/wording"
 )
@@ -115,16 +116,23 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 		o.Duration = max(defaultTTLs*o.TTL, minDuration)
 	}
 	if names := cmd.String("faults"); names != "" {
-		if o.Kinds, err = chaos.KindsOf(strings.Split(names, ",")...); err != nil {
+		if o.Kinds, err = chaos.KindsOf(splitNames(names)...); err != nil {
 			return o, exit.Usagef("--faults: %s", strings.TrimPrefix(err.Error(), "chaos: "))
 		}
 	}
 	for _, names := range cmd.StringSlice("scenario") {
-		for name := range strings.SplitSeq(names, ",") {
-			o.Scenarios = append(o.Scenarios, strings.TrimSpace(name))
-		}
+		o.Scenarios = append(o.Scenarios, splitNames(names)...)
 	}
 	return o, nil
+}
+
+// splitNames returns the names of a list with commas. Quotation marks may stand around the list, or around each name.
+func splitNames(list string) (names []string) {
+	isPadding := func(r rune) bool { return input.IsBlank(r) || strings.ContainsRune(input.QuotationMarks, r) }
+	for name := range strings.SplitSeq(list, ",") {
+		names = append(names, strings.TrimFunc(name, isPadding))
+	}
+	return names
 }
 
 // usesServers reports whether a flag asks for existing servers. The environment alone never does: it
