@@ -26,6 +26,9 @@ func parseURL(k kind, address string, secure bool) (*url.URL, error) {
 	host, _, _ := strings.Cut(raw, "?")
 	host, _, _ = strings.Cut(host, "/")
 	switch {
+	case hasURLAsPort(raw):
+		return nil, errors.New("its port is a URL, which Kubernetes puts into REDIS_PORT for a Service named redis: " +
+			"use REDIS_SERVICE_PORT, or write the number")
 	case k == nodes && hidesServer(raw):
 		return nil, errors.New("it seems to name several servers: begin each with its scheme, or " + encode)
 	case hasScheme(raw):
@@ -50,6 +53,9 @@ func parseURL(k kind, address string, secure bool) (*url.URL, error) {
 	u.RawQuery = withUsefulSizes(u.RawQuery)
 	return u, nil
 }
+
+// hasURLAsPort matches host:tcp://host:port, as the server or as the option addr.
+var hasURLAsPort = regexp.MustCompile(`(^|^\w+://([^/?]*@)?|[?&]addr=)[^/?&@]*:tcp://[^@]*$`).MatchString
 
 var variable = regexp.MustCompile(`\$[{(A-Za-z_]|%\w\w+%`)
 
