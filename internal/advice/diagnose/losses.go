@@ -133,7 +133,7 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	case !s.isVolatile():
 		return finding.FsyncUnknown.New("the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	}
-	kind, effect := s.kindOfVolatility(), ": a restart loses "
+	kind, effect := kindOfVolatility(s.fsync), ": a restart loses "
 	if loss == deployment.Successes {
 		kind = finding.RestartRepeatsJobs // locks work, and the program may have no jobs
 	}
@@ -145,8 +145,8 @@ func (s *settings) checkPersistence() *distlock.Finding {
 }
 
 // kindOfVolatility tells the settings of a volatile server apart, because they lose very different amounts.
-func (s *settings) kindOfVolatility() finding.Kind {
-	switch s.fsync {
+func kindOfVolatility(fsync string) finding.Kind {
+	switch fsync {
 	case "":
 		return finding.NoPersistence
 	case "everysec":
@@ -155,6 +155,18 @@ func (s *settings) kindOfVolatility() finding.Kind {
 		return finding.NoFsyncInRewrites
 	}
 	return finding.NoFsync // also for everysec with that exception, because neither of their ids covers the other
+}
+
+// losesAsMuchAs reports whether a restart of the server loses all that a restart of the volatile replica r would.
+func (s *settings) losesAsMuchAs(r replica) bool {
+	own, its := kindOfVolatility(s.fsync), kindOfVolatility(r.fsync)
+	switch {
+	case !s.isVolatile():
+		return false
+	case own == finding.NoFsync:
+		return its != finding.NoPersistence
+	}
+	return own == its || own == finding.NoPersistence
 }
 
 // againstRestart returns the remedy for a server with the given result of volatility.
@@ -190,7 +202,7 @@ func (p *probe) checkAsMasters(replicas []replica) {
 				s.againstEviction())
 		}
 		switch setting := volatility(r.info, r.fsync); {
-		case setting != "" && !s.isVolatile(): // it takes two events
+		case setting != "" && !s.losesAsMuchAs(r): // it takes two events
 			p.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart), s.againstRestart(setting))
 		case r.fsync == "" && s.fsync == "always":
 			p.report(finding.ReplicaFsyncUnknown, "the setting appendfsync cannot be read on its replica "+r.addr,

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -183,6 +185,35 @@ func TestCheckSaysWhenNoMajorityCanLock(t *testing.T) {
 	require.NotContains(t, check(t, checkConfig, clients...)[0].Problem, "could lock")
 	servers[1].Kill()
 	requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "1 of 3 nodes could lock")
+}
+
+// A team may accept the finding about the master, which must then hide no greater loss.
+func TestCheckNamesAReplicaThatLosesMoreThanItsMaster(t *testing.T) {
+	t.Parallel()
+	settings := map[string][]any{
+		"everysec":        {"appendonly", "yes", "appendfsync", "everysec", "no-appendfsync-on-rewrite", "no"},
+		"not in rewrites": {"appendonly", "yes", "appendfsync", "always", "no-appendfsync-on-rewrite", "yes"},
+		"no fsync":        {"appendonly", "yes", "appendfsync", "no", "no-appendfsync-on-rewrite", "no"},
+		"no file":         {"appendonly", "no"},
+	}
+	servers := redistest.StartN(t, 2, "--repl-diskless-sync-delay", "0")
+	servers[1].Follow(servers[0])
+	for master, worse := range map[string][]string{
+		"everysec": {"not in rewrites", "no fsync", "no file"}, "not in rewrites": {"everysec", "no fsync", "no file"},
+		"no fsync": {"no file"}, "no file": nil,
+	} {
+		for replica := range settings {
+			for i, name := range []string{master, replica} {
+				for setting := range slices.Chunk(settings[name], 2) {
+					servers[i].Do("CONFIG", "SET", setting[0], setting[1])
+				}
+			}
+			isNamed := slices.ContainsFunc(check(t, checkConfig, servers[0].Client()), func(f distlock.Finding) bool {
+				return f.ID == finding.ReplicaPersistence.ID
+			})
+			assert.Equal(t, slices.Contains(worse, replica), isNamed, "master: %s; replica: %s", master, replica)
+		}
+	}
 }
 
 func TestCheckSaysThatEachMasterNeedsTheReplicas(t *testing.T) {
