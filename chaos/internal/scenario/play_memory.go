@@ -123,7 +123,28 @@ func keyDeleted(s *stage) {
 	s.stillHeld(h)
 	s.fence(h, second)
 	holder.findsLost(h, second)
+	holder.renewalFindsLost("renewed")
 	s.needsFencing("two holders until the next renewal")
+}
+
+// renewalFindsLost checks that a lease with automatic renewals does not outlast its deleted key by more than a TTL.
+func (a *actor) renewalFindsLost(key string) {
+	const timeoutsPerLease = 8 // The scenario must not wait for the renewal of a long lease.
+	s := a.s
+	ttl := min(s.ttl, timeoutsPerLease*s.cfg.NodeTimeout)
+	h := a.take(key, distlock.WithTTL(ttl), distlock.WithAutoExtend())
+	a.awaitKeys(h)
+	s.delete(key, s.everyNode())
+	if s.await(ttl+ttl/4, func() bool { return !h.IsHeld() }) {
+		s.step("a renewal tells %s that it has lost %q", a.name, key)
+		return
+	}
+	for i := range s.n {
+		if s.has(i, h) {
+			s.miss("a renewal put %q back while it was being deleted", key)
+		}
+	}
+	s.violated(invariant.SafeExtension, "renewals kept the lease on %q, whose key was deleted", key)
 }
 
 // extension checks that the keys outlast a lease that is extended by more and by less.

@@ -28,6 +28,13 @@ var inLocker = []Mutant{
 		Test: explorer + "renewal",
 	},
 	{
+		Name: "renewal-ignores-a-refusal", Breaks: "I6, timely loss",
+		File: "handle.go",
+		Old:  "\tvar answer lease.Answer\n",
+		New:  "\tvar answer lease.Answer\n\tif automatic && res.Verdict == Denied {\n\t\tres.Verdict = Agreed\n\t}\n",
+		Test: "./chaos/internal/scenario TestLongLeasesAndALongGuardChangeNoOutcome",
+	},
+	{
 		Name: "extension-uses-up-the-grace", Breaks: "I7, timely loss",
 		File: "internal/lease/extension.go", Old: "NewTerm(ttl, l.margin)", New: "NewTerm(ttl, Margin{Drift: l.margin.Drift})",
 		Test: explorer + "renewal",
