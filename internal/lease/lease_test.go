@@ -69,7 +69,7 @@ func TestTheLostHookMayReleaseTheLease(t *testing.T) {
 		var l lease.Lease
 		release := make(chan lease.Release)
 		l.Init(lease.NewTerm(ttl, margin), margin, lease.Hooks{
-			Expired: func(lease.Expiry, time.Duration) error { return errExpired },
+			Expired: func(lease.Expiry, time.Duration, time.Duration) error { return errExpired },
 			Lost:    func() { release <- l.BeginRelease() },
 		})
 		l.Watch()

@@ -42,7 +42,7 @@ type holder struct {
 func hold() *holder {
 	h := &holder{began: time.Now()}
 	h.Init(lease.NewTerm(ttl, margin), margin, lease.Hooks{
-		Expired: func(lease.Expiry, time.Duration) error { return errExpired },
+		Expired: func(lease.Expiry, time.Duration, time.Duration) error { return errExpired },
 		Lost:    func() { h.losses.Add(1) },
 	})
 	return h

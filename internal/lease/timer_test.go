@@ -17,7 +17,7 @@ func TestTheTimerEndsALeaseJustBeforeItsTerm(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var l lease.Lease
 			term := lease.NewTerm(ttl, margin)
-			l.Init(term, margin, lease.Hooks{Expired: func(lease.Expiry, time.Duration) error { return errExpired }})
+			l.Init(term, margin, lease.Hooks{Expired: func(lease.Expiry, time.Duration, time.Duration) error { return errExpired }})
 			<-l.Done()
 			require.Equal(t, lead, term.End.Sub(clock.Now()))
 			require.Same(t, errExpired, l.Err())
