@@ -44,9 +44,13 @@ func TestHowManyProbesLeave(t *testing.T) {
 		"the program needs the rest of its pool":    {probe.Facts{Idle: 5, Free: 5}, nil, 5, probe.RestOfShare},
 		"the program's commands fill the pool":      {probe.Facts{Silence: 6 * second}, nil, 0, probe.RestOfShare},
 
-		"without pipelines, dead connections fill the share": {probe.Facts{Idle: 7}, noPipelinePool, 8, probe.EachConnection},
-		"without pipelines, a server hangs for longer": {
-			probe.Facts{IsRepeat: true, Idle: 7}, noPipelinePool, 0, probe.RestOfShare,
+		"without pipelines, the program has many idle connections": {probe.Facts{Idle: 3, Free: 9}, noPipelinePool, 1, probe.ProgramsPool},
+		"without pipelines, it has few":                            {probe.Facts{Idle: 2, Free: 9}, noPipelinePool, 3, probe.EachConnection},
+		"without pipelines, it needs those few":                    {probe.Facts{Idle: 2, Free: 2}, noPipelinePool, 1, probe.ProgramsPool},
+		"without pipelines, dead connections fill the share":       {probe.Facts{}, noPipelinePool, 1, probe.EachConnection},
+		"without pipelines, a server hangs for longer":             {probe.Facts{IsRepeat: true}, noPipelinePool, 0, probe.RestOfShare},
+		"without pipelines, the client allows no last resort": {
+			probe.Facts{Idle: 7}, func(f *probe.Facts) { noPipelinePool(f); fixedTimeout(f) }, 8, probe.EachConnection,
 		},
 
 		"a silence under 5 s has used up the share": {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfShare},

@@ -87,6 +87,22 @@ func TestAProbeLeavesTheLastConnectionToTheProgram(t *testing.T) {
 	assert.Less(t, figures[compare.OwnCommand], 0.01)
 }
 
+func TestWithoutAPoolForPipelinesProbesLeaveTheProgramItsIdleConnections(t *testing.T) {
+	for _, idle := range []int{8, 20} {
+		figures := playWith(t, "rare/pause/8s/all/one/no-pipelining", func(w *world) {
+			w.setting.idle = idle
+			p := w.newProcess()
+			time.Sleep(time.Until(w.begins.Add(ms)))
+			w.running.Go(func() { p.do(background, "order", 0) })
+			for ; time.Until(w.ends) > 0; time.Sleep(30 * ms) {
+				w.longest(compare.OwnCommand, redistest.Took(t, func() { p.clients[0].Get(background, "price") }))
+			}
+		})
+		assert.Less(t, figures[compare.OwnCommand], 0.01, "%d idle connections", idle)
+		assert.LessOrEqual(t, figures[compare.ClientFailures], 10.0, "only the rounds time out, not each of %d idle connections", idle)
+	}
+}
+
 // The main pool has an idle connection for each release, and the probes have taken the other pool. Whether the
 // releases leave must not depend on the timers of the queue or of the clean-up.
 func TestCloseSendsItsReleasesWheneverItBeginsInAStall(t *testing.T) {
