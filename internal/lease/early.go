@@ -13,22 +13,18 @@ import (
 // MinInterval is the shortest interval that a caller may ask for. A shorter one is most likely a number without a unit.
 const MinInterval = 10 * time.Millisecond
 
-// earlyRate is the number of renewals a second that the leases of a Budget share. Renewals go before all other
-// requests, so without a limit many leases would leave no turn for an attempt or a release.
+// earlyRate is the number of renewals a second that the leases of a Budget share. Without a limit, many leases would
+// keep the server and this process busy.
 const earlyRate = 400
-
-// assuredRate is the part of earlyRate that is never left out. Even a slow server has room for it. Without it, a holder
-// that wrongly assumes a backlog would leave out the renewals of the same leases each time.
-const assuredRate = 10
 
 // A Budget spaces the early renewals of the leases that share it. Its zero value is ready to use.
 type Budget struct {
 	leases atomic.Int64 // that are held, and have early renewals
 }
 
-// intervalAt returns the interval at which the leases of b make so many renewals a second together.
-func (b *Budget) intervalAt(rate int) time.Duration {
-	return time.Duration(b.leases.Load()) * time.Second / time.Duration(rate)
+// interval returns the interval at which the leases of b reach earlyRate together.
+func (b *Budget) interval() time.Duration {
+	return time.Duration(b.leases.Load()) * time.Second / earlyRate
 }
 
 // early is the schedule of early renewals. Its zero value has none.
@@ -37,6 +33,8 @@ type early struct {
 	budget *Budget
 
 	usualAt clock.Instant // the next renewal that returns from then on counts as a usual one: see CountRenewal
+
+	urgentAt clock.Instant // from then on, one renewal gets no slack: see turnLocked
 }
 
 // RenewEvery adds early renewals: one begins d after the previous renewal began, whether that has succeeded or not.
@@ -50,7 +48,8 @@ func (l *Lease) RenewEvery(d time.Duration, b *Budget) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == held {
-		l.early = early{every: d, budget: b, usualAt: l.renewal.last.Add(l.renewalInterval())}
+		first := l.renewal.last.Add(l.renewalInterval())
+		l.early = early{every: d, budget: b, usualAt: first, urgentAt: first}
 		b.leases.Add(1)
 	}
 }
@@ -69,21 +68,30 @@ func (l *Lease) renewalTimeLocked() clock.Instant {
 	if e.budget == nil || r.next == never {
 		return r.next
 	}
-	return min(r.next, r.began.Add(max(e.every, e.budget.intervalAt(earlyRate))))
+	return min(r.next, r.began.Add(max(e.every, e.budget.interval())))
 }
 
-// MayLeaveOutRenewal reports whether the renewal that is due is an early one which the holder may leave out.
-func (l *Lease) MayLeaveOutRenewal() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	sent := max(l.renewal.last, l.extensions.latest) // A failure counts too, or a failing server would get the full rate.
-	return l.isAheadLocked() && clock.Since(sent) < l.early.budget.intervalAt(assuredRate)
+// A renewalTurn describes a renewal that begins.
+type renewalTurn struct {
+	start clock.Instant
+	due   clock.Instant // when the usual renewal or its retry is due; after start only if this renewal is early
+	slack time.Duration // see Renew
 }
 
-// isAheadLocked reports whether the lease has early renewals, and does not need a renewal yet. Meanwhile, a renewal that
-// fails or is left out does not lengthen the backoff, which would otherwise be long when the lease does need one.
-func (l *Lease) isAheadLocked() bool {
-	return l.early.budget != nil && clock.Since(l.renewal.last) < l.renewalInterval()
+// turnLocked describes the renewal that begins now. An early one has slack until the usual one is due.
+func (l *Lease) turnLocked(now clock.Instant) renewalTurn {
+	r, e := &l.renewal, &l.early
+	turn := renewalTurn{start: now, due: r.next, slack: max(r.next.Sub(now), 0)}
+	switch {
+	case r.failures > 0 && turn.slack < e.every:
+		// The last early renewal before a retry takes its place, so a failing server gets no more than a healthy one.
+		turn.due, turn.slack = now, 0
+	case l.extensions.failure == nil && !now.Before(e.urgentAt):
+		// Each success postpones the usual renewal. If all others gave way, a slow node of a quorum might get none, and
+		// would lose the key. So one in each usual interval does not.
+		e.urgentAt, turn.slack = now.Add(l.renewalInterval()), 0
+	}
+	return turn
 }
 
 // CountRenewal notes the result of the renewal that began at start, and reports whether to count it as an early one.

@@ -81,17 +81,3 @@ func TestABudgetCountsOnlyHeldLeasesWithEarlyRenewals(t *testing.T) {
 		})
 	}
 }
-
-func TestARenewalThatFailsCountsTowardsTheAssuredRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var b lease.Budget
-		h := holdEvery(10*ms, &b) // With one lease, a renewal is assured every 100 ms.
-		time.Sleep(100 * ms)
-		require.False(t, h.MayLeaveOutRenewal())
-		_, _ = h.extend(ttl, 0, lease.Unknown)
-		time.Sleep(99 * ms)
-		require.True(t, h.MayLeaveOutRenewal(), "a server that fails must not get more renewals than one that is only behind")
-		time.Sleep(ms)
-		require.False(t, h.MayLeaveOutRenewal())
-	})
-}

@@ -41,7 +41,7 @@ func TestALossDuringASuspendIsSignalledWithinASecond(t *testing.T) {
 func (h *holder) renew(maxHold time.Duration, answer func() lease.Answer) func() []time.Duration {
 	var mu sync.Mutex
 	var ages []time.Duration
-	h.StartRenewal(func() bool {
+	h.StartRenewal(func(time.Duration) bool {
 		mu.Lock()
 		ages = append(ages, h.age())
 		mu.Unlock()

@@ -50,11 +50,12 @@ func (g grant) rule(n *Node) (rule string, number int64) {
 }
 
 // Extend lengthens the lease.
-func Extend(req *distlock.Request) *Call { return ExtendUnlessStale(req, 0) }
+func Extend(req *distlock.Request) *Call { return ExtendUnlessStale(req, 0, false) }
 
 // ExtendUnlessStale is like Extend, but a node whose key has less than minLeft takes the request for stale.
 // Such a node may also have missed an earlier extension, so it is asked again if the lease is still held.
-func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
+// For isEarly, see [transport.Request].
+func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly bool) *Call {
 	keys, grant := append(make([]string, 0, 2), req.Key), grantOf(req)
 	if grant.isKnown() {
 		keys = append(keys, scripts.FenceKey(req.Key))
@@ -72,7 +73,11 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration) *Call {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.isRenewal, e.effect.minWait = true, min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	return &Call{op: e, limits: limitsOf(req), leaseLeft: leaseLeft(req)}
+	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly}
+	if !isEarly {
+		c.leaseLeft = leaseLeft(req)
+	}
+	return c
 }
 
 func (e *extend) eval(n *Node) scripts.Eval {

@@ -10,12 +10,12 @@ import (
 
 // Extend implements [distlock.Store].
 func (s *Store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.ExtendUnlessStale(ctx, req, 0)
+	return s.ExtendUnlessStale(ctx, req, 0, false)
 }
 
 // ExtendUnlessStale is Extend with [node.ExtendUnlessStale].
-func (s *Store) ExtendUnlessStale(ctx context.Context, req distlock.Request, minLeft time.Duration) distlock.Result {
-	return s.askHolders(ctx, &req, node.ExtendUnlessStale(&req, minLeft), func(n *node.Node, r node.Reply) {
+func (s *Store) ExtendUnlessStale(ctx context.Context, req distlock.Request, minLeft time.Duration, isEarly bool) distlock.Result {
+	return s.askHolders(ctx, &req, node.ExtendUnlessStale(&req, minLeft, isEarly), func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &req)
 		}

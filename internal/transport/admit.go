@@ -29,10 +29,10 @@ func (l *lane) hasHeadStart(now instant) bool {
 func (l *lane) admitFacts(now instant) admit.Facts {
 	s, w := l.sender, &l.window
 	f := admit.Facts{
-		Queued:         len(l.queue),
+		Queued:         l.mayLeave(now),
 		Renewals:       l.queuedRenewals(),
 		Flights:        len(l.flights),
-		InFlight:       l.inFlight,
+		InFlight:       l.inFlightBeforeEarly(), // No request waits for an early renewal.
 		OthersInFlight: slices.ContainsFunc(l.flights, (*flight).hasMoreThanRenewals),
 		IsOverdue:      l.isOverdue(now),
 		SinceAnswer:    now - l.answeredAt,

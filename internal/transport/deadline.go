@@ -43,7 +43,7 @@ func (r *Request) answerAhead() instant {
 		return 0
 	case r.flight != nil:
 		return r.flight.lastProgressAt
-	case r.isRenewal():
+	case r.isRenewal(), r.IsEarly:
 		return r.lane.renewalsAdvancedAt
 	}
 	// Ignore answers to renewals: they overtake r, and could prolong its wait for ever.

@@ -11,7 +11,7 @@ import (
 //
 // Renewals go first, by the ends of their leases. All other requests go by the age of their calls, as they would
 // in the connection pool of a plain lock. Behind a batch, a release counts from the grant of its lock, so it passes
-// the calls that began during the work.
+// the calls that began during the work. Early renewals go last.
 //
 // If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
 // succeed. So an attempt that is late lets the others pass. It is not refused: it leaves when there is room, or
@@ -44,6 +44,9 @@ func (r *Request) rank() instant {
 		// Subtracting a huge constant sorts each renewal before all other requests, and keeps the renewals in the order
 		// of their leases' ends.
 		return r.leaseEnd() - never
+	}
+	if r.IsEarly {
+		return r.sentAt + never
 	}
 	return r.sentAt - max(r.Waited, r.HeldFor)
 }
@@ -79,20 +82,21 @@ func (l *lane) isLate(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
 	began, needed := r.sentAt.Truncate(cohort), l.window.RoundTrip
-	if needed+time.Duration(len(l.queue))*l.window.PerRequest > r.usefulFor*7/8 {
+	if needed+time.Duration(beforeEarly(l.queue))*l.window.PerRequest > r.usefulFor*7/8 {
 		needed = 3*needed + r.sentAt - began
 	}
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed
 }
 
 // take removes up to size requests from the queue. If late attempts get a turn, the newest go first, because they
-// have the most time left.
+// have the most time left. Early renewals follow even those.
 func (l *lane) take(size int, now instant) []*Request {
 	if l.late > 0 && !l.isLate(l.queue[l.late-1], now) {
 		l.late = 0 // The server has become quicker.
 	}
-	taken, late, next := make([]*Request, 0, min(size, len(l.queue))), l.queue[:l.late], l.late
-	for ; next < len(l.queue) && len(taken) < size; next++ {
+	others, end := beforeEarly(l.queue), l.mayLeave(now)
+	taken, late, next := make([]*Request, 0, min(size, end)), l.queue[:l.late], l.late
+	for ; next < others && len(taken) < size; next++ {
 		if r := l.queue[next]; l.isLate(r, now) {
 			late = append(late, r)
 		} else if !l.dropIfUseless(r, now) {
@@ -101,6 +105,11 @@ func (l *lane) take(size int, now instant) []*Request {
 	}
 	for ; len(late) > 0 && len(taken) < size; late = late[:len(late)-1] {
 		if r := late[len(late)-1]; !l.dropIfUseless(r, now) {
+			taken = append(taken, r)
+		}
+	}
+	for ; next < end && len(taken) < size; next++ {
+		if r := l.queue[next]; !l.dropIfUseless(r, now) {
 			taken = append(taken, r)
 		}
 	}
@@ -121,6 +130,9 @@ func (r *Request) isUseless(now instant) bool {
 	return r.isFinished || r.isWithdrawn || now >= r.deadline()
 }
 
+// hasCaller reports whether a caller still needs the answer to r.
+func (r *Request) hasCaller(now instant) bool { return !r.isUnawaited && !r.isUseless(now) }
+
 // dropIfUseless ends a queued copy of r and reports true, if that is useless. The caller removes it from the queue.
 func (l *lane) dropIfUseless(r *Request, now instant) bool {
 	if !r.isUseless(now) {
@@ -128,7 +140,8 @@ func (l *lane) dropIfUseless(r *Request, now instant) bool {
 	}
 	l.countPatient(r, -1)
 	err := ErrUnwanted
-	if !r.isWithdrawn {
+	isNeedless := r.IsEarly && r.isUnawaited // It has only given way, which is no failure of this node.
+	if !r.isWithdrawn && !isNeedless {
 		err = r.timeoutError(now, r.limit())
 	}
 	l.dropped = append(l.dropped, func() { r.finish(Result{Err: err}) })

@@ -144,6 +144,8 @@ func (p *transcript) send(kind string, limit time.Duration) {
 		r.MaxDelay, c.repeatsWith = limit, limit
 	case "renewal":
 		r.LeaseLeft, r.Patience = limit, limit/2
+	case "early-renewal":
+		r.IsEarly, r.Patience = true, limit/2
 	case "release":
 		r.EndsLease = true
 	default:
@@ -240,6 +242,9 @@ func (p *transcript) summarize() {
 	text := fmt.Sprintf("%d served, %d late, %d failed, %d in flight", p.served, p.late, p.failed, l.inFlight)
 	if len(l.queue) > 0 {
 		_, why := l.room(l.sender.now())
+		if why == admit.QueueEmpty {
+			why = "early renewals wait for their next flight"
+		}
 		text += fmt.Sprintf(", %d queued: %s", len(l.queue), why)
 	}
 	p.print("= %s", text)

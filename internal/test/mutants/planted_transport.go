@@ -20,6 +20,11 @@ var forTransport = []Mutant{
 		Test: inTransport + "TestRenewalsGoFirstButLetOtherRequestsTimeOut",
 	},
 	{
+		Name: "early-renewals-add-up-in-an-outage", Breaks: "rule 9, no more load",
+		File: "internal/transport/early.go", Old: "endsEarly(l.queue) && now < l.earlyLeaveAt()", New: "false",
+		Test: inPlay + "TestEarlyRenewalsCauseFewFailuresInARestartHoweverManyLeasesThereAre",
+	},
+	{
 		Name: "late-attempt-keeps-its-turn", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/order.go", Old: "return r.isAttempt() &&", New: "return false &&",
 		Test: inTransport + "TestLateAttemptsLetNewerOnesPassInOverload",
