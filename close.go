@@ -14,7 +14,8 @@ import (
 //
 // Close waits up to two seconds: for calls whose context has ended to stop their work and release, for
 // requests in flight, and for releases that have failed and are repeated. It releases no lock whose work
-// goes on. Handles stay usable, and automatic extensions continue until the release.
+// goes on. Handles stay usable, and automatic extensions continue until the release, so Close does not wait
+// for those.
 //
 // A hook or the work under a lock may call Close. If the context of that call has ended, or it is
 // acquiring several keys, Close waits for that call until its own timeout, and the call releases

@@ -73,7 +73,7 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly boo
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.isRenewal, e.effect.minWait = true, min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly}
+	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly, isAutomatic: e.isRenewal}
 	if !isEarly {
 		c.leaseLeft = leaseLeft(req)
 	}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"slices"
 	"sort"
 	"time"
 )
@@ -71,10 +70,7 @@ func (l *lane) inFlightBeforeEarly() (n int) {
 
 // awaitsEarly reports whether a holder waits for the answer to an early renewal.
 func (l *lane) awaitsEarly(now instant) bool {
-	hasOne := func(requests []*Request) bool {
-		return slices.ContainsFunc(requests[beforeEarly(requests):], func(r *Request) bool { return r.hasCaller(now) })
-	}
-	return hasOne(l.queue) || slices.ContainsFunc(l.flights, func(f *flight) bool { return hasOne(f.requests) })
+	return l.has(func(r *Request) bool { return r.IsEarly && r.hasCaller(now) })
 }
 
 // beforeEarly returns the length of a queue or a flight without the early renewals at its end.

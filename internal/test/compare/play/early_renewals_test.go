@@ -1,6 +1,7 @@
 package play
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -163,5 +164,47 @@ func TestCallsToADistantServerDoNotWaitForEarlyRenewals(t *testing.T) {
 			time.Sleep(37 * ms)
 		}
 		releaseAll(t, handles)
+	})
+}
+
+func TestCloseWaitsForNoAutomaticRenewal(t *testing.T) {
+	for name, c := range map[string]struct {
+		situation string
+		option    distlock.Option
+		replicas  int
+	}{
+		"early ones":          {"rare/none/3s/all/one-far/defaults", distlock.WithRenewEvery(often), 0},
+		"usual ones":          {"rare/none/3s/all/one-far/defaults", distlock.WithTTL(3 * time.Second), 0},
+		"their confirmations": {"rare/none/3s/all/one-far/defaults", distlock.WithRenewEvery(often), 1},
+		"a distant minority":  {"rare/none/3s/all/one-distant/defaults", distlock.WithRenewEvery(often), 0},
+	} {
+		playWith(t, c.situation, func(w *world) {
+			w.setting.MinReplicas = c.replicas
+			l := w.newProcess().locker()
+			ctx, stop := context.WithCancel(background)
+			defer stop()
+			for i := range 24 {
+				w.running.Go(func() { _ = l.Do(ctx, ownKey(i), workFor(time.Hour), c.option) })
+				time.Sleep(47 * ms)
+			}
+			time.Sleep(5 * time.Second)
+			assert.Less(t, redistest.Took(t, func() { assert.NoError(t, l.Close(), name) }), 10*ms, name)
+		})
+	}
+}
+
+// A completion ranks as a renewal, but the job would run again without it.
+func TestCloseWaitsForACompletionBesideRenewals(t *testing.T) {
+	playWith(t, "rare/none/3s/all/one-far/idle-connections", func(w *world) {
+		p := w.newProcess()
+		defer releaseAll(t, p.watch(t, 10))
+		_, err := p.locker().Once(background, "job", time.Hour, func(context.Context) error {
+			w.running.Go(func() {
+				time.Sleep(ms)
+				assert.Greater(t, redistest.Took(t, func() { assert.NoError(t, p.locker().Close()) }), 140*ms)
+			})
+			return nil
+		})
+		assert.NoError(t, err)
 	})
 }
