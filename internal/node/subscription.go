@@ -177,11 +177,15 @@ func (s *subscriptions) setLive(live bool) {
 
 // receive subscribes and handles messages. It returns nil once there has been no key for a tick.
 func (s *subscriptions) receive() error {
-	pubsub := s.n.client.PubSub(s.ctx)
+	channel := s.entry[1:]
+	pubsub, err := s.n.client.PubSub(s.ctx, channel)
+	if err != nil {
+		return err
+	}
 	stop := context.AfterFunc(s.ctx, func() { _ = pubsub.Close() }) // ends ReceiveTimeout
 	defer stop()
 	defer func() { _ = pubsub.Close() }() // a second time does no harm
-	if err := pubsub.Subscribe(s.ctx, s.entry[1:]); err != nil {
+	if err := pubsub.Subscribe(s.ctx, channel); err != nil {
 		return err
 	}
 	for quiet, unused := 0, false; ; {

@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -45,7 +47,6 @@ type Client struct {
 type Commander interface {
 	Process(context.Context, redis.Cmder) error
 	Pipeline() Pipeline
-	PubSub(context.Context) PubSub
 }
 
 // A Pipeline is the part of redis.Pipeliner that the library uses.
@@ -91,6 +92,17 @@ func OfAll(clients ...redis.UniversalClient) []*Client {
 // IsSharded reports whether the client is known to spread keys over servers.
 func (c *Client) IsSharded() bool { return c.Kind == Cluster || c.Kind == Ring }
 
+// PubSub returns a subscription without channels, on the server of name, which is a key or a channel. On a Cluster, it
+// may wait for the map of slots.
+func (c *Client) PubSub(ctx context.Context, name string) (PubSub, error) {
+	c.loadSlots(ctx, name)
+	server, err := c.ServerOf(name)
+	if server == nil {
+		return nil, cmp.Or(err, errors.New("no server is known to subscribe to"))
+	}
+	return server.pubSub(ctx), nil
+}
+
 // NoTimeout is the ReadTimeout of a client that waits for an answer without limit.
 const NoTimeout time.Duration = math.MaxInt64
 
@@ -115,6 +127,3 @@ func (c commander) Process(ctx context.Context, cmd redis.Cmder) error {
 
 // Pipeline implements [Commander].
 func (c commander) Pipeline() Pipeline { return c.client.Pipeline() }
-
-// PubSub implements [Commander].
-func (c commander) PubSub(ctx context.Context) PubSub { return c.client.Subscribe(ctx) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
 // A Server is go-redis's client of one server: a plain or a Sentinel client, a master or a replica of a Cluster, or a
@@ -27,6 +28,7 @@ type Server interface {
 	withTimeout(time.Duration) Commander
 	poolSizes() (main, pipelines int)
 	poolStats() *redis.PoolStats
+	pubSub(context.Context) PubSub
 	processOutsidePools(ctx context.Context, cmd redis.Cmder, timeout time.Duration) (roundTrip time.Duration, err error)
 }
 
@@ -47,9 +49,6 @@ func (s server) Process(ctx context.Context, cmd redis.Cmder) error {
 // Pipeline implements [Commander].
 func (s server) Pipeline() Pipeline { return s.client.Pipeline() }
 
-// PubSub implements [Commander].
-func (s server) PubSub(ctx context.Context) PubSub { return s.client.Subscribe(ctx) }
-
 // Addr implements [Server].
 func (s server) Addr() string { return s.client.Options().Addr }
 
@@ -65,12 +64,27 @@ func (s server) poolSizes() (main, pipelines int) {
 	return min(o.PoolSize, cmp.Or(o.MaxActiveConns, o.PoolSize)), pipelines
 }
 
+func (s server) pubSub(ctx context.Context) PubSub { return s.forPubSub().Subscribe(ctx) }
+
+// forPubSub returns a copy of the client, with options of its own, that asks for no notices of maintenance. If the
+// connection of a PubSub has asked for them, go-redis keeps it in memory for the life of the client, even once it is closed.
+func (s server) forPubSub() *redis.Client {
+	original := s.client.Options()
+	clone := s.client.WithTimeout(original.ReadTimeout)
+	clone.Options().WriteTimeout, clone.Options().MaintNotificationsConfig = original.WriteTimeout, noNotices()
+	return clone
+}
+
+func noNotices() *maintnotifications.Config {
+	return &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+}
+
 // processOutsidePools sends cmd on a connection of its own, and closes that. timeout is for each answer, also of the login.
 //
 // Only a PubSub gets such a connection with the client's dial hooks and credentials. It takes no other commands, so cmd
-// is sent at the end of its login. WithTimeout copies the options, so those of the program stay as they are.
+// is sent at the end of its login.
 func (s server) processOutsidePools(ctx context.Context, cmd redis.Cmder, timeout time.Duration) (roundTrip time.Duration, err error) {
-	clone := s.client.WithTimeout(timeout)
+	clone := s.forPubSub().WithTimeout(timeout)
 	onConnect := clone.Options().OnConnect
 	clone.Options().OnConnect = func(ctx context.Context, conn *redis.Conn) error {
 		if onConnect != nil {
@@ -120,7 +134,7 @@ func (s server) RouteTo(ctx context.Context, addr string, ofSentinel Dialer, dia
 			StreamingCredentialsProvider: o.StreamingCredentialsProvider,
 			DialTimeout:                  dialTimeout, DialerRetries: 1, MaxRetries: -1,
 			ReadTimeout: -2, WriteTimeout: -2, // no deadlines, which a dialer's connections may lack; Close ends a read
-			Protocol: 2, DisableIdentity: true,
+			Protocol: 2, DisableIdentity: true, MaintNotificationsConfig: noNotices(),
 		})
 		return server{client}, client
 	}, nil

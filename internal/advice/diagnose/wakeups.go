@@ -46,7 +46,10 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 		}
 	})
 	w.receive, w.subscribe = call(ctx, p.caller(p.name), func(ctx context.Context) (receive, subscribe error) {
-		pubsub := p.server.PubSub(ctx)
+		pubsub, err := p.client.PubSub(ctx, p.key)
+		if err != nil {
+			return nil, err
+		}
 		defer pubsub.Close()
 		if err := pubsub.Subscribe(ctx, channel); err != nil {
 			return nil, err
