@@ -19,7 +19,8 @@ type failure struct {
 	owner  string // the value of the key on a majority, if that is known
 	detail string // what the votes do not show
 
-	hasOwner bool // of a split vote: the call that met it has found another owner all the same
+	hasOwner bool   // of a split vote: the call that met it has found another owner all the same
+	proof    *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
