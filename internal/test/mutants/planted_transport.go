@@ -40,6 +40,11 @@ var forTransport = []Mutant{
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
+		Name: "window-is-always-wide-open", Breaks: "rule 10, never worse than a plain lock",
+		File: "internal/transport/window/window.go", Old: "\tw.measure(a)\n", New: "\tw.measure(a)\n\tdefer func() { w.Size = Max }()\n",
+		Test: inPlay + "TestTwentyLockersKeepAnOverloadedServerUseful",
+	},
+	{
 		Name: "window-never-opens", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/window/window.go", Old: " && fits <= w.Size", New: "",
 		Test: inTransport + "TestPausesOfTheServerFailNoAttempt",

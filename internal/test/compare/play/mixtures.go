@@ -19,6 +19,9 @@ var mixtures = map[string]func(*world){
 	"followers": followersThatJoinInTheTrouble,
 	"overtaken": releaseBehindALaterBatch,
 	"shutdowns": shutdownsBehindAnotherCall,
+	"refreshes": tries{processes: 6, rate: 50, work: 20 * ms, permits: 1}.play,
+	"tenants":   tries{processes: 3, rate: 70, work: 300 * ms, permits: 10}.play,
+	"skips":     tries{processes: 1, rate: 50, permits: 1, hasHiddenOwner: true}.play,
 }
 
 // A service holds leases while it serves calls, each with a key of its own.

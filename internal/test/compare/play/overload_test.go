@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -97,6 +98,36 @@ func TestASlowServerServesItsCapacityAtFourTimesTheLoad(t *testing.T) {
 		}
 		require.Greater(t, served, 0.8*capacity, name)
 	}
+}
+
+// Each Locker takes the backlog of the others for distance. If their windows keep growing with it, the server's backlog
+// soon exceeds the deadline, and then the leases. That can take many seconds, so only the last ones count.
+func TestTwentyLockersKeepAnOverloadedServerUseful(t *testing.T) {
+	tier.Slow(t)
+	const lockers, capacity, counted = 20, 500, 10 * time.Second // a call takes two scripts of 1 ms
+	var served atomic.Int64
+	figures := playWith(t, "rare/slow/33s/all/one/defaults", func(w *world) {
+		w.scriptTime = ms
+		for i := range lockers {
+			p := w.newProcess()
+			w.running.Go(func() {
+				_ = p.work(background, fmt.Sprint("leader:", i), time.Until(w.ends), distlock.WithTTL(10*time.Second))
+			})
+		}
+		work := func(context.Context) error {
+			if left := time.Until(w.ends); 0 < left && left < counted {
+				served.Add(1)
+			}
+			return nil
+		}
+		time.Sleep(time.Until(w.begins))
+		for i, random := 0, rand.New(rand.NewPCG(1, 0)); time.Until(w.ends) > 0; i++ {
+			w.running.Go(func() { callsOf("", time.Second)(w.processes[i%lockers], i, work) })
+			time.Sleep(time.Duration(random.ExpFloat64() * float64(time.Second) / (2 * capacity)))
+		}
+	})
+	assert.Greater(t, float64(served.Load())/counted.Seconds(), 0.1*capacity, "most plays reach the capacity, and a few a quarter of it")
+	assert.Zero(t, figures[compare.LostLeases])
 }
 
 func TestASlowServerServesItsCapacityWithoutPipelines(t *testing.T) {

@@ -363,6 +363,13 @@ func (s *server) publish(channel, message string, _ bool) (receivers int) {
 	return receivers
 }
 
+// set gives the master a key.
+func (s *server) set(key, value string, ttl time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	must(s.node.Do(nodeTime(), []any{"set", key, value, "px", strconv.FormatInt(ttl.Milliseconds(), 10)}))
+}
+
 // keys returns the keys that the master has.
 func (s *server) keys() []twin.Key {
 	s.mu.Lock()

@@ -44,6 +44,9 @@ var Aimed = parseAll(
 	"overtaken/slow/33s/all/one/defaults",
 	"shutdowns/hang/8s/all/one/idle-connections",
 	"stream/hang/8s/all/one/full-pools",
+	"refreshes/loading/3s/minority/regions/defaults",
+	"tenants/none/3s/all/regions/defaults",
+	"skips/refused/3s/minority/three/defaults",
 )
 
 func parseAll(names ...string) []compare.Situation {
