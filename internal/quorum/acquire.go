@@ -16,6 +16,7 @@ import (
 func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
 	s.dropHintIfAlone(&req)
 	grant := s.newElection(&req, onLock)
+	grant.seeksOwner = wantedSuspects(ctx) != nil
 	call := node.Acquire(&req)
 	call.Wanted = grant.isOpen
 	grant.ask(ctx, call)
@@ -97,6 +98,14 @@ func suspects(replies []node.Reply) (tokens []string) {
 		}
 	}
 	return tokens
+}
+
+// mayShowOwner reports whether the missing replies to an attempt could still show an owner on a majority. A caller that
+// skips for an owner needs them. It does not wait if a node has granted the lock, because that key blocks its rivals.
+func mayShowOwner(replies []node.Reply) bool {
+	_, isShown := majorityOwner(replies)
+	isGranted := func(r node.Reply) bool { return r.Outcome == distlock.Granted }
+	return !isShown && !slices.ContainsFunc(replies, isGranted) && len(suspects(replies)) > 0
 }
 
 func hasYielded(r node.Reply) bool { return r.Owner == owner.Waiters }

@@ -29,6 +29,7 @@ type election struct {
 	certain        func(replies []node.Reply) bool // decides instead of the tally, if not nil
 	onLateReply    func(i int, r node.Reply)       // may be nil
 	onLateVerdict  func(distlock.Result)           // is called if late replies change an Unanswered verdict, if not nil
+	seeksOwner     bool                            // see mayShowOwner
 	waitsForSilent bool                            // see mayEndEarly
 	graceTime      time.Duration                   // for the other nodes after a majority: see mayEndEarly
 
@@ -110,6 +111,8 @@ func (e *election) add(i int, r node.Reply) {
 			certain = e.certain(e.replies)
 		} else if verdict == distlock.Agreed && clocksDisagree(e.replies) {
 			certain = false
+		} else if certain && e.seeksOwner {
+			certain = !mayShowOwner(e.replies)
 		}
 		switch {
 		case e.tally.pending() == 0, certain && !e.allNodes:

@@ -121,6 +121,28 @@ func TestTryDoFailsIfOnlyRivalsSplitTheVote(t *testing.T) {
 	}
 }
 
+// The first two replies decide the attempt, but only the last one shows the owner.
+func TestTryDoAwaitsTheReplyThatShowsAnOwner(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		const roundTrip = 30 * time.Millisecond
+		r := newFixture(t, 3)
+		clients := redistest.Clients(r.servers)
+		clients[2] = redistest.NewLink(t, r.servers[2].Addr(), roundTrip).Client()
+		l := newLocker(t, clients, distlock.Config{})
+		r.warmUp(l)
+		time.Sleep(time.Second) // for the node that was not awaited
+		for i, token := range []string{"rival", "owner", "owner"} {
+			r.servers[i].Do("SET", "k", token, "PX", time.Hour.Milliseconds())
+		}
+		took := redistest.Took(t, func() {
+			ran, err := l.TryDo(background, "k", noWork)
+			require.NoError(t, err)
+			require.False(t, ran)
+		})
+		require.Less(t, took, 2*roundTrip)
+	})
+}
+
 // Two rivals have a node each, and give it up when their wait for the hung third node ends.
 func TestTryDoOutlastsRivalsThatWaitForAHungMaster(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {

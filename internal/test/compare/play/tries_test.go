@@ -20,8 +20,9 @@ func TestFewCallsOfAStreamFailOnADistantQuorum(t *testing.T) {
 		share     float64 // of the calls that may fail
 	}{
 		"a full semaphore":     {"rare/none/8s/all/regions/defaults", tries{processes: 3, rate: 120, work: 400 * ms, permits: 24}, 0.05},
-		"beside a dead master": {"rare/refused/8s/minority/regions/defaults", tries{processes: 3, rate: 70, work: 300 * ms, permits: 10}, 0.2},
-		"a busy key":           {"rare/none/8s/all/regions/defaults", tries{processes: 6, rate: 50, work: 20 * ms, permits: 1}, 0.2},
+		"beside a dead master": {"rare/refused/8s/minority/regions/defaults", tries{processes: 3, rate: 70, work: 300 * ms, permits: 10}, 0.3},
+		"a busy key":           {"rare/none/8s/all/regions/defaults", tries{processes: 6, rate: 50, work: 20 * ms, permits: 1}, 0.15},
+		"a longer job":         {"rare/none/8s/all/regions/defaults", tries{processes: 6, rate: 200, work: 300 * ms, permits: 1}, 0.04},
 		"in one process":       {"rare/none/3s/all/regions/defaults", tries{processes: 1, rate: 200, work: 20 * ms, permits: 1}, 0.01},
 	} {
 		figures := playWith(t, c.situation, c.stream.play)
