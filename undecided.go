@@ -67,7 +67,8 @@ func (a *acquisition) isUndecided(f *failure) bool {
 // waited for its runoff wait for this too. Otherwise all of them would begin a search of their own at the same moment.
 type proof struct {
 	*queue.Runoff[failure]
-	at clock.Instant
+	at    clock.Instant
+	since map[string]clock.Instant // of that call's ownerSearch, which replaces the map instead of changing it
 }
 
 // shareProof ends the runoff of a call that is about to sleep until its proof. Only the calls that have waited for that
@@ -77,7 +78,7 @@ func (a *acquisition) shareProof() {
 		return
 	}
 	result := a.failure
-	result.proof = &proof{queue.NewRunoff[failure](), clock.Now().Add(a.plan.Delay)}
+	result.proof = &proof{queue.NewRunoff[failure](), clock.Now().Add(a.plan.Delay), a.owners.since}
 	a.endRunoff(a.history.Last.Start, result)
 	a.endRunoff = result.proof.End
 }
@@ -88,6 +89,7 @@ func (a *acquisition) awaitProof(p *proof) (result failure, hasResult bool) {
 	if p == nil || !p.at.Before(a.limit.ContextEnd) {
 		return result, false
 	}
+	a.owners.since = p.since // If that call is cancelled, this one goes on with its search.
 	result, hasResult = p.Await(a.ctx, a.called, p.at.Sub(clock.Now())+retry.LongestWait(a.limit.NodeTimeout))
 	if result.proof != nil { // That call now watches another token.
 		return a.awaitProof(result.proof)

@@ -100,8 +100,8 @@ func suspects(replies []node.Reply) (tokens []string) {
 	return tokens
 }
 
-// mayShowOwner reports whether the missing replies to an attempt could still show an owner on a majority. A caller that
-// skips for an owner needs them. It does not wait if a node has granted the lock, because that key blocks its rivals.
+// mayShowOwner reports whether an attempt has suspects, which its missing replies may confirm or clear. A caller that
+// skips for an owner waits for those, unless a node has granted it the lock, because that key blocks its rivals.
 func mayShowOwner(replies []node.Reply) bool {
 	_, isShown := majorityOwner(replies)
 	isGranted := func(r node.Reply) bool { return r.Outcome == distlock.Granted }

@@ -247,6 +247,23 @@ func TestACallThatWatchesAnOwnerDelaysNoOtherCall(t *testing.T) {
 	})
 }
 
+func TestACallTakesOverTheWatchOfACallThatIsCancelled(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		_, l := besideAHiddenOwner(t)
+		var watcher sync.WaitGroup
+		defer watcher.Wait()
+		cancelled, cancel := context.WithCancel(background)
+		defer time.AfterFunc(750*time.Millisecond, cancel).Stop()
+		watcher.Go(func() { _, _ = l.TryDo(cancelled, "k", noWork) })
+		time.Sleep(50 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(background, 1300*time.Millisecond)
+		defer cancel()
+		ran, err := l.TryDo(ctx, "k", noWork)
+		require.NoError(t, err)
+		require.False(t, ran)
+	})
+}
+
 func TestTryDoDoesNotWaitForAProofThatItsDeadlineRulesOut(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		_, l := besideAHiddenOwner(t)
