@@ -73,19 +73,20 @@ func (l *Lease) renewalTimeLocked() clock.Instant {
 
 // A renewalTurn describes a renewal that begins.
 type renewalTurn struct {
-	start clock.Instant
-	due   clock.Instant // when the usual renewal or its retry is due; after start only if this renewal is early
-	slack time.Duration // see Renew
+	start   clock.Instant
+	due     clock.Instant // when the usual renewal or its retry is due
+	isUsual bool          // This is that renewal, so its failure lengthens the backoff.
+	slack   time.Duration // see Renew
 }
 
 // turnLocked describes the renewal that begins now. An early one has slack until the usual one is due.
 func (l *Lease) turnLocked(now clock.Instant) renewalTurn {
 	r, e := &l.renewal, &l.early
-	turn := renewalTurn{start: now, due: r.next, slack: max(r.next.Sub(now), 0)}
+	turn := renewalTurn{start: now, due: r.next, isUsual: !now.Before(r.next), slack: max(r.next.Sub(now), 0)}
 	switch {
 	case r.failures > 0 && turn.slack < e.every:
 		// The last early renewal before a retry takes its place, so a failing server gets no more than a healthy one.
-		turn.due, turn.slack = now, 0
+		turn.isUsual, turn.slack = true, 0
 	case l.extensions.failure == nil && !now.Before(e.urgentAt):
 		// Each success postpones the usual renewal. If all others gave way, a slow node of a quorum might get none, and
 		// would lose the key. So one in each usual interval does not.

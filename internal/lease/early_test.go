@@ -2,12 +2,14 @@ package lease_test
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
 )
 
@@ -49,6 +51,29 @@ func TestAFailedEarlyRenewalPostponesNeitherTheUsualOneNorItsRetry(t *testing.T)
 		require.Equal(t, []time.Duration{900 * ms, time.Second}, ages()[:2])
 		require.LessOrEqual(t, ages()[2], 1300*ms, "the backoff begins with its first delay")
 	})
+}
+
+func TestEarlyRenewalsAddNoRetriesThatGoFirst(t *testing.T) {
+	retries := func(every time.Duration) (n int) {
+		synctest.Test(t, func(*testing.T) {
+			var l lease.Lease
+			l.Init(lease.NewTerm(time.Minute, margin), margin, lease.Hooks{
+				Expired: func(lease.Expiry, time.Duration, time.Duration) error { return errExpired },
+			})
+			l.RenewEvery(every, new(lease.Budget))
+			var count atomic.Int64
+			l.StartRenewal(func(slack time.Duration) bool {
+				if slack == 0 {
+					count.Add(1)
+				}
+				return false
+			}, clock.Now().Add(50*time.Second), time.Second)
+			<-l.Done()
+			n = int(count.Load())
+		})
+		return n
+	}
+	require.InDelta(t, retries(0), retries(300*ms), 1)
 }
 
 func TestABudgetCountsOnlyHeldLeasesWithEarlyRenewals(t *testing.T) {
