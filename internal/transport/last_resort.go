@@ -58,8 +58,9 @@ func (l *lane) tryLastResort(f flight, round probe.Round) {
 // divideIdle says how the last resort gets past the idle connections. So many get a PING, which drops them unless they
 // answer. Then so many probes leave, each with answerTime.
 //
-// If the last resort only replaces a full round, less speaks for dead connections, and a network that loses packets would
-// fail the PINGs. So that round follows now, with time for a retransmission, and a PING only makes room.
+// If the last resort only replaces a full round, there is less evidence that the connections are dead, and a network that
+// loses packets would fail the PINGs. So that round follows now, with time for a retransmission, and a PING
+// only makes room.
 func (l *lane) divideIdle(why probe.Reason) (pings, probes int, answerTime time.Duration) {
 	idle, isFull := l.idleConnections()
 	if why != probe.ProgramsPool {

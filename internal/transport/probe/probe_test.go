@@ -104,6 +104,12 @@ func TestWhenAPingMakesRoom(t *testing.T) {
 	}
 }
 
+func TestWhenTheLastResortAlsoTriesAnIdleConnection(t *testing.T) {
+	require.True(t, plan(probe.Facts{Idle: 7, Free: 1}, noPipelinePool).TriesIdle, "only one connection may be dead")
+	require.False(t, plan(probe.Facts{Idle: 7, Free: 1, IsRepeat: true}, noPipelinePool).TriesIdle, "that has not helped")
+	require.False(t, plan(probe.Facts{Idle: 7}, noPipelinePool).TriesIdle, "the share is used up")
+}
+
 func TestTheTimeUntilTheNextRound(t *testing.T) {
 	for situation, row := range map[string]struct {
 		facts   probe.Facts

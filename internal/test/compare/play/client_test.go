@@ -2,8 +2,11 @@ package play
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,6 +104,36 @@ func TestWithoutAPoolForPipelinesProbesLeaveTheProgramItsIdleConnections(t *test
 		assert.Less(t, figures[compare.OwnCommand], 0.01, "%d idle connections", idle)
 		assert.LessOrEqual(t, figures[compare.ClientFailures], 10.0, "only the rounds time out, not each of %d idle connections", idle)
 	}
+}
+
+// One connection is dead, and the others work. No new one can be made, as while the DNS is down.
+func TestWithoutAPoolForPipelinesAnIdleConnectionReplacesADeadOne(t *testing.T) {
+	playWith(t, "rare/none/3s/all/one/no-pipelining", func(w *world) {
+		w.setting.idle, w.setting.readTimeout = 8, 30*time.Second
+		p := w.newProcess()
+		p.do(background, "first", 0)
+		p.clients[0].AddHook(new(oneDeadAndNoNew))
+		assert.Less(t, redistest.Took(t, func() { p.do(background, "order", 0) }), time.Second)
+	})
+}
+
+// oneDeadAndNoNew is a hook that keeps back the first reply for ten seconds, and fails each dial.
+type oneDeadAndNoNew struct {
+	redistest.IdleHook
+	commands atomic.Int64
+}
+
+func (h *oneDeadAndNoNew) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if h.commands.Add(1) == 1 {
+			defer time.Sleep(10 * time.Second)
+		}
+		return next(ctx, cmd)
+	}
+}
+
+func (*oneDeadAndNoNew) DialHook(redis.DialHook) redis.DialHook {
+	return func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no such host") }
 }
 
 // The main pool has an idle connection for each release, and the probes have taken the other pool. Whether the
