@@ -32,7 +32,7 @@ func (l *lane) admitFacts(now instant) admit.Facts {
 		Queued:         l.mayLeave(now),
 		Renewals:       l.queuedRenewals(),
 		Flights:        len(l.flights),
-		InFlight:       l.inFlightBeforeEarly(), // No request waits for an early renewal.
+		InFlight:       l.inFlightBeforeEarly(),
 		OthersInFlight: slices.ContainsFunc(l.flights, (*flight).hasMoreThanRenewals),
 		IsOverdue:      l.isOverdue(now),
 		SinceAnswer:    now - l.answeredAt,

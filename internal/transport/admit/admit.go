@@ -57,13 +57,14 @@ const (
 // Facts are what a lane knows when it asks for its next flight.
 type Facts struct {
 	// Queued is the length of the queue, which begins with so many Renewals. Of those, the first Urgent have leases that
-	// end within UrgentTime.
+	// end within UrgentTime. Early renewals count only in Queued, and only if they may leave.
 	Queued, Renewals, Urgent int
 
 	// LeaseLeft is the time that the lease of the first queued renewal has left. It is 0 without Renewals.
 	LeaseLeft time.Duration
 
-	// Flights are under way with InFlight requests. Probes and stuck flights do not count.
+	// Flights are under way with InFlight requests. Probes and stuck flights do not count. Early renewals are not
+	// among InFlight, so they take no room from other requests.
 	Flights, InFlight int
 
 	// OthersInFlight is true if any of those requests is not a renewal.

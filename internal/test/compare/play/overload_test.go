@@ -114,11 +114,11 @@ func TestTwentyLockersKeepAnOverloadedServerUseful(t *testing.T) {
 				_ = p.work(background, fmt.Sprint("leader:", i), time.Until(w.ends), distlock.WithTTL(10*time.Second))
 			})
 		}
-		work := func(context.Context) error {
+		work := func(ctx context.Context) error {
 			if left := time.Until(w.ends); 0 < left && left < counted {
 				served.Add(1)
 			}
-			return nil
+			return ctx.Err()
 		}
 		time.Sleep(time.Until(w.begins))
 		for i, random := 0, rand.New(rand.NewPCG(1, 0)); time.Until(w.ends) > 0; i++ {
