@@ -111,13 +111,13 @@ func (e *election) add(i int, r node.Reply) {
 			certain = e.certain(e.replies)
 		} else if verdict == distlock.Agreed && clocksDisagree(e.replies) {
 			certain = false
-		} else if certain && e.seeksOwner {
-			certain = !mayShowOwner(e.replies)
 		}
+		isDecided := certain && !e.allNodes
+		awaitsOwner := isDecided && e.seeksOwner && mayShowOwner(e.replies) // only briefly, or a slow node would delay the call
 		switch {
-		case e.tally.pending() == 0, certain && !e.allNodes:
+		case e.tally.pending() == 0, isDecided && !awaitsOwner:
 			e.close(verdict)
-		case e.grace == nil && e.mayEndEarly():
+		case e.grace == nil && (awaitsOwner || e.mayEndEarly()):
 			e.grace = time.AfterFunc(max(silentGrace, 2*time.Since(e.began), e.graceTime), e.endGrace) // wait stops it
 		}
 	}

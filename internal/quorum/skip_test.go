@@ -127,7 +127,8 @@ func TestTryDoAwaitsTheReplyThatShowsAnOwner(t *testing.T) {
 		const roundTrip = 30 * time.Millisecond
 		r := newFixture(t, 3)
 		clients := redistest.Clients(r.servers)
-		clients[2] = redistest.NewLink(t, r.servers[2].Addr(), roundTrip).Client()
+		clients[1] = redistest.NewLink(t, r.servers[1].Addr(), roundTrip).Client()
+		clients[2] = redistest.NewLink(t, r.servers[2].Addr(), roundTrip+5*time.Millisecond).Client()
 		l := newLocker(t, clients, distlock.Config{})
 		r.warmUp(l)
 		time.Sleep(time.Second) // for the node that was not awaited
