@@ -96,8 +96,8 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	if c.IsSharded() && (l.direct || waits || avoidsRing) {
 		client = l.server // The program's client would choose a server of its own.
 	}
-	if f.answerTime > 0 {
-		client = l.server.withTimeout(f.answerTime)
+	if f.isLastResort {
+		client = l.server.withTimeout(lastResortTimeout)
 	}
 	switch {
 	case waits:

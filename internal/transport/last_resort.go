@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/lilith/distlock/internal/transport/probe"
 )
 
 // The last resort is a probe beyond the library's share of the connections, which dead ones may have filled. Package
@@ -18,58 +16,32 @@ import (
 const (
 	lastResortTimeout = time.Second // of an answer; enough for a new master in another region
 
-	// fullRoundTimeout is for each probe of a full round. Dead connections must not block the program's pool until a long
-	// ReadTimeout.
-	fullRoundTimeout = 2 * lastResortTimeout
-
 	// maxNewConnectionTime limits the new connection if the client's ReadTimeout is longer, or disabled. Each round opens
 	// one, so they would pile up during a long outage.
 	maxNewConnectionTime = time.Minute
 )
 
-// tryLastResort sends copies of the probe f if the server answers on a new connection. The mutex must not be held.
-func (l *lane) tryLastResort(f flight, round probe.Round) {
-	s, model, probes := l.sender, f.requests[0], 1
+// tryLastResort sends probe if the server answers on a new connection. Before that, it drops each idle connection that
+// does not answer a PING. The mutex must not be held.
+func (l *lane) tryLastResort(probe *flight, pingTimeout time.Duration) {
+	s, model := l.sender, probe.requests[0]
 	s.client.ReloadSlots()
 	// If a Cluster has replaced the master, the program's client leads the probe to the new one.
 	if server, _ := s.client.ServerOf(model.Key()); l.direct || server == l.server {
 		ctx := detach(model.Context)
 		roundTrip, isAnswered := l.probeNewConnection(ctx, model)
-		if !isAnswered || l.hasAnsweredSince(f.since) { // At the end of a stall, all connections are answered.
+		if !isAnswered || l.hasAnsweredSince(probe.since) { // At the end of a stall, all connections are answered.
 			return
 		}
-		var pings int
-		pings, probes, f.answerTime = l.divideIdle(round.Reason)
 		var pinging sync.WaitGroup
-		for range pings { // One that works may need as long as the new one, and is not closed for being a little slower.
-			pinging.Go(func() { l.pingIdle(ctx, max(round.PingTimeout, 2*roundTrip)) })
+		idle, _ := l.idleConnections()
+		for range idle { // One that works may need as long as the new one, and is not closed for being a little slower.
+			pinging.Go(func() { l.pingIdle(ctx, max(pingTimeout, 2*roundTrip)) })
 		}
 		pinging.Wait()
+		probe.isLastResort = true
 	}
-	s.mu.Lock()
-	l.calls += probes
-	s.connecting.Add(int64(probes))
-	s.mu.Unlock()
-	for range probes {
-		go l.carry(new(f))
-	}
-}
-
-// divideIdle says how the last resort gets past the idle connections. So many get a PING, which drops them unless they
-// answer. Then so many probes leave, each with answerTime.
-//
-// If the last resort only replaces a full round, there is less evidence that the connections are dead, and a network that
-// loses packets would fail the PINGs. So that round follows now, with time for a retransmission, and a PING
-// only makes room.
-func (l *lane) divideIdle(why probe.Reason) (pings, probes int, answerTime time.Duration) {
-	idle, isFull := l.idleConnections()
-	if why != probe.ProgramsPool {
-		return idle, 1, lastResortTimeout
-	}
-	if isFull {
-		pings = min(idle, 1)
-	}
-	return pings, idle - pings + 1, min(fullRoundTimeout, l.readTimeout)
+	l.sendProbe(probe)
 }
 
 // probeNewConnection reports whether the server answers a probe on a connection outside the pools within
@@ -81,9 +53,9 @@ func (l *lane) probeNewConnection(ctx context.Context, model *Request) (roundTri
 	defer l.sender.connecting.Add(-1)
 	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
 	defer cancel()
-	cmd := command{request: model, isProbe: true}
-	cmd.prepare(ctx)
-	roundTrip, err := l.server.processOutsidePools(ctx, &cmd, min(l.readTimeout, maxNewConnectionTime))
+	probe := command{request: model, isProbe: true}
+	probe.prepare(ctx)
+	roundTrip, err := l.server.processOutsidePools(ctx, &probe, min(l.readTimeout, maxNewConnectionTime))
 	return roundTrip, (err == nil || IsAnswer(err)) && roundTrip <= lastResortTimeout
 }
 

@@ -77,6 +77,11 @@ func (s *noticeService) count() (gone, kept int) {
 	return gone, kept
 }
 
+// logins returns how many connections of the user "app" the server has.
+func logins(s *redistest.Server) int {
+	return strings.Count(s.Do("CLIENT", "LIST").(string), " user=app ")
+}
+
 func TestNoConnectionOutsideThePoolsStaysInMemory(t *testing.T) {
 	const poolSize = 6
 	uses := map[string]func(*testing.T, *redistest.Server, *distlock.Locker){
@@ -91,11 +96,12 @@ func TestNoConnectionOutsideThePoolsStaysInMemory(t *testing.T) {
 			require.NoError(t, second(l.Check(background)))
 		},
 		"the last resort": func(t *testing.T, master *redistest.Server, l *distlock.Locker) {
+			h := watch(t, l) // Its early renewals need the last resort within a second, because the pool is full.
 			master.Do("CLIENT", "PAUSE", time.Hour.Milliseconds(), "WRITE")
-			result := inBackground(func() error { return second(l.TryAcquire(background, "other")) })
-			master.Await(func() bool { return strings.Contains(master.Do("INFO", "clients").(string), "blocked_clients:2") })
+			before := logins(master)
+			master.Await(func() bool { return logins(master) > before })
 			master.Do("CLIENT", "UNPAUSE")
-			require.NoError(t, <-result)
+			require.NoError(t, h.Release(background))
 		},
 	}
 	onKinds(t, []string{"plain", "plain+nested", "plain+async", "Cluster", "Cluster+pointer"}, func(t *testing.T, d *deployment) {
@@ -106,7 +112,7 @@ func TestNoConnectionOutsideThePoolsStaysInMemory(t *testing.T) {
 		})[0]
 		for name, use := range uses {
 			var commands sync.WaitGroup
-			for range poolSize { // With so many idle connections and NoPipelining, the first probe is the last resort.
+			for range poolSize { // fills the pool
 				commands.Go(func() { client.Do(background, "BLPOP", "nothing", 0.5) })
 			}
 			commands.Wait()

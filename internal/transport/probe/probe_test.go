@@ -44,13 +44,10 @@ func TestHowManyProbesLeave(t *testing.T) {
 		"the program needs the rest of its pool":    {probe.Facts{Idle: 5, Free: 5}, nil, 5, probe.RestOfShare},
 		"the program's commands fill the pool":      {probe.Facts{Silence: 6 * second}, nil, 0, probe.RestOfShare},
 
-		"without pipelines, the program has many idle connections": {probe.Facts{Idle: 3, Free: 9}, noPipelinePool, 1, probe.ProgramsPool},
-		"without pipelines, it has few":                            {probe.Facts{Idle: 2, Free: 9}, noPipelinePool, 3, probe.EachConnection},
-		"without pipelines, it needs those few":                    {probe.Facts{Idle: 2, Free: 2}, noPipelinePool, 1, probe.ProgramsPool},
-		"without pipelines, dead connections fill the share":       {probe.Facts{}, noPipelinePool, 1, probe.EachConnection},
-		"without pipelines, a server hangs for longer":             {probe.Facts{IsRepeat: true}, noPipelinePool, 0, probe.RestOfShare},
-		"without pipelines, the client allows no last resort": {
-			probe.Facts{Idle: 7}, func(f *probe.Facts) { noPipelinePool(f); fixedTimeout(f) }, 8, probe.EachConnection,
+		"without pipelines, dead connections fill the share": {probe.Facts{Idle: 7}, noPipelinePool, 8, probe.EachConnection},
+		"without pipelines, only early renewals wait":        {probe.Facts{OnlyEarly: true, Idle: 7, Free: 3}, noPipelinePool, 3, probe.RestOfShare},
+		"without pipelines, a server hangs for longer": {
+			probe.Facts{IsRepeat: true, Idle: 7}, noPipelinePool, 0, probe.RestOfShare,
 		},
 
 		"a silence under 5 s has used up the share": {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfShare},
@@ -104,10 +101,19 @@ func TestWhenAPingMakesRoom(t *testing.T) {
 	}
 }
 
-func TestWhenTheLastResortAlsoTriesAnIdleConnection(t *testing.T) {
-	require.True(t, plan(probe.Facts{Idle: 7, Free: 1}, noPipelinePool).TriesIdle, "only one connection may be dead")
-	require.False(t, plan(probe.Facts{Idle: 7, Free: 1, IsRepeat: true}, noPipelinePool).TriesIdle, "that has not helped")
-	require.False(t, plan(probe.Facts{Idle: 7}, noPipelinePool).TriesIdle, "the share is used up")
+func TestWhenPingsStandInForTheProbes(t *testing.T) {
+	for situation, row := range map[string]struct {
+		facts   probe.Facts
+		setting setting
+		want    bool
+	}{
+		"the idle connections are the program's": {probe.Facts{Idle: 7, Free: 3}, noPipelinePool, true},
+		"a pause of writes goes on":              {probe.Facts{IsRepeat: true, Idle: 7, Free: 3}, noPipelinePool, true},
+		"there is only one probe":                {probe.Facts{Free: 3}, noPipelinePool, false},
+		"the probes have a pool of their own":    {probe.Facts{Idle: 7, Free: 20}, nil, false},
+	} {
+		t.Run(situation, func(t *testing.T) { require.Equal(t, row.want, plan(row.facts, row.setting).PingsFirst) })
+	}
 }
 
 func TestTheTimeUntilTheNextRound(t *testing.T) {
