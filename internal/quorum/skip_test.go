@@ -253,8 +253,9 @@ func TestACallTakesOverTheWatchOfACallThatIsCancelled(t *testing.T) {
 		_, l := besideAHiddenOwner(t)
 		var watcher sync.WaitGroup
 		defer watcher.Wait()
+		began := time.Now()
 		cancelled, cancel := context.WithCancel(background)
-		defer time.AfterFunc(750*time.Millisecond, cancel).Stop()
+		defer time.AfterFunc(780*time.Millisecond, cancel).Stop()
 		watcher.Go(func() { _, _ = l.TryDo(cancelled, "k", noWork) })
 		time.Sleep(50 * time.Millisecond)
 		ctx, cancel := context.WithTimeout(background, 1300*time.Millisecond)
@@ -262,6 +263,7 @@ func TestACallTakesOverTheWatchOfACallThatIsCancelled(t *testing.T) {
 		ran, err := l.TryDo(ctx, "k", noWork)
 		require.NoError(t, err)
 		require.False(t, ran)
+		require.Less(t, time.Since(began), 950*time.Millisecond, "the token has shown its owner after 0.8 s")
 	})
 }
 

@@ -117,6 +117,9 @@ func (h *History) recordSplit(nodeTimeout time.Duration) {
 		}
 	}
 	h.splitUntil = h.splitFrom.Add(a.splitWindow(nodeTimeout))
+	if a.ShowsOwner(nodeTimeout) { // so no further attempt can win
+		h.splitUntil = min(h.splitUntil, a.End)
+	}
 	// Only a token from within the window is awaited, or one rival after the other could prolong the call.
 	if a.StaysSince != 0 && a.StaysSince.Before(h.splitUntil) && !a.ShowsOwner(nodeTimeout) {
 		h.proofAt = a.rivalsEnd(nodeTimeout)
