@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/lilith/distlock => ../..
 
 require (
-	github.com/lilith/distlock v0.0.0-20270104184705-5de0a6042614
+	github.com/lilith/distlock v0.0.0-20270104190436-b9c98e1dc74f
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
