@@ -35,8 +35,8 @@ var inStores = []Mutant{
 	{
 		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
 		File: "internal/quorum/election.go",
-		Old:  "case e.tally.pending() == 0, certain && !e.allNodes:",
-		New:  "case e.tally.pending() == 0, certain && false:",
+		Old:  "case e.tally.pending() == 0, isDecided && !awaitsOwner:",
+		New:  "case e.tally.pending() == 0, isDecided && false:",
 		Test: "./internal/quorum TestAHungMinorityIsNotWaitedFor/one_of_three",
 	},
 	{
