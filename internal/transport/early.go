@@ -3,6 +3,8 @@ package transport
 import (
 	"sort"
 	"time"
+
+	"github.com/lilith/distlock/internal/transport/window"
 )
 
 // This file keeps early renewals from doing harm. No lease needs them yet, so they rank last, and take only the room
@@ -15,6 +17,10 @@ const (
 	// earlyFlights is how many flights may carry early renewals at a time. With only one, the renewals for a distant
 	// server would wait for up to a round trip, and miss their interval.
 	earlyFlights = 2
+
+	// earlySpacing is the time between two early renewals at the full rate of a Locker. A flight takes only as many as
+	// that gives in the quickest round trip, or window.Min. More would be a backlog in a slow server, which no call can pass.
+	earlySpacing = time.Second / 400
 
 	// reconnectInterval is how long early renewals wait after a flight has got no connection. It leaves 100 ms of a
 	// second to notice that the server is back.
@@ -57,7 +63,7 @@ func (l *lane) mayLeave(now instant) int {
 	if endsEarly(l.queue) && now < l.earlyLeaveAt() {
 		return beforeEarly(l.queue)
 	}
-	return len(l.queue)
+	return min(len(l.queue), beforeEarly(l.queue)+max(window.Min, int(l.window.Quickest/earlySpacing)))
 }
 
 // inFlightBeforeEarly returns how many requests are in flight, without the early renewals.
