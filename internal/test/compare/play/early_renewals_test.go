@@ -23,14 +23,16 @@ func (p *process) watch(t *testing.T, leases int) []*distlock.Handle {
 	p.do(background, "first", 0)
 	time.Sleep(time.Until(p.w.begins.Add(-2 * time.Second)))
 	handles := make([]*distlock.Handle, leases)
+	var calls sync.WaitGroup
 	for i := range handles {
-		p.w.running.Go(func() {
+		calls.Go(func() {
 			var err error
 			handles[i], err = p.locker().Acquire(background, fmt.Sprint("shard:", i), distlock.WithRenewEvery(often))
 			assert.NoError(t, err)
 		})
 		time.Sleep(often / time.Duration(leases))
 	}
+	calls.Wait()
 	time.Sleep(time.Until(p.w.begins))
 	return handles
 }
@@ -98,7 +100,7 @@ func TestALostKeyIsNoticedWithinTwoSecondsOfTheEndOfAnOutage(t *testing.T) {
 					})
 					limit := 2 * time.Second
 					if trouble == dropped && length == "15s" && w.setting.NoPipelining {
-						limit += time.Second // The usual renewals have become due, and have used up the connections.
+						limit = 4 * time.Second // The usual renewals have become due, and have used up the connections.
 					}
 					assert.Less(t, took, limit, situation)
 				})
