@@ -59,9 +59,9 @@
 //   - Clocks do not jump, and drift by less than [Config].DriftFactor.
 //   - The clocks of a master and its replicas agree, and so do those of a Cluster.
 //
-// Work must stop when its context ends; [WithGrace] gives it time for that. No lease can stop a process
+// Work must stop when its context ends; [Config].Grace gives it time for that. No lease can stop a process
 // that is paused until after its lease and then writes. A database that checks [Handle.FencingToken]
-// rejects that write. If Redis does lose a key, [WithRenewEvery] shortens the time with two owners.
+// rejects that write. If Redis does lose a key, [Config].RenewEvery shortens the time with two owners.
 //
 // Locks are not reentrant, except in Do with [WithReentry]. Waiters are served in FIFO order within
 // a Locker, except in overload and with [Config].NoPipelining. Between processes the order is

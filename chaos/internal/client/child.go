@@ -52,7 +52,7 @@ type lockerSettings struct {
 	TTL, RetryDelay, MaxRetryDelay, NodeTimeout, RestartGuard time.Duration
 	MaxRetries                                                int
 	DriftFactor                                               float64
-	FailoverGuard                                             time.Duration
+	FailoverGuard, Grace, RenewEvery                          time.Duration
 	MinReplicas                                               int
 	NoFencing, NoWakeups, NoPipelining                        bool
 }
@@ -66,6 +66,7 @@ func lockerSettingsOf(c distlock.Config) lockerSettings {
 		NodeTimeout: c.NodeTimeout, RestartGuard: c.RestartGuard, MaxRetries: c.MaxRetries,
 		DriftFactor: c.DriftFactor, NoFencing: c.NoFencing, NoWakeups: c.NoWakeups,
 		MinReplicas: c.MinReplicas, FailoverGuard: c.FailoverGuard, NoPipelining: c.NoPipelining,
+		Grace: c.Grace, RenewEvery: c.RenewEvery,
 	}
 }
 
@@ -75,6 +76,7 @@ func (s lockerSettings) config() distlock.Config {
 		NodeTimeout: s.NodeTimeout, RestartGuard: s.RestartGuard, MaxRetries: s.MaxRetries,
 		DriftFactor: s.DriftFactor, NoFencing: s.NoFencing, NoWakeups: s.NoWakeups,
 		MinReplicas: s.MinReplicas, FailoverGuard: s.FailoverGuard, NoPipelining: s.NoPipelining,
+		Grace: s.Grace, RenewEvery: s.RenewEvery,
 	}
 }
 

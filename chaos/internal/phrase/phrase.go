@@ -91,7 +91,7 @@ func Remedy(kind deployment.Kind, event deployment.Event, v deployment.Values) s
 
 var bothNames = wording.Glossary{
 	wording.RestartGuard: "RestartGuard (--restart-guard)", wording.MinReplicas: "MinReplicas (--min-replicas)",
-	wording.RenewEvery: "WithRenewEvery (run --renew-every)", wording.FailoverGuard: "FailoverGuard (--failover-guard)",
+	wording.RenewEvery: "RenewEvery (run --renew-every)", wording.FailoverGuard: "FailoverGuard (--failover-guard)",
 }
 
 // UseFencing is the remedy for harm that no lease can prevent.
@@ -127,7 +127,7 @@ func WithOneReplica(limitHarm string, hasGuard bool) string {
 }
 
 // AcceptFailovers is the short form of WithOneReplica, for a run that does not know the user's replicas.
-const AcceptFailovers = "; or accept the risk, with fencing tokens and WithRenewEvery"
+const AcceptFailovers = "; or accept the risk, with fencing tokens and RenewEvery"
 
 // Missed names kinds of faults that no operation has met, and says whether they were injected.
 func Missed(rows []history.Row, wasInjected func(history.Row) bool) string {

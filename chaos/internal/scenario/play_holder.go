@@ -80,7 +80,7 @@ func holderCutOff(s *stage) {
 	}
 	checkSignals()
 	s.conclude(report.Passed, fmt.Sprintf("the holder was told to stop %v before the next one started", phrase.Duration(margin)),
-		"if work needs longer to stop, pass WithGrace")
+		"if work needs longer to stop, set Config.Grace")
 }
 
 // signalLead is how long before its end a lease may be over for its holder: see Handle.Done.

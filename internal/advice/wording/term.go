@@ -13,6 +13,7 @@ const (
 	NoFencing     Term = "Config.NoFencing"
 	NodeTimeout   Term = "Config.NodeTimeout"
 	Owner         Term = "Config.Owner"
+	RenewEvery    Term = "Config.RenewEvery"
 	RestartGuard  Term = "Config.RestartGuard"
 	TTL           Term = "Config.TTL"
 )
@@ -22,9 +23,6 @@ const GuardPrefix Term = "Config.KeyPrefix, and remove the added part from your 
 
 // Once is the method of a Locker.
 const Once Term = "Once"
-
-// RenewEvery is the option of a call.
-const RenewEvery Term = "WithRenewEvery"
 
 // The fields of chaos.Options.
 const (

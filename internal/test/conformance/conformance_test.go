@@ -20,6 +20,7 @@ var cases = []struct {
 	{"an expired lease is lost, and another owner gets the lock", expiredLease},
 	{"a lease whose keys are deleted is lost", deletedKeys},
 	{"each call with WithRenewEvery finds a lost key early", earlyRenewalsFindALostKey},
+	{"each call has the grace and the interval of the Config", theConfigProtectsEachCall},
 	{"a waiter gets the lock when it is released", waiterGetsIt},
 	{"waiters of a process get the lock in FIFO order", fifoInAProcess},
 	{"a release notifies another process", notifiesAnotherProcess},

@@ -12,15 +12,25 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// earlyRenewalsFindALostKey has leases whose usual renewal comes only after the test has given up.
 func earlyRenewalsFindALostKey(t *testing.T, f fixture) {
-	l := f.locker(t, distlock.Config{TTL: time.Hour})
-	often := distlock.WithRenewEvery(20 * time.Millisecond)
+	eachCallFindsALostKey(t, f, distlock.Config{}, distlock.WithRenewEvery(20*time.Millisecond))
+}
+
+func theConfigProtectsEachCall(t *testing.T, f fixture) {
+	cfg := distlock.Config{Grace: 20 * time.Minute, RenewEvery: 20 * time.Millisecond}
+	eachCallFindsALostKey(t, f, cfg, distlock.WithAutoExtend())
+}
+
+// eachCallFindsALostKey has leases whose usual renewal comes only after the test has given up. Each call gets often.
+func eachCallFindsALostKey(t *testing.T, f fixture, cfg distlock.Config, often distlock.Option) {
+	cfg.TTL = time.Hour
+	l := f.locker(t, cfg)
 	ctx, cancel := context.WithTimeout(background, time.Minute)
 	defer cancel()
 	errStopped := errors.New("the work has stopped")
 	losesItsKey := func(ctx context.Context) error {
 		h := distlock.FromContext(ctx)
+		require.WithinDuration(t, time.Now().Add(cfg.TTL-cfg.Grace), h.ValidUntil(), 5*time.Minute, h.Key())
 		require.Eventually(t, func() bool { return h.Info().Extensions > 1 }, 30*time.Second, time.Millisecond)
 		for ctx.Err() == nil { // A renewal may put the key back on a node before the others have lost it.
 			for _, n := range f.nodes {
