@@ -54,7 +54,8 @@ type Options struct {
 	// Config is the configuration of the clients' Lockers. Run sets TTL, KeyPrefix, RestartGuard
 	// and Trace, and shortens RetryDelay and MaxRetryDelay if they are 0. On nodes that the run starts,
 	// MinReplicas is for the scenario failover alone, and at most 8. FailoverGuard is only for that scenario,
-	// and for the check of existing servers, which a run never fails over.
+	// and for the check of existing servers, which a run never fails over. Grace and RenewEvery are ignored,
+	// because the clients choose both for each lease, to suit the run's TTL.
 	Config distlock.Config
 
 	// Processes starts redis-server processes, and runs each client in a process of its own. The
@@ -277,6 +278,7 @@ func (o *Options) kinds() []Kind {
 func (o *Options) lockerConfig() (distlock.Config, error) {
 	c := o.Config
 	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), nil
+	c.Grace, c.RenewEvery = 0, 0
 	if _, err := c.Validate(); err != nil {
 		return c, err
 	}

@@ -34,7 +34,7 @@ func TestARunOnEmbeddedNodesReportsItsOperationsAndNoViolations(t *testing.T) {
 	var last chaos.Progress
 	report, err := chaos.Run(t.Context(), chaos.Options{
 		Seed: 3, Duration: 6 * time.Second, Nodes: 3, Clients: 2, NoScenarios: true,
-		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2},
+		TTL: busyTTL, Config: distlock.Config{NodeTimeout: busyTTL / 2, Grace: 10 * time.Second}, // a grace for a TTL of 30 s
 		Observe: func(p chaos.Progress) {
 			if len(phases) == 0 || phases[len(phases)-1] != p.Phase {
 				phases = append(phases, p.Phase)

@@ -139,6 +139,16 @@ func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
 	require.LessOrEqual(t, len(differing), seeds/2, "these seeds gave two histories: %v", differing)
 }
 
+func TestAGraceInTheLibrarysConfigIsNoViolation(t *testing.T) {
+	for seed := range uint64(2) {
+		c := sim.Draw(seed, false)
+		c.Library.Grace = c.Library.TTL / 2
+		r, err := sim.Run(t, c)
+		require.NoError(t, err)
+		require.Empty(t, r.Verdict.Violations)
+	}
+}
+
 func historyOf(t *testing.T, seed uint64) string {
 	r, err := sim.Run(t, sim.Draw(seed, false))
 	require.NoError(t, err)
