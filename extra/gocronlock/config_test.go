@@ -47,6 +47,34 @@ func TestARunThatRenewsOftenReportsItsLossSoon(t *testing.T) {
 	})
 }
 
+func TestTheZeroConfigKeepsTheIntervalAndTheGraceOfTheLocker(t *testing.T) {
+	for name, start := range map[string]func(*testing.T, *distlock.Locker) (end func()){
+		"a run": func(t *testing.T, l *distlock.Locker) func() {
+			run := lock(t, gocronlock.New(l, time.Hour))
+			return func() { _ = run.Unlock(background) }
+		},
+		"an elector": func(_ *testing.T, l *distlock.Locker) func() {
+			e := gocronlock.NewElector(l, "job")
+			return func() { _ = e.Close() }
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			lost := make(chan distlock.Event, 1)
+			l, err := server.Locker(distlock.Config{
+				Grace: 5 * time.Second, RenewEvery: time.Second, Trace: &distlock.Trace{Lost: func(e distlock.Event) { lost <- e }},
+			})
+			require.NoError(t, err)
+			defer start(t, l)()
+			synctest.Wait()
+			server.Delete("job")
+			deleted := time.Now()
+			require.Equal(t, 5*time.Second, (<-lost).Grace, name)
+			require.Equal(t, time.Second, time.Since(deleted), name)
+		})
+	}
+}
+
 func TestAnIntervalWithoutAUnitPanics(t *testing.T) {
 	l, plain := lockerOn(t, new(memory.Server).Store()), gocronlock.Config{RenewEvery: 250}
 	require.Panics(t, func() { plain.New(l, time.Hour) })

@@ -11,7 +11,8 @@
 // Give each job a name, because it is the key of the lock. gocron's default is the name of the function, like
 // "main.main.func1", which may refer to a different job after the program changes.
 //
-// With [NewElector], one instance runs all jobs until that instance stops. A [Config] has options for both.
+// With [NewElector], one instance runs all jobs until that instance stops. A [Config] has options for both. The
+// Locker's own Grace and RenewEvery apply too.
 //
 // # The period
 //
@@ -56,7 +57,7 @@
 //   - Jobs that are due between two leaders are skipped. The gap is a few round trips after
 //     [Elector.Close], and up to Config.TTL after a crash, even if the instance restarts at once.
 //     During an outage of Redis, the leader runs jobs until its lease ends, which takes at least
-//     about two thirds of Config.TTL.
+//     about two thirds of Config.TTL, after Config.Grace is subtracted.
 //   - A job can run twice if the leader runs it and stops while the same run is still pending on
 //     the next leader. A run can be pending because that instance's clock is behind, or because the
 //     job waits for its turn or for the instance's first election.
