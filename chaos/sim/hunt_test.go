@@ -140,7 +140,7 @@ func TestTheSameSeedGivesTheSameHistory(t *testing.T) {
 }
 
 func TestAGraceInTheLibrarysConfigIsNoViolation(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range uint64(12) {
 		c := sim.Draw(seed, false)
 		c.Library.Grace = c.Library.TTL / 2
 		r, err := sim.Run(t, c)
