@@ -16,6 +16,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/cmd/distlock/internal/probes"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
@@ -40,6 +41,8 @@ type job struct {
 	heldCodeSet  bool // --held-code was given, so the command's exit code must differ from it
 	quiet        bool
 	verbose      bool
+	listen       string // "" without --listen
+	probes       *probes.Handler
 
 	guardPrefixSet bool // --guard-prefix was given
 
@@ -61,6 +64,11 @@ func (j *job) run(ctx context.Context) error {
 	defer flush() // may block, so it runs when the lock is released and signals work again
 	signals, stop := supervise.CatchSignals()
 	defer stop() // no signal may end distlock before the release
+	stopProbes, err := j.serveProbes()
+	if err != nil {
+		return err
+	}
+	defer stopProbes()
 	j.Config.Trace = j.trace()
 	j.FollowFiles(j.say)
 	conn, err := j.Open()
@@ -191,6 +199,7 @@ func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended err
 		Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say, NoFencing: j.Config.NoFencing,
 		LongerTTL: j.longerTTLNote(),
 	}
+	defer j.probes.NoteStart(handle)()
 	j.lossReported, ended = s.Run(j.command, handle)
 	return j.replaceHeldCode(ended)
 }

@@ -30,7 +30,7 @@ func newRun(command []string) *cli.Command {
 		Usage:       "run a command while holding a lock",
 		UsageText:   runUsage,
 		Description: runDescription,
-		Flags:       slices.Concat(connect.Flags(), connect.GuardFlags(guardUsage), runFlags()),
+		Flags:       slices.Concat(connect.Flags(), connect.GuardFlags(guardUsage), runFlags(), probeFlags()),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			j, err := jobOf(cmd, command)
 			if err != nil {
@@ -138,6 +138,9 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		guardPrefixSet: cmd.IsSet("guard-prefix"),
 	}
 	if err := j.checkFlags(cmd); err != nil {
+		return nil, err
+	}
+	if err := j.parseProbes(cmd); err != nil {
 		return nil, err
 	}
 	if len(command) == 0 {

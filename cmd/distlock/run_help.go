@@ -35,6 +35,13 @@ Outages:
   and this run learns of it only at its next renewal. --renew-every shortens
   that overlap, but does not prevent it.
 
+Probes:
+  With --listen, a run that waits is alive, and it is ready once Redis has
+  answered. An outage of Redis fails neither probe. /livez fails if the command
+  outlives its lost lease by --grace, or if --liveness-url does not answer with
+  a status from 200 to 399. In /metrics, distlock_lock_count is 1 while the
+  command has the lock, and otherwise 0. The port needs no login.
+
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
   the lock is held until they have ended. Most other signals go only to the
@@ -42,9 +49,10 @@ Signals:
   A second SIGINT, SIGTERM or SIGQUIT forces the end, and so do --timeout and a
   lost lease: the processes get SIGTERM, and SIGKILL after --grace. If one of
   those three signals is repeated within 250ms, the repeat is dropped.
-  Ctrl-C also ends the script that called distlock, as it would with flock. If
-  the command handles it and exits with 0 over 5s later, the script goes on.
-  With a pipe or a redirection, a bash script goes on after any exit with 0.` + supervise.Limits + `
+  Ctrl-C also ends the script that called distlock, as it would with flock.
+  The script goes on only if the command handles Ctrl-C and exits with 0, and
+    - that exit comes more than 5s after Ctrl-C, or
+    - the script is for bash, and the run has a pipe or a redirection.` + supervise.Limits + `
 
 The command gets the environment of distlock, and:
   DISTLOCK_KEY            the key

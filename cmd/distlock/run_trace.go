@@ -20,7 +20,7 @@ func (j *job) trace() *distlock.Trace {
 		}
 		j.say(text)
 	})
-	hooks := []func(distlock.Event){trace.Attempt, j.refuseNested}
+	hooks := []func(distlock.Event){trace.Attempt, j.refuseNested, j.probes.NoteAttempt}
 	inspect := func(ctx context.Context, key string) (distlock.Status, error) { return j.conn.Inspect(ctx, key) }
 	if (j.wait > 0 || j.once > 0) && j.explains() {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)

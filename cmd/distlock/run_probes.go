@@ -1,0 +1,67 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/url"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/cmd/distlock/internal/input"
+	"github.com/lilith/distlock/cmd/distlock/internal/probes"
+)
+
+func probeFlags() []cli.Flag {
+	const group = "Probes, as for Kubernetes"
+	return []cli.Flag{
+		&cli.StringFlag{
+			Category: group, Name: "listen",
+			Usage: "answer /readyz, /livez and /metrics at `ADDRESS`, such as :8081, also while waiting for the lock",
+		},
+		&cli.StringFlag{
+			Category: group, Name: "liveness-url",
+			Usage: "while the command has the lock, let /livez ask the command's own probe at `URL`",
+		},
+	}
+}
+
+// parseProbes reads the flags of probeFlags. Its errors do not repeat the URL, which may have a secret.
+func (j *job) parseProbes(cmd *cli.Command) error {
+	j.listen = input.Bare(cmd.String("listen"))
+	j.probes = &probes.Handler{Key: j.Key, Grace: j.grace}
+	_, port, _ := net.SplitHostPort(j.listen)
+	if cmd.IsSet("listen") && port == "" {
+		return exit.Usagef("--listen is %q: give a port after a colon, as in :8081", j.listen)
+	}
+	if !cmd.IsSet("liveness-url") {
+		return nil
+	}
+	target, err := url.Parse(input.Bare(cmd.String("liveness-url")))
+	switch {
+	case j.listen == "":
+		return exit.Usagef("--liveness-url needs --listen, at which Kubernetes asks distlock")
+	case err != nil || target.Scheme != "http" || target.Hostname() == "":
+		return exit.Usagef("--liveness-url must begin with http:// and a host, as in http://localhost:8080/healthz")
+	case cmp.Or(target.Port(), "80") == port: // /livez could ask itself without end
+		return exit.Usagef("--listen and --liveness-url have the same port: give --listen one that the command does not use")
+	}
+	j.probes.LivenessURL = target
+	return nil
+}
+
+// serveProbes answers at --listen, if that is given, until stop is called.
+func (j *job) serveProbes() (stop func(), err error) {
+	if j.listen == "" {
+		return func() {}, nil
+	}
+	listener, err := net.Listen("tcp", j.listen)
+	if failed, is := errors.AsType[*net.OpError](err); is {
+		err = failed.Err // without the address, which the message has already
+	}
+	if err != nil {
+		return nil, exit.Usagef("--listen is %q: %v; choose a free port of this machine", j.listen, err)
+	}
+	return j.probes.Serve(listener), nil
+}
