@@ -17,8 +17,7 @@ func (s *service) everyNight(ctx context.Context) {
 			err := s.report(ctx)
 			written = err == nil
 			return err
-		}, distlock.WithGrace(s.grace),
-			distlock.WithWait(10*time.Second), // give up soon, so that the loop computes the date again
+		}, distlock.WithWait(10*time.Second), // give up soon, so that the loop computes the date again
 			distlock.WithMaxHold(6*time.Hour)) // in case the job hangs
 		switch {
 		case written && err == nil:
@@ -39,11 +38,11 @@ func (s *service) everyNight(ctx context.Context) {
 // campaign dispatches whenever this process is the leader, until ctx ends.
 func (s *service) campaign(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := s.locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
+		err := s.locker.Lead(ctx, "dispatcher", s.probes.watch(func(ctx context.Context) error {
 			s.log.Info("leading", "fencing_token", distlock.FromContext(ctx).FencingToken())
 			defer func() { s.log.Info("stepped down", "cause", context.Cause(ctx)) }()
 			return s.dispatch(ctx)
-		}, distlock.WithGrace(s.grace))
+		}))
 		if err != nil && ctx.Err() == nil {
 			s.log.Error("leader failed", "error", err)
 		}

@@ -3,12 +3,14 @@
 //	go run ./examples/service -redis 127.0.0.1:6379 -replicas 0 -listen 127.0.0.1:8080
 //
 // Each order is shipped by one request at a time, one machine writes the nightly report, and one leads. After
-// SIGTERM or Ctrl-C the service finishes its requests, and leaves no lock behind.
+// SIGTERM or Ctrl-C the service finishes its requests, and leaves no lock behind. For Kubernetes, it answers
+// /readyz, /livez and /metrics, and takes its name from POD_NAME: docs/kubernetes.md has the manifest.
 //
 // The passwords are in the environment: REDIS_PASSWORD, with REDIS_USERNAME for an ACL user, and SENTINEL_PASSWORD.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -39,6 +41,8 @@ var (
 	guard    = flag.Duration("failover-guard", 0, "for how long a new master grants no lock; at least -ttl")
 	prefix   = flag.String("prefix", "myapp:", "the `start` of all keys; on a Cluster, -failover-guard needs one such as {myapp}:")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
+
+	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms with one replica; 0 for the usual interval")
 )
 
 // A service has what the handler and the jobs share.
@@ -46,7 +50,7 @@ type service struct {
 	work
 	locker *distlock.Locker
 	log    *slog.Logger
-	grace  time.Duration // for work to stop, if this machine is cut off from Redis
+	probes *probes
 }
 
 // work is what runs under the locks. Each function must stop when its context ends.
@@ -98,11 +102,17 @@ func run(ctx context.Context, w work) (err error) {
 	if *master != "" {
 		lockLog = lockLog.With("master", *master) // go-redis does not tell the library this name
 	}
-	locker, err := single.New(client, distlock.Config{
-		KeyPrefix: *prefix, Owner: fmt.Sprintf("%s/%d", host, os.Getpid()), TTL: *ttl,
-		MinReplicas: *replicas, FailoverGuard: *guard,
-		Trace: sloglock.New(lockLog), // lost leases and outages
-	})
+	cfg := distlock.Config{
+		KeyPrefix:     *prefix,
+		Owner:         cmp.Or(os.Getenv("POD_NAME"), fmt.Sprintf("%s/%d", host, os.Getpid())),
+		TTL:           *ttl,
+		Grace:         *ttl / 3, // for work to stop, if this machine is cut off from Redis
+		RenewEvery:    *renewEvery,
+		MinReplicas:   *replicas,
+		FailoverGuard: *guard,
+		Trace:         sloglock.New(lockLog), // lost leases and outages
+	}
+	locker, err := single.New(client, cfg)
 	if err != nil {
 		return err
 	}
@@ -112,7 +122,7 @@ func run(ctx context.Context, w work) (err error) {
 		return err
 	}
 
-	s := &service{work: w, locker: locker, log: slog.Default(), grace: *ttl / 3}
+	s := &service{work: w, locker: locker, log: slog.Default(), probes: &probes{locker: locker, grace: cfg.Grace}}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.check(ctx); return nil })
 	group.Go(func() error { s.everyNight(ctx); return nil })

@@ -17,6 +17,7 @@ const requestTimeout = 10 * time.Second
 func (s *service) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /orders/{id}/ship", s.shipOrder)
+	s.probes.register(mux)
 	return mux
 }
 
@@ -30,7 +31,7 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	ran, err := s.locker.TryDo(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
 		return s.ship(ctx, order)
-	}, distlock.WithGrace(s.grace), distlock.WithWait(2*time.Second))
+	}, distlock.WithWait(2*time.Second)) // also outlasts a short stall or a quick restart of Redis
 	switch {
 	case ran && err == nil:
 		w.WriteHeader(http.StatusNoContent)

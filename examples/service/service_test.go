@@ -21,12 +21,14 @@ import (
 
 // The tests in this file run on virtual time, where a night takes no time. A memory.Server stands for Redis.
 
+const grace = 10 * time.Second
+
 // newService returns one machine's service, without any work.
 func newService(t *testing.T, server *memory.Server, cfg distlock.Config) *service {
 	t.Helper()
 	locker, err := server.Locker(cfg)
 	require.NoError(t, err)
-	return &service{locker: locker, log: slog.New(slog.DiscardHandler), grace: 10 * time.Second}
+	return &service{locker: locker, log: slog.New(slog.DiscardHandler), probes: &probes{locker: locker, grace: cfg.Grace}}
 }
 
 // onThreeMachines runs job for the given time in three services.
@@ -107,7 +109,7 @@ func TestACallerThatHangsUpCutsNoWorkShort(t *testing.T) {
 
 func TestAllWorkHasTimeToStopBeforeItsKeyExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newService(t, new(memory.Server), distlock.Config{})
+		s := newService(t, new(memory.Server), distlock.Config{Grace: grace})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		var leases []time.Duration
@@ -122,7 +124,7 @@ func TestAllWorkHasTimeToStopBeforeItsKeyExpires(t *testing.T) {
 		defer cancel()
 		s.campaign(ctx)
 		require.Len(t, leases, 3)
-		require.Less(t, slices.Max(leases), 30*time.Second-s.grace)
+		require.Less(t, slices.Max(leases), 30*time.Second-grace)
 	})
 }
 

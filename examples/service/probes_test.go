@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/memory"
+)
+
+func (s *service) get(path string) *httptest.ResponseRecorder {
+	answer := httptest.NewRecorder()
+	s.routes().ServeHTTP(answer, httptest.NewRequest(http.MethodGet, path, nil))
+	return answer
+}
+
+// candidate returns a service that campaigns until the test ends. Its work needs timeToStop after its context has ended.
+func candidate(t *testing.T, server *memory.Server, timeToStop time.Duration) *service {
+	s := newService(t, server, distlock.Config{Grace: grace, RenewEvery: time.Second})
+	s.dispatch = func(ctx context.Context) error {
+		<-ctx.Done()
+		return sleep(t.Context(), timeToStop)
+	}
+	go s.campaign(t.Context())
+	synctest.Wait()
+	return s
+}
+
+const (
+	leads   = "distlock_lock_count{distlock_lock_key=\"dispatcher\"} 1\n"
+	follows = "distlock_lock_count{distlock_lock_key=\"dispatcher\"} 0\n"
+)
+
+func TestAnOutageFailsNoProbeOfALeaderOrAStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		leader, standby := candidate(t, &server, grace-time.Second), candidate(t, &server, 0)
+		require.Equal(t, leads, leader.get("/metrics").Body.String())
+		require.Equal(t, follows, standby.get("/metrics").Body.String())
+		for range 120 {
+			for _, s := range []*service{leader, standby} {
+				require.Equal(t, http.StatusOK, s.get("/readyz").Code)
+				require.Equal(t, http.StatusOK, s.get("/livez").Code)
+			}
+			server.SetDown(true)
+			time.Sleep(500 * time.Millisecond)
+		}
+		require.Equal(t, follows, leader.get("/metrics").Body.String())
+	})
+}
+
+func TestANewProcessIsAliveButNotReadyUntilRedisAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		server.SetDown(true)
+		s := candidate(t, &server, 0)
+		require.Equal(t, http.StatusOK, s.get("/livez").Code)
+		require.Equal(t, http.StatusServiceUnavailable, s.get("/readyz").Code)
+		server.SetDown(false)
+		require.Equal(t, http.StatusOK, s.get("/readyz").Code)
+	})
+}
+
+func TestALeaderIsNotAliveWhileItsWorkOutlastsTheGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		s := candidate(t, &server, time.Minute)
+		server.Delete("dispatcher")
+		time.Sleep(grace) // The renewal has noticed after a second.
+		require.Equal(t, follows, s.get("/metrics").Body.String())
+		require.Equal(t, http.StatusOK, s.get("/livez").Code)
+		time.Sleep(2 * time.Second)
+		require.Equal(t, http.StatusServiceUnavailable, s.get("/livez").Code)
+		time.Sleep(time.Minute) // The work has returned, and the process leads again.
+		require.Equal(t, http.StatusOK, s.get("/livez").Code)
+		require.Equal(t, leads, s.get("/metrics").Body.String())
+	})
+}
