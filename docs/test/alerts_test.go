@@ -18,10 +18,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	otelprom "go.opentelemetry.io/otel/exporters/prometheus"
+	"go.opentelemetry.io/otel/sdk/metric"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/extra/otellock"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -62,10 +67,48 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 					time.AfterFunc(c.at, func() { c.event(m) })
 					series = m.record(interval)
 				})
-				requireAlert(t, series, interval, c.fires)
+				requireAlert(t, manual("alerts.yml"), series, interval, c.fires)
 			})
 		}
 	}
+}
+
+func TestTheAlertOfKubernetesFiresOnlyIfNobodyLeadsForLong(t *testing.T) {
+	all := blocks(t, manual("kubernetes.md"))
+	rules := filepath.Join(t.TempDir(), "rules.yml")
+	require.NoError(t, os.WriteFile(rules, []byte("groups:\n- name: leaders\n  rules:\n  "+
+		strings.ReplaceAll(all[len(all)-1].text, "\n", "\n  ")), 0o600))
+	const series = `distlock_lock_count{distlock_lock_key="dispatcher"}`
+	hooks, mux := keyedHooks(t)
+	locker, err := memory.New(distlock.Config{KeyPrefix: "myapp:", Trace: hooks})
+	require.NoError(t, err)
+	require.NoError(t, locker.Lead(t.Context(), "dispatcher", func(context.Context) error {
+		require.Contains(t, scrape(mux), series+" 1\n", "otellock has the same gauge")
+		return nil
+	}))
+	for name, c := range map[string]struct{ first, second, fires string }{ // a sample every 15 s
+		"a hand-over":            {"1x20 0x90", "0x20 1x90", ""},
+		"a crash and a guard":    {"1x20 stale", "0x24 1x90", ""},
+		"only standbys":          {"1x20 0x90", "0x40 1x70", "NoLeader"},
+		"no pod that is scraped": {"1x20 stale", "0x20 stale _x20 1x70", "NoLeader"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			of := func(pod string) string { return strings.Replace(series, "}", `,pod="`+pod+`"}`, 1) }
+			requireAlert(t, rules, map[string][]string{of("a"): {c.first}, of("b"): {c.second}}, 15*time.Second, c.fires)
+		})
+	}
+}
+
+// keyedHooks is exportingHooks with a name for each key.
+func keyedHooks(t *testing.T) (*distlock.Trace, *http.ServeMux) {
+	registry, mux := prometheus.NewRegistry(), http.NewServeMux()
+	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	exporter, err := otelprom.New(otelprom.WithRegisterer(registry), otelprom.WithoutScopeInfo())
+	require.NoError(t, err)
+	hooks, err := otellock.New(otellock.WithMeterProvider(metric.NewMeterProvider(metric.WithReader(exporter))),
+		otellock.WithKeyName(func(key string) string { return key }))
+	require.NoError(t, err)
+	return hooks, mux
 }
 
 const monitoredFor = 25 * time.Minute
@@ -152,8 +195,8 @@ func (m *monitored) record(interval time.Duration) map[string][]string {
 }
 
 // requireAlert requires that only the named alert has ever fired, or none if name is "", and that it has ended.
-func requireAlert(t *testing.T, series map[string][]string, interval time.Duration, name string) {
-	rules, err := filepath.Abs(manual("alerts.yml"))
+func requireAlert(t *testing.T, rules string, series map[string][]string, interval time.Duration, name string) {
+	rules, err := filepath.Abs(rules)
 	require.NoError(t, err)
 	var inputs []string
 	for labels, values := range series {

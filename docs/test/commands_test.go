@@ -64,10 +64,11 @@ func localize(t *testing.T, local *strings.Replacer, example string) string {
 }
 
 func TestNoExampleForSeveralMachinesLocksOnLocalhost(t *testing.T) {
+	const ownProbe = "--liveness-url=http://localhost" // names no Redis
 	for _, page := range pages(t) {
 		for _, b := range blocks(t, page) {
 			if slices.Contains([]string{"crontab", "ini", "dockerfile", "yaml"}, b.language) {
-				require.NotRegexp(t, `localhost|127\.0\.0\.1`, b.text, page)
+				require.NotRegexp(t, `localhost|127\.0\.0\.1`, strings.ReplaceAll(b.text, ownProbe, ""), page)
 			}
 		}
 	}

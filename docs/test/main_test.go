@@ -5,7 +5,8 @@
 //   - A shell block, marked sh, runs on servers of the test: see commands_test.go.
 //   - Each recipe of production.md runs on servers with its own settings: see recipes_test.go.
 //   - A crontab also runs against servers that are down: see crontab_test.go.
-//   - The command of the Kubernetes manifest runs: see kubernetes_test.go.
+//   - The command of the CronJob runs: see kubernetes_test.go.
+//   - The Deployments of kubernetes.md go through a rolling update and faults: see kubernetes_leader_test.go.
 //   - The SQL blocks run on SQLite: see fencing_test.go.
 //   - Links are followed: see pages_test.go.
 //
