@@ -8,6 +8,8 @@
 // call has failed. That includes a grant after the deadline, which the plain lock can get because
 // go-redis does not apply a context's deadline to its sockets. The release does not affect the result.
 //
+// A further test lets twenty clients overload one server, and counts the calls that each lock serves.
+//
 // The tests use only the public API, and need the tags integration and long:
 //
 //	bash .ci/long busy

@@ -69,9 +69,13 @@ func newLock(side side, s setting, addrs []string) (lock, error) {
 	if err != nil {
 		return nil, err
 	}
+	return lockOf(locker), nil
+}
+
+func lockOf(locker *distlock.Locker) lock {
 	return func(ctx context.Context, key string, work func(context.Context) error) error {
 		return locker.Do(ctx, key, work)
-	}, nil
+	}
 }
 
 func newLocker(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
