@@ -95,7 +95,9 @@ func startPod(t *testing.T, name string, spec podSpec, bin, dir, redisAddr strin
 		deleted: make(chan time.Duration, 2), gone: make(chan struct{}),
 	}
 	p.env = []string{"PATH=" + bin, "TEST_DIR=" + dir, "TEST_POD=" + name, "TEST_ADDR=" + p.addrs[8080]}
-	replaced := []string{"redis.example.com:6379", redisAddr, "localhost:8080", p.addrs[8080], ":8080", p.addrs[8080], ":8081", p.addrs[8081]}
+	replaced := []string{
+		"redis.example.com:6379", redisAddr, "localhost:8080", p.addrs[8080], ":8080", p.addrs[8080], ":8081", p.addrs[8081],
+	}
 	for _, v := range spec.Containers[0].Env {
 		value := map[string]string{"metadata.name": name, "password": podPassword}[v.From.Field.Path+v.From.Secret.Key]
 		require.NotEmpty(t, value, v.Name)

@@ -63,7 +63,8 @@ func startAPIServer(t *testing.T) *apiServer {
 	require.NoError(t, err)
 	der, err := x509.MarshalECPrivateKey(key)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "accounts.key"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), 0o600))
+	encoded := pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "accounts.key"), encoded, 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "tokens"), []byte(s.token+",admin,1,system:masters\n"), 0o600))
 
 	etcd, peer := "http://"+redistest.ClosedAddr(t), "http://"+redistest.ClosedAddr(t)

@@ -42,7 +42,7 @@ var (
 	prefix   = flag.String("prefix", "myapp:", "the `start` of all keys; on a Cluster, -failover-guard needs one such as {myapp}:")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
 
-	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms with one replica; 0 for the usual interval")
+	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms with one replica")
 )
 
 // A service has what the handler and the jobs share.

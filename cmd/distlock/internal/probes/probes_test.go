@@ -101,7 +101,8 @@ func TestACommandThatOutlivesItsLostLeaseIsNotAlive(t *testing.T) {
 	ended := h.NoteStart(lease)
 	require.Equal(t, http.StatusOK, status(get("/livez")))
 	lose()
-	require.Eventually(t, func() bool { return status(get("/livez")) == http.StatusServiceUnavailable }, time.Minute, time.Millisecond)
+	isDead := func() bool { return status(get("/livez")) == http.StatusServiceUnavailable }
+	require.Eventually(t, isDead, time.Minute, time.Millisecond)
 	ended()
 	require.Equal(t, http.StatusOK, status(get("/livez")))
 }
