@@ -1,5 +1,6 @@
-// Package memory keeps locks within one process, for unit tests and for development without Redis.
-// It needs no server, and a program that imports it compiles no Redis client.
+// Package memory keeps locks within one process, for unit tests, for development, and for a program with only
+// one instance. It needs no server, and a program that imports it compiles no Redis client. Its locks exclude
+// no other process, and the records of Once end with the process.
 //
 // Use it like package single:
 //

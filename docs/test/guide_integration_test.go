@@ -26,6 +26,7 @@ func runUntilAShutdown(addr string, server *http.Server, report, dispatch func(c
 	client := redis.NewClient(&redis.Options{Addr: addr}) // the same Redis on each machine
 	locker, err := single.New(client, distlock.Config{
 		KeyPrefix: "myapp:",                     // the lock "report" is the key "myapp:report" in Redis
+		Grace:     5 * time.Second,              // the time that your work needs to stop
 		Trace:     sloglock.New(slog.Default()), // logs lost leases and outages
 	})
 	if err != nil {

@@ -33,7 +33,7 @@ func TestTheWorkStopsWhenItsLockIsDeleted(t *testing.T) {
 		var server memory.Server
 		locker, _ := server.Locker(distlock.Config{TTL: 3 * time.Second})
 		_ = locker.Do(t.Context(), "job", func(ctx context.Context) error {
-			server.Delete("job")
+			server.Delete("job") // with the KeyPrefix, if you set one
 			if err := process(ctx); err == nil {
 				t.Error("the work went on without its lock")
 			}
@@ -154,6 +154,31 @@ func TestALeaderStopsWithinTenSecondsOfLosingItsKeyAndLeadsAgain(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.EqualValues(t, 2, terms.Load())
 	})
+}
+
+func TestTheConfigOfTheGuideOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
+	for start := time.Duration(0); start < 9*time.Second; start += 700 * time.Millisecond { // all over one renewal interval
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			locker, err := server.Locker(distlock.Config{Grace: 5 * time.Second})
+			require.NoError(t, err)
+			require.ErrorIs(t, locker.Do(t.Context(), "job", func(ctx context.Context) error {
+				time.Sleep(start)
+				server.SetDown(true)
+				time.Sleep(16 * time.Second)
+				server.SetDown(false)
+				time.Sleep(time.Minute)
+				require.NoError(t, ctx.Err())
+
+				server.SetDown(true)
+				<-ctx.Done()
+				server.SetDown(false)
+				status, err := locker.Inspect(t.Context(), "job")
+				require.InDelta(t, 5.3, status.Remaining.Seconds(), 0.05)
+				return err
+			}), distlock.ErrLost)
+		})
+	}
 }
 
 func TestTheGuideHasARowForEachFieldAndEachOption(t *testing.T) {

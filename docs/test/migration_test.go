@@ -7,10 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/examples/mutex"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -151,6 +153,29 @@ func TestTheDifferencesAreAsThePageSays(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.GreaterOrEqual(t, time.Since(start), 10*time.Second)
 	})
+}
+
+func TestBesideAnOldProcessTryDoSkipsAJobThatOnceRepeats(t *testing.T) {
+	servers, _ := redistest.Minis(t, 1)
+	locker, old, err := newSingle(servers[0].Addr(), "")
+	require.NoError(t, err)
+	defer old.Close()
+	defer locker.Close()
+	ctx := t.Context()
+	setNX := func() error { return old.Do(ctx, "SET", "myapp:job", "value", "NX", "PX", 30_000).Err() }
+
+	require.NoError(t, setNX())
+	ran, err := locker.TryDo(ctx, "job", work)
+	require.NoError(t, err)
+	require.False(t, ran)
+
+	time.AfterFunc(100*time.Millisecond, func() { servers[0].Del("myapp:job") }) // the old process has done the job
+	ran, err = locker.Once(ctx, "job", time.Hour, func(context.Context) error {
+		require.ErrorIs(t, setNX(), redis.Nil)
+		return nil
+	})
+	require.NoError(t, err)
+	require.True(t, ran)
 }
 
 func lockAndUnlock(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -55,6 +58,64 @@ func TestBackgroundWorkGivesWayAfterItsStep(t *testing.T) {
 	})
 }
 
+func afterAChange(ctx context.Context, locker *distlock.Locker, rebuild func(context.Context) error) error {
+	pending, err := locker.TryAcquire(ctx, "site:pending", distlock.WithAutoExtend())
+	if errors.Is(err, distlock.ErrHeld) {
+		return nil // the pending run will see this change
+	} else if err != nil {
+		return err
+	}
+	defer pending.Release(ctx)
+	return locker.Do(ctx, "site", func(ctx context.Context) error {
+		return errors.Join(pending.Release(ctx), rebuild(ctx))
+	}, distlock.WithWait(time.Hour))
+}
+
+func TestTheLastChangeOfABurstIsBuiltWithFewRuns(t *testing.T) {
+	for changes := range int32(30) {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			var version, built, runs atomic.Int32
+			var callers sync.WaitGroup
+			for range changes {
+				version.Add(1)
+				locker := lockerOn(t, &server)
+				callers.Go(func() {
+					assert.NoError(t, afterAChange(t.Context(), locker, func(ctx context.Context) error {
+						runs.Add(1)
+						defer built.Store(version.Load())
+						return process(ctx)
+					}))
+				})
+				time.Sleep(500 * time.Millisecond)
+			}
+			callers.Wait()
+			require.Equal(t, changes, built.Load())
+			require.LessOrEqual(t, runs.Load(), 2+changes/10, "a run takes as long as ten changes")
+		})
+	}
+}
+
+func TestWithoutRedisARestartRepeatsAJobAndFencingTokensGoOnRising(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var fences []int64
+		for range 2 {
+			locker, err := memory.New(distlock.Config{})
+			require.NoError(t, err)
+			for _, want := range []bool{true, false} {
+				ran, err := locker.Once(t.Context(), "report", time.Hour, func(ctx context.Context) error {
+					fences = append(fences, distlock.FromContext(ctx).FencingToken())
+					return process(ctx)
+				})
+				require.NoError(t, err)
+				require.Equal(t, want, ran)
+			}
+			require.NoError(t, locker.Close())
+		}
+		require.Less(t, fences[0], fences[1])
+	})
+}
+
 // enqueue fails with ErrHeld if the job is queued or running already.
 func enqueue(ctx context.Context, locker *distlock.Locker, id string, push func(context.Context, distlock.Info) error) error {
 	handle, err := locker.TryAcquire(ctx, "job:"+id, distlock.WithTTL(time.Hour)) // longer than a job waits in the queue
@@ -69,6 +130,7 @@ func enqueue(ctx context.Context, locker *distlock.Locker, id string, push func(
 	return err
 }
 
+// freeJobs releases the locks of the jobs for which isGone is true. Such a job must be neither queued nor running.
 func freeJobs(ctx context.Context, locker *distlock.Locker, isGone func(distlock.Entry) bool) error {
 	entries, err := locker.List(ctx, "job:")
 	if err != nil {

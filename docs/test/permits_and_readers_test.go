@@ -134,6 +134,7 @@ func TestReadersOfTheCatalogAdmitOnlyEachOther(t *testing.T) {
 	require.Equal(t, 2, readers)
 }
 
+// rebuildThenSearch reads what it has written before another writer can change it. Every writer must take the gate.
 func rebuildThenSearch(ctx context.Context, locker *distlock.Locker, rebuild, search func(context.Context) error) error {
 	wait := distlock.WithWait(time.Minute)
 	var reader *distlock.Handle

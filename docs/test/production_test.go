@@ -1,19 +1,13 @@
 package docs_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -54,35 +48,12 @@ func newWithOneReplica(
 		SentinelPassword: sentinelPassword,
 		ReadTimeout:      time.Second, // keep it short: a hung Sentinel can stop locks for four such timeouts
 	})
-	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:"})
-	return locker, client, err
-}
-
-func exportWithOneReplica(ctx context.Context, locker *distlock.Locker, export func(context.Context, int64) error) error {
-	return locker.Do(ctx, "export", func(ctx context.Context) error {
-		fence := distlock.FromContext(ctx).FencingToken()
-		return export(ctx, fence) // it checks fence in each write, and stops when ctx ends
-	}, distlock.WithRenewEvery(250*time.Millisecond))
-}
-
-func TestAnExportWithOneReplicaStopsSoonAndHasASmallerFenceThanTheNext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		locker, err := server.Locker(distlock.Config{})
-		require.NoError(t, err)
-		began := time.Now()
-		err = exportWithOneReplica(t.Context(), locker, func(ctx context.Context, first int64) error {
-			server.Delete("export")
-			<-ctx.Done()
-			return exportWithOneReplica(t.Context(), locker, func(_ context.Context, second int64) error {
-				require.Less(t, first, second)
-				return errors.ErrUnsupported
-			})
-		})
-		require.ErrorIs(t, err, distlock.ErrLost)
-		require.ErrorIs(t, err, errors.ErrUnsupported, "the second export has not run")
-		require.Less(t, time.Since(began), time.Second)
+	locker, err := single.New(client, distlock.Config{
+		KeyPrefix:  "myapp:",
+		Grace:      5 * time.Second, // the time that your work needs to stop
+		RenewEvery: 250 * time.Millisecond,
 	})
+	return locker, client, err
 }
 
 func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.UniversalClient, error) {

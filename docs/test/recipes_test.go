@@ -242,11 +242,11 @@ func TestTheRecipeForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
 		require.Regexp(t, want, output)
 	}
 	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\n( .*\n)+passed\n$`)
-	require.NoError(t, exportWithOneReplica(t.Context(), locker, func(context.Context, int64) error { return nil }))
+	require.NoError(t, locker.Do(t.Context(), "export", work))
 
 	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+
 		"'redis://s1.example.com:26379?master_name=main' || true")
-	require.Regexp(t, "UNSAFE in a failover.*WithRenewEvery.*--accept failover-loses-locks", strings.Join(strings.Fields(verdict), " "))
+	require.Regexp(t, "UNSAFE in a failover.*RenewEvery.*--accept failover-loses-locks", strings.Join(strings.Fields(verdict), " "))
 
 	for i, id := range []string{"eviction", "replica-eviction"} {
 		s[i].Do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")

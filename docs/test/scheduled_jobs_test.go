@@ -1,7 +1,6 @@
 package docs_test
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,32 +11,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
 )
-
-func reportOnce(ctx context.Context, locker *distlock.Locker, report func(context.Context) error) (bool, error) {
-	ran, err := locker.Once(ctx, "report", 30*time.Minute, func(ctx context.Context) error {
-		return report(ctx) // must stop when this ctx ends
-	}, distlock.WithWait(20*time.Minute)) // without this limit, calls pile up while Redis is down
-	return ran, err
-}
-
-func TestTheReportIsWrittenOnce(t *testing.T) {
-	servers, _ := redistest.Minis(t, 1)
-	locker, client, err := newSingle(servers[0].Addr(), "")
-	require.NoError(t, err)
-	defer client.Close()
-	defer locker.Close()
-	for _, want := range []bool{true, false} {
-		ran, err := reportOnce(t.Context(), locker, func(context.Context) error {
-			require.True(t, servers[0].Exists("myapp:report"))
-			return nil
-		})
-		require.NoError(t, err)
-		require.Equal(t, want, ran)
-	}
-}
 
 func schedulerOf(locker *distlock.Locker, report func()) (gocron.Scheduler, error) {
 	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(gocronlock.New(locker, 30*time.Minute)))

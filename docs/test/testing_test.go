@@ -3,14 +3,12 @@ package docs_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
-	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -34,18 +32,4 @@ func export(ctx context.Context) error {
 	case <-time.After(time.Second):
 		return nil
 	}
-}
-
-func TestTheExportStopsWhenItsLockIsDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		locker, err := server.Locker(distlock.Config{TTL: 300 * time.Millisecond})
-		require.NoError(t, err)
-
-		err = locker.Do(t.Context(), "export", func(ctx context.Context) error {
-			server.Delete("export")
-			return export(ctx)
-		})
-		require.ErrorIs(t, err, distlock.ErrLost)
-	})
 }

@@ -42,17 +42,13 @@ func TestTheChosenTTLOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
 	}
 }
 
-func dispatchAndRenewOften(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	return locker.Lead(ctx, "dispatcher", work, distlock.WithRenewEvery(250*time.Millisecond))
-}
-
 func TestALeaderThatRenewsOftenOutlastsAnOutageButNotItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
-		locker, err := server.Locker(distlock.Config{})
+		locker, err := server.Locker(distlock.Config{RenewEvery: 250 * time.Millisecond})
 		require.NoError(t, err)
 		ctx, resign := context.WithCancel(t.Context())
-		require.ErrorIs(t, dispatchAndRenewOften(ctx, locker, func(ctx context.Context) error {
+		require.ErrorIs(t, locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
 			defer resign()
 			server.SetDown(true)
 			time.Sleep(25 * time.Second)
