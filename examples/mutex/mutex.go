@@ -50,13 +50,13 @@ type Mutex struct {
 	handle atomic.Pointer[distlock.Handle] // nil before Lock and after Unlock
 }
 
-// New returns an unlocked Mutex with redsync's defaults, instead of the Locker's TTL and retries: the lock
-// expires after 8 s, and Lock waits for 5 s, which is about as long as redsync's 32 tries take.
+// New returns an unlocked Mutex with redsync's defaults, instead of the Locker's TTL, grace and retries: the
+// lock expires after 8 s, and Lock waits for 5 s, which is about as long as redsync's 32 tries take.
 //
 // [distlock.WithTTL] and [distlock.WithWait] change these times. With [distlock.WithMaxHold], the lock
 // is renewed in the background. Extend does not restart that limit, so it must cover all of the work.
 func New(locker *distlock.Locker, name string, opts ...distlock.Option) *Mutex {
-	defaults := []distlock.Option{distlock.WithTTL(8 * time.Second), distlock.WithWait(5 * time.Second)}
+	defaults := []distlock.Option{distlock.WithTTL(8 * time.Second), distlock.WithGrace(0), distlock.WithWait(5 * time.Second)}
 	return &Mutex{locker: locker, name: name, opts: slices.Concat(defaults, opts)}
 }
 

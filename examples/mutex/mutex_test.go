@@ -70,6 +70,18 @@ func TestTheLockExpiresEightSecondsAfterItsLastExtension(t *testing.T) {
 	})
 }
 
+func TestTheGraceOfTheLockerDoesNotShortenTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		locker, err := memory.New(distlock.Config{Grace: 5 * time.Second})
+		require.NoError(t, err)
+		m := mutex.New(locker, "job")
+		require.NoError(t, m.Lock())
+		time.Sleep(7 * time.Second)
+		requireResult(t, m.Extend, nil)
+		requireResult(t, m.Unlock, nil)
+	})
+}
+
 func TestAnUnlockedMutexFailsUntilItIsLockedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := twoProcesses(t)
