@@ -75,6 +75,8 @@ type pod struct {
 	deleted chan time.Duration // gets the time between SIGTERM and SIGKILL
 	gone    chan struct{}
 
+	probing sync.Mutex // held while the probes are asked
+
 	mu    sync.Mutex
 	state podState
 }
@@ -167,6 +169,8 @@ func (p *pod) runContainer() (restart bool) {
 
 // probe asks both probes, and reports whether the process is alive.
 func (p *pod) probe() bool {
+	p.probing.Lock() // so that no older answer is counted after this one
+	defer p.probing.Unlock()
 	container := p.spec.Containers[0]
 	ready, _ := p.get(container.Readiness.Get.Port, container.Readiness.Get.Path)
 	alive, _ := p.get(container.Liveness.Get.Port, container.Liveness.Get.Path)

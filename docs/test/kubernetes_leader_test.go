@@ -5,6 +5,7 @@ package docs_test
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,6 +47,8 @@ func TestTheLeadersOfKubernetes(t *testing.T) {
 		"an unhealthy program fails its own probe":  run.playUnhealthyProgram,
 		"a rolling update of the service completes": service.playRollingUpdate,
 		"a rolling update of the program completes": run.playRollingUpdate,
+		"a service on a replica is not ready":       service.playWrongServer,
+		"a run on a replica is not ready":           run.playWrongServer,
 		"an outage fails no probe of the service":   service.playOutage,
 		"an outage fails no probe of distlock run":  run.playOutage,
 	}
@@ -225,6 +228,22 @@ func (r leaderRecipe) playOutage(t *testing.T) {
 	}
 	d.awaitLeader()
 	d.requireNoOverlap()
+}
+
+// playWrongServer gives a new pod the address of a replica, as of a service's endpoint for readers. It could never lead.
+func (r leaderRecipe) playWrongServer(t *testing.T) {
+	d, replica := r.apply(t, time.Hour), redistest.Start(t)
+	replica.Do("CONFIG", "SET", "masterauth", podPassword)
+	host, port, err := net.SplitHostPort(d.redis.Addr())
+	require.NoError(t, err)
+	replica.Do("REPLICAOF", host, port)
+	replica.Configure("requirepass", podPassword)
+	p := startPod(t, "newcomer", d.spec, d.bin, d.dir, replica.Addr())
+	d.await("the pod is alive", p.probe)
+	for range 10 {
+		time.Sleep(probeInterval)
+		require.False(t, p.status().isReady)
+	}
 }
 
 // disturb gives the leader a fault, waits until its process has ended, and requires that no other pod has suffered.

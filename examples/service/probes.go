@@ -14,7 +14,7 @@ import (
 type probes struct {
 	locker   *distlock.Locker
 	grace    time.Duration        // that of the Config
-	hasRedis atomic.Bool          // Redis has answered once
+	hasRedis atomic.Bool          // a trial lock has worked
 	term     atomic.Pointer[term] // nil in a standby
 }
 
@@ -42,8 +42,8 @@ func (p *probes) register(mux *http.ServeMux) {
 		if p.hasRedis.Load() {
 			return
 		}
-		if _, err := p.locker.Inspect(r.Context(), "dispatcher"); err != nil {
-			http.Error(w, "Redis has not answered yet", http.StatusServiceUnavailable)
+		if _, err := p.locker.TryDo(r.Context(), "ready", func(context.Context) error { return nil }); err != nil {
+			http.Error(w, "Redis grants no locks yet", http.StatusServiceUnavailable)
 			return
 		}
 		p.hasRedis.Store(true)
