@@ -254,7 +254,7 @@ One Redis: UNSAFE in a restart
 A master with replicas, or a Cluster: UNSAFE in a failover or a restart
   - a failover loses locks and completion records of Once: set MinReplicas
     (--min-replicas) to the number of replicas; locks then stop while a replica
-    is down; or accept the risk, with fencing tokens and RenewEvery
+    is down; or accept the risk, with fencing tokens and Config.RenewEvery
   - a restart loses locks and completion records of Once: turn on persistence as
     for one Redis, also on the replicas: a restart guard does not replace that
   - or, for locks alone, with 2 replicas: set MinReplicas to 1 and FailoverGuard

@@ -37,10 +37,11 @@ Outages:
 
 Probes:
   With --listen, a run that waits is alive, and it is ready once Redis has
-  answered. An outage of Redis fails neither probe. /livez fails if the command
-  outlives its lost lease by --grace, or if --liveness-url does not answer with
-  a status from 200 to 399. In /metrics, distlock_lock_count is 1 while the
-  command has the lock, and otherwise 0. The port needs no login.
+  accepted a request for the lock. An outage of Redis fails neither probe.
+  /livez fails if the command outlives its lost lease by --grace, or if
+  --liveness-url does not answer with a status from 200 to 399. In /metrics,
+  distlock_lock_count is 1 while the command has the lock, and otherwise 0. The
+  port needs no login.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and

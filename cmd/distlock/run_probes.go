@@ -18,7 +18,7 @@ func probeFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
 			Category: group, Name: "listen",
-			Usage: "answer /readyz, /livez and /metrics at `ADDRESS`, such as :8081, also while waiting for the lock",
+			Usage: "answer /readyz, /livez and /metrics at `ADDRESS`, also while waiting for the lock; give a port, as in :8081",
 		},
 		&cli.StringFlag{
 			Category: group, Name: "liveness-url",

@@ -127,7 +127,7 @@ func WithOneReplica(limitHarm string, hasGuard bool) string {
 }
 
 // AcceptFailovers is the short form of WithOneReplica, for a run that does not know the user's replicas.
-const AcceptFailovers = "; or accept the risk, with fencing tokens and RenewEvery"
+const AcceptFailovers = "; or accept the risk, with fencing tokens and Config.RenewEvery"
 
 // Missed names kinds of faults that no operation has met, and says whether they were injected.
 func Missed(rows []history.Row, wasInjected func(history.Row) bool) string {
