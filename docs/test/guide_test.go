@@ -157,28 +157,10 @@ func TestALeaderStopsWithinTenSecondsOfLosingItsKeyAndLeadsAgain(t *testing.T) {
 }
 
 func TestTheConfigOfTheGuideOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
-	for start := time.Duration(0); start < 9*time.Second; start += 700 * time.Millisecond { // all over one renewal interval
-		synctest.Test(t, func(t *testing.T) {
-			var server memory.Server
-			locker, err := server.Locker(distlock.Config{Grace: 5 * time.Second})
-			require.NoError(t, err)
-			require.ErrorIs(t, locker.Do(t.Context(), "job", func(ctx context.Context) error {
-				time.Sleep(start)
-				server.SetDown(true)
-				time.Sleep(16 * time.Second)
-				server.SetDown(false)
-				time.Sleep(time.Minute)
-				require.NoError(t, ctx.Err())
-
-				server.SetDown(true)
-				<-ctx.Done()
-				server.SetDown(false)
-				status, err := locker.Inspect(t.Context(), "job")
-				require.InDelta(t, 5.3, status.Remaining.Seconds(), 0.05)
-				return err
-			}), distlock.ErrLost)
+	requireOutageAndGrace(t, distlock.Config{Grace: 5 * time.Second}, 16*time.Second, 5300*time.Millisecond,
+		func(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+			return locker.Do(ctx, "import", work)
 		})
-	}
 }
 
 func TestTheGuideHasARowForEachFieldAndEachOption(t *testing.T) {

@@ -17,15 +17,23 @@ func importWithGrace(ctx context.Context, locker *distlock.Locker, work func(con
 }
 
 func TestTheChosenTTLOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
+	requireOutageAndGrace(t, distlock.Config{}, 25*time.Second, 20*time.Second, importWithGrace)
+}
+
+// requireOutageAndGrace requires that the lease of "import" outlasts the outage, and that a longer one leaves its work the grace.
+func requireOutageAndGrace(
+	t *testing.T, cfg distlock.Config, outage, grace time.Duration,
+	do func(context.Context, *distlock.Locker, func(context.Context) error) error,
+) {
 	for start := time.Duration(0); start < 14*time.Second; start += 700 * time.Millisecond { // all over one renewal interval
 		synctest.Test(t, func(t *testing.T) {
 			var server memory.Server
-			locker, err := server.Locker(distlock.Config{})
+			locker, err := server.Locker(cfg)
 			require.NoError(t, err)
-			err = importWithGrace(t.Context(), locker, func(ctx context.Context) error {
+			err = do(t.Context(), locker, func(ctx context.Context) error {
 				time.Sleep(start)
 				server.SetDown(true)
-				time.Sleep(25 * time.Second)
+				time.Sleep(outage)
 				server.SetDown(false)
 				time.Sleep(time.Minute)
 				require.NoError(t, ctx.Err())
@@ -34,7 +42,7 @@ func TestTheChosenTTLOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
 				<-ctx.Done()
 				server.SetDown(false)
 				status, err := locker.Inspect(t.Context(), "import")
-				require.GreaterOrEqual(t, status.Remaining, 20*time.Second)
+				require.GreaterOrEqual(t, status.Remaining, grace)
 				return err
 			})
 			require.ErrorIs(t, err, distlock.ErrLost)
