@@ -42,7 +42,7 @@ func (p *probes) register(mux *http.ServeMux) {
 		if p.hasRedis.Load() {
 			return
 		}
-		if _, err := p.locker.TryDo(r.Context(), "ready", func(context.Context) error { return nil }); err != nil {
+		if err := p.locker.Do(r.Context(), "ready", func(context.Context) error { return nil }); err != nil {
 			http.Error(w, "Redis grants no locks yet", http.StatusServiceUnavailable)
 			return
 		}

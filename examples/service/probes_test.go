@@ -67,6 +67,19 @@ func TestANewProcessIsAliveButNotReadyUntilRedisAnswers(t *testing.T) {
 	})
 }
 
+// That lock may yet fail, as for lack of replicas.
+func TestTheTrialLockOfAnotherProcessMakesNoProcessReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		s, other := candidate(t, &server, 0), candidate(t, &server, 0)
+		trial, err := other.locker.Acquire(t.Context(), "ready")
+		require.NoError(t, err)
+		require.Equal(t, http.StatusServiceUnavailable, s.get("/readyz").Code)
+		require.NoError(t, trial.Release(t.Context()))
+		require.Equal(t, http.StatusOK, s.get("/readyz").Code)
+	})
+}
+
 func TestALeaderIsNotAliveWhileItsWorkOutlastsTheGrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
