@@ -246,7 +246,8 @@ func TestTheRecipeForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
 
 	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+
 		"'redis://s1.example.com:26379?master_name=main' || true")
-	require.Regexp(t, "UNSAFE in a failover.*RenewEvery.*--accept failover-loses-locks", strings.Join(strings.Fields(verdict), " "))
+	verdict = strings.Join(strings.Fields(verdict), " ")
+	require.Regexp(t, "UNSAFE in a failover.*RenewEvery.*--accept failover-loses-locks", verdict)
 
 	for i, id := range []string{"eviction", "replica-eviction"} {
 		s[i].Do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")

@@ -42,8 +42,8 @@ var overloads = []overload{
 	{name: "busy_callers", calls: 50_000},
 }
 
-// The test prints the table of docs/performance.md. Where CPU is the limit, the winner depends on the machine. So the library has to
-// win only under a limit of requests, and must not collapse on a server with little CPU.
+// The test prints the table of docs/performance.md. Where CPU is the limit, the winner depends on the machine. So the library
+// has to win only under a limit of requests, and must not collapse on a server with little CPU.
 func TestTwentyLockersOverloadOneServer(t *testing.T) {
 	for _, o := range overloads {
 		t.Run(o.name, func(t *testing.T) {
