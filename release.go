@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -156,6 +157,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		Waited:      waited,
 		Wake:        !h.l.cfg.NoWakeups,
 		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
+		Private:     private.Request{HeldSince: h.granted},
 	}
 	if h.permit > 0 {
 		req.PermitOf = h.redisKey
