@@ -7,17 +7,17 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
 type extend struct {
-	base      scripts.Eval
-	effect    written
-	isRenewal bool
-	minLeft   time.Duration // see ExtendUnlessStale
-	held      func() bool
-	resumes   bool
-	grant     grant
+	base    scripts.Eval
+	effect  written
+	minLeft time.Duration // see ExtendUnlessStale
+	held    func() bool
+	resumes bool
+	grant   grant
 }
 
 // A grant tells a lease from those that came later, for lib/later.lua. At most one of its fields is set.
@@ -69,11 +69,12 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly boo
 	if !req.Resume {
 		e.minLeft, e.held = minLeft, req.Held
 	}
-	if req.OnLate != nil {
+	private.Crosscheck(private.IsAutomatic, req.Private.IsAutomatic, req.OnLate != nil)
+	if req.Private.IsAutomatic {
 		// Replicas may lag, and a late answer to a renewal still counts.
-		e.isRenewal, e.effect.minWait = true, min(max(req.TTL/3, time.Second), 3*time.Second)
+		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly, isAutomatic: e.isRenewal}
+	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly, isAutomatic: req.Private.IsAutomatic}
 	if !isEarly {
 		c.leaseLeft = leaseLeft(req)
 	}
@@ -120,7 +121,7 @@ func (e *extend) follow(x *Exchange, reply Reply) Reply {
 // repeat sends a stale extension again, without its limit. A server that has hung answers several renewals of a
 // lease together, and one repeat is enough for them. A repeat that is overdue does not hold up the next one.
 func (e *extend) repeat(x *Exchange) Reply {
-	if e.isRenewal {
+	if x.call.isAutomatic {
 		now := clock.Now()
 		if sent, has := x.node.repeats.LoadOrStore(e.effect.value, now); has && now.Sub(sent.(clock.Instant)) < x.call.timeout {
 			return Reply{Err: errStale}

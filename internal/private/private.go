@@ -10,4 +10,7 @@ type Request struct {
 	// has the extension of a lease without a fencing token of its own, where only the time can show that another owner
 	// came later.
 	HeldSince clock.Instant
+
+	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, and Close does not either.
+	IsAutomatic bool
 }
