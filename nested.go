@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -49,7 +50,7 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		if h.permit >= o.mode.Permits || h.mode.Shared && !o.mode.Shared {
 			continue
 		}
-		switch res := h.findFor(ctx, l.cfg.Patience(h.ttl)); res.Verdict {
+		switch res := h.findFor(ctx, h.ttl); res.Verdict {
 		case Agreed:
 			return h, nil
 		case Denied: // the key is another one for ctx
@@ -64,14 +65,16 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 
 // findFor returns Agreed if the key of h is the same in Redis for a call with ctx. With NoPipelining
 // a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
-// extension by the shortest time changes nothing, and finds the token in every kind of lock.
-func (h *Handle) findFor(ctx context.Context, patience time.Duration) Result {
+// extension by the shortest time changes nothing, and finds the token in every kind of lock. It waits as
+// for a lease of the given length, and has no patience if that is 0.
+func (h *Handle) findFor(ctx context.Context, length time.Duration) Result {
 	if !h.l.cfg.NoPipelining {
 		return Result{Verdict: Agreed}
 	}
 	return h.l.store.Extend(ctx, Request{
 		Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
-		Patience: patience, Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
+		Patience: h.l.cfg.Patience(length), Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
+		Private: private.Request{LeaseLeft: length},
 	})
 }
 
@@ -125,12 +128,12 @@ func (h *Handle) reenter(ctx context.Context, fn func(context.Context) error) er
 // wouldDeadlock reports whether the caller's own leases block the lock and its context ends with
 // them. No wait can succeed then, so wouldDeadlock records a refusal for the call's error.
 func (a *acquisition) wouldDeadlock() bool {
-	own, patience, began := a.ownLeasesInTheWay(true), a.limit.Patience, clock.Now()
+	own, length, began := a.ownLeasesInTheWay(true), a.ttl-a.grace, clock.Now()
 	if a.hasStrictLimit() {
-		patience = 0
+		length = 0
 	}
 	for _, h := range own {
-		if res := h.findFor(a.ctx, patience); res.Verdict != Agreed {
+		if res := h.findFor(a.ctx, length); res.Verdict != Agreed {
 			if res.cause() == retry.Unanswered { // The attempts that follow have only the rest of the patience.
 				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, Unrequested: true}, a.limit.NodeTimeout)
 			}

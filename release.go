@@ -118,7 +118,7 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 		return r, 0
 	}
 	began := clock.Now()
-	patience, cancel := context.WithTimeout(ctx, min(h.releasePatience(period), h.l.readTimeout))
+	patience, cancel := context.WithTimeout(ctx, min(h.l.cfg.Patience(h.timeToEnd(period)), h.l.readTimeout))
 	defer cancel()
 	least, cancelLeast := context.WithTimeout(context.Background(), retry.WaitBehindRelease(h.l.cfg.nodeTimeoutFor(h.ttl)))
 	defer cancelLeast()
@@ -134,12 +134,13 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 	return r, clock.Since(began)
 }
 
-// releasePatience returns the patience of a release, or of a completion if period is not 0.
-func (h *Handle) releasePatience(period time.Duration) time.Duration {
+// timeToEnd returns the time of which a release may wait half. A completion, whose period is not 0, must succeed
+// within the lease.
+func (h *Handle) timeToEnd(period time.Duration) time.Duration {
 	if period > 0 {
-		return h.patienceWithinLease(h.ttl)
+		return h.leaseLeft(h.ttl)
 	}
-	return h.l.cfg.Patience(h.ttl)
+	return h.ttl
 }
 
 // sendRelease sends the request r and records its outcome, even if a hook panics.
@@ -163,7 +164,8 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		req.PermitOf = h.redisKey
 	}
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
-		req.Patience, req.Context = h.releasePatience(r.Period), ctx
+		req.Private.LeaseLeft = h.timeToEnd(r.Period)
+		req.Patience, req.Context = h.l.cfg.Patience(req.Private.LeaseLeft), ctx
 	}
 	req.Context = context.WithValue(cmp.Or(req.Context, context.Background()), owner.HeldSince{}, &h.granted)
 	if h.resumed {

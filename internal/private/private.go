@@ -2,7 +2,11 @@
 // type has one field for them. A fact that is declared here is visible in the types, and is not promised to users.
 package private
 
-import "github.com/lilith/distlock/internal/clock"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
 
 // A Request is what a Locker tells the Store for Redis beyond the promised fields of distlock.Request.
 type Request struct {
@@ -10,6 +14,10 @@ type Request struct {
 	// has the extension of a lease without a fencing token of its own, where only the time can show that another owner
 	// came later.
 	HeldSince clock.Instant
+
+	// LeaseLeft is how long the lease lasts that depends on the request. Extend, Complete and the Inspect of Once have it.
+	// They go before other requests, in the order in which their leases end.
+	LeaseLeft time.Duration
 
 	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, and Close does not either.
 	IsAutomatic bool
