@@ -68,7 +68,7 @@ func (a *acquisition) recordFailure(f failure, res *Result) {
 		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
 	}
 	if a.skipsIfHeld {
-		a.seekOwner(&f, &failed)
+		a.seekOwner(&f, &failed, res.Private.Suspects)
 	}
 	if !isShortRepeat {
 		a.failure = f

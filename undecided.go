@@ -3,9 +3,12 @@ package distlock
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -32,9 +35,11 @@ func (a *acquisition) storeContext() context.Context {
 }
 
 // note adds the suspects of the attempt that began at start, and returns retry.Attempt.StaysSince.
-func (s *ownerSearch) note(start clock.Instant) (staysSince clock.Instant) {
+func (s *ownerSearch) note(start clock.Instant, suspects [][]string) (staysSince clock.Instant) {
+	private.Crosscheck(private.Suspected, strings.Trim(fmt.Sprint(suspects), "[]"), strings.Trim(fmt.Sprint(s.suspects), "[]"))
+	private.Crosscheck(private.Suspected, len(suspects), len(s.suspects))
 	since := make(map[string]clock.Instant)
-	for _, tokens := range s.suspects {
+	for _, tokens := range suspects {
 		oldest := start
 		for _, token := range tokens {
 			since[token] = cmp.Or(s.since[token], start)
@@ -50,10 +55,10 @@ func (s *ownerSearch) note(start clock.Instant) (staysSince clock.Instant) {
 }
 
 // seekOwner completes the records of the current attempt with what it shows of an owner.
-func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt) {
+func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt, suspects [][]string) {
 	a.owners.hasFound = a.owners.hasFound || f.cause == retry.Held
 	if !a.owners.hasFound {
-		failed.SeeksOwner, failed.StaysSince = true, a.owners.note(failed.Start)
+		failed.SeeksOwner, failed.StaysSince = true, a.owners.note(failed.Start, suspects)
 	}
 	f.hasOwner = a.owners.hasFound || failed.ShowsOwner(a.limit.NodeTimeout)
 }

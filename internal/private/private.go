@@ -21,4 +21,15 @@ type Request struct {
 
 	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, and Close does not either.
 	IsAutomatic bool
+
+	// SeeksOwner, for Acquire and FreePermits, asks for Result.Suspects. An attempt that has failed then waits briefly
+	// for the replies that could show an owner.
+	SeeksOwner bool
+}
+
+// A Result is what the Store for Redis tells a Locker beyond the promised fields of distlock.Result.
+type Result struct {
+	// Suspects describes a split vote, if the request SeeksOwner. For each lock or permit that no owner has on a majority
+	// of the nodes, it lists the tokens that may have a majority together with the nodes that have not voted.
+	Suspects [][]string
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/private"
 )
 
 // Acquire implements [distlock.Store]. It has a second phase unless the nodes have all stored the fencing
@@ -16,7 +17,7 @@ import (
 func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
 	s.dropHintIfAlone(&req)
 	grant := s.newElection(&req, onLock)
-	grant.seeksOwner = wantedSuspects(ctx) != nil
+	grant.seeksOwner = req.Private.SeeksOwner
 	call := node.Acquire(&req)
 	call.Wanted = grant.isOpen
 	grant.ask(ctx, call)
@@ -29,6 +30,7 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
 		s.sameServer.Store(true)
 	}
+	private.Crosscheck(private.SeeksOwner, req.Private.SeeksOwner, wantedSuspects(ctx) != nil)
 	res := grant.result()
 	token, isStored := grant.fencingToken(req.FencingToken)
 	if res.Verdict == distlock.Agreed && !isStored {
@@ -47,6 +49,9 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	}
 	if found := wantedSuspects(ctx); found != nil && res.Split {
 		*found = owner.Suspects{suspects(grant.replies)}
+	}
+	if req.Private.SeeksOwner && res.Split {
+		res.Private.Suspects = [][]string{suspects(grant.replies)}
 	}
 	replaced := s.copySuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)

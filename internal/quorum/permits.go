@@ -7,6 +7,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -16,6 +17,7 @@ func (s *Store) PermitKey(key string, permit int) string { return scripts.Permit
 // FreePermits implements [distlock.Semaphore]. It counts the nodes for each permit, because a node's
 // own number of free permits says nothing: different majorities hold different ones.
 func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+	private.Crosscheck(private.SeeksOwner, req.Private.SeeksOwner, wantedSuspects(ctx) != nil)
 	e := s.newElection(&req, onLock)
 	e.certain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
@@ -47,6 +49,9 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		res.Split = res.Split || !held
 		if found != nil && !held {
 			*found = append(*found, suspects(votes))
+		}
+		if req.Private.SeeksOwner && !held {
+			res.Private.Suspects = append(res.Private.Suspects, suspects(votes))
 		}
 		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {
 			res.Remaining = left
