@@ -67,7 +67,7 @@ func (a *acquisition) recordFailure(f failure, res *Result) {
 		InGuard:      isUnanswered && slices.ContainsFunc(res.Votes, isGuarded),
 		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
 	}
-	if a.skipsIfHeld {
+	if a.SkipsIfHeld {
 		a.seekOwner(&f, &failed, res.Private.Suspects)
 	}
 	if !isShortRepeat {

@@ -27,7 +27,7 @@ type ownerSearch struct {
 
 // storeContext returns the context for a request of the current attempt.
 func (a *acquisition) storeContext() context.Context {
-	if !a.skipsIfHeld {
+	if !a.SkipsIfHeld {
 		return a.ctx
 	}
 	a.owners.suspects = nil
@@ -65,7 +65,7 @@ func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt, suspects [][]
 
 // isUndecided reports whether the call must not skip its work after f, because nothing but a split vote was in its way.
 func (a *acquisition) isUndecided(f *failure) bool {
-	return a.skipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.hasFound
+	return a.SkipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.hasFound
 }
 
 // A proof is the attempt that a call makes once a token has had time to show that it is an owner's. The calls that have

@@ -20,6 +20,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -151,7 +152,7 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	if j.shared {
 		mode = distlock.WithShared()
 	}
-	opts := []distlock.Option{mode, distlock.WithRenewEvery(j.renewEvery), j.withGrace()}
+	opts := append(j.options(), mode)
 	var handle *distlock.Handle
 	var err error
 	switch {
@@ -173,9 +174,18 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	}
 }
 
-// withGrace ends a lease that cannot be renewed early enough for the command to stop before another
-// owner starts. The limit leaves two thirds of the TTL for renewals.
-func (j *job) withGrace() distlock.Option { return distlock.WithGrace(min(j.grace, j.Config.TTL/3)) }
+// options returns those that each kind of acquisition has.
+func (j *job) options() []distlock.Option {
+	return []distlock.Option{
+		distlock.WithRenewEvery(j.renewEvery),
+		// End a lease that cannot be renewed early enough for the command to stop before another owner starts. The limit
+		// leaves two thirds of the TTL for renewals.
+		distlock.WithGrace(min(j.grace, j.Config.TTL/3)),
+		private.AsOption[distlock.Option](private.Call{
+			SkipsIfHeld: true, // the exit code for a held key must mean another owner
+		}),
+	}
+}
 
 // waitOver is the part of an acquisition's error that says that --wait has ended the call.
 type waitOver time.Duration

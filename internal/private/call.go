@@ -1,0 +1,21 @@
+package private
+
+// A Call has the options of one acquisition that have no public name. The argument of a distlock.Option embeds it.
+type Call struct {
+	// SkipsIfHeld means that the caller skips its work if another owner has the key, as TryDo and the command do. It must
+	// not take rivals for an owner, so the error of a vote that only they have split also matches health.ErrUndecided.
+	SkipsIfHeld bool
+}
+
+func (c *Call) set(to Call) { *c = to }
+
+// AsOption returns c as an option, for the command: AsOption[distlock.Option](c). The other type parameters are inferred.
+// They stand for the argument of an option, which only package distlock can name.
+func AsOption[Option ~func(*Options), Options any, P hasCall[Options]](c Call) Option {
+	return func(o *Options) { P(o).set(c) }
+}
+
+type hasCall[Options any] interface {
+	*Options
+	set(Call)
+}
