@@ -200,7 +200,8 @@ func (a *acquisition) isNestedReader() bool {
 	if !a.mode.Shared {
 		return false
 	}
-	if a.ctx.Value(owner.NestedReader{}) != nil {
+	private.Crosscheck(private.NestedReader, a.HasOuterReader, a.ctx.Value(owner.NestedReader{}) != nil)
+	if a.HasOuterReader {
 		return true
 	}
 	for h := range a.l.ownLeases(a.ctx, a.key) {

@@ -152,7 +152,7 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	if j.shared {
 		mode = distlock.WithShared()
 	}
-	opts := append(j.options(), mode)
+	opts := append(j.options(ctx), mode)
 	var handle *distlock.Handle
 	var err error
 	switch {
@@ -175,14 +175,15 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 }
 
 // options returns those that each kind of acquisition has.
-func (j *job) options() []distlock.Option {
+func (j *job) options(ctx context.Context) []distlock.Option {
 	return []distlock.Option{
 		distlock.WithRenewEvery(j.renewEvery),
 		// End a lease that cannot be renewed early enough for the command to stop before another owner starts. The limit
 		// leaves two thirds of the TTL for renewals.
 		distlock.WithGrace(min(j.grace, j.Config.TTL/3)),
 		private.AsOption[distlock.Option](private.Call{
-			SkipsIfHeld: true, // the exit code for a held key must mean another owner
+			SkipsIfHeld:    true, // the exit code for a held key must mean another owner
+			HasOuterReader: j.shared && j.isNested(ctx),
 		}),
 	}
 }

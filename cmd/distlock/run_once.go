@@ -18,7 +18,7 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	defer cancel(nil)
 	j.stopWaiting = func() { cancel(nil) }
 	stopSignals := supervise.UntilSignal(signals, j.stopWaiting)
-	opts := j.options()
+	opts := j.options(ctx)
 	if j.waitSet {
 		opts = append(opts, distlock.WithWait(j.wait))
 	}

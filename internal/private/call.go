@@ -5,6 +5,10 @@ type Call struct {
 	// SkipsIfHeld means that the caller skips its work if another owner has the key, as TryDo and the command do. It must
 	// not take rivals for an owner, so the error of a vote that only they have split also matches health.ErrUndecided.
 	SkipsIfHeld bool
+
+	// HasOuterReader means that a parent process has a shared lease on the key. A writer that waits keeps new readers out.
+	// But it waits for that outer reader, which waits for this one, so this one overtakes it.
+	HasOuterReader bool
 }
 
 func (c *Call) set(to Call) { *c = to }
