@@ -184,6 +184,7 @@ func (j *job) options(ctx context.Context) []distlock.Option {
 		private.AsOption[distlock.Option](private.Call{
 			SkipsIfHeld:    true, // the exit code for a held key must mean another owner
 			HasOuterReader: j.shared && j.isNested(ctx),
+			WaitOver:       waitOver(j.wait),
 		}),
 	}
 }

@@ -9,6 +9,10 @@ type Call struct {
 	// HasOuterReader means that a parent process has a shared lease on the key. A writer that waits keeps new readers out.
 	// But it waits for that outer reader, which waits for this one, so this one overtakes it.
 	HasOuterReader bool
+
+	// WaitOver, unless it is nil, stands for context.DeadlineExceeded in the error of a call whose WithWait is over, and
+	// must match it. The command names its flag with it.
+	WaitOver error
 }
 
 func (c *Call) set(to Call) { *c = to }
