@@ -343,7 +343,7 @@ func (r *run) lastError(words wording.Glossary) string {
 // examineClients is [diagnose.Examine] for a caller that has no Locker. cfg must have its defaults.
 func examineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (diagnose.Report, error) {
 	nodes := redisnode.New(transport.OfAll(clients...), cfg)
-	report, err := diagnose.Examine(ctx, nodes, cfg)
+	report, err := diagnose.Examine(ctx, nodes, cfg, diagnose.Options{})
 	var closing sync.WaitGroup
 	for _, n := range nodes {
 		closing.Go(func() { _ = n.Close() })

@@ -38,11 +38,18 @@ type examination struct {
 	client   *transport.Client
 	cfg      distlock.Config
 	words    wording.Glossary
+	dialer   transport.Dialer // Options.SentinelDialer
 	timeout  time.Duration
 	inQuorum bool
 
 	probes   []*probe           // one for each server
 	findings []distlock.Finding // about the node as a whole
+}
+
+// Options are what only the command and package chaos can tell [Examine].
+type Options struct {
+	// SentinelDialer reaches the replicas behind a Sentinel client, whose own dialer go-redis hides. Nil means the default.
+	SentinelDialer transport.Dialer
 }
 
 // A Report is the result of [Examine].
@@ -63,14 +70,14 @@ type Report struct {
 
 // Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails
 // if no server answers. Its texts are in the words of the [wording.Glossary] of ctx.
-func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config) (Report, error) {
+func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Options) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
 	timeout := min(max(cfg.NodeTimeout, cfg.Patience(cfg.TTL), minTimeout), maxTimeout)
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{
-			node: n, client: n.Client(), cfg: cfg, words: wording.FromContext(ctx),
+			node: n, client: n.Client(), cfg: cfg, words: wording.FromContext(ctx), dialer: o.SentinelDialer,
 			timeout: timeout, inQuorum: len(nodes) > 1,
 		}
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -81,7 +83,8 @@ func (p *probe) visitReplica(ctx context.Context, addr string) replica {
 			return nil, errors.New("the client's dialer is not known")
 		}
 		dialer, _ := ctx.Value(dialerKey{}).(transport.Dialer)
-		return master.RouteTo(ctx, addr, dialer, p.caller(addr).limit)
+		private.Crosscheck(private.Dialer, reflect.ValueOf(p.dialer).Pointer(), reflect.ValueOf(dialer).Pointer())
+		return master.RouteTo(ctx, addr, p.dialer, p.caller(addr).limit)
 	})
 	if err != nil {
 		return replica{err: fmt.Errorf("%s: %w", addr, err)}

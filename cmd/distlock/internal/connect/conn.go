@@ -11,6 +11,9 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/diagnose"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -23,7 +26,7 @@ type Conn struct {
 	// NewLocker returns a further Locker on the same clients. The caller closes it before the Conn.
 	NewLocker func(distlock.Config) (*distlock.Locker, error)
 
-	dialReplica dialer // behind Sentinels with TLS, and otherwise nil
+	store *quorum.Store // of the Locker
 }
 
 // Open creates the clients and the Locker. Only Sentinels get a request yet.
@@ -54,17 +57,29 @@ func (t *Target) Open() (_ *Conn, err error) {
 		}
 		return redlock.New(clients, cfg)
 	}
-	if t.Config.FailoverGuard > 0 && t.GuardPrefix != "" {
-		c.Locker, err = newGuardedLocker(t, clients)
-	} else {
-		c.Locker, err = c.NewLocker(t.Config)
-	}
+	err = c.openLocker(t, transport.OfAll(clients...))
 	if err == nil && t.kind == sentinels {
 		client := clients[0].(*redis.Client)
-		c.dialReplica = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
+		// Check accepts the same certificates from a replica as from its master.
+		c.store.CheckOptions.SentinelDialer = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
 		chooseSentinel(client, t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)
+}
+
+// openLocker does what single.New and redlock.New do, but keeps the Store. The Locker takes whole keys, so the marker of
+// a failover guard gets its prefix from t.GuardPrefix.
+func (c *Conn) openLocker(t *Target, clients []*transport.Client) (err error) {
+	ofNodes := t.Config
+	if t.Config.FailoverGuard > 0 && t.GuardPrefix != "" {
+		ofNodes.KeyPrefix = t.GuardPrefix
+	}
+	if err := node.Validate(clients[0], "client", ofNodes); err != nil { // All clients are of one kind.
+		return err
+	}
+	c.store = quorum.New(clients, ofNodes)
+	c.Locker, err = distlock.New(c.store, t.Config)
+	return err
 }
 
 // ForDemo returns a Locker on a quorum of the demo's nodes, and what closes it. Its clients dial once, so that a
@@ -89,7 +104,7 @@ func (t *Target) Request(req distlock.Request) *distlock.Request {
 
 // Check is that of the Locker, but accepts the same certificates from a replica as from its master.
 func (c *Conn) Check(ctx context.Context) ([]distlock.Finding, error) {
-	return c.Locker.Check(diagnose.WithDialer(ctx, c.dialReplica))
+	return c.Locker.Check(diagnose.WithDialer(ctx, c.store.CheckOptions.SentinelDialer))
 }
 
 // Close closes the Locker, which takes up to about two seconds, and the clients.

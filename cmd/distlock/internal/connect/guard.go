@@ -3,16 +3,11 @@ package connect
 import (
 	"strings"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/urfave/cli/v3"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Go program keeps the marker of its failover guard under its KeyPrefix, but --key has the whole name. Each marker
@@ -59,14 +54,4 @@ func (t *Target) UsualPrefix() string {
 		}
 	}
 	return key[:end]
-}
-
-// newGuardedLocker returns a Locker for whole keys, whose marker is under t.GuardPrefix.
-func newGuardedLocker(t *Target, clients []redis.UniversalClient) (*distlock.Locker, error) {
-	ofNodes := t.Config
-	ofNodes.KeyPrefix = t.GuardPrefix
-	if err := node.Validate(transport.Of(clients[0]), "client", ofNodes); err != nil { // All clients are of one kind.
-		return nil, err
-	}
-	return distlock.New(quorum.New(transport.OfAll(clients...), ofNodes), t.Config)
 }
