@@ -84,6 +84,8 @@ type Options struct {
 	// Command is the program's name in the command line that repeats the run.
 	Command string
 
+	wordsOfCommand // for messages; without them, those for Go programs
+
 	given        struct{ nodes, ttl, guard bool } // which fields were not 0
 	logins       []*redis.Options                 // of the existing servers; that of Client is set by checkServers
 	isOther      bool                             // the deployment is one of Report.Others
@@ -94,6 +96,8 @@ type Options struct {
 	leaks  time.Duration     // how long goroutines and connections may take to end; 0: leakTimeout
 	epoch  time.Duration     // how long clients use the same keys: see archive; 0: epochLength
 }
+
+type wordsOfCommand = wording.Reader
 
 // Progress describes a run that is in progress.
 type Progress struct {

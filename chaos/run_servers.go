@@ -49,7 +49,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	if o.Client != nil {
 		clients = append(clients, o.Client)
 	}
-	anyRun := cfg
+	anyRun, words := cfg, wording.Crosscheck(ctx, wording.Of(o.wordsOfCommand))
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
 	if !o.given.ttl && cfg.RestartGuard == 0 {    // the advice for a guard names the TTL, which must not be the run's
 		defaults, _ := distlock.Config{}.Validate()
@@ -57,16 +57,16 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	}
 	if anyRun.FailoverGuard = o.Config.FailoverGuard; anyRun.FailoverGuard > 0 {
 		if err := redisnode.Validate(transport.Of(clients[0]), "the client", anyRun); err != nil {
-			return serverCheck{}, reword.Error(err, wording.FromContext(ctx))
+			return serverCheck{}, reword.Error(err, words)
 		}
 		defer deleteOnAll(context.WithoutCancel(ctx), slices.Clone(clients), scripts.GuardKey(anyRun.KeyPrefix, cfg.MinReplicas))
 	}
 	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
-	examined, err := examineClients(ctx, clients, anyRun)
+	examined, err := examineClients(ctx, clients, anyRun, words)
 	if err != nil {
 		return serverCheck{}, err
 	}
-	words, guard := wording.FromContext(ctx), o.examineDefaultGuard(ctx, clients, cfg, examined.Findings)
+	guard := o.examineDefaultGuard(ctx, clients, cfg, examined.Findings)
 	guard.explainFindings(&examined, words)
 	if c.replicas = examined.Replicas; examined.RestartLoses == table.Locks || !examined.MayLoseMore {
 		c.restartLoses = examined.RestartLoses.String()
@@ -89,7 +89,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		defer clients[0].Close()
 	}
 	for i, node := range clients {
-		if err := c.learn(ctx, node, o.logins[i].Addr, cfg.KeyPrefix+"probe"); err != nil {
+		if err := c.learn(ctx, node, o.logins[i].Addr, cfg.KeyPrefix+"probe", words); err != nil {
 			return c, fmt.Errorf("chaos: %s: %w", o.logins[i].Addr, err)
 		}
 	}
@@ -118,13 +118,13 @@ func dialOnce(login *redis.Options) *redis.Client {
 }
 
 // learn adds what a run has to know about one server. probe is a key that it may use.
-func (c *serverCheck) learn(ctx context.Context, node redis.UniversalClient, addr, probe string) error {
+func (c *serverCheck) learn(ctx context.Context, node redis.UniversalClient, addr, probe string, words wording.Glossary) error {
 	info, err := probeServer(ctx, node)
 	if err != nil {
 		return err
 	}
 	if strings.Contains(info, "cluster_enabled:1") && c.topology != report.Cluster {
-		return fmt.Errorf("it belongs to a Cluster: %s", wording.FromContext(ctx).Sprintf("%s", wording.UseCluster))
+		return fmt.Errorf("it belongs to a Cluster: %s", words.Sprintf("%s", wording.UseCluster))
 	}
 	if !strings.Contains(info, "maxmemory_policy:") {
 		c.unknownPolicy = append(c.unknownPolicy, addr)
@@ -341,9 +341,11 @@ func (r *run) lastError(words wording.Glossary) string {
 }
 
 // examineClients is [diagnose.Examine] for a caller that has no Locker. cfg must have its defaults.
-func examineClients(ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config) (diagnose.Report, error) {
+func examineClients(
+	ctx context.Context, clients []redis.UniversalClient, cfg distlock.Config, words wording.Glossary,
+) (diagnose.Report, error) {
 	nodes := redisnode.New(transport.OfAll(clients...), cfg)
-	report, err := diagnose.Examine(ctx, nodes, cfg, diagnose.Options{})
+	report, err := diagnose.Examine(ctx, nodes, cfg, diagnose.Options{Words: words})
 	var closing sync.WaitGroup
 	for _, n := range nodes {
 		closing.Go(func() { _ = n.Close() })

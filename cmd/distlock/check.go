@@ -152,7 +152,7 @@ func findProblems(ctx context.Context, t *connect.Target) ([]distlock.Finding, e
 		return nil, err
 	}
 	defer conn.Close()
-	findings, err := conn.Check(wording.NewContext(ctx, checkGlossary()))
+	findings, err := conn.Check(ctx, checkGlossary())
 	return findings, exit.FromLock(err)
 }
 

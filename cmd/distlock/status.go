@@ -89,7 +89,7 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	permits := make(chan []permitReport, 1)
 	go func() { permits <- heldPermits(ctx, conn, t) }() // so that a server that hangs costs one timeout
 	found := make(chan []obstacles, 1)
-	go func() { found <- readObstacles(ctx, conn, t, guard) }()
+	go func() { found <- readObstacles(ctx, conn, t, guard, words) }()
 	st, inspectErr := conn.Inspect(ctx, t.Key)
 	r := newReport(t.Key, st, inspectErr, words)
 	r.HeldMS = millis(heldFor(ctx, conn, t, st))

@@ -71,12 +71,14 @@ func (o obstacles) writeText(w io.Writer, server string) {
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
-func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration) []obstacles {
+func readObstacles(
+	ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration, words wording.Glossary,
+) []obstacles {
 	found, bad := make([]obstacles, len(conn.Clients)), make([]string, len(conn.Clients))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
-		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard) })
-		servers.Go(func() { bad[i] = badKey(ctx, client, t) })
+		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard, words) })
+		servers.Go(func() { bad[i] = badKey(ctx, client, t, words) })
 	}
 	servers.Wait()
 	for i := range found {
@@ -86,7 +88,7 @@ func readObstacles(ctx context.Context, conn *connect.Conn, t *connect.Target, g
 }
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
-func badKey(ctx context.Context, client connect.Client, t *connect.Target) string {
+func badKey(ctx context.Context, client connect.Client, t *connect.Target, words wording.Glossary) string {
 	req, clients := t.Request(distlock.Request{Key: t.Key}), []connect.Client{client}
 	condition := "for processes with fencing tokens"
 	err := askAll(ctx, clients, node.InspectCounter(req))[0].Err
@@ -97,18 +99,20 @@ func badKey(ctx context.Context, client connect.Client, t *connect.Target) strin
 	if !redis.HasErrorPrefix(err, "WRONGTYPE") {
 		return "" // The server's own line has any other error.
 	}
-	return under(condition, onOneLine(ctx, err))
+	return under(condition, onOneLine(err, wording.Crosscheck(ctx, words)))
 }
 
-// onOneLine returns the text of an error for a cell of a table, in the words of the glossary in ctx.
-func onOneLine(ctx context.Context, err error) string {
-	return output.Printable(strings.ReplaceAll(reword.Error(err, wording.FromContext(ctx)).Error(), "\n", " "))
+// onOneLine returns the text of an error for a cell of a table.
+func onOneLine(err error, words wording.Glossary) string {
+	return output.Printable(strings.ReplaceAll(reword.Error(err, words).Error(), "\n", " "))
 }
 
 // obstaclesOf returns why one server would refuse a free lock. Without --min-replicas it reads the marker for one
 // replica, which nearly all guards have. A marker outlasts the use of its guard, so by itself it proves only what has
 // happened on this master.
-func obstaclesOf(ctx context.Context, client connect.Client, t *connect.Target, guard time.Duration) (o obstacles) {
+func obstaclesOf(
+	ctx context.Context, client connect.Client, t *connect.Target, guard time.Duration, words wording.Glossary,
+) (o obstacles) {
 	needed := cmp.Or(t.Config.MinReplicas, 1)
 	marker := node.Reply{Outcome: distlock.Granted}
 	if t.MayHaveGuard() {
@@ -124,7 +128,7 @@ func obstaclesOf(ctx context.Context, client connect.Client, t *connect.Target, 
 	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
-		o.Note = "the failover guard cannot be read: " + onOneLine(ctx, marker.Err)
+		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err, wording.Crosscheck(ctx, words))
 	case marker.LacksTime:
 		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
 	case marker.Outcome == distlock.Abstained && hasGuard:

@@ -12,7 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
+func TestFindingsAreInTheWordsOfTheirReader(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers, clients := redistest.Minis(t, 3)
 		servers[0].SetError("MOVED 1 " + servers[1].Addr())
@@ -20,7 +20,8 @@ func TestFindingsAreInTheWordsOfTheContext(t *testing.T) {
 		require.NoError(t, err)
 		store := quorum.New(transport.OfAll(clients...), cfg)
 		defer store.Close()
-		ctx := wording.NewContext(t.Context(), wording.Glossary{wording.UseCluster: "use --cluster"})
+		store.CheckOptions.Words = wording.Glossary{wording.UseCluster: "use --cluster"}
+		ctx := wording.NewContext(t.Context(), store.CheckOptions.Words)
 
 		findings, err := store.Check(ctx, cfg)
 		require.NoError(t, err)

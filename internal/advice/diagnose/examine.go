@@ -48,6 +48,9 @@ type examination struct {
 
 // Options are what only the command and package chaos can tell [Examine].
 type Options struct {
+	// Words are those of the findings. Nil means the words for Go programs.
+	Words wording.Glossary
+
 	// SentinelDialer reaches the replicas behind a Sentinel client, whose own dialer go-redis hides. Nil means the default.
 	SentinelDialer transport.Dialer
 }
@@ -69,7 +72,7 @@ type Report struct {
 }
 
 // Examine looks at the nodes of a Locker for what makes its locks unsafe or unavailable. It fails
-// if no server answers. Its texts are in the words of the [wording.Glossary] of ctx.
+// if no server answers.
 func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Options) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
@@ -77,7 +80,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{
-			node: n, client: n.Client(), cfg: cfg, words: wording.FromContext(ctx), dialer: o.SentinelDialer,
+			node: n, client: n.Client(), cfg: cfg, words: wording.Crosscheck(ctx, o.Words), dialer: o.SentinelDialer,
 			timeout: timeout, inQuorum: len(nodes) > 1,
 		}
 	}

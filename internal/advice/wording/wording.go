@@ -5,13 +5,16 @@
 // them. Other arguments, such as keys and the answers of servers, are never changed.
 //
 // Errors keep their [Message], and whoever shows them supplies the Glossary: see package reword.
-// Locker.Check and chaos.Run return plain strings, so they take the Glossary from their context.
+// Locker.Check and chaos.Run return plain strings, so they get the Glossary in their options.
 package wording
 
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
+
+	"github.com/lilith/distlock/internal/private"
 )
 
 // A Glossary has a reader's words for terms. A term that it lacks keeps the words for Go programs,
@@ -21,6 +24,23 @@ type Glossary map[Term]string
 // Sprintf is [fmt.Sprintf] with g's words for the arguments that are terms.
 func (g Glossary) Sprintf(format string, args ...any) string {
 	return Messagef(format, args...).In(g)
+}
+
+// A Reader keeps a Glossary in a public struct that embeds it, such as chaos.Options, and adds no public name to that.
+type Reader struct{ words Glossary }
+
+func (r *Reader) reader() *Reader { return r }
+
+// SetGlossary sets the Glossary of a struct that embeds a [Reader].
+func SetGlossary(in interface{ reader() *Reader }, g Glossary) { in.reader().words = g }
+
+// Of returns the Glossary of r, or nil.
+func Of(r Reader) Glossary { return r.words }
+
+// Crosscheck returns g, which must be the Glossary of ctx.
+func Crosscheck(ctx context.Context, g Glossary) Glossary {
+	private.Crosscheck(private.Glossary, reflect.ValueOf(g).Pointer(), reflect.ValueOf(FromContext(ctx)).Pointer())
+	return g
 }
 
 type contextKey struct{}

@@ -82,6 +82,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	display := progress.New(out, time.Now)
 	o.Observe = display.Show
 	words := glossary(cmd)
+	wording.SetGlossary(&o, words)
 	report, err := chaos.Run(wording.NewContext(ctx, words), o)
 	display.End()
 	if err != nil {

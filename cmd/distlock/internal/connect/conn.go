@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/diagnose"
+	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
@@ -102,8 +103,10 @@ func (t *Target) Request(req distlock.Request) *distlock.Request {
 	return &req
 }
 
-// Check is that of the Locker, but accepts the same certificates from a replica as from its master.
-func (c *Conn) Check(ctx context.Context) ([]distlock.Finding, error) {
+// Check is that of the Locker, in the given words.
+func (c *Conn) Check(ctx context.Context, words wording.Glossary) ([]distlock.Finding, error) {
+	c.store.CheckOptions.Words = words
+	ctx = wording.NewContext(ctx, words)
 	return c.Locker.Check(diagnose.WithDialer(ctx, c.store.CheckOptions.SentinelDialer))
 }
 
