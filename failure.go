@@ -9,7 +9,6 @@ import (
 
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -109,7 +108,6 @@ func (a *acquisition) finalError() *AcquisitionError {
 	case cause == retry.Closed:
 		ended = append(ended, errClientClosed)
 	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.stop.Stops(cause):
-		private.Crosscheck(private.WaitOver, cmp.Or(a.WaitOver, context.DeadlineExceeded), retry.WaitOverError(a.ctx))
 		ended = []error{cmp.Or(a.WaitOver, context.DeadlineExceeded)}
 	}
 	err := a.errorOf(&a.failure, ended)

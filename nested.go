@@ -200,7 +200,6 @@ func (a *acquisition) isNestedReader() bool {
 	if !a.mode.Shared {
 		return false
 	}
-	private.Crosscheck(private.NestedReader, a.HasOuterReader, a.ctx.Value(owner.NestedReader{}) != nil)
 	if a.HasOuterReader {
 		return true
 	}

@@ -1,7 +1,6 @@
 package distlock
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,7 +166,6 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		req.Private.LeaseLeft = h.timeToEnd(r.Period)
 		req.Patience, req.Context = h.l.cfg.Patience(req.Private.LeaseLeft), ctx
 	}
-	req.Context = context.WithValue(cmp.Or(req.Context, context.Background()), owner.HeldSince{}, &h.granted)
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in
 		// flight. Assume that one is.

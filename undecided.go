@@ -2,13 +2,8 @@ package distlock
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"strings"
 
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -21,23 +16,11 @@ import (
 // An ownerSearch is what the failed attempts of a call have shown of other owners.
 type ownerSearch struct {
 	hasFound bool                     // another owner has had the lock during the call
-	suspects owner.Suspects           // of the current attempt
 	since    map[string]clock.Instant // for each suspect of the previous attempt, the start of the first attempt that met it
-}
-
-// storeContext returns the context for a request of the current attempt.
-func (a *acquisition) storeContext() context.Context {
-	if !a.SkipsIfHeld {
-		return a.ctx
-	}
-	a.owners.suspects = nil
-	return context.WithValue(a.ctx, owner.SuspectsKey{}, &a.owners.suspects)
 }
 
 // note adds the suspects of the attempt that began at start, and returns retry.Attempt.StaysSince.
 func (s *ownerSearch) note(start clock.Instant, suspects [][]string) (staysSince clock.Instant) {
-	private.Crosscheck(private.Suspected, strings.Trim(fmt.Sprint(suspects), "[]"), strings.Trim(fmt.Sprint(s.suspects), "[]"))
-	private.Crosscheck(private.Suspected, len(suspects), len(s.suspects))
 	since := make(map[string]clock.Instant)
 	for _, tokens := range suspects {
 		oldest := start
@@ -47,14 +30,14 @@ func (s *ownerSearch) note(start clock.Instant, suspects [][]string) (staysSince
 		}
 		staysSince = max(staysSince, oldest) // Each permit needs an owner.
 	}
-	s.since, s.suspects = since, nil
+	s.since = since
 	if staysSince == start {
 		return 0
 	}
 	return staysSince
 }
 
-// seekOwner completes the records of the current attempt with what it shows of an owner.
+// seekOwner completes the records of the current attempt with what it shows of an owner. suspects are those of its Result.
 func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt, suspects [][]string) {
 	a.owners.hasFound = a.owners.hasFound || f.cause == retry.Held
 	if !a.owners.hasFound {

@@ -31,6 +31,7 @@ type observation struct {
 	ended  func() // records the end; nil until the fault is recorded
 }
 
+// observationKey leads to the observation of a fault. Fault.Inject is public, and has no other argument that could carry it.
 type observationKey struct{}
 
 // observed returns the observation in ctx, or one that nobody reads.

@@ -171,7 +171,7 @@ func (r *run) runFaults(ctx context.Context) (stopped string, err error) {
 	}
 	if !r.warmUp(ctx) && r.o.hasServers() && ctx.Err() == nil && r.slack() == check.UsualSlack {
 		err := fmt.Errorf("chaos: no lock was acquired within %v, without a fault: %s",
-			r.archive.limits.LiveWithin, r.lastError(wording.Crosscheck(ctx, wording.Of(r.o.wordsOfCommand))))
+			r.archive.limits.LiveWithin, r.lastError(wording.Of(r.o.wordsOfCommand)))
 		return err.Error(), err
 	}
 	r.gaps.leases = r.acquired()

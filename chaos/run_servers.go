@@ -49,7 +49,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	if o.Client != nil {
 		clients = append(clients, o.Client)
 	}
-	anyRun, words := cfg, wording.Crosscheck(ctx, wording.Of(o.wordsOfCommand))
+	anyRun, words := cfg, wording.Of(o.wordsOfCommand)
 	anyRun.KeyPrefix = o.KeyPrefix + ServerPrefix // so that a suggested ACL rule serves every run
 	if !o.given.ttl && cfg.RestartGuard == 0 {    // the advice for a guard names the TTL, which must not be the run's
 		defaults, _ := distlock.Config{}.Validate()

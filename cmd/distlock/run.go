@@ -19,9 +19,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/probes"
 	"github.com/lilith/distlock/cmd/distlock/internal/supervise"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/private"
-	"github.com/lilith/distlock/internal/retry"
 )
 
 // A job is a command to run under a lock.
@@ -78,8 +76,6 @@ func (j *job) run(ctx context.Context) error {
 	}
 	defer conn.Close()
 	j.conn, j.outer = conn, outerLeases(j.Key, j.permits)
-	ctx = retry.WithWaitOverError(ctx, waitOver(j.wait))
-	ctx = context.WithValue(ctx, owner.SkipsIfHeld{}, true) // the exit code for a held key must mean another owner
 	if j.once > 0 {
 		return j.runOnce(ctx, conn.Locker, signals)
 	}
@@ -147,7 +143,6 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 	defer cancel()
 	j.stopWaiting = cancel
 	stopSignals := supervise.UntilSignal(signals, cancel)
-	ctx = j.admitNestedReader(ctx)
 	mode := distlock.WithPermits(j.permits)
 	if j.shared {
 		mode = distlock.WithShared()

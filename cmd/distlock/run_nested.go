@@ -14,7 +14,6 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -108,13 +107,4 @@ func (j *job) refuseNested(e distlock.Event) {
 	j.nestedErr = exit.Usagef("the command was not run: this run is nested in another distlock run of the key %s, which %s\n"+
 		"use another --key, or remove one of the two runs", output.Quote(j.Key), held)
 	j.stopWaiting()
-}
-
-// admitNestedReader returns the context for the acquisition. A writer that waits keeps new readers
-// out, but it waits for the outer reader, which waits for this one.
-func (j *job) admitNestedReader(ctx context.Context) context.Context {
-	if j.shared && j.isNested(ctx) {
-		return context.WithValue(ctx, owner.NestedReader{}, true)
-	}
-	return ctx
 }

@@ -85,7 +85,6 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	}
 	defer conn.Close()
 	words := output.GlossaryOf(cmd)
-	ctx = wording.NewContext(ctx, words)
 	permits := make(chan []permitReport, 1)
 	go func() { permits <- heldPermits(ctx, conn, t) }() // so that a server that hangs costs one timeout
 	found := make(chan []obstacles, 1)

@@ -99,7 +99,7 @@ func badKey(ctx context.Context, client connect.Client, t *connect.Target, words
 	if !redis.HasErrorPrefix(err, "WRONGTYPE") {
 		return "" // The server's own line has any other error.
 	}
-	return under(condition, onOneLine(err, wording.Crosscheck(ctx, words)))
+	return under(condition, onOneLine(err, words))
 }
 
 // onOneLine returns the text of an error for a cell of a table.
@@ -128,7 +128,7 @@ func obstaclesOf(
 	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
-		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err, wording.Crosscheck(ctx, words))
+		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err, words)
 	case marker.LacksTime:
 		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
 	case marker.Outcome == distlock.Abstained && hasGuard:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -69,7 +68,6 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly boo
 	if !req.Resume {
 		e.minLeft, e.held = minLeft, req.Held
 	}
-	private.Crosscheck(private.IsAutomatic, req.Private.IsAutomatic, req.OnLate != nil)
 	if req.Private.IsAutomatic {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second)

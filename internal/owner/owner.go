@@ -69,26 +69,6 @@ func Shared(token string) string { return token + shared }
 // IsShared reports whether token is one that Shared returned.
 func IsShared(token string) bool { return isMarked(token, shared) }
 
-// NestedReader is the key of a context value with which the command tells a Locker that a parent
-// process has a shared lease on the key. Waiting writers do not keep such a reader out.
-type NestedReader struct{}
-
-// SkipsIfHeld is the key of a context value with which the command tells a Locker that it skips its work if another
-// owner has the key, as TryDo does. The error of a vote that only rivals have split then also matches health.ErrUndecided.
-type SkipsIfHeld struct{}
-
-// Suspects describes a split vote. For each lock or permit that no owner has on a majority of the nodes, it lists
-// the tokens that may have a majority together with the nodes that have not voted.
-type Suspects [][]string
-
-// SuspectsKey is the key of a value in the context of Store.Acquire and Semaphore.FreePermits: a *Suspects, which the
-// Store sets before it returns a split vote.
-type SuspectsKey struct{}
-
-// HeldSince is the key of a value of Request.Context: a *clock.Instant at which the lease was held already. A release
-// has it, and so has the extension of a lease that has no fencing token of its own although writers get one.
-type HeldSince struct{}
-
 // Waiting returns the token of a wait.
 func Waiting(id uuid.UUID) string { return id.String() + waiting }
 

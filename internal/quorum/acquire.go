@@ -9,7 +9,6 @@ import (
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/private"
 )
 
 // Acquire implements [distlock.Store]. It has a second phase unless the nodes have all stored the fencing
@@ -30,7 +29,6 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
 		s.sameServer.Store(true)
 	}
-	private.Crosscheck(private.SeeksOwner, req.Private.SeeksOwner, wantedSuspects(ctx) != nil)
 	res := grant.result()
 	token, isStored := grant.fencingToken(req.FencingToken)
 	if res.Verdict == distlock.Agreed && !isStored {
@@ -46,9 +44,6 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	res.Shared = anyReaders(grant.replies)
 	if i := slices.IndexFunc(grant.replies, hasYielded); i >= 0 && res.Split { // a release is on its way through the nodes
 		res.Owner, res.Split, res.Remaining = owner.Waiters, false, grant.replies[i].Remaining
-	}
-	if found := wantedSuspects(ctx); found != nil && res.Split {
-		*found = owner.Suspects{suspects(grant.replies)}
 	}
 	if req.Private.SeeksOwner && res.Split {
 		res.Private.Suspects = [][]string{suspects(grant.replies)}
@@ -79,12 +74,6 @@ func majorityOwner(replies []node.Reply) (value string, held bool) {
 		}
 	}
 	return "", false
-}
-
-// wantedSuspects returns where the caller wants the suspects of a split vote, or nil.
-func wantedSuspects(ctx context.Context) *owner.Suspects {
-	found, _ := ctx.Value(owner.SuspectsKey{}).(*owner.Suspects)
-	return found
 }
 
 // suspects returns the tokens whose owners have a majority if the nodes that have not voted are theirs.

@@ -21,9 +21,8 @@ func TestFindingsAreInTheWordsOfTheirReader(t *testing.T) {
 		store := quorum.New(transport.OfAll(clients...), cfg)
 		defer store.Close()
 		store.CheckOptions.Words = wording.Glossary{wording.UseCluster: "use --cluster"}
-		ctx := wording.NewContext(t.Context(), store.CheckOptions.Words)
 
-		findings, err := store.Check(ctx, cfg)
+		findings, err := store.Check(t.Context(), cfg)
 		require.NoError(t, err)
 		var remedies string
 		for _, f := range findings {

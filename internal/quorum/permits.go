@@ -7,7 +7,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -17,7 +16,6 @@ func (s *Store) PermitKey(key string, permit int) string { return scripts.Permit
 // FreePermits implements [distlock.Semaphore]. It counts the nodes for each permit, because a node's
 // own number of free permits says nothing: different majorities hold different ones.
 func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
-	private.Crosscheck(private.SeeksOwner, req.Private.SeeksOwner, wantedSuspects(ctx) != nil)
 	e := s.newElection(&req, onLock)
 	e.certain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
@@ -38,7 +36,7 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		return s.FreePermits(ctx, req)
 	}
 	res.Verdict = distlock.Denied
-	votes, found := make([]node.Reply, len(s.nodes)), wantedSuspects(ctx)
+	votes := make([]node.Reply, len(s.nodes))
 	for permit := range req.Permits {
 		for i, r := range e.replies {
 			if r.Permits != nil {
@@ -47,9 +45,6 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		}
 		_, held := majorityOwner(votes)
 		res.Split = res.Split || !held
-		if found != nil && !held {
-			*found = append(*found, suspects(votes))
-		}
 		if req.Private.SeeksOwner && !held {
 			res.Private.Suspects = append(res.Private.Suspects, suspects(votes))
 		}

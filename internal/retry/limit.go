@@ -80,19 +80,3 @@ func (l *Limit) PatienceUsed(hungSince clock.Instant) time.Duration {
 	}
 	return clock.Since(hungSince)
 }
-
-type waitOverKey struct{}
-
-// WithWaitOverError returns a context whose calls report the end of their wait as err, which must
-// match [context.DeadlineExceeded]. The command uses it to name its flag.
-func WithWaitOverError(ctx context.Context, err error) context.Context {
-	return context.WithValue(ctx, waitOverKey{}, err)
-}
-
-// WaitOverError returns the error that says that Until has ended a call with ctx.
-func WaitOverError(ctx context.Context) error {
-	if err, ok := ctx.Value(waitOverKey{}).(error); ok {
-		return err
-	}
-	return context.DeadlineExceeded
-}

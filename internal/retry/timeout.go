@@ -36,9 +36,6 @@ const patienceDivisor = 2
 // Patience returns how long a request may wait for a majority if its lease has so much time left.
 func Patience(leaseLeft time.Duration) time.Duration { return leaseLeft / patienceDivisor }
 
-// LeaseLeft is the inverse of Patience. The transport orders renewals by it.
-func LeaseLeft(patience time.Duration) time.Duration { return patience * patienceDivisor }
-
 // The phases of Locker.Close. The first two times count from its call.
 const (
 	CloseTime        = 1900 * time.Millisecond // leaves a margin for late timers

@@ -15,9 +15,8 @@ func TestEachWaitStaysBelowWhatNodeTimeoutPromises(t *testing.T) {
 	require.Less(t, retry.WaitBehindRelease(nodeTimeout)+retry.WaitOnSilentNode(nodeTimeout), 4*nodeTimeout)
 }
 
-func TestATimeoutAndALeaseCanBeRecoveredFromTheirWaits(t *testing.T) {
+func TestATimeoutCanBeRecoveredFromItsWait(t *testing.T) {
 	require.Equal(t, nodeTimeout, retry.TimeoutWithin(retry.LongestWait(nodeTimeout)))
-	require.Equal(t, time.Minute, retry.LeaseLeft(retry.Patience(time.Minute)))
 }
 
 func TestThePhasesOfCloseFitIntoTwoSeconds(t *testing.T) {

@@ -30,6 +30,7 @@ type call struct {
 	leases    map[string]*lease
 }
 
+// callKey leads from an event to its call. All calls share the hooks of one Locker, which get nothing of a call but its context.
 type callKey struct{}
 
 func callOf(e distlock.Event) *call { return e.Context.Value(callKey{}).(*call) }

@@ -80,7 +80,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{
-			node: n, client: n.Client(), cfg: cfg, words: wording.Crosscheck(ctx, o.Words), dialer: o.SentinelDialer,
+			node: n, client: n.Client(), cfg: cfg, words: o.Words, dialer: o.SentinelDialer,
 			timeout: timeout, inQuorum: len(nodes) > 1,
 		}
 	}

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -82,8 +80,6 @@ func (p *probe) visitReplica(ctx context.Context, addr string) replica {
 		if master == nil {
 			return nil, errors.New("the client's dialer is not known")
 		}
-		dialer, _ := ctx.Value(dialerKey{}).(transport.Dialer)
-		private.Crosscheck(private.Dialer, reflect.ValueOf(p.dialer).Pointer(), reflect.ValueOf(dialer).Pointer())
 		return master.RouteTo(ctx, addr, p.dialer, p.caller(addr).limit)
 	})
 	if err != nil {
@@ -96,11 +92,4 @@ func (p *probe) visitReplica(ctx context.Context, addr string) replica {
 		r.err = fmt.Errorf("%s: from here, this address leads to another server", addr)
 	}
 	return r
-}
-
-type dialerKey struct{}
-
-// WithDialer returns a context that gives [Examine] the Dialer of a client of Sentinels, which go-redis hides.
-func WithDialer(ctx context.Context, d transport.Dialer) context.Context {
-	return context.WithValue(ctx, dialerKey{}, d)
 }

@@ -9,12 +9,8 @@
 package wording
 
 import (
-	"context"
 	"fmt"
-	"reflect"
 	"slices"
-
-	"github.com/lilith/distlock/internal/private"
 )
 
 // A Glossary has a reader's words for terms. A term that it lacks keeps the words for Go programs,
@@ -36,25 +32,6 @@ func SetGlossary(in interface{ reader() *Reader }, g Glossary) { in.reader().wor
 
 // Of returns the Glossary of r, or nil.
 func Of(r Reader) Glossary { return r.words }
-
-// Crosscheck returns g, which must be the Glossary of ctx.
-func Crosscheck(ctx context.Context, g Glossary) Glossary {
-	private.Crosscheck(private.Glossary, reflect.ValueOf(g).Pointer(), reflect.ValueOf(FromContext(ctx)).Pointer())
-	return g
-}
-
-type contextKey struct{}
-
-// NewContext returns a context that carries g.
-func NewContext(ctx context.Context, g Glossary) context.Context {
-	return context.WithValue(ctx, contextKey{}, g)
-}
-
-// FromContext returns the Glossary of ctx, or nil.
-func FromContext(ctx context.Context) Glossary {
-	g, _ := ctx.Value(contextKey{}).(Glossary)
-	return g
-}
 
 // A Message is a text that is formatted once its reader is known. The zero Message is empty.
 type Message struct {

@@ -83,7 +83,7 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	o.Observe = display.Show
 	words := glossary(cmd)
 	wording.SetGlossary(&o, words)
-	report, err := chaos.Run(wording.NewContext(ctx, words), o)
+	report, err := chaos.Run(ctx, o)
 	display.End()
 	if err != nil {
 		err = NoRun(reword.Error(err, words))

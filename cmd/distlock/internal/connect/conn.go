@@ -10,7 +10,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
-	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
@@ -106,8 +105,7 @@ func (t *Target) Request(req distlock.Request) *distlock.Request {
 // Check is that of the Locker, in the given words.
 func (c *Conn) Check(ctx context.Context, words wording.Glossary) ([]distlock.Finding, error) {
 	c.store.CheckOptions.Words = words
-	ctx = wording.NewContext(ctx, words)
-	return c.Locker.Check(diagnose.WithDialer(ctx, c.store.CheckOptions.SentinelDialer))
+	return c.Locker.Check(ctx)
 }
 
 // Close closes the Locker, which takes up to about two seconds, and the clients.
