@@ -34,8 +34,8 @@ func (l *Locker) Close() error {
 	began := time.Now()
 	l.close(ErrClosed)
 	l.calls.wait(retry.CloseTimeOfCalls)
-	if l.timed != nil {
-		return l.timed.CloseBy(began.Add(retry.CloseTime))
+	if l.redis != nil {
+		return l.redis.CloseBy(began.Add(retry.CloseTime))
 	}
 	return l.store.Close()
 }

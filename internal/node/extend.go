@@ -13,7 +13,7 @@ import (
 type extend struct {
 	base    scripts.Eval
 	effect  written
-	minLeft time.Duration // see ExtendUnlessStale
+	minLeft time.Duration // see private.Request
 	held    func() bool
 	resumes bool
 	grant   grant
@@ -49,12 +49,7 @@ func (g grant) rule(n *Node) (rule string, number int64) {
 }
 
 // Extend lengthens the lease.
-func Extend(req *distlock.Request) *Call { return ExtendUnlessStale(req, 0, false) }
-
-// ExtendUnlessStale is like Extend, but a node whose key has less than minLeft takes the request for stale.
-// Such a node may also have missed an earlier extension, so it is asked again if the lease is still held.
-// For isEarly, see [transport.Request].
-func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly bool) *Call {
+func Extend(req *distlock.Request) *Call {
 	keys, grant := append(make([]string, 0, 2), req.Key), grantOf(req)
 	if grant.isKnown() {
 		keys = append(keys, scripts.FenceKey(req.Key))
@@ -66,14 +61,14 @@ func ExtendUnlessStale(req *distlock.Request, minLeft time.Duration, isEarly boo
 	e := &extend{base: script.Eval(keys, req.Token, millis(req.TTL)), effect: written{value: req.Token, ttl: req.TTL}}
 	e.resumes, e.grant = req.Resume, grant
 	if !req.Resume {
-		e.minLeft, e.held = minLeft, req.Held
+		e.minLeft, e.held = req.Private.MinLeft, req.Held
 	}
 	if req.Private.IsAutomatic {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	c := &Call{op: e, limits: limitsOf(req), isEarly: isEarly, isAutomatic: req.Private.IsAutomatic}
-	if !isEarly {
+	c := &Call{op: e, limits: limitsOf(req), isEarly: req.Private.IsEarly, isAutomatic: req.Private.IsAutomatic}
+	if !c.isEarly {
 		c.leaseLeft = leaseLeft(req)
 	}
 	return c

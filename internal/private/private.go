@@ -19,8 +19,15 @@ type Request struct {
 	// They go before other requests, in the order in which their leases end.
 	LeaseLeft time.Duration
 
+	// MinLeft, for Extend, is the least TTL that the key has while the request is not stale, or 0. A node with less changes
+	// nothing. It may only have missed an earlier extension, so it is asked again if the lease is still held.
+	MinLeft time.Duration
+
 	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, and Close does not either.
 	IsAutomatic bool
+
+	// IsEarly means that the lease does not need the renewal yet, so all other requests go first.
+	IsEarly bool
 
 	// SeeksOwner, for Acquire and FreePermits, asks for Result.Suspects. An attempt that has failed then waits briefly
 	// for the replies that could show an owner.

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/node"
@@ -10,12 +9,7 @@ import (
 
 // Extend implements [distlock.Store].
 func (s *Store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.ExtendUnlessStale(ctx, req, 0, false)
-}
-
-// ExtendUnlessStale is Extend with [node.ExtendUnlessStale].
-func (s *Store) ExtendUnlessStale(ctx context.Context, req distlock.Request, minLeft time.Duration, isEarly bool) distlock.Result {
-	return s.askHolders(ctx, &req, node.ExtendUnlessStale(&req, minLeft, isEarly), func(n *node.Node, r node.Reply) {
+	return s.askHolders(ctx, &req, node.Extend(&req), func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &req)
 		}

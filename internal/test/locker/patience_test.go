@@ -77,6 +77,8 @@ func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().
 
 func (pausedStore) ReadTimeout() time.Duration { return 5 * time.Second }
 
+func (pausedStore) Servers(string) string { return "" }
+
 func (s pausedStore) CloseBy(time.Time) error { return s.Close() }
 
 // ask waits for the server, and makes the request if the answer comes in time.
