@@ -49,7 +49,7 @@ func (f Finding) String() string {
 	return s + f.Problem + wording.Tag(f.ID) + ": " + f.Remedy
 }
 
-// A Checker is a [Store] that can check its nodes.
+// A Checker is for authors of a [Store]. It checks the nodes, for [Locker.Check].
 type Checker interface {
 	// Check looks at the nodes and their settings. cfg is that of the Locker, with its defaults.
 	Check(ctx context.Context, cfg Config) ([]Finding, error)

@@ -24,8 +24,7 @@ type Entry struct {
 	Permits []int
 }
 
-// A Lister is a [Store] that can search its nodes for locks, for
-// [Locker.List].
+// A Lister is for authors of a [Store]. It searches the nodes for locks, for [Locker.List].
 type Lister interface {
 	// List returns keys that begin with req.Key, in any order and with Config.KeyPrefix. If the
 	// verdict is Agreed, they include each lock that is held throughout the call. They may include
