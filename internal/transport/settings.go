@@ -2,14 +2,12 @@ package transport
 
 import (
 	"cmp"
-	"context"
 	"reflect"
 	"runtime"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/auth"
 )
 
 // Settings are the options of a go-redis client that matter for locks and for advice.
@@ -26,12 +24,11 @@ type Settings struct {
 	SelectsDB, ReadsReplicas, HasName, HasCache bool
 }
 
-// A Login has the sources of a client's credentials, in the order in which go-redis prefers them.
+// A Login says where the name of a client's user comes from, in the order in which go-redis prefers the sources.
 type Login struct {
-	Streaming   auth.StreamingCredentialsProvider
-	WithContext func(context.Context) (user, password string, err error)
-	Provider    func() (user, password string)
-	User        string
+	IsFetched bool // it has a StreamingCredentialsProvider or a CredentialsProviderContext
+	Provider  func() (user, password string)
+	User      string
 }
 
 const defaultReadTimeout = 5 * time.Second // of go-redis
@@ -44,9 +41,10 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 	switch client := client.(type) {
 	case *redis.Client:
 		o := client.Options()
+		isFetched := o.StreamingCredentialsProvider != nil || o.CredentialsProviderContext != nil
 		s := Settings{
 			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
-			Login:     Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			Login:     Login{isFetched, o.CredentialsProvider, o.Username},
 			SelectsDB: o.DB != 0, HasName: o.ClientName != "", HasCache: hasCache(o),
 		}
 		if o.Addr == SentinelAddr {
@@ -56,18 +54,20 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 		return Plain, s
 	case *redis.ClusterClient:
 		o := client.Options()
+		isFetched := o.StreamingCredentialsProvider != nil || o.CredentialsProviderContext != nil
 		return Cluster, Settings{
 			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
-			Login:         Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			Login:         Login{isFetched, o.CredentialsProvider, o.Username},
 			UsesSentinels: isOfSentinels(o), HasOwnSlots: o.ClusterSlots != nil, Seeds: o.Addrs,
 			SelectsDB:     isOfSentinels(o), // its options do not show the DB
 			ReadsReplicas: o.ReadOnly, HasName: o.ClientName != "", HasCache: hasCache(o),
 		}
 	case *redis.Ring:
 		o := client.Options() // A Ring leaves the defaults to its shards.
+		isFetched := o.StreamingCredentialsProvider != nil || o.CredentialsProviderContext != nil
 		return Ring, Settings{
 			ReadTimeout: cmp.Or(o.ReadTimeout, defaultReadTimeout),
-			Login:       Login{o.StreamingCredentialsProvider, o.CredentialsProviderContext, o.CredentialsProvider, o.Username},
+			Login:       Login{isFetched, o.CredentialsProvider, o.Username},
 			SelectsDB:   o.DB != 0, HasName: o.ClientName != "",
 		}
 	}

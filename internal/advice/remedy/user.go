@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9/auth"
-
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -35,24 +33,29 @@ type lookup struct {
 
 var lookups sync.Map // *transport.Client to *lookup
 
-// userOf returns the user whom Redis has denied something with the given text. It waits for a
-// credentials provider until both ctx and providerGrace have ended.
+// userOf returns the user whom Redis has denied something with the given text.
+//
+// Redis 7.0 and older do not name the user, and tell one without permissions nothing. So the name comes from the client. A
+// provider that fetches or streams credentials is never called for that, because it may cost a request to a token service.
+// The plain CredentialsProvider is, or the printed command would not work as it stands. userOf waits for it until both ctx
+// and providerGrace have ended.
 func userOf(ctx context.Context, c *transport.Client, denial string) string {
 	if user := submatch(deniedUser, denial); user != "" {
 		return user
 	}
-	if c.Kind == transport.Unknown {
+	login := c.Settings.Login
+	if c.Kind == transport.Unknown || login.IsFetched {
 		return unknownUser
 	}
-	login := c.Settings.Login
-	if login.Streaming == nil && login.WithContext == nil && login.Provider == nil {
+	if login.Provider == nil {
 		return cmp.Or(login.User, defaultUser)
 	}
 	entry, started := lookups.LoadOrStore(c, &lookup{began: time.Now(), done: make(chan struct{})})
 	l := entry.(*lookup)
 	if !started {
 		go func() { // ends when the provider returns
-			l.user = askProvider(context.WithoutCancel(ctx), login)
+			user, _ := login.Provider()
+			l.user = cmp.Or(user, defaultUser)
 			close(l.done)
 			time.AfterFunc(lookupRetention, func() { lookups.Delete(c) })
 		}()
@@ -77,27 +80,4 @@ func (l *lookup) await(ctx context.Context) bool {
 	default:
 		return false
 	}
-}
-
-func askProvider(ctx context.Context, l transport.Login) (user string) {
-	switch {
-	case l.Streaming != nil:
-		ignore := auth.NewReAuthCredentialsListener(func(auth.Credentials) error { return nil }, func(error) {})
-		credentials, unsubscribe, err := l.Streaming.Subscribe(ignore)
-		if err != nil {
-			return unknownUser
-		}
-		user, _ = credentials.BasicAuth()
-		if unsubscribe != nil {
-			_ = unsubscribe()
-		}
-	case l.WithContext != nil:
-		var err error
-		if user, _, err = l.WithContext(ctx); err != nil {
-			return unknownUser
-		}
-	default:
-		user, _ = l.Provider()
-	}
-	return cmp.Or(user, defaultUser)
 }

@@ -108,7 +108,7 @@ func TestNoConnectionOutsideThePoolsStaysInMemory(t *testing.T) {
 		service, master := new(noticeService), d.masters[0]
 		master.Do("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
 		client := d.clients(t, clientOptions{
-			Dialer: service.dial, PoolSize: poolSize, ReadTimeout: time.Minute, StreamingCredentialsProvider: streamedUser("app"),
+			Dialer: service.dial, PoolSize: poolSize, ReadTimeout: time.Minute, StreamingCredentialsProvider: new(tokenService),
 		})[0]
 		for name, use := range uses {
 			var commands sync.WaitGroup

@@ -4,9 +4,11 @@ package situations_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,8 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 var aclLine = regexp.MustCompile(`ACL SETUSER [^)]*`)
@@ -68,11 +72,35 @@ func TestThePermissionsInAnErrorAreSufficient(t *testing.T) {
 	}
 }
 
-// A streamedUser is a streaming provider with one user.
-type streamedUser string
+// A tokenService provides credentials in both of the ways that may cost a request, and counts those.
+type tokenService struct{ requests atomic.Int64 }
 
-func (u streamedUser) Subscribe(auth.CredentialsListener) (auth.Credentials, auth.UnsubscribeFunc, error) {
-	return auth.NewBasicCredentials(string(u), "secret"), func() error { return nil }, nil
+func (s *tokenService) fetch(context.Context) (user, password string, err error) {
+	s.requests.Add(1)
+	return "app", "secret", nil
+}
+
+func (s *tokenService) Subscribe(auth.CredentialsListener) (auth.Credentials, auth.UnsubscribeFunc, error) {
+	s.requests.Add(1)
+	return auth.NewBasicCredentials("app", "secret"), func() error { return nil }, nil
+}
+
+func TestAdviceAsksNoTokenServiceForTheUser(t *testing.T) {
+	t.Parallel()
+	var service tokenService
+	addr := redistest.ClosedAddr(t)
+	for _, o := range []*redis.Options{
+		{Addr: addr, CredentialsProviderContext: service.fetch}, {Addr: addr, StreamingCredentialsProvider: &service},
+	} {
+		client := redis.NewClient(o)
+		defer client.Close()
+		line := func(denial string) string {
+			return remedy.NewGrant(t.Context(), transport.Of(client), errors.New(denial)).Remedy("job", 0)
+		}
+		require.Contains(t, line("NOPERM this user has no permissions to run the 'evalsha' command"), "SETUSER '<user>' ")
+		require.Contains(t, line("NOPERM User app has no permissions to run the 'evalsha' command"), "SETUSER app ")
+	}
+	require.Zero(t, service.requests.Load())
 }
 
 func TestThePermissionsCoverTheLoginOfEachClient(t *testing.T) {
@@ -84,11 +112,7 @@ func TestThePermissionsCoverTheLoginOfEachClient(t *testing.T) {
 	}
 	for user, client := range map[string]redis.UniversalClient{
 		"named":    plain(redis.Options{Username: "named", DB: 1, ClientName: "shop"}),
-		"streamed": plain(redis.Options{StreamingCredentialsProvider: streamedUser("streamed")}),
 		"provided": plain(redis.Options{CredentialsProvider: func() (string, string) { return "provided", "secret" }}),
-		"fetched": plain(redis.Options{CredentialsProviderContext: func(context.Context) (string, string, error) {
-			return "fetched", "secret", nil
-		}}),
 		"hooked": plain(redis.Options{Username: "hooked", OnConnect: func(ctx context.Context, c *redis.Conn) error {
 			return c.Echo(ctx, "hello").Err()
 		}}),
