@@ -89,7 +89,7 @@ func (h *Handle) end(ctx context.Context, period time.Duration, patient bool) er
 	}
 	if !r.Needed {
 		if r.Lost && period > 0 {
-			return h.tooLate(op, nil)
+			return h.errAfterLoss(op, nil)
 		}
 		return nil
 	}
@@ -183,8 +183,8 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	case res.Verdict == Denied && !r.Lost && r.Period == 0 && h.mayHaveExpired():
 		// The lease has lasted until its release, and the key has expired while the nodes did not answer.
 	case r.Lost, res.Verdict == Denied:
-		outcome = lease.TooLate
-		return h.tooLate(op, res.Votes)
+		outcome = lease.AfterLoss
+		return h.errAfterLoss(op, res.Votes)
 	case res.Verdict != Agreed:
 		return h.l.failed(ctx, op, h.key, &res)
 	}
@@ -198,9 +198,9 @@ func (h *Handle) mayHaveExpired() bool {
 	return term.IsOver(clock.Now().Add(-h.grace))
 }
 
-// tooLate returns the error of a release or a completion that finds the lease lost. Its text also says why
+// errAfterLoss returns the error of a release or a completion that finds the lease lost. Its text also says why
 // the lease had expired.
-func (h *Handle) tooLate(op string, votes []Vote) error {
+func (h *Handle) errAfterLoss(op string, votes []Vote) error {
 	err := h.invalid(op, ErrLost, votes)
 	err.earlier, _ = errors.AsType[*InvalidLockError](h.Err())
 	return err

@@ -41,7 +41,7 @@ func TestASecondReleaseWaitsForTheFirstAndRepeatsOnlyAFailedOne(t *testing.T) {
 	for outcome, want := range map[lease.ReleaseState]lease.Release{
 		lease.Failed:    {Needed: true, Repeated: true, MaxTTL: ttl},
 		lease.Succeeded: {},
-		lease.TooLate:   {Lost: true},
+		lease.AfterLoss: {Lost: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := hold()

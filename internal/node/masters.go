@@ -23,8 +23,8 @@ func (n *Node) masters(ctx context.Context, l limits) ([]transport.Server, error
 	case res := <-n.mastersCall.DoChan("", func() (any, error) { return n.client.Masters(context.WithoutCancel(ctx)) }):
 		return res.Val.([]transport.Server), res.Err
 	case <-timer.C:
-		late := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, patience)}
-		return nil, fmt.Errorf("%w to the request for the Cluster's masters", late)
+		timeout := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, patience)}
+		return nil, fmt.Errorf("%w to the request for the Cluster's masters", timeout)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

@@ -131,13 +131,13 @@ func (r *Request) timeoutError(now instant, limit TimeoutError) error {
 	return err
 }
 
-// hasMasterFailed reports whether a dial has failed, or the master is late with the answer that it owes at the end of WAIT.
+// hasMasterFailed reports whether a dial has failed, or the answer that the master owes at the end of WAIT is overdue.
 func (r *Request) hasMasterFailed(now instant) bool {
 	const minDelay = 200 * time.Millisecond // Redis looks for expired waits ten times a second.
 	l, f := r.lane, r.flightAhead()
 	delay := l.window.RoundTrip + max(r.Timeout, minDelay)
-	isLate := f != nil && f.isWritten && now > f.since+l.replicasTime(f.replicas)+delay
-	return l.dialErr != nil || r.stalls > 0 || isLate
+	owesAnswer := f != nil && f.isWritten && now > f.since+l.replicasTime(f.replicas)+delay
+	return l.dialErr != nil || r.stalls > 0 || owesAnswer
 }
 
 // flightAhead returns the flight of r, or else the oldest one that r waits for, or nil.

@@ -14,7 +14,7 @@ import (
 // the calls that began during the work. Early renewals go last.
 //
 // If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
-// succeed. So an attempt that is late lets the others pass. It is not refused: it leaves when there is room, or
+// succeed. So an attempt that is short of time is demoted, and lets the others pass. It is not refused: it leaves when there is room, or
 // fails at a limit of its own.
 
 // isFullFor reports whether the queue has no place for r. Attempts get only half of the places, so that a flood
@@ -61,7 +61,7 @@ func (l *lane) enqueue(r *Request) {
 	l.countPatient(r, 1)
 	l.capTimeouts(r)
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
-	l.queue, l.late = slices.Insert(l.queue, place, r), min(l.late, place)
+	l.queue, l.demoted = slices.Insert(l.queue, place, r), min(l.demoted, place)
 	l.dispatch()
 }
 
@@ -72,13 +72,13 @@ func (l *lane) renewalsEndingBy(end instant) int {
 
 func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 
-// isLate reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
+// isDemoted reports whether r is an attempt that lets newer ones pass, because it has less than a round trip left. If
 // the queue is too long to be served in time anyway, r needs two more: for a further step of its call, and for the work.
 //
 // The nodes of a quorum must then pass over the same attempts, or few would get a majority. So the attempts of a moment
-// form a cohort, which becomes late as a whole, and each node serves the oldest of each cohort. The newest cohort is
-// never late.
-func (l *lane) isLate(r *Request, now instant) bool {
+// form a cohort, which is demoted as a whole, and each node serves the oldest of each cohort. The newest cohort is
+// never demoted.
+func (l *lane) isDemoted(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
 	began, needed := r.sentAt.Truncate(cohort), l.window.RoundTrip
@@ -88,23 +88,23 @@ func (l *lane) isLate(r *Request, now instant) bool {
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed
 }
 
-// take removes up to size requests from the queue. If late attempts get a turn, the newest go first, because they
+// take removes up to size requests from the queue. If demoted attempts get a turn, the newest go first, because they
 // have the most time left. Early renewals follow even those.
 func (l *lane) take(size int, now instant) []*Request {
-	if l.late > 0 && !l.isLate(l.queue[l.late-1], now) {
-		l.late = 0 // The server has become quicker.
+	if l.demoted > 0 && !l.isDemoted(l.queue[l.demoted-1], now) {
+		l.demoted = 0 // The server has become quicker.
 	}
 	others, end := beforeEarly(l.queue), l.mayLeave(now)
-	taken, late, next := make([]*Request, 0, min(size, end)), l.queue[:l.late], l.late
+	taken, demoted, next := make([]*Request, 0, min(size, end)), l.queue[:l.demoted], l.demoted
 	for ; next < others && len(taken) < size; next++ {
-		if r := l.queue[next]; l.isLate(r, now) {
-			late = append(late, r)
+		if r := l.queue[next]; l.isDemoted(r, now) {
+			demoted = append(demoted, r)
 		} else if !l.dropIfUseless(r, now) {
 			taken = append(taken, r)
 		}
 	}
-	for ; len(late) > 0 && len(taken) < size; late = late[:len(late)-1] {
-		if r := late[len(late)-1]; !l.dropIfUseless(r, now) {
+	for ; len(demoted) > 0 && len(taken) < size; demoted = demoted[:len(demoted)-1] {
+		if r := demoted[len(demoted)-1]; !l.dropIfUseless(r, now) {
 			taken = append(taken, r)
 		}
 	}
@@ -113,13 +113,13 @@ func (l *lane) take(size int, now instant) []*Request {
 			taken = append(taken, r)
 		}
 	}
-	l.late = len(late)
+	l.demoted = len(demoted)
 	if next == len(l.queue) { // Nothing follows the gap, so the queue keeps its memory.
-		l.queue = slices.Delete(l.queue, len(late), next)
+		l.queue = slices.Delete(l.queue, len(demoted), next)
 		return taken
 	}
-	gone := next - len(late)
-	copy(l.queue[gone:], late) // closes the gap
+	gone := next - len(demoted)
+	copy(l.queue[gone:], demoted) // closes the gap
 	clear(l.queue[:gone])
 	l.queue = l.queue[gone:]
 	return taken

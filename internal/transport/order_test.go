@@ -66,7 +66,7 @@ func TestAFurtherStepGoesByTheAgeOfItsCall(t *testing.T) {
 	})
 }
 
-func TestLateAttemptsLetNewerOnesPassInOverload(t *testing.T) {
+func TestDemotedAttemptsLetNewerOnesPassInOverload(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		const capacity, seconds = 200, 10
 		s.cost.Store(int64(time.Second / capacity))

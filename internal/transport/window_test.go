@@ -229,7 +229,7 @@ func TestAClosedWindowAheadOfALongQueueIsNoLightTraffic(t *testing.T) {
 	})
 }
 
-func TestLightTrafficShowsALongerDistanceThatMakesNoAnswerLate(t *testing.T) {
+func TestLightTrafficShowsALongerDistanceThatCausesNoMiss(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		for _, roundTrip := range []time.Duration{time.Millisecond, 120 * time.Millisecond} {
 			s.takes(0, roundTrip)

@@ -18,7 +18,7 @@ var forChecks = []Mutant{
 	},
 	{
 		Name: "release-hides-the-loss",
-		File: "release.go", Old: "return h.tooLate(op, res.Votes)", New: "return nil",
+		File: "release.go", Old: "return h.errAfterLoss(op, res.Votes)", New: "return nil",
 	},
 	{
 		Name: "extension-moves-the-end-back",

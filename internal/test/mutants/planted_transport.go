@@ -27,7 +27,7 @@ var forTransport = []Mutant{
 	{
 		Name: "late-attempt-keeps-its-turn", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/order.go", Old: "return r.isAttempt() &&", New: "return false &&",
-		Test: inTransport + "TestLateAttemptsLetNewerOnesPassInOverload",
+		Test: inTransport + "TestDemotedAttemptsLetNewerOnesPassInOverload",
 	},
 	{
 		Name: "nodes-pass-over-different-attempts", Breaks: "rule 10, never worse than a plain lock",
@@ -36,7 +36,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "window-never-closes", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window/window.go", Old: "isStillLate := w.RoundTrip > w.Target()", New: "isStillLate := false",
+		File: "internal/transport/window/window.go", Old: "stillMisses := w.RoundTrip > w.Target()", New: "stillMisses := false",
 		Test: inTransport + "TestTheWindowKeepsTheBacklogOutOfASlowServer",
 	},
 	{
@@ -62,11 +62,11 @@ var forTransport = []Mutant{
 	{
 		Name: "distance-never-grows", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/window/window.go", Old: "hadNoBacklog &&", New: "hadNoBacklog && false &&",
-		Test: inTransport + "TestLightTrafficShowsALongerDistanceThatMakesNoAnswerLate",
+		Test: inTransport + "TestLightTrafficShowsALongerDistanceThatCausesNoMiss",
 	},
 	{
 		Name: "detour-looks-like-a-backlog", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/window/detour.go", Old: "finding := w.whyLate(leaseLeft)", New: "finding := Backlog",
+		File: "internal/transport/window/detour.go", Old: "finding := w.whyMissed(leaseLeft)", New: "finding := Backlog",
 		Test: inTransport + "TestALongerRoundTripFailsNoAttemptThatHasFiveOfThem",
 	},
 	{

@@ -9,8 +9,8 @@ type Reason struct {
 // A Finding is what an answer shows about the server.
 type Finding string
 
-// The findings. All except the first two are about a late answer. A backlog shrinks the window. A detour raises the
-// target instead, so the same answer is usually no longer late when the size is set.
+// The findings. All except the first two are about a miss. A backlog shrinks the window. A detour raises the
+// target instead, so the same answer is usually no longer a miss when the size is set.
 const (
 	// OnTime is an answer within the target.
 	OnTime Finding = "on time"
@@ -18,7 +18,7 @@ const (
 	// NoAnswer is a flight that has timed out.
 	NoAnswer Finding = "no answer"
 
-	// Backlog is a late answer at about the usual rate.
+	// Backlog is a miss at about the usual rate.
 	Backlog Finding = "backlog"
 
 	// TooFewAnswers counts as a backlog, because the window is too small to show a rate.
@@ -32,10 +32,10 @@ const (
 	// a waiting renewal does not have the patience for that.
 	LeaseAtRisk Finding = "backlog (lease at risk)"
 
-	// SuddenDetour is a late answer at a much lower rate.
+	// SuddenDetour is a miss at a much lower rate.
 	SuddenDetour Finding = "sudden detour"
 
-	// LastingDetour is a late answer at a somewhat lower rate, after shrinking the window has not helped.
+	// LastingDetour is a miss at a somewhat lower rate, after shrinking the window has not helped.
 	LastingDetour Finding = "lasting detour"
 )
 

@@ -5,9 +5,9 @@
 // left, and each late grant needs a release. So the window holds as many requests as the server answers within a
 // target round trip. The other requests wait in the queue, where their callers can withdraw them.
 //
-// A late answer has one of two causes, and they need opposite cures:
+// An answer that takes longer is a miss. It has one of two causes, and they need opposite cures:
 //
-//   - A backlog in the server makes answers late, but does not lower their rate. Sending less cures it.
+//   - A backlog in the server makes answers slow, but does not lower their rate. Sending less cures it.
 //   - A detour, such as a failover to a distant master, lowers the rate. Sending less makes that worse, so the
 //     target grows instead. detour.go tells the two apart.
 package window
@@ -94,13 +94,13 @@ type Window struct {
 	// then. It gives the capacity of a busy server that is not far away.
 	UsualPerRequest time.Duration
 
-	// Load is what the latest answer that was on time has shown. Late answers leave it as it is.
+	// Load is what the latest answer that was on time has shown. Misses leave it as it is.
 	Load Load
 
-	// LateRounds is how many round trips in a row were clearly late, and LateAt is when the latest of them ended.
-	// Flights that were written before LateAt belong to that round trip, and do not count again.
-	LateRounds int
-	LateAt     Instant
+	// MissedRounds is how many round trips in a row were clear misses, and MissedAt is when the latest of them ended.
+	// Flights that were written before MissedAt belong to that round trip, and do not count again.
+	MissedRounds int
+	MissedAt     Instant
 }
 
 // New returns the window for a server that has not answered yet.
@@ -123,7 +123,7 @@ type Answer struct {
 }
 
 // Observe adapts the window to an answer. leaseLeft returns the time until the first lease ends whose renewal is
-// queued or in flight. That costs a pass over the queue, so it is called only for some late answers.
+// queued or in flight. That costs a pass over the queue, so it is called only for some misses.
 //
 // The steps change the detour and the distance, and so the Target. Each step uses the Target as the earlier steps have
 // left it, so one answer can meet three different ones.
@@ -131,9 +131,9 @@ func (w *Window) Observe(a Answer, leaseLeft func() time.Duration) Reason {
 	w.measure(a)
 	w.settleDetour(a)
 	finding := w.classify(a, leaseLeft)
-	isStillLate := w.RoundTrip > w.Target() // A new detour usually raises the target above the round trip.
+	stillMisses := w.RoundTrip > w.Target() // A new detour usually raises the target above the round trip.
 	w.updateDistance(a)
-	return Reason{finding, w.resize(a, isStillLate)}
+	return Reason{finding, w.resize(a, stillMisses)}
 }
 
 // TimedOut closes the window after a flight has outlasted the client's ReadTimeout, because its backlog may have taken
@@ -146,7 +146,7 @@ func (w *Window) TimedOut(inFlight int) Reason {
 	return Reason{NoAnswer, Smallest}
 }
 
-// Target returns the round trip that the window aims at. An answer that takes longer is late.
+// Target returns the round trip that the window aims at. An answer that takes longer is a miss.
 func (w *Window) Target() time.Duration {
 	ifNear := backlogShare.of(w.CallersTime)
 	ifDistant := min(distanceRoom.of(w.likelyDistance()), maxDistanceShare.of(w.CallersTime))
@@ -191,9 +191,9 @@ func (w *Window) updateDistance(a Answer) {
 	}
 }
 
-// resize sets the size to the requests that fit into the target at the answer's rate. An answer that is not late never
+// resize sets the size to the requests that fit into the target at the answer's rate. An answer that is no miss never
 // shrinks the window, because the server may only have had little to do.
-func (w *Window) resize(a Answer, isLate bool) Change {
+func (w *Window) resize(a Answer, isMiss bool) Change {
 	if a.InFlight+a.Queued <= Min { // So few requests show no capacity, so the next burst is treated like the first.
 		w.Size = max(w.Size, Initial)
 		return LightTraffic
@@ -206,12 +206,12 @@ func (w *Window) resize(a Answer, isLate bool) Change {
 	// A short pipeline can be answered right after a long one, which overstates the server's rate. So cap the window at
 	// the capacity that was measured while the server was busy. That is not known for a distant server.
 	isDistanceSmall := w.likelyDistance() < busyShare.of(target)
-	if !isLate && w.Load != Light && isDistanceSmall {
+	if !isMiss && w.Load != Light && isDistanceSmall {
 		if capacity := int(target / w.UsualPerRequest); capacity < fits {
 			fits, change = capacity, CapacityLimit
 		}
 	}
-	if !isLate && fits <= w.Size {
+	if !isMiss && fits <= w.Size {
 		return Kept
 	}
 	switch {

@@ -160,7 +160,7 @@ func TestTheSize(t *testing.T) {
 			before{Size: 50, Distance: 24 * ms}, flight{took: 24 * ms, answered: 35, requests: 1}, 140, window.GrowthLimit,
 		},
 
-		"a server that was much slower is still a little late": {
+		"a server that was much slower still misses a little": {
 			before{Size: 50, UsualPerRequest: 5 * ms, Load: window.Busy}, flight{took: 125 * ms}, 80, window.Fitted,
 		},
 	}, func(t *testing.T, r row) {
