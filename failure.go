@@ -26,7 +26,7 @@ type failure struct {
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
 func failureOf(res *Result) failure {
-	return failure{cause: res.cause(), votes: res.Votes, owner: res.Owner, detail: sharedDetail(res.Owner)}
+	return failure{cause: res.cause(), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
 }
 
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.

@@ -59,9 +59,9 @@ type proof struct {
 	since map[string]clock.Instant // of that call's ownerSearch, which replaces the map instead of changing it
 }
 
-// shareProof ends the runoff of a call that is about to sleep until its proof. Only the calls that have waited for that
+// offerProof ends the runoff of a call that is about to sleep until its proof. Only the calls that have waited for that
 // runoff learn of the proof. Later calls ask for themselves, because the lock may become free meanwhile.
-func (a *acquisition) shareProof() {
+func (a *acquisition) offerProof() {
 	if a.endRunoff == nil {
 		return
 	}

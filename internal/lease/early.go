@@ -40,7 +40,7 @@ type early struct {
 // RenewEvery adds early renewals: one begins d after the previous renewal began, whether that has succeeded or not.
 // The interval is longer while b has too many leases for d. Call it at most once, before StartRenewal.
 //
-// If d is 0 or not shorter than the usual interval, RenewEvery does nothing, and the lease takes no share of b.
+// If d is 0 or not shorter than the usual interval, RenewEvery does nothing, and the lease takes no part of b.
 func (l *Lease) RenewEvery(d time.Duration, b *Budget) {
 	if d == 0 || d >= l.renewalInterval() {
 		return

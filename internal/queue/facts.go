@@ -65,8 +65,10 @@ func (q *queue[C, R]) allowForPause(now clock.Instant) {
 	}
 }
 
-// sharedAttempts returns how many attempts of its queue have ended since w joined.
-func (w *Waiter[C, R]) sharedAttempts() int { return w.queue.spent.attempts - w.budget.attemptsBefore }
+// attemptsSinceJoining returns how many attempts of its queue have ended since w joined.
+func (w *Waiter[C, R]) attemptsSinceJoining() int {
+	return w.queue.spent.attempts - w.budget.attemptsBefore
+}
 
 // Facts returns what the caller needs to know of its queue for its next plan. It must be the caller's turn.
 func (w *Waiter[C, R]) Facts() retry.Queue {
@@ -74,8 +76,8 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 	defer w.table.mu.Unlock()
 	q, now := w.queue, clock.Now()
 	facts := retry.Queue{
-		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, SkipsLastTry: w.sharesLastTry(now),
-		BudgetStart: w.budget.start, Attempts: w.sharedAttempts(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
+		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, SkipsLastTry: w.skipsLastTry(now),
+		BudgetStart: w.budget.start, Attempts: w.attemptsSinceJoining(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
 	}
 	if facts.AskedAt != 0 {
 		facts.Busy += now.Sub(facts.AskedAt)
@@ -84,7 +86,7 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 		facts.Place = retry.Head
 		for _, f := range slices.Backward(q.followers) {
 			if !f.caller.CanSkipEarlyRetries {
-				facts.NewcomerFailures = f.sharedAttempts()
+				facts.NewcomerFailures = f.attemptsSinceJoining()
 				break
 			}
 		}

@@ -42,10 +42,10 @@ func (o *overload) hasSeen(n int, now clock.Instant) bool {
 	return o.expired >= n && now.Before(o.until)
 }
 
-// sharesLastTry reports whether w is a follower whose time is over, and that takes the head's latest result instead of
+// skipsLastTry reports whether w is a follower whose time is over, and that takes the head's latest result instead of
 // making a last try. Readers never do, because a lock that is free would admit all of them. Nor does a result count that
 // is older than a request may take, because the nodes may have failed since.
-func (w *Waiter[C, R]) sharesLastTry(now clock.Instant) bool {
+func (w *Waiter[C, R]) skipsLastTry(now clock.Instant) bool {
 	q, mode := w.queue, w.caller.Mode
 	isOneOfMany := !now.Before(w.caller.Deadline) && q.overload.hasSeen(max(mode.Permits, fewExpiries), now)
 	isFresh := now.Sub(cmp.Or(q.spent.unansweredSince(), q.spent.endedAt)) < retry.TimeoutsOnHungNode*w.caller.NodeTimeout

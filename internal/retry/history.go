@@ -126,9 +126,9 @@ func (h *History) recordSplit(nodeTimeout time.Duration) {
 	}
 }
 
-// ShareHang counts the time for which the call's queue has had no answer as the call's own. since is when that
+// AdoptHang counts the time for which the call's queue has had no answer as the call's own. since is when that
 // began, or 0. The time before the call does not count.
-func (h *History) ShareHang(since, called clock.Instant) {
+func (h *History) AdoptHang(since, called clock.Instant) {
 	switch {
 	case h.Last.TimedOut: // The call keeps its own.
 	case since == 0:

@@ -43,15 +43,15 @@ func TestAnotherResultOpensANewSplitWindow(t *testing.T) {
 
 func TestACallSharesTheOutageOfItsQueueUntilItHasOneOfItsOwn(t *testing.T) {
 	var h retry.History
-	h.ShareHang(after(time.Second), called)
+	h.AdoptHang(after(time.Second), called)
 	require.Equal(t, after(time.Second), h.HungSince)
-	h.ShareHang(0, called)
+	h.AdoptHang(0, called)
 	require.Zero(t, h.HungSince)
-	h.ShareHang(after(-time.Second), called)
+	h.AdoptHang(after(-time.Second), called)
 	require.Equal(t, called, h.HungSince)
 
 	h.Record(retry.Attempt{Cause: retry.Unanswered, Start: after(time.Second), TimedOut: true}, nodeTimeout)
-	h.ShareHang(0, called)
+	h.AdoptHang(0, called)
 	require.Equal(t, called, h.HungSince)
 
 	h.Record(retry.Attempt{Cause: retry.Unanswered}, nodeTimeout)

@@ -91,7 +91,7 @@ func TestThePlanOfACall(t *testing.T) {
 		crowded    fact = func(f *retry.Facts) { f.Queue.SkipsLastTry = true }
 		busy       fact = func(f *retry.Facts) { f.Queue.Busy = time.Hour }
 		inFlight   fact = func(f *retry.Facts) { f.Queue.AskedAt = after(600 * ms) }
-		inOutage   fact = func(f *retry.Facts) { f.ShareHang(called, called) }
+		inOutage   fact = func(f *retry.Facts) { f.AdoptHang(called, called) }
 	)
 	type facts = []fact
 	for name, c := range map[string]struct {

@@ -42,7 +42,7 @@ func (l *lane) admitFacts(now instant) admit.Facts {
 		RoundTrip:      w.RoundTrip,
 		Quickest:       w.Quickest,
 
-		Share:              l.share(),
+		Quota:              l.quota(),
 		Pipelines:          s.pipelines(),
 		HasSiblings:        s.options.InQuorum || s.client.IsSharded(),
 		HasTwoLanes:        s.options.Confirms,

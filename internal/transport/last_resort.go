@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The last resort is a probe beyond the library's share of the connections, which dead ones may have filled. Package
+// The last resort is a probe beyond the library's quota of the connections, which dead ones may have filled. Package
 // probe decides when it is due.
 //
 // The other connections are the program's, and each one that the library closes is a failure for the program's circuit

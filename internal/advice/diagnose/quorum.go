@@ -15,12 +15,12 @@ import (
 // checkQuorum looks at what concerns several of the n nodes. probes are those that were answered.
 func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlock.Finding) {
 	for i, p := range probes {
-		if first := slices.IndexFunc(probes[:i], p.sharesServer); first >= 0 {
+		if first := slices.IndexFunc(probes[:i], p.hasSameServer); first >= 0 {
 			findings = append(findings, sameServer(p.name, probes[first].name))
 		}
 	}
 	if n > 1 && len(findings) == 0 && slices.ContainsFunc(probes, func(p *probe) bool { return p.runID() == "" }) {
-		findings = findSharedKeys(ctx, probes)
+		findings = findSameDatabase(ctx, probes)
 	}
 	if n%2 == 0 {
 		findings = append(findings, *finding.EvenQuorum.New(
@@ -54,8 +54,8 @@ func noteMissingMajority(nodes []*examination) {
 
 func (p *probe) runID() string { return p.settings.info["run_id"] }
 
-// sharesServer reports whether other has reached the same server through another node.
-func (p *probe) sharesServer(other *probe) bool {
+// hasSameServer reports whether other has reached the same server through another node.
+func (p *probe) hasSameServer(other *probe) bool {
 	switch {
 	case p.node == other.node:
 		return false
@@ -65,8 +65,8 @@ func (p *probe) sharesServer(other *probe) bool {
 	return p.name == other.name
 }
 
-// findSharedKeys takes one lock on all nodes. A node that has it already shares another's database.
-func findSharedKeys(ctx context.Context, probes []*probe) (findings []distlock.Finding) {
+// findSameDatabase takes one lock on all nodes. A node that has it already shares another's database.
+func findSameDatabase(ctx context.Context, probes []*probe) (findings []distlock.Finding) {
 	onePerNode := slices.CompactFunc(slices.Clone(probes), func(a, b *probe) bool { return a.node == b.node })
 	req := probes[0].newRequest(probes[0].newKey())
 	var mu sync.Mutex

@@ -47,7 +47,7 @@ const (
 	// extraRounds is what a renewal needs beyond the full windows ahead of it: the flights under way, and its own.
 	extraRounds = 2
 
-	// lanesWithReplicas is how many lanes divide the share between them if HasTwoLanes is true.
+	// lanesWithReplicas is how many lanes divide the quota between them if HasTwoLanes is true.
 	lanesWithReplicas = 2
 
 	// Answers keep coming if the latest one is more recent than recentRoundTrips of the quickest, or than recentTime.
@@ -87,7 +87,7 @@ type Facts struct {
 	RoundTrip, Quickest time.Duration
 
 	// The remaining fields are settings.
-	Share              int  // how many connections the library may use
+	Quota              int  // how many connections the library may use
 	Pipelines          bool // Requests may share a flight.
 	HasSiblings        bool // The server is a shard, or a node of a quorum.
 	HasTwoLanes        bool // With MinReplicas, each server has a second lane, for the confirmations.
@@ -114,11 +114,11 @@ const (
 	Overdue        Reason = "an answer is overdue"
 	TooShort       Reason = "the pipeline would be too short"
 	TooManyFlights Reason = "enough flights are under way"
-	ShareUsedUp    Reason = "the share of the connections is used up"
+	QuotaUsedUp    Reason = "the quota of the connections is used up"
 )
 
 // Next returns how many requests may leave in the next flight. That may be more than are queued. freeConnections returns
-// what is left of the library's share. It takes the locks of go-redis's pools, so it is called only if nothing else decides.
+// what is left of the library's quota. It takes the locks of go-redis's pools, so it is called only if nothing else decides.
 func Next(f *Facts, freeConnections func() int) (int, Reason) {
 	if f.Queued == 0 {
 		return 0, QueueEmpty
@@ -136,7 +136,7 @@ func Next(f *Facts, freeConnections func() int) (int, Reason) {
 	case f.Flights >= f.maxFlights():
 		return 0, TooManyFlights
 	case !f.keepsAnswering() && freeConnections() == 0:
-		return 0, ShareUsedUp
+		return 0, QuotaUsedUp
 	}
 	if !f.Pipelines {
 		return 1, why
@@ -193,21 +193,21 @@ func UrgentTime(renewals, windowSize int, roundTrip time.Duration) time.Duration
 // maxFlights returns how many flights may be under way.
 func (f *Facts) maxFlights() int {
 	// Confirmations are always pipelines, so with NoPipelining they have the pool for pipelines to themselves.
-	share, hasOwnPool := f.Share, f.IsConfirmationLane && !f.Pipelines
+	quota, hasOwnPool := f.Quota, f.IsConfirmationLane && !f.Pipelines
 	if f.HasTwoLanes && !hasOwnPool {
-		share /= lanesWithReplicas
+		quota /= lanesWithReplicas
 	}
 	switch {
 	case f.IsConfirmationLane: // They wait for the replicas, so they are always slow.
-		return min(farFlights, share)
+		return min(farFlights, quota)
 	case !f.Pipelines:
-		return share
+		return quota
 	case f.Quickest > farRoundTrip, f.OldestFlight >= SlowRoundTrip:
-		return min(farFlights, share)
+		return min(farFlights, quota)
 	case f.HasSiblings:
 		return 1 // The other servers keep this process busy meanwhile.
 	}
-	return min(NearFlights, share)
+	return min(NearFlights, quota)
 }
 
 // keepsAnswering reports whether the pools need not be read. While answers keep coming, connections are returned at

@@ -24,12 +24,12 @@ type row struct {
 }
 
 // check runs a table whose keys are situations. Unless a row says otherwise, 500 requests are queued for a window of
-// 100, the share has 23 connections, and each flight has one request.
+// 100, the quota has 23 connections, and each flight has one request.
 func check(t *testing.T, pipelines bool, freeConnections int, table map[string]row) {
 	for situation, r := range table {
 		t.Run(situation, func(t *testing.T) {
 			f := r.facts
-			f.Queued, f.Window, f.Share = cmp.Or(f.Queued, 500), cmp.Or(f.Window, 100), cmp.Or(f.Share, 23)
+			f.Queued, f.Window, f.Quota = cmp.Or(f.Queued, 500), cmp.Or(f.Window, 100), cmp.Or(f.Quota, 23)
 			f.Flights, f.InFlight, f.Pipelines = cmp.Or(f.Flights, min(f.InFlight, 1)), cmp.Or(f.InFlight, f.Flights), pipelines
 			n, why := admit.Next(&f, func() int { return freeConnections })
 			require.Equal(t, r.reason, why)
@@ -104,12 +104,12 @@ func TestWhetherAnotherPipelineMayStart(t *testing.T) {
 		"a distant server has eight flights": {facts{Flights: 8, Quickest: ms}, 0, admit.TooManyFlights},
 		"a nearby node of a quorum is busy":  {facts{Flights: 1, HasSiblings: true}, 0, admit.TooManyFlights},
 		"a distant node of a quorum is busy": {facts{Flights: 1, HasSiblings: true, Quickest: ms}, 50, admit.WithinWindow},
-		"a nearby server has a tiny pool":    {facts{Flights: 2, Share: 2}, 0, admit.TooManyFlights},
-		"a distant server has a tiny pool":   {facts{Flights: 4, Share: 4, Quickest: ms}, 0, admit.TooManyFlights},
+		"a nearby server has a tiny pool":    {facts{Flights: 2, Quota: 2}, 0, admit.TooManyFlights},
+		"a distant server has a tiny pool":   {facts{Flights: 4, Quota: 4, Quickest: ms}, 0, admit.TooManyFlights},
 		"seven flights wait for replicas":    {facts{Flights: 7, HasTwoLanes: true, IsConfirmationLane: true}, 128, admit.Confirmations},
 		"eight flights wait for replicas":    {facts{Flights: 8, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights},
 		"confirmations share a small pool": {
-			facts{Flights: 5, Share: 10, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights,
+			facts{Flights: 5, Quota: 10, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights,
 		},
 	})
 }
@@ -120,9 +120,9 @@ func TestWhetherAnotherRequestMayLeaveWithoutPipelines(t *testing.T) {
 		"a slow server has closed the window":   {facts{Flights: 8, Window: 8, OthersInFlight: true}, 0, admit.WindowFull},
 		"the rest of the pool is the program's": {facts{Flights: 23}, 0, admit.TooManyFlights},
 		"with MinReplicas, ten callers wait":    {facts{Flights: 10, HasTwoLanes: true}, 1, admit.WithinWindow},
-		"confirmations need half of the share":  {facts{Flights: 11, HasTwoLanes: true}, 0, admit.TooManyFlights},
+		"confirmations need half of the quota":  {facts{Flights: 11, HasTwoLanes: true}, 0, admit.TooManyFlights},
 		"confirmations have a pool of their own": {
-			facts{Flights: 7, Share: 10, HasTwoLanes: true, IsConfirmationLane: true}, 1, admit.Confirmations,
+			facts{Flights: 7, Quota: 10, HasTwoLanes: true, IsConfirmationLane: true}, 1, admit.Confirmations,
 		},
 		"confirmations fill their own pool": {facts{Flights: 8, HasTwoLanes: true, IsConfirmationLane: true}, 0, admit.TooManyFlights},
 	})
@@ -133,12 +133,12 @@ func TestWhetherAFlightMayStartWithoutAFreeConnection(t *testing.T) {
 		return facts{Flights: 1, HasAnswered: true, SinceAnswer: ago, Quickest: quickest}
 	}
 	check(t, true, 0, map[string]row{
-		"dead connections fill the share":                 {facts{}, 50, admit.WithinWindow},
+		"dead connections fill the quota":                 {facts{}, 50, admit.WithinWindow},
 		"the program keeps its pool busy":                 {answered(ms-1, 100*us), 50, admit.WithinWindow},
-		"the program's commands block":                    {answered(ms, 100*us), 0, admit.ShareUsedUp},
+		"the program's commands block":                    {answered(ms, 100*us), 0, admit.QuotaUsedUp},
 		"the program keeps the pool of a far server busy": {answered(40*ms-1, 20*ms), 50, admit.WithinWindow},
-		"the program's commands block on a far server":    {answered(40*ms, 20*ms), 0, admit.ShareUsedUp},
-		"a new Locker finds the pool in use":              {facts{Flights: 1}, 0, admit.ShareUsedUp},
+		"the program's commands block on a far server":    {answered(40*ms, 20*ms), 0, admit.QuotaUsedUp},
+		"a new Locker finds the pool in use":              {facts{Flights: 1}, 0, admit.QuotaUsedUp},
 	})
 }
 

@@ -41,37 +41,37 @@ func TestHowManyProbesLeave(t *testing.T) {
 	}{
 		"a server hangs": {probe.Facts{Free: 20}, nil, 1, probe.EachConnection},
 		"a firewall has forgotten idle connections": {probe.Facts{Idle: 5, Free: 6}, nil, 6, probe.EachConnection},
-		"the program needs the rest of its pool":    {probe.Facts{Idle: 5, Free: 5}, nil, 5, probe.RestOfShare},
-		"the program's commands fill the pool":      {probe.Facts{Silence: 6 * second}, nil, 0, probe.RestOfShare},
+		"the program needs the rest of its pool":    {probe.Facts{Idle: 5, Free: 5}, nil, 5, probe.RestOfQuota},
+		"the program's commands fill the pool":      {probe.Facts{Silence: 6 * second}, nil, 0, probe.RestOfQuota},
 
-		"without pipelines, dead connections fill the share": {probe.Facts{Idle: 7}, noPipelinePool, 8, probe.EachConnection},
-		"without pipelines, only early renewals wait":        {probe.Facts{OnlyEarly: true, Idle: 7, Free: 3}, noPipelinePool, 3, probe.RestOfShare},
+		"without pipelines, dead connections fill the quota": {probe.Facts{Idle: 7}, noPipelinePool, 8, probe.EachConnection},
+		"without pipelines, only early renewals wait":        {probe.Facts{OnlyEarly: true, Idle: 7, Free: 3}, noPipelinePool, 3, probe.RestOfQuota},
 		"without pipelines, a server hangs for longer": {
-			probe.Facts{IsRepeat: true, Idle: 7}, noPipelinePool, 0, probe.RestOfShare,
+			probe.Facts{IsRepeat: true, Idle: 7}, noPipelinePool, 0, probe.RestOfQuota,
 		},
 
-		"a silence under 5 s has used up the share": {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfShare},
-		"a silence of 5 s has used up the share":    {probe.Facts{IsRepeat: true, Silence: 5 * second, Idle: 7}, nil, 1, probe.LongSilence},
+		"a silence under 5 s has used up the quota": {probe.Facts{IsRepeat: true, Silence: 5*second - 1}, nil, 0, probe.RestOfQuota},
+		"a silence of 5 s has used up the quota":    {probe.Facts{IsRepeat: true, Silence: 5 * second, Idle: 7}, nil, 1, probe.LongSilence},
 		"a silence of 5 s has left connections": {
 			probe.Facts{IsRepeat: true, Silence: 5 * second, Free: 1}, nil, 1, probe.EachConnection,
 		},
-		"the default ReadTimeout frees the share anyway": {
-			probe.Facts{IsRepeat: true, Silence: 5 * second, ReadTimeout: 5 * second}, nil, 0, probe.RestOfShare,
+		"the default ReadTimeout frees the quota anyway": {
+			probe.Facts{IsRepeat: true, Silence: 5 * second, ReadTimeout: 5 * second}, nil, 0, probe.RestOfQuota,
 		},
 		"the client's connections have no deadlines": {
-			probe.Facts{IsRepeat: true, Silence: 5 * second}, fixedTimeout, 0, probe.RestOfShare,
+			probe.Facts{IsRepeat: true, Silence: 5 * second}, fixedTimeout, 0, probe.RestOfQuota,
 		},
 
-		"a lease can wait for the next round":    {probe.Facts{IsRepeat: true, LeaseLeft: 2 * second}, nil, 0, probe.RestOfShare},
+		"a lease can wait for the next round":    {probe.Facts{IsRepeat: true, LeaseLeft: 2 * second}, nil, 0, probe.RestOfQuota},
 		"a lease cannot wait for the next round": {probe.Facts{IsRepeat: true, LeaseLeft: 2*second - 1}, nil, 1, probe.LeaseEnds},
 
 		"with MinReplicas, a silence under 2 s": {
-			probe.Facts{IsRepeat: true, HasTwoLanes: true, Silence: 2*second - 1}, nil, 0, probe.RestOfShare,
+			probe.Facts{IsRepeat: true, HasTwoLanes: true, Silence: 2*second - 1}, nil, 0, probe.RestOfQuota,
 		},
 		"with MinReplicas, a silence of 2 s": {
 			probe.Facts{IsRepeat: true, HasTwoLanes: true, Silence: 2 * second}, nil, 1, probe.LongSilence,
 		},
-		"a confirmation finds the share used up": {probe.Facts{HasTwoLanes: true, IsConfirmationLane: true}, nil, 1, probe.ConfirmationDue},
+		"a confirmation finds the quota used up": {probe.Facts{HasTwoLanes: true, IsConfirmationLane: true}, nil, 1, probe.ConfirmationDue},
 	} {
 		t.Run(situation, func(t *testing.T) {
 			round := plan(row.facts, row.setting)
@@ -129,7 +129,7 @@ func TestTheTimeUntilTheNextRound(t *testing.T) {
 		"the last resort has not helped":             {probe.Facts{Free: 20, Silence: 5 * second}, nil, 1250 * ms},
 		"the client allows no last resort":           {probe.Facts{Free: 20}, fixedTimeout, 1500 * ms},
 		"no connection is left":                      {probe.Facts{}, nil, 2 * second},
-		"the round exceeds the share":                {probe.Facts{Idle: 7, Silence: 4 * second}, noPipelinePool, second},
+		"the round exceeds the quota":                {probe.Facts{Idle: 7, Silence: 4 * second}, noPipelinePool, second},
 		"a lease needs another round":                {probe.Facts{LeaseLeft: 1600 * ms}, nil, 800 * ms},
 		"the network swallows logins":                {probe.Facts{IsRepeat: true, Free: 20, LoginHangs: true}, nil, 500 * ms},
 		"writes are paused, but logins succeed":      {probe.Facts{IsRepeat: true, Free: 20}, nil, second},

@@ -26,10 +26,10 @@ const (
 
 // The factors of [Window.Target].
 var (
-	backlogShare     = ratio{1, 8} // of the callers' time may be spent in the server's backlog
-	distanceRoom     = ratio{2, 1} // of the distance: with a target at the distance, the window could not grow
-	maxDistanceShare = ratio{3, 4} // of the callers' time, because the backlog of other processes looks like distance
-	quickestRoom     = ratio{3, 2} // of the quickest round trip, which no window could reach under load
+	backlogPart     = ratio{1, 8} // of the callers' time may be spent in the server's backlog
+	distanceRoom    = ratio{2, 1} // of the distance: with a target at the distance, the window could not grow
+	maxDistancePart = ratio{3, 4} // of the callers' time, because the backlog of other processes looks like distance
+	quickestRoom    = ratio{3, 2} // of the quickest round trip, which no window could reach under load
 )
 
 const (
@@ -148,8 +148,8 @@ func (w *Window) TimedOut(inFlight int) Reason {
 
 // Target returns the round trip that the window aims at. An answer that takes longer is a miss.
 func (w *Window) Target() time.Duration {
-	ifNear := backlogShare.of(w.CallersTime)
-	ifDistant := min(distanceRoom.of(w.likelyDistance()), maxDistanceShare.of(w.CallersTime))
+	ifNear := backlogPart.of(w.CallersTime)
+	ifDistant := min(distanceRoom.of(w.likelyDistance()), maxDistancePart.of(w.CallersTime))
 	return max(ifNear, ifDistant, quickestRoom.of(w.Quickest))
 }
 
@@ -205,7 +205,7 @@ func (w *Window) resize(a Answer, isMiss bool) Change {
 	}
 	// A short pipeline can be answered right after a long one, which overstates the server's rate. So cap the window at
 	// the capacity that was measured while the server was busy. That is not known for a distant server.
-	isDistanceSmall := w.likelyDistance() < busyShare.of(target)
+	isDistanceSmall := w.likelyDistance() < busyPart.of(target)
 	if !isMiss && w.Load != Light && isDistanceSmall {
 		if capacity := int(target / w.UsualPerRequest); capacity < fits {
 			fits, change = capacity, CapacityLimit
