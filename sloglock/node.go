@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	nodeGrace            = 10 * time.Second // of failures in a row before a node is logged
+	nodeLogDelay         = 10 * time.Second // of failures in a row before a node is logged
 	nodeReminderInterval = 5 * time.Minute
 )
 
@@ -84,7 +84,7 @@ func (l *nodeLog) failed(e distlock.Event) *record {
 	defer l.mu.Unlock()
 	n, now := l.nodes[v.Node], clock.Now()
 	if n == nil {
-		n = &failingNode{since: now, due: now.Add(nodeGrace)}
+		n = &failingNode{since: now, due: now.Add(nodeLogDelay)}
 		l.nodes[v.Node] = n
 	}
 	n.latest, n.latestOp = failure{causeOfVote(v), e.Key}, e.Op

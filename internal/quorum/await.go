@@ -30,8 +30,8 @@ type wakeQuorum struct {
 }
 
 const (
-	notifyGrace = 2 * time.Millisecond // how long a majority may take: some round trips on a local network
-	maxReleases = 64                   // bounds the memory of a long wait; beyond it, the counts start anew
+	majorityTime = 2 * time.Millisecond // how long a majority may take: some round trips on a local network
+	maxReleases  = 64                   // bounds the memory of a long wait; beyond it, the counts start anew
 )
 
 // onNotify handles a node's notification: the lock was released by token, or is free if that is "".
@@ -60,7 +60,7 @@ func (w *wakeQuorum) onNotify(token string) {
 		w.stopTimer()
 		w.wake(true)
 	case count < w.needed && w.timer == nil:
-		w.timer = time.AfterFunc(notifyGrace, w.onTimer)
+		w.timer = time.AfterFunc(majorityTime, w.onTimer)
 	}
 }
 

@@ -31,7 +31,7 @@ type election struct {
 	onLateVerdict  func(distlock.Result)           // is called if late replies change an Unanswered verdict, if not nil
 	seeksOwner     bool                            // see mayShowOwner
 	waitsForSilent bool                            // see mayEndEarly
-	graceTime      time.Duration                   // for the other nodes after a majority: see mayEndEarly
+	lingerTime     time.Duration                   // for the other nodes after a majority: see mayEndEarly
 
 	mu          sync.Mutex
 	tally       tally
@@ -43,7 +43,7 @@ type election struct {
 	verdict     distlock.Verdict
 	closed      bool
 	done        chan struct{} // closed with the election
-	grace       *time.Timer   // ends the wait for silent nodes
+	linger      *time.Timer   // ends the wait for silent nodes
 }
 
 // isMissing reports whether r stands for a reply that has not come. After wait, that means that the
@@ -117,8 +117,8 @@ func (e *election) add(i int, r node.Reply) {
 		switch {
 		case e.tally.pending() == 0, isDecided && !awaitsOwner:
 			e.close(verdict)
-		case e.grace == nil && (awaitsOwner || e.mayEndEarly()):
-			e.grace = time.AfterFunc(max(silentGrace, 2*time.Since(e.began), e.graceTime), e.endGrace) // wait stops it
+		case e.linger == nil && (awaitsOwner || e.mayEndEarly()):
+			e.linger = time.AfterFunc(max(minLinger, 2*time.Since(e.began), e.lingerTime), e.endLinger) // wait stops it
 		}
 	}
 	e.mu.Unlock()
@@ -159,17 +159,17 @@ func (e *election) close(verdict distlock.Verdict) {
 	close(e.done)
 }
 
-// silentGrace is the least time that silent nodes get to decide a split vote.
-const silentGrace = 2 * time.Millisecond
+// minLinger is the least time that silent nodes get to decide a split vote.
+const minLinger = 2 * time.Millisecond
 
 // mayEndEarly reports whether the election may wait only briefly for the remaining nodes. A majority must
-// have answered, and the others must be silent, unless graceTime is set or a node has yielded. Waiting for a
+// have answered, and the others must be silent, unless lingerTime is set or a node has yielded. Waiting for a
 // silent node would leave the lock unused for a node timeout whenever two callers split the vote.
 func (e *election) mayEndEarly() bool {
 	if e.waitsForSilent || e.tally.got[yes]+e.tally.got[no] < majority.Of(e.tally.size) {
 		return false
 	}
-	if e.graceTime > 0 || slices.ContainsFunc(e.replies, hasYielded) {
+	if e.lingerTime > 0 || slices.ContainsFunc(e.replies, hasYielded) {
 		return true
 	}
 	for i, n := range e.nodes {
@@ -180,7 +180,7 @@ func (e *election) mayEndEarly() bool {
 	return true
 }
 
-func (e *election) endGrace() {
+func (e *election) endLinger() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.closed {
@@ -207,8 +207,8 @@ func (e *election) needsPatience() bool {
 func (e *election) wait(ctx context.Context) distlock.Verdict {
 	reason := node.Wait(ctx, e.done, e.needsPatience, e.exchanges...)
 	e.mu.Lock()
-	if e.grace != nil {
-		e.grace.Stop()
+	if e.linger != nil {
+		e.linger.Stop()
 	}
 	gaveUp := !e.closed // the verdict may have come at the same moment
 	if gaveUp {

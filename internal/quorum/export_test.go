@@ -64,6 +64,6 @@ func (e Election) IsOpen() bool { return e.e.isOpen() }
 
 // End closes the election with the replies so far, and returns its result.
 func (e Election) End() distlock.Result {
-	e.e.endGrace()
+	e.e.endLinger()
 	return e.e.result()
 }

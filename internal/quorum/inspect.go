@@ -19,7 +19,7 @@ func (s *Store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 		e.certain = ownerCertain
 		e.allNodes = !req.OwnerOnly
 		if req.OwnerOnly {
-			e.graceTime = 4 * pause
+			e.lingerTime = 4 * pause
 		}
 		e.ask(ctx, node.Inspect(&req))
 		res := e.result()

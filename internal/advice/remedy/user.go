@@ -14,9 +14,9 @@ const (
 	defaultUser = "default"
 	unknownUser = "<user>"
 
-	// providerGrace lets a provider that has its credentials at hand name the user in the first
+	// providerWait lets a provider that has its credentials at hand name the user in the first
 	// error. It counts from the start of a lookup, so later errors do not wait at all.
-	providerGrace = 20 * time.Millisecond
+	providerWait = 20 * time.Millisecond
 
 	// lookupRetention limits calls of a provider, and the age of a name that rotates.
 	lookupRetention = time.Minute
@@ -38,7 +38,7 @@ var lookups sync.Map // *transport.Client to *lookup
 // Redis 7.0 and older do not name the user, and tell one without permissions nothing. So the name comes from the client. A
 // provider that fetches or streams credentials is never called for that, because it may cost a request to a token service.
 // The plain CredentialsProvider is, or the printed command would not work as it stands. userOf waits for it until both ctx
-// and providerGrace have ended.
+// and providerWait have ended.
 func userOf(ctx context.Context, c *transport.Client, denial string) string {
 	if user := submatch(deniedUser, denial); user != "" {
 		return user
@@ -60,9 +60,9 @@ func userOf(ctx context.Context, c *transport.Client, denial string) string {
 			time.AfterFunc(lookupRetention, func() { lookups.Delete(c) })
 		}()
 	}
-	grace, cancel := context.WithDeadline(context.Background(), l.began.Add(providerGrace))
+	brief, cancel := context.WithDeadline(context.Background(), l.began.Add(providerWait))
 	defer cancel()
-	if l.await(grace) || l.await(ctx) {
+	if l.await(brief) || l.await(ctx) {
 		return l.user
 	}
 	return unknownUser
