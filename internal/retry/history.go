@@ -53,35 +53,35 @@ type History struct {
 	HungSince clock.Instant
 
 	splitSince clock.Instant // start of the first of the latest split votes in a row, or 0
-	splitFrom  clock.Instant // start of their window
-	splitUntil clock.Instant // end of their window, as the latest one has set it
+	splitFrom  clock.Instant // start of their tiebreak
+	splitUntil clock.Instant // end of their tiebreak, as the latest one has set it
 	proofAt    clock.Instant // from when one more attempt can show that the token which stays is an owner's, or 0
 }
 
-// Callers that start together can split the vote, which leaves the lock free. So for a limited time, the split
-// window, they ask again after short pauses, and these attempts use up no retries. The window is
+// Callers that start together can split the vote, which leaves the lock free. So for a limited time, the
+// tiebreak, they ask again after short pauses, and these attempts use up no retries. The tiebreak lasts
 //
 //	min(node timeout, max(enoughSplitTime, enoughSplitAttempts × the time of an attempt))
 //
 // A vote that is split for longer has another cause, such as the keys of a dead process.
 //
-// The window begins with the first split attempt. For a call that seeks an owner it begins at the end of that attempt,
+// The tiebreak begins with the first split attempt. For a call that seeks an owner it begins at the end of that attempt,
 // which may have used up a node timeout: one attempt alone cannot show that a token stays.
 const (
 	enoughSplitTime     = 500 * time.Millisecond
 	enoughSplitAttempts = 10 // for nodes that are so distant that few attempts fit into enoughSplitTime
 )
 
-// splitWindow returns the length of the split window after a.
-func (a *Attempt) splitWindow(nodeTimeout time.Duration) time.Duration {
-	window := min(nodeTimeout, max(enoughSplitTime, enoughSplitAttempts*a.End.Sub(a.Start)))
-	return window - MinDelay // A shorter rest would only allow a hot loop.
+// tiebreakTime returns the length of the tiebreak after a.
+func (a *Attempt) tiebreakTime(nodeTimeout time.Duration) time.Duration {
+	length := min(nodeTimeout, max(enoughSplitTime, enoughSplitAttempts*a.End.Sub(a.Start)))
+	return length - MinDelay // A shorter rest would only allow a hot loop.
 }
 
 // rivalsEnd returns when the token that stays would be gone if it were a rival's. A rival keeps its token while it waits
-// for a hung node. The split window stands in for the node timeout, so that a long one does not delay the call.
+// for a hung node. The tiebreak stands in for the node timeout, so that a long one does not delay the call.
 func (a *Attempt) rivalsEnd(nodeTimeout time.Duration) clock.Instant {
-	return a.StaysSince.Add(TimeoutsOnHungNode * a.splitWindow(nodeTimeout))
+	return a.StaysSince.Add(TimeoutsOnHungNode * a.tiebreakTime(nodeTimeout))
 }
 
 // ShowsOwner reports whether a token has stayed for longer than that of a rival's attempt.
@@ -116,11 +116,11 @@ func (h *History) recordSplit(nodeTimeout time.Duration) {
 			h.splitFrom = a.End
 		}
 	}
-	h.splitUntil = h.splitFrom.Add(a.splitWindow(nodeTimeout))
+	h.splitUntil = h.splitFrom.Add(a.tiebreakTime(nodeTimeout))
 	if a.ShowsOwner(nodeTimeout) { // so no further attempt can win
 		h.splitUntil = min(h.splitUntil, a.End)
 	}
-	// Only a token from within the window is awaited, or one rival after the other could prolong the call.
+	// Only a token from within the tiebreak is awaited, or one rival after the other could prolong the call.
 	if a.StaysSince != 0 && a.StaysSince.Before(h.splitUntil) && !a.ShowsOwner(nodeTimeout) {
 		h.proofAt = a.rivalsEnd(nodeTimeout)
 	}
@@ -138,12 +138,12 @@ func (h *History) AdoptHang(since, called clock.Instant) {
 	}
 }
 
-// isInSplitWindow reports whether the last attempt was a split vote that ended within the window.
-func (h *History) isInSplitWindow() bool {
+// isInTiebreak reports whether the last attempt was a split vote that ended within the tiebreak.
+func (h *History) isInTiebreak() bool {
 	return h.Last.Cause == Split && h.Last.End.Before(h.splitUntil)
 }
 
 // lastUsedRetry reports whether the last attempt has used up a retry.
 func (h *History) lastUsedRetry() bool {
-	return h.Last.Cause != None && !h.Last.Unrequested && !h.isInSplitWindow()
+	return h.Last.Cause != None && !h.Last.Unrequested && !h.isInTiebreak()
 }

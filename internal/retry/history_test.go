@@ -27,13 +27,13 @@ func splitUntilItCounts(h *retry.History, each, nodeTimeout time.Duration) time.
 	return h.Last.End.Sub(began)
 }
 
-func TestSplitVotesCountOnlyAfterTheWindow(t *testing.T) {
+func TestSplitVotesCountOnlyAfterTheTiebreak(t *testing.T) {
 	require.Equal(t, 199*ms, splitUntilItCounts(new(retry.History), ms, nodeTimeout))
 	require.Equal(t, 499*ms, splitUntilItCounts(new(retry.History), ms, time.Hour))
 	require.Equal(t, 3000*ms, splitUntilItCounts(new(retry.History), 300*ms, time.Hour), "distant nodes")
 }
 
-func TestAnotherResultOpensANewSplitWindow(t *testing.T) {
+func TestAnotherResultOpensANewTiebreak(t *testing.T) {
 	var h retry.History
 	splitUntilItCounts(&h, ms, nodeTimeout)
 	require.Equal(t, ms, splitUntilItCounts(&h, ms, nodeTimeout))

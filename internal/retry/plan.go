@@ -49,7 +49,7 @@ func (f *Facts) next() Plan {
 		return Plan{State: Cancelled}
 	case f.IsStopped:
 		return Plan{State: Stopped}
-	case hasHadLastTry && f.isInSplitWindow():
+	case hasHadLastTry && f.isInTiebreak():
 		return Plan{State: Runoff, Delay: f.splitPause()}
 	case hasHadLastTry:
 		return Plan{State: Exhausted}
@@ -121,7 +121,7 @@ func (f *Facts) kindOfPause() State {
 	getsNoNotification := f.Notifications == OfNoRelease || last.SilentHolder
 	awaitsRelease := last.Cause == Held || last.Cause == Yielded
 	switch {
-	case f.isInSplitWindow():
+	case f.isInTiebreak():
 		return SplitVote
 	case last.InGuard && last.Remaining > 0 && f.Retries == Unlimited:
 		return Guard
@@ -166,7 +166,7 @@ func (f *Facts) pause(state State) Plan {
 	return Plan{State: state, Delay: delayOf(backoff)}
 }
 
-// splitPause returns a random pause that ends within the split window.
+// splitPause returns a random pause that ends within the tiebreak.
 func (f *Facts) splitPause() time.Duration {
 	limit := max(splitGrowth*f.Now.Sub(f.splitSince), MinDelay)
 	return f.Last.Jitter.UpTo(min(limit, max(f.splitUntil.Sub(f.Now), 0)))

@@ -116,8 +116,8 @@ func TestThePlanOfACall(t *testing.T) {
 		"a head with followers uses all of it":     {facts{head, followed, at(600 * ms), fails(4, held, 0)}, retry.BackingOff, 100 * ms, 0},
 
 		"a split vote is repeated soon":      {facts{head, fails(1, split, 5*ms)}, retry.SplitVote, 20 * ms, 0},
-		"but within the window":              {facts{head, fails(30, split, 5*ms)}, retry.SplitVote, 49 * ms, 0},
-		"after the window it is a refusal":   {facts{head, fails(1, split, nodeTimeout)}, retry.BackingOff, 50 * ms, 0},
+		"but within the tiebreak":            {facts{head, fails(30, split, 5*ms)}, retry.SplitVote, 49 * ms, 0},
+		"after the tiebreak it is a refusal": {facts{head, fails(1, split, nodeTimeout)}, retry.BackingOff, 50 * ms, 0},
 		"a last try is repeated if it split": {facts{lastTry, fails(1, split, 5*ms)}, retry.Runoff, 20 * ms, 0},
 		"and otherwise ends the call":        {facts{lastTry, fails(1, held, 0)}, retry.Exhausted, 0, 0},
 

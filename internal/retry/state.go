@@ -30,7 +30,7 @@ const (
 	Following              // another call of this process asks; plan again after the delay
 	LastTry                // ask outside the queue, once unless the vote splits; a call without retries begins here
 
-	Runoff          // the last try has split the vote: ask again after a short random pause, until the split window ends
+	Runoff          // the last try has split the vote: ask again after a short random pause, until the tiebreak ends
 	SplitVote       // another attempt has split the vote: ask again after a short random pause
 	AwaitingRelease // the holder will notify of its release; ask again only in case that is lost
 	Polling         // no notification will come, so ask often

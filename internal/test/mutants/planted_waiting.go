@@ -19,12 +19,12 @@ var forWaiting = []Mutant{
 	},
 	{
 		Name: "split-last-try-is-not-repeated", Breaks: "rule 7, progress",
-		File: "internal/retry/plan.go", Old: "case hasHadLastTry && f.isInSplitWindow():", New: "case false:",
+		File: "internal/retry/plan.go", Old: "case hasHadLastTry && f.isInTiebreak():", New: "case false:",
 		Test: locker + "TestAVoteThatStaysSplitIsHeldAfterANodeTimeout",
 	},
 	{
 		Name: "split-vote-has-the-backoff", Breaks: "rule 7, progress",
-		File: "internal/retry/plan.go", Old: "case f.isInSplitWindow():", New: "case false:",
+		File: "internal/retry/plan.go", Old: "case f.isInTiebreak():", New: "case false:",
 		Test: planTable + "a_split_vote_is_repeated_soon",
 	},
 	{
@@ -82,9 +82,9 @@ var forWaiting = []Mutant{
 		Test: planTable + "and_for_an_attempt_that_began_in_time",
 	},
 	{
-		Name: "split-window-lasts-a-long-node-timeout", Breaks: "rule 6, its own bound",
+		Name: "tiebreak-lasts-a-long-node-timeout", Breaks: "rule 6, its own bound",
 		File: "internal/retry/history.go", Old: "min(nodeTimeout, max(enoughSplitTime,", New: "min(nodeTimeout, max(Forever,",
-		Test: "./internal/retry TestSplitVotesCountOnlyAfterTheWindow",
+		Test: "./internal/retry TestSplitVotesCountOnlyAfterTheTiebreak",
 	},
 
 	// The refinements of a call.
