@@ -48,7 +48,7 @@ func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant 
 	if req.Private.SeeksOwner && res.Split {
 		res.Private.Suspects = [][]string{suspects(grant.replies)}
 	}
-	replaced := s.copySuccess(ctx, req, grant.replies, value)
+	replaced := s.spreadSuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)
 	return res
 }

@@ -104,7 +104,7 @@ func (e *election) add(i int, r node.Reply) {
 	late, reports := e.closed, e.onVote != nil && !e.waitReports && !r.IsWithdrawn()
 	if !late {
 		e.replies[i] = r
-		e.allNodes = e.allNodes || e.tally.subject == onLock && owner.IsCompleted(r.Owner) // for copySuccess
+		e.allNodes = e.allNodes || e.tally.subject == onLock && owner.IsCompleted(r.Owner) // for spreadSuccess
 		e.tally.add(e.count(r))
 		verdict, certain := e.tally.verdict()
 		if e.certain != nil {

@@ -49,7 +49,7 @@ func (s *Store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 
 // Complete implements [distlock.Completer]. Nodes that lack the key get the success too, so that it
 // survives the later loss of a minority. The next caller copies it to nodes that did not answer: see
-// copySuccess.
+// spreadSuccess.
 func (s *Store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock
 	kept.Token, kept.RepairTTL, kept.Held = req.Completed, req.Keep, func() bool { return req.Keep > 0 }

@@ -25,7 +25,7 @@ func (l *lane) record(f *flight, err error, now instant) {
 	case !f.isWritten:
 		l.dialErr = err
 	case state == health.Hanging && !IsAnswer(err):
-		why := l.window.TimedOut(f.backlog)
+		why := l.window.TimedOut(f.inFlight)
 		l.reportResize(f, why)
 	}
 }
@@ -36,7 +36,7 @@ func (l *lane) recordAnswer(f *flight, now instant) {
 	l.answered += len(f.requests)
 	answer := window.Answer{
 		WrittenAt: f.since, Now: now,
-		Requests: len(f.requests), Answered: l.answered - f.answeredBefore, InFlight: f.backlog, Queued: len(l.queue),
+		Requests: len(f.requests), Answered: l.answered - f.answeredBefore, InFlight: f.inFlight, Queued: len(l.queue),
 		CallersTime: f.callersTime, SinceLastAttempt: now - l.lastAttemptAt, RenewalsWait: l.queuedRenewals() > 0,
 	}
 	why := l.window.Observe(answer, func() time.Duration { return l.firstLeaseEnd(now) - now })

@@ -39,7 +39,7 @@ func (r *Request) keepProgress() { r.earlierProgressAt = r.progressAt() }
 // answerAhead returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
 func (r *Request) answerAhead() instant {
 	switch {
-	case r.isUnawaited, r.isCopied: // A slow node of a quorum must build no backlog, and a copy may be stuck again.
+	case r.isUnawaited, r.isCopied: // A slow node of a quorum must build no long queue, and a copy may be stuck again.
 		return 0
 	case r.flight != nil:
 		return r.flight.lastProgressAt
@@ -83,16 +83,16 @@ func (r *Request) Await(patience time.Duration) {
 }
 
 // blame returns the error for a caller that leaves because of reason. The end of its context blames the server only
-// if the answer is overdue. A deadline also does so if the server is known to be silent or overloaded.
+// after a long wait. A deadline also does so if the server is known to be silent or overloaded.
 func (r *Request) blame(reason error, now instant) error {
 	if errors.Is(reason, ErrTimeout) {
 		return r.timeoutError(now, r.limit())
 	}
 	waited := now - r.sentAt
-	isOverdue := waited >= max(r.Timeout, min(2*r.lane.window.RoundTrip, retry.LongestWait(r.Timeout))) ||
+	hasWaitedLong := waited >= max(r.Timeout, min(2*r.lane.window.RoundTrip, retry.LongestWait(r.Timeout))) ||
 		r.Waited >= retry.LongestWait(r.Timeout) // an earlier step of the call was
 	isInTrouble := r.lane.state(now).IsSilent() || r.isCrowdedOut(now)
-	if isOverdue || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
+	if hasWaitedLong || isInTrouble && !errors.Is(r.Context.Err(), context.Canceled) {
 		return r.timeoutError(now, TimeoutError{Missing: NoAnswer, Limit: waited.Round(time.Millisecond), LimitBy: ByContext})
 	}
 	return reason
@@ -137,7 +137,7 @@ func (r *Request) hasMasterFailed(now instant) bool {
 	l, f := r.lane, r.flightAhead()
 	delay := l.window.RoundTrip + max(r.Timeout, minDelay)
 	owesAnswer := f != nil && f.isWritten && now > f.since+l.replicasTime(f.replicas)+delay
-	return l.dialErr != nil || r.stalls > 0 || owesAnswer
+	return l.dialErr != nil || r.timesStuck > 0 || owesAnswer
 }
 
 // flightAhead returns the flight of r, or else the oldest one that r waits for, or nil.

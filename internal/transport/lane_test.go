@@ -61,7 +61,7 @@ func TestARequestThatIsGivenUpInTheQueueIsNeverSent(t *testing.T) {
 	})
 }
 
-func TestForgottenRequestsBuildNoBacklog(t *testing.T) {
+func TestForgottenRequestsBuildNoLongQueue(t *testing.T) {
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, timeout/2)
 		for range 60_000 {

@@ -300,7 +300,7 @@ func (p *transcript) planned(r probe.Round) {
 type caller struct {
 	*transcript
 	request     Request
-	stalls      int           // of the request, as far as they are reported
+	timesStuck  int           // of the request, as far as they are reported
 	repeatsWith time.Duration // the time of a worker's next attempt; 0 for other callers
 }
 
@@ -309,10 +309,10 @@ func (*caller) CopyRan()       {}
 
 // MayCopy reports a stuck flight when its first request is about to be copied.
 func (c *caller) MayCopy() bool {
-	if r := &c.request; r.stalls > c.stalls && r.flight.requests[0] == r {
+	if r := &c.request; r.timesStuck > c.timesStuck && r.flight.requests[0] == r {
 		c.print("flight %d is stuck", c.numbers[r.flight])
 	}
-	c.stalls = c.request.stalls
+	c.timesStuck = c.request.timesStuck
 	return true
 }
 

@@ -22,8 +22,8 @@ type before = window.Window
 
 // A flight is the answer of a row. Unless the row says otherwise, it has 100 requests, and no others were in flight.
 type flight struct {
-	took, leaseLeft                     time.Duration
-	requests, answered, backlog, queued int
+	took, leaseLeft                      time.Duration
+	requests, answered, inFlight, queued int
 }
 
 // observe returns w after the answer to f. Unless the row says otherwise, w has a size of 100 and a target of 100 ms.
@@ -34,7 +34,7 @@ func observe(w before, f flight) (window.Window, window.Reason) {
 	answered := cmp.Or(f.answered, 100)
 	why := w.Observe(window.Answer{
 		WrittenAt: written, Now: written + f.took, CallersTime: w.CallersTime,
-		Requests: cmp.Or(f.requests, answered), Answered: answered, InFlight: cmp.Or(f.backlog, answered), Queued: f.queued,
+		Requests: cmp.Or(f.requests, answered), Answered: answered, InFlight: cmp.Or(f.inFlight, answered), Queued: f.queued,
 	}, func() time.Duration { return cmp.Or(f.leaseLeft, time.Hour) })
 	return w, why
 }
@@ -108,8 +108,8 @@ func TestTheDistance(t *testing.T) {
 	}
 	eachRow(t, map[string]row{
 		"the master moves in light traffic":           {before{}, flight{took: 50 * ms, answered: 8}, 50 * ms},
-		"a slow answer may have waited in the server": {before{}, flight{took: 50 * ms, answered: 8, backlog: 9}, 10 * ms},
-		"a flight was passed during its login":        {before{}, flight{took: 50 * ms, answered: 9, backlog: 1}, 10 * ms},
+		"a slow answer may have waited in the server": {before{}, flight{took: 50 * ms, answered: 8, inFlight: 9}, 10 * ms},
+		"a flight was passed during its login":        {before{}, flight{took: 50 * ms, answered: 9, inFlight: 1}, 10 * ms},
 		"the network has jitter":                      {before{Distance: 42 * ms}, flight{took: 10 * ms, answered: 1}, 40 * ms},
 		"a lone request has met a pause":              {before{}, flight{took: 400 * ms, answered: 1}, 10 * ms},
 	}, func(t *testing.T, r row) {
@@ -172,15 +172,15 @@ func TestTheSize(t *testing.T) {
 
 func TestAFlightThatTimesOut(t *testing.T) {
 	type row struct {
-		backlog, size int
-		change        window.Change
+		inFlight, size int
+		change         window.Change
 	}
 	eachRow(t, map[string]row{
 		"a few requests have met a hung server":             {8, 128, window.Kept},
 		"a backlog may have outlasted the client's timeout": {9, 8, window.Smallest},
 	}, func(t *testing.T, r row) {
 		w := window.New(time.Second, false)
-		require.Equal(t, window.Reason{Finding: window.NoAnswer, Change: r.change}, w.TimedOut(r.backlog))
+		require.Equal(t, window.Reason{Finding: window.NoAnswer, Change: r.change}, w.TimedOut(r.inFlight))
 		require.Equal(t, r.size, w.Size)
 	})
 }
