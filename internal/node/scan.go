@@ -52,12 +52,12 @@ func (s *scan) run(ctx context.Context) Reply {
 			"(give a go-redis client, or a struct that embeds one)", n.client.Type))
 	}
 	// Hooks rename the keys of scripts, so a script shows what to scan for.
-	probe := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
-	if probe.Outcome != distlock.Granted {
-		return probe
+	trial := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
+	if trial.Outcome != distlock.Granted {
+		return trial
 	}
 	var isPrefixed bool
-	if s.outer, isPrefixed = strings.CutSuffix(probe.storedKey, s.prefix); !isPrefixed {
+	if s.outer, isPrefixed = strings.CutSuffix(trial.storedKey, s.prefix); !isPrefixed {
 		return rejection(errors.New("a hook of the client renames keys other than by a prefix, so SCAN cannot find them"))
 	}
 	masters, err := n.masters(ctx, s.limits)

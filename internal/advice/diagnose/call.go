@@ -127,9 +127,9 @@ func isAnswered(err error) bool { return err == nil || transport.IsAnswer(err) }
 
 // send sends cmds through the same hooks and pool as a lock's requests, and returns the first error. After an error,
 // go-redis may still be using them.
-func (p *probe) send(ctx context.Context, to transport.Commander, cmds ...redis.Cmder) error {
-	_, err := call(ctx, p.caller(p.name), func(ctx context.Context) ([]redis.Cmder, error) {
-		if p.cfg.NoPipelining || p.client.Kind == transport.Unknown {
+func (v *visit) send(ctx context.Context, to transport.Commander, cmds ...redis.Cmder) error {
+	_, err := call(ctx, v.caller(v.name), func(ctx context.Context) ([]redis.Cmder, error) {
+		if v.cfg.NoPipelining || v.client.Kind == transport.Unknown {
 			for _, cmd := range cmds {
 				if err := to.Process(ctx, cmd); err != nil {
 					return nil, err
@@ -147,7 +147,7 @@ func (p *probe) send(ctx context.Context, to transport.Commander, cmds ...redis.
 }
 
 // eval runs a script, which a hook that renames keys treats like those of a lock.
-func (p *probe) eval(ctx context.Context, script string, keys ...any) error {
-	err := p.send(ctx, p.client, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
-	return remedy.InScript(err, script, p.cfg.FailoverGuard > 0)
+func (v *visit) eval(ctx context.Context, script string, keys ...any) error {
+	err := v.send(ctx, v.client, redis.NewCmd(ctx, append([]any{"eval", script, len(keys)}, keys...)...))
+	return remedy.InScript(err, script, v.cfg.FailoverGuard > 0)
 }

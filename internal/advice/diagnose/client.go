@@ -22,7 +22,7 @@ func (e *examination) checkClient() {
 			"two owners", e.client.Type), useKnownClient)
 	case e.client.Settings.UsesSentinels:
 		e.checkSentinelTimeouts()
-	case slices.ContainsFunc(e.probes, (*probe).lacksReadTimeout):
+	case slices.ContainsFunc(e.visits, (*visit).lacksReadTimeout):
 		e.report(finding.NoReadTimeout,
 			e.words.Sprintf("the client has no %s: it never closes a dead connection, "+
 				"for example after its host name has moved", wording.ReadTimeout),
@@ -30,9 +30,9 @@ func (e *examination) checkClient() {
 	}
 }
 
-func (p *probe) lacksReadTimeout() bool {
-	server, _ := p.client.ServerOf(p.key)
-	return server != nil && p.client.ReadTimeout(server) == transport.NoTimeout
+func (v *visit) lacksReadTimeout() bool {
+	server, _ := v.client.ServerOf(v.key)
+	return server != nil && v.client.ReadTimeout(server) == transport.NoTimeout
 }
 
 // checkSentinelTimeouts looks for timeouts with which a Sentinel that hangs stops locks for long.

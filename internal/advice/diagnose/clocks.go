@@ -54,19 +54,19 @@ func (c clock) relativeTo(other clock) string {
 
 // compareServers compares the node's servers between which a lock can move: their clocks and their settings.
 func (e *examination) compareServers(ctx context.Context) {
-	masters := slices.DeleteFunc(slices.Clone(e.probes), func(p *probe) bool {
-		return p.settings.roundTrip == 0 || p.settings.checkRole() != nil // these have a finding already
+	masters := slices.DeleteFunc(slices.Clone(e.visits), func(v *visit) bool {
+		return v.settings.roundTrip == 0 || v.settings.checkRole() != nil // these have a finding already
 	})
 	e.compareMasters(masters)
 
 	ctx, cancel := e.caller(e.node.Name()).bound(ctx)
 	defer cancel()
 	known := sync.OnceValue(func() []replica { return e.readClusterReplicas(ctx) })
-	inParallel(masters, func(p *probe) {
-		replicas := p.readReplicas(ctx, known)
-		p.compareReplicas(replicas)
-		p.checkAsMasters(replicas)
-		p.checkPriorities(replicas)
+	inParallel(masters, func(v *visit) {
+		replicas := v.readReplicas(ctx, known)
+		v.compareReplicas(replicas)
+		v.checkAsMasters(replicas)
+		v.checkPriorities(replicas)
 	})
 }
 
@@ -83,11 +83,11 @@ const (
 )
 
 // compareMasters reports the two masters of a Cluster whose clocks differ most.
-func (e *examination) compareMasters(masters []*probe) {
+func (e *examination) compareMasters(masters []*visit) {
 	if e.client.Kind != transport.Cluster || len(masters) < 2 {
 		return
 	}
-	byClock := func(a, b *probe) int { return cmp.Compare(a.settings.ahead, b.settings.ahead) }
+	byClock := func(a, b *visit) int { return cmp.Compare(a.settings.ahead, b.settings.ahead) }
 	slow, fast := slices.MinFunc(masters, byClock), slices.MaxFunc(masters, byClock)
 	if fast.settings.differsFrom(slow.settings.clock, e.skewMargin()) {
 		e.report(finding.ClusterClocks, fmt.Sprintf("the clock of %s is %s that of %s: locks may end that much too early "+
@@ -97,23 +97,23 @@ func (e *examination) compareMasters(masters []*probe) {
 
 // compareReplicas reports each replica whose clock differs from its master's. One that is behind counts
 // too, because the roles change in a failover.
-func (p *probe) compareReplicas(replicas []replica) {
+func (v *visit) compareReplicas(replicas []replica) {
 	var unread error
 	for _, r := range replicas {
 		if r.err != nil {
 			unread = cmp.Or(unread, r.err)
-		} else if r.differsFrom(p.settings.clock, p.skewMargin()) {
-			p.report(finding.ReplicaClock, fmt.Sprintf("the clock of its replica %s is %s its own: locks may end that much "+
-				"too early after a failover", r.addr, r.relativeTo(p.settings.clock)), syncClocks)
+		} else if r.differsFrom(v.settings.clock, v.skewMargin()) {
+			v.report(finding.ReplicaClock, fmt.Sprintf("the clock of its replica %s is %s its own: locks may end that much "+
+				"too early after a failover", r.addr, r.relativeTo(v.settings.clock)), syncClocks)
 		}
 	}
 	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
-	if unread != nil && p.locked {
+	if unread != nil && v.locked {
 		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME. " +
 			"Or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
-		if p.settings.prioritiesMatter() {
+		if v.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"
 		}
-		p.report(finding.ReplicaUnknown, "the clock of a replica cannot be read: "+unread.Error(), advice)
+		v.report(finding.ReplicaUnknown, "the clock of a replica cannot be read: "+unread.Error(), advice)
 	}
 }

@@ -42,7 +42,7 @@ type examination struct {
 	timeout  time.Duration
 	inQuorum bool
 
-	probes   []*probe           // one for each server
+	visits   []*visit           // one for each server
 	findings []distlock.Finding // about the node as a whole
 }
 
@@ -86,7 +86,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	}
 	inParallel(all, func(e *examination) {
 		e.findServers(limited)
-		inParallel(e.probes, func(p *probe) { p.run(limited) })
+		inParallel(e.visits, func(v *visit) { v.run(limited) })
 		e.compareServers(limited)
 		e.mergeRepeated()
 		e.checkClient()
@@ -95,18 +95,18 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	noteMissingMajority(all)
 
 	var r Report
-	var answered []*probe
+	var answered []*visit
 	for _, e := range all {
 		r.Findings = append(r.Findings, e.findings...)
-		for _, p := range e.probes {
-			r.Findings = append(r.Findings, p.findings...)
-			r.Forbidden = cmp.Or(r.Forbidden, p.forbidden)
-			if errors.Is(p.abstention, health.ErrFailoverGuard) {
-				r.Guarded = append(r.Guarded, guardFinding(p.name, p.abstention))
+		for _, v := range e.visits {
+			r.Findings = append(r.Findings, v.findings...)
+			r.Forbidden = cmp.Or(r.Forbidden, v.forbidden)
+			if errors.Is(v.abstention, health.ErrFailoverGuard) {
+				r.Guarded = append(r.Guarded, guardFinding(v.name, v.abstention))
 			}
-			if p.answered {
-				r.addLosses(p)
-				answered = append(answered, p)
+			if v.answered {
+				r.addLosses(v)
+				answered = append(answered, v)
 			}
 		}
 	}
@@ -137,12 +137,12 @@ func withAddresses(findings []distlock.Finding, nodes []*node.Node) []distlock.F
 // mergeRepeated merges a finding about the node into that of a lock that failed with the same error.
 // The first has the addresses, the second the severity.
 func (e *examination) mergeRepeated() {
-	for _, p := range e.probes {
+	for _, v := range e.visits {
 		i := slices.IndexFunc(e.findings, func(f distlock.Finding) bool {
-			return p.failure != "" && strings.HasSuffix(f.Problem, p.failure)
+			return v.failure != "" && strings.HasSuffix(f.Problem, v.failure)
 		})
 		if i >= 0 {
-			p.rewordFailure(e.findings[i].Problem)
+			v.rewordFailure(e.findings[i].Problem)
 			e.findings = slices.Delete(e.findings, i, i+1)
 		}
 	}

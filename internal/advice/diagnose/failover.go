@@ -77,18 +77,18 @@ func (s *settings) prioritiesMatter() bool {
 
 // checkPriorities looks for a server that Sentinel would pass over for a former master that was never demoted. That
 // master's marker is still valid, so no guard starts. The present master counts too, because a failover makes it a replica.
-func (p *probe) checkPriorities(replicas []replica) {
+func (v *visit) checkPriorities(replicas []replica) {
 	check := func(whose, value string) {
 		priority, err := strconv.Atoi(value)
 		isPassedOver := priority == 0 || priority > formerMastersPriority
-		if err == nil && isPassedOver && p.settings.prioritiesMatter() {
-			p.report(finding.ReplicaPriority,
-				p.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
+		if err == nil && isPassedOver && v.settings.prioritiesMatter() {
+			v.report(finding.ReplicaPriority,
+				v.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
 					"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
 				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each"+inTheFile)
 		}
 	}
-	check("", p.settings.priority)
+	check("", v.settings.priority)
 	for _, r := range replicas {
 		if r.err == nil {
 			check(" on its replica "+r.addr, r.info["slave_priority"])

@@ -23,32 +23,32 @@ func (e *examination) newRequest(key string) *distlock.Request {
 
 // tryLock holds the lock twice: as Do does, and as Once does. It returns the first failure, or a
 // reply without an error.
-func (p *probe) tryLock(ctx context.Context) node.Reply {
-	reply := p.hold(ctx, node.Extend, node.Release)
+func (v *visit) tryLock(ctx context.Context) node.Reply {
+	reply := v.hold(ctx, node.Extend, node.Release)
 	if reply.Err == nil {
-		reply = p.hold(ctx, node.Complete)
+		reply = v.hold(ctx, node.Complete)
 	}
 	if !isAnswered(reply.Err) {
-		p.purgeInBackground(ctx)
-	} else if err := p.purge(ctx); reply.Err == nil {
+		v.purgeInBackground(ctx)
+	} else if err := v.purge(ctx); reply.Err == nil {
 		reply.Err = err
 	}
 	return reply
 }
 
 // hold acquires the lock and makes the calls, the last of which must free it.
-func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node.Call) node.Reply {
+func (v *visit) hold(ctx context.Context, calls ...func(*distlock.Request) *node.Call) node.Reply {
 	do := func(c *node.Call) node.Reply {
-		return p.node.DoOrLater(ctx, c, func(node.Reply) { p.purgeInBackground(ctx) })
+		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
-	req := p.newRequest(p.key)
-	req.RestartGuard, req.Wake = p.cfg.RestartGuard, p.wantsWakeups()
-	if !p.cfg.NoFencing {
+	req := v.newRequest(v.key)
+	req.RestartGuard, req.Wake = v.cfg.RestartGuard, v.wantsWakeups()
+	if !v.cfg.NoFencing {
 		req.FencingToken = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults
-		p.abstention = reply.Err
+		v.abstention = reply.Err
 		reply = do(node.AcquireUnguarded(req))
 	}
 	maySet := reply.MaySet || reply.Outcome == distlock.Granted
@@ -64,7 +64,7 @@ func (p *probe) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 	case reply.Err != nil && maySet:
 		// Abandon leaves a tombstone, which only a request that may still be under way needs.
 		if !isAnswered(reply.Err) || do(node.Release(req)).Outcome != distlock.Granted {
-			p.node.Abandon(ctx, req)
+			v.node.Abandon(ctx, req)
 		}
 	}
 	return reply
@@ -79,12 +79,12 @@ end
 return 1`
 
 // purge deletes the companions that would outlive the lock by more than an hour.
-func (p *probe) purge(ctx context.Context) error {
-	return p.eval(ctx, purgeScript, scripts.FenceKey(p.key), scripts.SuccessKey(p.key))
+func (v *visit) purge(ctx context.Context) error {
+	return v.eval(ctx, purgeScript, scripts.FenceKey(v.key), scripts.SuccessKey(v.key))
 }
 
-func (p *probe) purgeInBackground(ctx context.Context) {
+func (v *visit) purgeInBackground(ctx context.Context) {
 	noWait, cancel := context.WithCancel(ctx)
 	cancel()
-	_ = p.purge(noWait)
+	_ = v.purge(noWait)
 }

@@ -194,35 +194,35 @@ func (s *settings) againstRestart(setting string) string {
 
 // checkAsMasters looks for replicas that would lose locks once they are promoted. If their master has the same
 // fault, its remedy names them already.
-func (p *probe) checkAsMasters(replicas []replica) {
-	s := &p.settings
+func (v *visit) checkAsMasters(replicas []replica) {
+	s := &v.settings
 	problem := func(r replica, setting string, event deployment.Event) string {
 		return fmt.Sprintf("%s on its replica %s: after a failover, %s loses %s",
 			setting, r.addr, event, s.describe(s.against(event).Loses(s.protections()&deployment.FailoverGuard)))
 	}
 	for _, r := range replicas {
-		p.doubtsReplicas = p.doubtsReplicas || r.err != nil || r.fsync != "always"
+		v.doubtsReplicas = v.doubtsReplicas || r.err != nil || r.fsync != "always"
 		if r.err != nil {
 			continue // compareReplicas reports it
 		}
 		if policy := evictingPolicy(r.info); policy != "" && evictingPolicy(s.info) == "" {
-			p.report(finding.ReplicaEviction, problem(r, "maxmemory-policy is "+policy, deployment.Eviction),
+			v.report(finding.ReplicaEviction, problem(r, "maxmemory-policy is "+policy, deployment.Eviction),
 				s.againstEviction())
 		}
 		switch setting := volatility(r.info, r.fsync); {
 		case setting != "" && !s.losesAsMuchAs(r): // it takes two events
-			p.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart), s.againstRestart(setting))
+			v.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart), s.againstRestart(setting))
 		case r.fsync == "" && s.fsync == "always":
-			p.report(finding.ReplicaFsyncUnknown, "the setting appendfsync cannot be read on its replica "+r.addr,
+			v.report(finding.ReplicaFsyncUnknown, "the setting appendfsync cannot be read on its replica "+r.addr,
 				"grant +config|get there, or make sure that it is set to always")
 		}
 	}
 }
 
-// addLosses adds what a chaos run has to know about the server of p.
-func (r *Report) addLosses(p *probe) {
-	s := &p.settings
-	r.MayLoseMore = r.MayLoseMore || p.doubtsReplicas || !s.isVolatile() && s.fsync == ""
+// addLosses adds what a chaos run has to know about the server of v.
+func (r *Report) addLosses(v *visit) {
+	s := &v.settings
+	r.MayLoseMore = r.MayLoseMore || v.doubtsReplicas || !s.isVolatile() && s.fsync == ""
 	if s.info == nil {
 		return
 	}

@@ -12,15 +12,15 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// checkQuorum looks at what concerns several of the n nodes. probes are those that were answered.
-func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlock.Finding) {
-	for i, p := range probes {
-		if first := slices.IndexFunc(probes[:i], p.hasSameServer); first >= 0 {
-			findings = append(findings, sameServer(p.name, probes[first].name))
+// checkQuorum looks at what concerns several of the n nodes. visits are those that were answered.
+func checkQuorum(ctx context.Context, n int, visits []*visit) (findings []distlock.Finding) {
+	for i, v := range visits {
+		if first := slices.IndexFunc(visits[:i], v.hasSameServer); first >= 0 {
+			findings = append(findings, sameServer(v.name, visits[first].name))
 		}
 	}
-	if n > 1 && len(findings) == 0 && slices.ContainsFunc(probes, func(p *probe) bool { return p.runID() == "" }) {
-		findings = findSameDatabase(ctx, probes)
+	if n > 1 && len(findings) == 0 && slices.ContainsFunc(visits, func(v *visit) bool { return v.runID() == "" }) {
+		findings = findSameDatabase(ctx, visits)
 	}
 	if n%2 == 0 {
 		findings = append(findings, *finding.EvenQuorum.New(
@@ -35,7 +35,7 @@ func checkQuorum(ctx context.Context, n int, probes []*probe) (findings []distlo
 func noteMissingMajority(nodes []*examination) {
 	locked := 0
 	for _, e := range nodes {
-		if slices.ContainsFunc(e.probes, func(p *probe) bool { return p.locked }) {
+		if slices.ContainsFunc(e.visits, func(v *visit) bool { return v.locked }) {
 			locked++
 		}
 	}
@@ -44,40 +44,40 @@ func noteMissingMajority(nodes []*examination) {
 	}
 	note := fmt.Sprintf("; %d of %d nodes could lock, so no lock can be acquired", locked, len(nodes))
 	for _, e := range nodes {
-		for _, p := range e.probes {
-			if f := p.rewordFailure(p.failure + note); f != nil && f.Severity == finding.NoMajority.Severity {
+		for _, v := range e.visits {
+			if f := v.rewordFailure(v.failure + note); f != nil && f.Severity == finding.NoMajority.Severity {
 				f.ID = finding.NoMajority.ID
 			}
 		}
 	}
 }
 
-func (p *probe) runID() string { return p.settings.info["run_id"] }
+func (v *visit) runID() string { return v.settings.info["run_id"] }
 
 // hasSameServer reports whether other has reached the same server through another node.
-func (p *probe) hasSameServer(other *probe) bool {
+func (v *visit) hasSameServer(other *visit) bool {
 	switch {
-	case p.node == other.node:
+	case v.node == other.node:
 		return false
-	case p.runID() != "" && other.runID() != "":
-		return p.runID() == other.runID()
+	case v.runID() != "" && other.runID() != "":
+		return v.runID() == other.runID()
 	}
-	return p.name == other.name
+	return v.name == other.name
 }
 
 // findSameDatabase takes one lock on all nodes. A node that has it already shares another's database.
-func findSameDatabase(ctx context.Context, probes []*probe) (findings []distlock.Finding) {
-	onePerNode := slices.CompactFunc(slices.Clone(probes), func(a, b *probe) bool { return a.node == b.node })
-	req := probes[0].newRequest(probes[0].newKey())
+func findSameDatabase(ctx context.Context, visits []*visit) (findings []distlock.Finding) {
+	onePerNode := slices.CompactFunc(slices.Clone(visits), func(a, b *visit) bool { return a.node == b.node })
+	req := visits[0].newRequest(visits[0].newKey())
 	var mu sync.Mutex
-	inParallel(onePerNode, func(p *probe) {
-		if p.node.Do(ctx, node.Acquire(req)).HeldAlready {
+	inParallel(onePerNode, func(v *visit) {
+		if v.node.Do(ctx, node.Acquire(req)).HeldAlready {
 			mu.Lock()
 			defer mu.Unlock()
-			findings = append(findings, sameServer(p.node.Name(), "another node"))
+			findings = append(findings, sameServer(v.node.Name(), "another node"))
 		}
 	})
-	inParallel(onePerNode, func(p *probe) { p.node.Do(ctx, node.Release(req)) })
+	inParallel(onePerNode, func(v *visit) { v.node.Do(ctx, node.Release(req)) })
 	return findings
 }
 

@@ -54,8 +54,8 @@ func (e *examination) readClusterReplicas(ctx context.Context) []replica {
 
 // readReplicas reads the master's replicas that are in sync. Unless all of them are among the known ones,
 // it connects to the addresses that the master reports.
-func (p *probe) readReplicas(ctx context.Context, known func() []replica) []replica {
-	s := &p.settings
+func (v *visit) readReplicas(ctx context.Context, known func() []replica) []replica {
+	s := &v.settings
 	addrs, online := slices.Clone(s.replicas.Addrs), s.replicas.Online
 	if online <= 0 {
 		return nil
@@ -70,25 +70,25 @@ func (p *probe) readReplicas(ctx context.Context, known func() []replica) []repl
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool {
 		return slices.ContainsFunc(found, func(r replica) bool { return r.addr == addr })
 	})
-	return append(found, mapInParallel(addrs, func(addr string) replica { return p.visitReplica(ctx, addr) })...)
+	return append(found, mapInParallel(addrs, func(addr string) replica { return v.visitReplica(ctx, addr) })...)
 }
 
 // visitReplica reads a replica through a client that lasts only for this call.
-func (p *probe) visitReplica(ctx context.Context, addr string) replica {
-	connect, err := call(ctx, p.caller(p.name), func(ctx context.Context) (transport.Connector, error) {
-		master, _ := p.client.ServerOf(p.key)
+func (v *visit) visitReplica(ctx context.Context, addr string) replica {
+	connect, err := call(ctx, v.caller(v.name), func(ctx context.Context) (transport.Connector, error) {
+		master, _ := v.client.ServerOf(v.key)
 		if master == nil {
 			return nil, errors.New("the client's dialer is not known")
 		}
-		return master.RouteTo(ctx, addr, p.dialer, p.caller(addr).limit)
+		return master.RouteTo(ctx, addr, v.dialer, v.caller(addr).limit)
 	})
 	if err != nil {
 		return replica{err: fmt.Errorf("%s: %w", addr, err)}
 	}
 	client, closer := connect()
 	defer closer.Close()
-	r := p.readReplica(ctx, client)
-	if r.err == nil && !r.follows(&p.settings) {
+	r := v.readReplica(ctx, client)
+	if r.err == nil && !r.follows(&v.settings) {
 		r.err = fmt.Errorf("%s: from here, this address leads to another server", addr)
 	}
 	return r

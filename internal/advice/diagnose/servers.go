@@ -27,7 +27,7 @@ const (
 	slotsTimeLimit = 5500 * time.Millisecond
 )
 
-// findServers makes a probe for each server that may get locks of the Locker.
+// findServers makes a visit for each server that may get locks of the Locker.
 func (e *examination) findServers(ctx context.Context) {
 	switch e.client.Kind {
 	case transport.Cluster:
@@ -36,7 +36,7 @@ func (e *examination) findServers(ctx context.Context) {
 		shards, shardOf := e.client.Shards()
 		e.spread(ctx, shards, shardOf)
 	default:
-		e.addProbe(e.node.Name(), e.newKey())
+		e.addVisit(e.node.Name(), e.newKey())
 	}
 }
 
@@ -49,7 +49,7 @@ func (e *examination) findMasters(ctx context.Context) {
 		}
 		e.report(finding.MastersUnknown, "its masters cannot be listed: "+problem, advice)
 		if isAnswered(err) {
-			e.addProbe(e.node.Name(), e.newKey())
+			e.addVisit(e.node.Name(), e.newKey())
 		}
 		return
 	}
@@ -87,13 +87,13 @@ func (e *examination) readSlots(ctx context.Context) ([]redis.ClusterSlot, error
 	return hedge(ctx, c, e.client.Slots)
 }
 
-// spread makes a probe for each of the servers, with a key that belongs there. It tries numbered
+// spread makes a visit for each of the servers, with a key that belongs there. It tries numbered
 // keys, because a hash tag would change the names of the companions, and so the ACL rules for them.
 func (e *examination) spread(ctx context.Context, servers []string, serverOf func(key string) string) {
 	const maxKeys = 64 * clusterSlots // finds a master that has one slot
 	base := e.newKey()
 	if e.hasHashTag() || len(servers) == 0 {
-		e.addProbe(cmp.Or(serverOf(base), e.node.Name()), base)
+		e.addVisit(cmp.Or(serverOf(base), e.node.Name()), base)
 		return
 	}
 	slices.Sort(servers)
@@ -101,19 +101,19 @@ func (e *examination) spread(ctx context.Context, servers []string, serverOf fun
 	for n := 0; n < maxKeys && len(servers) > 0 && ctx.Err() == nil; n++ {
 		key := base + ":" + strconv.Itoa(n)
 		if i, found := slices.BinarySearch(servers, serverOf(key)); found {
-			e.addProbe(servers[i], key)
+			e.addVisit(servers[i], key)
 			servers = slices.Delete(servers, i, i+1)
 		}
 	}
-	slices.SortFunc(e.probes, func(a, b *probe) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(e.visits, func(a, b *visit) int { return cmp.Compare(a.name, b.name) })
 	if len(servers) > 0 {
 		e.report(finding.ServersUnchecked, "no key was found that belongs to "+strings.Join(servers, ", "),
 			e.words.Sprintf("check again with a %s that maps to these servers", wording.KeyPrefix))
 	}
 }
 
-func (e *examination) addProbe(server, key string) {
-	e.probes = append(e.probes, &probe{examination: e, name: server, key: key})
+func (e *examination) addVisit(server, key string) {
+	e.visits = append(e.visits, &visit{examination: e, name: server, key: key})
 }
 
 func (e *examination) newKey() string { return e.cfg.KeyPrefix + "distlock:check:" + uuid.NewString() }

@@ -46,12 +46,12 @@ type settings struct {
 }
 
 // readSettings asks the server for its settings, until it leaves a request unanswered.
-func (p *probe) readSettings(ctx context.Context) settings {
-	s := settings{cfg: p.cfg, words: p.words, client: p.client, inQuorum: p.inQuorum}
-	s.addrs = append([]string{p.name}, p.client.Settings.Seeds...)
-	send := func(cmd redis.Cmder) error { return p.send(ctx, p.server, cmd) }
+func (v *visit) readSettings(ctx context.Context) settings {
+	s := settings{cfg: v.cfg, words: v.words, client: v.client, inQuorum: v.inQuorum}
+	s.addrs = append([]string{v.name}, v.client.Settings.Seeds...)
+	send := func(cmd redis.Cmder) error { return v.send(ctx, v.server, cmd) }
 	info := redis.NewStringCmd(ctx, "info")
-	if p.server == nil {
+	if v.server == nil {
 		s.infoErr = errors.New("the client has no route to this server")
 	} else if s.infoErr = send(info); s.infoErr == nil {
 		s.info, s.replicas = parseInfo(info.Val()), deployment.ParseReplicas(info.Val())
@@ -62,7 +62,7 @@ func (p *probe) readSettings(ctx context.Context) settings {
 	}
 	if isAnswered(s.infoErr) && isAnswered(s.fsyncErr) {
 		s.clock, s.clockErr = readClock(ctx, send)
-		p.tryRemedies(ctx, &s)
+		v.tryRemedies(ctx, &s)
 		if s.prioritiesMatter() && isAnswered(s.clockErr) && isAnswered(s.waitErr) {
 			s.priority, _ = readSetting(ctx, send, "slave-priority") // INFO has it only on a replica.
 		}
@@ -106,16 +106,16 @@ func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error
 }
 
 // tryRemedies tries the commands that advice would depend on. Managed services lack some of them.
-func (p *probe) tryRemedies(ctx context.Context, s *settings) {
+func (v *visit) tryRemedies(ctx context.Context, s *settings) {
 	if isAnswered(s.clockErr) && s.connected() > 0 && s.checkRole() == nil {
-		s.waitErr = p.send(ctx, p.server, redis.NewCmd(ctx, "wait", 0, 1)) // for no replica, so it returns at once
+		s.waitErr = v.send(ctx, v.server, redis.NewCmd(ctx, "wait", 0, 1)) // for no replica, so it returns at once
 	}
 	lacksPersistence := s.info["aof_enabled"] != "" && s.fsync != "always"
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && (s.mayAdviseGuard() && lacksPersistence || s.mayAdviseFailoverGuard()) {
-		s.guardErr = p.eval(ctx, "redis.call('INFO', 'server') return 1", p.key)
+		s.guardErr = v.eval(ctx, "redis.call('INFO', 'server') return 1", v.key)
 	}
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && s.guardErr == nil && s.mayAdviseFailoverGuard() {
-		s.timeErr = p.eval(ctx, "redis.call('TIME') return 1", p.key)
+		s.timeErr = v.eval(ctx, "redis.call('TIME') return 1", v.key)
 	}
 }
 

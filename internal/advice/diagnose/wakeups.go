@@ -29,26 +29,26 @@ type wakeups struct {
 	receive   error // on a subscription that the server has confirmed
 }
 
-func (p *probe) wantsWakeups() bool { return !p.cfg.NoWakeups && p.node.CanNotify() }
+func (v *visit) wantsWakeups() bool { return !v.cfg.NoWakeups && v.node.CanNotify() }
 
-func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
-	if !p.wantsWakeups() || p.server == nil {
+func (v *visit) tryWakeups(ctx context.Context) (w wakeups) {
+	if !v.wantsWakeups() || v.server == nil {
 		return w
 	}
 	channel := scripts.ChannelPrefix + uuid.NewString()
 	var steps sync.WaitGroup
-	steps.Go(func() { w.queue = p.tryQueue(ctx) })
+	steps.Go(func() { w.queue = v.tryQueue(ctx) })
 	steps.Go(func() {
-		w.publish = p.send(ctx, p.server, redis.NewCmd(ctx, "publish", channel, ""))
+		w.publish = v.send(ctx, v.server, redis.NewCmd(ctx, "publish", channel, ""))
 		if w.publish != nil {
 			return
 		}
-		if err := p.publish(ctx, channel, "", p.key); remedy.IsRefusedCommand(err) {
+		if err := v.publish(ctx, channel, "", v.key); remedy.IsRefusedCommand(err) {
 			w.publish = err // A service may refuse it only in scripts.
 		}
 	})
-	w.receive, w.subscribe = call(ctx, p.caller(p.name), func(ctx context.Context) (receive, subscribe error) {
-		pubsub, err := p.client.PubSub(ctx, p.key)
+	w.receive, w.subscribe = call(ctx, v.caller(v.name), func(ctx context.Context) (receive, subscribe error) {
+		pubsub, err := v.client.PubSub(ctx, v.key)
 		if err != nil {
 			return nil, err
 		}
@@ -56,45 +56,45 @@ func (p *probe) tryWakeups(ctx context.Context) (w wakeups) {
 		if err := pubsub.Subscribe(ctx, channel); err != nil {
 			return nil, err
 		}
-		if _, err := pubsub.ReceiveTimeout(ctx, p.caller(p.name).limit); err != nil {
+		if _, err := pubsub.ReceiveTimeout(ctx, v.caller(v.name).limit); err != nil {
 			return nil, err
 		}
-		return p.receive(ctx, pubsub, channel), nil
+		return v.receive(ctx, pubsub, channel), nil
 	})
 	steps.Wait()
 	return w
 }
 
 // tryQueue enters the queue of waiters and leaves it. The scripts of a lock ignore errors of ZREM.
-func (p *probe) tryQueue(ctx context.Context) error {
+func (v *visit) tryQueue(ctx context.Context) error {
 	const entry = "p" + scripts.ChannelPrefix + "check"
-	req := &distlock.Request{Key: p.key, TTL: time.Second, NodeTimeout: p.timeout}
-	if err := p.node.Do(ctx, node.Enqueue(req, entry, 0)).Err; err != nil {
+	req := &distlock.Request{Key: v.key, TTL: time.Second, NodeTimeout: v.timeout}
+	if err := v.node.Do(ctx, node.Enqueue(req, entry, 0)).Err; err != nil {
 		return err
 	}
-	return p.eval(ctx, "return redis.call('ZREM', KEYS[1], '"+entry+"')", scripts.QueueKey(p.key))
+	return v.eval(ctx, "return redis.call('ZREM', KEYS[1], '"+entry+"')", scripts.QueueKey(v.key))
 }
 
 // publish publishes message once for each key, from a script on that key, as a release does.
-func (p *probe) publish(ctx context.Context, channel, message string, keys ...string) error {
+func (v *visit) publish(ctx context.Context, channel, message string, keys ...string) error {
 	const script = "return redis.call('PUBLISH', ARGV[1], ARGV[2])"
 	var cmds []redis.Cmder
 	for _, key := range keys {
 		cmds = append(cmds, redis.NewCmd(ctx, "eval", script, 1, key, channel, message))
 	}
-	return remedy.InScript(p.send(ctx, p.client, cmds...), script, p.cfg.FailoverGuard > 0)
+	return remedy.InScript(v.send(ctx, v.client, cmds...), script, v.cfg.FailoverGuard > 0)
 }
 
-// keysOfHiddenShards returns p.key, and further keys if a proxy may hide shards behind the server's address. A script runs
+// keysOfHiddenShards returns v.key, and further keys if a proxy may hide shards behind the server's address. A script runs
 // on the shard of its key, and its message may reach only the subscribers of that shard.
-func (p *probe) keysOfHiddenShards() []string {
+func (v *visit) keysOfHiddenShards() []string {
 	count := 12 // With two shards, all of them are on the subscriber's in one of 4,096 checks.
-	if p.cfg.NoPipelining {
+	if v.cfg.NoPipelining {
 		count = 3 // Each takes a round trip, within the time of one request.
 	}
-	keys := []string{p.key}
-	for len(keys) < count && !p.client.IsSharded() {
-		keys = append(keys, p.newKey())
+	keys := []string{v.key}
+	for len(keys) < count && !v.client.IsSharded() {
+		keys = append(keys, v.newKey())
 	}
 	return keys
 }
@@ -102,18 +102,18 @@ func (p *probe) keysOfHiddenShards() []string {
 var errUndelivered = errors.New("a message that a script has published did not arrive")
 
 // receive waits for the messages of scripts, and for the answer to the PING that keeps a subscription alive.
-func (p *probe) receive(ctx context.Context, pubsub transport.PubSub, channel string) error {
+func (v *visit) receive(ctx context.Context, pubsub transport.PubSub, channel string) error {
 	const message = "check"
-	keys := p.keysOfHiddenShards()
-	err := p.publish(ctx, channel, message, keys...)
+	keys := v.keysOfHiddenShards()
+	err := v.publish(ctx, channel, message, keys...)
 	if _, isMoved := redis.IsMovedError(err); isMoved {
 		return nil // checkCluster reports that the client does not fit.
 	}
 	err = cmp.Or(err, pubsub.Ping(ctx))
 	for gotPong, missing := false, len(keys); err == nil && (!gotPong || missing > 0); {
-		limit := p.caller(p.name).limit
+		limit := v.caller(v.name).limit
 		if gotPong { // On one server, the messages have come before the answer to PING.
-			limit = p.timeout
+			limit = v.timeout
 		}
 		var got any
 		got, err = pubsub.ReceiveTimeout(ctx, limit)
@@ -133,15 +133,15 @@ func (p *probe) receive(ctx context.Context, pubsub transport.PubSub, channel st
 }
 
 // lacksChannels reports whether the user seems to lack the pattern of the channels.
-func (p *probe) lacksChannels(ctx context.Context) bool {
-	w := p.wakeups
+func (v *visit) lacksChannels(ctx context.Context) bool {
+	w := v.wakeups
 	return remedy.IsPermissionError(w.publish) && remedy.IsPermissionError(w.subscribe) &&
-		(p.newGrant(ctx, w.publish).Channels || p.newGrant(ctx, w.subscribe).Channels)
+		(v.newGrant(ctx, w.publish).Channels || v.newGrant(ctx, w.subscribe).Channels)
 }
 
 // reportWakeups reports why waiters are not notified on a server whose locks work.
-func (p *probe) reportWakeups(ctx context.Context) {
-	err := cmp.Or(p.wakeups.queue, p.wakeups.publish, p.wakeups.subscribe, p.wakeups.receive)
+func (v *visit) reportWakeups(ctx context.Context) {
+	err := cmp.Or(v.wakeups.queue, v.wakeups.publish, v.wakeups.subscribe, v.wakeups.receive)
 	if err == nil {
 		return
 	}
@@ -154,14 +154,14 @@ func (p *probe) reportWakeups(ctx context.Context) {
 			advice += "; shared leases fail without it"
 		}
 	} else if remedy.IsPermissionError(err) {
-		g := p.newGrant(ctx, err)
-		g.Keys, g.Channels = false, p.lacksChannels(ctx)
-		advice = p.grantRemedy(g)
+		g := v.newGrant(ctx, err)
+		g.Keys, g.Channels = false, v.lacksChannels(ctx)
+		advice = v.grantRemedy(g)
 	}
-	advice = p.words.Sprintf("%s; or %s", wording.AcceptPolling, advice)
+	advice = v.words.Sprintf("%s; or %s", wording.AcceptPolling, advice)
 	if node.IsTransient(err) {
 		advice = checkAgain
 	}
 	_, bare := remedy.Split(err)
-	p.report(finding.NoNotifications, "waiters poll instead of being notified: "+bare.Error(), advice)
+	v.report(finding.NoNotifications, "waiters poll instead of being notified: "+bare.Error(), advice)
 }

@@ -25,7 +25,7 @@ var forTransport = []Mutant{
 		Test: inPlay + "TestEarlyRenewalsCauseFewFailuresInARestartHoweverManyLeasesThereAre",
 	},
 	{
-		Name: "late-attempt-keeps-its-turn", Breaks: "rule 10, never worse than a plain lock",
+		Name: "demoted-attempt-keeps-its-turn", Breaks: "rule 10, never worse than a plain lock",
 		File: "internal/transport/order.go", Old: "return r.isAttempt() &&", New: "return false &&",
 		Test: inTransport + "TestDemotedAttemptsLetNewerOnesPassInOverload",
 	},

@@ -63,7 +63,7 @@ func TestCallsOutliveDeadIdleConnections(t *testing.T) {
 	}
 }
 
-// The probes have used up the library's share of the frozen master's connections when the Cluster replaces it.
+// The probes have used up the library's quota of the frozen master's connections when the Cluster replaces it.
 func TestAWaitingCallFindsANewMasterBeforeALongReadTimeout(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 2)

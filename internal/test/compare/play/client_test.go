@@ -209,7 +209,7 @@ func TestCloseInAPauseOfWritesLeavesTheProgramAConnection(t *testing.T) {
 	})
 }
 
-// The library's share is dead, and the program has replaced its own connections. They need longer than half a node timeout.
+// The library's quota is dead, and the program has replaced its own connections. They need longer than half a node timeout.
 func TestTheLastResortClosesNoWorkingConnectionToADistantServer(t *testing.T) {
 	playWith(t, "rare/dropped/0.7s/all/one-far/full-pools", func(w *world) {
 		p := w.newProcess()

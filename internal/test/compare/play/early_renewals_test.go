@@ -74,7 +74,7 @@ func TestEarlyRenewalsLeaveTheProgramConnectionsAfterAnOutageOfTheNetwork(t *tes
 					handles := p.watch(t, leases)
 					time.Sleep(time.Until(w.ends.Add(3 * time.Second)))
 					stats := p.clients[0].PoolStats()
-					assert.LessOrEqual(t, int(stats.TotalConns-stats.IdleConns), 14, "the share, and one that works")
+					assert.LessOrEqual(t, int(stats.TotalConns-stats.IdleConns), 14, "the quota, and one that works")
 					time.Sleep(30 * time.Second)
 					releaseAll(t, handles)
 				})

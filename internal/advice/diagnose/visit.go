@@ -18,8 +18,8 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// A probe is the check of one server.
-type probe struct {
+// A visit is the check of one server.
+type visit struct {
 	*examination
 	name string
 	key  string // of a lock on this server
@@ -37,63 +37,63 @@ type probe struct {
 	forbidden      *distlock.Finding // a copy of the finding about a permission that locks need, or nil
 }
 
-func (p *probe) run(ctx context.Context) {
-	reply := p.reach(ctx)
-	p.answered = isAnswered(reply.Err)
-	if !p.answered || redis.IsAuthError(reply.Err) {
-		p.reportLock(ctx, reply)
+func (v *visit) run(ctx context.Context) {
+	reply := v.reach(ctx)
+	v.answered = isAnswered(reply.Err)
+	if !v.answered || redis.IsAuthError(reply.Err) {
+		v.reportLock(ctx, reply)
 		return
 	}
-	if !p.client.IsSharded() {
-		p.server = p.client
-	} else if server, _ := p.client.ServerOf(p.key); server != nil {
-		p.server = server
+	if !v.client.IsSharded() {
+		v.server = v.client
+	} else if server, _ := v.client.ServerOf(v.key); server != nil {
+		v.server = server
 	}
 
 	var parts sync.WaitGroup
-	parts.Go(func() { p.settings = p.readSettings(ctx) })
-	parts.Go(func() { p.wakeups = p.tryWakeups(ctx) })
+	parts.Go(func() { v.settings = v.readSettings(ctx) })
+	parts.Go(func() { v.wakeups = v.tryWakeups(ctx) })
 	if reply.Err == nil {
-		reply = p.tryLock(ctx)
+		reply = v.tryLock(ctx)
 	}
 	parts.Wait()
-	p.settings.refusesFencing = remedy.RefusedCommand(reply.Err) == "TIME"
+	v.settings.refusesFencing = remedy.RefusedCommand(reply.Err) == "TIME"
 
 	if reply.Err == nil {
-		p.locked = true
-		p.reportWakeups(ctx)
-		p.reportOptionalCommands(ctx)
-	} else if cause := p.settings.causeOf(reply.Err); cause != nil {
-		p.failure = cause.Problem
+		v.locked = true
+		v.reportWakeups(ctx)
+		v.reportOptionalCommands(ctx)
+	} else if cause := v.settings.causeOf(reply.Err); cause != nil {
+		v.failure = cause.Problem
 	} else {
-		p.reportLock(ctx, reply)
+		v.reportLock(ctx, reply)
 	}
-	if !p.locked && (p.server == nil || p.settings.failedWith(reply.Err)) {
+	if !v.locked && (v.server == nil || v.settings.failedWith(reply.Err)) {
 		return // unreadable settings are no second fault
 	}
-	for _, f := range p.settings.findings() {
-		p.findings = append(p.findings, on(p.name, f))
+	for _, f := range v.settings.findings() {
+		v.findings = append(v.findings, on(v.name, f))
 	}
 }
 
 // reach inspects the lock. That writes nothing, so a server that hangs is left without keys.
-func (p *probe) reach(ctx context.Context) node.Reply {
-	if p.client.Kind == transport.Unknown { // a panic on a goroutine of the node would end the program
-		if err := p.eval(ctx, "return 1", p.key); !isAnswered(err) {
+func (v *visit) reach(ctx context.Context) node.Reply {
+	if v.client.Kind == transport.Unknown { // a panic on a goroutine of the node would end the program
+		if err := v.eval(ctx, "return 1", v.key); !isAnswered(err) {
 			return node.Reply{Err: err}
 		}
 	}
-	return p.node.Do(ctx, node.Inspect(p.newRequest(p.key)))
+	return v.node.Do(ctx, node.Inspect(v.newRequest(v.key)))
 }
 
-func (p *probe) report(kind finding.Kind, problem, advice string) {
-	p.findings = append(p.findings, on(p.name, kind.New(problem, advice)))
+func (v *visit) report(kind finding.Kind, problem, advice string) {
+	v.findings = append(v.findings, on(v.name, kind.New(problem, advice)))
 }
 
 // kindOfFailure returns the kind of finding for the reply with which the lock failed.
-func (p *probe) kindOfFailure(reply node.Reply) finding.Kind {
+func (v *visit) kindOfFailure(reply node.Reply) finding.Kind {
 	fails, unreachable := finding.ServerFails, finding.ServerUnreachable
-	if p.inQuorum { // Locks work without this node, unless noteMissingMajority finds otherwise.
+	if v.inQuorum { // Locks work without this node, unless noteMissingMajority finds otherwise.
 		fails, unreachable = finding.NodeFails, finding.NodeUnreachable
 	}
 	switch {
@@ -110,36 +110,36 @@ func (p *probe) kindOfFailure(reply node.Reply) finding.Kind {
 }
 
 // reportLock reports the reply with which the lock failed.
-func (p *probe) reportLock(ctx context.Context, reply node.Reply) {
-	kind := p.kindOfFailure(reply)
-	problem, advice := p.explain(ctx, reply.Err)
-	if remedy.IsPermissionError(reply.Err) && p.server != nil {
-		g := p.newGrant(ctx, reply.Err)
-		g.Keys = g.Keys && !p.hasKeys(ctx)
-		g.Channels = p.lacksChannels(ctx)
-		advice = p.grantRemedy(g)
+func (v *visit) reportLock(ctx context.Context, reply node.Reply) {
+	kind := v.kindOfFailure(reply)
+	problem, advice := v.explain(ctx, reply.Err)
+	if remedy.IsPermissionError(reply.Err) && v.server != nil {
+		g := v.newGrant(ctx, reply.Err)
+		g.Keys = g.Keys && !v.hasKeys(ctx)
+		g.Channels = v.lacksChannels(ctx)
+		advice = v.grantRemedy(g)
 	}
-	p.failure = problem
-	p.report(kind, problem, advice)
+	v.failure = problem
+	v.report(kind, problem, advice)
 	if kind == finding.LockRejected && remedy.IsPermissionError(reply.Err) {
-		p.forbidden = new(p.findings[len(p.findings)-1])
+		v.forbidden = new(v.findings[len(v.findings)-1])
 	}
 }
 
 // rewordFailure changes the finding that says why the lock failed, and returns it. It returns nil if there is none.
-func (p *probe) rewordFailure(problem string) *distlock.Finding {
-	i := slices.IndexFunc(p.findings, func(f distlock.Finding) bool { return f.Problem == p.failure })
+func (v *visit) rewordFailure(problem string) *distlock.Finding {
+	i := slices.IndexFunc(v.findings, func(f distlock.Finding) bool { return f.Problem == v.failure })
 	if i < 0 {
 		return nil
 	}
-	p.findings[i].Problem, p.failure = problem, problem
-	return &p.findings[i]
+	v.findings[i].Problem, v.failure = problem, problem
+	return &v.findings[i]
 }
 
 // hasKeys reports whether the user may write the lock and all its companions.
-func (p *probe) hasKeys(ctx context.Context) bool {
-	return p.send(ctx, p.client, redis.NewCmd(ctx, "del", p.key, scripts.FenceKey(p.key),
-		scripts.SuccessKey(p.key), scripts.QueueKey(p.key), scripts.ReadersKey(p.key), scripts.TombstoneKey(p.key, ""))) == nil
+func (v *visit) hasKeys(ctx context.Context) bool {
+	return v.send(ctx, v.client, redis.NewCmd(ctx, "del", v.key, scripts.FenceKey(v.key),
+		scripts.SuccessKey(v.key), scripts.QueueKey(v.key), scripts.ReadersKey(v.key), scripts.TombstoneKey(v.key, ""))) == nil
 }
 
 // explain returns the two texts of a finding about err.
@@ -177,25 +177,25 @@ func (e *examination) grantRemedy(g remedy.Grant) string {
 
 // reportOptionalCommands reports a command that plain locks do not need, on a server where they
 // work. It is advice, because the program may use neither readers nor List.
-func (p *probe) reportOptionalCommands(ctx context.Context) {
-	if p.server == nil || len(p.findings) > 0 { // the remedy of a finding about permissions has them all
+func (v *visit) reportOptionalCommands(ctx context.Context) {
+	if v.server == nil || len(v.findings) > 0 { // the remedy of a finding about permissions has them all
 		return
 	}
 	isRefused := func(err error) bool { return remedy.IsPermissionError(err) || remedy.IsRefusedCommand(err) }
 	kind, what := finding.NoSharedLeases, "shared leases fail"
-	err := p.eval(ctx, "redis.call('ZSCORE', KEYS[1], '') return 1", scripts.ReadersKey(p.key))
+	err := v.eval(ctx, "redis.call('ZSCORE', KEYS[1], '') return 1", scripts.ReadersKey(v.key))
 	if !isRefused(err) {
 		scan := redis.NewCmd(ctx, "scan", 0, "match", "distlock:check", "count", 1)
-		kind, what, err = finding.NoList, "locks cannot be listed", p.send(ctx, p.server, scan)
+		kind, what, err = finding.NoList, "locks cannot be listed", v.send(ctx, v.server, scan)
 	}
 	if !isRefused(err) {
 		return
 	}
-	problem, advice := p.explain(ctx, err)
+	problem, advice := v.explain(ctx, err)
 	if remedy.IsPermissionError(err) {
-		g := p.newGrant(ctx, err)
+		g := v.newGrant(ctx, err)
 		g.Keys, g.Channels = false, false
-		advice = p.grantRemedy(g)
+		advice = v.grantRemedy(g)
 	}
-	p.report(kind, what+": "+problem, advice)
+	v.report(kind, what+": "+problem, advice)
 }
