@@ -80,7 +80,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "failure-is-forgotten", Breaks: "rule 5, a true result",
-		File: "internal/transport/deadline.go", Old: "r.lane.state(now).IsSilent()", New: "false",
+		File: "internal/transport/blame.go", Old: "r.lane.state(now).IsSilent()", New: "false",
 		Test: explorer + "outage-rare-calls",
 	},
 	{
