@@ -76,3 +76,21 @@ func TestOnlyKeysThatOthersWaitForHaveStreaksAndTheirNumberIsBounded(t *testing.
 		}
 	})
 }
+
+// The numbers are those of the example at streak.
+func TestShortLeasesPauseAfterFourTimesTheLengthOfThePause(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		tb.Released("k", true, 0)
+		for _, step := range []struct{ leases, pause int }{{2, 5}, {4, 10}, {8, 20}, {16, 40}, {32, 80}, {40, 100}, {40, 100}} {
+			for range step.leases {
+				require.False(t, tb.HasWaiters("k"))
+				tb.Acquired("k", clock.Now())
+				time.Sleep(10 * ms)
+				tb.Released("k", true, 0)
+			}
+			time.Sleep(time.Duration(step.pause)*ms - time.Nanosecond)
+			require.True(t, tb.HasWaiters("k"))
+			time.Sleep(time.Nanosecond)
+		}
+	})
+}
