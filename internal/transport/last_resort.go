@@ -12,6 +12,16 @@ import (
 // The other connections are the program's, and each one that the library closes is a failure for the program's circuit
 // breaker. So the last resort needs evidence: the server has answered a probe on a new connection, and has not answered
 // the old one. Neither a stall nor a pause of writes gives that evidence.
+//
+// For example, the network swallows everything from 0 s to 3 s, and the client has a ReadTimeout of 30 s. A renewal hangs,
+// and so do the rounds of probes, until the quota is used up (testdata/outage.txt):
+//
+//	5.000 s  The silence has lasted five seconds, so the round is the last resort.
+//	5.002 s  findEvidence: a probe on a new connection is answered, and the renewal still is not.
+//	5.102 s  dropDeadConnections: the last idle connection has not answered a PING for half a node timeout.
+//	5.104 s  A probe through the pools is answered. So the renewal's flight is stuck, and a copy leaves.
+//
+// Without evidence, nothing is closed or sent through the pools, and the next round tries again.
 
 const (
 	lastResortTimeout = time.Second // of an answer; enough for a new master in another region
@@ -21,27 +31,46 @@ const (
 	maxNewConnectionTime = time.Minute
 )
 
-// tryLastResort sends probe if the server answers on a new connection. Before that, it drops each idle connection that
-// does not answer a PING. The mutex must not be held.
+// An evidence shows that the server answers although the lane's flights hang. Only findEvidence makes one.
+type evidence struct {
+	roundTrip time.Duration // of the new connection
+}
+
+// tryLastResort carries out the last resort, whose last step sends probe. It has a goroutine of its own, and may overlap
+// with that of the next round. The mutex must not be held, here and in the other methods of this file.
 func (l *lane) tryLastResort(probe *flight, pingTimeout time.Duration) {
-	s, model := l.sender, probe.requests[0]
-	s.client.ReloadSlots()
-	// If a Cluster has replaced the master, the program's client leads the probe to the new one.
-	if server, _ := s.client.ServerOf(model.Key()); l.direct || server == l.server {
-		ctx := detach(model.Context)
-		roundTrip, isAnswered := l.probeNewConnection(ctx, model)
-		if !isAnswered || l.hasAnsweredSince(probe.since) { // At the end of a stall, all connections are answered.
-			return
-		}
-		var pinging sync.WaitGroup
-		idle, _ := l.idleConnections()
-		for range idle { // One that works may need as long as the new one, and is not closed for being a little slower.
-			pinging.Go(func() { l.pingIdle(ctx, max(pingTimeout, 2*roundTrip)) })
-		}
-		pinging.Wait()
-		probe.isLastResort = true
+	client, model := l.sender.client, probe.requests[0]
+	client.ReloadSlots()
+	if server, _ := client.ServerOf(model.Key()); !l.direct && server != l.server {
+		l.sendProbe(probe) // A Cluster has replaced the master, and the program's client leads the probe to the new one.
+		return
 	}
-	l.sendProbe(probe)
+	ctx := detach(model.Context)
+	if e, isFound := l.findEvidence(ctx, model, probe.since); isFound {
+		l.dropDeadConnections(ctx, e, pingTimeout)
+		probe.isLastResort = true // It gets lastResortTimeout, so it does not keep a connection of the program for long.
+		l.sendProbe(probe)
+	}
+}
+
+// findEvidence probes a new connection, for a round that began at roundAt. It looks at the lane only afterwards: at the end
+// of a stall the new connection is answered too, but so are the old ones.
+func (l *lane) findEvidence(ctx context.Context, model *Request, roundAt instant) (_ evidence, isFound bool) {
+	roundTrip, isAnswered := l.probeNewConnection(ctx, model)
+	l.sender.mu.Lock()
+	defer l.sender.mu.Unlock()
+	return evidence{roundTrip}, isAnswered && l.answeredAt <= roundAt
+}
+
+// dropDeadConnections has go-redis close each idle connection that does not answer a PING, and waits for that. One that
+// works may need as long as the new one, and is not closed for being a little slower.
+func (l *lane) dropDeadConnections(ctx context.Context, e evidence, pingTimeout time.Duration) {
+	var pinging sync.WaitGroup
+	idle, _ := l.idleConnections()
+	for range idle {
+		pinging.Go(func() { l.pingIdle(ctx, max(pingTimeout, 2*e.roundTrip)) })
+	}
+	pinging.Wait()
 }
 
 // probeNewConnection reports whether the server answers a probe on a connection outside the pools within
@@ -57,11 +86,4 @@ func (l *lane) probeNewConnection(ctx context.Context, model *Request) (roundTri
 	probe.prepare(ctx)
 	roundTrip, err := l.server.processOutsidePools(ctx, &probe, min(l.readTimeout, maxNewConnectionTime))
 	return roundTrip, (err == nil || IsAnswer(err)) && roundTrip <= lastResortTimeout
-}
-
-// hasAnsweredSince reports whether the server has answered a flight since then. The mutex must not be held.
-func (l *lane) hasAnsweredSince(then instant) bool {
-	l.sender.mu.Lock()
-	defer l.sender.mu.Unlock()
-	return l.answeredAt > then
 }
