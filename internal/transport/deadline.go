@@ -7,15 +7,49 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// This file bounds how long a caller waits for a request. The Sender's mutex must be held for the methods that are not exported.
+// This file decides how long a caller waits for a request. The Sender's mutex must be held for the methods that are not
+// exported.
+//
+// A request gives up once the server has been silent towards it for too long: deadline = start + silence.
+//
+// The silence is the longer of two times:
+//
+//   - 3.5 × Timeout, which leaves time to find another connection. It is only 1.25 × Timeout if the server was silent
+//     at Send (wasSilent), and has answered nothing since.
+//   - The Patience or the client's ReadTimeout, whichever is shorter, less what the call has Waited already. The lag of
+//     this process since Send is added to the ReadTimeout, up to maxLag. It never lengthens the Patience.
+//
+// The start is Send, and moves to each answer that is progress for the request, because waiting behind other requests of
+// this process does not count. Which answers are progress depends on where the request is:
+//
+//	the request                     progress is an answer to                       the time of the latest is
+//	is in a flight                  a flight that was written no later             flight.lastProgressAt
+//	is a renewal in the queue       any flight                                     lane.renewalsAdvancedAt
+//	is any other in the queue       a flight that has more than renewals           lane.othersAdvancedAt
+//	was copied, or is Unawaited     nothing: it keeps the progress that it has
+//
+// The start also moves if the server asks for the source of the request's script.
+//
+// For an attempt, progress moves the deadline no further than MaxDelay after Send. Other requests have no such limit.
+//
+// For example, a Locker with the defaults has a TTL of 30 s and a ReadTimeout of 5 s. Its requests have a Timeout of 200 ms
+// and a Patience of 15 s, and its attempts a MaxDelay of 15 s. One that is sent at 0 s gives up at:
+//
+//	 5.00 s  if the server answers nothing
+//	 7.00 s  the same, if this process lags for 2 s meanwhile
+//	 1.00 s  the same, if the call has Waited for 4 s
+//	 0.70 s  the same, without a Patience: the program has set NodeTimeout to 200 ms, or the other nodes have decided
+//	 0.25 s  the same, without a Patience or after the call has Waited for 5 s, if the server was silent at Send
+//	 8.00 s  if its last progress is at 3 s
+//	17.00 s  if its last progress is at 12 s; but an attempt gives up at 15 s
+//
+// Contexts have no part in this. Package node ends a wait when the caller's context ends, and calls GiveUp as it does at
+// the deadline. The deadline of an attempt's context only shortens usefulFor, which decides its turn and the window.
 
 // ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
 var ErrTimeout = errors.New("no answer in time")
 
-// deadline returns when the wait for r ends.
-//
-// Waiting behind other requests of this process does not count, so the time begins anew whenever the server answers
-// one that is ahead of r. An attempt's wait still ends after its MaxDelay.
+// deadline returns when the wait for r ends, unless r makes further progress.
 func (r *Request) deadline() instant {
 	silence := r.silenceWithLag()
 	end := max(r.since, r.progressAt()) + silence
@@ -25,14 +59,29 @@ func (r *Request) deadline() instant {
 	return end
 }
 
-// progressAt returns when the server last answered a request ahead of r, as far as that has gained r time.
+// longestSilence returns how long r waits without progress in a process that does not lag.
+func (r *Request) longestSilence() time.Duration {
+	wait := retry.LongestWait(r.Timeout)
+	if r.wasSilent && r.lane.answeredAt < r.sentAt {
+		wait = retry.WaitOnSilentNode(r.Timeout)
+	}
+	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
+}
+
+// maxLag is the most that a request gains from the lag of this process. Busy goroutines cause lag in each round of
+// probes, so without a limit the process would wait for a hung server for half of a long TTL.
+const maxLag = 5 * time.Second
+
+// silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
+func (r *Request) silenceWithLag() time.Duration {
+	silence, lag := r.longestSilence(), min(r.sender.totalLag()-r.lagBefore, maxLag)
+	return max(silence, min(silence+lag, r.Patience-r.Waited))
+}
+
+// progressAt returns the time of the latest progress of r, or 0. It never falls.
 func (r *Request) progressAt() instant { return max(r.earlierProgressAt, r.answerAhead()) }
 
-// keepProgress must be called before each change of r that answerAhead depends on. Otherwise r would lose the time
-// that it has gained, for example when it moves from the queue into a flight.
-func (r *Request) keepProgress() { r.earlierProgressAt = r.progressAt() }
-
-// answerAhead returns when the server last answered a request that was ahead of r, or 0 if that gains r no time.
+// answerAhead returns the time of the latest answer that is progress for r where it is now, or 0.
 func (r *Request) answerAhead() instant {
 	switch {
 	case r.isUnawaited, r.isCopied: // A slow node of a quorum must build no long queue, and a copy may be stuck again.
@@ -46,13 +95,11 @@ func (r *Request) answerAhead() instant {
 	return r.lane.othersAdvancedAt
 }
 
-// longestSilence returns how long r waits without an answer. Patience only lengthens that.
-func (r *Request) longestSilence() time.Duration {
-	wait := retry.LongestWait(r.Timeout)
-	if r.wasSilent && r.lane.answeredAt < r.sentAt {
-		wait = retry.WaitOnSilentNode(r.Timeout)
-	}
-	return max(wait, min(r.Patience, r.lane.readTimeout)-r.Waited)
+// keepingProgress calls change, which sets a field that answerAhead reads. Without it, r would lose the time that it has
+// gained, for example when it moves from the queue into a flight. A test requires that nothing else sets those fields.
+func (r *Request) keepingProgress(change func()) {
+	r.earlierProgressAt = r.progressAt()
+	change()
 }
 
 // TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.
@@ -67,13 +114,12 @@ func (r *Request) TimeLeft() time.Duration {
 func (r *Request) Unawaited() {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.keepProgress()
-	r.isUnawaited, r.Patience = true, 0
+	r.keepingProgress(func() { r.isUnawaited, r.Patience = true, 0 })
 }
 
 // Await says that a caller needs the answer to r, and replaces its Patience.
 func (r *Request) Await(patience time.Duration) {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
-	r.isUnawaited, r.Patience = false, patience
+	r.keepingProgress(func() { r.isUnawaited, r.Patience = false, patience })
 }

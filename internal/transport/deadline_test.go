@@ -92,3 +92,47 @@ func TestAnOverdueRequestGainsOnlyTheLagSinceSend(t *testing.T) {
 		return r.deadline() > r.sentAt+time.Hour
 	}, time.Minute, time.Millisecond)
 }
+
+// The rows are those of the example in deadline.go.
+func TestWhenARequestOfALockerWithTheDefaultsGivesUp(t *testing.T) {
+	const ms, second, sentAt = time.Millisecond, time.Second, time.Hour
+	progress := func(r *Request, at instant) { r.lane.othersAdvancedAt = sentAt + at }
+	for name, c := range map[string]struct {
+		change func(*Request)
+		want   time.Duration
+	}{
+		"the server answers nothing":  {func(*Request) {}, 5 * second},
+		"the process lags":            {func(r *Request) { r.sender.pastLag = 2 * second }, 7 * second},
+		"the call has waited":         {func(r *Request) { r.Waited = 4 * second }, second},
+		"there is a NodeTimeout":      {func(r *Request) { r.Patience = 0 }, 700 * ms},
+		"other nodes have decided":    {(*Request).Unawaited, 700 * ms},
+		"a silent server, hurried":    {func(r *Request) { r.Patience, r.wasSilent = 0, true }, 250 * ms},
+		"a silent server, last try":   {func(r *Request) { r.Waited, r.wasSilent = 5*second, true }, 250 * ms},
+		"an attempt has progressed":   {func(r *Request) { progress(r, 3*second) }, 8 * second},
+		"a release has waited long":   {func(r *Request) { r.MaxDelay = 0; progress(r, 12*second) }, 17 * second},
+		"an attempt has waited long":  {func(r *Request) { progress(r, 12*second) }, 15 * second},
+		"it progressed while awaited": {func(r *Request) { progress(r, second); r.Unawaited(); progress(r, 9*second) }, 1700 * ms},
+	} {
+		r := &Request{
+			sender: &Sender{}, lane: &lane{readTimeout: 5 * second}, sentAt: sentAt, since: sentAt,
+			Timeout: 200 * ms, Patience: 15 * second, MaxDelay: 15 * second,
+		}
+		c.change(r)
+		require.Equal(t, c.want, r.deadline()-sentAt, name)
+	}
+}
+
+// The numbers are those of the example at isDemoted.
+func TestWhenAnAttemptWithADeadlineOfASecondIsDemoted(t *testing.T) {
+	const ms, cohort = time.Millisecond, 1 << 27 // 134 ms
+	r := &Request{sentAt: cohort + 100*ms, MaxDelay: time.Minute, usefulFor: time.Second}
+	l := &lane{queue: []*Request{r}, lastAttemptAt: 2 * cohort}
+	l.window.RoundTrip = 100 * ms
+	for inQueue, demotedAfter := range map[time.Duration]instant{775 * ms: r.sentAt + 900*ms, 776 * ms: cohort + 700*ms} {
+		l.window.PerRequest = inQueue
+		require.False(t, l.isDemoted(r, demotedAfter))
+		require.True(t, l.isDemoted(r, demotedAfter+1))
+	}
+	l.lastAttemptAt--
+	require.False(t, l.isDemoted(r, time.Hour), "the newest cohort")
+}

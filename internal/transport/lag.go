@@ -5,17 +5,8 @@ import (
 	"time"
 )
 
-// This file keeps the delays of a busy process from counting as a silence of the server. The Sender's mutex must be held.
-
-// maxLag is the most that a request gains from the lag of this process. Busy goroutines cause lag in each round of
-// probes, so without a limit the process would wait for a hung server for half of a long TTL.
-const maxLag = 5 * time.Second
-
-// silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
-func (r *Request) silenceWithLag() time.Duration {
-	silence, lag := r.longestSilence(), min(r.sender.totalLag()-r.lagBefore, maxLag)
-	return max(silence, min(silence+lag, r.Patience-r.Waited))
-}
+// This file measures the delays of a busy process, which deadline.go does not count as a silence of the server. The Sender's
+// mutex must be held.
 
 // measureLag is called while an answer is overdue, and finds out how long this process would take to read it. In a
 // burst, a flight waits for a processor and for the mutex behind thousands of callers, whose timers still fire on time.

@@ -51,9 +51,8 @@ func (r *Request) rank() instant {
 	return r.sentAt - max(r.Waited, r.HeldFor)
 }
 
-// enqueue adds a copy of r to the queue.
+// enqueue adds a copy of r to the queue of l, which is the lane of r.
 func (l *lane) enqueue(r *Request) {
-	r.lane = l
 	r.copies++
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
@@ -78,6 +77,10 @@ func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 // The nodes of a quorum must then pass over the same attempts, or few would get a majority. So the attempts of a moment
 // form a cohort, which is demoted as a whole, and each node serves the oldest of each cohort. The newest cohort is
 // never demoted.
+//
+// For example, attempts have a deadline of 1 s, and a round trip takes 100 ms. Cohorts then begin every 134 ms. While the
+// queue can be served within 875 ms, an attempt is demoted at an age of 900 ms. With a longer queue, it is demoted 700 ms
+// after its cohort has begun. Nothing is stored in r, so it gets its turn back if the queue shrinks or the server speeds up.
 func (l *lane) isDemoted(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))
