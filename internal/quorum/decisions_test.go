@@ -30,7 +30,7 @@ func forPermit(r *distlock.Request) { r.Permits = 2 }
 func forReader(r *distlock.Request) { r.Shared, r.Token = true, owner.Shared(someID) }
 func resumed(r *distlock.Request)   { r.Resume = true }
 func repeated(r *distlock.Request)  { r.Repeated = true }
-func patient(r *distlock.Request)   { r.Patience = 2 * time.Second }
+func patient(r *distlock.Request)   { r.Patience, r.Private.LeaseLeft = 2*time.Second, 4*time.Second }
 func asAnother(r *distlock.Request) { r.Token = "next" }
 
 type method func(*quorum.Store, distlock.Request) distlock.Result
