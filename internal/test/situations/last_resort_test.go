@@ -93,7 +93,7 @@ func (p *routedProgram) lockInTrouble() <-chan error {
 	return result
 }
 
-func TestAStallClosesNoConnectionBeyondTheLibrarysShare(t *testing.T) {
+func TestAStallClosesNoConnectionBeyondTheLibrarysQuota(t *testing.T) {
 	inParallel(t, routes, func(t *testing.T, route string) {
 		p := startRoutedProgram(t, route)
 		thaw := freeze(t, p.master)
@@ -105,7 +105,7 @@ func TestAStallClosesNoConnectionBeyondTheLibrarysShare(t *testing.T) {
 	})
 }
 
-func TestACallOutlivesAnOutageThatHasFilledTheLibrarysShare(t *testing.T) {
+func TestACallOutlivesAnOutageThatHasFilledTheLibrarysQuota(t *testing.T) {
 	inParallel(t, routes, func(t *testing.T, route string) {
 		p := startRoutedProgram(t, route)
 		p.link.HoldAll()
