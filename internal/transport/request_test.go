@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func TestAHungServerCostsFourTimeoutsAndThenOneAndAHalf(t *testing.T) {
@@ -40,6 +42,38 @@ func TestARequestGoesOnAfterItsCallerHasGivenUp(t *testing.T) {
 		require.Equal(t, int64(1), (<-c.result).Value)
 		require.Zero(t, s.cancellable.Load(), "go-redis got a context that can end")
 		require.EqualValues(t, 1, s.commands.Load(), "a slow login is no dead connection")
+	})
+}
+
+func TestTheFailureOfACopyIsNoResultIfAnotherOneFollows(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, 10*time.Millisecond)
+		s.fails.Store(true)
+		c := s.start(t)
+		time.Sleep(time.Millisecond)
+		s.fails.Store(false)
+		res, _ := c.wait()
+		require.NoError(t, res.Err)
+		require.Equal(t, transport.Copied, res.Delivery)
+	})
+}
+
+// A receiverFunc is a call that runs a function when it gets its result.
+type receiverFunc struct {
+	*call
+	receive func()
+}
+
+func (r receiverFunc) Receive(transport.Result) { r.receive() }
+
+func TestACallerDoesNotGiveUpWhileItsResultIsBeingDelivered(t *testing.T) {
+	withServer(t, func(t *testing.T, s *server) {
+		s.takes(0, time.Minute)
+		c, left := newCall(t.Context()), make(chan time.Duration, 1)
+		c.Receiver = receiverFunc{c, func() { left <- c.TimeLeft() }}
+		s.Send(&c.Request)
+		c.Unawaited() // so that its own answer is no progress
+		require.Positive(t, <-left)
 	})
 }
 

@@ -99,4 +99,14 @@ var forTransport = []Mutant{
 		File: "internal/transport/request.go", Old: "decides := !r.isFinished &&", New: "decides := true &&",
 		Test: inTransport + "TestALateAnswerIsNoSecondResult",
 	},
+	{
+		Name: "failed-copy-ends-before-the-next", Breaks: "rule 7, progress",
+		File: "internal/transport/request.go", Old: "r.copy()\n\tr.finish(res)", New: "r.finish(res)\n\tr.copy()",
+		Test: inTransport + "TestTheFailureOfACopyIsNoResultIfAnotherOneFollows",
+	},
+	{
+		Name: "end-of-a-stall-is-evidence", Breaks: "rule 9, no more load",
+		File: "internal/transport/last_resort.go", Old: " && l.answeredAt <= roundAt", New: "",
+		Test: inTransport + "TestTranscripts/long_stall",
+	},
 }
