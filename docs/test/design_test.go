@@ -146,6 +146,18 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	}, callers)
 }
 
+func TestOnlyTheLeasesOfACallTravelInAContext(t *testing.T) {
+	var putters []string
+	for _, folder := range []string{"", "internal/*/", "internal/advice/*/", "cmd/distlock/", "cmd/distlock/internal/*/"} {
+		for _, file := range glob(t, root+folder+"*.go") {
+			if !strings.HasSuffix(file, "_test.go") && strings.Contains(read(t, file), "context.WithValue(") {
+				putters = append(putters, strings.TrimPrefix(file, root))
+			}
+		}
+	}
+	require.Equal(t, []string{"context.go"}, putters, "pass the fact in a field: see internal/private")
+}
+
 func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {
 	const transport = root + "internal/transport/"
 	var code strings.Builder

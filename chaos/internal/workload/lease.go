@@ -34,7 +34,7 @@ type lease struct {
 }
 
 // explicitKey marks the context of an operation that the worker records itself, from what the library
-// returns. The hooks skip it.
+// returns. The hooks skip it. They get nothing of an operation but its context.
 type explicitKey struct{}
 
 func explicit(ctx context.Context) context.Context {
