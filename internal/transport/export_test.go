@@ -1,0 +1,7 @@
+package transport
+
+// For go_redis_test.go.
+var (
+	ProcessOutsidePools = Server.processOutsidePools
+	ReadTimeoutOf       = Server.readTimeout
+)
