@@ -181,6 +181,22 @@ func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {
 	}
 }
 
+func TestEachRelianceOnGoRedisHasATest(t *testing.T) {
+	var code strings.Builder
+	for _, file := range glob(t, root+"internal/*/*_test.go", root+"internal/test/*/*_test.go", root+"cmd/distlock/*_test.go") {
+		code.WriteString(read(t, file))
+	}
+	rows := regexp.MustCompile(`(?m)^\| .*`).FindAllString(read(t, root+"design/go-redis.md"), -1)
+	require.Greater(t, len(rows), 1)
+	for _, row := range rows[1:] { // after the heading
+		tests := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(row, -1)
+		require.NotEmpty(t, tests, "this row names no test: %s", row)
+		for _, test := range tests {
+			require.True(t, strings.Contains(code.String(), "\nfunc "+test[1]+"("), "there is no %s", test[1])
+		}
+	}
+}
+
 func TestThePageOfTheTestsNamesEachPackageBelowChaos(t *testing.T) {
 	packages, err := os.ReadDir(root + "chaos/internal")
 	require.NoError(t, err)
