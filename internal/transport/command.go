@@ -28,8 +28,8 @@ const (
 	probeScript = "-- a probe of the connection, which does nothing --"
 )
 
-// Args implements redis.Cmder. go-redis cannot drop a command that waits for a connection, but it reads the
-// arguments only when it writes them. The others stay in their places, because hooks rely on these.
+// Args implements redis.Cmder. go-redis cannot drop a command that waits for a connection, but it calls Args
+// again when it writes the command. The others stay in their places, because hooks rely on these.
 func (c *command) Args() []any {
 	args := c.Cmd.Args()
 	if c.request != nil && !c.isProbe && !c.request.Receiver.IsWanted() {
