@@ -77,7 +77,8 @@ func (w *Waiter[C, R]) Facts() retry.Queue {
 	q, now := w.queue, clock.Now()
 	facts := retry.Queue{
 		Place: retry.Follower, IsAlone: len(q.followers) == 0, Cause: q.last.Cause, SkipsLastTry: w.skipsLastTry(now),
-		BudgetStart: w.budget.start, Attempts: w.attemptsSinceJoining(), Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
+		BudgetStart: w.budget.start, Attempts: w.attemptsSinceJoining(),
+		Busy: q.spent.busy - w.budget.busyBefore, AskedAt: q.spent.busySince,
 	}
 	if facts.AskedAt != 0 {
 		facts.Busy += now.Sub(facts.AskedAt)

@@ -81,7 +81,9 @@ func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
 // spreadSuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success
 // of Once. The nodes can then restart one after the other without losing the success. It returns those on
 // which the copy replaces the attempt's own key.
-func (s *Store) spreadSuccess(ctx context.Context, req *distlock.Request, replies []node.Reply, value string) (replaced []*node.Node) {
+func (s *Store) spreadSuccess(
+	ctx context.Context, req *distlock.Request, replies []node.Reply, value string,
+) (replaced []*node.Node) {
 	// A copy outlives its source by the request's latency. Stop copying near the end of the period, or
 	// copies could renew each other forever.
 	left := shortest(replies, value)

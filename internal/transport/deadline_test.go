@@ -101,17 +101,17 @@ func TestWhenARequestOfALockerWithTheDefaultsGivesUp(t *testing.T) {
 		change func(*Request)
 		want   time.Duration
 	}{
-		"the server answers nothing":  {func(*Request) {}, 5 * second},
-		"the process lags":            {func(r *Request) { r.sender.pastLag = 2 * second }, 7 * second},
-		"the call has waited":         {func(r *Request) { r.Waited = 4 * second }, second},
-		"there is a NodeTimeout":      {func(r *Request) { r.Patience = 0 }, 700 * ms},
-		"other nodes have decided":    {(*Request).Unawaited, 700 * ms},
-		"a silent server, hurried":    {func(r *Request) { r.Patience, r.wasSilent = 0, true }, 250 * ms},
-		"a silent server, last try":   {func(r *Request) { r.Waited, r.wasSilent = 5*second, true }, 250 * ms},
-		"an attempt has progressed":   {func(r *Request) { progress(r, 3*second) }, 8 * second},
-		"a release has waited long":   {func(r *Request) { r.MaxDelay = 0; progress(r, 12*second) }, 17 * second},
-		"an attempt has waited long":  {func(r *Request) { progress(r, 12*second) }, 15 * second},
-		"it progressed while awaited": {func(r *Request) { progress(r, second); r.Unawaited(); progress(r, 9*second) }, 1700 * ms},
+		"the server answers nothing": {func(*Request) {}, 5 * second},
+		"the process lags":           {func(r *Request) { r.sender.pastLag = 2 * second }, 7 * second},
+		"the call has waited":        {func(r *Request) { r.Waited = 4 * second }, second},
+		"there is a NodeTimeout":     {func(r *Request) { r.Patience = 0 }, 700 * ms},
+		"other nodes have decided":   {(*Request).Unawaited, 700 * ms},
+		"a silent server, hurried":   {func(r *Request) { r.Patience, r.wasSilent = 0, true }, 250 * ms},
+		"a silent server, last try":  {func(r *Request) { r.Waited, r.wasSilent = 5*second, true }, 250 * ms},
+		"an attempt has progressed":  {func(r *Request) { progress(r, 3*second) }, 8 * second},
+		"a release has waited long":  {func(r *Request) { r.MaxDelay = 0; progress(r, 12*second) }, 17 * second},
+		"an attempt has waited long": {func(r *Request) { progress(r, 12*second) }, 15 * second},
+		"it keeps its progress":      {func(r *Request) { progress(r, second); r.Unawaited(); progress(r, 9*second) }, 1700 * ms},
 	} {
 		r := &Request{
 			sender: &Sender{}, lane: &lane{readTimeout: 5 * second}, sentAt: sentAt, since: sentAt,

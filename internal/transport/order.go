@@ -14,8 +14,8 @@ import (
 // the calls that began during the work. Early renewals go last.
 //
 // If more attempts arrive than the server can run, the oldest would always get its turn too late, and no call would
-// succeed. So an attempt that is short of time is demoted, and lets the others pass. It is not refused: it leaves when there is room, or
-// fails at a limit of its own.
+// succeed. So an attempt that is short of time is demoted, and lets the others pass. It is not refused: it leaves
+// when there is room, or fails at a limit of its own.
 
 // isFullFor reports whether the queue has no place for r. Attempts get only half of the places, so that a flood
 // of them loses no lease and leaves no key.
