@@ -112,7 +112,7 @@ func (e *extend) follow(x *Exchange, reply Reply) Reply {
 }
 
 // repeat sends a stale extension again, without its limit. A server that has hung answers several renewals of a
-// lease together, and one repeat is enough for them. A repeat that is overdue does not hold up the next one.
+// lease together, and one repeat is enough for them. A repeat holds up the next one for a node timeout at most.
 func (e *extend) repeat(x *Exchange) Reply {
 	if x.call.isAutomatic {
 		now := clock.Now()

@@ -48,7 +48,7 @@ func (s *Store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 }
 
 // Complete implements [distlock.Completer]. Nodes that lack the key get the success too, so that it
-// survives the later loss of a minority. The next caller copies it to nodes that did not answer: see
+// survives the later loss of a minority. The next caller spreads it to nodes that did not answer: see
 // spreadSuccess.
 func (s *Store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
 	kept := req // sets the key of the success instead of a lock

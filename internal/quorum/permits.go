@@ -58,7 +58,7 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 // freePermits returns those of n permits that are free on a majority, and whether the nodes that have
 // not answered could add one.
 func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
-	q, silent := majority.Of(len(replies)), len(replies)-answered(replies)
+	q, unanswered := majority.Of(len(replies)), len(replies)-answered(replies)
 	for permit := range n {
 		nodes := 0
 		for _, r := range replies {
@@ -68,7 +68,7 @@ func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
 		}
 		if nodes >= q {
 			free = append(free, permit)
-		} else if nodes+silent >= q {
+		} else if nodes+unanswered >= q {
 			undecided = true
 		}
 	}

@@ -80,12 +80,12 @@ func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
 
 // spreadSuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success
 // of Once. The nodes can then restart one after the other without losing the success. It returns those on
-// which the copy replaces the attempt's own key.
+// which the success replaces the attempt's own key.
 func (s *Store) spreadSuccess(
 	ctx context.Context, req *distlock.Request, replies []node.Reply, value string,
 ) (replaced []*node.Node) {
-	// A copy outlives its source by the request's latency. Stop copying near the end of the period, or
-	// copies could renew each other forever.
+	// The new key outlives its source by the request's latency. Stop spreading near the end of the period, or
+	// the keys could renew each other forever.
 	left := shortest(replies, value)
 	if !owner.IsCompleted(value) || left <= req.NodeTimeout || req.Shared {
 		return nil
@@ -94,7 +94,7 @@ func (s *Store) spreadSuccess(
 		Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
 	}
 	for i, r := range replies {
-		switch abstained := r.Outcome == distlock.Abstained; { // it needs the copy before it votes again
+		switch abstained := r.Outcome == distlock.Abstained; { // it needs the success before it votes again
 		case r.Outcome == distlock.Granted, abstained && r.MaySet:
 			replaced = append(replaced, s.nodes[i])
 		case abstained:

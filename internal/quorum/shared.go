@@ -30,9 +30,9 @@ func countReaders(replies []node.Reply) (readers int) {
 			nodes[token]++
 		}
 	}
-	silent := len(replies) - answered(replies)
+	unanswered := len(replies) - answered(replies)
 	for _, n := range nodes {
-		if n+silent >= majority.Of(len(replies)) {
+		if n+unanswered >= majority.Of(len(replies)) {
 			readers++
 		}
 	}

@@ -24,8 +24,8 @@ func completeAndNotify(keep time.Duration, except string) call {
 	return c
 }
 
-// copySuccess is a call that copies a success to this node.
-func copySuccess() call {
+// spreadSuccess is a call that spreads a success to this node.
+func spreadSuccess() call {
 	c := complete(long, scripts.BuryAlways)
 	c.keys = c.keys[:2]
 	return c
@@ -113,7 +113,7 @@ var completeScenarios = []scenario{
 	{
 		name:  "complete: a copy replaces the lock of an attempt, and records no success",
 		given: []command{set(lock, own, short)},
-		call:  copySuccess(),
+		call:  spreadSuccess(),
 		want:  outcome{reply: 1, lock: text(completed, long), tombstone: text("", short)},
 	},
 	{
@@ -124,7 +124,7 @@ var completeScenarios = []scenario{
 	},
 	{
 		name: "complete: a copy does not set a free lock",
-		call: copySuccess(),
+		call: spreadSuccess(),
 		want: outcome{reply: 0, tombstone: text("", short)},
 	},
 	{

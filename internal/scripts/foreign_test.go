@@ -27,7 +27,7 @@ var everyCall = map[string]call{
 	"hand over with a tombstone": handOver(own, successor, scripts.BuryAlways, -50),
 	"complete":                   completeAndNotify(long, first),
 	"complete after the period":  completeAndNotify(0, caller),
-	"copy a success":             copySuccess(),
+	"spread a success":           spreadSuccess(),
 	"enqueue":                    enqueue(0),
 	"contend":                    contend(scripts.None),
 	"contend and yield":          contend(scripts.Yield),

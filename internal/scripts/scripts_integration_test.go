@@ -56,7 +56,7 @@ func TestAHandOverNeedsNoMemoryOnAFullNode(t *testing.T) {
 
 func TestALeaseCanEndOnAFullNode(t *testing.T) {
 	r := &runner{T: t, server: server{client: redistest.Start(t).Client()}}
-	for _, c := range []call{release(own, scripts.BuryAlways), complete(long), complete(0), alone(complete(long)), copySuccess(), recordSuccess(own)} {
+	for _, c := range []call{release(own, scripts.BuryAlways), complete(long), complete(0), alone(complete(long)), spreadSuccess(), recordSuccess(own)} {
 		r.do("CONFIG", "SET", "maxmemory", 0)
 		r.do("FLUSHALL")
 		r.do(set(lock, own, long)...)

@@ -19,7 +19,7 @@ func TestAnAnswerThatIsRecordedLateShortensNoWait(t *testing.T) {
 	for _, answeredAt := range []instant{300 * ms, 100 * ms} {
 		l.record(&flight{requests: []*Request{request()}, since: ms, isWritten: true}, nil, answeredAt)
 		for _, r := range []*Request{queued, renewal, inFlight} {
-			require.Equal(t, 300*ms+r.longestSilence(), r.deadline())
+			require.Equal(t, 300*ms+r.allowedWait(), r.deadline())
 		}
 	}
 }

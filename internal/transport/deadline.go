@@ -51,16 +51,16 @@ var ErrTimeout = errors.New("no answer in time")
 
 // deadline returns when the wait for r ends, unless r makes further progress.
 func (r *Request) deadline() instant {
-	silence := r.silenceWithLag()
-	end := max(r.since, r.progressAt()) + silence
+	wait := r.allowedWaitWithLag()
+	end := max(r.since, r.progressAt()) + wait
 	if r.isAttempt() {
-		return min(end, max(r.since+silence, r.sentAt+r.MaxDelay))
+		return min(end, max(r.since+wait, r.sentAt+r.MaxDelay))
 	}
 	return end
 }
 
-// longestSilence returns how long r waits without progress in a process that does not lag.
-func (r *Request) longestSilence() time.Duration {
+// allowedWait returns how long r waits without progress in a process that does not lag.
+func (r *Request) allowedWait() time.Duration {
 	wait := retry.LongestWait(r.Timeout)
 	if r.wasSilent && r.lane.answeredAt < r.sentAt {
 		wait = retry.WaitOnSilentNode(r.Timeout)
@@ -72,10 +72,10 @@ func (r *Request) longestSilence() time.Duration {
 // probes, so without a limit the process would wait for a hung server for half of a long TTL.
 const maxLag = 5 * time.Second
 
-// silenceWithLag returns longestSilence plus the lag of this process since Send, as far as the Patience of r allows.
-func (r *Request) silenceWithLag() time.Duration {
-	silence, lag := r.longestSilence(), min(r.sender.totalLag()-r.lagBefore, maxLag)
-	return max(silence, min(silence+lag, r.Patience-r.Waited))
+// allowedWaitWithLag returns allowedWait plus the lag of this process since Send, as far as the Patience of r allows.
+func (r *Request) allowedWaitWithLag() time.Duration {
+	wait, lag := r.allowedWait(), min(r.sender.totalLag()-r.lagBefore, maxLag)
+	return max(wait, min(wait+lag, r.Patience-r.Waited))
 }
 
 // progressAt returns the time of the latest progress of r, or 0. It never falls.

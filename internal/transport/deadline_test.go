@@ -21,7 +21,7 @@ func causeLag(t *testing.T, s *Sender, r *Request) time.Duration {
 	s.measureLag(s.now())
 	time.Sleep(lag)
 	s.measureLag(s.now()) // A further round of probes must not restart it.
-	wait := r.silenceWithLag()
+	wait := r.allowedWaitWithLag()
 	s.mu.Unlock()
 	require.Eventually(t, func() bool {
 		s.mu.Lock()
@@ -44,8 +44,8 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 	r := request(time.Second, time.Hour)
 	require.GreaterOrEqual(t, causeLag(t, s, r), time.Second+2*lag, "it counts before it is over")
 	require.GreaterOrEqual(t, causeLag(t, s, r), time.Second+4*lag, "it adds up")
-	require.Equal(t, time.Second, r.longestSilence(), "probes are planned without it")
-	require.Equal(t, time.Second, request(time.Second, time.Hour).silenceWithLag(), "a later request gains nothing")
+	require.Equal(t, time.Second, r.allowedWait(), "probes are planned without it")
+	require.Equal(t, time.Second, request(time.Second, time.Hour).allowedWaitWithLag(), "a later request gains nothing")
 
 	require.Equal(t, time.Second+lag/2, causeLag(t, s, request(time.Second, time.Second+lag/2)), "half of the TTL")
 	require.Equal(t, time.Hour, causeLag(t, s, request(NoTimeout, time.Hour)), "a client without a timeout")
@@ -59,7 +59,7 @@ func TestTheLagOfTheProcessLengthensOnlyTheReadTimeout(t *testing.T) {
 func TestAProcessThatAlwaysLagsStillGivesUpOnAHungServer(t *testing.T) {
 	s := &Sender{epoch: time.Now(), pastLag: time.Minute}
 	r := &Request{sender: s, lane: &lane{readTimeout: time.Second}, Timeout: time.Millisecond, Patience: time.Hour}
-	require.Equal(t, 6*time.Second, r.silenceWithLag())
+	require.Equal(t, 6*time.Second, r.allowedWaitWithLag())
 }
 
 // An awaited is a Receiver that is closed with the result.

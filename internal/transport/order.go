@@ -28,13 +28,13 @@ func (l *lane) isFullFor(r *Request) bool {
 // waiting for long. Otherwise it keeps its turn, or a wave of releases would make attempts miss their deadlines.
 func (l *lane) hasBatch() bool {
 	const long = 2 * time.Second // as long as Close waits for a release
-	return time.Duration(l.patient)*l.window.PerRequest > long
+	return time.Duration(l.batch)*l.window.PerRequest > long
 }
 
-// countPatient notes that r enters the queue, or leaves it if n is -1.
-func (l *lane) countPatient(r *Request, n int) {
+// countInBatch notes that r enters the queue, or leaves it if n is -1.
+func (l *lane) countInBatch(r *Request, n int) {
 	if r.usefulFor > usualTime {
-		l.patient += n
+		l.batch += n
 	}
 }
 
@@ -57,7 +57,7 @@ func (l *lane) enqueue(r *Request) {
 	if r.isAttempt() {
 		l.lastAttemptAt = max(l.lastAttemptAt, r.sentAt)
 	}
-	l.countPatient(r, 1)
+	l.countInBatch(r, 1)
 	l.capTimeouts(r)
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.demoted = slices.Insert(l.queue, place, r), min(l.demoted, place)
@@ -141,7 +141,7 @@ func (l *lane) dropIfUseless(r *Request, now instant) bool {
 	if !r.isUseless(now) {
 		return false
 	}
-	l.countPatient(r, -1)
+	l.countInBatch(r, -1)
 	err := ErrUnwanted
 	isNeedless := r.IsEarly && r.isUnawaited // It has only given way, which is no failure of this node.
 	if !r.isWithdrawn && !isNeedless {

@@ -71,7 +71,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "no-probe-is-sent", Breaks: "rule 7, progress",
-		File: "internal/transport/lane.go", Old: "l.isAwaited(now)", New: "false",
+		File: "internal/transport/lane.go", Old: "l.mayGainFromProbes(now)", New: "false",
 		Test: inTransport + "TestARequestOnADeadConnectionIsCopiedAfterAProbe",
 	},
 	{

@@ -110,7 +110,7 @@ var forWaiting = []Mutant{
 	},
 	{
 		Name: "hang-behind-the-head-is-not-reported", Breaks: "rule 5, a true result",
-		File: "wait.go", Old: "!= nil && isOverdue:", New: "!= nil && isOverdue && false:",
+		File: "wait.go", Old: "!= nil && isUnanswered:", New: "!= nil && isUnanswered && false:",
 		Test: locker + "TestADeadlineDoesNotHideAnOutage",
 	},
 	{
