@@ -10,41 +10,46 @@ import (
 // This file decides how long a caller waits for a request. The Sender's mutex must be held for the methods that are not
 // exported.
 //
-// A request gives up once the server has been silent towards it for too long: deadline = start + silence.
+// A caller gives up when its request has made no progress for too long: deadline = start + allowed wait. From then on, a
+// queue also drops the request, and it gets no further copy and no probe.
 //
-// The silence is the longer of two times:
+// The allowed wait is the longer of two times:
 //
 //   - 3.5 × Timeout, which leaves time to find another connection. It is only 1.25 × Timeout if the server was silent
 //     at Send (wasSilent), and has answered nothing since.
-//   - The Patience or the client's ReadTimeout, whichever is shorter, less what the call has Waited already. The lag of
-//     this process since Send is added to the ReadTimeout, up to maxLag. It never lengthens the Patience.
+//   - The Patience or the client's ReadTimeout, whichever is shorter, less what the call has Waited already.
+//
+// The lag of this process since Send, up to maxLag, is added to that, but does not take it beyond Patience − Waited.
 //
 // The start is Send, and moves to each answer that is progress for the request, because waiting behind other requests of
 // this process does not count. Which answers are progress depends on where the request is:
 //
-//	the request                     progress is an answer to                       the time of the latest is
-//	is in a flight                  a flight that was written no later             flight.lastProgressAt
-//	is a renewal in the queue       any flight                                     lane.renewalsAdvancedAt
-//	is any other in the queue       a flight that has more than renewals           lane.othersAdvancedAt
-//	was copied, or is Unawaited     nothing: it keeps the progress that it has
-//
-// The start also moves if the server asks for the source of the request's script.
+//	the request                          progress is an answer to                  the time of the latest is
+//	is in a flight                       a flight that was written no later        flight.lastProgressAt
+//	is a queued renewal, early or not    any flight, or a probe that frees one     lane.renewalsAdvancedAt
+//	is any other queued request          a flight that has more than renewals      lane.othersAdvancedAt
+//	was copied, or is Unawaited          nothing: it keeps the progress it has
 //
 // For an attempt, progress moves the deadline no further than MaxDelay after Send. Other requests have no such limit.
+// The wait also begins anew if the server asks for the script's source, and while the result is being delivered.
 //
 // For example, a Locker with the defaults has a TTL of 30 s and a ReadTimeout of 5 s. Its requests have a Timeout of 200 ms
-// and a Patience of 15 s, and its attempts a MaxDelay of 15 s. One that is sent at 0 s gives up at:
+// and a Patience of 15 s, and its attempts a MaxDelay of 15 s. A request is sent at 0 s, and is never answered. Each row
+// stands alone:
 //
-//	 5.00 s  if the server answers nothing
-//	 7.00 s  the same, if this process lags for 2 s meanwhile
-//	 1.00 s  the same, if the call has Waited for 4 s
-//	 0.70 s  the same, without a Patience: the program has set NodeTimeout to 200 ms, or the other nodes have decided
-//	 0.25 s  the same, without a Patience or after the call has Waited for 5 s, if the server was silent at Send
-//	 8.00 s  if its last progress is at 3 s
-//	17.00 s  if its last progress is at 12 s; but an attempt gives up at 15 s
+//	it gives up at   if
+//	        5.00 s   nothing else happens
+//	        7.00 s   this process lags for 2 s
+//	        1.00 s   the call has Waited for 4 s
+//	        2.70 s   the call has Waited for 5 s, and this process lags for 2 s
+//	        0.70 s   it has no Patience: the program has set NodeTimeout to 200 ms, or the other nodes have decided
+//	        0.25 s   the server was silent at Send, and it has no Patience or the call has Waited for 5 s
+//	        8.00 s   its last progress is at 3 s
+//	       17.00 s   its last progress is at 12 s; but an attempt gives up at 15 s
 //
-// Contexts have no part in this. Package node ends a wait when the caller's context ends, and calls GiveUp as it does at
-// the deadline. The deadline of an attempt's context only shortens usefulFor, which decides its turn and the window.
+// This file reads no context. node.Wait watches those: it calls GiveUp when the caller's context ends, as it does at the
+// deadline, and takes the Patience away when distlock.Request.Context ends. The deadline of an attempt's context also
+// shortens usefulFor, which decides its turn and the window, but not its wait.
 
 // ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
 var ErrTimeout = errors.New("no answer in time")
@@ -102,7 +107,8 @@ func (r *Request) keepingProgress(change func()) {
 	change()
 }
 
-// TimeLeft returns how long a caller still waits for r, or 0. It may have grown when that time has passed.
+// TimeLeft returns how long a caller still waits for r, or 0. Ask again after that time, because progress or lag
+// may have moved the deadline.
 func (r *Request) TimeLeft() time.Duration {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()
@@ -117,7 +123,7 @@ func (r *Request) Unawaited() {
 	r.keepingProgress(func() { r.isUnawaited, r.Patience = true, 0 })
 }
 
-// Await says that a caller needs the answer to r, and replaces its Patience.
+// Await says that a caller needs the answer to r, and replaces its Patience. With 0, only the Timeout limits the wait.
 func (r *Request) Await(patience time.Duration) {
 	r.sender.mu.Lock()
 	defer r.sender.mu.Unlock()

@@ -104,6 +104,7 @@ func TestWhenARequestOfALockerWithTheDefaultsGivesUp(t *testing.T) {
 		"the server answers nothing": {func(*Request) {}, 5 * second},
 		"the process lags":           {func(r *Request) { r.sender.pastLag = 2 * second }, 7 * second},
 		"the call has waited":        {func(r *Request) { r.Waited = 4 * second }, second},
+		"it has waited, and lags":    {func(r *Request) { r.Waited, r.sender.pastLag = 5*second, 2*second }, 2700 * ms},
 		"there is a NodeTimeout":     {func(r *Request) { r.Patience = 0 }, 700 * ms},
 		"other nodes have decided":   {(*Request).Unawaited, 700 * ms},
 		"a silent server, hurried":   {func(r *Request) { r.Patience, r.wasSilent = 0, true }, 250 * ms},

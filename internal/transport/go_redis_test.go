@@ -157,6 +157,7 @@ type noRetryCmd struct{ *redis.Cmd }
 
 func (noRetryCmd) NoRetry() bool { return true }
 
+// A Ring repeats no pipeline today, with or without NoRetry.
 func TestGoRedisDoesNotRepeatACommandThatOverridesNoRetry(t *testing.T) {
 	onEachPath(t, func(t *testing.T, p *path) {
 		require.Error(t, p.send(noRetryCmd{echo(t, redistest.Break)}))
@@ -170,6 +171,7 @@ func TestGoRedisKeepsTheAnswersOfAPipelineThatBreaks(t *testing.T) {
 		answered, lost := noRetryCmd{echo(t, "answer")}, noRetryCmd{echo(t, redistest.Break)}
 		require.Error(t, pipelined(t.Context(), transport.Of(redistest.NewClient(t, addr)), answered, lost))
 		require.Equal(t, "answer", answered.Val())
+		require.Error(t, answered.Err())
 		require.Nil(t, lost.Val())
 		require.Error(t, lost.Err())
 	})

@@ -11,7 +11,7 @@ import (
 //
 // The other connections are the program's, and each one that the library closes is a failure for the program's circuit
 // breaker. So the last resort needs evidence: the server has answered a probe on a new connection, and has not answered
-// the old one. Neither a stall nor a pause of writes gives that evidence.
+// the lane's flights. Neither a stall nor a pause of writes gives that evidence.
 //
 // For example, the network swallows everything from 0 s to 3 s, and the client has a ReadTimeout of 30 s. A renewal hangs,
 // and so do the rounds of probes, until the quota is used up (testdata/outage.txt):
@@ -21,7 +21,8 @@ import (
 //	5.102 s  dropDeadConnections: the last idle connection has not answered a PING for half a node timeout.
 //	5.104 s  A probe through the pools is answered. So the renewal's flight is stuck, and a copy leaves.
 //
-// Without evidence, nothing is closed or sent through the pools, and the next round tries again.
+// Without evidence, nothing is closed or sent through the pools, and the next round tries again. The exception is a
+// key that has moved to another server, to which the probe goes at once.
 
 const (
 	lastResortTimeout = time.Second // of an answer; enough for a new master in another region
@@ -31,40 +32,43 @@ const (
 	maxNewConnectionTime = time.Minute
 )
 
-// An evidence shows that the server answers although the lane's flights hang. Only findEvidence makes one.
-type evidence struct {
-	roundTrip time.Duration // of the new connection
-}
+// An evidence shows that the server answers on a new connection although the lane's flights hang. Only
+// findEvidence makes one.
+type evidence struct{ roundTrip time.Duration }
 
-// tryLastResort carries out the last resort, whose last step sends probe. It has a goroutine of its own, and may overlap
-// with that of the next round. The mutex must not be held, here and in the other methods of this file.
+// tryLastResort looks for evidence, drops dead connections, and then sends probe, a flight whose request is only a model for
+// its keys and context. It has a goroutine of its own, and may overlap with that of the next round. The mutex must not be
+// held, here and in the other methods of this file.
 func (l *lane) tryLastResort(probe *flight, pingTimeout time.Duration) {
 	client, model := l.sender.client, probe.requests[0]
 	client.ReloadSlots()
 	if server, _ := client.ServerOf(model.Key()); !l.direct && server != l.server {
-		l.sendProbe(probe) // A Cluster has replaced the master, and the program's client leads the probe to the new one.
+		l.sendProbe(probe) // The program's client leads it to the new server, as after a failover in a Cluster.
 		return
 	}
 	ctx := detach(model.Context)
-	if e, isFound := l.findEvidence(ctx, model, probe.since); isFound {
+	if e := l.findEvidence(ctx, model, probe.since); e != nil {
 		l.dropDeadConnections(ctx, e, pingTimeout)
 		probe.isLastResort = true // It gets lastResortTimeout, so it does not keep a connection of the program for long.
 		l.sendProbe(probe)
 	}
 }
 
-// findEvidence probes a new connection, for a round that began at roundAt. It looks at the lane only afterwards: at the end
-// of a stall the new connection is answered too, but so are the old ones.
-func (l *lane) findEvidence(ctx context.Context, model *Request, roundAt instant) (_ evidence, isFound bool) {
+// findEvidence probes a new connection, for a round that began at roundAt, and returns nil if that shows nothing. It looks
+// at the lane only afterwards: at the end of a stall the new connection is answered too, but so are the old ones.
+func (l *lane) findEvidence(ctx context.Context, model *Request, roundAt instant) *evidence {
 	roundTrip, isAnswered := l.probeNewConnection(ctx, model)
 	l.sender.mu.Lock()
 	defer l.sender.mu.Unlock()
-	return evidence{roundTrip}, isAnswered && l.answeredAt <= roundAt
+	if !isAnswered || l.answeredAt > roundAt {
+		return nil
+	}
+	return &evidence{roundTrip}
 }
 
-// dropDeadConnections has go-redis close each idle connection that does not answer a PING, and waits for that. One that
-// works may need as long as the new one, and is not closed for being a little slower.
-func (l *lane) dropDeadConnections(ctx context.Context, e evidence, pingTimeout time.Duration) {
+// dropDeadConnections sends a PING on each idle connection of the pool that the probe will use, and waits until go-redis has
+// closed those that do not answer. The PINGs get twice the new connection's round trip, so a slow one that works is kept.
+func (l *lane) dropDeadConnections(ctx context.Context, e *evidence, pingTimeout time.Duration) {
 	var pinging sync.WaitGroup
 	idle, _ := l.idleConnections()
 	for range idle {
@@ -74,7 +78,7 @@ func (l *lane) dropDeadConnections(ctx context.Context, e evidence, pingTimeout 
 }
 
 // probeNewConnection reports whether the server answers a probe on a connection outside the pools within
-// lastResortTimeout, and how long that took without the login. An error reply is an answer too.
+// lastResortTimeout, and how long that took without the login. An error reply is an answer too, even one to the login.
 //
 // The connection has the client's own timeout, so a stall that the program tolerates causes no failure here.
 func (l *lane) probeNewConnection(ctx context.Context, model *Request) (roundTrip time.Duration, isAnswered bool) {

@@ -106,7 +106,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "end-of-a-stall-is-evidence", Breaks: "rule 9, no more load",
-		File: "internal/transport/last_resort.go", Old: " && l.answeredAt <= roundAt", New: "",
+		File: "internal/transport/last_resort.go", Old: " || l.answeredAt > roundAt", New: "",
 		Test: inTransport + "TestTranscripts/long_stall",
 	},
 }
