@@ -42,8 +42,8 @@ type Grant struct {
 	databases bool // it has alldbs; db=N would remove the user's other databases
 }
 
-// NewGrant returns the Grant that mends the permission error err. If the user's name comes from a
-// credentials provider, NewGrant waits for it until ctx ends.
+// NewGrant returns the Grant that mends the permission error err. If the user's name comes from the
+// client's plain CredentialsProvider, NewGrant waits for it until ctx ends.
 func NewGrant(ctx context.Context, c *transport.Client, err error) Grant {
 	_, bare := Split(err)
 	text := bare.Error()

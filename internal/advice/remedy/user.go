@@ -5,6 +5,7 @@ import (
 	"context"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock/internal/transport"
@@ -24,11 +25,11 @@ const (
 
 var deniedUser = regexp.MustCompile(`User (\S+) has no permissions`) // not in Redis 7.0 and older
 
-// A lookup is one call of a client's credentials provider, on a goroutine of its own.
+// A lookup is one call of a client's plain CredentialsProvider, on a goroutine of its own.
 type lookup struct {
 	began time.Time
 	done  chan struct{}
-	user  string // valid once done is closed
+	user  atomic.Pointer[string] // nil until done is closed
 }
 
 var lookups sync.Map // *transport.Client to *lookup
@@ -55,29 +56,18 @@ func userOf(ctx context.Context, c *transport.Client, denial string) string {
 	if !started {
 		go func() { // ends when the provider returns
 			user, _ := login.Provider()
-			l.user = cmp.Or(user, defaultUser)
+			l.user.Store(new(cmp.Or(user, defaultUser)))
 			close(l.done)
 			time.AfterFunc(lookupRetention, func() { lookups.Delete(c) })
 		}()
 	}
 	brief, cancel := context.WithDeadline(context.Background(), l.began.Add(providerWait))
 	defer cancel()
-	if l.await(brief) || l.await(ctx) {
-		return l.user
+	for _, limit := range []context.Context{brief, ctx} {
+		select {
+		case <-l.done:
+		case <-limit.Done():
+		}
 	}
-	return unknownUser
-}
-
-// await reports whether the lookup is done by the end of ctx.
-func (l *lookup) await(ctx context.Context) bool {
-	select {
-	case <-l.done:
-	case <-ctx.Done():
-	}
-	select {
-	case <-l.done:
-		return true
-	default:
-		return false
-	}
+	return *cmp.Or(l.user.Load(), new(unknownUser))
 }
