@@ -117,7 +117,7 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 		return r, 0
 	}
 	began := clock.Now()
-	patience, cancel := context.WithTimeout(ctx, min(h.l.cfg.Patience(h.timeToEnd(period)), h.l.readTimeout))
+	patience, cancel := context.WithTimeout(ctx, min(h.l.cfg.Patience(h.patienceBase(period)), h.l.readTimeout))
 	defer cancel()
 	least, cancelLeast := context.WithTimeout(context.Background(), retry.WaitBehindRelease(h.l.cfg.nodeTimeoutFor(h.ttl)))
 	defer cancelLeast()
@@ -133,9 +133,9 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 	return r, clock.Since(began)
 }
 
-// timeToEnd returns the time of which a release may wait half. A completion, whose period is not 0, must succeed
-// within the lease.
-func (h *Handle) timeToEnd(period time.Duration) time.Duration {
+// patienceBase returns the time from which the patience of a release follows: the TTL. A completion, whose period is not 0,
+// must succeed within the lease, so for it that is the rest of the lease.
+func (h *Handle) patienceBase(period time.Duration) time.Duration {
 	if period > 0 {
 		return h.leaseLeft(h.ttl)
 	}
@@ -163,7 +163,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		req.PermitOf = h.redisKey
 	}
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
-		req.Private.LeaseLeft = h.timeToEnd(r.Period)
+		req.Private.LeaseLeft = h.patienceBase(r.Period) // A release ignores it.
 		req.Patience, req.Context = h.l.cfg.Patience(req.Private.LeaseLeft), ctx
 	}
 	if h.resumed {
