@@ -7,23 +7,21 @@ type Call struct {
 	SkipsIfHeld bool
 
 	// HasOuterReader means that a parent process has a shared lease on the key. A writer that waits keeps new readers out.
-	// But it waits for that outer reader, which waits for this one, so this one overtakes it.
+	// But it waits for the outer reader, which waits for this call. So this call overtakes the writer.
 	HasOuterReader bool
 
-	// WaitOver, unless it is nil, stands for context.DeadlineExceeded in the error of a call whose WithWait is over, and
-	// must match it. The command names its flag with it.
+	// WaitOver, unless it is nil, replaces context.DeadlineExceeded in the error of a call whose WithWait is over.
+	// It must wrap that error. The command uses it to name its flag.
 	WaitOver error
 }
 
 func (c *Call) set(to Call) { *c = to }
 
 // AsOption returns c as an option, for the command: AsOption[distlock.Option](c). The other type parameters are inferred.
-// They stand for the argument of an option, which only package distlock can name.
-func AsOption[Option ~func(*Options), Options any, P hasCall[Options]](c Call) Option {
-	return func(o *Options) { P(o).set(c) }
-}
-
-type hasCall[Options any] interface {
+// Options is the struct that an option changes, which only package distlock can name, and P is the pointer to it.
+func AsOption[Option ~func(*Options), Options any, P interface {
 	*Options
 	set(Call)
+}](c Call) Option {
+	return func(o *Options) { P(o).set(c) }
 }

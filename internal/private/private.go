@@ -1,5 +1,5 @@
-// Package private has the facts that the library's own packages pass to each other through its public types. Each public
-// type has one field for them. A fact that is declared here is visible in the types, and is not promised to users.
+// Package private has the facts that the library's own packages pass to each other through distlock.Request, Result and
+// Option. A fact that is declared here is visible in the types, and is not promised to users.
 package private
 
 import (
@@ -10,20 +10,21 @@ import (
 
 // A Request is what a Locker tells the Store for Redis beyond the promised fields of distlock.Request.
 type Request struct {
-	// HeldSince is a time at which the lease was held already, or 0. A release has it, which ranks it in a long queue. So
-	// has the extension of a lease without a fencing token of its own, where only the time can show that another owner
-	// came later.
+	// HeldSince is a time at which the lease was held already, or 0. A release has it, for its turn in a long queue. So has
+	// the extension of a lease without a fencing token of its own, where only the time can show that another owner came later.
 	HeldSince clock.Instant
 
-	// LeaseLeft is how long the lease lasts that depends on the request. Extend, Complete and the Inspect of Once have it.
-	// They go before other requests, in the order in which their leases end.
+	// LeaseLeft, for Extend, Complete and the Inspect of Once, is how long the lease lasts that depends on the request.
+	// Such requests go first, in the order in which their leases end. For one without a Patience, the TTL counts instead.
 	LeaseLeft time.Duration
 
-	// MinLeft, for Extend, is the least TTL that the key has while the request is not stale, or 0. A node with less changes
-	// nothing. It may only have missed an earlier extension, so it is asked again if the lease is still held.
+	// MinLeft, for Extend, tells a node whether the request is stale: it is if the key has less of its TTL left. The node
+	// then does not extend the key. It may only have missed an earlier extension, so it is asked again if the lease is still
+	// held. With 0, no request is stale.
 	MinLeft time.Duration
 
-	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, and Close does not either.
+	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, so replicas get more time, and
+	// Close does not wait for it either.
 	IsAutomatic bool
 
 	// IsEarly means that the lease does not need the renewal yet, so all other requests go first.

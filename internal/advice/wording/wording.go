@@ -5,7 +5,8 @@
 // them. Other arguments, such as keys and the answers of servers, are never changed.
 //
 // Errors keep their [Message], and whoever shows them supplies the Glossary: see package reword.
-// Locker.Check and chaos.Run return plain strings, so they get the Glossary in their options.
+// Locker.Check and chaos.Run return plain strings, so they get the Glossary beforehand: in
+// quorum.Store.CheckOptions, and in the [Reader] of chaos.Options.
 package wording
 
 import (
