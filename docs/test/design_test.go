@@ -148,7 +148,10 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 
 func TestOnlyTheLeasesOfACallTravelInAContext(t *testing.T) {
 	var putters []string
-	for _, folder := range []string{"", "internal/*/", "internal/advice/*/", "cmd/distlock/", "cmd/distlock/internal/*/"} {
+	for _, folder := range []string{
+		"", "single/", "redlock/", "memory/", "sloglock/", "internal/*/", "internal/advice/*/", "internal/transport/*/",
+		"cmd/distlock/", "cmd/distlock/internal/*/",
+	} {
 		for _, file := range glob(t, root+folder+"*.go") {
 			if !strings.HasSuffix(file, "_test.go") && strings.Contains(read(t, file), "context.WithValue(") {
 				putters = append(putters, strings.TrimPrefix(file, root))
