@@ -18,6 +18,7 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 		_, err := l.Once(background, "job", time.Hour, func(ctx context.Context) error {
 			time.Sleep(11 * time.Second) // for a renewal
 			require.NoError(t, distlock.FromContext(ctx).Extend(ctx, 0))
+			defer time.Sleep(2 * time.Second)
 			return l.Do(ctx, "job", succeed, distlock.WithReentry())
 		})
 		require.NoError(t, err)
@@ -27,16 +28,25 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, h.Release(background))
 
-		var ops []string
-		for _, c := range store.calls {
-			if c.op == "acquire" || c.op == "release" {
-				continue
-			}
-			ops = append(ops, c.op)
-			require.Positive(t, c.req.Patience, ops)
-			require.Equal(t, c.req.Patience, c.req.Private.LeaseLeft/2, ops)
-			require.Equal(t, len(ops) == 2, c.req.Private.IsAutomatic, ops)
+		type told struct {
+			op          string
+			leaseLeft   time.Duration
+			isAutomatic bool
 		}
-		require.Equal(t, []string{"inspect", "extend", "extend", "extend", "complete", "extend"}, ops)
+		var got []told
+		for _, c := range store.calls {
+			if c.op != "acquire" && c.op != "release" {
+				require.Equal(t, c.req.Private.LeaseLeft/2, c.req.Patience, c.op)
+				got = append(got, told{c.op, c.req.Private.LeaseLeft.Round(time.Second), c.req.Private.IsAutomatic})
+			}
+		}
+		require.Equal(t, []told{
+			{"inspect", 30 * time.Second, false},
+			{"extend", 20 * time.Second, true},
+			{"extend", 29 * time.Second, false},
+			{"extend", 30 * time.Second, false}, // of the nested call
+			{"complete", 28 * time.Second, false},
+			{"extend", 30 * time.Second, false}, // of Resume
+		}, got)
 	})
 }
