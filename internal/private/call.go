@@ -3,7 +3,7 @@ package private
 // A Call has the options of one acquisition that have no public name. The argument of a distlock.Option embeds it.
 type Call struct {
 	// SkipsIfHeld means that the caller skips its work if another owner has the key, as TryDo and the command do. It must
-	// not take rivals for an owner, so the error of a vote that only they have split also matches health.ErrUndecided.
+	// not skip if nobody has won the vote, so the error of such a split vote also matches health.ErrUndecided.
 	SkipsIfHeld bool
 
 	// HasOuterReader means that a parent process has a shared lease on the key. A writer that waits keeps new readers out.

@@ -15,7 +15,8 @@ type Request struct {
 	HeldSince clock.Instant
 
 	// LeaseLeft, for Extend, Complete and the Inspect of Once, is how long the lease lasts that depends on the request.
-	// Such requests go first, in the order in which their leases end. For one without a Patience, the TTL counts instead.
+	// Such requests go first, in the order in which their leases end. That Inspect, Resume and nested calls tell the
+	// whole length of the lease. If a request has no Patience, its TTL counts instead.
 	LeaseLeft time.Duration
 
 	// MinLeft, for Extend, tells a node whether the request is stale: it is if the key has less of its TTL left. The node

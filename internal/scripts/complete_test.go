@@ -111,7 +111,7 @@ var completeScenarios = []scenario{
 		again:      &outcome{reply: 1, success: text(own, successTTL), queue: queueOf(short, second)},
 	},
 	{
-		name:  "complete: a copy replaces the lock of an attempt, and records no success",
+		name:  "complete: a spread success replaces the lock of an attempt, and records no success",
 		given: []command{set(lock, own, short)},
 		call:  spreadSuccess(),
 		want:  outcome{reply: 1, lock: text(completed, long), tombstone: text("", short)},
@@ -123,7 +123,7 @@ var completeScenarios = []scenario{
 		want:  outcome{reply: refused(long, completed), lock: text(completed, long), tombstone: text("", short)},
 	},
 	{
-		name: "complete: a copy does not set a free lock",
+		name: "complete: a spread success does not set a free lock",
 		call: spreadSuccess(),
 		want: outcome{reply: 0, tombstone: text("", short)},
 	},
