@@ -3,8 +3,6 @@ package distlock
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/lilith/distlock/internal/advice/wording"
@@ -49,12 +47,6 @@ func (f Finding) String() string {
 	return s + f.Problem + wording.Tag(f.ID) + ": " + f.Remedy
 }
 
-// A Checker is for authors of a [Store]. It checks the nodes, for [Locker.Check].
-type Checker interface {
-	// Check looks at the nodes and their settings. cfg is that of the Locker, with its defaults.
-	Check(ctx context.Context, cfg Config) ([]Finding, error)
-}
-
 // Check looks at the nodes and their settings for what would make a lock unsafe or unavailable. It
 // returns the worst findings first, and none for a sound deployment.
 //
@@ -68,16 +60,12 @@ type Checker interface {
 // processes do not wait for that. If another process has stored a guard that delays locks for longer
 // than this Config would, the finding is [Risky], and has the way out.
 //
-// If no server answers, Check fails with [ErrUnavailable]. If the Store does not implement
-// [Checker], it fails with [errors.ErrUnsupported].
+// If no server answers, Check fails with [ErrUnavailable].
 func (l *Locker) Check(ctx context.Context) ([]Finding, error) {
-	if err := l.check(ctx, "a key"); err != nil { // the Checker chooses the key
+	if err := l.check(ctx, "a key"); err != nil { // the Store chooses the key
 		return nil, err
 	}
-	if l.checker == nil {
-		return nil, fmt.Errorf("distlock: check: %w: the Store does not implement Checker", errors.ErrUnsupported)
-	}
-	findings, err := l.checker.Check(ctx, l.cfg)
+	findings, err := l.store.Check(ctx, l.cfg)
 	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Severity, b.Severity) })
 	return findings, err
 }

@@ -34,10 +34,7 @@ func (l *Locker) Close() error {
 	began := time.Now()
 	l.close(ErrClosed)
 	l.calls.wait(retry.CloseTimeOfCalls)
-	if l.redis != nil {
-		return l.redis.CloseBy(began.Add(retry.CloseTime))
-	}
-	return l.store.Close()
+	return l.store.Close(began.Add(retry.CloseTime))
 }
 
 func (l *Locker) isClosed() bool { return l.open.Err() != nil }

@@ -16,9 +16,7 @@
 // The guide has a handler, a scheduled job, a leader and their shutdown on one page:
 // https://github.com/lilith/distlock/blob/main/docs/guide.md.
 //
-// Most programs need only [Locker], [Config], [Handle], the options and the errors. You need none
-// of [New], [Store], [Request], [Result] and the interfaces that extend Store, unless you write a
-// storage backend of your own.
+// Most programs need only [Locker], [Config], [Handle], the options and the errors.
 //
 // # Which method
 //

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/queue"
@@ -16,17 +17,17 @@ import (
 // A failure says why a call does not have the lock. The zero value means that nothing has failed.
 type failure struct {
 	cause  retry.Cause
-	votes  []Vote // nil if no request has shown the failure
-	owner  string // the value of the key on a majority, if that is known
-	detail string // what the votes do not show
+	votes  []backend.Vote // nil if no request has shown the failure
+	owner  string         // the value of the key on a majority, if that is known
+	detail string         // what the votes do not show
 
 	hasOwner bool   // of a split vote: the call that met it has found another owner all the same
 	proof    *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
-func failureOf(res *Result) failure {
-	return failure{cause: res.cause(), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
+func failureOf(res *backend.Result) failure {
+	return failure{cause: causeOf(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
 }
 
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
@@ -47,11 +48,11 @@ func (f *failure) sentinel() error {
 
 // isCutShort reports whether only the end of ctx has kept a majority from answering.
 func (f *failure) isCutShort(ctx context.Context) bool {
-	return f.cause == retry.Unanswered && f.detail == "" && onlyContextFailed(ctx, f.votes)
+	return f.cause == retry.Unanswered && f.detail == "" && onlyContextFailed(ctx, votesOf(f.votes))
 }
 
 // recordFailure notes that the current attempt has failed because of f. res is its result.
-func (a *acquisition) recordFailure(f failure, res *Result) {
+func (a *acquisition) recordFailure(f failure, res *backend.Result) {
 	if a.ctx.Err() != nil { // The attempt was cut short. It says nothing about the lock, and an earlier one makes a better error.
 		if a.failure.cause == retry.None {
 			a.failure = f
@@ -64,12 +65,12 @@ func (a *acquisition) recordFailure(f failure, res *Result) {
 	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.Patience > 0
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
-		TimedOut:     isUnanswered && (res.Verdict == Agreed || !failedFast(res.Votes)),
-		InGuard:      isUnanswered && slices.ContainsFunc(res.Votes, isGuarded),
+		TimedOut:     isUnanswered && (res.Verdict == backend.Agreed || !failedFast(votesOf(res.Votes))),
+		InGuard:      isUnanswered && slices.ContainsFunc(votesOf(res.Votes), isGuarded),
 		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
 	}
 	if a.SkipsIfHeld {
-		a.seekOwner(&f, &failed, res.Private.Suspects)
+		a.seekOwner(&f, &failed, res.Suspects)
 	}
 	if !isShortRepeat {
 		a.failure = f
@@ -102,7 +103,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	switch cause := a.failure.cause; {
 	case a.l.isClosed():
 		ended = append(ended, ErrClosed)
-		if cause == retry.Unanswered && slices.ContainsFunc(a.failure.votes, isOverloaded) {
+		if cause == retry.Unanswered && slices.ContainsFunc(votesOf(a.failure.votes), isOverloaded) {
 			a.failure = failure{} // Close has ended the wait for a turn, and no node has failed.
 		}
 	case cause == retry.Closed:
@@ -124,7 +125,7 @@ func (a *acquisition) errorOf(f *failure, ended []error) *AcquisitionError {
 	if f.cause == retry.Yielded { // No other owner had the lock.
 		return err
 	}
-	err.detail, err.Votes = f.detail, f.votes
+	err.detail, err.Votes = f.detail, votesOf(f.votes)
 	err.completed, err.owner = f.cause == retry.Completed, owner.Name(f.owner)
 	if !f.isCutShort(a.ctx) {
 		err.verdict = f.sentinel()

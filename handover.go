@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 )
@@ -14,7 +15,7 @@ import (
 // waiter cannot pair a grant with the term of another request, whatever the queue does.
 type handOver struct {
 	attempt attempt
-	result  Result
+	result  backend.Result
 }
 
 // A lock is handed over within this process only so many times in a row, and only while those leases
@@ -51,7 +52,7 @@ func (h *Handle) successor() (*acquisition, *handOver) {
 
 // handOver releases the lock and makes the attempt of ho on behalf of next, in one round trip. It
 // returns the result of the release.
-func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition, ho *handOver) Result {
+func (h *Handle) handOver(ctx context.Context, req backend.Request, next *acquisition, ho *handOver) backend.Result {
 	next.prepare(&ho.attempt)
 	req.Successor = new(ho.attempt.request) // a copy, because the Handle is built from the original
 	req.Patience = 0                        // the waiting callers need the result soon
@@ -60,12 +61,12 @@ func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition, h
 	defer func() {
 		if !returned { // a hook has panicked, and next must not wait forever
 			once.Do(func() {
-				defer next.deliver(ho, Result{}) // also if the hook panics again
+				defer next.deliver(ho, backend.Result{}) // also if the hook panics again
 				next.abandon(&ho.attempt)
 			})
 		}
 	}()
-	res := h.l.store.HandOver(ctx, req, func(granted Result) {
+	res := h.l.store.HandOver(ctx, req, func(granted backend.Result) {
 		once.Do(func() { next.deliver(ho, granted) })
 	})
 	returned = true
@@ -75,20 +76,20 @@ func (h *Handle) handOver(ctx context.Context, req Request, next *acquisition, h
 // deliver gives the sleeping call a the hand-over ho with its result, and wakes the call. If the call
 // has left, deliver releases the grant. Only one of deliver and receive can take ho, so the grant is never
 // both used and released, whatever the queue reports.
-func (a *acquisition) deliver(ho *handOver, res Result) {
+func (a *acquisition) deliver(ho *handOver, res backend.Result) {
 	ho.result = res
 	a.handedOver.Store(ho)
 	if a.waiter.FinishHandOver() || !a.handedOver.CompareAndSwap(ho, nil) {
 		return
 	}
-	if res.Verdict == Agreed {
+	if res.Verdict == backend.Agreed {
 		a.abandon(&ho.attempt)
 	}
 	a.l.queues.Wake(a.redisKey)
 }
 
 // receive makes the delivered hand-over the current attempt, as if the call had made it itself, and returns its result.
-func (a *acquisition) receive() Result {
+func (a *acquisition) receive() backend.Result {
 	ho := a.handedOver.Swap(nil)
 	a.current = ho.attempt
 	return ho.result

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -22,18 +22,6 @@ type Entry struct {
 	// Permits has the held permits of a semaphore in rising order, and Status is that of the first. It
 	// is nil if only the key itself is held, which is permit 0: see [WithPermits].
 	Permits []int
-}
-
-// A Lister is for authors of a [Store]. It searches the nodes for locks, for [Locker.List].
-type Lister interface {
-	// List returns keys that begin with req.Key, in any order and with Config.KeyPrefix. If the
-	// verdict is Agreed, they include each lock that is held throughout the call. They may include
-	// duplicates, companion keys and locks that are not held, but no data for which Inspect fails.
-	// A [Semaphore] adds the keys of their permits, if it names permits as package single does.
-	//
-	// req.NodeTimeout and req.Patience bound each request, not the call. A node's vote is Granted if
-	// all of its keys were searched.
-	List(ctx context.Context, req Request) (keys []string, res Result)
 }
 
 // maxInspections is how many keys List inspects at a time. That many requests fit into the
@@ -63,17 +51,13 @@ const maxInspections = 128
 // List fails with an [OperationError] unless a majority of the nodes was searched completely, and if
 // the nodes that answer cannot tell whether one of the keys is held. A Cluster or a Ring counts only if
 // all of its masters answer. The error matches [ErrRejected] if a permission is missing, if the client
-// neither is nor embeds one of go-redis, or if a hook renames keys other than by a prefix. If the Store
-// does not implement [Lister], List fails with [errors.ErrUnsupported].
+// neither is nor embeds one of go-redis, or if a hook renames keys other than by a prefix.
 func (l *Locker) List(ctx context.Context, prefix string) ([]Entry, error) {
 	if ctx != nil && prefix == "" && l.cfg.KeyPrefix == "" {
 		return nil, invalid("the prefix of List and Config.KeyPrefix are both empty: give the text that the keys begin with")
 	}
 	if err := l.check(ctx, cmp.Or(prefix, "*")); err != nil { // check refuses "", so "*" stands in
 		return nil, err
-	}
-	if l.lister == nil {
-		return nil, fmt.Errorf("distlock: list: %w: the Store does not implement Lister", errors.ErrUnsupported)
 	}
 	entries, err := l.list(ctx, strings.Clone(prefix)) // Requests to slow nodes outlive the call.
 	if err == nil {
@@ -94,8 +78,8 @@ func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationEr
 	defer stop(nil)
 	defer context.AfterFunc(l.open, func() { stop(ErrClosed) })()
 
-	keys, res := l.lister.List(ctx, l.withTimeouts(Request{Key: l.cfg.KeyPrefix + prefix, OnVote: onVote}))
-	if res.Verdict != Agreed {
+	keys, res := l.store.List(ctx, l.withTimeouts(backend.Request{Key: l.cfg.KeyPrefix + prefix, OnVote: onVote}))
+	if res.Verdict != backend.Agreed {
 		return nil, l.failed(ctx, "list", prefix, &res)
 	}
 	candidates := l.candidates(keys, prefix)
@@ -104,7 +88,7 @@ func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationEr
 			failed.Op, failed.Key, failed.inspected = "list", prefix, failed.Key
 			return nil, failed
 		}
-		return nil, l.failed(ctx, "list", prefix, &Result{Votes: res.Votes})
+		return nil, l.failed(ctx, "list", prefix, &backend.Result{Votes: res.Votes})
 	}
 	return entriesOf(candidates), nil
 }
@@ -182,9 +166,9 @@ func (l *Locker) inspectCandidate(ctx context.Context, c *candidate) (err error)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	c.Status, err = l.status(ctx, c.key, Request{Key: c.stored})
+	c.Status, err = l.status(ctx, c.key, backend.Request{Key: c.stored})
 	if err != nil && ctx.Err() == nil && slices.ContainsFunc(c.Votes, func(v Vote) bool { return v.Outcome == Refused }) {
-		c.Status, err = l.status(ctx, c.key, Request{Key: c.stored})
+		c.Status, err = l.status(ctx, c.key, backend.Request{Key: c.stored})
 	}
 	return err
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -51,9 +51,9 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 			continue
 		}
 		switch res := h.findFor(ctx, h.ttl); res.Verdict {
-		case Agreed:
+		case backend.Agreed:
 			return h, nil
-		case Denied: // the key is another one for ctx
+		case backend.Denied: // the key is another one for ctx
 		default:
 			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
 			a := &acquisition{l: l, ctx: ctx, key: h.key, called: called, attempts: 1}
@@ -67,14 +67,14 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 // a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
 // extension by the shortest time changes nothing, and finds the token in every kind of lock. It waits as
 // for a lease of the given length, and has no patience if that is 0.
-func (h *Handle) findFor(ctx context.Context, length time.Duration) Result {
+func (h *Handle) findFor(ctx context.Context, length time.Duration) backend.Result {
 	if !h.l.cfg.NoPipelining {
-		return Result{Verdict: Agreed}
+		return backend.Result{Verdict: backend.Agreed}
 	}
-	return h.l.store.Extend(ctx, Request{
+	return h.l.store.Extend(ctx, backend.Request{
 		Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
 		Patience: h.l.cfg.Patience(length), Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
-		Private: private.Request{LeaseLeft: length},
+		LeaseLeft: length,
 	})
 }
 
@@ -133,8 +133,8 @@ func (a *acquisition) wouldDeadlock() bool {
 		length = 0
 	}
 	for _, h := range own {
-		if res := h.findFor(a.ctx, length); res.Verdict != Agreed {
-			if res.cause() == retry.Unanswered { // The attempts that follow have only the rest of the patience.
+		if res := h.findFor(a.ctx, length); res.Verdict != backend.Agreed {
+			if causeOf(&res) == retry.Unanswered { // The attempts that follow have only the rest of the patience.
 				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, Unrequested: true}, a.limit.NodeTimeout)
 			}
 			return false

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/private"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -45,7 +45,7 @@ func (h *Handle) Complete(ctx context.Context, period time.Duration) error {
 	if h == nil {
 		return errNilHandle
 	}
-	if err := h.l.checkPeriod(period); err != nil {
+	if err := checkPeriod(period); err != nil {
 		return err
 	}
 	if h.mode.Shared {
@@ -147,7 +147,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	outcome := lease.Failed
 	defer h.l.calls.leave(h.l.calls.enter(h.l.open))
 	defer func() { h.lease.FinishRelease(outcome) }()
-	req := Request{
+	req := backend.Request{
 		Key:         h.leaseKey,
 		Token:       h.token,
 		TTL:         r.MaxTTL, // for the tombstone, which should outlast any request in flight
@@ -157,14 +157,14 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		Waited:      waited,
 		Wake:        !h.l.cfg.NoWakeups,
 		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
-		Private:     private.Request{HeldSince: h.granted},
+		HeldSince:   h.granted,
 	}
 	if h.permit > 0 {
 		req.PermitOf = h.redisKey
 	}
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
-		req.Private.LeaseLeft = h.patienceBase(r.Period) // A release ignores it.
-		req.Patience, req.Context = h.l.cfg.Patience(req.Private.LeaseLeft), ctx
+		req.LeaseLeft = h.patienceBase(r.Period) // A release ignores it.
+		req.Patience, req.Context = h.l.cfg.Patience(req.LeaseLeft), ctx
 	}
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in
@@ -180,12 +180,12 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	}
 	res := h.askRelease(ctx, req, r)
 	switch {
-	case res.Verdict == Denied && !r.Lost && r.Period == 0 && h.mayHaveExpired():
+	case res.Verdict == backend.Denied && !r.Lost && r.Period == 0 && h.mayHaveExpired():
 		// The lease has lasted until its release, and the key has expired while the nodes did not answer.
-	case r.Lost, res.Verdict == Denied:
+	case r.Lost, res.Verdict == backend.Denied:
 		outcome = lease.AfterLoss
-		return h.errAfterLoss(op, res.Votes)
-	case res.Verdict != Agreed:
+		return h.errAfterLoss(op, votesOf(res.Votes))
+	case res.Verdict != backend.Agreed:
 		return h.l.failed(ctx, op, h.key, &res)
 	}
 	outcome = lease.Succeeded
@@ -208,12 +208,12 @@ func (h *Handle) errAfterLoss(op string, votes []Vote) error {
 
 // askRelease sends req as a record of success, as a hand-over to the next caller in this process, or
 // as a plain release. It then wakes the callers that wait for the key.
-func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) Result {
+func (h *Handle) askRelease(ctx context.Context, req backend.Request, r lease.Release) backend.Result {
 	if r.Period > 0 {
 		req.Completed = owner.Completed(h.token)
 		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
 		req.Keep = max(0, lease.WholeMillis(r.Period-clock.Since(h.granted)))
-		res := h.l.completer.Complete(ctx, req)
+		res := h.l.store.Complete(ctx, req)
 		h.l.queues.Released(h.redisKey, false, 0)
 		return res
 	}
@@ -224,7 +224,7 @@ func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) R
 	if !r.Lost && !r.Repeated {
 		if next, ho := h.successor(); next != nil {
 			began := clock.Now()
-			if res := h.handOver(ctx, req, next, ho); res.cause() != retry.Unanswered || req.Patience == 0 || req.Context.Err() != nil {
+			if res := h.handOver(ctx, req, next, ho); causeOf(&res) != retry.Unanswered || req.Patience == 0 || req.Context.Err() != nil {
 				return res
 			}
 			req.Repeated, req.Waited = true, clock.Since(began) // only the hand-over had no patience
@@ -235,6 +235,6 @@ func (h *Handle) askRelease(ctx context.Context, req Request, r lease.Release) R
 	if kept < maxKept {
 		kept = 0
 	}
-	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == Agreed && (res.Woken || !h.l.notifies()), kept)
+	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == backend.Agreed && (res.Woken || !h.l.notifies()), kept)
 	return res
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
@@ -37,7 +38,7 @@ type Vote struct {
 
 	// Server tells people which server of the node was asked. Behind a Cluster or a Ring it is the address
 	// of the key's master. Behind Sentinel it has the address that the client has dialled last. If no address
-	// is known, it describes the deployment. It may be "" with a Store that is not Redis.
+	// is known, it describes the deployment. It is "" with package memory.
 	Server string
 
 	// Warning is nil, unless the answer shows that locks on this node are less safe than the Config promises. It does
@@ -57,27 +58,34 @@ func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed)
 // isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
 func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }
 
-// A Verdict is the joint answer of all nodes of a [Store].
-type Verdict uint8
+// voteOf returns v as users see it.
+func voteOf(v backend.Vote) Vote {
+	outcomes := [...]Outcome{
+		backend.Unreachable: Unreachable, backend.Granted: Granted, backend.Refused: Refused, backend.Abstained: Abstained,
+	}
+	return Vote{
+		Node: v.Node, Server: v.Server, Outcome: outcomes[v.Outcome], Latency: v.Latency,
+		Owner: v.Owner, Remaining: v.Remaining, Err: v.Err, Warning: v.Warning,
+	}
+}
 
-// The verdicts. The zero value is the one that confirms nothing.
-const (
-	Unanswered Verdict = iota // no majority gave a usable answer
-	Agreed                    // a majority did as requested
-	Denied                    // a majority answered, and too few of them did as requested
-	Rejected                  // a majority answered with an error that a retry cannot fix
-)
+func votesOf(votes []backend.Vote) (all []Vote) {
+	for _, v := range votes {
+		all = append(all, voteOf(v))
+	}
+	return all
+}
 
-// cause classifies r, the result of an acquisition, for the rules of retries.
-func (r *Result) cause() retry.Cause {
+// causeOf classifies r, the result of an acquisition, for the rules of retries.
+func causeOf(r *backend.Result) retry.Cause {
 	switch {
-	case r.Verdict == Agreed:
+	case r.Verdict == backend.Agreed:
 		return retry.None
-	case lackOpenClients(r.Votes):
+	case lackOpenClients(votesOf(r.Votes)):
 		return retry.Closed
-	case r.Verdict == Rejected:
+	case r.Verdict == backend.Rejected:
 		return retry.Rejected
-	case r.Verdict != Denied:
+	case r.Verdict != backend.Denied:
 		return retry.Unanswered
 	case owner.IsCompleted(r.Owner):
 		return retry.Completed
@@ -90,15 +98,15 @@ func (r *Result) cause() retry.Cause {
 	}
 }
 
-// err returns the error of r, the result of a request with ctx that the nodes have not agreed to. It is
+// verdictOf returns the error of r, the result of a request with ctx that the nodes have not agreed to. It is
 // nil if only the end of ctx has kept a majority from answering.
-func (r *Result) err(ctx context.Context) error {
+func verdictOf(ctx context.Context, r *backend.Result) error {
 	switch {
-	case r.Verdict == Denied:
+	case r.Verdict == backend.Denied:
 		return ErrHeld
-	case r.Verdict == Rejected:
+	case r.Verdict == backend.Rejected:
 		return ErrRejected
-	case r.Verdict == Agreed, onlyContextFailed(ctx, r.Votes):
+	case r.Verdict == backend.Agreed, onlyContextFailed(ctx, votesOf(r.Votes)):
 		return nil
 	}
 	return ErrUnavailable

@@ -123,14 +123,8 @@ func failedVotes(votes []Vote) string {
 	return b.String()
 }
 
-// serversOf names the servers that have key, for an error that blames them but has no failed votes. It
-// returns "" if the Store does not tell.
-func (l *Locker) serversOf(key string) string {
-	if l.redis != nil {
-		return l.redis.Servers(l.cfg.KeyPrefix + key)
-	}
-	return ""
-}
+// serversOf names the servers that have key, for an error that blames them but has no failed votes.
+func (l *Locker) serversOf(key string) string { return l.store.Servers(l.cfg.KeyPrefix + key) }
 
 // serversLine returns the line that stands in for those of the votes.
 func serversLine(servers string) string {

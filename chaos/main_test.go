@@ -12,9 +12,11 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -37,37 +39,44 @@ func pageOf(t *testing.T, r *report.Report) string {
 }
 
 // A permissiveStore grants every lease without asking a node.
-type permissiveStore struct{ tokens *atomic.Int64 }
+type permissiveStore struct {
+	assemble.Store // nil: no test calls its other methods
+	tokens         *atomic.Int64
+}
 
-func (s permissiveStore) Acquire(context.Context, distlock.Request) distlock.Result {
-	res := distlock.Result{Verdict: distlock.Agreed}
+func (s permissiveStore) Acquire(context.Context, backend.Request) backend.Result {
+	res := backend.Result{Verdict: backend.Agreed}
 	if s.tokens != nil {
 		res.FencingToken = s.tokens.Add(1)
 	}
 	return res
 }
 
-func (permissiveStore) Extend(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed}
+func (permissiveStore) Extend(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: backend.Agreed}
 }
 
-func (permissiveStore) Release(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed}
+func (permissiveStore) Release(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: backend.Agreed}
 }
 
-func (s permissiveStore) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+func (s permissiveStore) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
 	granted(s.Acquire(ctx, *req.Successor))
 	return s.Release(ctx, req)
 }
 
-func (permissiveStore) Await(distlock.Request, func(bool)) (stop func()) { return func() {} }
+func (permissiveStore) Await(backend.Request, func(bool)) (stop func()) { return func() {} }
 
-func (permissiveStore) Inspect(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed, Succeeded: time.Nanosecond} // Once finds its job done
+func (permissiveStore) Inspect(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: backend.Agreed, Succeeded: time.Nanosecond} // Once finds its job done
 }
 
-func (s permissiveStore) Complete(ctx context.Context, req distlock.Request) distlock.Result {
+func (s permissiveStore) Complete(ctx context.Context, req backend.Request) backend.Result {
 	return s.Release(ctx, req)
 }
 
-func (permissiveStore) Close() error { return nil }
+func (permissiveStore) Traits() backend.Traits { return new(memstore.Server).Store().Traits() }
+
+func (permissiveStore) Servers(string) string { return "" }
+
+func (permissiveStore) Close(time.Time) error { return nil }

@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/redlock"
 )
 
@@ -82,7 +83,7 @@ func TestCheckDetectsOverlappingLeasesRecordedByHooks(t *testing.T) {
 	t.Parallel()
 	rec := chaos.NewRecorder()
 	for _, name := range []string{"a", "b"} {
-		l, err := distlock.New(permissiveStore{}, distlock.Config{NoFencing: true, Trace: rec.Trace(name)})
+		l, err := assemble.Locker(permissiveStore{}, distlock.Config{NoFencing: true, Trace: rec.Trace(name)})
 		require.NoError(t, err)
 		h, err := l.Acquire(t.Context(), "k")
 		require.NoError(t, err)

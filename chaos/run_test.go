@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
@@ -174,7 +175,7 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	o := chaos.Options{Duration: time.Second, Nodes: 1, Clients: 3, Keys: 1, Kinds: kinds, NoScenarios: true}
 	var tokens atomic.Int64
 	o.SetLocker(func(_ []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-		return distlock.New(permissiveStore{&tokens}, cfg)
+		return assemble.Locker(permissiveStore{tokens: &tokens}, cfg)
 	})
 	report, err := chaos.Run(t.Context(), o)
 	require.NoError(t, err)

@@ -13,6 +13,8 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -248,9 +250,9 @@ func TestVerifyReleasedFindsAKeyThatWasLeftBehind(t *testing.T) {
 // A silentExtender never answers an extension.
 type silentExtender struct{ permissiveStore }
 
-func (silentExtender) Extend(ctx context.Context, _ distlock.Request) distlock.Result {
+func (silentExtender) Extend(ctx context.Context, _ backend.Request) backend.Result {
 	<-ctx.Done()
-	return distlock.Result{}
+	return backend.Result{}
 }
 
 func TestARenewalThatAReleaseCancelsIsNoViolation(t *testing.T) {
@@ -258,7 +260,7 @@ func TestARenewalThatAReleaseCancelsIsNoViolation(t *testing.T) {
 		trace := s.Trace("a")
 		ended := trace.Ended
 		trace.Ended = func(e distlock.Event) { time.Sleep(ms); ended(e) } // the renewal is recorded first
-		l, err := distlock.New(silentExtender{}, distlock.Config{TTL: 3 * time.Second, NoFencing: true, Trace: trace})
+		l, err := assemble.Locker(silentExtender{}, distlock.Config{TTL: 3 * time.Second, NoFencing: true, Trace: trace})
 		require.NoError(t, err)
 		require.NoError(t, l.Do(t.Context(), "k", func(context.Context) error { s.work("a", 1100*ms); return nil }))
 		require.Equal(t, history.OpExtend, s.History().Ops[1].Kind)

@@ -25,9 +25,8 @@
 package memory
 
 import (
-	"sync"
-
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 // New returns a Locker over a Server of its own.
@@ -36,35 +35,16 @@ func New(cfg distlock.Config) (*distlock.Locker, error) { return new(Server).Loc
 // A Server keeps locks as a Redis would. Its zero value is ready to use, also inside
 // [testing/synctest]. All methods are safe for concurrent use. A Server must not be copied after its
 // first use.
-type Server struct {
-	mu      sync.Mutex // guards all fields and what they refer to
-	down    bool
-	keys    map[string]*key
-	sweepAt int   // the number of keys at which those without use are deleted
-	fencing int64 // the largest fencing token; one counter serves all keys
-}
+type Server struct{ locks memstore.Server }
 
 // Locker returns a Locker that shares the locks of s with all others. In a test, each can stand for a
 // process of its own. It ignores Config.MinReplicas and Config.NoPipelining, and never waits for a guard.
-func (s *Server) Locker(cfg distlock.Config) (*distlock.Locker, error) {
-	cfg.NoPipelining = false
-	return distlock.New(s.Store(), cfg)
-}
-
-// Store returns the Store of a new Locker, for [distlock.New]. Locker calls it. Use it to put a Store
-// of your own in between, for example one that adds delays.
-func (s *Server) Store() distlock.Store { return &store{s} }
+func (s *Server) Locker(cfg distlock.Config) (*distlock.Locker, error) { return s.locks.Locker(cfg) }
 
 // Delete deletes a key, as DEL does on Redis. The owner loses its lease: the next extension fails with
 // [distlock.ErrLost]. name includes Config.KeyPrefix.
-func (s *Server) Delete(name string) {
-	s.update(name, func(k *key) { k.lease = nil })
-}
+func (s *Server) Delete(name string) { s.locks.Delete(name) }
 
 // SetDown starts or ends an outage. While s is down, it answers nothing: requests fail with
 // [distlock.ErrUnavailable] after Config.NodeTimeout, and are never carried out. Leases keep running.
-func (s *Server) SetDown(down bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.down = down
-}
+func (s *Server) SetDown(down bool) { s.locks.SetDown(down) }

@@ -3,7 +3,6 @@ package memory_test
 import (
 	"context"
 	"errors"
-	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -134,70 +133,6 @@ func TestLockersAreServedInTheOrderOfWaiting(t *testing.T) {
 		require.IsIncreasing(t, order)
 		require.Len(t, order, 20)
 		require.Zero(t, time.Since(start))
-	})
-}
-
-func TestCompleteKeepsTheKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		store := server.Store()
-		completer := store.(distlock.Completer)
-		req := distlock.Request{Key: "k", Token: "a", TTL: time.Minute, Completed: "a/completed", Keep: time.Hour}
-		require.Equal(t, distlock.Denied, completer.Complete(background, req).Verdict, "it is not held")
-		require.Zero(t, store.Inspect(background, req).Succeeded)
-
-		require.Equal(t, distlock.Agreed, store.Acquire(background, req).Verdict)
-		woken := 0
-		for range 3 {
-			server.Store().Await(req, func(bool) { woken++ })
-		}
-		for range 2 { // the second is a repeated request
-			require.Equal(t, distlock.Agreed, completer.Complete(background, req).Verdict)
-			require.Equal(t, 3, woken)
-		}
-		time.Sleep(59 * time.Minute)
-		res := store.Inspect(background, req)
-		require.True(t, res.Held)
-		require.Equal(t, "a/completed", res.Owner)
-		require.Equal(t, time.Minute, res.Remaining)
-		require.InDelta(t, 59*time.Minute, res.Succeeded, float64(time.Second))
-		res = store.Acquire(background, distlock.Request{Key: "k", Token: "b", TTL: time.Minute})
-		require.Equal(t, distlock.Denied, res.Verdict)
-		require.Equal(t, "a/completed", res.Owner)
-		time.Sleep(time.Minute)
-		res = store.Inspect(background, req)
-		require.False(t, res.Held)
-		require.InDelta(t, time.Hour, res.Succeeded, float64(time.Second))
-	})
-}
-
-func TestCompleteWithoutAPeriodFreesTheKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		store := server.Store()
-		req := distlock.Request{Key: "k", Token: "a", TTL: time.Minute, Completed: "a/completed"}
-		store.Acquire(background, req)
-		require.Equal(t, distlock.Agreed, store.(distlock.Completer).Complete(background, req).Verdict)
-		res := store.Inspect(background, req)
-		require.False(t, res.Held)
-		require.Positive(t, res.Succeeded, "also at the same instant")
-		other := distlock.Request{Key: "k", Token: "b", TTL: time.Minute}
-		require.Equal(t, distlock.Agreed, store.Acquire(background, other).Verdict)
-		require.Equal(t, distlock.Agreed, store.(distlock.Completer).Complete(background, req).Verdict, "repeated")
-		require.Equal(t, "b", store.Inspect(background, req).Owner)
-	})
-}
-
-func TestUnusedKeysAreDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		l := open(t, &server, distlock.Config{})
-		for i := range 10_000 {
-			_, err := l.Acquire(background, strconv.Itoa(i)) // each lease expires
-			require.NoError(t, err)
-			time.Sleep(time.Second)
-		}
-		require.Less(t, memory.Keys(&server), 200)
 	})
 }
 

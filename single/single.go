@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
@@ -35,5 +36,5 @@ func New(client redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, e
 	if err := node.Validate(clients[0], "client", cfg); err != nil {
 		return nil, err
 	}
-	return distlock.New(quorum.New(clients, cfg), cfg)
+	return assemble.Locker(quorum.New(clients, cfg), cfg)
 }

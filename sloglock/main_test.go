@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/sloglock"
 )
 
@@ -27,7 +27,7 @@ type line struct {
 // A fixture is a Locker and its log.
 type fixture struct {
 	*distlock.Locker
-	server memory.Server
+	server memstore.Server
 	hooks  *distlock.Trace
 
 	mu      sync.Mutex

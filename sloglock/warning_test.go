@@ -11,18 +11,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // A riskyStore has two nodes, which warn with each attempt while isAtRisk is set.
 type riskyStore struct {
-	distlock.Store
+	assemble.Store
 	isAtRisk atomic.Bool
 }
 
-func (s *riskyStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *riskyStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	for _, node := range []string{"a", "b"} {
 		if s.isAtRisk.Load() {
-			req.OnVote(distlock.Vote{Node: node, Outcome: distlock.Granted, Warning: errors.New("no majority")})
+			req.OnVote(backend.Vote{Node: node, Outcome: backend.Granted, Warning: errors.New("no majority")})
 		}
 	}
 	return s.Store.Acquire(ctx, req)
@@ -32,7 +34,7 @@ func TestARiskIsLoggedForEachNodeAtOnceAndThenEveryFiveMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		store := &riskyStore{Store: f.server.Store()}
-		locker, err := distlock.New(store, distlock.Config{Trace: f.hooks})
+		locker, err := assemble.Locker(store, distlock.Config{Trace: f.hooks})
 		require.NoError(t, err)
 		linesAfter := func(d time.Duration) int {
 			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
@@ -30,7 +32,7 @@ func askAll(ctx context.Context, clients []connect.Client, call *node.Call) []an
 		requests.Go(func() {
 			defer n.Close()
 			reply := n.Do(ctx, call)
-			answers[i] = answer{reply, n.Vote(reply)}
+			answers[i] = answer{reply, assemble.Vote(n.Vote(reply))}
 		})
 	}
 	requests.Wait()
@@ -39,7 +41,7 @@ func askAll(ctx context.Context, clients []connect.Client, call *node.Call) []an
 
 // verdictOf returns what the votes of all nodes say about a key: Agreed if a majority has granted,
 // Denied if a majority has granted or refused, and otherwise Unanswered.
-func verdictOf(votes []distlock.Vote) distlock.Verdict {
+func verdictOf(votes []distlock.Vote) backend.Verdict {
 	granted, refused := 0, 0
 	for _, v := range votes {
 		switch v.Outcome {
@@ -51,10 +53,10 @@ func verdictOf(votes []distlock.Vote) distlock.Verdict {
 	}
 	switch quorum := majority.Of(len(votes)); {
 	case granted >= quorum:
-		return distlock.Agreed
+		return backend.Agreed
 	case granted+refused >= quorum:
-		return distlock.Denied
+		return backend.Denied
 	default:
-		return distlock.Unanswered
+		return backend.Unanswered
 	}
 }

@@ -6,16 +6,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func TestAVerdictNeedsMoreThanHalfOfTheVotes(t *testing.T) {
 	outcomes := map[rune]distlock.Outcome{
 		'g': distlock.Granted, 'r': distlock.Refused, 'a': distlock.Abstained, 'u': distlock.Unreachable,
 	}
-	for want, cases := range map[distlock.Verdict][]string{
-		distlock.Agreed:     {"g", "gg", "ggr", "ggu", "gggr"},
-		distlock.Denied:     {"r", "gr", "gru", "rru", "ggrr", "ggru"},
-		distlock.Unanswered: {"u", "gu", "gau", "ruu", "gguu"},
+	for want, cases := range map[backend.Verdict][]string{
+		backend.Agreed:     {"g", "gg", "ggr", "ggu", "gggr"},
+		backend.Denied:     {"r", "gr", "gru", "rru", "ggrr", "ggru"},
+		backend.Unanswered: {"u", "gu", "gau", "ruu", "gguu"},
 	} {
 		for _, letters := range cases {
 			var votes []distlock.Vote

@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -61,13 +62,13 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	}
 	defer conn.Close()
 	// As with Resume, another process has made the token.
-	req := *t.Request(distlock.Request{Key: t.Key, Token: token, TTL: tombstoneTime, Abandon: true, Resume: true, Wake: true})
+	req := *t.Request(backend.Request{Key: t.Key, Token: token, TTL: tombstoneTime, Abandon: true, Resume: true, Wake: true})
 	votes, deleted := releaseOnAll(ctx, conn.Clients, req)
 	key := output.QuoteAlways(t.Key)
 	what := key
 	if owner.IsShared(token) {
 		what = "one reader of " + key
-	} else if deleted == 0 && verdictOf(votes) != distlock.Unanswered { // it may be the token of another permit
+	} else if deleted == 0 && verdictOf(votes) != backend.Unanswered { // it may be the token of another permit
 		for _, p := range heldPermits(ctx, conn, t) {
 			if p.Token == token {
 				req.Key, req.PermitOf = scripts.PermitKey(t.Key, p.Permit), t.Key
@@ -81,17 +82,17 @@ func release(ctx context.Context, cmd *cli.Command) error {
 		votes[i].Err = reword.Error(v.Err, words)
 	}
 	verdict := verdictOf(votes)
-	if verdict == distlock.Agreed && deleted == 0 {
+	if verdict == backend.Agreed && deleted == 0 {
 		warnOfPattern(cmd, "key")
 	}
 	switch {
-	case verdict == distlock.Denied:
+	case verdict == backend.Denied:
 		warnOfPattern(cmd, "token")
 		return exit.Errorf(exit.Held, "release %s: another token holds it%s", key, output.FailedVotes(votes))
-	case verdict != distlock.Agreed && len(votes) == 1:
+	case verdict != backend.Agreed && len(votes) == 1:
 		return exit.Errorf(exit.Unavailable, "release %s: Redis is unavailable, or has rejected the request%s",
 			key, output.FailedVotes(votes))
-	case verdict != distlock.Agreed:
+	case verdict != backend.Agreed:
 		return exit.Errorf(exit.Unavailable, "release %s: too few servers answered, or they rejected the request%s",
 			key, output.FailedVotes(votes))
 	case deleted == 0 && owner.IsShared(token):
@@ -107,11 +108,11 @@ func release(ctx context.Context, cmd *cli.Command) error {
 // releaseOnAll sends the release to all servers and waits for them. A vote is Granted if the token has
 // no lease afterwards and no other token is in its place; deleted counts the servers that had it.
 func releaseOnAll(
-	ctx context.Context, clients []connect.Client, req distlock.Request,
+	ctx context.Context, clients []connect.Client, req backend.Request,
 ) (votes []distlock.Vote, deleted int) {
 	for _, a := range askAll(ctx, clients, node.Release(&req)) {
 		switch {
-		case a.Outcome == distlock.Granted:
+		case a.Outcome == backend.Granted:
 			deleted++
 		case a.Absent:
 			a.vote.Outcome = distlock.Granted

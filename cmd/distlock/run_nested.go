@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
@@ -74,10 +75,10 @@ func outerLeases(key string, permits int) (outer []outerLease) {
 func (j *job) isNested(ctx context.Context) bool {
 	for _, lease := range slices.Clone(j.outer) {
 		holding, lacking := 0, 0
-		call := node.Inspect(j.Request(distlock.Request{Key: lease.key}))
+		call := node.Inspect(j.Request(backend.Request{Key: lease.key}))
 		for _, a := range askAll(ctx, j.conn.Clients, call) {
 			switch {
-			case a.Outcome == distlock.Unreachable:
+			case a.Outcome == backend.Unreachable:
 			case a.Owner == lease.token || slices.Contains(a.Readers, lease.token):
 				holding++
 			default:

@@ -22,6 +22,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/reword"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -155,7 +156,7 @@ func newLockReport(key string, st distlock.Status) lockReport {
 	switch {
 	case st.Locked:
 		r.State = "held"
-	case verdictOf(st.Votes) == distlock.Agreed:
+	case verdictOf(st.Votes) == backend.Agreed:
 		r.State = "free"
 	}
 	return r

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/reword"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
@@ -89,7 +90,7 @@ func readObstacles(
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
 func badKey(ctx context.Context, client connect.Client, t *connect.Target, words wording.Glossary) string {
-	req, clients := t.Request(distlock.Request{Key: t.Key}), []connect.Client{client}
+	req, clients := t.Request(backend.Request{Key: t.Key}), []connect.Client{client}
 	condition := "for processes with fencing tokens"
 	err := askAll(ctx, clients, node.InspectCounter(req))[0].Err
 	if err == nil { // Only the record of the last success is left to be at fault.
@@ -114,10 +115,10 @@ func obstaclesOf(
 	ctx context.Context, client connect.Client, t *connect.Target, guard time.Duration, words wording.Glossary,
 ) (o obstacles) {
 	needed := cmp.Or(t.Config.MinReplicas, 1)
-	marker := node.Reply{Outcome: distlock.Granted}
+	marker := node.Reply{Outcome: backend.Granted}
 	if t.MayHaveGuard() {
 		cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: needed}
-		call := node.InspectGuard(t.Request(distlock.Request{Key: t.Key}), cfg)
+		call := node.InspectGuard(t.Request(backend.Request{Key: t.Key}), cfg)
 		marker = askAll(ctx, []connect.Client{client}, call)[0].Reply
 	}
 	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""
@@ -125,15 +126,15 @@ func obstaclesOf(
 		ifGuarded = "for processes with the guard"
 	}
 	switch {
-	case marker.Outcome == distlock.Unreachable && !marker.Rejected:
+	case marker.Outcome == backend.Unreachable && !marker.Rejected:
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
 		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err, words)
 	case marker.LacksTime:
 		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
-	case marker.Outcome == distlock.Abstained && hasGuard:
+	case marker.Outcome == backend.Abstained && hasGuard:
 		o.Guard = &guardReport{marker.Err.Error(), millis(marker.VotesIn), ifGuarded}
-	case marker.Outcome == distlock.Abstained:
+	case marker.Outcome == backend.Abstained:
 		o.Note = fmt.Sprintf("if your locks still use the guard whose marker is %s: %v",
 			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
 	}

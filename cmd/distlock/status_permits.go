@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
@@ -27,7 +27,7 @@ type permitReport struct {
 // servers do not know how many permits a key has, so it reads all that the key can have.
 func heldPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) (held []permitReport) {
 	count := min(maxPermits, maxPermitKeysSize/len(t.Key))
-	survey := node.Survey(t.Request(distlock.Request{Key: t.Key, Permits: count}))
+	survey := node.Survey(t.Request(backend.Request{Key: t.Key, Permits: count}))
 	answers := askAll(ctx, conn.Clients, survey)
 	quorum := majority.Of(len(answers))
 	for permit := 1; permit < count; permit++ {

@@ -27,6 +27,9 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/otellock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -115,9 +118,9 @@ const monitoredFor = 25 * time.Minute
 
 // A monitored is a process that stands by for a leader, and its Store.
 type monitored struct {
-	distlock.Store
+	assemble.Store
 	t       *testing.T
-	server  memory.Server
+	server  memstore.Server
 	rejects atomic.Bool // the next attempt
 	warns   atomic.Bool // with each attempt
 	locker  *distlock.Locker
@@ -131,7 +134,7 @@ func newMonitored(t *testing.T) *monitored {
 	m.Store = m.server.Store()
 	hooks, err := exportingHooks(m.mux, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	m.locker, err = distlock.New(m, distlock.Config{Trace: hooks})
+	m.locker, err = assemble.Locker(m, distlock.Config{Trace: hooks})
 	require.NoError(t, err)
 	_, err = m.locker.Acquire(t.Context(), "leader", distlock.WithTTL(time.Hour))
 	require.NoError(t, err)
@@ -141,12 +144,12 @@ func newMonitored(t *testing.T) *monitored {
 	return m
 }
 
-func (m *monitored) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (m *monitored) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	if m.rejects.Swap(false) {
-		return distlock.Result{Verdict: distlock.Rejected}
+		return backend.Result{Verdict: backend.Rejected}
 	}
 	if m.warns.Load() {
-		req.OnVote(distlock.Vote{Outcome: distlock.Granted, Warning: errors.New("no majority")})
+		req.OnVote(backend.Vote{Outcome: backend.Granted, Warning: errors.New("no majority")})
 	}
 	return m.Store.Acquire(ctx, req)
 }

@@ -10,16 +10,18 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 // lossyStore carries out the first acquisition, but returns another result and does not roll back.
 type lossyStore struct {
-	distlock.Store
-	first *distlock.Result
+	assemble.Store
+	first *backend.Result
 }
 
-func (s *lossyStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *lossyStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	res := s.Store.Acquire(ctx, req)
 	if s.first != nil {
 		res, s.first = *s.first, nil
@@ -28,16 +30,16 @@ func (s *lossyStore) Acquire(ctx context.Context, req distlock.Request) distlock
 }
 
 func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
-	for name, first := range map[string]distlock.Result{
-		"lost answer": {Verdict: distlock.Unanswered},
-		"split vote":  {Verdict: distlock.Denied, Split: true},
-		"late grant": {Verdict: distlock.Denied, Votes: []distlock.Vote{
-			{Outcome: distlock.Granted}, {Outcome: distlock.Refused}, {Outcome: distlock.Unreachable},
+	for name, first := range map[string]backend.Result{
+		"lost answer": {Verdict: backend.Unanswered},
+		"split vote":  {Verdict: backend.Denied, Split: true},
+		"late grant": {Verdict: backend.Denied, Votes: []backend.Vote{
+			{Outcome: backend.Granted}, {Outcome: backend.Refused}, {Outcome: backend.Unreachable},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var server memory.Server
+				var server memstore.Server
 				l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &first}), time.Hour)
 				_, err := l.Lock(background, "job")
 				require.NoError(t, err)
@@ -49,10 +51,10 @@ func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
 func TestAfterALostAnswerARunElsewhereStillSkipsTheJob(t *testing.T) {
 	for _, duration := range []time.Duration{time.Second, 10 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			var server memory.Server
+			var server memstore.Server
 			run := lock(t, newLocker(t, &server, time.Hour))
 			time.AfterFunc(duration, func() { _ = run.Unlock(background) })
-			l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &distlock.Result{}}), time.Hour)
+			l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &backend.Result{}}), time.Hour)
 			start := time.Now()
 			_, err := l.Lock(background, "job")
 			require.ErrorIs(t, err, distlock.ErrHeld)

@@ -9,14 +9,14 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 var often = gocronlock.Config{RenewEvery: 250 * time.Millisecond}
 
 func TestALeaderThatRenewsOftenStepsDownSoonAfterItsKeyIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		rival := lockerOn(t, server.Store())
 		e := often.NewElector(lockerOn(t, server.Store()), "leader")
 		for range 2 { // The first election and the later ones are different calls.
@@ -35,7 +35,7 @@ func TestALeaderThatRenewsOftenStepsDownSoonAfterItsKeyIsLost(t *testing.T) {
 
 func TestARunThatRenewsOftenReportsItsLossSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		lost := make(chan time.Time, 1)
 		l, err := server.Locker(distlock.Config{Trace: &distlock.Trace{Lost: func(distlock.Event) { lost <- time.Now() }}})
 		require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestTheZeroConfigKeepsTheIntervalAndTheGraceOfTheLocker(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var server memory.Server
+			var server memstore.Server
 			lost := make(chan distlock.Event, 1)
 			l, err := server.Locker(distlock.Config{
 				Grace: 5 * time.Second, RenewEvery: time.Second, Trace: &distlock.Trace{Lost: func(e distlock.Event) { lost <- e }},
@@ -76,7 +76,7 @@ func TestTheZeroConfigKeepsTheIntervalAndTheGraceOfTheLocker(t *testing.T) {
 }
 
 func TestAnIntervalWithoutAUnitPanics(t *testing.T) {
-	l, plain := lockerOn(t, new(memory.Server).Store()), gocronlock.Config{RenewEvery: 250}
+	l, plain := lockerOn(t, new(memstore.Server).Store()), gocronlock.Config{RenewEvery: 250}
 	require.Panics(t, func() { plain.New(l, time.Hour) })
 	require.Panics(t, func() { plain.NewElector(l, "leader") })
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 // successes starts a job on three instances, one after the other, and counts the successful runs.
 // The first instance has the fault. With once, the job is the one in the package documentation.
 func successes(t *testing.T, fault string, once bool) int {
 	t.Helper()
-	var server memory.Server
+	var server memstore.Server
 	var count atomic.Int32
 	for _, fault := range []string{fault, "", ""} {
 		locker := lockerOn(t, server.Store())
@@ -74,7 +74,7 @@ func TestAnUnsuccessfulRunCountsAsDoneUnlessTheTaskCallsOnce(t *testing.T) {
 func TestJobsThatStartImmediatelyNeedAPeriodNearTheInterval(t *testing.T) {
 	for period, want := range map[time.Duration]int32{30 * time.Minute: 9, 55 * time.Minute: 6} {
 		synctest.Test(t, func(t *testing.T) {
-			var server memory.Server
+			var server memstore.Server
 			var runs atomic.Int32
 			end := time.After(6*time.Hour - time.Minute)
 			for range 3 {

@@ -12,10 +12,13 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/memory"
 )
 
-func newElector(t *testing.T, server *memory.Server) *gocronlock.Elector {
+func newElector(t *testing.T, server *memstore.Server) *gocronlock.Elector {
 	t.Helper()
 	l, err := server.Locker(distlock.Config{})
 	require.NoError(t, err)
@@ -26,7 +29,7 @@ func newElector(t *testing.T, server *memory.Server) *gocronlock.Elector {
 
 func TestOneInstanceLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		a, b := newElector(t, &server), newElector(t, &server)
 		time.Sleep(time.Hour)
 		require.NoError(t, a.IsLeader(background))
@@ -42,7 +45,7 @@ func TestOneInstanceLeads(t *testing.T) {
 
 func TestALostLeadershipEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		e := newElector(t, &server)
 		server.SetDown(true)
 		time.Sleep(time.Minute)
@@ -68,21 +71,21 @@ func TestAnElectorReportsItsError(t *testing.T) {
 
 // rejectingStore rejects requests for some time, like a Redis that has forgotten its users.
 type rejectingStore struct {
-	distlock.Store
+	assemble.Store
 	until time.Time
 }
 
-func (s rejectingStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s rejectingStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	if time.Now().Before(s.until) {
-		return distlock.Result{Verdict: distlock.Rejected}
+		return backend.Result{Verdict: backend.Rejected}
 	}
 	return s.Store.Acquire(ctx, req)
 }
 
 func TestAnElectorGoesOnAfterARejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		l, err := distlock.New(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
+		var server memstore.Server
+		l, err := assemble.Locker(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
 		require.NoError(t, err)
 		e := gocronlock.NewElector(l, "leader")
 		require.ErrorIs(t, e.IsLeader(background), distlock.ErrRejected, "when the wait times out")
@@ -96,8 +99,8 @@ func TestAnElectorGoesOnAfterARejection(t *testing.T) {
 
 func TestAnElectorReportsARejectionWhenItIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		l, err := distlock.New(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
+		var server memstore.Server
+		l, err := assemble.Locker(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
 		require.NoError(t, err)
 		e := gocronlock.NewElector(l, "leader")
 		synctest.Wait()
@@ -107,7 +110,7 @@ func TestAnElectorReportsARejectionWhenItIsClosed(t *testing.T) {
 
 func TestOnlyTheLeaderRunsJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		var ran [2]int
 		for i := range ran {
 			e := newElector(t, &server)
@@ -128,22 +131,22 @@ func TestOnlyTheLeaderRunsJobs(t *testing.T) {
 }
 
 // distantStore takes a round trip for each acquisition.
-type distantStore struct{ distlock.Store }
+type distantStore struct{ assemble.Store }
 
 const roundTrip = 20 * time.Millisecond
 
-func (s distantStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s distantStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	time.Sleep(roundTrip)
 	return s.Store.Acquire(ctx, req)
 }
 
 func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
 	const fault = 3 * time.Second
-	for name, store := range map[string]func(*memory.Server) distlock.Store{
-		"no fault": func(s *memory.Server) distlock.Store { return s.Store() },
-		"split":    func(s *memory.Server) distlock.Store { return splitStore{s.Store(), time.Now().Add(fault)} },
-		"rejected": func(s *memory.Server) distlock.Store { return rejectingStore{s.Store(), time.Now().Add(fault)} },
-		"outage": func(s *memory.Server) distlock.Store {
+	for name, store := range map[string]func(*memstore.Server) assemble.Store{
+		"no fault": func(s *memstore.Server) assemble.Store { return s.Store() },
+		"split":    func(s *memstore.Server) assemble.Store { return splitStore{s.Store(), time.Now().Add(fault)} },
+		"rejected": func(s *memstore.Server) assemble.Store { return rejectingStore{s.Store(), time.Now().Add(fault)} },
+		"outage": func(s *memstore.Server) assemble.Store {
 			s.SetDown(true)
 			time.AfterFunc(fault, func() { s.SetDown(false) })
 			return s.Store()
@@ -151,7 +154,7 @@ func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var server memory.Server
+				var server memstore.Server
 				var runs [20]atomic.Int32
 				for range 3 {
 					e := gocronlock.NewElector(lockerOn(t, distantStore{store(&server)}), "leader")
@@ -179,7 +182,7 @@ func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
 
 func TestAFollowerWaitsOnlyUntilItKnowsOfTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		leader := newElector(t, &server)
 		defer func() { require.NoError(t, leader.Close()) }()
 		start := time.Now()
@@ -194,7 +197,7 @@ func TestAFollowerWaitsOnlyUntilItKnowsOfTheLeader(t *testing.T) {
 
 func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		server.SetDown(true)
 		start := time.Now()
 		e, closed := newElector(t, &server), newElector(t, &server)
@@ -219,7 +222,7 @@ func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
 
 func TestAShortOutageDoesNotInterruptTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		e := newElector(t, &server)
 		for second := range 60 {
 			server.SetDown(second >= 9 && second < 24) // from just before the first extension

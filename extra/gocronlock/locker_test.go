@@ -11,13 +11,15 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 var background = context.Background()
 
 // newLocker returns the locker of another instance.
-func newLocker(t *testing.T, server *memory.Server, period time.Duration) gocron.Locker {
+func newLocker(t *testing.T, server *memstore.Server, period time.Duration) gocron.Locker {
 	t.Helper()
 	l, err := server.Locker(distlock.Config{})
 	require.NoError(t, err)
@@ -45,7 +47,7 @@ func requireSkipped(t *testing.T, l gocron.Locker, want error) {
 
 func TestARunCountsForThePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		a, b := newLocker(t, &server, time.Hour), newLocker(t, &server, time.Hour)
 		run := lock(t, a)
 		time.Sleep(10 * time.Minute)
@@ -65,7 +67,7 @@ func TestARunCountsForThePeriod(t *testing.T) {
 
 func TestARunLongerThanThePeriodLeavesTheJobFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		a, b := newLocker(t, &server, time.Minute), newLocker(t, &server, time.Minute)
 		run := lock(t, a)
 		time.Sleep(time.Hour)
@@ -77,7 +79,7 @@ func TestARunLongerThanThePeriodLeavesTheJobFree(t *testing.T) {
 
 func TestTheContextOfLockDoesNotEndTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		ctx, cancel := context.WithCancel(background)
 		run, err := newLocker(t, &server, time.Hour).Lock(ctx, "job")
 		require.NoError(t, err)
@@ -90,7 +92,7 @@ func TestTheContextOfLockDoesNotEndTheLease(t *testing.T) {
 
 func TestAnOutageDelaysARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		server.SetDown(true)
 		time.AfterFunc(time.Minute, func() { server.SetDown(false) })
@@ -104,7 +106,7 @@ func TestAnOutageDelaysARun(t *testing.T) {
 
 func TestAnOutageOfAPeriodSkipsARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		server.SetDown(true)
 		start := time.Now()
@@ -116,7 +118,7 @@ func TestAnOutageOfAPeriodSkipsARun(t *testing.T) {
 
 func TestARunIsRecordedAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		run := lock(t, l)
 		server.SetDown(true)
@@ -129,7 +131,7 @@ func TestARunIsRecordedAfterAnOutage(t *testing.T) {
 // After an outage that delays a run, the next run takes place on time.
 func TestADelayedRunDoesNotPreventTheNextOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		var runs []string
 		for range 3 {
 			s, err := gocron.NewScheduler(gocron.WithLocation(time.UTC), gocron.WithDistributedLocker(newLocker(t, &server, 55*time.Minute)))
@@ -153,21 +155,21 @@ func TestADelayedRunDoesNotPreventTheNextOne(t *testing.T) {
 
 // splitStore refuses the lock for some time although no owner has it, like a quorum whose votes are split.
 type splitStore struct {
-	distlock.Store
+	assemble.Store
 	until time.Time
 }
 
-func (s splitStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s splitStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	if time.Now().Before(s.until) {
-		return distlock.Result{Verdict: distlock.Denied, Split: true}
+		return backend.Result{Verdict: backend.Denied, Split: true}
 	}
 	return s.Store.Acquire(ctx, req)
 }
 
 func TestASplitVoteDoesNotSkipARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		l, err := distlock.New(splitStore{server.Store(), time.Now().Add(5 * time.Second)}, distlock.Config{})
+		var server memstore.Server
+		l, err := assemble.Locker(splitStore{server.Store(), time.Now().Add(5 * time.Second)}, distlock.Config{})
 		require.NoError(t, err)
 		run, err := gocronlock.New(l, time.Hour).Lock(background, "job")
 		require.NoError(t, err)
@@ -175,29 +177,15 @@ func TestASplitVoteDoesNotSkipARun(t *testing.T) {
 	})
 }
 
-// noCompleter is a custom Store without Complete.
-type noCompleter struct{ distlock.Store }
-
-func TestAStoreThatCannotRecordARunLeavesTheJobFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		custom, err := distlock.New(noCompleter{server.Store()}, distlock.Config{})
-		require.NoError(t, err)
-		l := gocronlock.New(custom, time.Hour)
-		require.Error(t, lock(t, l).Unlock(background))
-		require.Error(t, lock(t, l).Unlock(background))
-	})
-}
-
 func TestThePeriodMustBePositive(t *testing.T) {
-	var server memory.Server
+	var server memstore.Server
 	require.Panics(t, func() { newLocker(t, &server, 0) })
 }
 
 // The tickers of the schedulers are 300 ms apart. One scheduler shuts down after half a minute.
 func TestThreeSchedulers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		runs, running := 0, 0
 		start := time.Now().Add(time.Second)
 		var schedulers []gocron.Scheduler

@@ -14,19 +14,21 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
-func lockerOn(t *testing.T, store distlock.Store) *distlock.Locker {
+func lockerOn(t *testing.T, store assemble.Store) *distlock.Locker {
 	t.Helper()
-	l, err := distlock.New(store, distlock.Config{})
+	l, err := assemble.Locker(store, distlock.Config{})
 	require.NoError(t, err)
 	return l
 }
 
 func TestARejectionSkipsARunOnlyAfterAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		start := time.Now()
 		l := gocronlock.New(lockerOn(t, rejectingStore{server.Store(), start.Add(90 * time.Second)}), time.Hour)
 		_, err := l.Lock(background, "job")
@@ -39,20 +41,20 @@ func TestARejectionSkipsARunOnlyAfterAMinute(t *testing.T) {
 
 // flakyStore leaves every twentieth acquisition unanswered, and rejects the others.
 type flakyStore struct {
-	distlock.Store
+	assemble.Store
 	calls atomic.Int32
 }
 
-func (s *flakyStore) Acquire(context.Context, distlock.Request) distlock.Result {
+func (s *flakyStore) Acquire(context.Context, backend.Request) backend.Result {
 	if s.calls.Add(1)%20 == 0 {
-		return distlock.Result{Verdict: distlock.Unanswered}
+		return backend.Result{Verdict: backend.Unanswered}
 	}
-	return distlock.Result{Verdict: distlock.Rejected}
+	return backend.Result{Verdict: backend.Rejected}
 }
 
 func TestALostAnswerDoesNotRestartTheMinuteOfRejections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		start := time.Now()
 		_, err := gocronlock.New(lockerOn(t, &flakyStore{Store: server.Store()}), time.Hour).Lock(background, "job")
 		require.ErrorIs(t, err, distlock.ErrRejected)
@@ -62,21 +64,21 @@ func TestALostAnswerDoesNotRestartTheMinuteOfRejections(t *testing.T) {
 
 // uninspectableStore fails every inspection with a verdict.
 type uninspectableStore struct {
-	distlock.Store
-	verdict distlock.Verdict
+	assemble.Store
+	verdict backend.Verdict
 }
 
-func (s uninspectableStore) Inspect(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: s.verdict, Votes: []distlock.Vote{{Node: "a", Err: errors.New("the cause")}}}
+func (s uninspectableStore) Inspect(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: s.verdict, Votes: []backend.Vote{{Node: "a", Err: errors.New("the cause")}}}
 }
 
 func TestLockReportsWhyItCannotFindTheOwner(t *testing.T) {
-	for verdict, want := range map[distlock.Verdict]error{
-		distlock.Unanswered: distlock.ErrUnavailable,
-		distlock.Rejected:   distlock.ErrRejected,
+	for verdict, want := range map[backend.Verdict]error{
+		backend.Unanswered: distlock.ErrUnavailable,
+		backend.Rejected:   distlock.ErrRejected,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var server memory.Server
+			var server memstore.Server
 			store := uninspectableStore{splitStore{server.Store(), time.Now().Add(time.Hour)}, verdict}
 			_, err := gocronlock.New(lockerOn(t, store), 10*time.Second).Lock(background, "job")
 			require.ErrorIs(t, err, want)
@@ -88,23 +90,23 @@ func TestLockReportsWhyItCannotFindTheOwner(t *testing.T) {
 
 // limitedStore works on 100 acquisitions at a time, and leaves further ones unanswered.
 type limitedStore struct {
-	distlock.Store
+	assemble.Store
 	inFlight atomic.Int32
 }
 
-func (s *limitedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *limitedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	defer s.inFlight.Add(-1)
 	overloaded := s.inFlight.Add(1) > 100
 	time.Sleep(10 * time.Millisecond)
 	if overloaded {
-		return distlock.Result{Verdict: distlock.Unanswered}
+		return backend.Result{Verdict: backend.Unanswered}
 	}
 	return s.Store.Acquire(ctx, req)
 }
 
 func TestABurstNeitherOverloadsTheNodesNorSkipsARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
+		var server memstore.Server
 		l := gocronlock.New(lockerOn(t, &limitedStore{Store: server.Store()}), 30*time.Second)
 		start := time.Now()
 		var skipped atomic.Int32

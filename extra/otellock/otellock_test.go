@@ -20,7 +20,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/otellock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,7 +32,7 @@ var background = context.Background()
 type fixture struct {
 	*distlock.Locker
 	t      *testing.T
-	server memory.Server
+	server memstore.Server
 	tracer trace.Tracer
 	spans  *tracetest.InMemoryExporter
 	reader *sdkmetric.ManualReader
@@ -241,7 +242,7 @@ func TestSpansTellPermitsAndSharedLeases(t *testing.T) {
 func TestALockOfAnotherOwnerIsNoError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
-		r.server.Store().Acquire(background, distlock.Request{Key: "k", Token: "another", TTL: time.Hour})
+		r.server.Store().Acquire(background, backend.Request{Key: "k", Token: "another", TTL: time.Hour})
 		_, err := r.WaitForLock(background, "k", 2*time.Second)
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		wait := r.span("acquire lock")

@@ -12,14 +12,14 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 func abandon(n *node.Node, key, token string) {
-	n.Abandon(background, &distlock.Request{Key: key, Token: token, TTL: time.Hour})
+	n.Abandon(background, &backend.Request{Key: key, Token: token, TTL: time.Hour})
 }
 
 // awaitTombstone waits until the clean-up has released the lock of a token.
@@ -35,7 +35,7 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 		requireGranted(t, n.Do(background, node.Inspect(request(""))))
 		server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 		server.Freeze()
-		require.Equal(t, distlock.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
+		require.Equal(t, backend.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
 		for i := range 200 {
 			abandon(n, fmt.Sprint("key ", i), "mine")
 		}
@@ -133,7 +133,7 @@ func TestAnAcquisitionRemovesOnlyTokensThatWereGivenUp(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
 		requireGranted(t, n.Do(background, node.Acquire(request("old"))))
-		require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("new"))).Outcome)
+		require.Equal(t, backend.Refused, n.Do(background, node.Acquire(request("new"))).Outcome)
 		n.NoteFailure("old")
 		requireGranted(t, n.Do(background, node.Acquire(request("new"))))
 		require.Equal(t, "new", server.Do("GET", key))

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
@@ -19,7 +19,7 @@ type written struct {
 }
 
 func (n *Node) needsReplicas(reply Reply) bool {
-	return n.minReplicas > 0 && reply.Outcome == distlock.Granted
+	return n.minReplicas > 0 && reply.Outcome == backend.Granted
 }
 
 // confirm returns reply once enough replicas have w, and a failure otherwise.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -16,7 +16,7 @@ type enqueue struct {
 
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
 // the process should try to get the lock: see enqueue.lua.
-func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
+func Enqueue(req *backend.Request, entry string, waited time.Duration) *Call {
 	mode := scripts.TryIfFreeOrDone
 	if req.Recheck {
 		mode = scripts.TryIfNew
@@ -31,7 +31,7 @@ func Enqueue(req *distlock.Request, entry string, waited time.Duration) *Call {
 }
 
 // placeInQueue returns the arguments of lib/enter.lua.
-func placeInQueue(req *distlock.Request, entry string, waited time.Duration) []string {
+func placeInQueue(req *backend.Request, entry string, waited time.Duration) []string {
 	since := time.Now().Add(-waited).UnixMicro() // rounding changes only the order of waiters
 	return []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), strconv.FormatInt(since, 10)}
 }
@@ -50,14 +50,14 @@ func (*enqueue) parse(_ *Node, answer any) Reply {
 	case !is:
 		return unexpected(answer)
 	case left == noKey:
-		return Reply{Outcome: distlock.Granted}
+		return Reply{Outcome: backend.Granted}
 	default:
-		return Reply{Outcome: distlock.Refused, Remaining: remaining(left)}
+		return Reply{Outcome: backend.Refused, Remaining: remaining(left)}
 	}
 }
 
 func (*enqueue) finish(x *Exchange, reply Reply) Reply {
-	if reply.Outcome == distlock.Refused {
+	if reply.Outcome == backend.Refused {
 		reply.storedKey = x.storedKey(0)
 	}
 	return reply

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -33,12 +33,12 @@ func (sub *Subscription) Enqueue() {
 	}
 	call := Enqueue(sub.req, s.entry, clock.Since(sub.since))
 	s.n.Start(sub.ctx, call, func(r Reply) {
-		if r.Outcome != distlock.Refused {
+		if r.Outcome != backend.Refused {
 			s.distrustEntry(sub.req.Key)
 		}
-		if r.Outcome == distlock.Granted {
+		if r.Outcome == backend.Granted {
 			s.onFree(sub.ctx, sub.req.Key)
-		} else if r.Outcome == distlock.Refused && sub.rename(r.storedKey) {
+		} else if r.Outcome == backend.Refused && sub.rename(r.storedKey) {
 			sub.Enqueue() // a notification under that name may have been missed
 		}
 	})

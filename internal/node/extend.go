@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -13,7 +13,7 @@ import (
 type extend struct {
 	base    scripts.Eval
 	effect  written
-	minLeft time.Duration // see private.Request
+	minLeft time.Duration // see backend.Request
 	held    func() bool
 	resumes bool
 	grant   grant
@@ -25,7 +25,7 @@ type grant struct {
 	age   time.Duration // the least time since the grant
 }
 
-func grantOf(req *distlock.Request) grant {
+func grantOf(req *backend.Request) grant {
 	if req.FencingToken == 0 {
 		return grant{age: heldFor(req)}
 	}
@@ -49,7 +49,7 @@ func (g grant) rule(n *Node) (rule string, number int64) {
 }
 
 // Extend lengthens the lease.
-func Extend(req *distlock.Request) *Call {
+func Extend(req *backend.Request) *Call {
 	keys, grant := append(make([]string, 0, 2), req.Key), grantOf(req)
 	if grant.isKnown() {
 		keys = append(keys, scripts.FenceKey(req.Key))
@@ -61,13 +61,13 @@ func Extend(req *distlock.Request) *Call {
 	e := &extend{base: script.Eval(keys, req.Token, millis(req.TTL)), effect: written{value: req.Token, ttl: req.TTL}}
 	e.resumes, e.grant = req.Resume, grant
 	if !req.Resume {
-		e.minLeft, e.held = req.Private.MinLeft, req.Held
+		e.minLeft, e.held = req.MinLeft, req.Held
 	}
-	if req.Private.IsAutomatic {
+	if req.IsAutomatic {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	c := &Call{op: e, limits: limitsOf(req), isEarly: req.Private.IsEarly, isAutomatic: req.Private.IsAutomatic}
+	c := &Call{op: e, limits: limitsOf(req), isEarly: req.IsEarly, isAutomatic: req.IsAutomatic}
 	if !c.isEarly {
 		c.leaseLeft = leaseLeft(req)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/scripts"
@@ -52,7 +53,7 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 	number, hasNumber := at[int64](fields, 1)
 	applied, _ := at[int64](fields, 2)
 	length := max(g.length, time.Duration(applied)*time.Millisecond)
-	reply, kind, why := Reply{Outcome: distlock.Abstained}, health.ErrFailoverGuard, ""
+	reply, kind, why := Reply{Outcome: backend.Abstained}, health.ErrFailoverGuard, ""
 	switch {
 	case length == 0 || !hasNumber:
 		return Reply{}, false
@@ -131,7 +132,7 @@ type inspectGuard struct {
 
 // InspectGuard reads the failover guard of cfg for req.Key, and does not start it. If cfg.FailoverGuard is 0, the guard is
 // that of the marker. The reply is Abstained or Granted, as that to an attempt would be.
-func InspectGuard(req *distlock.Request, cfg distlock.Config) *Call {
+func InspectGuard(req *backend.Request, cfg distlock.Config) *Call {
 	i := inspectGuard{failoverGuard: failoverGuardOf(cfg)}
 	i.keys = []string{i.marker}
 	if scripts.HashTag(cfg.KeyPrefix) != cfg.KeyPrefix { // Otherwise the two keys may be in different slots.
@@ -152,7 +153,7 @@ func (i inspectGuard) parse(_ *Node, answer any) Reply {
 	}
 	reply, abstains := i.failoverGuard.parse(answer)
 	if !abstains {
-		reply = Reply{Outcome: distlock.Granted}
+		reply = Reply{Outcome: backend.Granted}
 	}
 	reply.IsUsed = used == 1
 	reply.LacksTime = reply.IsUsed && fields[2] == int64(0)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -102,7 +102,7 @@ func TestOnlyErrorsThatAPauseCannotFixAreRejected(t *testing.T) {
 					req := request("mine")
 					req.Key = message
 					r := start(n, call(req))
-					require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", name, message)
+					require.Equal(t, backend.Unreachable, r.Outcome, "%s: %s", name, message)
 					require.Equal(t, rejected, r.Rejected, "%s: %s", name, message)
 					require.ErrorContains(t, r.Err, message, name)
 					require.False(t, r.MaySet, "%s: %s: the node has answered", name, message)
@@ -160,12 +160,12 @@ func TestAnUnexpectedAnswerIsNoVote(t *testing.T) {
 				req := request("mine")
 				req.Key = answer
 				r := start(n, newCall(req))
-				require.Equal(t, distlock.Unreachable, r.Outcome, "%s: %s", call, name)
+				require.Equal(t, backend.Unreachable, r.Outcome, "%s: %s", call, name)
 				require.Error(t, r.Err, "%s: %s", call, name)
 			}
 			req := request("mine")
 			req.Key, req.Successor = answer, request("next")
-			require.Equal(t, distlock.Unreachable, start(n, node.HandOver(req)).Released.Outcome, "hand-over: %s", name)
+			require.Equal(t, backend.Unreachable, start(n, node.HandOver(req)).Released.Outcome, "hand-over: %s", name)
 		}
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -51,15 +51,15 @@ func uptimeFor(length time.Duration) int64 { return int64(math.Ceil(length.Secon
 func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 	runIndex := 1 // where the run_id stands
 	switch r.Outcome {
-	case distlock.Granted:
+	case backend.Granted:
 		runIndex = 2
-	case distlock.Abstained:
+	case backend.Abstained:
 	default:
 		return // a refusal counts whatever the node has forgotten
 	}
 	run, _ := at[string](answer, runIndex)
 	uptime, _ := at[int64](answer, runIndex+1)
-	granted := r.Outcome == distlock.Granted
+	granted := r.Outcome == backend.Granted
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -75,7 +75,7 @@ func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 	}
 	if granted {
 		// The script has trusted the uptime, but this process has since seen a restart. Count an abstention.
-		r.Outcome, r.MaySet = distlock.Abstained, true
+		r.Outcome, r.MaySet = backend.Abstained, true
 	}
 	wait := length - time.Since(g.since)
 	if g.first {

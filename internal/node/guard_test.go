@@ -8,14 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func guarded(token string, guard time.Duration) *distlock.Request {
+func guarded(token string, guard time.Duration) *backend.Request {
 	req := request(token)
 	req.RestartGuard = guard
 	return req
@@ -26,7 +26,7 @@ func TestAServerThatStartedRecentlyAbstains(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
 		r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
-		require.Equal(t, distlock.Abstained, r.Outcome)
+		require.Equal(t, backend.Abstained, r.Outcome)
 		require.ErrorContains(t, r.Err, "restart guard of 1h0m0s")
 		require.False(t, r.Rejected)
 		require.False(t, r.MaySet)
@@ -41,8 +41,8 @@ func TestAServerThatStartedRecentlyAbstains(t *testing.T) {
 		req := guarded("mine", time.Hour)
 		req.Successor = guarded("next", time.Hour)
 		r = n.Do(background, node.HandOver(req))
-		require.Equal(t, distlock.Granted, r.Released.Outcome)
-		require.Equal(t, distlock.Abstained, r.Outcome)
+		require.Equal(t, backend.Granted, r.Released.Outcome)
+		require.Equal(t, backend.Abstained, r.Outcome)
 		require.Nil(t, server.Do("GET", key))
 	})
 }
@@ -66,7 +66,7 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 		run.Store("second")
 		for range 3 {
 			r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
-			require.Equal(t, distlock.Abstained, r.Outcome)
+			require.Equal(t, backend.Abstained, r.Outcome)
 			require.True(t, r.MaySet, "the server has set the key")
 			require.ErrorContains(t, r.Err, "in a restart (run_id second,")
 			clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
@@ -74,7 +74,7 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 		require.Equal(t, scripts.None, known.Load())
 		require.Equal(t, scripts.None, uptime.Load(), "no uptime is evidence")
 		eventually(t, func() bool {
-			return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == distlock.Granted
+			return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == backend.Granted
 		})
 		require.Equal(t, "second", known.Load())
 	})
@@ -98,14 +98,14 @@ func TestAHandOverHasTwoReplies(t *testing.T) {
 		require.Equal(t, "next", server.Do("GET", key))
 
 		released, acquired = handOver()
-		require.Equal(t, distlock.Refused, released.Outcome, "it has another owner")
+		require.Equal(t, backend.Refused, released.Outcome, "it has another owner")
 		require.Equal(t, "next", released.Owner)
 		requireGranted(t, acquired)
 
 		server.Do("SET", key, "theirs", "PX", 60_000)
 		released, acquired = handOver()
-		require.Equal(t, distlock.Refused, released.Outcome)
-		require.Equal(t, distlock.Refused, acquired.Outcome)
+		require.Equal(t, backend.Refused, released.Outcome)
+		require.Equal(t, backend.Refused, acquired.Outcome)
 		require.Equal(t, "theirs", acquired.Owner)
 		require.Positive(t, acquired.Remaining)
 
@@ -113,7 +113,7 @@ func TestAHandOverHasTwoReplies(t *testing.T) {
 		server.Do("SET", scripts.FenceKey(key), "no number")
 		released, acquired = handOver()
 		requireGranted(t, released)
-		require.Equal(t, distlock.Unreachable, acquired.Outcome)
+		require.Equal(t, backend.Unreachable, acquired.Outcome)
 		require.True(t, acquired.Rejected)
 		require.ErrorContains(t, acquired.Err, "holds no fencing counter")
 		require.Nil(t, server.Do("GET", key))
@@ -124,8 +124,8 @@ func TestAShortGuardEarnsNoTrustUnderALongerOne(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		n := newNode(t, redistest.Start(t).Client())
 		eventually(t, func() bool {
-			return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == distlock.Granted
+			return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == backend.Granted
 		})
-		require.Equal(t, distlock.Abstained, n.Do(background, node.Acquire(guarded("mine", time.Hour))).Outcome)
+		require.Equal(t, backend.Abstained, n.Do(background, node.Acquire(guarded("mine", time.Hour))).Outcome)
 	})
 }

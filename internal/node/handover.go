@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -15,7 +15,7 @@ type handOver struct {
 
 // HandOver releases the lock of req and acquires it for req.Successor, in one step. It does not wait
 // for replicas, so a Locker with MinReplicas releases and acquires separately.
-func HandOver(req *distlock.Request) *Call {
+func HandOver(req *backend.Request) *Call {
 	next := req.Successor
 	a := newAcquire(next, next.TTL, next.FencingToken)
 	return &Call{

@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -76,7 +76,7 @@ func TestAReleaseCancelledAfterNOSCRIPTIsRetried(t *testing.T) {
 			require.False(t, r.Rejected, "%v", r.Err)
 			server.Await(func() bool { return server.Do("EXISTS", key) == int64(0) })
 			server.Do("DEL", scripts.TombstoneKey(key, "mine"))
-			if r.Outcome == distlock.Unreachable {
+			if r.Outcome == backend.Unreachable {
 				return
 			}
 		}

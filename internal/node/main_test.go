@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
@@ -38,21 +39,21 @@ const (
 )
 
 // request returns a request for the lock, with fencing and a long node timeout.
-func request(token string) *distlock.Request {
-	return &distlock.Request{Key: key, Token: token, TTL: time.Minute, NodeTimeout: testTimeout, FencingToken: 1, Wake: true}
+func request(token string) *backend.Request {
+	return &backend.Request{Key: key, Token: token, TTL: time.Minute, NodeTimeout: testTimeout, FencingToken: 1, Wake: true}
 }
 
 // shortRequest returns a request with a short node timeout, for a node that does not answer.
-func shortRequest(token string) *distlock.Request {
+func shortRequest(token string) *backend.Request {
 	req := request(token)
 	req.NodeTimeout = 100 * time.Millisecond
 	return req
 }
 
 // calls has all kinds of calls except for hand-overs, which have two requests.
-var calls = map[string]func(*distlock.Request) *node.Call{
+var calls = map[string]func(*backend.Request) *node.Call{
 	"acquire": node.Acquire, "extend": node.Extend, "release": node.Release, "inspect": node.Inspect,
-	"accept": func(req *distlock.Request) *node.Call { return node.Accept(req, 1000, 999) },
+	"accept": func(req *backend.Request) *node.Call { return node.Accept(req, 1000, 999) },
 }
 
 // open returns the node behind client.
@@ -84,7 +85,7 @@ func start(n *node.Node, c *node.Call) node.Reply {
 
 func requireGranted(t *testing.T, r node.Reply) {
 	t.Helper()
-	require.Equal(t, distlock.Granted, r.Outcome, "%v", r.Err)
+	require.Equal(t, backend.Granted, r.Outcome, "%v", r.Err)
 }
 
 // eventually waits until the condition holds.

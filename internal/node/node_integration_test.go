@@ -16,7 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
@@ -32,7 +32,7 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 		},
 		"the server hangs": func(n *node.Node, s *redistest.Server) {
 			s.Freeze()
-			require.Equal(t, distlock.Unreachable, n.Do(background, node.Release(shortRequest("mine"))).Outcome)
+			require.Equal(t, backend.Unreachable, n.Do(background, node.Release(shortRequest("mine"))).Outcome)
 			s.Thaw()
 		},
 		"the server hangs, and a successor waits": func(n *node.Node, s *redistest.Server) {
@@ -40,7 +40,7 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 			req := shortRequest("mine")
 			req.Successor = shortRequest("next")
 			r := n.Do(background, node.HandOver(req))
-			require.Equal(t, distlock.Unreachable, r.Released.Outcome)
+			require.Equal(t, backend.Unreachable, r.Released.Outcome)
 			if r.MaySet {
 				abandon(n, key, "next") // as its store does
 			}
@@ -109,7 +109,7 @@ func TestAServerVotesOnceItHasBeenUpForTheGuard(t *testing.T) {
 	server := redistest.Start(t)
 	n := newNode(t, server.Client())
 	votes := func(n *node.Node) bool {
-		return n.Do(background, node.Acquire(guarded("mine", guard))).Outcome == distlock.Granted
+		return n.Do(background, node.Acquire(guarded("mine", guard))).Outcome == backend.Granted
 	}
 	eventually(t, func() bool { return votes(n) })
 	server.Await(func() bool { return votes(newNode(t, server.Client())) }) // by the server's uptime alone
@@ -134,13 +134,13 @@ func TestAClusterLocksWhileASlotMoves(t *testing.T) {
 	r := n.Do(background, node.Inspect(request("")))
 	require.Equal(t, "mine", r.Owner, "%v", r.Err)
 	requireGranted(t, n.Do(background, node.Extend(request("mine"))))
-	require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(request("theirs"))).Outcome)
+	require.Equal(t, backend.Refused, n.Do(background, node.Acquire(request("theirs"))).Outcome)
 
 	req := request("mine")
 	req.Successor = request("next")
 	r = n.Do(background, node.HandOver(req))
 	requireGranted(t, *r.Released)
-	require.Equal(t, distlock.Unreachable, r.Outcome)
+	require.Equal(t, backend.Unreachable, r.Outcome)
 	require.False(t, r.Rejected, "%v", r.Err)
 
 	r = n.Do(background, node.Acquire(request("next")))
@@ -187,12 +187,12 @@ func TestEachRequestIsAnsweredOnce(t *testing.T) {
 					r = <-replies
 				}
 				switch r.Outcome {
-				case distlock.Granted:
+				case backend.Granted:
 					granted.Add(1)
 					if owner := n.Do(background, node.Inspect(req)); owner.Err == nil && owner.Owner != req.Token {
 						t.Errorf("%s was granted to %s, and its owner is %q", req.Key, req.Token, owner.Owner)
 					}
-				case distlock.Unreachable: // it was cancelled, or two connections broke
+				case backend.Unreachable: // it was cancelled, or two connections broke
 				default:
 					t.Errorf("%s: %v, although the lock was free", req.Key, r.Outcome)
 				}
@@ -237,7 +237,7 @@ func TestThousandsOfRequestsAtOnceAreAllAnswered(t *testing.T) {
 					req := request("mine")
 					req.Key = fmt.Sprint(name, i)
 					r := n.Do(background, node.Acquire(req))
-					if r.Outcome != distlock.Granted {
+					if r.Outcome != backend.Granted {
 						t.Errorf("%d: %v", i, r.Err)
 					}
 				})

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
@@ -56,10 +57,10 @@ func requireLocks(t *testing.T, n *node.Node, client redis.UniversalClient) {
 		mine.Key, theirs.Key = name, name
 		requireGranted(t, n.Do(background, node.Acquire(mine)))
 		require.Equal(t, "mine", client.Get(background, name).Val(), name)
-		require.Equal(t, distlock.Refused, n.Do(background, node.Acquire(theirs)).Outcome, name)
+		require.Equal(t, backend.Refused, n.Do(background, node.Acquire(theirs)).Outcome, name)
 		requireGranted(t, n.Do(background, node.Extend(mine)))
 		require.Equal(t, "mine", n.Do(background, node.Inspect(theirs)).Owner, name)
-		require.Equal(t, distlock.Refused, n.Do(background, node.Release(theirs)).Outcome, name)
+		require.Equal(t, backend.Refused, n.Do(background, node.Release(theirs)).Outcome, name)
 		requireGranted(t, n.Do(background, node.Release(mine)))
 		require.Zero(t, client.Exists(background, name).Val(), name)
 	}
@@ -117,11 +118,11 @@ func TestTheClientKeepsItsSettings(t *testing.T) {
 		n := newNode(t, client)
 		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 		server.Freeze()
-		require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		require.Equal(t, backend.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
 		answered := make(chan error, 1)
 		var slow sync.WaitGroup
 		slow.Go(func() { answered <- client.Ping(background).Err() })
-		require.Equal(t, distlock.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		require.Equal(t, backend.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
 		server.Thaw() // far later than the node timeout
 		slow.Wait()
 		require.NoError(t, <-answered)

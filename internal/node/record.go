@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // A record is what this process knows about one token on one node. Both states only move to the right:
@@ -44,7 +44,7 @@ const (
 func (n *Node) NoteFailure(token string) { n.records.note(token, record{use: abandoned}) }
 
 // NoteRelease notes that the release of req has returned.
-func (n *Node) NoteRelease(req *distlock.Request) {
+func (n *Node) NoteRelease(req *backend.Request) {
 	if !req.Resume {
 		n.records.note(req.Token, record{use: released})
 	}
@@ -60,7 +60,7 @@ func (n *Node) noteEndOfCopied(token string) {
 
 // Abandon deletes the lock of req, also if a request that sets it is still in flight. It does not wait.
 // The clean-up tries until the node answers or the key has expired. A resumed token gets only one try.
-func (n *Node) Abandon(ctx context.Context, req *distlock.Request) {
+func (n *Node) Abandon(ctx context.Context, req *backend.Request) {
 	if !req.Resume {
 		n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL})
 		return
@@ -71,7 +71,7 @@ func (n *Node) Abandon(ctx context.Context, req *distlock.Request) {
 }
 
 // AbandonQuietly is Abandon for a failed attempt whose clean-up must notify no waiter.
-func (n *Node) AbandonQuietly(ctx context.Context, req *distlock.Request) {
+func (n *Node) AbandonQuietly(ctx context.Context, req *backend.Request) {
 	n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL, isQuiet: true})
 }
 
@@ -89,7 +89,7 @@ func (n *Node) hasGivenUp(token string) bool { return n.records.of(token).use !=
 // isOwnLeftover reports whether an acquisition was refused because of a token that this process has
 // given up.
 func (n *Node) isOwnLeftover(reply Reply) bool {
-	return reply.Outcome == distlock.Refused && n.hasGivenUp(reply.token)
+	return reply.Outcome == backend.Refused && n.hasGivenUp(reply.token)
 }
 
 // records has the records of one node. It forgets a record after so many later writes to records of the

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Reply is what one node said to one Call.
 type Reply struct {
-	Outcome   distlock.Outcome
+	Outcome   backend.Outcome
 	Rejected  bool // Unreachable, because of a permanent error
 	Absent    bool // Refused, and no owner has the key
 	Held      bool // of Inspect: an owner has the key
@@ -79,9 +79,9 @@ const (
 func parseOwnership(answer any) Reply {
 	switch answer {
 	case int64(1):
-		return Reply{Outcome: distlock.Granted}
+		return Reply{Outcome: backend.Granted}
 	case int64(0):
-		return Reply{Outcome: distlock.Refused, Absent: true}
+		return Reply{Outcome: backend.Refused, Absent: true}
 	}
 	return parseRefusal(answer)
 }
@@ -105,7 +105,7 @@ var errNeverExpires = &remedy.Error{
 
 func refusal(token string, pttl int64) Reply {
 	reply := Reply{
-		Outcome: distlock.Refused, Owner: owner.OfValue(token), token: token, Remaining: remaining(pttl), Absent: pttl == noKey,
+		Outcome: backend.Refused, Owner: owner.OfValue(token), token: token, Remaining: remaining(pttl), Absent: pttl == noKey,
 	}
 	reply.Poll = !reply.Absent && !owner.Notifies(token)
 	if pttl == noExpiry {

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -78,7 +78,7 @@ func TestARequestWhoseConnectionBreaksIsSentAgain(t *testing.T) {
 
 			breakNext(proxy)
 			r = n.Do(background, node.Release(request("mine")))
-			require.Equal(t, distlock.Refused, r.Outcome, "%v", r.Err)
+			require.Equal(t, backend.Refused, r.Outcome, "%v", r.Err)
 			require.True(t, r.Absent)
 			require.True(t, r.Resent, "otherwise the caller would report a lost lease")
 			require.Nil(t, server.Do("GET", key))
@@ -112,7 +112,7 @@ func TestTheReleaseOfACopiedTokenLeavesATombstone(t *testing.T) {
 		requireGranted(t, n.Do(background, node.Release(request("copied"))))
 		require.EqualValues(t, 1, tombstones("copied"))
 		r := newNode(t, server.Client()).Do(background, node.Acquire(request("copied"))) // n would not write it any more
-		require.Equal(t, distlock.Refused, r.Outcome)
+		require.Equal(t, backend.Refused, r.Outcome)
 		require.True(t, r.Absent)
 
 		proxy.DropNextReply()
@@ -133,7 +133,7 @@ func TestAnUnwantedCallIsNotSentAgain(t *testing.T) {
 		call.Wanted = func() bool { return false }
 		proxy.DropNextReply()
 		r := start(n, call)
-		require.Equal(t, distlock.Unreachable, r.Outcome)
+		require.Equal(t, backend.Unreachable, r.Outcome)
 		require.True(t, r.MaySet)
 		require.Equal(t, 1, server.Requests()["evalsha"])
 	})
@@ -145,7 +145,7 @@ func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 	redistest.RunVirtual(t, "complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
 }
 
-func testLateCopy(t *testing.T, end func(*distlock.Request) *node.Call) {
+func testLateCopy(t *testing.T, end func(*backend.Request) *node.Call) {
 	server := redistest.Start(t)
 	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 	var held atomic.Bool

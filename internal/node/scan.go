@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -24,12 +24,12 @@ const (
 // Scan returns the keys that begin with req.Key, and those of their permits, if they have the form of
 // a lock. It searches all masters of the node. A key may come more than once. The reply is Granted if
 // the keys are complete; otherwise there are none.
-func (n *Node) Scan(ctx context.Context, req *distlock.Request) ([]string, Reply) {
+func (n *Node) Scan(ctx context.Context, req *backend.Request) ([]string, Reply) {
 	began := time.Now()
 	s := scan{node: n, prefix: req.Key, limits: limitsOf(req)}
 	reply := s.run(ctx)
 	reply.Latency = time.Since(began)
-	if reply.Outcome != distlock.Granted {
+	if reply.Outcome != backend.Granted {
 		return nil, reply
 	}
 	return s.found, reply
@@ -53,7 +53,7 @@ func (s *scan) run(ctx context.Context) Reply {
 	}
 	// Hooks rename the keys of scripts, so a script shows what to scan for.
 	trial := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
-	if trial.Outcome != distlock.Granted {
+	if trial.Outcome != backend.Granted {
 		return trial
 	}
 	var isPrefixed bool
@@ -65,11 +65,11 @@ func (s *scan) run(ctx context.Context) Reply {
 		return n.failed(err, s.prefix)
 	}
 	for _, master := range masters {
-		if reply := s.scanMaster(ctx, master); reply.Outcome != distlock.Granted {
+		if reply := s.scanMaster(ctx, master); reply.Outcome != backend.Granted {
 			return reply
 		}
 	}
-	return Reply{Outcome: distlock.Granted}
+	return Reply{Outcome: backend.Granted}
 }
 
 func rejection(err error) Reply { return Reply{Rejected: true, Err: err} }
@@ -82,7 +82,7 @@ func (s *scan) scanMaster(ctx context.Context, master transport.Server) Reply {
 			Server: master, Key: s.prefix, Words: []any{"scan", cursor, "match", pattern, "count", scanCount},
 		}})
 		switch {
-		case reply.Outcome != distlock.Granted:
+		case reply.Outcome != backend.Granted:
 			if s.node.client.IsSharded() {
 				reply.Err = fmt.Errorf("SCAN on %s: %w", master.Addr(), reply.Err)
 			}
@@ -94,7 +94,7 @@ func (s *scan) scanMaster(ctx context.Context, master transport.Server) Reply {
 			return rejection(errors.New("a hook of the client changes the pattern of SCAN, but not as it renames keys"))
 		}
 		for batch := range slices.Chunk(s.ownNames(p.keys), recognizeBatch) {
-			if reply := s.keepLocks(ctx, batch); reply.Outcome != distlock.Granted {
+			if reply := s.keepLocks(ctx, batch); reply.Outcome != backend.Granted {
 				return reply
 			}
 		}
@@ -122,14 +122,14 @@ func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 		return s.node.Start(ctx, &Call{op: recognize{keys[i]}, limits: s.limits}, answer)
 	})
 	for i, reply := range replies {
-		if reply.Outcome != distlock.Granted {
+		if reply.Outcome != backend.Granted {
 			return reply
 		}
 		if reply.Held {
 			s.found = append(s.found, keys[i])
 		}
 	}
-	return Reply{Outcome: distlock.Granted}
+	return Reply{Outcome: backend.Granted}
 }
 
 // recognize asks whether a key has the form of a lock. The reply is Granted, and Held if it has.
@@ -144,7 +144,7 @@ func (recognize) parse(_ *Node, answer any) Reply {
 	if !hasVerdict || !hasName {
 		return unexpected(answer)
 	}
-	return Reply{Outcome: distlock.Granted, Held: isLock == 1, storedKey: stored}
+	return Reply{Outcome: backend.Granted, Held: isLock == 1, storedKey: stored}
 }
 
 // A page is one SCAN, which is a [transport.Direct] and no script. Its fields may be read after a
@@ -168,11 +168,11 @@ func (p *page) parse(_ *Node, answer any) Reply {
 	if !hasNext || !isValid {
 		return Reply{Err: fmt.Errorf("unexpected answer of SCAN: %v", answer)}
 	}
-	return Reply{Outcome: distlock.Granted}
+	return Reply{Outcome: backend.Granted}
 }
 
 func (p *page) finish(x *Exchange, reply Reply) Reply {
-	if reply.Outcome == distlock.Granted {
+	if reply.Outcome == backend.Granted {
 		p.pattern = x.storedKey(0) // the pattern is where a script has its first key
 	}
 	return reply

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -13,7 +13,7 @@ import (
 // clean-up knows nothing else.
 
 // shareEval returns the script that adds a reader.
-func shareEval(req *distlock.Request, ttl time.Duration, overtakes bool) scripts.Eval {
+func shareEval(req *backend.Request, ttl time.Duration, overtakes bool) scripts.Eval {
 	keys := []string{req.Key, scripts.TombstoneKey(req.Key, req.Token), scripts.WritersKey(req.Key)}
 	pass := cmp.Or(req.Waiter, scripts.None)
 	if overtakes {
@@ -24,7 +24,7 @@ func shareEval(req *distlock.Request, ttl time.Duration, overtakes bool) scripts
 
 // Announce records for req.TTL that the reader or writer req.Waiter waits for the lock. If req.TTL is 0,
 // it removes the record.
-func Announce(req *distlock.Request) *Call {
+func Announce(req *backend.Request) *Call {
 	waiting, as := scripts.WritersKey(req.Key), scripts.AsWriter
 	if req.Shared {
 		waiting, as = scripts.ReadersKey(req.Key), scripts.AsReader

@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
@@ -39,7 +39,7 @@ type subscriptions struct {
 // A Subscription waits for the release of one lock.
 type Subscription struct {
 	of     *subscriptions
-	req    *distlock.Request // its Key, NodeTimeout, and in TTL how long the node keeps the queue
+	req    *backend.Request // its Key, NodeTimeout, and in TTL how long the node keeps the queue
 	since  clock.Instant
 	notify func(token string)
 	ctx    context.Context // only its values count
@@ -75,7 +75,7 @@ func (n *Node) CanNotify() bool {
 // Subscribe calls notify when req.Key is released on this node, with the token that was released, and
 // with "" when the lock is free or a notification may have been missed. It does so from other
 // goroutines, until Stop is called. It returns nil if the node cannot notify.
-func (n *Node) Subscribe(req *distlock.Request, notify func(token string)) *Subscription {
+func (n *Node) Subscribe(req *backend.Request, notify func(token string)) *Subscription {
 	s := &n.subs
 	s.mu.Lock()
 	defer s.mu.Unlock()

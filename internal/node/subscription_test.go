@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -80,7 +80,7 @@ func TestAStoppedSubscriptionLeavesItsSuccessorAlone(t *testing.T) {
 		second := waiting.Subscribe(request(""), func(token string) { notified <- token })
 		defer second.Stop()
 		first.Stop()
-		require.Equal(t, distlock.Granted, owner.Do(background, node.Release(request("mine"))).Outcome)
+		require.Equal(t, backend.Granted, owner.Do(background, node.Release(request("mine"))).Outcome)
 		require.Equal(t, "mine", receive(t, notified))
 		require.Empty(t, firstNotified)
 	})

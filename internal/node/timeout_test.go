@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
@@ -28,7 +28,7 @@ func bounded(t *testing.T, f func()) {
 // requireNoVote requires that a request was given up, with an error that contains text.
 func requireNoVote(t *testing.T, r node.Reply, text string) {
 	t.Helper()
-	require.Equal(t, distlock.Unreachable, r.Outcome)
+	require.Equal(t, backend.Unreachable, r.Outcome)
 	require.False(t, r.Rejected, "%v", r.Err)
 	require.ErrorContains(t, r.Err, text)
 }
@@ -136,7 +136,7 @@ func TestAServerThatIsDownIsNoVote(t *testing.T) {
 		requireNoVote(t, r, "connection refused")
 		require.False(t, r.MaySet, "no request was sent")
 		server.Restart()
-		eventually(t, func() bool { return n.Do(background, node.Acquire(request("mine"))).Outcome == distlock.Granted })
+		eventually(t, func() bool { return n.Do(background, node.Acquire(request("mine"))).Outcome == backend.Granted })
 	})
 }
 
@@ -199,7 +199,7 @@ func TestAContextThatHasEndedSendsNothing(t *testing.T) {
 		cancel(cause)
 		for range 2 { // without a connection, and with one
 			r := n.Do(ctx, node.Acquire(request("mine")))
-			require.Equal(t, distlock.Unreachable, r.Outcome)
+			require.Equal(t, backend.Unreachable, r.Outcome)
 			require.ErrorIs(t, r.Err, cause)
 			require.False(t, r.MaySet)
 			requireGranted(t, n.Do(background, node.Inspect(request("")))) // no key is set

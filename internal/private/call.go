@@ -1,3 +1,4 @@
+// Package private has the options that the command gives to a call, and that have no public name.
 package private
 
 // A Call has the options of one acquisition that have no public name. The argument of a distlock.Option embeds it.

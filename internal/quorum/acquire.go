@@ -5,18 +5,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// Acquire implements [distlock.Store]. It has a second phase unless the nodes have all stored the fencing
+// Acquire implements [backend.Store]. It has a second phase unless the nodes have all stored the fencing
 // token with their grants.
-func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *Store) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	s.dropHintIfAlone(&req)
 	grant := s.newElection(&req, onLock)
-	grant.seeksOwner = req.Private.SeeksOwner
+	grant.seeksOwner = req.SeeksOwner
 	call := node.Acquire(&req)
 	call.Wanted = grant.isOpen
 	grant.ask(ctx, call)
@@ -25,28 +25,28 @@ func (s *Store) Acquire(ctx context.Context, req distlock.Request) distlock.Resu
 
 // finishAcquire returns the result of an acquisition whose first phase, grant, has a verdict. It runs
 // the second phase if the token needs one, and rolls a failed attempt back.
-func (s *Store) finishAcquire(ctx context.Context, req *distlock.Request, grant *election) distlock.Result {
+func (s *Store) finishAcquire(ctx context.Context, req *backend.Request, grant *election) backend.Result {
 	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
 		s.sameServer.Store(true)
 	}
 	res := grant.result()
 	token, isStored := grant.fencingToken(req.FencingToken)
-	if res.Verdict == distlock.Agreed && !isStored {
+	if res.Verdict == backend.Agreed && !isStored {
 		res = s.propose(ctx, req, grant, token)
 	}
-	if res.Verdict == distlock.Agreed {
+	if res.Verdict == backend.Agreed {
 		res.FencingToken = token
 		return res
 	}
 	res.Remaining = freeIn(grant.replies)
 	value, held := majorityOwner(grant.replies)
-	res.Owner, res.Split = value, res.Verdict == distlock.Denied && !held && len(s.nodes) > 1
+	res.Owner, res.Split = value, res.Verdict == backend.Denied && !held && len(s.nodes) > 1
 	res.Shared = anyReaders(grant.replies)
 	if i := slices.IndexFunc(grant.replies, hasYielded); i >= 0 && res.Split { // a release is on its way through the nodes
 		res.Owner, res.Split, res.Remaining = owner.Waiters, false, grant.replies[i].Remaining
 	}
-	if req.Private.SeeksOwner && res.Split {
-		res.Private.Suspects = [][]string{suspects(grant.replies)}
+	if req.SeeksOwner && res.Split {
+		res.Suspects = [][]string{suspects(grant.replies)}
 	}
 	replaced := s.spreadSuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)
@@ -58,7 +58,7 @@ func (e *election) isWon(hint int64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	_, isStored := e.fencingToken(hint)
-	return e.closed && e.verdict == distlock.Agreed && isStored
+	return e.closed && e.verdict == backend.Agreed && isStored
 }
 
 // majorityOwner returns the value with which a majority of the nodes refused the lock. For a run that succeeded,
@@ -66,7 +66,7 @@ func (e *election) isWon(hint int64) bool {
 func majorityOwner(replies []node.Reply) (value string, held bool) {
 	nodes := make(map[string]int)
 	for _, r := range replies {
-		if r.Outcome == distlock.Refused && !r.Absent {
+		if r.Outcome == backend.Refused && !r.Absent {
 			nodes[r.Owner]++
 			if n := nodes[r.Owner]; n >= majority.Of(len(replies)) || owner.IsCompleted(r.Owner) && 2*n >= len(replies) {
 				return r.Owner, true
@@ -87,7 +87,7 @@ func suspects(replies []node.Reply) (tokens []string) {
 		}
 	}
 	for _, r := range replies {
-		if r.Outcome == distlock.Refused && !r.Absent && nodes[r.Owner]+unknown >= majority.Of(len(replies)) {
+		if r.Outcome == backend.Refused && !r.Absent && nodes[r.Owner]+unknown >= majority.Of(len(replies)) {
 			tokens = append(tokens, r.Token())
 		}
 	}
@@ -98,7 +98,7 @@ func suspects(replies []node.Reply) (tokens []string) {
 // skips for an owner waits for those, unless a node has granted it the lock, because that key blocks its rivals.
 func mayShowOwner(replies []node.Reply) bool {
 	_, isShown := majorityOwner(replies)
-	isGranted := func(r node.Reply) bool { return r.Outcome == distlock.Granted }
+	isGranted := func(r node.Reply) bool { return r.Outcome == backend.Granted }
 	return !isShown && !slices.ContainsFunc(replies, isGranted) && len(suspects(replies)) > 0
 }
 
@@ -111,11 +111,11 @@ func freeIn(replies []node.Reply) time.Duration {
 	var left []time.Duration
 	for _, r := range replies {
 		switch {
-		case r.Outcome == distlock.Granted:
+		case r.Outcome == backend.Granted:
 			granted++
-		case r.Outcome == distlock.Refused && r.Remaining > 0:
+		case r.Outcome == backend.Refused && r.Remaining > 0:
 			left = append(left, r.Remaining)
-		case r.Outcome == distlock.Abstained && r.VotesIn > 0:
+		case r.Outcome == backend.Abstained && r.VotesIn > 0:
 			left = append(left, r.VotesIn)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
@@ -106,8 +106,8 @@ func (w *wakeQuorum) stop() {
 	}
 }
 
-// Await implements [distlock.Store].
-func (s *Store) Await(req distlock.Request, wake func(released bool)) (stop func()) {
+// Await implements [backend.Store].
+func (s *Store) Await(req backend.Request, wake func(released bool)) (stop func()) {
 	w := &wakeQuorum{needed: majority.Of(len(s.nodes)), wake: wake, recheck: req.Recheck}
 	subs := make([]*node.Subscription, len(s.nodes))
 	w.ask = func() {

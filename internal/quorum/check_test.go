@@ -2,12 +2,14 @@ package quorum_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -19,7 +21,7 @@ func TestFindingsAreInTheWordsOfTheirReader(t *testing.T) {
 		cfg, err := distlock.Config{}.Validate()
 		require.NoError(t, err)
 		store := quorum.New(transport.OfAll(clients...), cfg)
-		defer store.Close()
+		defer store.Close(time.Now().Add(retry.CloseTime))
 		store.CheckOptions.Words = wording.Glossary{wording.UseCluster: "use --cluster"}
 
 		findings, err := store.Check(t.Context(), cfg)

@@ -9,14 +9,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/quorum"
 )
 
 // request returns a request with the token "own", after the changes.
-func request(changes ...func(*distlock.Request)) distlock.Request {
-	req := distlock.Request{
+func request(changes ...func(*backend.Request)) backend.Request {
+	req := backend.Request{
 		Key: "k", Token: "own", TTL: 10 * hour, NodeTimeout: 200 * ms, Wake: true, Permits: 1, FencingToken: 1,
 		Completed: "done", Keep: hour, RepairTTL: hour, Held: func() bool { return true },
 	}
@@ -26,39 +27,39 @@ func request(changes ...func(*distlock.Request)) distlock.Request {
 	return req
 }
 
-func forPermit(r *distlock.Request) { r.Permits = 2 }
-func forReader(r *distlock.Request) { r.Shared, r.Token = true, owner.Shared(someID) }
-func resumed(r *distlock.Request)   { r.Resume = true }
-func repeated(r *distlock.Request)  { r.Repeated = true }
-func patient(r *distlock.Request)   { r.Patience, r.Private.LeaseLeft = 2*time.Second, 4*time.Second }
-func asAnother(r *distlock.Request) { r.Token = "next" }
+func forPermit(r *backend.Request) { r.Permits = 2 }
+func forReader(r *backend.Request) { r.Shared, r.Token = true, owner.Shared(someID) }
+func resumed(r *backend.Request)   { r.Resume = true }
+func repeated(r *backend.Request)  { r.Repeated = true }
+func patient(r *backend.Request)   { r.Patience, r.LeaseLeft = 2*time.Second, 4*time.Second }
+func asAnother(r *backend.Request) { r.Token = "next" }
 
-type method func(*quorum.Store, distlock.Request) distlock.Result
+type method func(*quorum.Store, backend.Request) backend.Result
 
-func acquire(s *quorum.Store, req distlock.Request) distlock.Result {
+func acquire(s *quorum.Store, req backend.Request) backend.Result {
 	return s.Acquire(background, req)
 }
-func extend(s *quorum.Store, req distlock.Request) distlock.Result { return s.Extend(background, req) }
-func release(s *quorum.Store, req distlock.Request) distlock.Result {
+func extend(s *quorum.Store, req backend.Request) backend.Result { return s.Extend(background, req) }
+func release(s *quorum.Store, req backend.Request) backend.Result {
 	return s.Release(background, req)
 }
 
-func complete(s *quorum.Store, req distlock.Request) distlock.Result {
+func complete(s *quorum.Store, req backend.Request) backend.Result {
 	return s.Complete(background, req)
 }
 
-func handOverToNext(s *quorum.Store, req distlock.Request) distlock.Result {
+func handOverToNext(s *quorum.Store, req backend.Request) backend.Result {
 	req.Successor = new(request(asAnother))
-	return s.HandOver(background, req, func(distlock.Result) {})
+	return s.HandOver(background, req, func(backend.Result) {})
 }
 
-func acquireNext(s *quorum.Store, _ distlock.Request) distlock.Result {
+func acquireNext(s *quorum.Store, _ backend.Request) backend.Result {
 	return acquire(s, request(asAnother))
 }
 
 // inTurn calls the methods a second apart, and returns the result of the last one.
 func inTurn(methods ...method) method {
-	return func(s *quorum.Store, req distlock.Request) distlock.Result {
+	return func(s *quorum.Store, req backend.Request) backend.Result {
 		for _, m := range methods[:len(methods)-1] {
 			m(s, req)
 			time.Sleep(time.Second)
@@ -78,182 +79,182 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 	type nodes = [][]answer
 	for name, c := range map[string]struct {
 		call    method
-		req     distlock.Request
+		req     backend.Request
 		answers nodes
-		verdict distlock.Verdict
+		verdict backend.Verdict
 		last    string // what the last node is asked
 	}{
 		"a refusal needs no rollback": {
-			acquire, request(), nodes{{other}}, distlock.Denied, "acquire own",
+			acquire, request(), nodes{{other}}, backend.Denied, "acquire own",
 		},
 		"a refusal after the verdict needs no rollback": {
-			acquire, request(), nodes{{other}, {other}, {other.at(50 * ms)}}, distlock.Denied, "acquire own",
+			acquire, request(), nodes{{other}, {other}, {other.at(50 * ms)}}, backend.Denied, "acquire own",
 		},
 		"a grant beside another owner is rolled back in silence": {
-			acquire, request(), nodes{{other}, {other}, {agrees}}, distlock.Denied, "acquire own, release own buries",
+			acquire, request(), nodes{{other}, {other}, {agrees}}, backend.Denied, "acquire own, release own buries",
 		},
 		"a grant in a split vote is rolled back with a notification": {
-			acquire, request(), nodes{{other}, {third}, {agrees}}, distlock.Denied, "acquire own, release own buries notifies",
+			acquire, request(), nodes{{other}, {third}, {agrees}}, backend.Denied, "acquire own, release own buries notifies",
 		},
 		"the grant of a permit in a split vote is rolled back in silence": {
-			acquire, request(forPermit), nodes{{other}, {third}, {agrees}}, distlock.Denied, "acquire own, release own buries",
+			acquire, request(forPermit), nodes{{other}, {third}, {agrees}}, backend.Denied, "acquire own, release own buries",
 		},
 		"on the only node, the rollback of a permit notifies": {
-			acquire, request(forPermit), nodes{{breaks, breaks}}, distlock.Unanswered, "acquire own, acquire own, release own buries notifies",
+			acquire, request(forPermit), nodes{{breaks, breaks}}, backend.Unanswered, "acquire own, acquire own, release own buries notifies",
 		},
 		"a node whose connection breaks is rolled back": {
 			acquire, request(),
 			nodes{{other.at(5 * ms)}, {other.at(5 * ms)}, {breaks, breaks}},
-			distlock.Denied,
+			backend.Denied,
 			"acquire own, acquire own, release own buries",
 		},
 		"on the only node, a rollback that hangs is sent again": {
 			acquire, request(),
 			nodes{{breaks, breaks, {int64(1), hour}}},
-			distlock.Unanswered,
+			backend.Unanswered,
 			"acquire own, acquire own, release own buries notifies, release own buries notifies",
 		},
 		"a copy that is refused may follow one that is granted later": {
-			acquire, request(), nodes{{breaks, other}}, distlock.Denied, "acquire own, acquire own, release own buries notifies",
+			acquire, request(), nodes{{breaks, other}}, backend.Denied, "acquire own, acquire own, release own buries notifies",
 		},
 		"an acquisition whose answer does not come is rolled back after the verdict": {
-			acquire, request(), nodes{{other}, {other}, {other.at(time.Minute)}}, distlock.Denied, "acquire own, release own buries",
+			acquire, request(), nodes{{other}, {other}, {other.at(time.Minute)}}, backend.Denied, "acquire own, release own buries",
 		},
 		"a failed second phase is rolled back": {
 			acquire, request(),
 			nodes{{other}, {agrees.at(3 * ms), lacksKey}, {{int64(2), 3 * ms}}},
-			distlock.Denied, "acquire own, accept own, release own buries notifies",
+			backend.Denied, "acquire own, accept own, release own buries notifies",
 		},
 		"an acquisition is not copied after the verdict": {
-			acquire, request(), nodes{{agrees}, {agrees}, {breaks.at(50 * ms)}}, distlock.Agreed, "acquire own",
+			acquire, request(), nodes{{agrees}, {agrees}, {breaks.at(50 * ms)}}, backend.Agreed, "acquire own",
 		},
 		"a hand-over is not copied after the verdict": {
 			handOverToNext, request(),
 			nodes{{handedOver}, {handedOver}, {breaks.at(50 * ms)}},
-			distlock.Agreed,
+			backend.Agreed,
 			"handover own, release own buries notifies",
 		},
 		"a success replaces a grant": {
-			acquire, request(), nodes{{success}, {success}, {agrees}}, distlock.Denied, "acquire own, complete own buries",
+			acquire, request(), nodes{{success}, {success}, {agrees}}, backend.Denied, "acquire own, complete own buries",
 		},
 		"a success waits for a slower node": {
-			acquire, request(), nodes{{success}, {success}, {agrees.at(50 * ms)}}, distlock.Denied, "acquire own, complete own buries",
+			acquire, request(), nodes{{success}, {success}, {agrees.at(50 * ms)}}, backend.Denied, "acquire own, complete own buries",
 		},
 		"a success is copied to a node that abstains": {
-			acquire, request(), nodes{{success}, {success}, {abstains}}, distlock.Denied, "acquire own, acquire completed",
+			acquire, request(), nodes{{success}, {success}, {abstains}}, backend.Denied, "acquire own, acquire completed",
 		},
 		"a success replaces what a node that abstains may have granted": {
 			acquire, request(),
 			nodes{{success}, {success}, {breaks, abstains}},
-			distlock.Denied,
+			backend.Denied,
 			"acquire own, acquire own, complete own buries",
 		},
 		"a success is not copied near the end of its period": {
 			acquire, request(),
 			nodes{{success}, {heldBy(owner.Completed(someID), 150*ms)}, {agrees}},
-			distlock.Denied,
+			backend.Denied,
 			"acquire own, release own buries",
 		},
 		"a reader copies no success": {
-			acquire, request(forReader), nodes{{success}, {success}, {agrees}}, distlock.Denied, "share shared, unshare shared buries",
+			acquire, request(forReader), nodes{{success}, {success}, {agrees}}, backend.Denied, "share shared, unshare shared buries",
 		},
 		"the token of a failed attempt is a leftover": {
 			inTurn(acquire, acquireNext), request(),
 			nodes{{other, other}, {other}, {agrees, agrees, leftover}},
-			distlock.Agreed,
+			backend.Agreed,
 			"acquire own, release own buries, acquire next, release own buries, acquire next",
 		},
 		"a released token is a leftover on the only node": {
 			inTurn(release, acquireNext), request(),
 			nodes{{agrees, leftover}},
-			distlock.Agreed,
+			backend.Agreed,
 			"release own notifies, acquire next, release own buries, acquire next",
 		},
 		"a released token is a leftover where its release was not awaited": {
 			inTurn(release, acquireNext), request(),
 			nodes{{agrees, other}, {agrees}, {agrees.at(50 * ms), leftover}},
-			distlock.Agreed,
+			backend.Agreed,
 			"release own notifies, acquire next, release own buries, acquire next",
 		},
 		"an attempt that has failed removes no leftover": {
 			inTurn(release, acquireNext), request(),
 			nodes{{agrees, other}, {agrees, other}, {agrees.at(50 * ms), leftover.at(50 * ms)}},
-			distlock.Denied, "release own notifies, acquire next",
+			backend.Denied, "release own notifies, acquire next",
 		},
 		"an attempt that fails after it has removed a leftover is rolled back": {
 			inTurn(release, acquireNext), request(),
 			nodes{{agrees, leftover, agrees, breaks, breaks}},
-			distlock.Unanswered,
+			backend.Unanswered,
 			"release own notifies, acquire next, release own buries, acquire next, acquire next, release next buries notifies",
 		},
 		"a repair needs a tombstone": {
 			inTurn(extend, release), request(),
 			nodes{{}, {}, {lacksKey}},
-			distlock.Agreed,
+			backend.Agreed,
 			"extend own, acquire own, release own buries notifies",
 		},
 		"a repair does not make a resumed token a leftover after its release": {
 			inTurn(extend, release, acquireNext), request(resumed),
 			nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
-			distlock.Denied, "extend own, acquire own, release own buries notifies, acquire next",
+			backend.Denied, "extend own, acquire own, release own buries notifies, acquire next",
 		},
 		"a repair does not make a resumed token a leftover after its success": {
 			inTurn(extend, complete, acquireNext), request(resumed),
 			nodes{{agrees, agrees, other}, {}, {lacksKey, agrees, agrees, leftover}},
-			distlock.Denied, "extend own, acquire own, complete own buries notifies, acquire next",
+			backend.Denied, "extend own, acquire own, complete own buries notifies, acquire next",
 		},
 		"a grant is released if the copy of a success fails": {
 			acquire, request(),
 			nodes{{success}, {success}, {agrees, breaks, breaks}},
-			distlock.Denied,
+			backend.Denied,
 			"acquire own, complete own buries, complete own buries, release own buries notifies",
 		},
 		"a resumed token is no leftover": {
-			inTurn(release, acquireNext), request(resumed), nodes{{agrees, leftover}}, distlock.Denied, "release own notifies, acquire next",
+			inTurn(release, acquireNext), request(resumed), nodes{{agrees, leftover}}, backend.Denied, "release own notifies, acquire next",
 		},
 		"the release of a resumed token is neither copied nor repeated": {
-			release, request(resumed), nodes{{breaks}}, distlock.Unanswered, "release own notifies",
+			release, request(resumed), nodes{{breaks}}, backend.Unanswered, "release own notifies",
 		},
 		"a copy of an acquisition needs a tombstone at the end of a run": {
-			inTurn(acquire, complete), request(), nodes{{breaks, agrees}}, distlock.Agreed, "acquire own, acquire own, complete own buries notifies",
+			inTurn(acquire, complete), request(), nodes{{breaks, agrees}}, backend.Agreed, "acquire own, acquire own, complete own buries notifies",
 		},
 		"a node that was never reached needs no clean-up": {
-			acquire, request(), nodes{{unreached}}, distlock.Unanswered, "acquire own",
+			acquire, request(), nodes{{unreached}}, backend.Unanswered, "acquire own",
 		},
 		"a node that a lease never reached needs no clean-up after its release": {
-			inTurn(acquire, release), request(), nodes{{agrees}, {agrees}, {unreached, unreached}}, distlock.Agreed, "acquire own, release own notifies",
+			inTurn(acquire, release), request(), nodes{{agrees}, {agrees}, {unreached, unreached}}, backend.Agreed, "acquire own, release own notifies",
 		},
 		"a copy of a release may find the key gone": {
-			release, request(), nodes{{breaks, lacksKey}}, distlock.Agreed, "release own notifies, release own notifies",
+			release, request(), nodes{{breaks, lacksKey}}, backend.Agreed, "release own notifies, release own notifies",
 		},
 		"a repeated release may find the key gone": {
-			release, request(repeated), nodes{{lacksKey}}, distlock.Agreed, "release own notifies",
+			release, request(repeated), nodes{{lacksKey}}, backend.Agreed, "release own notifies",
 		},
 		"a first release must find the key": {
-			release, request(), nodes{{lacksKey}}, distlock.Denied, "release own notifies",
+			release, request(), nodes{{lacksKey}}, backend.Denied, "release own notifies",
 		},
 		"a late node is repaired after an extension": {
-			extend, request(), nodes{{agrees}, {agrees}, {lacksKey.at(50 * ms)}}, distlock.Agreed, "extend own, acquire own",
+			extend, request(), nodes{{agrees}, {agrees}, {lacksKey.at(50 * ms)}}, backend.Agreed, "extend own, acquire own",
 		},
 		"a late node is not repaired after an extension that is denied": {
-			extend, request(), nodes{{lacksKey}, {lacksKey}, {lacksKey.at(50 * ms)}}, distlock.Denied, "extend own",
+			extend, request(), nodes{{lacksKey}, {lacksKey}, {lacksKey.at(50 * ms)}}, backend.Denied, "extend own",
 		},
 		"a node that misses a success loses the lock": {
 			complete, request(),
 			nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks}},
-			distlock.Agreed,
+			backend.Agreed,
 			"complete own notifies, complete own notifies, release own buries notifies",
 		},
 		"a node that misses the success of a resumed lease gets one release": {
 			complete, request(resumed),
 			nodes{{agrees.at(5 * ms)}, {agrees.at(5 * ms)}, {breaks, breaks, breaks}},
-			distlock.Agreed,
+			backend.Agreed,
 			"complete own buries notifies, complete own buries notifies, release own buries notifies",
 		},
 		"a minority keeps neither lock nor success of a lease that was lost": {
 			complete, request(),
 			nodes{{other}, {other}, {agrees}},
-			distlock.Denied,
+			backend.Denied,
 			"complete own notifies, release own buries notifies, release done buries notifies",
 		},
 	} {
@@ -305,7 +306,7 @@ func TestNothingIsSentForAContextThatHasEnded(t *testing.T) {
 	ended, cancel := context.WithCancel(background)
 	cancel()
 	asked := withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
-		req := request(func(r *distlock.Request) { r.OnVote = func(distlock.Vote) { t.Error("the hook blames a node") } })
+		req := request(func(r *backend.Request) { r.OnVote = func(backend.Vote) { t.Error("the hook blames a node") } })
 		for _, v := range s.Acquire(ended, req).Votes {
 			require.EqualError(t, v.Err, "context canceled")
 		}
@@ -337,7 +338,9 @@ func TestTheHookGetsOneVoteOfEachNode(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(background, c.wait)
 				defer cancel()
-				s.Acquire(ctx, request(func(r *distlock.Request) { r.OnVote = func(v distlock.Vote) { votes <- v.Outcome.String() } }))
+				s.Acquire(ctx, request(func(r *backend.Request) {
+					r.OnVote = func(v backend.Vote) { votes <- assemble.Vote(v).Outcome.String() }
+				}))
 				require.Equal(t, c.before, soFar())
 				time.Sleep(time.Minute)
 				require.Equal(t, c.after, soFar())
@@ -351,6 +354,6 @@ func TestOnOneNodeAFailedHandOverEndsBeforeItReturns(t *testing.T) {
 	withScripted(t, [][]answer{{breaks, breaks}}, func(t *testing.T, s *quorum.Store) {
 		req := request()
 		req.Successor = new(request(asAnother))
-		require.PanicsWithValue(t, "hook", func() { s.HandOver(background, req, func(distlock.Result) { panic("hook") }) })
+		require.PanicsWithValue(t, "hook", func() { s.HandOver(background, req, func(backend.Result) { panic("hook") }) })
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
@@ -22,13 +22,13 @@ type election struct {
 	exchanges []*node.Exchange // nil where a node is not asked
 	key       string
 	began     time.Time
-	repeated  bool // see distlock.Request.Repeated
-	onVote    func(distlock.Vote)
+	repeated  bool // see backend.Request.Repeated
+	onVote    func(backend.Vote)
 
 	// The caller may set these before it asks.
 	certain        func(replies []node.Reply) bool // decides instead of the tally, if not nil
 	onLateReply    func(i int, r node.Reply)       // may be nil
-	onLateVerdict  func(distlock.Result)           // is called if late replies change an Unanswered verdict, if not nil
+	onLateVerdict  func(backend.Result)            // is called if late replies change an Unanswered verdict, if not nil
 	seeksOwner     bool                            // see mayShowOwner
 	waitsForSilent bool                            // see mayEndEarly
 	lingerTime     time.Duration                   // for the other nodes after a majority: see mayEndEarly
@@ -40,7 +40,7 @@ type election struct {
 	spare       [7]bool      // the memory of hasReplied, for the usual numbers of nodes
 	allNodes    bool         // wait for every node, also if the verdict is certain
 	waitReports bool         // wait calls onVote for the replies that are missing now, and add does not
-	verdict     distlock.Verdict
+	verdict     backend.Verdict
 	closed      bool
 	done        chan struct{} // closed with the election
 	linger      *time.Timer   // ends the wait for silent nodes
@@ -50,7 +50,7 @@ type election struct {
 // other nodes have decided without it, and its request goes on.
 func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, health.ErrNotAwaited) }
 
-func (s *Store) newElection(req *distlock.Request, on subject) *election {
+func (s *Store) newElection(req *backend.Request, on subject) *election {
 	n := len(s.nodes)
 	e := &election{
 		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: req.Key, began: time.Now(),
@@ -65,7 +65,7 @@ func (s *Store) newElection(req *distlock.Request, on subject) *election {
 
 // ask asks all nodes and returns the verdict once it is certain, the time for all nodes is over, or
 // ctx ends. It sends nothing if ctx has ended already.
-func (e *election) ask(ctx context.Context, call *node.Call) distlock.Verdict {
+func (e *election) ask(ctx context.Context, call *node.Call) backend.Verdict {
 	ended := ctx.Err() != nil
 	if ended {
 		e.allNodes, e.waitReports = true, true // each node gets a reply, and none is at fault
@@ -109,7 +109,7 @@ func (e *election) add(i int, r node.Reply) {
 		verdict, certain := e.tally.verdict()
 		if e.certain != nil {
 			certain = e.certain(e.replies)
-		} else if verdict == distlock.Agreed && clocksDisagree(e.replies) {
+		} else if verdict == backend.Agreed && clocksDisagree(e.replies) {
 			certain = false
 		}
 		isDecided := certain && !e.allNodes
@@ -135,7 +135,7 @@ func (e *election) add(i int, r node.Reply) {
 
 // count returns the ballot for a reply.
 func (e *election) count(r node.Reply) ballot {
-	if e.tally.subject == onRelease && r.Outcome == distlock.Refused && (e.repeated || r.Resent) {
+	if e.tally.subject == onRelease && r.Outcome == backend.Refused && (e.repeated || r.Resent) {
 		return yes // an earlier request, which got no answer, has deleted the key
 	}
 	return ballotOf(r)
@@ -148,13 +148,13 @@ func (e *election) countLate(i int, r node.Reply) {
 	e.tally.add(e.count(r))
 	after := e.tally.settled()
 	e.mu.Unlock()
-	if after != before && (after == distlock.Agreed || after == distlock.Denied) {
-		e.onLateVerdict(distlock.Result{Verdict: after, Votes: []distlock.Vote{e.nodes[i].Vote(r)}})
+	if after != before && (after == backend.Agreed || after == backend.Denied) {
+		e.onLateVerdict(backend.Result{Verdict: after, Votes: []backend.Vote{e.nodes[i].Vote(r)}})
 	}
 }
 
 // close must be called with mu held.
-func (e *election) close(verdict distlock.Verdict) {
+func (e *election) close(verdict backend.Verdict) {
 	e.closed, e.verdict = true, verdict
 	close(e.done)
 }
@@ -204,7 +204,7 @@ func (e *election) needsPatience() bool {
 
 // wait returns the verdict, and the election is then closed. If the time is over or ctx ends first, the
 // reply of a node that has not answered is an error with that reason.
-func (e *election) wait(ctx context.Context) distlock.Verdict {
+func (e *election) wait(ctx context.Context) backend.Verdict {
 	reason := node.Wait(ctx, e.done, e.needsPatience, e.exchanges...)
 	e.mu.Lock()
 	if e.linger != nil {
@@ -231,8 +231,8 @@ func (e *election) wait(ctx context.Context) distlock.Verdict {
 }
 
 // result returns the verdict with every node's vote. It may be called after wait.
-func (e *election) result() distlock.Result {
-	res := distlock.Result{Verdict: e.verdict, Votes: make([]distlock.Vote, len(e.replies))}
+func (e *election) result() backend.Result {
+	res := backend.Result{Verdict: e.verdict, Votes: make([]backend.Vote, len(e.replies))}
 	for i, r := range e.replies {
 		res.Votes[i] = e.nodes[i].Vote(r)
 		res.Woken, res.Poll = res.Woken || r.Notified, res.Poll || r.Poll

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 )
@@ -14,16 +14,16 @@ func TestAnElectionCountsEachNodeOnce(t *testing.T) {
 	withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
 		for kind := range quorum.NumKinds {
 			votes := 0
-			e := quorum.NewElection(s, distlock.Request{OnVote: func(distlock.Vote) { votes++ }}, kind, nil)
-			e.Add(0, distlock.Granted)
-			e.Add(0, distlock.Granted)
+			e := quorum.NewElection(s, backend.Request{OnVote: func(backend.Vote) { votes++ }}, kind, nil)
+			e.Add(0, backend.Granted)
+			e.Add(0, backend.Granted)
 			require.True(t, e.IsOpen(), "one node of three has decided")
-			e.Add(0, distlock.Refused)
-			e.Add(1, distlock.Granted)
+			e.Add(0, backend.Refused)
+			e.Add(1, backend.Granted)
 
 			res := e.End()
-			require.Equal(t, distlock.Agreed, res.Verdict)
-			require.Equal(t, distlock.Granted, res.Votes[0].Outcome, "the first reply counts")
+			require.Equal(t, backend.Agreed, res.Verdict)
+			require.Equal(t, backend.Granted, res.Votes[0].Outcome, "the first reply counts")
 			require.Equal(t, 2, votes)
 		}
 	})
@@ -32,18 +32,18 @@ func TestAnElectionCountsEachNodeOnce(t *testing.T) {
 func TestAClosedElectionCountsEachNodeOnce(t *testing.T) {
 	withScripted(t, make([][]answer, 5), func(t *testing.T, s *quorum.Store) {
 		var late []int
-		var verdicts []distlock.Verdict
-		req := distlock.Request{OnLate: func(res distlock.Result) { verdicts = append(verdicts, res.Verdict) }}
+		var verdicts []backend.Verdict
+		req := backend.Request{OnLate: func(res backend.Result) { verdicts = append(verdicts, res.Verdict) }}
 		e := quorum.NewElection(s, req, quorum.Lease, func(i int, _ node.Reply) { late = append(late, i) })
-		e.Add(0, distlock.Granted)
-		require.Equal(t, distlock.Unanswered, e.End().Verdict)
+		e.Add(0, backend.Granted)
+		require.Equal(t, backend.Unanswered, e.End().Verdict)
 
 		for _, i := range []int{0, 1, 1} {
-			e.Add(i, distlock.Granted)
+			e.Add(i, backend.Granted)
 		}
 		require.Empty(t, verdicts, "two nodes of five have extended the lease")
-		e.Add(2, distlock.Granted)
-		require.Equal(t, []distlock.Verdict{distlock.Agreed}, verdicts)
+		e.Add(2, backend.Granted)
+		require.Equal(t, []backend.Verdict{backend.Agreed}, verdicts)
 		require.Equal(t, []int{1, 2}, late)
 	})
 }

@@ -1,7 +1,7 @@
 package quorum
 
 import (
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
@@ -21,13 +21,13 @@ const (
 )
 
 // Verdict returns the verdict of a tally of size nodes after the given ballots.
-func Verdict(size int, kind Kind, got ...int) (v distlock.Verdict, certain bool) {
+func Verdict(size int, kind Kind, got ...int) (v backend.Verdict, certain bool) {
 	t := count(size, kind, got)
 	return t.verdict()
 }
 
 // Settled returns the verdict after the timeout.
-func Settled(size int, kind Kind, got ...int) distlock.Verdict {
+func Settled(size int, kind Kind, got ...int) backend.Verdict {
 	t := count(size, kind, got)
 	return t.settled()
 }
@@ -50,20 +50,20 @@ func WakeQuorum(size int, wake func(released bool)) (notify func(token string), 
 type Election struct{ e *election }
 
 // NewElection returns an open election of the nodes of s, with the hooks of req. onLateReply may be nil.
-func NewElection(s *Store, req distlock.Request, kind Kind, onLateReply func(int, node.Reply)) Election {
+func NewElection(s *Store, req backend.Request, kind Kind, onLateReply func(int, node.Reply)) Election {
 	e := s.newElection(&req, kind)
 	e.onLateReply, e.onLateVerdict = onLateReply, req.OnLate
 	return Election{e}
 }
 
 // Add hands the election a reply of node i.
-func (e Election) Add(i int, outcome distlock.Outcome) { e.e.add(i, node.Reply{Outcome: outcome}) }
+func (e Election) Add(i int, outcome backend.Outcome) { e.e.add(i, node.Reply{Outcome: outcome}) }
 
 // IsOpen reports whether a reply can still change the verdict.
 func (e Election) IsOpen() bool { return e.e.isOpen() }
 
 // End closes the election with the replies so far, and returns its result.
-func (e Election) End() distlock.Result {
+func (e Election) End() backend.Result {
 	e.e.endLinger()
 	return e.e.result()
 }

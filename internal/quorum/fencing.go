@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -16,7 +16,7 @@ import (
 
 // dropHintIfAlone lets a lone node take the token from its own clock. Of two clocks that differ, nothing
 // tells which is right, and only the node's is the same for all owners and is read at the grant.
-func (s *Store) dropHintIfAlone(req *distlock.Request) {
+func (s *Store) dropHintIfAlone(req *backend.Request) {
 	if len(s.nodes) == 1 && req.FencingToken > 0 {
 		req.FencingToken = node.NoHint
 	}
@@ -27,7 +27,7 @@ func (s *Store) dropHintIfAlone(req *distlock.Request) {
 func (e *election) fencingToken(hint int64) (token int64, isStored bool) {
 	lowest, isDoubted := int64(math.MaxInt64), false
 	for _, r := range e.replies {
-		if r.Outcome == distlock.Granted {
+		if r.Outcome == backend.Granted {
 			lowest, token, isDoubted = min(lowest, r.Counter), max(token, r.Counter), isDoubted || r.Clock != 0
 		}
 	}
@@ -50,7 +50,7 @@ type reading struct{ earliest, latest int64 }
 func (e *election) presentTime(hint int64) int64 {
 	now, readings := time.Now(), make([]reading, 0, 8) // on the stack
 	for _, r := range e.replies {
-		if r.Outcome == distlock.Granted {
+		if r.Outcome == backend.Granted {
 			// A node that has taken the hint has a clock near it.
 			earliest := cmp.Or(r.Clock, hint) + now.Sub(r.Arrived).Microseconds()
 			readings = append(readings, reading{earliest, earliest + r.Latency.Microseconds()})
@@ -82,7 +82,7 @@ func (e *election) presentTime(hint int64) int64 {
 func clocksDisagree(replies []node.Reply) bool {
 	earliest, latest := int64(math.MaxInt64), int64(0)
 	for _, r := range replies {
-		if r.Outcome == distlock.Granted {
+		if r.Outcome == backend.Granted {
 			earliest, latest = min(earliest, r.Clock), max(latest, r.Clock)
 		}
 	}
@@ -91,11 +91,11 @@ func clocksDisagree(replies []node.Reply) bool {
 
 // propose runs the second phase: token becomes the fencing token if a quorum of nodes still has the lock
 // and no counter above token. DESIGN.md proves that two holders never share a token then.
-func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *election, token int64) distlock.Result {
+func (s *Store) propose(ctx context.Context, req *backend.Request, grant *election, token int64) backend.Result {
 	accept := s.newElection(req, onLock)
 	accept.onVote = nil // the hook has had the votes of the first phase
 	for i, r := range grant.replies {
-		if r.Outcome != distlock.Granted && !isMissing(r) {
+		if r.Outcome != backend.Granted && !isMissing(r) {
 			accept.add(i, r)
 		}
 	}
@@ -105,9 +105,9 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	proposal := node.Accept(&second, token, 0) // for all nodes that have not granted token itself
 	for i, r := range grant.replies {
 		switch {
-		case r.Outcome == distlock.Granted && r.Counter == token:
+		case r.Outcome == backend.Granted && r.Counter == token:
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
-		case r.Outcome == distlock.Granted:
+		case r.Outcome == backend.Granted:
 			accept.start(ctx, i, proposal)
 		case isMissing(r): // Otherwise the failure of one node of a bare majority would fail the call.
 			count := func(r node.Reply) { accept.add(i, r) }
@@ -116,9 +116,9 @@ func (s *Store) propose(ctx context.Context, req *distlock.Request, grant *elect
 	}
 	accept.wait(ctx)
 	res := accept.result()
-	showsOwner := func(r node.Reply) bool { return r.Outcome == distlock.Refused && !r.Absent }
-	if res.Verdict == distlock.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
-		res.Verdict = distlock.Unanswered // nodes have lost the key, but nobody else has it
+	showsOwner := func(r node.Reply) bool { return r.Outcome == backend.Refused && !r.Absent }
+	if res.Verdict == backend.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
+		res.Verdict = backend.Unanswered // nodes have lost the key, but nobody else has it
 	}
 	return res
 }

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// Inspect implements [distlock.Store]. While the lock changes hands, the answers come from different
+// Inspect implements [backend.Store]. While the lock changes hands, the answers come from different
 // moments, and may not show which owner has a majority. Then it asks again, until the node timeout is over.
-func (s *Store) Inspect(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *Store) Inspect(ctx context.Context, req backend.Request) backend.Result {
 	for deadline, pause := time.Now().Add(req.NodeTimeout), time.Millisecond; ; pause *= 2 {
 		e := s.newElection(&req, onLock)
 		e.certain = ownerCertain
@@ -26,15 +26,15 @@ func (s *Store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 		res.Succeeded = lastSuccess(e.replies)
 		if ownerCertain(e.replies) {
 			with, held := holder(e.replies)
-			res.Verdict = distlock.Agreed // the nodes agree, be it held or free
+			res.Verdict = backend.Agreed // the nodes agree, be it held or free
 			res.Held, res.Owner, res.FencingToken, res.Remaining = held, with.Owner, with.Counter, with.Remaining
 			if with.Owner == owner.Readers {
 				res.Readers = countReaders(e.replies)
 			}
 			return res
 		}
-		if res.Verdict != distlock.Rejected {
-			res.Verdict = distlock.Unanswered
+		if res.Verdict != backend.Rejected {
+			res.Verdict = backend.Unanswered
 		}
 		if time.Until(deadline) < pause || ctx.Err() != nil || answered(e.replies) < majority.Of(len(s.nodes)) {
 			return res

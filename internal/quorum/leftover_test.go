@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/scripts"
@@ -116,7 +118,7 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
 	r.store = quorum.New(transport.OfAll(clients...), cfg)
 	var err error
-	r.l, err = distlock.New(r.store, cfg)
+	r.l, err = assemble.Locker(r.store, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.l.Close() })
 	return r
@@ -236,12 +238,12 @@ var operations = map[string]operation{
 	}},
 	"a hand-over": {run: func(r *faultyRun) {
 		// Ask the Store, because a Locker hands over only to a waiter.
-		next := distlock.Request{Key: "k", Token: "next", TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
-		req, granted := next, make(chan distlock.Result, 1)
+		next := backend.Request{Key: "k", Token: "next", TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
+		req, granted := next, make(chan backend.Result, 1)
 		req.Token, req.Successor = r.hold().Token(), new(next)
 		r.strike(scripts.HandOver)
-		r.store.HandOver(background, req, func(res distlock.Result) { granted <- res })
-		if (<-granted).Verdict == distlock.Agreed {
+		r.store.HandOver(background, req, func(res backend.Result) { granted <- res })
+		if (<-granted).Verdict == backend.Agreed {
 			r.store.Release(background, next)
 		}
 	}},

@@ -3,14 +3,14 @@ package quorum
 import (
 	"context"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
 )
 
-// List implements [distlock.Lister]. It scans all nodes, and stops when a majority is complete: that
+// List implements [backend.Store]. It scans all nodes, and stops when a majority is complete: that
 // majority shares a node with the majority of each lock.
-func (s *Store) List(ctx context.Context, req distlock.Request) ([]string, distlock.Result) {
+func (s *Store) List(ctx context.Context, req backend.Request) ([]string, backend.Result) {
 	type scanned struct {
 		index int
 		keys  []string
@@ -27,7 +27,7 @@ func (s *Store) List(ctx context.Context, req distlock.Request) ([]string, distl
 	}
 
 	var keys []string
-	res := distlock.Result{Votes: make([]distlock.Vote, len(s.nodes))}
+	res := backend.Result{Votes: make([]backend.Vote, len(s.nodes))}
 	count, decided := tally{size: len(s.nodes)}, false
 	for range s.nodes { // a scan that is stopped returns at once
 		scan := <-scans

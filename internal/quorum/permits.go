@@ -4,18 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/scripts"
 )
 
-// PermitKey implements [distlock.Semaphore].
-func (s *Store) PermitKey(key string, permit int) string { return scripts.PermitKey(key, permit) }
-
-// FreePermits implements [distlock.Semaphore]. It counts the nodes for each permit, because a node's
+// FreePermits implements [backend.Store]. It counts the nodes for each permit, because a node's
 // own number of free permits says nothing: different majorities hold different ones.
-func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *Store) FreePermits(ctx context.Context, req backend.Request) backend.Result {
 	e := s.newElection(&req, onLock)
 	e.certain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
@@ -28,14 +24,14 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		return res                        // Unanswered or Rejected
 	}
 	if res.Free, _ = freePermits(e.replies, req.Permits); len(res.Free) > 0 {
-		res.Verdict = distlock.Agreed
+		res.Verdict = backend.Agreed
 		return res
 	}
 	if slices.ContainsFunc(e.replies, func(r node.Reply) bool { return r.Partial }) {
 		req.Enough = 0 // the nodes have found different permits
 		return s.FreePermits(ctx, req)
 	}
-	res.Verdict = distlock.Denied
+	res.Verdict = backend.Denied
 	votes := make([]node.Reply, len(s.nodes))
 	for permit := range req.Permits {
 		for i, r := range e.replies {
@@ -45,8 +41,8 @@ func (s *Store) FreePermits(ctx context.Context, req distlock.Request) distlock.
 		}
 		_, held := majorityOwner(votes)
 		res.Split = res.Split || !held
-		if req.Private.SeeksOwner && !held {
-			res.Private.Suspects = append(res.Private.Suspects, suspects(votes))
+		if req.SeeksOwner && !held {
+			res.Suspects = append(res.Suspects, suspects(votes))
 		}
 		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {
 			res.Remaining = left

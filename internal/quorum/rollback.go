@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
@@ -17,13 +17,13 @@ import (
 
 // rollbackTime bounds how long a failed attempt waits for the release of its grants, which the next
 // attempt would meet otherwise.
-func rollbackTime(req *distlock.Request) time.Duration {
+func rollbackTime(req *backend.Request) time.Duration {
 	return min(100*time.Millisecond, req.NodeTimeout)
 }
 
 // rollback releases the lock on every node that may have granted it, except those in done. The release
 // leaves a tombstone for requests that are still in flight.
-func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *election, done []*node.Node) {
+func (s *Store) rollback(ctx context.Context, req *backend.Request, grant *election, done []*node.Node) {
 	if !slices.ContainsFunc(grant.replies, mayHaveKey) {
 		return
 	}
@@ -42,11 +42,11 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() } // if it fails, the clean-up repeats it
 		switch {
 		case slices.Contains(done, n):
-		case r.Outcome == distlock.Granted:
+		case r.Outcome == backend.Granted:
 			granted = append(granted, n)
-		case grant.verdict == distlock.Unanswered && mustNotWake && !n.Silent(req.Key):
+		case grant.verdict == backend.Unanswered && mustNotWake && !n.Silent(req.Key):
 			n.AbandonQuietly(ctx, req)
-		case len(s.nodes) == 1, grant.verdict == distlock.Unanswered:
+		case len(s.nodes) == 1, grant.verdict == backend.Unanswered:
 			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
 			n.Abandon(ctx, req)
 		case isMissing(r) && !n.Silent(req.Key):
@@ -60,7 +60,7 @@ func (s *Store) rollback(ctx context.Context, req *distlock.Request, grant *elec
 }
 
 // mayHaveKey reports whether the node that gave r to an acquisition has its key, or may come to have it.
-func mayHaveKey(r node.Reply) bool { return r.Outcome == distlock.Granted || r.MaySet || isMissing(r) }
+func mayHaveKey(r node.Reply) bool { return r.Outcome == backend.Granted || r.MaySet || isMissing(r) }
 
 // mayHaveMajority reports whether mayHaveKey holds for a majority of the nodes.
 func mayHaveMajority(replies []node.Reply) bool {
@@ -73,7 +73,7 @@ func mayHaveMajority(replies []node.Reply) bool {
 // It does not if another owner has a majority: the lock is still held, and that owner's release will
 // notify. Nor does it for permits and readers, because their waiters act on the notification of a
 // single node. Each would be granted the same minority, and wake the next.
-func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
+func rollbackWakes(req *backend.Request, replies []node.Reply) bool {
 	holder, _ := majorityOwner(replies)
 	return req.Wake && holder == "" && req.Permits <= 1 && !req.Shared && !anyReaders(replies)
 }
@@ -82,7 +82,7 @@ func rollbackWakes(req *distlock.Request, replies []node.Reply) bool {
 // of Once. The nodes can then restart one after the other without losing the success. It returns those on
 // which the success replaces the attempt's own key.
 func (s *Store) spreadSuccess(
-	ctx context.Context, req *distlock.Request, replies []node.Reply, value string,
+	ctx context.Context, req *backend.Request, replies []node.Reply, value string,
 ) (replaced []*node.Node) {
 	// The new key outlives its source by the request's latency. Stop spreading near the end of the period, or
 	// the keys could renew each other forever.
@@ -90,12 +90,12 @@ func (s *Store) spreadSuccess(
 	if !owner.IsCompleted(value) || left <= req.NodeTimeout || req.Shared {
 		return nil
 	}
-	success := &distlock.Request{
+	success := &backend.Request{
 		Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
 	}
 	for i, r := range replies {
-		switch abstained := r.Outcome == distlock.Abstained; { // it needs the success before it votes again
-		case r.Outcome == distlock.Granted, abstained && r.MaySet:
+		switch abstained := r.Outcome == backend.Abstained; { // it needs the success before it votes again
+		case r.Outcome == backend.Granted, abstained && r.MaySet:
 			replaced = append(replaced, s.nodes[i])
 		case abstained:
 			s.nodes[i].Repair(ctx, success)
@@ -108,7 +108,7 @@ func (s *Store) spreadSuccess(
 // shortest returns the shortest time for which a node keeps the key with value.
 func shortest(replies []node.Reply, value string) (left time.Duration) {
 	for _, r := range replies {
-		if r.Outcome == distlock.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
+		if r.Outcome == backend.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
 			left = r.Remaining
 		}
 	}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// Announce implements [distlock.Sharer]. A majority is enough, because it shares a node with that of
+// Announce implements [backend.Store]. A majority is enough, because it shares a node with that of
 // every reader and writer.
-func (s *Store) Announce(ctx context.Context, req distlock.Request) {
+func (s *Store) Announce(ctx context.Context, req backend.Request) {
 	s.newElection(&req, onLock).ask(ctx, node.Announce(&req))
 }
 

@@ -17,7 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/quorum"
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
@@ -37,7 +40,7 @@ func TestAWaiterIsWokenAtItsFallbackOnlyIfNoMajorityCanNotifyIt(t *testing.T) {
 			store := quorum.New(transport.OfAll(r.newClients()...), distlock.Config{})
 			wakesAtTheFallback(store) // it opens the subscriptions
 			r.servers[0].Await(func() bool { return wakesAtTheFallback(store) == wakes })
-			require.NoError(t, store.Close())
+			require.NoError(t, store.Close(time.Now().Add(retry.CloseTime)))
 		}
 	}
 }
@@ -47,7 +50,7 @@ func TestAWaiterOnAClusterIsAlwaysWokenAtItsFallback(t *testing.T) {
 	client := redistest.StartCluster(t, 1, 0).Client(t)
 	require.NoError(t, client.Set(background, "k", "another", time.Hour).Err())
 	store := quorum.New(transport.OfAll(client), distlock.Config{})
-	defer store.Close()
+	defer store.Close(time.Now().Add(retry.CloseTime))
 	require.Eventually(t, func() bool {
 		wasQueued := client.Exists(background, scripts.QueueKey("k")).Val() == 1
 		return wakesAtTheFallback(store) && wasQueued
@@ -192,9 +195,9 @@ func TestThousandsOfConcurrentCallsSucceed(t *testing.T) {
 }
 
 // wakesAtTheFallback reports whether a subscription to the held lock "k" is woken soon after its fallback.
-func wakesAtTheFallback(store distlock.Store) bool {
+func wakesAtTheFallback(store assemble.Store) bool {
 	var woken atomic.Bool
-	req := distlock.Request{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
+	req := backend.Request{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
 	store.Await(req, func(bool) { woken.Store(true) }) // the next call replaces it, or Close ends it
 	time.Sleep(5 * req.Fallback)
 	return woken.Load()

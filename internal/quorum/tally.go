@@ -1,7 +1,7 @@
 package quorum
 
 import (
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
@@ -22,11 +22,11 @@ const (
 
 func ballotOf(r node.Reply) ballot {
 	switch {
-	case r.Outcome == distlock.Granted:
+	case r.Outcome == backend.Granted:
 		return yes
-	case r.Outcome == distlock.Refused:
+	case r.Outcome == backend.Refused:
 		return no
-	case r.Outcome == distlock.Abstained:
+	case r.Outcome == backend.Abstained:
 		return abstained
 	case r.Rejected:
 		return rejecting
@@ -69,7 +69,7 @@ func (t *tally) pending() int {
 //	Agreed      a release: a majority says yes or no
 //	Rejected    a majority rejects the request
 //	Unanswered  otherwise
-func (t *tally) verdict() (v distlock.Verdict, certain bool) {
+func (t *tally) verdict() (v backend.Verdict, certain bool) {
 	q, left := majority.Of(t.size), t.pending()
 	gone := t.got[yes] + t.got[no] // for a release: nodes that do not have the key now
 	denying, neededToDeny := gone, q
@@ -79,25 +79,25 @@ func (t *tally) verdict() (v distlock.Verdict, certain bool) {
 	canWin := t.got[yes]+left >= q
 	switch {
 	case t.got[yes] >= q:
-		return distlock.Agreed, true
+		return backend.Agreed, true
 	case t.subject == onRelease && gone >= q && t.got[no]+left < neededToDeny:
-		return distlock.Agreed, true
+		return backend.Agreed, true
 	case canWin:
-		return distlock.Unanswered, false
+		return backend.Unanswered, false
 	case denying >= neededToDeny:
-		return distlock.Denied, true
+		return backend.Denied, true
 	case t.got[rejecting] >= q:
-		return distlock.Rejected, true
+		return backend.Rejected, true
 	case t.subject == onRelease && gone+left >= q:
-		return distlock.Unanswered, false
+		return backend.Unanswered, false
 	default:
 		// Pending ballots can still turn this into Denied or Rejected if there are enough of them.
-		return distlock.Unanswered, denying+left < neededToDeny && t.got[rejecting]+left < q
+		return backend.Unanswered, denying+left < neededToDeny && t.got[rejecting]+left < q
 	}
 }
 
 // settled returns the verdict if no pending node answers any more.
-func (t *tally) settled() distlock.Verdict {
+func (t *tally) settled() backend.Verdict {
 	final := *t
 	final.got[unreachable] += t.pending()
 	v, _ := final.verdict()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/tier"
@@ -28,7 +28,7 @@ const (
 )
 
 // naive returns the verdict after all nodes have voted, computed as the contract defines it.
-func naive(kind quorum.Kind, votes []int) distlock.Verdict {
+func naive(kind quorum.Kind, votes []int) backend.Verdict {
 	count := func(of ...int) (c int) {
 		for _, v := range votes {
 			if slices.Contains(of, v) {
@@ -40,22 +40,22 @@ func naive(kind quorum.Kind, votes []int) distlock.Verdict {
 	isMajority := func(c int) bool { return 2*c > len(votes) }
 	switch {
 	case isMajority(count(y)):
-		return distlock.Agreed
+		return backend.Agreed
 	case kind == quorum.Lock && isMajority(count(y, n)):
-		return distlock.Denied
+		return backend.Denied
 	case kind != quorum.Lock && !isMajority(len(votes)-count(n)): // no other votes could give a majority of yes
-		return distlock.Denied
+		return backend.Denied
 	case kind == quorum.Release && isMajority(count(y, n)):
-		return distlock.Agreed
+		return backend.Agreed
 	case isMajority(count(r)):
-		return distlock.Rejected
+		return backend.Rejected
 	default:
-		return distlock.Unanswered
+		return backend.Unanswered
 	}
 }
 
 // outcomes collects the verdicts for all possible remaining votes.
-func outcomes(size int, kind quorum.Kind, got []int, into map[distlock.Verdict]bool) {
+func outcomes(size int, kind quorum.Kind, got []int, into map[backend.Verdict]bool) {
 	if len(got) == size {
 		into[naive(kind, got)] = true
 		return
@@ -67,14 +67,14 @@ func outcomes(size int, kind quorum.Kind, got []int, into map[distlock.Verdict]b
 
 func requireSameAsNaive(t *testing.T, size int, kind quorum.Kind, got []int) {
 	t.Helper()
-	possible := make(map[distlock.Verdict]bool)
+	possible := make(map[backend.Verdict]bool)
 	outcomes(size, kind, got, possible)
 	v, certain := quorum.Verdict(size, kind, got...)
 	require.Equal(t, len(possible) == 1, certain, "%d nodes, kind %d, %v: possible %v", size, kind, got, possible)
 	if certain {
 		require.True(t, possible[v], "%d nodes, kind %d, %v: %v, possible %v", size, kind, got, v, possible)
 	} else {
-		require.Equal(t, distlock.Unanswered, v, "%d nodes, kind %d, %v: still open", size, kind, got)
+		require.Equal(t, backend.Unanswered, v, "%d nodes, kind %d, %v: still open", size, kind, got)
 	}
 	rest := slices.Clone(got)
 	for len(rest) < size {

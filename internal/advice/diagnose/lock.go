@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -14,9 +14,9 @@ import (
 
 var errVanished = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
 
-func (e *examination) newRequest(key string) *distlock.Request {
+func (e *examination) newRequest(key string) *backend.Request {
 	token := owner.Token(e.cfg.Owner, uuid.New())
-	return &distlock.Request{
+	return &backend.Request{
 		Key: key, Token: token, Completed: owner.Completed(token), TTL: timeLimit, NodeTimeout: e.timeout,
 	}
 }
@@ -37,7 +37,7 @@ func (v *visit) tryLock(ctx context.Context) node.Reply {
 }
 
 // hold acquires the lock and makes the calls, the last of which must free it.
-func (v *visit) hold(ctx context.Context, calls ...func(*distlock.Request) *node.Call) node.Reply {
+func (v *visit) hold(ctx context.Context, calls ...func(*backend.Request) *node.Call) node.Reply {
 	do := func(c *node.Call) node.Reply {
 		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
@@ -47,23 +47,23 @@ func (v *visit) hold(ctx context.Context, calls ...func(*distlock.Request) *node
 		req.FencingToken = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
-	if reply.Outcome == distlock.Abstained { // the guard works, and must not hide other faults
+	if reply.Outcome == backend.Abstained { // the guard works, and must not hide other faults
 		v.abstention = reply.Err
 		reply = do(node.AcquireUnguarded(req))
 	}
-	maySet := reply.MaySet || reply.Outcome == distlock.Granted
+	maySet := reply.MaySet || reply.Outcome == backend.Granted
 	req.TTL *= 2 // or an extension might write nothing
 	for _, newCall := range calls {
-		if reply.Outcome == distlock.Granted {
+		if reply.Outcome == backend.Granted {
 			reply = do(newCall(req))
 		}
 	}
 	switch {
-	case reply.Outcome == distlock.Refused && !reply.Resent: // else the first copy has freed the lock
+	case reply.Outcome == backend.Refused && !reply.Resent: // else the first copy has freed the lock
 		reply.Err = errVanished
 	case reply.Err != nil && maySet:
 		// Abandon leaves a tombstone, which only a request that may still be under way needs.
-		if !isAnswered(reply.Err) || do(node.Release(req)).Outcome != distlock.Granted {
+		if !isAnswered(reply.Err) || do(node.Release(req)).Outcome != backend.Granted {
 			v.node.Abandon(ctx, req)
 		}
 	}

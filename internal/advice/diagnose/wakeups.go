@@ -12,10 +12,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
@@ -68,7 +68,7 @@ func (v *visit) tryWakeups(ctx context.Context) (w wakeups) {
 // tryQueue enters the queue of waiters and leaves it. The scripts of a lock ignore errors of ZREM.
 func (v *visit) tryQueue(ctx context.Context) error {
 	const entry = "p" + scripts.ChannelPrefix + "check"
-	req := &distlock.Request{Key: v.key, TTL: time.Second, NodeTimeout: v.timeout}
+	req := &backend.Request{Key: v.key, TTL: time.Second, NodeTimeout: v.timeout}
 	if err := v.node.Do(ctx, node.Enqueue(req, entry, 0)).Err; err != nil {
 		return err
 	}

@@ -13,7 +13,9 @@ import (
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/reword"
 	"github.com/lilith/distlock/internal/advice/wording"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -46,8 +48,8 @@ func TestRewordChangesTheRemediesOfVotesAndNothingElse(t *testing.T) {
 
 func TestRewordKnowsEachKindOfError(t *testing.T) {
 	g := wording.Glossary{wording.TTL: "--ttl", wording.UseCluster: "use --cluster"}
-	store := failingStore{new(memory.Server).Store(), distlock.Vote{Node: "b", Err: moved}}
-	l, err := distlock.New(store, distlock.Config{})
+	store := failingStore{new(memstore.Server).Store(), backend.Vote{Node: "b", Err: moved}}
+	l, err := assemble.Locker(store, distlock.Config{})
 	require.NoError(t, err)
 	h, err := l.Acquire(t.Context(), "k")
 	require.NoError(t, err)
@@ -66,14 +68,14 @@ func TestRewordKnowsEachKindOfError(t *testing.T) {
 
 // A failingStore fails inspections and releases with one vote.
 type failingStore struct {
-	distlock.Store
-	vote distlock.Vote
+	assemble.Store
+	vote backend.Vote
 }
 
-func (s failingStore) Inspect(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Unanswered, Votes: []distlock.Vote{s.vote}}
+func (s failingStore) Inspect(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: backend.Unanswered, Votes: []backend.Vote{s.vote}}
 }
 
-func (s failingStore) Release(context.Context, distlock.Request) distlock.Result {
-	return distlock.Result{Verdict: distlock.Denied, Votes: []distlock.Vote{s.vote}}
+func (s failingStore) Release(context.Context, backend.Request) backend.Result {
+	return backend.Result{Verdict: backend.Denied, Votes: []backend.Vote{s.vote}}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -16,7 +18,7 @@ import (
 // A process has one clock, so this is an imitation. Leases count on the monotonic clock, and the wall
 // clock decides only the hint for a fencing token. So a Store that shifts the hint imitates it.
 func NewLocker(clients []*transport.Client, cfg distlock.Config, offset time.Duration) (*distlock.Locker, error) {
-	return distlock.New(store{quorum.New(clients, cfg), offset}, cfg)
+	return assemble.Locker(store{quorum.New(clients, cfg), offset}, cfg)
 }
 
 type store struct {
@@ -24,18 +26,18 @@ type store struct {
 	offset time.Duration
 }
 
-// Acquire implements [distlock.Store].
-func (s store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+// Acquire implements [backend.Store].
+func (s store) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	return s.Store.Acquire(ctx, s.shifted(req))
 }
 
-// HandOver implements [distlock.Store].
-func (s store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+// HandOver implements [backend.Store].
+func (s store) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
 	req.Successor = new(s.shifted(*req.Successor))
 	return s.Store.HandOver(ctx, req, granted)
 }
 
-func (s store) shifted(req distlock.Request) distlock.Request {
+func (s store) shifted(req backend.Request) backend.Request {
 	if now := time.Now().Add(s.offset).UnixMicro(); req.FencingToken > 0 && (s.offset < 0 || now > req.FencingToken) {
 		req.FencingToken = now
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -19,7 +19,7 @@ import (
 type fixture struct {
 	nodes   []node
 	clients []redis.UniversalClient // of the nodes; none for package memory
-	server  *memory.Server          // nil for Redis
+	server  *memstore.Server        // nil for Redis
 }
 
 // sizes has the number of nodes for each kind of Locker on Redis.
@@ -34,7 +34,7 @@ func onRedis(t *testing.T, nodes int) fixture {
 }
 
 func inMemory() fixture {
-	server := new(memory.Server)
+	server := new(memstore.Server)
 	return fixture{nodes: []node{memoryNode{server}}, server: server}
 }
 

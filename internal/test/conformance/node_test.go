@@ -8,9 +8,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/memory"
 )
 
 // A node lets a test read and write the keys of one node without a Locker, as a program does that locks by SET
@@ -51,19 +51,19 @@ func (n redisNode) delete(t *testing.T, key string) {
 	require.NoError(t, n.client.Del(background, key).Err())
 }
 
-type memoryNode struct{ server *memory.Server }
+type memoryNode struct{ server *memstore.Server }
 
 func (n memoryNode) get(_ *testing.T, key string) string {
-	return n.server.Store().Inspect(background, distlock.Request{Key: key}).Owner
+	return n.server.Store().Inspect(background, backend.Request{Key: key}).Owner
 }
 
 func (n memoryNode) ttl(_ *testing.T, key string) time.Duration {
-	return n.server.Store().Inspect(background, distlock.Request{Key: key}).Remaining
+	return n.server.Store().Inspect(background, backend.Request{Key: key}).Remaining
 }
 
 func (n memoryNode) setNX(_ *testing.T, key, value string, ttl time.Duration) bool {
-	res := n.server.Store().Acquire(background, distlock.Request{Key: key, Token: value, TTL: ttl})
-	return res.Verdict == distlock.Agreed
+	res := n.server.Store().Acquire(background, backend.Request{Key: key, Token: value, TTL: ttl})
+	return res.Verdict == backend.Agreed
 }
 
 func (n memoryNode) delete(_ *testing.T, key string) { n.server.Delete(key) }

@@ -15,7 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 var abc = []string{"c", "a", "b"}
@@ -209,9 +211,9 @@ type rejectingStore struct {
 	key string
 }
 
-func (s rejectingStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s rejectingStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	if req.Key == s.key {
-		return failed(req, distlock.Rejected, errWork)
+		return failed(req, backend.Rejected, errWork)
 	}
 	return s.fakeStore.Acquire(ctx, req)
 }
@@ -219,7 +221,7 @@ func (s rejectingStore) Acquire(ctx context.Context, req distlock.Request) distl
 func TestAPermanentErrorEndsAcquireAllBeforeAnyWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		l, err := distlock.New(rejectingStore{store, "c"}, forever)
+		l, err := assemble.Locker(rejectingStore{store, "c"}, forever)
 		require.NoError(t, err)
 		store.lockAsOther("a", time.Hour)
 		start := time.Now()
@@ -293,7 +295,7 @@ func TestALeaseThatCannotBeExtendedAfterTheWaitIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("c", 25*time.Second)
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		g := acquireAll(t, l, abc)
 		time.Sleep(25 * time.Second)
 		requireAllHeld(t, store, g, abc...)
@@ -391,7 +393,7 @@ func TestALoopOfDoAllLetsOtherProcessesIn(t *testing.T) {
 func TestCallersWithOverlappingKeysFinishUnderLoad(t *testing.T) {
 	for _, processes := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
-			server := new(memory.Server)
+			server := new(memstore.Server)
 			var lockers []*distlock.Locker
 			for range processes {
 				l, err := server.Locker(distlock.Config{})

@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 func TestEachAttemptHasATokenOfItsOwn(t *testing.T) {
@@ -31,7 +33,7 @@ func TestEachAttemptHasATokenOfItsOwn(t *testing.T) {
 func TestALateGrantIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		l, err := distlock.New(store, distlock.Config{TTL: time.Second, NodeTimeout: 990 * time.Millisecond, MaxRetries: distlock.NoRetries})
+		l, err := assemble.Locker(store, distlock.Config{TTL: time.Second, NodeTimeout: 990 * time.Millisecond, MaxRetries: distlock.NoRetries})
 		require.NoError(t, err)
 		store.setDelay("acquire", 989*time.Millisecond) // of a validity of 988 ms
 		_, err = l.Acquire(context.Background(), "k")
@@ -66,7 +68,7 @@ func TestFencingTokensRiseFromHolderToHolder(t *testing.T) {
 			require.Greater(t, h.FencingToken(), last)
 			last = h.FencingToken()
 			require.NoError(t, h.Release(context.Background()))
-			store.store = new(memory.Server).Store() // the node loses its data
+			store.store = new(memstore.Server).Store() // the node loses its data
 		}
 		h, err := l.Acquire(context.Background(), "another key")
 		require.NoError(t, err)
@@ -88,7 +90,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 			{1000 * time.Hour, false},
 		} {
 			counter := time.Now().Add(c.ahead).UnixMicro()
-			store.store.Acquire(background, distlock.Request{Key: "corrupt", TTL: time.Second, FencingToken: counter})
+			store.store.Acquire(background, backend.Request{Key: "corrupt", TTL: time.Second, FencingToken: counter})
 			var tokens [2]int64
 			for i, key := range []string{"first", "second"} {
 				h, err := l.Acquire(context.Background(), key)
@@ -133,7 +135,7 @@ func TestAnInterruptedAttemptDoesNotHideTheResultBeforeIt(t *testing.T) {
 func TestAGrantAfterTheEndOfTheContextIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		l, err := distlock.New(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
+		l, err := assemble.Locker(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
 		require.NoError(t, err)
 		store.setDelay("acquire", 100*time.Millisecond)
 		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
@@ -147,14 +149,14 @@ func TestAGrantAfterTheEndOfTheContextIsReleased(t *testing.T) {
 // ignoresContext is a Store whose Acquire ignores the end of its context.
 type ignoresContext struct{ *fakeStore }
 
-func (d ignoresContext) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (d ignoresContext) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	return d.fakeStore.Acquire(context.WithoutCancel(ctx), req)
 }
 
 func TestTheReleaseOfALateGrantIgnoresTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		l, err := distlock.New(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
+		l, err := assemble.Locker(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
 		require.NoError(t, err)
 		store.setDelay("acquire", 100*time.Millisecond)
 		store.setDelay("release", 50*time.Millisecond)
@@ -170,7 +172,7 @@ func TestTheReleaseOfALateGrantDelaysTheCallerOnlyBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second, NodeTimeout: 9 * time.Second, MaxRetries: distlock.NoRetries})
 		store.setDelay("acquire", 9900*time.Millisecond)
-		store.setVerdict("release", distlock.Unanswered)
+		store.setVerdict("release", backend.Unanswered)
 		start := time.Now()
 		_, err := l.Acquire(t.Context(), "k")
 		require.ErrorContains(t, err, "too late")
@@ -196,12 +198,12 @@ func TestATokenBeginsWithTheOwner(t *testing.T) {
 func TestAnInterruptedAttemptDoesNotHideASplitVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, distlock.Config{})
+		l, err := assemble.Locker(store, distlock.Config{})
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		store.split = true
 		store.during = func() { // the second attempt gets no answer, and the context ends
-			store.setVerdict("acquire", distlock.Unanswered)
+			store.setVerdict("acquire", backend.Unanswered)
 			store.during = cancel
 		}
 		_, err = l.TryAcquire(ctx, "k")

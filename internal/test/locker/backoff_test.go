@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func TestBackoffDoublesAndIsRandom(t *testing.T) {
@@ -132,7 +134,7 @@ func (s *quorumStore) each(f func(i int, v *voter)) {
 	all.Wait()
 }
 
-func (s *quorumStore) Acquire(_ context.Context, req distlock.Request) distlock.Result {
+func (s *quorumStore) Acquire(_ context.Context, req backend.Request) backend.Result {
 	owners := make([]string, len(s.nodes))
 	s.each(func(i int, v *voter) { owners[i] = v.set(req.Token) })
 	votes := make(map[string]int)
@@ -142,18 +144,18 @@ func (s *quorumStore) Acquire(_ context.Context, req distlock.Request) distlock.
 			winner = owner
 		}
 	}
-	res := distlock.Result{Verdict: distlock.Denied, Votes: make([]distlock.Vote, len(s.nodes))}
+	res := backend.Result{Verdict: backend.Denied, Votes: make([]backend.Vote, len(s.nodes))}
 	res.Split = 2*votes[winner] <= len(s.nodes)
 	if winner == req.Token && !res.Split {
-		return distlock.Result{Verdict: distlock.Agreed, FencingToken: req.FencingToken}
+		return backend.Result{Verdict: backend.Agreed, FencingToken: req.FencingToken}
 	}
 	s.each(func(_ int, v *voter) { v.delete(req.Token) })
 	return res
 }
 
-func (s *quorumStore) Release(_ context.Context, req distlock.Request) distlock.Result {
+func (s *quorumStore) Release(_ context.Context, req backend.Request) backend.Result {
 	s.each(func(_ int, v *voter) { v.delete(req.Token) })
-	return distlock.Result{Verdict: distlock.Agreed}
+	return backend.Result{Verdict: backend.Agreed}
 }
 
 // openQuorum returns n Lockers over three nodes. Each is close to one of them and rtt/2 away
@@ -165,7 +167,7 @@ func openQuorum(t *testing.T, n int, rtt time.Duration, cfg distlock.Config) []*
 		latency := []time.Duration{rtt / 2, rtt / 2, rtt / 2}
 		latency[i%3] = 0
 		var err error
-		lockers[i], err = distlock.New(&quorumStore{newFakeStore(), nodes, latency}, cfg)
+		lockers[i], err = assemble.Locker(&quorumStore{newFakeStore(), nodes, latency}, cfg)
 		require.NoError(t, err)
 	}
 	return lockers

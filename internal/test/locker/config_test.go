@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 )
 
 func TestTheZeroConfigHasTheDocumentedDefaults(t *testing.T) {
@@ -80,12 +81,10 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 		{distlock.Config{DriftFactor: math.NaN()}, []string{"Config.DriftFactor", "NaN"}},
 		{distlock.Config{DriftFactor: 0.9, TTL: 10 * time.Millisecond}, []string{"Config.TTL", "drift", "Config.DriftFactor"}},
 	} {
-		_, err := distlock.New(newFakeStore(), c.cfg)
+		_, err := assemble.Locker(newFakeStore(), c.cfg)
 		require.ErrorIs(t, err, distlock.ErrInvalidArgument, "%+v", c.cfg)
 		for _, w := range c.words {
 			require.ErrorContains(t, err, w)
 		}
 	}
-	_, err := distlock.New(nil, distlock.Config{})
-	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func TestDetachEndsTheHandleAndLeavesTheKey(t *testing.T) {
@@ -106,7 +107,7 @@ func TestAnUnansweredOrLateResumeLeavesTheLease(t *testing.T) {
 		require.ErrorIs(t, second(l.Resume(ended, info)), context.Canceled)
 		store.setDelay("extend", time.Minute)
 		require.ErrorIs(t, second(l.Resume(background, info)), distlock.ErrUnavailable)
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		require.ErrorIs(t, second(l.Resume(background, info)), distlock.ErrUnavailable)
 		require.Equal(t, another, store.owner("k"))
 	})

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 )
 
@@ -20,7 +22,7 @@ type suspendsInExtend struct {
 	suspend time.Duration
 }
 
-func (d suspendsInExtend) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+func (d suspendsInExtend) Extend(ctx context.Context, req backend.Request) backend.Result {
 	res := d.fakeStore.Extend(ctx, req)
 	clock.SimulateSuspend(d.suspend)
 	return res
@@ -28,7 +30,7 @@ func (d suspendsInExtend) Extend(ctx context.Context, req distlock.Request) dist
 
 func TestAnExtensionAnsweredAfterTheOldEndIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(suspendsInExtend{newFakeStore(), time.Minute}, distlock.Config{TTL: 30 * time.Second})
+		l, err := assemble.Locker(suspendsInExtend{newFakeStore(), time.Minute}, distlock.Config{TTL: 30 * time.Second})
 		require.NoError(t, err)
 		h := acquire(t, l)
 		require.ErrorIs(t, h.Extend(context.Background(), time.Hour), distlock.ErrLost)
@@ -81,7 +83,7 @@ func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
 		h := acquire(t, l)
 		until := h.ValidUntil()
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		err := h.Extend(context.Background(), time.Minute)
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.ErrorContains(t, err, "memory: unreachable")
@@ -95,7 +97,7 @@ func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
 		err = h.Extend(ctx, 0)
 		require.NotErrorIs(t, err, distlock.ErrUnavailable, "no answer is overdue yet")
 		require.ErrorIs(t, err, context.DeadlineExceeded, "of the caller")
-		store.setVerdict("extend", distlock.Agreed)
+		store.setVerdict("extend", backend.Agreed)
 		require.NoError(t, h.Extend(context.Background(), 0))
 		require.NoError(t, h.Release(context.Background()))
 	})
@@ -121,7 +123,7 @@ func TestUnansweredRenewalsAreRetriedAndTheLeaseEndsAtItsOldEnd(t *testing.T) {
 		until := h.ValidUntil()
 		ctx, cancel := h.Context(context.Background())
 		defer cancel()
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		<-h.Done()
 		require.False(t, time.Now().After(until))
 		require.WithinDuration(t, until, time.Now(), 10*time.Millisecond)
@@ -137,9 +139,9 @@ func TestTheErrorOfAnExpiredLeaseOmitsAnExtensionThatSucceededLater(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l)
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		require.ErrorIs(t, h.Extend(context.Background(), 0), distlock.ErrUnavailable)
-		store.setVerdict("extend", distlock.Agreed)
+		store.setVerdict("extend", backend.Agreed)
 		require.NoError(t, h.Extend(context.Background(), 0))
 		<-h.Done()
 		var invalid *distlock.InvalidLockError
@@ -152,12 +154,12 @@ func TestTheErrorOfAnExpiredLeaseOmitsAnOlderFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l)
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		store.setDelay("extend", 100*time.Millisecond)
 		older := make(chan error)
 		go func() { older <- h.Extend(context.Background(), 0) }()
 		time.Sleep(50 * time.Millisecond)
-		store.setVerdict("extend", distlock.Agreed)
+		store.setVerdict("extend", backend.Agreed)
 		store.setDelay("extend", 0)
 		require.NoError(t, h.Extend(context.Background(), 0))
 		require.ErrorIs(t, <-older, distlock.ErrUnavailable)
@@ -172,7 +174,7 @@ func TestARejectedRenewalDoesNotSpin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
-		store.setVerdict("extend", distlock.Rejected)
+		store.setVerdict("extend", backend.Rejected)
 		store.setDelay("extend", time.Millisecond) // otherwise a hot loop would stop the virtual time
 		<-h.Done()
 		require.Less(t, len(store.requests("extend")), 200)
@@ -185,9 +187,9 @@ func TestARetriedRenewalKeepsTheLease(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Second)
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		time.Sleep(4 * time.Second)
-		store.setVerdict("extend", distlock.Agreed)
+		store.setVerdict("extend", backend.Agreed)
 		time.Sleep(time.Minute)
 		require.True(t, h.IsHeld())
 		require.NoError(t, h.Release(context.Background()))
@@ -286,7 +288,7 @@ func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
 func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
-		store.setVerdict("extend", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
 		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())
 		require.NoError(t, err)
 		firstEnd := h.ValidUntil()
@@ -294,12 +296,12 @@ func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.
 		tries := store.requests("extend")
 		require.Greater(t, len(tries), 5, "further tries go on meanwhile")
 
-		tries[0].req.OnLate(distlock.Result{Verdict: distlock.Agreed})
+		tries[0].req.OnLate(backend.Result{Verdict: backend.Agreed})
 		synctest.Wait()
 		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))
 
 		<-h.Done()
-		tries[len(tries)-1].req.OnLate(distlock.Result{Verdict: distlock.Agreed})
+		tries[len(tries)-1].req.OnLate(backend.Result{Verdict: backend.Agreed})
 		synctest.Wait()
 		require.ErrorIs(t, h.Err(), distlock.ErrLost)
 		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))

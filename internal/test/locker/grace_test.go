@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 const (
@@ -52,7 +53,7 @@ func TestAHolderThatIsCutOffHasItsGraceBeforeTheNextOwnerStarts(t *testing.T) {
 			started := make(chan time.Time, 1)
 			err = run(background, l, func(ctx context.Context) error {
 				time.Sleep(time.Minute) // the grace must also hold after renewals
-				store.setVerdict("extend", distlock.Unanswered)
+				store.setVerdict("extend", backend.Unanswered)
 				go func() {
 					if _, err := next.Acquire(background, "k"); err == nil {
 						started <- time.Now()
@@ -127,7 +128,7 @@ func TestTheLongestGraceLeavesRenewalsSeveralTries(t *testing.T) {
 	for _, ttl := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, 30 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{TTL: ttl})
-			store.setVerdict("extend", distlock.Unanswered)
+			store.setVerdict("extend", backend.Unanswered)
 			store.setDelay("extend", time.Millisecond)
 			h := acquire(t, l, distlock.WithGrace(ttl/2), distlock.WithAutoExtend())
 			<-h.Done()

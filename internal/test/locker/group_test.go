@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func succeedAll(context.Context, *distlock.Group) error { return nil }
@@ -107,11 +108,11 @@ func TestAGroupJoinsTheErrorsOfItsLeases(t *testing.T) {
 		require.ErrorContains(t, err, `"c"`)
 		require.Equal(t, 1, g.Handle("b").Info().Extensions)
 
-		store.setVerdict("release", distlock.Unanswered)
+		store.setVerdict("release", backend.Unanswered)
 		err = g.Release(background)
 		require.ErrorIs(t, err, distlock.ErrLost)
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		store.setVerdict("release", distlock.Agreed)
+		store.setVerdict("release", backend.Agreed)
 		require.NoError(t, g.Release(background))
 		require.Len(t, store.requests("release"), 4)
 		requireAllFree(t, store, abc...)
@@ -170,8 +171,8 @@ func TestTheErrorOfALargeGroupCountsWhatItDoesNotShow(t *testing.T) {
 		require.NoError(t, err)
 		store.deleteKey("item:777")
 		require.ErrorIs(t, g.Extend(background, 0), distlock.ErrLost)
-		store.setVerdict("extend", distlock.Unanswered)
-		store.setVerdict("release", distlock.Unanswered)
+		store.setVerdict("extend", backend.Unanswered)
+		store.setVerdict("release", backend.Unanswered)
 
 		for _, err := range []error{g.Extend(background, 0), g.Release(background)} {
 			require.Less(t, len(err.Error()), 1000)

@@ -2,7 +2,6 @@ package locker_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -12,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -46,16 +47,16 @@ func ExampleLocker_List() {
 type listingStore struct {
 	*fakeStore
 	lists     atomic.Int64
-	onInspect func(context.Context, *distlock.Result) // may be nil
+	onInspect func(context.Context, *backend.Result) // may be nil
 }
 
-func (s *listingStore) List(ctx context.Context, req distlock.Request) ([]string, distlock.Result) {
+func (s *listingStore) List(ctx context.Context, req backend.Request) ([]string, backend.Result) {
 	s.lists.Add(1)
-	keys, res := s.store.(distlock.Lister).List(ctx, req)
+	keys, res := s.store.List(ctx, req)
 	return append(keys, keys...), res
 }
 
-func (s *listingStore) Inspect(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *listingStore) Inspect(ctx context.Context, req backend.Request) backend.Result {
 	res := s.store.Inspect(ctx, req)
 	if s.onInspect != nil {
 		s.onInspect(ctx, &res)
@@ -67,7 +68,7 @@ func (s *listingStore) Inspect(ctx context.Context, req distlock.Request) distlo
 func newListingLocker(t *testing.T, cfg distlock.Config, locks int) (*distlock.Locker, *listingStore) {
 	t.Helper()
 	store := &listingStore{fakeStore: newFakeStore()}
-	l, err := distlock.New(store, cfg)
+	l, err := assemble.Locker(store, cfg)
 	require.NoError(t, err)
 	for i := range locks {
 		_, err := l.Acquire(background, fmt.Sprint("k", i))
@@ -106,18 +107,12 @@ func TestAListThatCannotBeginSendsNothing(t *testing.T) {
 	require.Zero(t, store.lists.Load())
 }
 
-func TestListNeedsALister(t *testing.T) {
-	l, _ := newLocker(t, distlock.Config{})
-	_, err := l.List(background, "k")
-	require.ErrorIs(t, err, errors.ErrUnsupported)
-}
-
 func TestListInspectsEachKeyOnceAndFewAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newListingLocker(t, distlock.Config{}, 1000)
 		var inspections atomic.Int64
 		proceed := make(chan struct{})
-		store.onInspect = func(context.Context, *distlock.Result) {
+		store.onInspect = func(context.Context, *backend.Result) {
 			inspections.Add(1)
 			<-proceed
 		}
@@ -152,9 +147,9 @@ func TestListFailsWhileTheServerIsDown(t *testing.T) {
 func TestListAsksTwiceAboutAKeyOnWhichTheNodesDisagree(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1)
 	failures := 1
-	store.onInspect = func(_ context.Context, res *distlock.Result) {
+	store.onInspect = func(_ context.Context, res *backend.Result) {
 		if failures--; failures >= 0 {
-			res.Verdict = distlock.Unanswered
+			res.Verdict = backend.Unanswered
 		}
 	}
 	entries, err := l.List(background, "k")
@@ -169,7 +164,7 @@ func TestListAsksTwiceAboutAKeyOnWhichTheNodesDisagree(t *testing.T) {
 func TestListEndsWithItsContext(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1000)
 	ctx, cancel := context.WithCancelCause(background)
-	store.onInspect = func(context.Context, *distlock.Result) { cancel(errWork) }
+	store.onInspect = func(context.Context, *backend.Result) { cancel(errWork) }
 	entries, err := l.List(ctx, "k")
 	require.Nil(t, entries)
 	require.ErrorIs(t, err, context.Canceled)
@@ -178,7 +173,7 @@ func TestListEndsWithItsContext(t *testing.T) {
 
 func TestCloseEndsAList(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1000)
-	store.onInspect = func(ctx context.Context, _ *distlock.Result) {
+	store.onInspect = func(ctx context.Context, _ *backend.Result) {
 		_ = l.Close()
 		<-ctx.Done()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func TestCloseEndsAWait(t *testing.T) {
@@ -62,7 +63,7 @@ func TestAKeyHasAtMostOneMiBAndErrorsShortenIt(t *testing.T) {
 	_, err = l.TryAcquire(background, longest)
 	requireShort(err, distlock.ErrHeld)
 	store.err = errors.New("WRONGTYPE " + longest)
-	store.setVerdict("extend", distlock.Rejected)
+	store.setVerdict("extend", backend.Rejected)
 	requireShort(h.Extend(background, 0), distlock.ErrRejected)
 	require.NoError(t, h.Release(background))
 	requireShort(h.Extend(background, 0), distlock.ErrReleased)
@@ -145,16 +146,6 @@ func TestAnInvalidCallSendsNoRequest(t *testing.T) {
 		require.True(t, h.IsHeld())
 		require.NoError(t, h.Release(ctx))
 	})
-}
-
-func TestMinReplicasNeedsAStoreThatWaitsForReplicas(t *testing.T) {
-	store := newFakeStore()
-	_, err := distlock.New(store, distlock.Config{MinReplicas: 1})
-	require.ErrorIs(t, err, errors.ErrUnsupported)
-	_, err = store.server.Locker(distlock.Config{MinReplicas: 1, NoPipelining: true})
-	require.NoError(t, err)
-	_, err = store.server.Locker(distlock.Config{MinReplicas: -1})
-	require.ErrorIs(t, err, distlock.ErrInvalidArgument)
 }
 
 func TestCloseEndsAllWaits(t *testing.T) {

@@ -11,16 +11,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/retry"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A poller is a fakeStore that says that it has notifications.
 type poller struct{ *fakeStore }
 
-func (poller) Polls() bool { return false }
+func (poller) Traits() backend.Traits {
+	return backend.Traits{Notifications: retry.OfEachRelease, ReadTimeout: retry.Forever}
+}
 
 func newNotified(t *testing.T, cfg distlock.Config) (*distlock.Locker, *fakeStore) {
 	store := newFakeStore()
-	l, err := distlock.New(poller{store}, cfg)
+	l, err := assemble.Locker(poller{store}, cfg)
 	require.NoError(t, err)
 	return l, store
 }
@@ -81,7 +87,7 @@ func TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost(t *testing.
 			synctest.Test(t, func(t *testing.T) {
 				l, store := newNotified(t, distlock.Config{})
 				store.lockAsOther("k", time.Hour)
-				store.lockAsOther(store.PermitKey("k", 1), time.Hour)
+				store.lockAsOther(scripts.PermitKey("k", 1), time.Hour)
 				time.AfterFunc(held, func() { store.deleteKey("k") })
 				began := time.Now()
 				_, err := l.WaitForLock(background, "k", time.Minute, kind)

@@ -2,7 +2,6 @@ package locker_test
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
 )
 
@@ -80,8 +81,8 @@ func TestAPeriodBeginsWhenTheRunGetsTheLock(t *testing.T) {
 func TestOnceRepeatsTheRecordOfASuccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, NodeTimeout: time.Second})
-		store.setVerdict("complete", distlock.Unanswered)
-		time.AfterFunc(10*time.Second, func() { store.setVerdict("complete", distlock.Agreed) })
+		store.setVerdict("complete", backend.Unanswered)
+		time.AfterFunc(10*time.Second, func() { store.setVerdict("complete", backend.Agreed) })
 		ran, err := l.Once(background, "k", time.Hour, succeed)
 		require.NoError(t, err)
 		require.True(t, ran)
@@ -97,15 +98,15 @@ type slowNodes struct {
 	late time.Duration
 }
 
-func (s *slowNodes) Complete(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *slowNodes) Complete(ctx context.Context, req backend.Request) backend.Result {
 	res := s.fakeStore.Complete(ctx, req)
 	time.Sleep(s.late)
 	return res
 }
 
-func (s *slowNodes) Inspect(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *slowNodes) Inspect(ctx context.Context, req backend.Request) backend.Result {
 	if req.OwnerOnly {
-		return failed(req, distlock.Unanswered, nil)
+		return failed(req, backend.Unanswered, nil)
 	}
 	return s.fakeStore.Inspect(context.WithoutCancel(ctx), req) // it answers nevertheless
 }
@@ -114,7 +115,7 @@ func TestTheWaitOfOnceEndsWhileAnotherOwnerHasTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &slowNodes{newFakeStore(), 0}
 		store.setDelay("inspect", time.Second)
-		l, err := distlock.New(store, distlock.Config{TTL: 30 * time.Second})
+		l, err := assemble.Locker(store, distlock.Config{TTL: 30 * time.Second})
 		require.NoError(t, err)
 		time.AfterFunc(time.Second/2, func() { store.lockAsOther("k", time.Minute) })
 		ctx, cancel := context.WithTimeout(background, 3*time.Second)
@@ -129,7 +130,7 @@ func TestTheWaitOfOnceEndsWhileAnotherOwnerHasTheLock(t *testing.T) {
 func TestASuccessCountsOnlyIfTheNodesConfirmItDuringTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for late, want := range map[time.Duration]error{29 * time.Second: nil, 31 * time.Second: distlock.ErrUnavailable} {
-			l, err := distlock.New(&slowNodes{newFakeStore(), late}, distlock.Config{TTL: 30 * time.Second})
+			l, err := assemble.Locker(&slowNodes{newFakeStore(), late}, distlock.Config{TTL: 30 * time.Second})
 			require.NoError(t, err)
 			ctx, cancel := context.WithTimeout(background, time.Minute)
 			ran, err := l.Once(ctx, "k", time.Hour, succeed)
@@ -147,8 +148,8 @@ type completedThenHeld struct {
 	called atomic.Bool
 }
 
-func (s *completedThenHeld) Acquire(_ context.Context, req distlock.Request) distlock.Result {
-	res := failed(req, distlock.Denied, nil)
+func (s *completedThenHeld) Acquire(_ context.Context, req backend.Request) backend.Result {
+	res := failed(req, backend.Denied, nil)
 	if !s.called.Swap(true) {
 		time.Sleep(time.Second)
 		res.Owner = owner.Completed(uuid.NewString())
@@ -158,7 +159,7 @@ func (s *completedThenHeld) Acquire(_ context.Context, req distlock.Request) dis
 
 func TestOnceFindsASuccessIfTheLockIsHeldAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(&completedThenHeld{fakeStore: newFakeStore()}, distlock.Config{})
+		l, err := assemble.Locker(&completedThenHeld{fakeStore: newFakeStore()}, distlock.Config{})
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(background, time.Minute)
 		defer cancel()
@@ -177,13 +178,4 @@ func TestOnceFindsASuccessIfTheLockIsHeldAgain(t *testing.T) {
 		}
 		all.Wait()
 	})
-}
-
-func TestOnceNeedsAStoreThatRecordsSuccesses(t *testing.T) {
-	l, err := distlock.New(struct{ distlock.Store }{newFakeStore()}, distlock.Config{})
-	require.NoError(t, err)
-	ran, err := l.Once(background, "k", time.Hour, succeed)
-	require.ErrorIs(t, err, errors.ErrUnsupported)
-	require.ErrorContains(t, err, "does not implement Completer")
-	require.False(t, ran)
 }

@@ -1,7 +1,6 @@
 package locker_test
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -45,11 +44,3 @@ func TestAnOptionThatAMethodDoesNotTakeIsRefused(t *testing.T) {
 }
 
 func second[T any](_ T, err error) error { return err }
-
-func TestAStoreWithoutPermitsOrReadersSaysSo(t *testing.T) {
-	l, err := distlock.New(struct{ distlock.Store }{newFakeStore()}, distlock.Config{})
-	require.NoError(t, err)
-	require.ErrorIs(t, second(l.Acquire(background, "k", distlock.WithPermits(2))), errors.ErrUnsupported)
-	require.ErrorIs(t, second(l.Acquire(background, "k", distlock.WithShared())), errors.ErrUnsupported)
-	require.NoError(t, second(acquire(t, l, distlock.WithPermits(1)).Detach()))
-}

@@ -13,6 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
@@ -75,16 +78,14 @@ type pausedStore struct {
 
 func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().Add(time.Hour), 0} }
 
-func (pausedStore) ReadTimeout() time.Duration { return 5 * time.Second }
-
-func (pausedStore) Servers(string) string { return "" }
-
-func (s pausedStore) CloseBy(time.Time) error { return s.Close() }
+func (pausedStore) Traits() backend.Traits {
+	return backend.Traits{Notifications: retry.OfSomeReleases, ReadTimeout: 5 * time.Second}
+}
 
 // ask waits for the server, and makes the request if the answer comes in time.
-func (s pausedStore) ask(ctx context.Context, req distlock.Request,
-	op func(context.Context, distlock.Request) distlock.Result,
-) distlock.Result {
+func (s pausedStore) ask(ctx context.Context, req backend.Request,
+	op func(context.Context, backend.Request) backend.Result,
+) backend.Result {
 	limit := max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited)
 	needed := max(time.Until(s.until), s.slowness)
 	select {
@@ -94,25 +95,25 @@ func (s pausedStore) ask(ctx context.Context, req distlock.Request,
 		}
 	case <-ctx.Done():
 	}
-	return failed(req, distlock.Unanswered, fmt.Errorf("no answer within %v", limit))
+	return failed(req, backend.Unanswered, fmt.Errorf("no answer within %v", limit))
 }
 
-func (s pausedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s pausedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	return s.ask(ctx, req, s.fakeStore.Acquire)
 }
 
-func (s pausedStore) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+func (s pausedStore) Extend(ctx context.Context, req backend.Request) backend.Result {
 	return s.ask(ctx, req, s.fakeStore.Extend)
 }
 
-func (s pausedStore) FreePermits(ctx context.Context, req distlock.Request) distlock.Result {
+func (s pausedStore) FreePermits(ctx context.Context, req backend.Request) backend.Result {
 	return s.ask(ctx, req, s.fakeStore.FreePermits)
 }
 
 func TestAShortLastTryDoesNotReplaceTheErrorOfALongAttempt(t *testing.T) {
 	for _, opts := range [][]distlock.Option{nil, {distlock.WithWait(5020 * time.Millisecond)}} {
 		synctest.Test(t, func(t *testing.T) {
-			l, err := distlock.New(newHungStore(), distlock.Config{})
+			l, err := assemble.Locker(newHungStore(), distlock.Config{})
 			require.NoError(t, err)
 			began := time.Now()
 			_, err = l.Acquire(background, "k", opts...)
@@ -127,7 +128,7 @@ func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			store := pausedStore{newFakeStore(), time.Now(), 2 * time.Second}
 			store.lockAsOther("k", time.Hour)
-			l, err := distlock.New(store, distlock.Config{})
+			l, err := assemble.Locker(store, distlock.Config{})
 			require.NoError(t, err)
 			require.Equal(t, 1, acquire(t, l, append(opts, distlock.WithPermits(2))...).Permit())
 		})
@@ -136,7 +137,7 @@ func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {
 
 func TestAFollowerHasOnePatienceBehindHeadsWhoseContextsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(newHungStore(), distlock.Config{})
+		l, err := assemble.Locker(newHungStore(), distlock.Config{})
 		require.NoError(t, err)
 		var heads sync.WaitGroup
 		defer heads.Wait()
@@ -164,7 +165,7 @@ func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &pausedStore{fakeStore: newFakeStore()}
-			l, err := distlock.New(store, distlock.Config{NoPipelining: true})
+			l, err := assemble.Locker(store, distlock.Config{NoPipelining: true})
 			require.NoError(t, err)
 			ctx, cancel := acquire(t, l).Context(background)
 			defer cancel()
@@ -179,7 +180,7 @@ func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.
 func TestANestedGroupWithoutPipeliningHasOnePatienceForAllKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &pausedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, distlock.Config{NoPipelining: true})
+		l, err := assemble.Locker(store, distlock.Config{NoPipelining: true})
 		require.NoError(t, err)
 		keys := []string{"a", "b", "c"}
 		group, err := l.AcquireAll(background, keys)
@@ -198,7 +199,7 @@ func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 	for name, call := range waitingCalls {
 		for _, callers := range []int{1, 10} {
 			synctest.Test(t, func(t *testing.T) {
-				l, err := distlock.New(newHungStore(), distlock.Config{})
+				l, err := assemble.Locker(newHungStore(), distlock.Config{})
 				require.NoError(t, err)
 				wait := distlock.WithTTL(time.Minute) // the default retries
 				if name == "Once" {
@@ -218,7 +219,7 @@ func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 
 func TestALongWaitEndsWithinOnePatienceOfItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(newHungStore(), distlock.Config{})
+		l, err := assemble.Locker(newHungStore(), distlock.Config{})
 		require.NoError(t, err)
 		start := time.Now()
 		_, err = l.Acquire(background, "k", distlock.WithWait(time.Minute))
@@ -229,7 +230,7 @@ func TestALongWaitEndsWithinOnePatienceOfItsLimit(t *testing.T) {
 
 func TestALongWaitGetsTheLockFromNodesThatStaySlowAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, err := distlock.New(pausedStore{newFakeStore(), time.Now().Add(20 * time.Second), time.Second}, distlock.Config{})
+		l, err := assemble.Locker(pausedStore{newFakeStore(), time.Now().Add(20 * time.Second), time.Second}, distlock.Config{})
 		require.NoError(t, err)
 		acquire(t, l, distlock.WithWait(time.Minute))
 	})
@@ -245,7 +246,7 @@ func TestAFollowerHasOnePatienceFromItsOwnCall(t *testing.T) {
 		{pause: 6 * time.Second, joins: 2500 * time.Millisecond, takes: 3500 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l, err := distlock.New(pausedStore{newFakeStore(), time.Now().Add(c.pause), 0}, distlock.Config{})
+			l, err := assemble.Locker(pausedStore{newFakeStore(), time.Now().Add(c.pause), 0}, distlock.Config{})
 			require.NoError(t, err)
 			var head sync.WaitGroup
 			defer head.Wait()
@@ -287,8 +288,8 @@ func TestAClosedClientEndsEveryWait(t *testing.T) {
 			store.err = fmt.Errorf("client is closed: %w", distlock.ErrClosed)
 			holdAll(store, another)
 			time.AfterFunc(time.Second, func() {
-				store.setVerdict("acquire", distlock.Unanswered)
-				store.setVerdict("survey", distlock.Unanswered)
+				store.setVerdict("acquire", backend.Unanswered)
+				store.setVerdict("survey", backend.Unanswered)
 			})
 			start := time.Now()
 			var calls sync.WaitGroup

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // processes returns n Lockers that share their locks, each of whose requests takes a millisecond.
@@ -25,7 +27,7 @@ func processes(t *testing.T, n int, cfg distlock.Config) (lockers []*distlock.Lo
 		for _, op := range []string{"acquire", "release", "handover", "survey", "announce"} {
 			store.setDelay(op, time.Millisecond)
 		}
-		l, err := distlock.New(notifyingStore{store}, cfg)
+		l, err := assemble.Locker(notifyingStore{store}, cfg)
 		require.NoError(t, err)
 		lockers = append(lockers, l)
 	}
@@ -35,7 +37,7 @@ func processes(t *testing.T, n int, cfg distlock.Config) (lockers []*distlock.Lo
 // A notifyingStore is a fakeStore that gets the notifications of its server.
 type notifyingStore struct{ *fakeStore }
 
-func (s notifyingStore) Await(req distlock.Request, wake func(released bool)) (stop func()) {
+func (s notifyingStore) Await(req backend.Request, wake func(released bool)) (stop func()) {
 	return s.store.Await(req, wake)
 }
 
@@ -47,7 +49,7 @@ func TestTheRequestsForAPermitDoNotGrowWithTheirNumber(t *testing.T) {
 		}
 		require.Len(t, store.calls, n-1)
 
-		other, err := distlock.New(store, distlock.Config{})
+		other, err := assemble.Locker(store, distlock.Config{})
 		require.NoError(t, err)
 		require.Equal(t, n-1, acquire(t, other, distlock.WithPermits(n)).Permit())
 		require.LessOrEqual(t, len(store.calls), n-1+4, "two guesses, a survey, and the free permit")
@@ -135,7 +137,7 @@ func TestUnansweredNodesAreNoHeldPermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
-		store.setVerdict("survey", distlock.Unanswered)
+		store.setVerdict("survey", backend.Unanswered)
 		_, err := l.Acquire(background, "k", distlock.WithPermits(2))
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.NotErrorIs(t, err, distlock.ErrHeld)
@@ -180,8 +182,8 @@ func TestAHookThatPanicsLeavesNoPermitClaimed(t *testing.T) {
 	l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{
 		Vote: func(distlock.Event) { once.Do(func() { panic(errWork) }) },
 	}})
-	store.setVerdict("acquire", distlock.Denied)
+	store.setVerdict("acquire", backend.Denied)
 	require.Panics(t, func() { _, _ = l.TryAcquire(background, "k", distlock.WithPermits(2)) })
-	store.setVerdict("acquire", distlock.Agreed)
+	store.setVerdict("acquire", backend.Agreed)
 	require.Zero(t, acquire(t, l, distlock.WithPermits(2)).Permit())
 }

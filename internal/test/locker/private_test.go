@@ -36,8 +36,8 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 		var got []told
 		for _, c := range store.calls {
 			if c.op != "acquire" && c.op != "release" {
-				require.Equal(t, c.req.Private.LeaseLeft/2, c.req.Patience, c.op)
-				got = append(got, told{c.op, c.req.Private.LeaseLeft.Round(time.Second), c.req.Private.IsAutomatic})
+				require.Equal(t, c.req.LeaseLeft/2, c.req.Patience, c.op)
+				got = append(got, told{c.op, c.req.LeaseLeft.Round(time.Second), c.req.IsAutomatic})
 			}
 		}
 		require.Equal(t, []told{

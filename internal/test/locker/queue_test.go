@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // waiters are callers that wait for "k", and their results.
@@ -196,7 +197,7 @@ func TestAPermanentErrorEndsAllWaits(t *testing.T) {
 			c.join(background, i, 0)
 		}
 		before := len(store.requests("acquire"))
-		store.setVerdict("acquire", distlock.Rejected)
+		store.setVerdict("acquire", backend.Rejected)
 		start := time.Now()
 		c.done.Wait()
 		require.Len(t, store.requests("acquire"), before+1, "one answer is enough")

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 const every = 250 * time.Millisecond
@@ -24,13 +25,13 @@ func TestALostKeyIsNoticedWithinTheIntervalAlsoAfterAnOutage(t *testing.T) {
 		h := acquire(t, l, often)
 		time.Sleep(time.Second + time.Millisecond)
 		require.Len(t, store.requests("extend"), 4)
-		store.setVerdict("extend", distlock.Rejected)
+		store.setVerdict("extend", backend.Rejected)
 		time.Sleep(25 * time.Second)
 		require.Len(t, store.requests("extend"), 104, "a failing server gets as many as a healthy one")
 		require.NoError(t, h.Err())
 
 		store.deleteKey("k")
-		store.setVerdict("extend", distlock.Agreed)
+		store.setVerdict("extend", backend.Agreed)
 		back := time.Now()
 		<-h.Done()
 		require.LessOrEqual(t, time.Since(back), every)
@@ -128,8 +129,8 @@ func TestTheRenewalsThatAreNotEarlyAreAsFewAsWithoutTheOption(t *testing.T) {
 		}}})
 		h := acquire(t, l, often)
 		require.NoError(t, h.Extend(background, 0))
-		time.AfterFunc(17100*time.Millisecond, func() { store.setVerdict("extend", distlock.Rejected) })
-		time.AfterFunc(22100*time.Millisecond, func() { store.setVerdict("extend", distlock.Agreed) })
+		time.AfterFunc(17100*time.Millisecond, func() { store.setVerdict("extend", backend.Rejected) })
+		time.AfterFunc(22100*time.Millisecond, func() { store.setVerdict("extend", backend.Agreed) })
 		require.NoError(t, l.Do(background, "plain", func(context.Context) error {
 			time.Sleep(35 * time.Second)
 			return nil

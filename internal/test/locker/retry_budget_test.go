@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 func TestManyCallersWithFewRetriesShareTheAttempts(t *testing.T) {
@@ -99,7 +100,7 @@ func TestACallerDoesNotGiveUpDuringTheFirstAttempt(t *testing.T) {
 func TestCallersThatKeepComingDoNotProlongEachOthersWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
-		store.setVerdict("acquire", distlock.Unanswered)
+		store.setVerdict("acquire", backend.Unanswered)
 		store.setDelay("acquire", 250*time.Millisecond)
 		var callers sync.WaitGroup
 		for range 200 {
@@ -181,7 +182,7 @@ func TestLostRacesDoNotEndAWaitEarly(t *testing.T) {
 func TestACallerBehindOneInALongBackoffGetsItsOwnAttempts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
-		store.setVerdict("acquire", distlock.Unanswered)
+		store.setVerdict("acquire", backend.Unanswered)
 		store.setDelay("acquire", time.Millisecond)
 		first := make(chan error, 1)
 		go func() {
@@ -192,7 +193,7 @@ func TestACallerBehindOneInALongBackoffGetsItsOwnAttempts(t *testing.T) {
 			first <- err
 		}()
 		time.Sleep(20 * time.Second)
-		time.AfterFunc(150*time.Millisecond, func() { store.setVerdict("acquire", distlock.Agreed) })
+		time.AfterFunc(150*time.Millisecond, func() { store.setVerdict("acquire", backend.Agreed) })
 		h, err := l.Acquire(background, "k")
 		require.NoError(t, err)
 		require.NoError(t, h.Release(background))
@@ -219,7 +220,7 @@ func TestACallerBehindOthersAllowsForTheTimeOfHandOvers(t *testing.T) {
 func TestQuickHandOversDoNotShortenTheWaitInAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
-		outage := func(verdict distlock.Verdict, delay time.Duration) {
+		outage := func(verdict backend.Verdict, delay time.Duration) {
 			for _, op := range []string{"acquire", "handover", "release"} {
 				store.setVerdict(op, verdict)
 				store.setDelay(op, delay)
@@ -234,9 +235,9 @@ func TestQuickHandOversDoNotShortenTheWaitInAnOutage(t *testing.T) {
 				}
 				time.Sleep(time.Millisecond)
 				if i == 6 {
-					outage(distlock.Unanswered, 200*time.Millisecond)
+					outage(backend.Unanswered, 200*time.Millisecond)
 					time.AfterFunc(time.Second, func() {
-						outage(distlock.Agreed, 0)
+						outage(backend.Agreed, 0)
 						store.deleteKey("k")
 					})
 				}

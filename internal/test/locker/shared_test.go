@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 var shared = distlock.WithShared()
@@ -64,7 +65,7 @@ func TestAWaitingWriterKeepsReadersOutUntilItDies(t *testing.T) {
 			time.Sleep(time.Second)
 			require.ErrorIs(t, second(l.TryAcquire(background, "k", shared)), distlock.ErrHeld)
 		}
-		store.setVerdict("announce", distlock.Unanswered) // so it cannot withdraw
+		store.setVerdict("announce", backend.Unanswered) // so it cannot withdraw
 		cancel()
 		time.Sleep(2 * time.Second)
 		require.NoError(t, second(l.TryAcquire(background, "k", shared)))
@@ -120,8 +121,8 @@ func TestANestedReaderAsksAgainBehindAReaderThatIsKeptOut(t *testing.T) {
 			go func() { _, _ = l.Acquire(ctx, "k", opts...) }()
 			synctest.Wait()
 		}
-		store.setVerdict("acquire", distlock.Unanswered)
-		time.AfterFunc(time.Millisecond, func() { store.setVerdict("acquire", distlock.Agreed) })
+		store.setVerdict("acquire", backend.Unanswered)
+		time.AfterFunc(time.Millisecond, func() { store.setVerdict("acquire", backend.Agreed) })
 		require.NoError(t, l.Do(held, "k", succeed, shared, distlock.WithWait(time.Minute)))
 	})
 }

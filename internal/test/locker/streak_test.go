@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 )
 
 // holdRepeatedly acquires the lock n times and holds it for 20 ms each time. It returns the waits in
@@ -33,7 +34,7 @@ func TestABusyProcessPausesLongerUntilAnotherProcessGetsTheLock(t *testing.T) {
 		store.woken = true
 		require.Equal(t, []int{5, 10, 20, 40, 80, 100, 100}, holdRepeatedly(t, l, 75, 0))
 
-		other, err := distlock.New(store, forever)
+		other, err := assemble.Locker(store, forever)
 		require.NoError(t, err)
 		h := acquire(t, other)
 		time.AfterFunc(time.Second, func() { _ = h.Release(background) })
@@ -121,7 +122,7 @@ func TestAPauseForOtherProcessesIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		store.woken = true
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		h := acquire(t, l)
 		c := newWaiters(t, l)

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 )
 
@@ -192,11 +194,11 @@ func TestAHookMayCallTheHandle(t *testing.T) {
 // checksAfterSuspend is a Store that checks after a suspend whether the lease is still held.
 type checksAfterSuspend struct{ *fakeStore }
 
-func (s checksAfterSuspend) Extend(ctx context.Context, req distlock.Request) distlock.Result {
+func (s checksAfterSuspend) Extend(ctx context.Context, req backend.Request) backend.Result {
 	res := s.fakeStore.Extend(ctx, req)
 	clock.SimulateSuspend(time.Minute)
 	if req.Held() {
-		res.Verdict = distlock.Rejected
+		res.Verdict = backend.Rejected
 	}
 	return res
 }
@@ -204,7 +206,7 @@ func (s checksAfterSuspend) Extend(ctx context.Context, req distlock.Request) di
 func TestAHookMayReleaseALeaseThatEndsDuringItsExtension(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h *distlock.Handle
-		l, err := distlock.New(checksAfterSuspend{newFakeStore()}, distlock.Config{TTL: 30 * time.Second, Trace: &distlock.Trace{
+		l, err := assemble.Locker(checksAfterSuspend{newFakeStore()}, distlock.Config{TTL: 30 * time.Second, Trace: &distlock.Trace{
 			Lost: func(distlock.Event) { _ = h.Release(context.Background()) },
 		}})
 		require.NoError(t, err)
@@ -223,9 +225,9 @@ func TestEndedIsCalledOnceForEachLease(t *testing.T) {
 	}{
 		"released": {func(h *distlock.Handle, _ *fakeStore) { release(h) }, time.Second, nil},
 		"released twice": {func(h *distlock.Handle, store *fakeStore) {
-			store.setVerdict("release", distlock.Unanswered)
+			store.setVerdict("release", backend.Unanswered)
 			release(h)
-			store.setVerdict("release", distlock.Agreed)
+			store.setVerdict("release", backend.Agreed)
 			release(h)
 		}, time.Second, nil},
 		"left to expire": {func(*distlock.Handle, *fakeStore) {}, 3*time.Second - 35*time.Millisecond, distlock.ErrLost},

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/internal/memstore"
 )
 
 // busyServer returns a Locker whose server has the key "busy" for 30 s, for another process.
-func busyServer(t *testing.T) (*memory.Server, *distlock.Locker) {
+func busyServer(t *testing.T) (*memstore.Server, *distlock.Locker) {
 	t.Helper()
-	var server memory.Server
+	var server memstore.Server
 	other, err := server.Locker(distlock.Config{})
 	require.NoError(t, err)
 	_, err = other.Acquire(t.Context(), "busy")

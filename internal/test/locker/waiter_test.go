@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/test/tier"
 )
 
@@ -31,22 +33,22 @@ func (s *slowStore) pause() {
 	time.Sleep(d)
 }
 
-func (s *slowStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *slowStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	s.pause()
 	defer s.pause()
 	return s.fakeStore.Acquire(ctx, req)
 }
 
-func (s *slowStore) Release(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *slowStore) Release(ctx context.Context, req backend.Request) backend.Result {
 	s.pause()
 	defer s.pause()
 	return s.fakeStore.Release(ctx, req)
 }
 
-func (s *slowStore) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
+func (s *slowStore) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
 	s.pause()
 	defer s.pause()
-	return s.fakeStore.HandOver(ctx, req, func(r distlock.Result) { s.pause(); granted(r) })
+	return s.fakeStore.HandOver(ctx, req, func(r backend.Result) { s.pause(); granted(r) })
 }
 
 // In TestNoWaiterWaitsLongForAFreeLock callers of one Locker wait, give up and release at random, without
@@ -66,7 +68,7 @@ func runWorkers(t *testing.T, seed uint64) {
 	if seed%2 == 0 {
 		cfg.MaxRetries = 40 // more than are needed
 	}
-	l, err := distlock.New(&slowStore{fakeStore: newFakeStore(), rand: rand.New(rand.NewPCG(seed, 0))}, cfg)
+	l, err := assemble.Locker(&slowStore{fakeStore: newFakeStore(), rand: rand.New(rand.NewPCG(seed, 0))}, cfg)
 	require.NoError(t, err)
 	shared := &resource{free: time.Now()}
 	var all sync.WaitGroup

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // hookedStore is a fakeStore that calls during at the end of each Acquire.
@@ -19,7 +21,7 @@ type hookedStore struct {
 	during func()
 }
 
-func (s *hookedStore) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
+func (s *hookedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
 	res := s.fakeStore.Acquire(ctx, req)
 	if s.during != nil {
 		s.during()
@@ -30,7 +32,7 @@ func (s *hookedStore) Acquire(ctx context.Context, req distlock.Request) distloc
 func TestAHeadThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		store.lockAsOther("k", time.Hour)
 		ctx, cancel := context.WithCancel(background)
@@ -54,7 +56,7 @@ func TestAHeadThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
 func TestACancelledFirstAttemptWakesTheCallersBehindIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(background)
 		c := newWaiters(t, l)
@@ -75,7 +77,7 @@ func TestACancelledFirstAttemptWakesTheCallersBehindIt(t *testing.T) {
 func TestAReleaseDuringAnAttemptIsNotMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		h := acquire(t, l)
 		store.during = func() { // the next attempt was refused, and has not returned
@@ -93,7 +95,7 @@ func TestAReleaseDuringAnAttemptIsNotMissed(t *testing.T) {
 func TestATryThatReleasesItsGrantWakesTheHead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(background)
 		c := newWaiters(t, l)
@@ -136,7 +138,7 @@ func TestTheNextHeadSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
 func TestTheNextHeadTakesOverTheSubscription(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		store.lockAsOther("k", time.Hour)
 		ctx, cancel := context.WithCancel(background)
@@ -162,7 +164,7 @@ type releasesInAwait struct {
 	release func()
 }
 
-func (s *releasesInAwait) Await(req distlock.Request, wake func(released bool)) (stop func()) {
+func (s *releasesInAwait) Await(req backend.Request, wake func(released bool)) (stop func()) {
 	if release := s.release; release != nil {
 		s.release = nil
 		release()
@@ -173,7 +175,7 @@ func (s *releasesInAwait) Await(req distlock.Request, wake func(released bool)) 
 func TestAReleaseDuringASubscriptionIsNotMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &releasesInAwait{fakeStore: newFakeStore()}
-		l, err := distlock.New(store, longBackoff)
+		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
 		h := acquire(t, l)
 		store.release = func() { require.NoError(t, h.Release(background)) }
@@ -189,7 +191,7 @@ func TestAReleaseDuringASubscriptionIsNotMissed(t *testing.T) {
 func wakeSpuriously(t *testing.T, f func(store *fakeStore, c *waiters)) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
-		store.setVerdict("acquire", distlock.Unanswered)
+		store.setVerdict("acquire", backend.Unanswered)
 		c := newWaiters(t, l)
 		for i := range 20 {
 			c.join(background, i, time.Millisecond)
@@ -200,7 +202,7 @@ func wakeSpuriously(t *testing.T, f func(store *fakeStore, c *waiters)) {
 			store.notify(false)
 		}
 		require.Less(t, len(store.requests("acquire")), 60)
-		store.setVerdict("acquire", distlock.Agreed)
+		store.setVerdict("acquire", backend.Agreed)
 		f(store, c)
 	})
 }

@@ -4,7 +4,7 @@ package main
 var inLocker = []Mutant{
 	{
 		Name: "grant-for-a-waiter-that-left-stays", Breaks: "I4",
-		File: "handover.go", Old: "if res.Verdict == Agreed {", New: "if false {",
+		File: "handover.go", Old: "if res.Verdict == backend.Agreed {", New: "if false {",
 		Test: locker + "TestAWaiterLeavesAHandOverThatHangs",
 	},
 	{
@@ -31,7 +31,7 @@ var inLocker = []Mutant{
 		Name: "renewal-ignores-a-refusal", Breaks: "I6, timely loss",
 		File: "handle.go",
 		Old:  "\tvar answer lease.Answer\n",
-		New:  "\tvar answer lease.Answer\n\tif automatic && res.Verdict == Denied {\n\t\tres.Verdict = Agreed\n\t}\n",
+		New:  "\tvar answer lease.Answer\n\tif automatic && res.Verdict == backend.Denied {\n\t\tres.Verdict = backend.Agreed\n\t}\n",
 		Test: "./chaos/internal/scenario TestLongLeasesAndALongGuardChangeNoOutcome",
 	},
 	{

@@ -52,15 +52,15 @@ var inStores = []Mutant{
 	{
 		Name: "different-counters-not-settled", Breaks: "I2, rising tokens",
 		File: "internal/quorum/acquire.go",
-		Old:  "if res.Verdict == distlock.Agreed && !isStored {",
-		New:  "if res.Verdict == distlock.Agreed && !isStored && false {",
+		Old:  "if res.Verdict == backend.Agreed && !isStored {",
+		New:  "if res.Verdict == backend.Agreed && !isStored && false {",
 		Test: explorer + "counters-ahead",
 	},
 	{
 		Name: "repair-without-a-majority", Breaks: "I1, I6",
 		File: "internal/quorum/lease.go",
-		Old:  "if e.ask(ctx, call) == distlock.Agreed {",
-		New:  "if e.ask(ctx, call) != distlock.Denied {",
+		Old:  "if e.ask(ctx, call) == backend.Agreed {",
+		New:  "if e.ask(ctx, call) != backend.Denied {",
 		Test: explorer + "repair",
 	},
 	{

@@ -11,6 +11,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
@@ -78,7 +80,7 @@ func (c *Conn) openLocker(t *Target, clients []*transport.Client) (err error) {
 		return err
 	}
 	c.store = quorum.New(clients, ofNodes)
-	c.Locker, err = distlock.New(c.store, t.Config)
+	c.Locker, err = assemble.Locker(c.store, t.Config)
 	return err
 }
 
@@ -96,7 +98,7 @@ func ForDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Clos
 }
 
 // Request returns req with the limits that the Locker gives its own requests. Open must have succeeded.
-func (t *Target) Request(req distlock.Request) *distlock.Request {
+func (t *Target) Request(req backend.Request) *backend.Request {
 	cfg, _ := t.Config.Validate()
 	req.NodeTimeout, req.Patience = cfg.NodeTimeout, cfg.Patience(cfg.TTL)
 	return &req

@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/internal/advice/finding"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
@@ -51,18 +52,18 @@ func (t *trial) askNodes(call *node.Call, counts func(node.Reply) bool) (running
 // tryRestartGuard locks with the guard, which stores nothing on a server.
 func tryRestartGuard(t *trial) verdict {
 	given := t.target.Config
-	req := t.target.Request(distlock.Request{
+	req := t.target.Request(backend.Request{
 		Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(), TTL: t.cfg.TTL, RestartGuard: given.RestartGuard,
 	})
 	t.keys.note(distlock.Event{Key: req.Key, Token: req.Token})
 	running, failure := t.askNodes(node.Acquire(req), func(r node.Reply) bool {
-		return r.Outcome == distlock.Granted || r.Outcome == distlock.Abstained
+		return r.Outcome == backend.Granted || r.Outcome == backend.Abstained
 	})
 	if len(running) < majority.Of(len(t.servers)) {
 		t.check(cmp.Or(failure, distlock.ErrUnavailable))
 	}
 	t.require(!t.hasFinding(finding.NoRunID), "the restart guard cannot notice a restart, because the server has no run_id")
-	refuses := slices.ContainsFunc(running, func(r node.Reply) bool { return r.Outcome == distlock.Abstained })
+	refuses := slices.ContainsFunc(running, func(r node.Reply) bool { return r.Outcome == backend.Abstained })
 	mustRefuse := slices.ContainsFunc(t.servers, func(s server) bool { return s.isYoungerThan(given.RestartGuard) })
 	t.require(refuses || !mustRefuse, "the restart guard let a lock pass on a server that has just started")
 	switch {
@@ -77,9 +78,9 @@ func tryRestartGuard(t *trial) verdict {
 // readFailoverGuard reads what the trial lock of Check has made of the guard. It takes no lock of its own, because that
 // would store the guard's time, and all other processes would have to wait for it.
 func readFailoverGuard(t *trial) verdict {
-	call := node.InspectGuard(t.target.Request(distlock.Request{Key: t.cfg.KeyPrefix + t.key}), t.target.Config)
+	call := node.InspectGuard(t.target.Request(backend.Request{Key: t.cfg.KeyPrefix + t.key}), t.target.Config)
 	running, failure := t.askNodes(call, func(r node.Reply) bool {
-		isOver, isPausing := r.Outcome == distlock.Granted && r.IsUsed, r.Outcome == distlock.Abstained && r.VotesIn > 0
+		isOver, isPausing := r.Outcome == backend.Granted && r.IsUsed, r.Outcome == backend.Abstained && r.VotesIn > 0
 		return isOver || isPausing
 	})
 	var pause time.Duration

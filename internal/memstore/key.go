@@ -1,4 +1,4 @@
-package memory
+package memstore
 
 import (
 	"maps"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 )
@@ -38,7 +38,7 @@ type completion struct {
 type waiter struct {
 	store   *store
 	since   clock.Instant
-	permits int // see distlock.Request.Permits
+	permits int // see backend.Request.Permits
 	wake    func(released bool)
 }
 
@@ -92,7 +92,7 @@ func (k *key) isUnused(now clock.Instant) bool {
 }
 
 // acquire carries out a request of Acquire. s.mu is locked.
-func (s *Server) acquire(k *key, req *distlock.Request) distlock.Result {
+func (s *Server) acquire(k *key, req *backend.Request) backend.Result {
 	if req.Shared {
 		return k.share(req)
 	}
@@ -110,7 +110,7 @@ func (s *Server) acquire(k *key, req *distlock.Request) distlock.Result {
 }
 
 // release carries out a request of Release. forAll means that it may end the wait of any waiter.
-func (k *key) release(req *distlock.Request) (res distlock.Result, forAll bool) {
+func (k *key) release(req *backend.Request) (res backend.Result, forAll bool) {
 	switch {
 	case k.readers().has(req.Token):
 		forAll = k.dropReader(req.Token)
@@ -133,22 +133,22 @@ func (k *key) remaining() time.Duration {
 }
 
 // agreed returns the result of a request that was carried out.
-func agreed() distlock.Result {
-	return distlock.Result{Verdict: distlock.Agreed, Votes: []distlock.Vote{{Node: node, Outcome: distlock.Granted}}}
+func agreed() backend.Result {
+	return backend.Result{Verdict: backend.Agreed, Votes: []backend.Vote{{Node: node, Outcome: backend.Granted}}}
 }
 
 // denied returns the result of a request that was not carried out, because k has another owner or
 // none.
-func (k *key) denied() distlock.Result {
-	res := distlock.Result{Verdict: distlock.Denied}
-	vote := distlock.Vote{Node: node, Outcome: distlock.Refused}
+func (k *key) denied() backend.Result {
+	res := backend.Result{Verdict: backend.Denied}
+	vote := backend.Vote{Node: node, Outcome: backend.Refused}
 	if k.lease != nil {
 		res.Owner, res.Remaining = k.lease.value, k.remaining()
 		res.Shared = k.readers() != nil
 		res.Poll = !res.Shared && !owner.Notifies(res.Owner)
 		vote.Owner, vote.Remaining = owner.Name(res.Owner), res.Remaining
 	}
-	res.Votes = []distlock.Vote{vote}
+	res.Votes = []backend.Vote{vote}
 	return res
 }
 

@@ -1,4 +1,4 @@
-package memory
+package memstore
 
 // Keys returns how many keys s stores.
 func Keys(s *Server) int {

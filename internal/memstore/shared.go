@@ -1,11 +1,11 @@
-package memory
+package memstore
 
 import (
 	"context"
 	"maps"
 	"time"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 )
@@ -78,7 +78,7 @@ func (k *key) dropReader(token string) (freed bool) {
 }
 
 // share carries out a reader's request of Acquire.
-func (k *key) share(req *distlock.Request) distlock.Result {
+func (k *key) share(req *backend.Request) backend.Result {
 	if k.lease != nil && k.readers() == nil {
 		return k.denied()
 	}
@@ -113,10 +113,10 @@ func (k *key) countReaders() (n int) {
 	return n
 }
 
-// Announce implements [distlock.Sharer].
-func (s *store) Announce(ctx context.Context, req distlock.Request) {
+// Announce implements [backend.Store].
+func (s *store) Announce(ctx context.Context, req backend.Request) {
 	var woken []*waiter
-	s.do(ctx, &req, func(k *key) distlock.Result {
+	s.do(ctx, &req, func(k *key) backend.Result {
 		waiting := &k.waitingWriters
 		if req.Shared {
 			waiting = &k.waitingReaders

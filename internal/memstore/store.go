@@ -1,17 +1,18 @@
-package memory
+package memstore
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/retry"
 )
 
 // node is the name of a Server in votes.
@@ -22,7 +23,7 @@ type store struct{ server *Server }
 
 // do has f carry out the request in one step, and reports its vote. If the server is down, it does
 // not call f, and waits as for a node that does not answer.
-func (s *store) do(ctx context.Context, req *distlock.Request, f func(k *key) distlock.Result) (res distlock.Result) {
+func (s *store) do(ctx context.Context, req *backend.Request, f func(k *key) backend.Result) (res backend.Result) {
 	down := false
 	s.server.update(req.Key, func(k *key) {
 		if down = s.server.down; !down {
@@ -30,7 +31,7 @@ func (s *store) do(ctx context.Context, req *distlock.Request, f func(k *key) di
 		}
 	})
 	if down {
-		res.Votes = []distlock.Vote{noAnswer(ctx, req.NodeTimeout)}
+		res.Votes = []backend.Vote{noAnswer(ctx, req.NodeTimeout)}
 	}
 	if req.OnVote != nil {
 		req.OnVote(res.Votes[0])
@@ -40,7 +41,7 @@ func (s *store) do(ctx context.Context, req *distlock.Request, f func(k *key) di
 
 var errDown = errors.New("the server is down")
 
-func noAnswer(ctx context.Context, timeout time.Duration) distlock.Vote {
+func noAnswer(ctx context.Context, timeout time.Duration) backend.Vote {
 	start, err := clock.Now(), errDown
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -49,17 +50,17 @@ func noAnswer(ctx context.Context, timeout time.Duration) distlock.Vote {
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
-	return distlock.Vote{Node: node, Latency: clock.Since(start), Err: err}
+	return backend.Vote{Node: node, Latency: clock.Since(start), Err: err}
 }
 
-// Acquire implements [distlock.Store].
-func (s *store) Acquire(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.do(ctx, &req, func(k *key) distlock.Result { return s.server.acquire(k, &req) })
+// Acquire implements [backend.Store].
+func (s *store) Acquire(ctx context.Context, req backend.Request) backend.Result {
+	return s.do(ctx, &req, func(k *key) backend.Result { return s.server.acquire(k, &req) })
 }
 
-// Extend implements [distlock.Store].
-func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.do(ctx, &req, func(k *key) distlock.Result {
+// Extend implements [backend.Store].
+func (s *store) Extend(ctx context.Context, req backend.Request) backend.Result {
+	return s.do(ctx, &req, func(k *key) backend.Result {
 		switch {
 		case req.Shared && k.readers().has(req.Token):
 			k.addReader(req.Token, req.TTL)
@@ -72,10 +73,10 @@ func (s *store) Extend(ctx context.Context, req distlock.Request) distlock.Resul
 	})
 }
 
-// Release implements [distlock.Store].
-func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Result {
+// Release implements [backend.Store].
+func (s *store) Release(ctx context.Context, req backend.Request) backend.Result {
 	var woken []*waiter
-	res := s.do(ctx, &req, func(k *key) distlock.Result {
+	res := s.do(ctx, &req, func(k *key) backend.Result {
 		held := k.isHeldBy(req.Token)
 		res, forAll := k.release(&req)
 		switch awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); {
@@ -95,11 +96,11 @@ func (s *store) Release(ctx context.Context, req distlock.Request) distlock.Resu
 	return res
 }
 
-// HandOver implements [distlock.Store].
-func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func(distlock.Result)) distlock.Result {
-	var acquired distlock.Result
+// HandOver implements [backend.Store].
+func (s *store) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
+	var acquired backend.Result
 	var woken []*waiter
-	released := s.do(ctx, &req, func(k *key) distlock.Result {
+	released := s.do(ctx, &req, func(k *key) backend.Result {
 		res, forAll := k.release(&req)
 		if forAll {
 			woken = k.dequeueAll()
@@ -108,7 +109,7 @@ func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func
 		return res
 	})
 	wake(woken)
-	if released.Verdict == distlock.Unanswered {
+	if released.Verdict == backend.Unanswered {
 		acquired = released
 	}
 	if req.Successor.OnVote != nil {
@@ -118,10 +119,10 @@ func (s *store) HandOver(ctx context.Context, req distlock.Request, granted func
 	return released
 }
 
-// Complete implements [distlock.Completer].
-func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Result {
+// Complete implements [backend.Store].
+func (s *store) Complete(ctx context.Context, req backend.Request) backend.Result {
 	var woken []*waiter
-	res := s.do(ctx, &req, func(k *key) distlock.Result {
+	res := s.do(ctx, &req, func(k *key) backend.Result {
 		if k.completed.token == req.Token {
 			return agreed() // the request is repeated
 		}
@@ -137,8 +138,8 @@ func (s *store) Complete(ctx context.Context, req distlock.Request) distlock.Res
 	return res
 }
 
-// Await implements [distlock.Store].
-func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func()) {
+// Await implements [backend.Store].
+func (s *store) Await(req backend.Request, wake func(released bool)) (stop func()) {
 	w := &waiter{store: s, since: clock.Now().Add(-req.Waited), permits: req.Permits, wake: wake}
 	free := false
 	s.server.update(req.Key, func(k *key) {
@@ -162,13 +163,13 @@ func (s *store) Await(req distlock.Request, wake func(released bool)) (stop func
 	}
 }
 
-// Inspect implements [distlock.Store].
-func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Result {
-	return s.do(ctx, &req, func(k *key) distlock.Result {
+// Inspect implements [backend.Store].
+func (s *store) Inspect(ctx context.Context, req backend.Request) backend.Result {
+	return s.do(ctx, &req, func(k *key) backend.Result {
 		res := agreed()
 		if k.lease != nil {
 			res = k.denied()
-			res.Verdict, res.Held, res.FencingToken = distlock.Agreed, true, k.lease.fencing
+			res.Verdict, res.Held, res.FencingToken = backend.Agreed, true, k.lease.fencing
 			res.Readers = k.countReaders()
 		}
 		if k.completed.token != "" {
@@ -178,20 +179,22 @@ func (s *store) Inspect(ctx context.Context, req distlock.Request) distlock.Resu
 	})
 }
 
-// Check implements [distlock.Checker]. A Server has no settings that could be wrong.
+// Check implements [assemble.Store]. A Server has no settings that could be wrong.
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	res := s.Inspect(ctx, distlock.Request{NodeTimeout: cfg.NodeTimeout})
-	if res.Verdict != distlock.Agreed {
-		return nil, fmt.Errorf("%w: %v", distlock.ErrUnavailable, res.Votes[0])
+	res := s.Inspect(ctx, backend.Request{NodeTimeout: cfg.NodeTimeout})
+	if res.Verdict != backend.Agreed {
+		return nil, fmt.Errorf("%w: %s: %v", distlock.ErrUnavailable, node, res.Votes[0].Err)
 	}
 	return nil, nil
 }
 
-// MinReplicas implements [distlock.Replicator]. No failover can lose a lock, so any number is met.
-func (s *store) MinReplicas() int { return math.MaxInt }
+// Traits implements [backend.Store]. Await has no Fallback, so a waiter must not rely on it.
+func (s *store) Traits() backend.Traits {
+	return backend.Traits{Notifications: retry.OfSomeReleases, ReadTimeout: retry.Forever}
+}
 
-// FailoverGuard lets a Locker have any Config.FailoverGuard, for the same reason.
-func (s *store) FailoverGuard() time.Duration { return math.MaxInt64 }
+// Servers implements [backend.Store]. There are none to name.
+func (s *store) Servers(string) string { return "" }
 
-// Close implements [distlock.Store].
-func (s *store) Close() error { return nil }
+// Close implements [backend.Store].
+func (s *store) Close(time.Time) error { return nil }

@@ -1,124 +1,13 @@
-package distlock
+package backend
 
 import (
 	"context"
 	"time"
 
-	"github.com/lilith/distlock/internal/private"
+	"github.com/lilith/distlock/internal/clock"
 )
 
-// A Store is only for those who write a storage backend: a program that takes locks needs neither it nor [Request],
-// [Result] and the optional interfaces. Packages single and redlock provide the Store for Redis. It sends the requests of a
-// [Locker] to the nodes, and counts their answers.
-//
-// Each method sends a request to all nodes and returns as soon as no further answer can
-// change the verdict, or when neither Request.NodeTimeout nor Request.Patience allows a longer wait. If
-// ctx ends earlier, it returns the result so far, in which a node whose answer is not yet overdue has the
-// cause of ctx as its error. A method that fails cleans up in the background: a
-// failed Acquire leaves no key on a node that answers. All methods are safe for concurrent use.
-// Release works after Close.
-type Store interface {
-	// Acquire sets the key on the nodes where it is free. The verdict is Agreed, with a
-	// fencing token, or Denied, Unanswered or Rejected.
-	Acquire(ctx context.Context, req Request) Result
-
-	// Extend makes the key last for at least req.TTL on the nodes where it still has
-	// req.Token. The verdict is Denied if a majority has lost it.
-	Extend(ctx context.Context, req Request) Result
-
-	// Release deletes the key on the nodes where it has req.Token. The verdict is Denied
-	// if a majority had already lost it.
-	Release(ctx context.Context, req Request) Result
-
-	// HandOver releases the lock and acquires it for req.Successor. Each node does both in
-	// one step, so that no other owner can come in between. HandOver returns the result of
-	// the release. It calls granted once with the result of the acquisition, either before
-	// it returns or later from another goroutine.
-	HandOver(ctx context.Context, req Request, granted func(Result)) Result
-
-	// Await subscribes to the release of req.Key until stop is called. It calls wake when the lock
-	// may be free, and if req.Completed is "" also when the key is kept for a success. released is
-	// true if the owner has ended its lease. Calls of wake may be spurious or lost, and come from
-	// other goroutines. A node may drop the subscription once it has sent a notification. A later
-	// Await for the same key replaces an earlier one, whose stop then does nothing. A store without
-	// notifications does nothing.
-	Await(req Request, wake func(released bool)) (stop func())
-
-	// Inspect reads who owns the key and changes nothing. The verdict is Agreed if it is
-	// certain that one owner has a majority, or that none has. It waits for all nodes,
-	// unless req.OwnerOnly is set.
-	Inspect(ctx context.Context, req Request) Result
-
-	// Close ends background work within two seconds. Locker.Close calls it after its own wait for calls.
-	Close() error
-}
-
-// A Completer is for authors of a [Store]. It records that a run has succeeded, for [Handle.Complete] and [Locker.Once].
-type Completer interface {
-	// Complete ends the lease like Release. It replaces the value of the key, req.Token, by
-	// req.Completed, and the key expires after req.Keep. It wakes all waiters. If Keep is 0, it
-	// deletes the key and wakes at least one waiter. Inspect returns the time since then, as
-	// Result.Succeeded, for an hour at least.
-	//
-	// Complete may be repeated: a node that has done it before agrees again. The verdict is
-	// Denied if a majority had lost the key.
-	Complete(ctx context.Context, req Request) Result
-}
-
-// A Poller is for authors of a [Store] that can lack notifications.
-type Poller interface {
-	// Polls reports whether Await does nothing, for all keys. Waiters then poll, as with
-	// Config.NoWakeups. If it reports false, they may rely on Await: see Request.Fallback.
-	Polls() bool
-}
-
-// A Replicator is for authors of a [Store]. It waits for replicas, which Config.MinReplicas needs.
-type Replicator interface {
-	// MinReplicas returns how many replicas of a node confirm an Acquire, Extend or Complete before
-	// the node's vote counts.
-	MinReplicas() int
-}
-
-// A guardedStore is a Store that supports Config.FailoverGuard: that for Redis, and that of package memory.
-type guardedStore interface {
-	// FailoverGuard returns the longest lease that no failover gives a second owner.
-	FailoverGuard() time.Duration
-}
-
-// A redisStore is the Store of packages single and redlock, with its further methods. A test that wraps that Store must embed
-// the *quorum.Store. A wrapper that embeds this package's Store hides these methods.
-type redisStore interface {
-	// Servers names the servers that have key.
-	Servers(key string) string
-
-	// ReadTimeout returns the longest time for which one of the clients waits for an answer.
-	ReadTimeout() time.Duration
-
-	// CloseBy is Close for a Locker that has used up a part of the two seconds.
-	CloseBy(deadline time.Time) error
-}
-
-// abilities are the optional interfaces of a Store that a Locker uses after New. Each is nil if the Store does not implement it.
-type abilities struct {
-	completer Completer
-	semaphore Semaphore
-	sharer    Sharer
-	lister    Lister
-	checker   Checker
-	redis     redisStore
-}
-
-func abilitiesOf(s Store) (a abilities) {
-	a.completer, _ = s.(Completer)
-	a.semaphore, _ = s.(Semaphore)
-	a.sharer, _ = s.(Sharer)
-	a.lister, _ = s.(Lister)
-	a.checker, _ = s.(Checker)
-	a.redis, _ = s.(redisStore)
-	return a
-}
-
-// A Request is for authors of a [Store]: it is what a [Locker] asks of one. Each field stands under the method that it is
+// A Request is what a Locker asks of a [Store]. Each field stands under the method that it is
 // mainly for. Fields that a method does not use are zero, except that the Release of an abandoned attempt repeats its fields.
 type Request struct {
 	// For all methods.
@@ -130,7 +19,7 @@ type Request struct {
 
 	// Patience, unless it is 0, is how long to wait for a majority of the nodes, but no longer than
 	// their clients would. Waited counts against it. Once it is used up, or Context has ended, only
-	// NodeTimeout applies. A Store may ignore it.
+	// NodeTimeout applies.
 	Patience time.Duration
 
 	// Waited, with Patience, is how long the call has waited for an answer before this request. For Await it
@@ -145,8 +34,30 @@ type Request struct {
 	// after the operation has returned, from other goroutines.
 	OnVote func(Vote)
 
-	// Private is for the library's own Store. It is not part of the API, and may change in any version.
-	Private private.Request
+	// HeldSince is a time at which the lease was held already, or 0. A release has it, for its turn in a long queue. So has
+	// the extension of a lease without a fencing token of its own, where only the time can show that another owner came later.
+	HeldSince clock.Instant
+
+	// LeaseLeft, for Extend, Complete and the Inspect of Once, is how long the lease lasts that depends on the request.
+	// Such requests go first, in the order in which their leases end. That Inspect, Resume and nested calls tell the
+	// whole length of the lease. If a request has no Patience, its TTL counts instead.
+	LeaseLeft time.Duration
+
+	// MinLeft, for Extend, tells a node whether the request is stale: it is if the key has less of its TTL left. The node
+	// then does not extend the key. It may only have missed an earlier extension, so it is asked again if the lease is still
+	// held. With 0, no request is stale.
+	MinLeft time.Duration
+
+	// IsAutomatic, for Extend, means that the request is a renewal. No caller waits for it, so replicas get more time, and
+	// Close does not wait for it either.
+	IsAutomatic bool
+
+	// IsEarly means that the lease does not need the renewal yet, so all other requests go first.
+	IsEarly bool
+
+	// SeeksOwner, for Acquire and FreePermits, asks for Result.Suspects. An attempt that has failed then waits briefly
+	// for the replies that could show an owner.
+	SeeksOwner bool
 
 	// For Acquire.
 
@@ -158,20 +69,15 @@ type Request struct {
 	FencingToken int64
 
 	// Waits means that the caller waits if it is refused. If it has a subscription, the nodes
-	// may renew that in the same step. A Store may ignore it.
+	// may renew that in the same step.
 	Waits bool
 
 	// Yields means that the caller has just left the lock to other processes, and lets those go
 	// first that still wait. For Await it means that such an Acquire follows at once, so the Store need not
-	// find out whether the lock is free. A Store may ignore it.
+	// find out whether the lock is free.
 	Yields bool
 
-	// Retried means that another attempt may follow if this one fails.
-	//
-	// Deprecated: It is true for each attempt, so it tells a Store nothing.
-	Retried bool
-
-	// For the methods of a Sharer.
+	// For readers.
 
 	// Shared, for Acquire, Extend, Release and Announce, means that the lease is that of a reader.
 	Shared bool
@@ -183,7 +89,7 @@ type Request struct {
 	// which may have a reservation, or "".
 	Waiter string
 
-	// For the methods of a Semaphore.
+	// For permits.
 
 	// PermitOf, for Acquire and Release, is the key of the semaphore if Key is that of one of its
 	// permits other than 0. The waiters of that key are notified.
@@ -264,7 +170,7 @@ type Request struct {
 	NeedsSuccess bool
 }
 
-// A Result is for authors of a [Store]: it is what one returns.
+// A Result is what a [Store] returns.
 type Result struct {
 	Verdict Verdict
 	Votes   []Vote // of every node, in the order of the clients
@@ -283,5 +189,7 @@ type Result struct {
 	Shared  bool  // of a failed Acquire: readers have the lock on a node, or a reservation
 	Readers int   // of Inspect, unless it is for the owner only: how many hold the lock
 
-	Private private.Result // as in Request
+	// Suspects describes a split vote, if the request SeeksOwner. For each lock or permit that no owner has on a majority
+	// of the nodes, it lists the tokens that may have a majority together with the nodes that have not voted.
+	Suspects [][]string
 }
