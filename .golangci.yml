@@ -34,5 +34,3 @@ linters:
 formatters:
   enable:
     - gofumpt
-  exclusions:
-    paths: [internal/test/released/testdata/c4f6f1a] # a list of names, which stays as it was released

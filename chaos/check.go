@@ -2,7 +2,7 @@ package chaos
 
 import (
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 // Check checks a history against the invariants of design/chaos.md. It does not change its

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
 // rateTick is the interval at which a clock with another rate is adjusted. A new key may be off by

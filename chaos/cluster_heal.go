@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/effect"
-	"github.com/lilith/distlock/chaos/internal/proxy"
+	"github.com/lilith/distlock/internal/chaos/effect"
+	"github.com/lilith/distlock/internal/chaos/proxy"
 )
 
 // Heal ends all faults: all nodes run without errors, with correct clocks and without network

@@ -11,9 +11,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/chaos/internal/effect"
-	"github.com/lilith/distlock/chaos/internal/proxy"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/effect"
+	"github.com/lilith/distlock/internal/chaos/proxy"
+	"github.com/lilith/distlock/internal/chaos/server"
 	"github.com/lilith/distlock/internal/rig/certs"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lilith/distlock/chaos/internal/effect"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/effect"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // Suffer puts the node into the condition c. Healthy ends it.

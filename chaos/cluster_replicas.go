@@ -10,9 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/chaos/internal/server"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/scenario"
+	"github.com/lilith/distlock/internal/chaos/server"
+	"github.com/lilith/distlock/internal/chaos/wait"
 	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 

@@ -44,8 +44,7 @@
 //
 // [Run] brings clients of its own, as the command "distlock chaos" does. It plays the [Scenarios], injects
 // random faults, and returns a [report.Report]. A run proves nothing about what it did not reach: see
-// [report.Report.Conclusion]. Package sim injects random faults in virtual time, and repeats a run exactly
-// from its seed.
+// [report.Report.Conclusion].
 //
 // Packages [history] and [report] define the records and the report.
 package chaos
@@ -58,4 +57,3 @@ package chaos
 //	recorder         recording
 //	check, verify    the verdicts on the library and on a user's program
 //	run              Run; its clients are in internal/client, and their program in internal/workload
-//	alias            deprecated names

@@ -5,7 +5,7 @@ package chaos
 import (
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // SetLocker sets the function that makes the clients' Lockers.

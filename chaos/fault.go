@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // A Fault is a failure that can be injected into a [World]. Faults are values: they can be listed,

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
 // JumpClock sets a node's clock forward, or back if By is negative. Healing does not undo it, as

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
 // Suffer makes a node answer with errors: see [Condition].

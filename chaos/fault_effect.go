@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/effect"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/effect"
+	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
 // An observation is what a fault of this package has really done. Fault.Inject cannot return that,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
 // Inject injects f into w and records it in r. heal ends the fault and records that; call it once.

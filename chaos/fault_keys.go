@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
 // FlushAll runs FLUSHALL on a node. It destroys all data on it.

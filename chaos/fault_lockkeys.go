@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/effect"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/effect"
+	"github.com/lilith/distlock/internal/chaos/server"
 	"github.com/lilith/distlock/internal/scripts"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/effect"
+	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
 // Crash kills a node's process. The node restarts with its data.

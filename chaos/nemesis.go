@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
 // A Nemesis injects the faults of a plan into a world, and heals them. Its zero value is ready to

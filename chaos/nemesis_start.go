@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/phrase"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
 // NemesisOptions configures [StartNemesis]. The zero value is ready to use.

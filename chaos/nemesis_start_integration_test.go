@@ -20,7 +20,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/wait"
 	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"

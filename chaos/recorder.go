@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/stall"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/stall"
 )
 
 // A Recorder records what happens in a test: the operations of Lockers with [Recorder.Trace], the

@@ -7,8 +7,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/stall"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/stall"
 )
 
 // Trace returns hooks that record the operations of one Locker under the given client name:

@@ -14,12 +14,12 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/stall"
-	"github.com/lilith/distlock/chaos/internal/wait"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/client"
+	"github.com/lilith/distlock/internal/chaos/stall"
+	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
 // Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one

@@ -13,11 +13,11 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/invariant"
-	"github.com/lilith/distlock/chaos/internal/phrase"
-	"github.com/lilith/distlock/chaos/internal/truth"
-	"github.com/lilith/distlock/chaos/internal/workload"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/chaos/truth"
+	"github.com/lilith/distlock/internal/chaos/workload"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/scripts"
 )

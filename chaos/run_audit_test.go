@@ -11,7 +11,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/workload"
+	"github.com/lilith/distlock/internal/chaos/workload"
 	"github.com/lilith/distlock/internal/owner"
 )
 

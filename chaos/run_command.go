@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/chaos/scenario"
 )
 
 // command returns the command line that repeats the run. It has no passwords, and does not name Options.Client.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/scenario"
 )
 
 // A deployment is a set of nodes that a call of Run tests, with what has come of that so far.

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/scenario"
 )
 
 func TestARunThatIsLeftToChooseTestsOneNodeAndQuorumsOfBothParities(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/phrase"
-	"github.com/lilith/distlock/chaos/internal/stall"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/chaos/stall"
 )
 
 // doubts returns Report.Doubts. The headline has only the first, so causes come before their effects.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 func TestARunThatTestedTooLittleHasDoubts(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/wait"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/wait"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/owner"
 )

@@ -12,18 +12,18 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/chaos/internal/server"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/client"
+	"github.com/lilith/distlock/internal/chaos/scenario"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // Options configures [Run]. The zero value is a run of less than a minute on embedded nodes.
 type Options struct {
 	// Seed determines the planned faults and the decisions of the clients; 0 means a random seed.
-	// The timing of threads and networks still differs between runs of one seed. Package sim
+	// The timing of threads and networks still differs between runs of one seed. "distlock chaos --simulate"
 	// repeats runs exactly.
 	Seed uint64
 

@@ -13,13 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
-	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/chaos/internal/stall"
-	"github.com/lilith/distlock/chaos/internal/wait"
-	"github.com/lilith/distlock/chaos/internal/workload"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/check"
+	"github.com/lilith/distlock/internal/chaos/client"
+	"github.com/lilith/distlock/internal/chaos/scenario"
+	"github.com/lilith/distlock/internal/chaos/stall"
+	"github.com/lilith/distlock/internal/chaos/wait"
+	"github.com/lilith/distlock/internal/chaos/workload"
 )
 
 func TestAScenarioIsLeftUntilItHasEndedOnEveryDeployment(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A liveCheck is the latest result of checking the history during the run.

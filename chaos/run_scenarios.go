@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lilith/distlock/chaos/internal/scenario"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/scenario"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // Scenarios returns the names of the scenarios that [Run] plays before its random faults. docs/chaos.md

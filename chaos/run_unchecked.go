@@ -3,9 +3,9 @@ package chaos
 import (
 	"slices"
 
-	"github.com/lilith/distlock/chaos/internal/invariant"
-	"github.com/lilith/distlock/chaos/internal/scenario"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/scenario"
 )
 
 // unchecked is Report.Unchecked.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/workload"
+	"github.com/lilith/distlock/internal/chaos/client"
+	"github.com/lilith/distlock/internal/chaos/workload"
 )
 
 // Worker turns this process into a client of a chaos run if a run has started it as one. It does

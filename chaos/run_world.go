@@ -5,8 +5,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/lilith/distlock/chaos/internal/client"
-	"github.com/lilith/distlock/chaos/internal/server"
+	"github.com/lilith/distlock/internal/chaos/client"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // A runWorld is the [World] of a run: a cluster and the clients that lock on it.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lilith/distlock/chaos/internal/check"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 // Section records that client works on what key protects, until end is called. [Verify] fails if two

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // An answer tells the owner of one deployment whether it is safe, and what to set. It follows

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A Conclusion is the judgement of a [Report] on the library.

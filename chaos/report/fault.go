@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // imitation returns what the run did in place of a fault, or "" if the fault was real.

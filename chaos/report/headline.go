@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A headline is the verdict of a printed report. The Conclusion judges the library alone; the headline also

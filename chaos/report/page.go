@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/invariant"
-	"github.com/lilith/distlock/chaos/internal/page"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/page"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // WriteHTML writes the report as one HTML page. The page loads nothing: its content security policy

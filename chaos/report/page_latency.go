@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A pageLatency is the table of latencies. Each row has a bar on a common logarithmic scale.

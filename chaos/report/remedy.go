@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A printed report spells out each remedy once, in the first answer that needs it. Later answers and

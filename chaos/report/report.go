@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A Report is the result of one run.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/check"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 // sampleReport returns a random report of a run of 31 s with five nodes, six clients, two keys and 300

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A row of the table at the top of a report is a scenario, or the sum of the random faults.

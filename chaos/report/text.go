@@ -10,9 +10,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/invariant"
-	"github.com/lilith/distlock/chaos/internal/phrase"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // Limits of the text for a terminal. The page and the JSON have more.

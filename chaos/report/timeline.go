@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/chaos/internal/phrase"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
 // A timeline is the data of the page's chart. It is embedded as JSON and should be small, so it

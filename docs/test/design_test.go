@@ -201,9 +201,9 @@ func TestEachRelianceOnGoRedisHasATest(t *testing.T) {
 }
 
 func TestThePageOfTheTestsNamesEachPackageBelowChaos(t *testing.T) {
-	packages, err := os.ReadDir(root + "chaos/internal")
+	packages, err := os.ReadDir(root + "internal/chaos")
 	require.NoError(t, err)
 	for _, p := range packages {
-		require.Contains(t, read(t, root+"design/tests.md"), "`"+p.Name()+"`", "the page does not say what is in chaos/internal/")
+		require.Contains(t, read(t, root+"design/tests.md"), "`"+p.Name()+"`", "the page does not say what is in internal/chaos/")
 	}
 }

@@ -14,8 +14,8 @@ type Mutant struct {
 
 // Tests that find many mutants.
 const (
-	simulation  = "./chaos/sim TestSimulatedSeeds"
-	sharing     = "./chaos/sim TestSimulatedPermitsAndReaders/twin"
+	simulation  = "./internal/chaos/sim TestSimulatedSeeds"
+	sharing     = "./internal/chaos/sim TestSimulatedPermitsAndReaders/twin"
 	scriptTable = "./internal/scripts TestScripts/redis"
 )
 

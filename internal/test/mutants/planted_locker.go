@@ -32,7 +32,7 @@ var inLocker = []Mutant{
 		File: "handle.go",
 		Old:  "\tvar answer lease.Answer\n",
 		New:  "\tvar answer lease.Answer\n\tif automatic && res.Verdict == backend.Denied {\n\t\tres.Verdict = backend.Agreed\n\t}\n",
-		Test: "./chaos/internal/scenario TestLongLeasesAndALongGuardChangeNoOutcome",
+		Test: "./internal/chaos/scenario TestLongLeasesAndALongGuardChangeNoOutcome",
 	},
 	{
 		Name: "extension-uses-up-the-grace", Breaks: "I7, timely loss",

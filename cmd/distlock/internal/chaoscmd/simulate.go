@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock/chaos/report"
-	"github.com/lilith/distlock/chaos/sim"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/cmd/distlock/internal/progress"
+	"github.com/lilith/distlock/internal/chaos/sim"
 )
 
 // simulateEnv is set in the processes that run the seeds. A process runs one simulation at a time.
