@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/queue"
 	"github.com/lilith/distlock/internal/retry"
@@ -26,8 +26,8 @@ type failure struct {
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
-func failureOf(res *backend.Result) failure {
-	return failure{cause: causeOf(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
+func failureOf(res *backend.AcquireResult) failure {
+	return failure{cause: causeOfAttempt(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
 }
 
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
@@ -48,11 +48,11 @@ func (f *failure) sentinel() error {
 
 // isCutShort reports whether only the end of ctx has kept a majority from answering.
 func (f *failure) isCutShort(ctx context.Context) bool {
-	return f.cause == retry.Unanswered && f.detail == "" && onlyContextFailed(ctx, votesOf(f.votes))
+	return f.cause == retry.Unanswered && f.detail == "" && onlyContextFailed(ctx, f.votes)
 }
 
 // recordFailure notes that the current attempt has failed because of f. res is its result.
-func (a *acquisition) recordFailure(f failure, res *backend.Result) {
+func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 	if a.ctx.Err() != nil { // The attempt was cut short. It says nothing about the lock, and an earlier one makes a better error.
 		if a.failure.cause == retry.None {
 			a.failure = f
@@ -65,9 +65,9 @@ func (a *acquisition) recordFailure(f failure, res *backend.Result) {
 	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.Patience > 0
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
-		TimedOut:     isUnanswered && (res.Verdict == backend.Agreed || !failedFast(votesOf(res.Votes))),
-		InGuard:      isUnanswered && slices.ContainsFunc(votesOf(res.Votes), isGuarded),
-		SilentHolder: res.Poll, MetReaders: res.Shared, Unrequested: a.current.handOvers > 0,
+		TimedOut:     isUnanswered && (res.Verdict == backend.Agreed || !failedFast(res.Votes)),
+		InGuard:      isUnanswered && backend.AnyFailedWith(res.Votes, health.ErrFailoverGuard),
+		SilentHolder: res.SilentHolder, MetReaders: res.MetReaders, Unrequested: a.current.handOvers > 0,
 	}
 	if a.SkipsIfHeld {
 		a.seekOwner(&f, &failed, res.Suspects)
@@ -82,7 +82,7 @@ func (a *acquisition) recordFailure(f failure, res *backend.Result) {
 }
 
 // failedFast reports whether errors, such as a refused connection, have kept nodes from voting, and no timeout.
-func failedFast(votes []Vote) bool {
+func failedFast(votes []backend.Vote) bool {
 	const slowFailure = 2 * time.Second // go-redis repeats a refused dial for up to 0.8 s; a proxy's timeout takes longer
 	hasError := false
 	for _, v := range votes {
@@ -91,8 +91,8 @@ func failedFast(votes []Vote) bool {
 		if isTimeout || v.Latency >= slowFailure {
 			return false
 		}
-		wasAsked := v.Outcome == Unreachable && v.Latency > 0
-		hasError = hasError || wasAsked || isGuarded(v)
+		wasAsked := v.Outcome == backend.Unreachable && v.Latency > 0
+		hasError = hasError || wasAsked || errors.Is(v.Err, health.ErrFailoverGuard)
 	}
 	return hasError
 }
@@ -103,7 +103,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	switch cause := a.failure.cause; {
 	case a.l.isClosed():
 		ended = append(ended, ErrClosed)
-		if cause == retry.Unanswered && slices.ContainsFunc(votesOf(a.failure.votes), isOverloaded) {
+		if cause == retry.Unanswered && backend.AnyFailedWith(a.failure.votes, health.ErrOverloaded) {
 			a.failure = failure{} // Close has ended the wait for a turn, and no node has failed.
 		}
 	case cause == retry.Closed:

@@ -15,7 +15,7 @@ import (
 // waiter cannot pair a grant with the term of another request, whatever the queue does.
 type handOver struct {
 	attempt attempt
-	result  backend.Result
+	result  backend.AcquireResult
 }
 
 // A lock is handed over within this process only so many times in a row, and only while those leases
@@ -52,22 +52,22 @@ func (h *Handle) successor() (*acquisition, *handOver) {
 
 // handOver releases the lock and makes the attempt of ho on behalf of next, in one round trip. It
 // returns the result of the release.
-func (h *Handle) handOver(ctx context.Context, req backend.Request, next *acquisition, ho *handOver) backend.Result {
+func (h *Handle) handOver(ctx context.Context, req backend.ReleaseRequest, next *acquisition, ho *handOver) backend.ReleaseResult {
 	next.prepare(&ho.attempt)
-	req.Successor = new(ho.attempt.request) // a copy, because the Handle is built from the original
-	req.Patience = 0                        // the waiting callers need the result soon
+	req.Patience = 0 // the waiting callers need the result soon
 	var once sync.Once
 	returned := false
 	defer func() {
 		if !returned { // a hook has panicked, and next must not wait forever
 			once.Do(func() {
-				defer next.deliver(ho, backend.Result{}) // also if the hook panics again
+				defer next.deliver(ho, backend.AcquireResult{}) // also if the hook panics again
 				next.abandon(&ho.attempt)
 			})
 		}
 	}()
-	res := h.l.store.HandOver(ctx, req, func(granted backend.Result) {
-		once.Do(func() { next.deliver(ho, granted) })
+	res := h.l.store.HandOver(ctx, backend.HandOverRequest{
+		Release: req, Acquire: ho.attempt.request,
+		OnAcquired: func(acquired backend.AcquireResult) { once.Do(func() { next.deliver(ho, acquired) }) },
 	})
 	returned = true
 	return res
@@ -76,7 +76,7 @@ func (h *Handle) handOver(ctx context.Context, req backend.Request, next *acquis
 // deliver gives the sleeping call a the hand-over ho with its result, and wakes the call. If the call
 // has left, deliver releases the grant. Only one of deliver and receive can take ho, so the grant is never
 // both used and released, whatever the queue reports.
-func (a *acquisition) deliver(ho *handOver, res backend.Result) {
+func (a *acquisition) deliver(ho *handOver, res backend.AcquireResult) {
 	ho.result = res
 	a.handedOver.Store(ho)
 	if a.waiter.FinishHandOver() || !a.handedOver.CompareAndSwap(ho, nil) {
@@ -89,7 +89,7 @@ func (a *acquisition) deliver(ho *handOver, res backend.Result) {
 }
 
 // receive makes the delivered hand-over the current attempt, as if the call had made it itself, and returns its result.
-func (a *acquisition) receive() backend.Result {
+func (a *acquisition) receive() backend.AcquireResult {
 	ho := a.handedOver.Swap(nil)
 	a.current = ho.attempt
 	return ho.result

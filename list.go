@@ -78,17 +78,17 @@ func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationEr
 	defer stop(nil)
 	defer context.AfterFunc(l.open, func() { stop(ErrClosed) })()
 
-	keys, res := l.store.List(ctx, l.withTimeouts(backend.Request{Key: l.cfg.KeyPrefix + prefix, OnVote: onVote}))
+	res := l.store.List(ctx, backend.ListRequest{Limits: l.limits(), Prefix: l.cfg.KeyPrefix + prefix, OnVote: onVote})
 	if res.Verdict != backend.Agreed {
-		return nil, l.failed(ctx, "list", prefix, &res)
+		return nil, l.failed(ctx, "list", prefix, res.Decision)
 	}
-	candidates := l.candidates(keys, prefix)
+	candidates := l.candidates(res.Keys, prefix)
 	if err := l.inspectAll(ctx, candidates); err != nil {
 		if failed, ok := errors.AsType[*OperationError](err); ok && (ctx.Err() == nil || failed.verdict != nil) {
 			failed.Op, failed.Key, failed.inspected = "list", prefix, failed.Key
 			return nil, failed
 		}
-		return nil, l.failed(ctx, "list", prefix, &backend.Result{Votes: res.Votes})
+		return nil, l.failed(ctx, "list", prefix, backend.Decision{Votes: res.Votes})
 	}
 	return entriesOf(candidates), nil
 }
@@ -166,9 +166,9 @@ func (l *Locker) inspectCandidate(ctx context.Context, c *candidate) (err error)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	c.Status, err = l.status(ctx, c.key, backend.Request{Key: c.stored})
+	c.Status, err = l.status(ctx, c.key, backend.InspectRequest{Key: c.stored})
 	if err != nil && ctx.Err() == nil && slices.ContainsFunc(c.Votes, func(v Vote) bool { return v.Outcome == Refused }) {
-		c.Status, err = l.status(ctx, c.key, backend.Request{Key: c.stored})
+		c.Status, err = l.status(ctx, c.key, backend.InspectRequest{Key: c.stored})
 	}
 	return err
 }

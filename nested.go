@@ -57,7 +57,7 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 		default:
 			// Do not acquire instead: if the key is the same, the call would wait for its own caller.
 			a := &acquisition{l: l, ctx: ctx, key: h.key, called: called, attempts: 1}
-			return nil, a.errorOf(new(failureOf(&res)), contextErrors(ctx))
+			return nil, a.errorOf(new(failure{cause: causeOf(res), votes: res.Votes}), contextErrors(ctx))
 		}
 	}
 	return nil, nil
@@ -67,15 +67,15 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 // a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
 // extension by the shortest time changes nothing, and finds the token in every kind of lock. It waits as
 // for a lease of the given length, and has no patience if that is 0.
-func (h *Handle) findFor(ctx context.Context, length time.Duration) backend.Result {
+func (h *Handle) findFor(ctx context.Context, length time.Duration) backend.Decision {
 	if !h.l.cfg.NoPipelining {
-		return backend.Result{Verdict: backend.Agreed}
+		return backend.Decision{Verdict: backend.Agreed}
 	}
-	return h.l.store.Extend(ctx, backend.Request{
-		Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
-		Patience: h.l.cfg.Patience(length), Context: h.l.open, Shared: h.mode.Shared, Held: func() bool { return false },
-		LeaseLeft: length,
-	})
+	limits := backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), Patience: h.l.cfg.patience(length), PatientWhile: h.l.open}
+	return h.l.store.Extend(ctx, backend.ExtendRequest{
+		Limits: limits, Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, Shared: h.mode.Shared, LeaseLeft: length,
+		Held: func() bool { return false },
+	}).Decision
 }
 
 // noteEnder records who is about to end h, for the results of nested calls of Do. The context alone
@@ -134,7 +134,7 @@ func (a *acquisition) wouldDeadlock() bool {
 	}
 	for _, h := range own {
 		if res := h.findFor(a.ctx, length); res.Verdict != backend.Agreed {
-			if causeOf(&res) == retry.Unanswered { // The attempts that follow have only the rest of the patience.
+			if causeOf(res) == retry.Unanswered { // The attempts that follow have only the rest of the patience.
 				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, Unrequested: true}, a.limit.NodeTimeout)
 			}
 			return false

@@ -117,7 +117,7 @@ func (h *Handle) beginRelease(ctx context.Context, period time.Duration) (r leas
 		return r, 0
 	}
 	began := clock.Now()
-	patience, cancel := context.WithTimeout(ctx, min(h.l.cfg.Patience(h.patienceBase(period)), h.l.readTimeout))
+	patience, cancel := context.WithTimeout(ctx, min(h.l.cfg.patience(h.patienceBase(period)), h.l.readTimeout))
 	defer cancel()
 	least, cancelLeast := context.WithTimeout(context.Background(), retry.WaitBehindRelease(h.l.cfg.nodeTimeoutFor(h.ttl)))
 	defer cancelLeast()
@@ -147,24 +147,21 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	outcome := lease.Failed
 	defer h.l.calls.leave(h.l.calls.enter(h.l.open))
 	defer func() { h.lease.FinishRelease(outcome) }()
-	req := backend.Request{
-		Key:         h.leaseKey,
-		Token:       h.token,
-		TTL:         r.MaxTTL, // for the tombstone, which should outlast any request in flight
-		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl),
-		Shared:      h.mode.Shared,
-		Repeated:    r.Repeated,
-		Waited:      waited,
-		Wake:        !h.l.cfg.NoWakeups,
-		OnVote:      h.l.onVote(ctx, h.key, h.token, op, 0),
-		HeldSince:   h.granted,
+	req := backend.ReleaseRequest{
+		Limits:    backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), Waited: waited},
+		Key:       h.leaseKey,
+		Token:     h.token,
+		TTL:       r.MaxTTL, // for the tombstone, which should outlast any request in flight
+		Repeated:  r.Repeated,
+		Wake:      !h.l.cfg.NoWakeups,
+		OnVote:    h.l.onVote(ctx, h.key, h.token, op, 0),
+		HeldSince: h.granted,
 	}
 	if h.permit > 0 {
 		req.PermitOf = h.redisKey
 	}
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
-		req.LeaseLeft = h.patienceBase(r.Period) // A release ignores it.
-		req.Patience, req.Context = h.l.cfg.Patience(req.LeaseLeft), ctx
+		req.Patience, req.PatientWhile = h.l.cfg.patience(h.patienceBase(r.Period)), ctx
 	}
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in
@@ -186,7 +183,7 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 		outcome = lease.AfterLoss
 		return h.errAfterLoss(op, votesOf(res.Votes))
 	case res.Verdict != backend.Agreed:
-		return h.l.failed(ctx, op, h.key, &res)
+		return h.l.failed(ctx, op, h.key, res)
 	}
 	outcome = lease.Succeeded
 	return nil
@@ -208,24 +205,26 @@ func (h *Handle) errAfterLoss(op string, votes []Vote) error {
 
 // askRelease sends req as a record of success, as a hand-over to the next caller in this process, or
 // as a plain release. It then wakes the callers that wait for the key.
-func (h *Handle) askRelease(ctx context.Context, req backend.Request, r lease.Release) backend.Result {
+func (h *Handle) askRelease(ctx context.Context, req backend.ReleaseRequest, r lease.Release) backend.Decision {
 	if r.Period > 0 {
-		req.Completed = owner.Completed(h.token)
-		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
-		req.Keep = max(0, lease.WholeMillis(r.Period-clock.Since(h.granted)))
-		res := h.l.store.Complete(ctx, req)
+		res := h.l.store.Complete(ctx, backend.CompleteRequest{
+			ReleaseRequest: req, Completed: owner.Completed(h.token), LeaseLeft: h.leaseLeft(h.ttl),
+			// The period counts from the grant's arrival and is rounded up: a job must not run again early.
+			Keep: max(0, lease.WholeMillis(r.Period-clock.Since(h.granted))),
+		})
 		h.l.queues.Released(h.redisKey, false, 0)
-		return res
+		return res.Decision
 	}
 	if h.mode.Shared {
 		defer h.l.queues.Wake(h.redisKey)
-		return h.l.store.Release(ctx, req)
+		return h.l.store.Release(ctx, req).Decision
 	}
 	if !r.Lost && !r.Repeated {
 		if next, ho := h.successor(); next != nil {
 			began := clock.Now()
-			if res := h.handOver(ctx, req, next, ho); causeOf(&res) != retry.Unanswered || req.Patience == 0 || req.Context.Err() != nil {
-				return res
+			d := h.handOver(ctx, req, next, ho).Decision
+			if causeOf(d) != retry.Unanswered || req.Patience == 0 || req.PatientWhile.Err() != nil {
+				return d
 			}
 			req.Repeated, req.Waited = true, clock.Since(began) // only the hand-over had no patience
 		}
@@ -236,5 +235,5 @@ func (h *Handle) askRelease(ctx context.Context, req backend.Request, r lease.Re
 		kept = 0
 	}
 	h.l.queues.Released(h.redisKey, !r.Lost && res.Verdict == backend.Agreed && (res.Woken || !h.l.notifies()), kept)
-	return res
+	return res.Decision
 }

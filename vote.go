@@ -1,14 +1,12 @@
 package distlock
 
 import (
-	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/owner"
-	"github.com/lilith/distlock/internal/retry"
 )
 
 // An Outcome is the answer of one node to one request.
@@ -69,70 +67,11 @@ func voteOf(v backend.Vote) Vote {
 	}
 }
 
-func votesOf(votes []backend.Vote) (all []Vote) {
+// votesOf returns votes as users see them.
+func votesOf(votes []backend.Vote) []Vote {
+	public := slices.Grow([]Vote(nil), len(votes))
 	for _, v := range votes {
-		all = append(all, voteOf(v))
+		public = append(public, voteOf(v))
 	}
-	return all
-}
-
-// causeOf classifies r, the result of an acquisition, for the rules of retries.
-func causeOf(r *backend.Result) retry.Cause {
-	switch {
-	case r.Verdict == backend.Agreed:
-		return retry.None
-	case lackOpenClients(votesOf(r.Votes)):
-		return retry.Closed
-	case r.Verdict == backend.Rejected:
-		return retry.Rejected
-	case r.Verdict != backend.Denied:
-		return retry.Unanswered
-	case owner.IsCompleted(r.Owner):
-		return retry.Completed
-	case r.Owner == owner.Waiters:
-		return retry.Yielded
-	case r.Split:
-		return retry.Split
-	default:
-		return retry.Held
-	}
-}
-
-// verdictOf returns the error of r, the result of a request with ctx that the nodes have not agreed to. It is
-// nil if only the end of ctx has kept a majority from answering.
-func verdictOf(ctx context.Context, r *backend.Result) error {
-	switch {
-	case r.Verdict == backend.Denied:
-		return ErrHeld
-	case r.Verdict == backend.Rejected:
-		return ErrRejected
-	case r.Verdict == backend.Agreed, onlyContextFailed(ctx, votesOf(r.Votes)):
-		return nil
-	}
-	return ErrUnavailable
-}
-
-// onlyContextFailed reports whether ctx has ended, and too few nodes have failed otherwise to prevent a majority.
-func onlyContextFailed(ctx context.Context, votes []Vote) bool {
-	failed := 0
-	for _, v := range votes {
-		// Only the cause itself excuses a node. The timeout of a dial also matches context.DeadlineExceeded.
-		hasFailed := v.Outcome == Unreachable && !errors.Is(context.Cause(ctx), v.Err)
-		if hasFailed || v.Outcome == Abstained {
-			failed++
-		}
-	}
-	preventMajority := failed > 0 && 2*failed >= len(votes)
-	return ctx.Err() != nil && !preventMajority
-}
-
-// lackOpenClients reports whether so many clients are closed that no majority can ever answer.
-func lackOpenClients(votes []Vote) bool {
-	closed := 0
-	for _, v := range votes {
-		if errors.Is(v.Err, ErrClosed) {
-			closed++
-		}
-	}
-	return closed > 0 && 2*closed >= len(votes)
+	return public
 }

@@ -44,35 +44,35 @@ type permissiveStore struct {
 	tokens         *atomic.Int64
 }
 
-func (s permissiveStore) Acquire(context.Context, backend.Request) backend.Result {
-	res := backend.Result{Verdict: backend.Agreed}
+func (s permissiveStore) Acquire(context.Context, backend.AcquireRequest) backend.AcquireResult {
+	res := backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 	if s.tokens != nil {
 		res.FencingToken = s.tokens.Add(1)
 	}
 	return res
 }
 
-func (permissiveStore) Extend(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: backend.Agreed}
+func (permissiveStore) Extend(context.Context, backend.ExtendRequest) backend.ExtendResult {
+	return backend.ExtendResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 }
 
-func (permissiveStore) Release(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: backend.Agreed}
+func (permissiveStore) Release(context.Context, backend.ReleaseRequest) backend.ReleaseResult {
+	return backend.ReleaseResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 }
 
-func (s permissiveStore) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
-	granted(s.Acquire(ctx, *req.Successor))
-	return s.Release(ctx, req)
+func (s permissiveStore) HandOver(ctx context.Context, req backend.HandOverRequest) backend.ReleaseResult {
+	req.OnAcquired(s.Acquire(ctx, req.Acquire))
+	return s.Release(ctx, req.Release)
 }
 
-func (permissiveStore) Await(backend.Request, func(bool)) (stop func()) { return func() {} }
+func (permissiveStore) Await(backend.AwaitRequest) (stop func()) { return func() {} }
 
-func (permissiveStore) Inspect(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: backend.Agreed, Succeeded: time.Nanosecond} // Once finds its job done
+func (permissiveStore) Inspect(context.Context, backend.InspectRequest) backend.InspectResult {
+	return backend.InspectResult{Decision: backend.Decision{Verdict: backend.Agreed}, Succeeded: time.Nanosecond} // Once finds its job done
 }
 
-func (s permissiveStore) Complete(ctx context.Context, req backend.Request) backend.Result {
-	return s.Release(ctx, req)
+func (permissiveStore) Complete(context.Context, backend.CompleteRequest) backend.CompleteResult {
+	return backend.CompleteResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 }
 
 func (permissiveStore) Traits() backend.Traits { return new(memstore.Server).Store().Traits() }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/chaos/scenario"
 )
 
@@ -21,7 +22,7 @@ func TestARunThatIsLeftToChooseTestsOneNodeAndQuorumsOfBothParities(t *testing.T
 		require.NoError(t, err)
 		for _, d := range deployments {
 			require.Equal(t, deployments[0].o.Seed, d.o.Seed)
-			require.Positive(t, d.cfg.Patience(d.cfg.TTL), "NodeTimeout is not set, as in an empty Config")
+			require.Positive(t, assemble.Patience(d.cfg), "NodeTimeout is not set, as in an empty Config")
 			setup := d.scenarioSetup()
 			failover := setup.StartReplicated != nil && slices.Contains(setup.Names, scenario.Failover)
 			all = append(all, fmt.Sprint(d.o.Nodes, " ", d.cfg.RestartGuard, " ", failover))

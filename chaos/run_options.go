@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/chaos/check"
 	"github.com/lilith/distlock/internal/chaos/client"
 	"github.com/lilith/distlock/internal/chaos/scenario"
@@ -304,7 +305,7 @@ func departures(c distlock.Config) []string {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
-	add(c.Patience(c.TTL) == 0, "NodeTimeout %v", c.NodeTimeout)
+	add(assemble.Patience(c) == 0, "NodeTimeout %v", c.NodeTimeout)
 	add(c.RetryDelay != defaults.RetryDelay, "RetryDelay %v", c.RetryDelay)
 	add(true, "MaxRetryDelay %v", c.MaxRetryDelay) // setting it changes how a waiter polls, whatever the value
 	add(c.MaxRetries != defaults.MaxRetries, "MaxRetries %d", c.MaxRetries)

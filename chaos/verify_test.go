@@ -250,9 +250,9 @@ func TestVerifyReleasedFindsAKeyThatWasLeftBehind(t *testing.T) {
 // A silentExtender never answers an extension.
 type silentExtender struct{ permissiveStore }
 
-func (silentExtender) Extend(ctx context.Context, _ backend.Request) backend.Result {
+func (silentExtender) Extend(ctx context.Context, _ backend.ExtendRequest) backend.ExtendResult {
 	<-ctx.Done()
-	return backend.Result{}
+	return backend.ExtendResult{}
 }
 
 func TestARenewalThatAReleaseCancelsIsNoViolation(t *testing.T) {

@@ -21,7 +21,7 @@ type riskyStore struct {
 	isAtRisk atomic.Bool
 }
 
-func (s *riskyStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *riskyStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	for _, node := range []string{"a", "b"} {
 		if s.isAtRisk.Load() {
 			req.OnVote(backend.Vote{Node: node, Outcome: backend.Granted, Warning: errors.New("no majority")})

@@ -62,7 +62,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	}
 	defer conn.Close()
 	// As with Resume, another process has made the token.
-	req := *t.Request(backend.Request{Key: t.Key, Token: token, TTL: tombstoneTime, Abandon: true, Resume: true, Wake: true})
+	req := backend.ReleaseRequest{Limits: t.Limits(), Key: t.Key, Token: token, TTL: tombstoneTime, Abandon: true, Resume: true, Wake: true}
 	votes, deleted := releaseOnAll(ctx, conn.Clients, req)
 	key := output.QuoteAlways(t.Key)
 	what := key
@@ -108,7 +108,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 // releaseOnAll sends the release to all servers and waits for them. A vote is Granted if the token has
 // no lease afterwards and no other token is in its place; deleted counts the servers that had it.
 func releaseOnAll(
-	ctx context.Context, clients []connect.Client, req backend.Request,
+	ctx context.Context, clients []connect.Client, req backend.ReleaseRequest,
 ) (votes []distlock.Vote, deleted int) {
 	for _, a := range askAll(ctx, clients, node.Release(&req)) {
 		switch {

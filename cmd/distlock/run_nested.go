@@ -75,7 +75,7 @@ func outerLeases(key string, permits int) (outer []outerLease) {
 func (j *job) isNested(ctx context.Context) bool {
 	for _, lease := range slices.Clone(j.outer) {
 		holding, lacking := 0, 0
-		call := node.Inspect(j.Request(backend.Request{Key: lease.key}))
+		call := node.Inspect(&backend.InspectRequest{Limits: j.Limits(), Key: lease.key})
 		for _, a := range askAll(ctx, j.conn.Clients, call) {
 			switch {
 			case a.Outcome == backend.Unreachable:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
-	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
@@ -37,7 +36,7 @@ func heldFor(ctx context.Context, conn *connect.Conn, t *connect.Target, st dist
 	if st.Readers > 0 || st.Completed || !owner.IsValue(st.Token) || st.FencingToken < earliestGrant {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.Request(backend.Request{}).NodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, t.Limits().NodeTimeout)
 	defer cancel()
 	answers := make(chan time.Duration, len(conn.Clients))
 	for _, client := range conn.Clients {

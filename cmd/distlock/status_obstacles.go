@@ -90,7 +90,7 @@ func readObstacles(
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
 func badKey(ctx context.Context, client connect.Client, t *connect.Target, words wording.Glossary) string {
-	req, clients := t.Request(backend.Request{Key: t.Key}), []connect.Client{client}
+	req, clients := &backend.InspectRequest{Limits: t.Limits(), Key: t.Key}, []connect.Client{client}
 	condition := "for processes with fencing tokens"
 	err := askAll(ctx, clients, node.InspectCounter(req))[0].Err
 	if err == nil { // Only the record of the last success is left to be at fault.
@@ -118,7 +118,7 @@ func obstaclesOf(
 	marker := node.Reply{Outcome: backend.Granted}
 	if t.MayHaveGuard() {
 		cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: needed}
-		call := node.InspectGuard(t.Request(backend.Request{Key: t.Key}), cfg)
+		call := node.InspectGuard(&backend.InspectRequest{Limits: t.Limits(), Key: t.Key}, cfg)
 		marker = askAll(ctx, []connect.Client{client}, call)[0].Reply
 	}
 	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""

@@ -27,7 +27,7 @@ type permitReport struct {
 // servers do not know how many permits a key has, so it reads all that the key can have.
 func heldPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) (held []permitReport) {
 	count := min(maxPermits, maxPermitKeysSize/len(t.Key))
-	survey := node.Survey(t.Request(backend.Request{Key: t.Key, Permits: count}))
+	survey := node.Survey(&backend.FreePermitsRequest{Limits: t.Limits(), Key: t.Key, Permits: count})
 	answers := askAll(ctx, conn.Clients, survey)
 	quorum := majority.Of(len(answers))
 	for permit := 1; permit < count; permit++ {

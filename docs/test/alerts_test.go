@@ -144,9 +144,9 @@ func newMonitored(t *testing.T) *monitored {
 	return m
 }
 
-func (m *monitored) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (m *monitored) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	if m.rejects.Swap(false) {
-		return backend.Result{Verdict: backend.Rejected}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Rejected}}
 	}
 	if m.warns.Load() {
 		req.OnVote(backend.Vote{Outcome: backend.Granted, Warning: errors.New("no majority")})

@@ -18,10 +18,10 @@ import (
 // lossyStore carries out the first acquisition, but returns another result and does not roll back.
 type lossyStore struct {
 	assemble.Store
-	first *backend.Result
+	first *backend.AcquireResult
 }
 
-func (s *lossyStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *lossyStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	res := s.Store.Acquire(ctx, req)
 	if s.first != nil {
 		res, s.first = *s.first, nil
@@ -30,12 +30,12 @@ func (s *lossyStore) Acquire(ctx context.Context, req backend.Request) backend.R
 }
 
 func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
-	for name, first := range map[string]backend.Result{
-		"lost answer": {Verdict: backend.Unanswered},
-		"split vote":  {Verdict: backend.Denied, Split: true},
-		"late grant": {Verdict: backend.Denied, Votes: []backend.Vote{
+	for name, first := range map[string]backend.AcquireResult{
+		"lost answer": {Decision: backend.Decision{Verdict: backend.Unanswered}},
+		"split vote":  {Decision: backend.Decision{Verdict: backend.Denied}, Obstacle: backend.Obstacle{Split: true}},
+		"late grant": {Decision: backend.Decision{Verdict: backend.Denied, Votes: []backend.Vote{
 			{Outcome: backend.Granted}, {Outcome: backend.Refused}, {Outcome: backend.Unreachable},
-		}},
+		}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestAfterALostAnswerARunElsewhereStillSkipsTheJob(t *testing.T) {
 			var server memstore.Server
 			run := lock(t, newLocker(t, &server, time.Hour))
 			time.AfterFunc(duration, func() { _ = run.Unlock(background) })
-			l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &backend.Result{}}), time.Hour)
+			l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &backend.AcquireResult{}}), time.Hour)
 			start := time.Now()
 			_, err := l.Lock(background, "job")
 			require.ErrorIs(t, err, distlock.ErrHeld)

@@ -75,9 +75,9 @@ type rejectingStore struct {
 	until time.Time
 }
 
-func (s rejectingStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s rejectingStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	if time.Now().Before(s.until) {
-		return backend.Result{Verdict: backend.Rejected}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Rejected}}
 	}
 	return s.Store.Acquire(ctx, req)
 }
@@ -135,7 +135,7 @@ type distantStore struct{ assemble.Store }
 
 const roundTrip = 20 * time.Millisecond
 
-func (s distantStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s distantStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	time.Sleep(roundTrip)
 	return s.Store.Acquire(ctx, req)
 }

@@ -159,9 +159,11 @@ type splitStore struct {
 	until time.Time
 }
 
-func (s splitStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s splitStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	if time.Now().Before(s.until) {
-		return backend.Result{Verdict: backend.Denied, Split: true}
+		return backend.AcquireResult{
+			Decision: backend.Decision{Verdict: backend.Denied}, Obstacle: backend.Obstacle{Split: true},
+		}
 	}
 	return s.Store.Acquire(ctx, req)
 }

@@ -45,11 +45,11 @@ type flakyStore struct {
 	calls atomic.Int32
 }
 
-func (s *flakyStore) Acquire(context.Context, backend.Request) backend.Result {
+func (s *flakyStore) Acquire(context.Context, backend.AcquireRequest) backend.AcquireResult {
 	if s.calls.Add(1)%20 == 0 {
-		return backend.Result{Verdict: backend.Unanswered}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Unanswered}}
 	}
-	return backend.Result{Verdict: backend.Rejected}
+	return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Rejected}}
 }
 
 func TestALostAnswerDoesNotRestartTheMinuteOfRejections(t *testing.T) {
@@ -68,8 +68,10 @@ type uninspectableStore struct {
 	verdict backend.Verdict
 }
 
-func (s uninspectableStore) Inspect(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: s.verdict, Votes: []backend.Vote{{Node: "a", Err: errors.New("the cause")}}}
+func (s uninspectableStore) Inspect(context.Context, backend.InspectRequest) backend.InspectResult {
+	return backend.InspectResult{
+		Decision: backend.Decision{Verdict: s.verdict, Votes: []backend.Vote{{Node: "a", Err: errors.New("the cause")}}},
+	}
 }
 
 func TestLockReportsWhyItCannotFindTheOwner(t *testing.T) {
@@ -94,12 +96,12 @@ type limitedStore struct {
 	inFlight atomic.Int32
 }
 
-func (s *limitedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *limitedStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	defer s.inFlight.Add(-1)
 	overloaded := s.inFlight.Add(1) > 100
 	time.Sleep(10 * time.Millisecond)
 	if overloaded {
-		return backend.Result{Verdict: backend.Unanswered}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Unanswered}}
 	}
 	return s.Store.Acquire(ctx, req)
 }

@@ -242,7 +242,7 @@ func TestSpansTellPermitsAndSharedLeases(t *testing.T) {
 func TestALockOfAnotherOwnerIsNoError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
-		r.server.Store().Acquire(background, backend.Request{Key: "k", Token: "another", TTL: time.Hour})
+		r.server.Store().Acquire(background, backend.AcquireRequest{Key: "k", Token: "another", TTL: time.Hour})
 		_, err := r.WaitForLock(background, "k", 2*time.Second)
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		wait := r.span("acquire lock")

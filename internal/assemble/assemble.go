@@ -1,22 +1,29 @@
-// Package assemble makes a Locker of a Store, for the packages that export a constructor.
+// Package assemble makes a Locker of a Store, for the packages that export a constructor. It also has the two other
+// functions of package distlock that the command and the fault tests need and users do not.
 package assemble
 
 import (
 	"context"
+	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
 )
 
-// A Store is a backend.Store with the one method whose types are public.
+// A Store is a [backend.Store] with the one method whose types are public, and which that package therefore cannot declare.
 type Store = interface {
 	backend.Store
-	Check(context.Context, distlock.Config) ([]distlock.Finding, error)
+
+	// Check examines the nodes and their settings for a Locker with cfg, whose defaults are filled in.
+	Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error)
 }
 
+// Package distlock has set the variables, because it is initialized before this package. If one of the types changes,
+// every test that makes a Locker panics at its start.
 var (
 	newLocker  = backend.NewLocker.(func(Store, distlock.Config) (*distlock.Locker, error))
 	publicVote = backend.PublicVote.(func(backend.Vote) distlock.Vote)
+	patience   = backend.Patience.(func(*distlock.Config, time.Duration) time.Duration)
 )
 
 // Locker returns a Locker that uses store, which must have been made with the same cfg.
@@ -24,3 +31,7 @@ func Locker(store Store, cfg distlock.Config) (*distlock.Locker, error) { return
 
 // Vote returns v as users see it.
 func Vote(v backend.Vote) distlock.Vote { return publicVote(v) }
+
+// Patience returns the longest time that a call with cfg.TTL waits for the nodes to answer. It returns 0 if the program
+// has set cfg.NodeTimeout, which then bounds each request. Unlike the field itself, that shows after cfg.Validate too.
+func Patience(cfg distlock.Config) time.Duration { return patience(&cfg, cfg.TTL) }

@@ -1,5 +1,14 @@
 // Package backend is the seam between a Locker and what stores its locks: package quorum for Redis, and package memstore.
-// It imports nothing of the public packages, so all of them can import it.
+// Each operation of a [Store] has a request and a result of its own. The package imports no public package, so all of
+// those can import it.
+//
+// These conventions hold for all requests:
+//
+//   - A key includes Config.KeyPrefix.
+//   - A token is the value of a lock's key, and identifies one lease: see package owner.
+//   - A TTL is in whole milliseconds.
+//   - OnVote, unless it is nil, is called with the vote of each node. Late votes come after the method has returned,
+//     from other goroutines.
 package backend
 
 import (
@@ -9,84 +18,60 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// A Store sends the requests of a Locker to the nodes, and counts their answers.
+// A Store sends the requests of a Locker to the nodes, and counts their answers. All methods are safe for concurrent use.
 //
-// Each method sends a request to all nodes and returns as soon as no further answer can
-// change the verdict, or when neither Request.NodeTimeout nor Request.Patience allows a longer wait. If
-// ctx ends earlier, it returns the result so far, in which a node whose answer is not yet overdue has the
-// cause of ctx as its error. A method that fails cleans up in the background: a
-// failed Acquire leaves no key on a node that answers. All methods are safe for concurrent use.
-// Release works after Close.
+// A method with a context asks all nodes. It returns as soon as no further answer can change the verdict, or when the
+// request's [Limits] allow no longer wait. If ctx ends earlier, it returns the result so far, in which a node whose
+// answer is not yet overdue has the cause of ctx as its error.
 type Store interface {
-	// Acquire sets the key on the nodes where it is free. The verdict is Agreed, with a
-	// fencing token, or Denied, Unanswered or Rejected.
-	Acquire(ctx context.Context, req Request) Result
+	// Acquire sets the key on the nodes where it is free. If it fails, it leaves no key on a node that answers. That
+	// clean-up may go on in the background.
+	Acquire(ctx context.Context, req AcquireRequest) AcquireResult
 
-	// Extend makes the key last for at least req.TTL on the nodes where it still has
-	// req.Token. The verdict is Denied if a majority has lost it.
-	Extend(ctx context.Context, req Request) Result
+	// FreePermits finds the permits of a semaphore that are free, and changes nothing. Each permit is an ordinary lock
+	// with a key of its own, so the caller then acquires one.
+	FreePermits(ctx context.Context, req FreePermitsRequest) FreePermitsResult
 
-	// Release deletes the key on the nodes where it has req.Token. The verdict is Denied
-	// if a majority had already lost it.
-	Release(ctx context.Context, req Request) Result
+	// Extend makes the key last for at least req.TTL on the nodes where it still has req.Token.
+	Extend(ctx context.Context, req ExtendRequest) ExtendResult
 
-	// HandOver releases the lock and acquires it for req.Successor. Each node does both in
-	// one step, so that no other owner can come in between. HandOver returns the result of
-	// the release. It calls granted once with the result of the acquisition, either before
-	// it returns or later from another goroutine.
-	HandOver(ctx context.Context, req Request, granted func(Result)) Result
+	// Release deletes the key on the nodes where it has req.Token. If a node does not answer, the Store may keep trying
+	// in the background. Release also works after Close.
+	Release(ctx context.Context, req ReleaseRequest) ReleaseResult
 
-	// Await subscribes to the release of req.Key until stop is called. It calls wake when the lock
-	// may be free, and if req.Completed is "" also when the key is kept for a success. released is
-	// true if the owner has ended its lease. Calls of wake may be spurious or lost, and come from
-	// other goroutines. A node may drop the subscription once it has sent a notification. A later
-	// Await for the same key replaces an earlier one, whose stop then does nothing. A store without
-	// notifications does nothing.
-	Await(req Request, wake func(released bool)) (stop func())
+	// HandOver releases a lock and acquires it for the next owner. Each node does both in one step, so that no other
+	// owner can come in between. It returns the result of the release. That of the acquisition goes to req.OnAcquired.
+	HandOver(ctx context.Context, req HandOverRequest) ReleaseResult
 
-	// Inspect reads who owns the key and changes nothing. The verdict is Agreed if it is
-	// certain that one owner has a majority, or that none has. It waits for all nodes,
-	// unless req.OwnerOnly is set.
-	Inspect(ctx context.Context, req Request) Result
+	// Complete ends a lease whose job has succeeded. It replaces the token in the key by req.Completed, and records the
+	// time of the success, which Inspect reports for an hour at least.
+	Complete(ctx context.Context, req CompleteRequest) CompleteResult
 
-	// Complete ends the lease like Release. It replaces the value of the key, req.Token, by
-	// req.Completed, and the key expires after req.Keep. It wakes all waiters. If Keep is 0, it
-	// deletes the key and wakes at least one waiter. Inspect returns the time since then, as
-	// Result.Succeeded, for an hour at least.
+	// Await subscribes to the release of a lock until stop is called, and does not block. A later Await for the same
+	// key replaces an earlier one, whose stop then does nothing. Without Traits.CanNotify, Await has no effect.
+	Await(req AwaitRequest) (stop func())
+
+	// Announce adds or removes the record that a reader or a writer waits, so that the two kinds take turns. It has no
+	// result, because no safety depends on the records.
 	//
-	// Complete may be repeated: a node that has done it before agrees again. The verdict is
-	// Denied if a majority had lost the key.
-	Complete(ctx context.Context, req Request) Result
+	// While a writer is recorded, Acquire refuses readers. If readers are recorded when a writer releases the lock, the
+	// nodes reserve it for them, for a second or until they have removed their records. Acquire then refuses writers,
+	// and admits the readers that have a reservation.
+	Announce(ctx context.Context, req AnnounceRequest)
 
-	// FreePermits reads the first req.Permits permits of req.Key and changes nothing. The verdict is
-	// Agreed, with Result.Free, if some are free on a majority of the nodes. Otherwise the result is
-	// like that of a failed Acquire, for the permit that will be free first.
-	FreePermits(ctx context.Context, req Request) Result
+	// Inspect reads who owns a lock, and changes nothing.
+	Inspect(ctx context.Context, req InspectRequest) InspectResult
 
-	// Announce records for req.TTL that req.Waiter waits for req.Key: a reader if req.Shared is set, and
-	// otherwise a writer. If req.TTL is 0, it removes the record. No safety depends on the records.
-	//
-	// While a writer is recorded, Acquire refuses readers. If readers are recorded when a writer releases
-	// the lock, the nodes reserve it for them, for a second or until they have removed their records.
-	// Acquire then refuses writers, and admits the readers that have a reservation.
-	Announce(ctx context.Context, req Request)
-
-	// List returns keys that begin with req.Key, in any order and with Config.KeyPrefix. If the
-	// verdict is Agreed, they include each lock that is held throughout the call. They may include
-	// duplicates, companion keys and locks that are not held, but no data for which Inspect fails.
-	// The keys of permits are among them.
-	//
-	// req.NodeTimeout and req.Patience bound each request, not the call. A node's vote is Granted if
-	// all of its keys were searched.
-	List(ctx context.Context, req Request) (keys []string, res Result)
+	// List finds the keys that may be locks, and changes nothing.
+	List(ctx context.Context, req ListRequest) ListResult
 
 	// Traits returns the same value each time.
 	Traits() Traits
 
-	// Servers names the servers that have key, for a message.
+	// Servers names the servers that have key, for a message. It returns "" if there are none to name.
 	Servers(key string) string
 
-	// Close ends background work by the deadline.
+	// Close ends background work. It returns by the deadline, with an error if requests are still in flight then.
 	Close(deadline time.Time) error
 }
 
@@ -96,5 +81,18 @@ type Traits struct {
 	ReadTimeout   time.Duration       // the longest time for which one of the clients waits for an answer
 }
 
-// Package distlock sets these two functions, and so need not export them. Package assemble gives them their types.
-var NewLocker, PublicVote any
+// Limits say how long a request waits for the nodes.
+type Limits struct {
+	// NodeTimeout is how long a node may take to answer before it counts as failing: see Config.NodeTimeout.
+	NodeTimeout time.Duration
+
+	// Patience, unless it is 0, lets the request wait beyond NodeTimeout for as long as no majority has answered, but no
+	// longer than the nodes' clients would.
+	Patience time.Duration
+
+	// Waited is the part of Patience that earlier requests of the same call have used up.
+	Waited time.Duration
+
+	// PatientWhile may be nil. When it ends, the patience ends too, and only NodeTimeout applies.
+	PatientWhile context.Context
+}

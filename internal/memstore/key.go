@@ -38,7 +38,7 @@ type completion struct {
 type waiter struct {
 	store   *store
 	since   clock.Instant
-	permits int // see backend.Request.Permits
+	permits int // see backend.AwaitRequest.Permits
 	wake    func(released bool)
 }
 
@@ -92,25 +92,23 @@ func (k *key) isUnused(now clock.Instant) bool {
 }
 
 // acquire carries out a request of Acquire. s.mu is locked.
-func (s *Server) acquire(k *key, req *backend.Request) backend.Result {
+func (s *Server) acquire(k *key, req *backend.AcquireRequest) backend.AcquireResult {
 	if req.Shared {
 		return k.share(req)
 	}
 	if k.lease != nil {
-		return k.denied()
+		return k.refusal()
 	}
 	k.lease = &lease{value: req.Token, until: clock.Now().Add(req.TTL)}
-	if req.FencingToken > 0 {
-		s.fencing = max(s.fencing+1, req.FencingToken)
+	if req.Hint > 0 {
+		s.fencing = max(s.fencing+1, req.Hint)
 		k.lease.fencing = s.fencing
 	}
-	res := agreed()
-	res.FencingToken = k.lease.fencing
-	return res
+	return backend.AcquireResult{Decision: agreed(), FencingToken: k.lease.fencing}
 }
 
 // release carries out a request of Release. forAll means that it may end the wait of any waiter.
-func (k *key) release(req *backend.Request) (res backend.Result, forAll bool) {
+func (k *key) release(req *backend.ReleaseRequest) (d backend.Decision, forAll bool) {
 	switch {
 	case k.readers().has(req.Token):
 		forAll = k.dropReader(req.Token)
@@ -132,24 +130,27 @@ func (k *key) remaining() time.Duration {
 	return max(left+time.Millisecond-1, time.Millisecond).Truncate(time.Millisecond)
 }
 
-// agreed returns the result of a request that was carried out.
-func agreed() backend.Result {
-	return backend.Result{Verdict: backend.Agreed, Votes: []backend.Vote{{Node: node, Outcome: backend.Granted}}}
+// agreed returns the decision on a request that was carried out.
+func agreed() backend.Decision {
+	return backend.Decision{Verdict: backend.Agreed, Votes: []backend.Vote{{Node: node, Outcome: backend.Granted}}}
 }
 
-// denied returns the result of a request that was not carried out, because k has another owner or
-// none.
-func (k *key) denied() backend.Result {
-	res := backend.Result{Verdict: backend.Denied}
+// denied returns the decision on a request that was not carried out, because k has another owner or none.
+func (k *key) denied() backend.Decision {
 	vote := backend.Vote{Node: node, Outcome: backend.Refused}
 	if k.lease != nil {
-		res.Owner, res.Remaining = k.lease.value, k.remaining()
-		res.Shared = k.readers() != nil
-		res.Poll = !res.Shared && !owner.Notifies(res.Owner)
-		vote.Owner, vote.Remaining = owner.Name(res.Owner), res.Remaining
+		vote.Owner, vote.Remaining = owner.Name(k.lease.value), k.remaining()
 	}
-	res.Votes = []backend.Vote{vote}
-	return res
+	return backend.Decision{Verdict: backend.Denied, Votes: []backend.Vote{vote}}
+}
+
+// refusal returns the result of an attempt that the lease of k is in the way of.
+func (k *key) refusal() backend.AcquireResult {
+	hasReaders := k.readers() != nil
+	return backend.AcquireResult{
+		Decision: k.denied(), Owner: k.lease.value, MetReaders: hasReaders,
+		Obstacle: backend.Obstacle{Remaining: k.remaining(), SilentHolder: !hasReaders && !owner.Notifies(k.lease.value)},
+	}
 }
 
 // enqueue adds w behind those that have waited as long.

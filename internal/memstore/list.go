@@ -10,15 +10,15 @@ import (
 
 // List implements [backend.Store]. It returns all keys that are in use: the Locker finds out which
 // of them are held.
-func (s *store) List(ctx context.Context, req backend.Request) (keys []string, res backend.Result) {
-	res = s.do(ctx, &req, func(*key) backend.Result {
+func (s *store) List(ctx context.Context, req backend.ListRequest) (res backend.ListResult) {
+	res.Decision = s.do(ctx, req.Prefix, req.Limits, req.OnVote, func(*key) backend.Decision {
 		now := clock.Now()
 		for name, k := range s.server.keys {
-			if _, _, hasPrefix := scripts.LockOf(name, req.Key); hasPrefix && !k.isUnused(now) {
-				keys = append(keys, name)
+			if _, _, hasPrefix := scripts.LockOf(name, req.Prefix); hasPrefix && !k.isUnused(now) {
+				res.Keys = append(res.Keys, name)
 			}
 		}
 		return agreed()
 	})
-	return keys, res
+	return res
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // permitOf returns the number of the permit that req is about, which is 0 for a plain lock.
-func permitOf(req *backend.Request) (permit int) {
+func permitOf(req *backend.ReleaseRequest) (permit int) {
 	if req.PermitOf != "" {
 		_, permit, _ = scripts.LockOf(req.Key, "")
 	}
@@ -16,9 +16,8 @@ func permitOf(req *backend.Request) (permit int) {
 }
 
 // FreePermits implements [backend.Store].
-func (s *store) FreePermits(ctx context.Context, req backend.Request) backend.Result {
-	return s.do(ctx, &req, func(*key) backend.Result {
-		res := agreed()
+func (s *store) FreePermits(ctx context.Context, req backend.FreePermitsRequest) (res backend.FreePermitsResult) {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(*key) backend.Decision {
 		var first *key // to be free
 		for permit := range req.Permits {
 			switch k := s.server.peekLocked(scripts.PermitKey(req.Key, permit)); {
@@ -28,10 +27,12 @@ func (s *store) FreePermits(ctx context.Context, req backend.Request) backend.Re
 				first = k
 			}
 		}
-		if len(res.Free) == 0 {
-			res = first.denied()
-			res.Owner, res.Votes[0].Owner = "", ""
+		if len(res.Free) > 0 {
+			return agreed()
 		}
-		return res
+		refusal := first.refusal()
+		res.Obstacle, refusal.Votes[0].Owner = refusal.Obstacle, ""
+		return refusal.Decision
 	})
+	return res
 }

@@ -78,16 +78,16 @@ func (k *key) dropReader(token string) (freed bool) {
 }
 
 // share carries out a reader's request of Acquire.
-func (k *key) share(req *backend.Request) backend.Result {
+func (k *key) share(req *backend.AcquireRequest) backend.AcquireResult {
 	if k.lease != nil && k.readers() == nil {
-		return k.denied()
+		return k.refusal()
 	}
 	if k.waitingWriters.any() && !req.Overtake && !k.readers().has(req.Waiter) {
 		waiting := key{lease: &lease{value: owner.WaitingWriter, until: k.waitingWriters.last()}}
-		return waiting.denied()
+		return waiting.refusal()
 	}
 	k.addReader(req.Token, req.TTL)
-	return agreed()
+	return backend.AcquireResult{Decision: agreed()}
 }
 
 // reserve gives the readers that wait their turn, after a writer has released the lock. It reports
@@ -114,9 +114,9 @@ func (k *key) countReaders() (n int) {
 }
 
 // Announce implements [backend.Store].
-func (s *store) Announce(ctx context.Context, req backend.Request) {
+func (s *store) Announce(ctx context.Context, req backend.AnnounceRequest) {
 	var woken []*waiter
-	s.do(ctx, &req, func(k *key) backend.Result {
+	s.do(ctx, req.Key, req.Limits, nil, func(k *key) backend.Decision {
 		waiting := &k.waitingWriters
 		if req.Shared {
 			waiting = &k.waitingReaders

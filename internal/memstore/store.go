@@ -23,20 +23,22 @@ type store struct{ server *Server }
 
 // do has f carry out the request in one step, and reports its vote. If the server is down, it does
 // not call f, and waits as for a node that does not answer.
-func (s *store) do(ctx context.Context, req *backend.Request, f func(k *key) backend.Result) (res backend.Result) {
+func (s *store) do(
+	ctx context.Context, name string, limits backend.Limits, onVote func(backend.Vote), f func(k *key) backend.Decision,
+) (d backend.Decision) {
 	down := false
-	s.server.update(req.Key, func(k *key) {
+	s.server.update(name, func(k *key) {
 		if down = s.server.down; !down {
-			res = f(k)
+			d = f(k)
 		}
 	})
 	if down {
-		res.Votes = []backend.Vote{noAnswer(ctx, req.NodeTimeout)}
+		d.Votes = []backend.Vote{noAnswer(ctx, limits.NodeTimeout)}
 	}
-	if req.OnVote != nil {
-		req.OnVote(res.Votes[0])
+	if onVote != nil {
+		onVote(d.Votes[0])
 	}
-	return res
+	return d
 }
 
 var errDown = errors.New("the server is down")
@@ -54,13 +56,17 @@ func noAnswer(ctx context.Context, timeout time.Duration) backend.Vote {
 }
 
 // Acquire implements [backend.Store].
-func (s *store) Acquire(ctx context.Context, req backend.Request) backend.Result {
-	return s.do(ctx, &req, func(k *key) backend.Result { return s.server.acquire(k, &req) })
+func (s *store) Acquire(ctx context.Context, req backend.AcquireRequest) (res backend.AcquireResult) {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
+		res = s.server.acquire(k, &req)
+		return res.Decision
+	})
+	return res
 }
 
 // Extend implements [backend.Store].
-func (s *store) Extend(ctx context.Context, req backend.Request) backend.Result {
-	return s.do(ctx, &req, func(k *key) backend.Result {
+func (s *store) Extend(ctx context.Context, req backend.ExtendRequest) (res backend.ExtendResult) {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
 		switch {
 		case req.Shared && k.readers().has(req.Token):
 			k.addReader(req.Token, req.TTL)
@@ -71,14 +77,15 @@ func (s *store) Extend(ctx context.Context, req backend.Request) backend.Result 
 		}
 		return agreed()
 	})
+	return res
 }
 
 // Release implements [backend.Store].
-func (s *store) Release(ctx context.Context, req backend.Request) backend.Result {
+func (s *store) Release(ctx context.Context, req backend.ReleaseRequest) (res backend.ReleaseResult) {
 	var woken []*waiter
-	res := s.do(ctx, &req, func(k *key) backend.Result {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
 		held := k.isHeldBy(req.Token)
-		res, forAll := k.release(&req)
+		d, forAll := k.release(&req)
 		switch awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); {
 		case !req.Wake:
 		case forAll:
@@ -90,39 +97,39 @@ func (s *store) Release(ctx context.Context, req backend.Request) backend.Result
 				woken, res.Woken = []*waiter{next}, true
 			}
 		}
-		return res
+		return d
 	})
 	wake(woken)
 	return res
 }
 
 // HandOver implements [backend.Store].
-func (s *store) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
-	var acquired backend.Result
+func (s *store) HandOver(ctx context.Context, req backend.HandOverRequest) (released backend.ReleaseResult) {
+	var acquired backend.AcquireResult
 	var woken []*waiter
-	released := s.do(ctx, &req, func(k *key) backend.Result {
-		res, forAll := k.release(&req)
+	released.Decision = s.do(ctx, req.Release.Key, req.Release.Limits, req.Release.OnVote, func(k *key) backend.Decision {
+		d, forAll := k.release(&req.Release)
 		if forAll {
 			woken = k.dequeueAll()
 		}
-		acquired = s.server.acquire(k, req.Successor)
-		return res
+		acquired = s.server.acquire(k, &req.Acquire)
+		return d
 	})
 	wake(woken)
 	if released.Verdict == backend.Unanswered {
-		acquired = released
+		acquired.Decision = released.Decision
 	}
-	if req.Successor.OnVote != nil {
-		req.Successor.OnVote(acquired.Votes[0])
+	if req.Acquire.OnVote != nil {
+		req.Acquire.OnVote(acquired.Votes[0])
 	}
-	granted(acquired)
+	req.OnAcquired(acquired)
 	return released
 }
 
 // Complete implements [backend.Store].
-func (s *store) Complete(ctx context.Context, req backend.Request) backend.Result {
+func (s *store) Complete(ctx context.Context, req backend.CompleteRequest) (res backend.CompleteResult) {
 	var woken []*waiter
-	res := s.do(ctx, &req, func(k *key) backend.Result {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
 		if k.completed.token == req.Token {
 			return agreed() // the request is repeated
 		}
@@ -139,8 +146,8 @@ func (s *store) Complete(ctx context.Context, req backend.Request) backend.Resul
 }
 
 // Await implements [backend.Store].
-func (s *store) Await(req backend.Request, wake func(released bool)) (stop func()) {
-	w := &waiter{store: s, since: clock.Now().Add(-req.Waited), permits: req.Permits, wake: wake}
+func (s *store) Await(req backend.AwaitRequest) (stop func()) {
+	w := &waiter{store: s, since: clock.Now().Add(-req.CallerWaited), permits: req.Permits, wake: req.OnWake}
 	free := false
 	s.server.update(req.Key, func(k *key) {
 		free = k.lease == nil || req.Completed == "" && owner.IsCompleted(k.lease.value)
@@ -152,7 +159,7 @@ func (s *store) Await(req backend.Request, wake func(released bool)) (stop func(
 		k.enqueue(w)
 	})
 	if free { // since the attempt that was refused
-		wake(false)
+		req.OnWake(false)
 	}
 	return func() {
 		s.server.update(req.Key, func(k *key) {
@@ -164,24 +171,24 @@ func (s *store) Await(req backend.Request, wake func(released bool)) (stop func(
 }
 
 // Inspect implements [backend.Store].
-func (s *store) Inspect(ctx context.Context, req backend.Request) backend.Result {
-	return s.do(ctx, &req, func(k *key) backend.Result {
-		res := agreed()
-		if k.lease != nil {
-			res = k.denied()
-			res.Verdict, res.Held, res.FencingToken = backend.Agreed, true, k.lease.fencing
-			res.Readers = k.countReaders()
-		}
+func (s *store) Inspect(ctx context.Context, req backend.InspectRequest) (res backend.InspectResult) {
+	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
 		if k.completed.token != "" {
 			res.Succeeded = max(clock.Since(k.completed.at), 1) // 0 means none
 		}
-		return res
+		if k.lease == nil {
+			return agreed()
+		}
+		res.Held, res.Owner, res.FencingToken = true, k.lease.value, k.lease.fencing
+		res.Remaining, res.Readers = k.remaining(), k.countReaders()
+		return backend.Decision{Verdict: backend.Agreed, Votes: k.denied().Votes}
 	})
+	return res
 }
 
 // Check implements [assemble.Store]. A Server has no settings that could be wrong.
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
-	res := s.Inspect(ctx, backend.Request{NodeTimeout: cfg.NodeTimeout})
+	res := s.Inspect(ctx, backend.InspectRequest{Limits: backend.Limits{NodeTimeout: cfg.NodeTimeout}})
 	if res.Verdict != backend.Agreed {
 		return nil, fmt.Errorf("%w: %s: %v", distlock.ErrUnavailable, node, res.Votes[0].Err)
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 func abandon(n *node.Node, key, token string) {
-	n.Abandon(background, &backend.Request{Key: key, Token: token, TTL: time.Hour})
+	n.Abandon(background, &backend.ReleaseRequest{Key: key, Token: token, TTL: time.Hour})
 }
 
 // awaitTombstone waits until the clean-up has released the lock of a token.
@@ -32,7 +32,7 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
-		requireGranted(t, n.Do(background, node.Inspect(request(""))))
+		requireGranted(t, n.Do(background, inspect(request(""))))
 		server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 		server.Freeze()
 		require.Equal(t, backend.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
@@ -102,7 +102,7 @@ func TestCloseMakesOneMoreAttempt(t *testing.T) {
 
 		// A handle stays usable.
 		requireGranted(t, n.Do(background, node.Acquire(request("next"))))
-		requireGranted(t, n.Do(background, node.Release(request("next"))))
+		requireGranted(t, n.Do(background, release(request("next"))))
 		abandon(n, key, "after close")
 		awaitTombstone(server, key, "after close")
 	})
@@ -114,12 +114,12 @@ func TestCloseIsBoundedWhileTheServerHangs(t *testing.T) {
 		redistest.RunVirtual(t, name, func(t *testing.T) {
 			server := redistest.Start(t)
 			n := open(newClient(t, server))
-			requireGranted(t, n.Do(background, node.Inspect(request(""))))
+			requireGranted(t, n.Do(background, inspect(request(""))))
 			server.Freeze()
 			for i := range 500 {
 				abandon(n, fmt.Sprint("key ", i), "mine")
 			}
-			n.Subscribe(request(""), func(string) {})
+			n.Subscribe(awaiting(key), func(string) {})
 			n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
 			took := redistest.Took(t, func() { _ = n.Close() }) // it fails if a request is in flight
 			require.LessOrEqual(t, took, 2*time.Second)

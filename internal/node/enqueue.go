@@ -16,7 +16,7 @@ type enqueue struct {
 
 // Enqueue enters a process into the queue of those that wait for the lock. The reply is Granted if
 // the process should try to get the lock: see enqueue.lua.
-func Enqueue(req *backend.Request, entry string, waited time.Duration) *Call {
+func Enqueue(req *backend.AwaitRequest, entry string, waited time.Duration) *Call {
 	mode := scripts.TryIfFreeOrDone
 	if req.Recheck {
 		mode = scripts.TryIfNew
@@ -27,11 +27,11 @@ func Enqueue(req *backend.Request, entry string, waited time.Duration) *Call {
 	if req.Permits > 1 {
 		args = append(args, strconv.Itoa(req.Permits))
 	}
-	return &Call{op: &enqueue{req.Key, args}, limits: limitsOf(req)}
+	return &Call{op: &enqueue{req.Key, args}, limits: limits{timeout: req.NodeTimeout, waited: req.CallerWaited}}
 }
 
 // placeInQueue returns the arguments of lib/enter.lua.
-func placeInQueue(req *backend.Request, entry string, waited time.Duration) []string {
+func placeInQueue(req *backend.AwaitRequest, entry string, waited time.Duration) []string {
 	since := time.Now().Add(-waited).UnixMicro() // rounding changes only the order of waiters
 	return []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), strconv.FormatInt(since, 10)}
 }

@@ -13,7 +13,7 @@ import (
 type extend struct {
 	base    scripts.Eval
 	effect  written
-	minLeft time.Duration // see backend.Request
+	minLeft time.Duration // see backend.ExtendRequest
 	held    func() bool
 	resumes bool
 	grant   grant
@@ -25,9 +25,9 @@ type grant struct {
 	age   time.Duration // the least time since the grant
 }
 
-func grantOf(req *backend.Request) grant {
+func grantOf(req *backend.ExtendRequest) grant {
 	if req.FencingToken == 0 {
-		return grant{age: heldFor(req)}
+		return grant{age: heldFor(req.HeldSince)}
 	}
 	return grant{token: req.FencingToken}
 }
@@ -49,7 +49,7 @@ func (g grant) rule(n *Node) (rule string, number int64) {
 }
 
 // Extend lengthens the lease.
-func Extend(req *backend.Request) *Call {
+func Extend(req *backend.ExtendRequest) *Call {
 	keys, grant := append(make([]string, 0, 2), req.Key), grantOf(req)
 	if grant.isKnown() {
 		keys = append(keys, scripts.FenceKey(req.Key))
@@ -67,9 +67,9 @@ func Extend(req *backend.Request) *Call {
 		// Replicas may lag, and a late answer to a renewal still counts.
 		e.effect.minWait = min(max(req.TTL/3, time.Second), 3*time.Second)
 	}
-	c := &Call{op: e, limits: limitsOf(req), isEarly: req.IsEarly, isAutomatic: req.IsAutomatic}
+	c := &Call{op: e, limits: limitsOf(req.Limits), isEarly: req.IsEarly, isAutomatic: req.IsAutomatic}
 	if !c.isEarly {
-		c.leaseLeft = leaseLeft(req)
+		c.leaseLeft = leaseLeft(req.Limits, req.LeaseLeft, req.TTL)
 	}
 	return c
 }

@@ -132,13 +132,13 @@ type inspectGuard struct {
 
 // InspectGuard reads the failover guard of cfg for req.Key, and does not start it. If cfg.FailoverGuard is 0, the guard is
 // that of the marker. The reply is Abstained or Granted, as that to an attempt would be.
-func InspectGuard(req *backend.Request, cfg distlock.Config) *Call {
+func InspectGuard(req *backend.InspectRequest, cfg distlock.Config) *Call {
 	i := inspectGuard{failoverGuard: failoverGuardOf(cfg)}
 	i.keys = []string{i.marker}
 	if scripts.HashTag(cfg.KeyPrefix) != cfg.KeyPrefix { // Otherwise the two keys may be in different slots.
 		i.keys = append(i.keys, scripts.TombstoneKey(req.Key, ""))
 	}
-	return &Call{op: i, limits: limitsOf(req)}
+	return &Call{op: i, limits: limitsOf(req.Limits)}
 }
 
 func (i inspectGuard) eval(*Node) scripts.Eval {

@@ -164,8 +164,8 @@ func TestAnUnexpectedAnswerIsNoVote(t *testing.T) {
 				require.Error(t, r.Err, "%s: %s", call, name)
 			}
 			req := request("mine")
-			req.Key, req.Successor = answer, request("next")
-			require.Equal(t, backend.Unreachable, start(n, node.HandOver(req)).Released.Outcome, "hand-over: %s", name)
+			req.Key = answer
+			require.Equal(t, backend.Unreachable, start(n, handOver(req, request("next"))).Released.Outcome, "hand-over: %s", name)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-func guarded(token string, guard time.Duration) *backend.Request {
+func guarded(token string, guard time.Duration) *backend.AcquireRequest {
 	req := request(token)
 	req.RestartGuard = guard
 	return req
@@ -36,11 +36,9 @@ func TestAServerThatStartedRecentlyAbstains(t *testing.T) {
 
 		// Only votes for a new owner need the guard.
 		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-		requireGranted(t, n.Do(background, node.Extend(guarded("mine", time.Hour))))
-		require.Equal(t, "mine", n.Do(background, node.Inspect(guarded("", time.Hour))).Owner)
-		req := guarded("mine", time.Hour)
-		req.Successor = guarded("next", time.Hour)
-		r = n.Do(background, node.HandOver(req))
+		requireGranted(t, n.Do(background, extend(guarded("mine", time.Hour))))
+		require.Equal(t, "mine", n.Do(background, inspect(guarded("", time.Hour))).Owner)
+		r = n.Do(background, handOver(guarded("mine", time.Hour), guarded("next", time.Hour)))
 		require.Equal(t, backend.Granted, r.Released.Outcome)
 		require.Equal(t, backend.Abstained, r.Outcome)
 		require.Nil(t, server.Do("GET", key))
@@ -85,9 +83,7 @@ func TestAHandOverHasTwoReplies(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
 		handOver := func() (released, acquired node.Reply) {
-			req := request("mine")
-			req.Successor = request("next")
-			acquired = n.Do(background, node.HandOver(req))
+			acquired = n.Do(background, handOver(request("mine"), request("next")))
 			return *acquired.Released, acquired
 		}
 		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))

@@ -13,17 +13,16 @@ type handOver struct {
 	acquire *acquire
 }
 
-// HandOver releases the lock of req and acquires it for req.Successor, in one step. It does not wait
+// HandOver releases the lock of req and acquires it for next, in one step. It does not wait
 // for replicas, so a Locker with MinReplicas releases and acquires separately.
-func HandOver(req *backend.Request) *Call {
-	next := req.Successor
-	a := newAcquire(next, next.TTL, next.FencingToken)
+func HandOver(req *backend.ReleaseRequest, next *backend.AcquireRequest) *Call {
+	a := newAcquire(next)
 	return &Call{
 		op: &handOver{newRelease(req), a},
 		// The release keeps its own timeout, however short the successor's is.
 		limits:  limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
 		sets:    a,
-		heldFor: heldFor(req),
+		heldFor: heldFor(req.HeldSince),
 	}
 }
 

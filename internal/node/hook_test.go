@@ -72,7 +72,7 @@ func TestAReleaseCancelledAfterNOSCRIPTIsRetried(t *testing.T) {
 			server.Do("SCRIPT", "FLUSH")
 			ctx, end := context.WithCancel(background)
 			cancel.Store(&end)
-			r := n.Do(ctx, node.Release(request("mine")))
+			r := n.Do(ctx, release(request("mine")))
 			require.False(t, r.Rejected, "%v", r.Err)
 			server.Await(func() bool { return server.Do("EXISTS", key) == int64(0) })
 			server.Do("DEL", scripts.TombstoneKey(key, "mine"))

@@ -39,21 +39,52 @@ const (
 )
 
 // request returns a request for the lock, with fencing and a long node timeout.
-func request(token string) *backend.Request {
-	return &backend.Request{Key: key, Token: token, TTL: time.Minute, NodeTimeout: testTimeout, FencingToken: 1, Wake: true}
+func request(token string) *backend.AcquireRequest {
+	return &backend.AcquireRequest{
+		Limits: backend.Limits{NodeTimeout: testTimeout}, Key: key, Token: token, TTL: time.Minute, Hint: node.NoHint, Wake: true,
+	}
 }
 
 // shortRequest returns a request with a short node timeout, for a node that does not answer.
-func shortRequest(token string) *backend.Request {
+func shortRequest(token string) *backend.AcquireRequest {
 	req := request(token)
 	req.NodeTimeout = 100 * time.Millisecond
 	return req
 }
 
+// These functions return the other calls for the lock of req.
+
+func extend(req *backend.AcquireRequest) *node.Call {
+	return node.Extend(&backend.ExtendRequest{Limits: req.Limits, Key: req.Key, Token: req.Token, TTL: req.TTL, FencingToken: req.Hint})
+}
+
+func release(req *backend.AcquireRequest) *node.Call { return node.Release(releaseOf(req)) }
+
+func handOver(req, next *backend.AcquireRequest) *node.Call {
+	return node.HandOver(releaseOf(req), next)
+}
+
+func complete(req *backend.AcquireRequest) *node.Call {
+	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(req), Completed: "done"})
+}
+
+func inspect(req *backend.AcquireRequest) *node.Call {
+	return node.Inspect(&backend.InspectRequest{Limits: req.Limits, Key: req.Key})
+}
+
+func releaseOf(req *backend.AcquireRequest) *backend.ReleaseRequest {
+	return &backend.ReleaseRequest{Limits: req.Limits, Key: req.Key, Token: req.Token, TTL: req.TTL, Wake: req.Wake}
+}
+
+// awaiting returns the request for a subscription to key.
+func awaiting(key string) *backend.AwaitRequest {
+	return &backend.AwaitRequest{Key: key, TTL: time.Minute, NodeTimeout: testTimeout}
+}
+
 // calls has all kinds of calls except for hand-overs, which have two requests.
-var calls = map[string]func(*backend.Request) *node.Call{
-	"acquire": node.Acquire, "extend": node.Extend, "release": node.Release, "inspect": node.Inspect,
-	"accept": func(req *backend.Request) *node.Call { return node.Accept(req, 1000, 999) },
+var calls = map[string]func(*backend.AcquireRequest) *node.Call{
+	"acquire": node.Acquire, "extend": extend, "release": release, "inspect": inspect,
+	"accept": func(req *backend.AcquireRequest) *node.Call { return node.Accept(req, 1000, 999) },
 }
 
 // open returns the node behind client.

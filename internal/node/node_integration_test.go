@@ -27,19 +27,17 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 	for name, release := range map[string]func(*node.Node, *redistest.Server){
 		"the server refuses for a while": func(n *node.Node, s *redistest.Server) {
 			s.Do("CONFIG", "SET", "min-replicas-to-write", 1)
-			require.ErrorContains(t, n.Do(background, node.Release(request("mine"))).Err, "NOREPLICAS")
+			require.ErrorContains(t, n.Do(background, release(request("mine"))).Err, "NOREPLICAS")
 			s.Do("CONFIG", "SET", "min-replicas-to-write", 0)
 		},
 		"the server hangs": func(n *node.Node, s *redistest.Server) {
 			s.Freeze()
-			require.Equal(t, backend.Unreachable, n.Do(background, node.Release(shortRequest("mine"))).Outcome)
+			require.Equal(t, backend.Unreachable, n.Do(background, release(shortRequest("mine"))).Outcome)
 			s.Thaw()
 		},
 		"the server hangs, and a successor waits": func(n *node.Node, s *redistest.Server) {
 			s.Freeze()
-			req := shortRequest("mine")
-			req.Successor = shortRequest("next")
-			r := n.Do(background, node.HandOver(req))
+			r := n.Do(background, handOver(shortRequest("mine"), shortRequest("next")))
 			require.Equal(t, backend.Unreachable, r.Released.Outcome)
 			if r.MaySet {
 				abandon(n, key, "next") // as its store does
@@ -49,7 +47,7 @@ func TestAFailedReleaseIsRetried(t *testing.T) {
 		"the context has ended": func(n *node.Node, _ *redistest.Server) {
 			ctx, cancel := context.WithCancel(background)
 			cancel()
-			require.ErrorIs(t, n.Do(ctx, node.Release(request("mine"))).Err, context.Canceled)
+			require.ErrorIs(t, n.Do(ctx, release(request("mine"))).Err, context.Canceled)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,14 +129,12 @@ func TestAClusterLocksWhileASlotMoves(t *testing.T) {
 
 	move := cluster.StartMove(key, cluster.Nodes[0], cluster.Nodes[1])
 	move.MoveKeys(key) // the fencing counter stays, so that a script with both keys fails
-	r := n.Do(background, node.Inspect(request("")))
+	r := n.Do(background, inspect(request("")))
 	require.Equal(t, "mine", r.Owner, "%v", r.Err)
-	requireGranted(t, n.Do(background, node.Extend(request("mine"))))
+	requireGranted(t, n.Do(background, extend(request("mine"))))
 	require.Equal(t, backend.Refused, n.Do(background, node.Acquire(request("theirs"))).Outcome)
 
-	req := request("mine")
-	req.Successor = request("next")
-	r = n.Do(background, node.HandOver(req))
+	r = n.Do(background, handOver(request("mine"), request("next")))
 	requireGranted(t, *r.Released)
 	require.Equal(t, backend.Unreachable, r.Outcome)
 	require.False(t, r.Rejected, "%v", r.Err)
@@ -146,13 +142,13 @@ func TestAClusterLocksWhileASlotMoves(t *testing.T) {
 	r = n.Do(background, node.Acquire(request("next")))
 	requireGranted(t, r)
 	require.Positive(t, r.Counter)
-	requireGranted(t, n.Do(background, node.Release(request("next"))))
+	requireGranted(t, n.Do(background, release(request("next"))))
 	after := n.Do(background, node.Acquire(request("last")))
 	requireGranted(t, after)
 	require.Greater(t, after.Counter, r.Counter)
 
 	move.Finish()
-	requireGranted(t, n.Do(background, node.Release(request("last"))))
+	requireGranted(t, n.Do(background, release(request("last"))))
 	require.Zero(t, client.Exists(background, key).Val())
 }
 
@@ -189,7 +185,7 @@ func TestEachRequestIsAnsweredOnce(t *testing.T) {
 				switch r.Outcome {
 				case backend.Granted:
 					granted.Add(1)
-					if owner := n.Do(background, node.Inspect(req)); owner.Err == nil && owner.Owner != req.Token {
+					if owner := n.Do(background, inspect(req)); owner.Err == nil && owner.Owner != req.Token {
 						t.Errorf("%s was granted to %s, and its owner is %q", req.Key, req.Token, owner.Owner)
 					}
 				case backend.Unreachable: // it was cancelled, or two connections broke
@@ -213,7 +209,7 @@ func TestAnAcquisitionWithoutAnAnswerMaySetTheKey(t *testing.T) {
 	server := redistest.Start(t)
 	n := newNode(t, server.Client())
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	requireGranted(t, n.Do(background, node.Release(request("mine"))))
+	requireGranted(t, n.Do(background, release(request("mine"))))
 	server.Freeze()
 	eventually(t, func() bool { return n.Do(background, node.Acquire(shortRequest("late"))).MaySet })
 	server.Thaw()

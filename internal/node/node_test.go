@@ -58,10 +58,10 @@ func requireLocks(t *testing.T, n *node.Node, client redis.UniversalClient) {
 		requireGranted(t, n.Do(background, node.Acquire(mine)))
 		require.Equal(t, "mine", client.Get(background, name).Val(), name)
 		require.Equal(t, backend.Refused, n.Do(background, node.Acquire(theirs)).Outcome, name)
-		requireGranted(t, n.Do(background, node.Extend(mine)))
-		require.Equal(t, "mine", n.Do(background, node.Inspect(theirs)).Owner, name)
-		require.Equal(t, backend.Refused, n.Do(background, node.Release(theirs)).Outcome, name)
-		requireGranted(t, n.Do(background, node.Release(mine)))
+		requireGranted(t, n.Do(background, extend(mine)))
+		require.Equal(t, "mine", n.Do(background, inspect(theirs)).Owner, name)
+		require.Equal(t, backend.Refused, n.Do(background, release(theirs)).Outcome, name)
+		requireGranted(t, n.Do(background, release(mine)))
 		require.Zero(t, client.Exists(background, name).Val(), name)
 	}
 }
@@ -118,11 +118,11 @@ func TestTheClientKeepsItsSettings(t *testing.T) {
 		n := newNode(t, client)
 		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 		server.Freeze()
-		require.Equal(t, backend.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		require.Equal(t, backend.Unreachable, n.Do(background, extend(shortRequest("mine"))).Outcome)
 		answered := make(chan error, 1)
 		var slow sync.WaitGroup
 		slow.Go(func() { answered <- client.Ping(background).Err() })
-		require.Equal(t, backend.Unreachable, n.Do(background, node.Extend(shortRequest("mine"))).Outcome)
+		require.Equal(t, backend.Unreachable, n.Do(background, extend(shortRequest("mine"))).Outcome)
 		server.Thaw() // far later than the node timeout
 		slow.Wait()
 		require.NoError(t, <-answered)

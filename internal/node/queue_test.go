@@ -57,12 +57,12 @@ func TestRequestsShareAPipelineUnderLoad(t *testing.T) {
 		const requests = 1000
 		client := redistest.Start(t).Client()
 		n := newNode(t, client)
-		requireGranted(t, n.Do(background, node.Inspect(request("")))) // so that no request is sent twice
+		requireGranted(t, n.Do(background, inspect(request("")))) // so that no request is sent twice
 		sent := recordPipelines(client)
 		defer sent.open()
 		answered := make(chan node.Reply, requests)
 		for range requests {
-			n.Start(background, node.Inspect(request("")), func(r node.Reply) { answered <- r })
+			n.Start(background, inspect(request("")), func(r node.Reply) { answered <- r })
 		}
 		sent.open()
 		for range requests {
@@ -77,7 +77,7 @@ func TestWorkersEndWhenTheyAreIdle(t *testing.T) {
 		n := newNode(t, redistest.Start(t).Client())
 		answered := make(chan string, 100)
 		for range cap(answered) {
-			n.Start(background, node.Inspect(request("")), func(node.Reply) { answered <- goroutine() })
+			n.Start(background, inspect(request("")), func(node.Reply) { answered <- goroutine() })
 		}
 		workers := make(map[string]bool)
 		for range cap(answered) {
@@ -118,10 +118,10 @@ func TestARequestThatHangsDoesNotStopOthers(t *testing.T) {
 		hanging := request("")
 		hanging.Key = "hangs"
 		for range 7 { // fewer than a server gets flights
-			n.Start(background, node.Inspect(hanging), func(node.Reply) {})
+			n.Start(background, inspect(hanging), func(node.Reply) {})
 			<-arrived // alone in its pipeline
 			answered := make(chan node.Reply, 1)
-			n.Start(background, node.Inspect(request("")), func(r node.Reply) { answered <- r })
+			n.Start(background, inspect(request("")), func(r node.Reply) { answered <- r })
 			select {
 			case r := <-answered:
 				requireGranted(t, r)

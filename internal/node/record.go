@@ -44,7 +44,7 @@ const (
 func (n *Node) NoteFailure(token string) { n.records.note(token, record{use: abandoned}) }
 
 // NoteRelease notes that the release of req has returned.
-func (n *Node) NoteRelease(req *backend.Request) {
+func (n *Node) NoteRelease(req *backend.ReleaseRequest) {
 	if !req.Resume {
 		n.records.note(req.Token, record{use: released})
 	}
@@ -60,7 +60,7 @@ func (n *Node) noteEndOfCopied(token string) {
 
 // Abandon deletes the lock of req, also if a request that sets it is still in flight. It does not wait.
 // The clean-up tries until the node answers or the key has expired. A resumed token gets only one try.
-func (n *Node) Abandon(ctx context.Context, req *backend.Request) {
+func (n *Node) Abandon(ctx context.Context, req *backend.ReleaseRequest) {
 	if !req.Resume {
 		n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL})
 		return
@@ -71,7 +71,7 @@ func (n *Node) Abandon(ctx context.Context, req *backend.Request) {
 }
 
 // AbandonQuietly is Abandon for a failed attempt whose clean-up must notify no waiter.
-func (n *Node) AbandonQuietly(ctx context.Context, req *backend.Request) {
+func (n *Node) AbandonQuietly(ctx context.Context, req *backend.ReleaseRequest) {
 	n.abandon(leftover{ctx: ctx, key: req.Key, token: req.Token, ttl: req.TTL, isQuiet: true})
 }
 

@@ -71,13 +71,13 @@ func TestARequestWhoseConnectionBreaksIsSentAgain(t *testing.T) {
 			require.False(t, r.HeldAlready, "that is for a second client of the server")
 
 			breakNext(proxy)
-			r = n.Do(background, node.Extend(request("mine")))
+			r = n.Do(background, extend(request("mine")))
 			requireGranted(t, r)
 			require.True(t, r.Resent)
 			require.False(t, r.MaySet, "an extension never sets the key")
 
 			breakNext(proxy)
-			r = n.Do(background, node.Release(request("mine")))
+			r = n.Do(background, release(request("mine")))
 			require.Equal(t, backend.Refused, r.Outcome, "%v", r.Err)
 			require.True(t, r.Absent)
 			require.True(t, r.Resent, "otherwise the caller would report a lost lease")
@@ -104,12 +104,12 @@ func TestTheReleaseOfACopiedTokenLeavesATombstone(t *testing.T) {
 		tombstones := func(token string) any { return server.Do("EXISTS", scripts.TombstoneKey(key, token)) }
 
 		requireGranted(t, n.Do(background, node.Acquire(request("sent once"))))
-		requireGranted(t, n.Do(background, node.Release(request("sent once"))))
+		requireGranted(t, n.Do(background, release(request("sent once"))))
 		require.EqualValues(t, 0, tombstones("sent once"))
 
 		proxy.DropNextReply()
 		requireGranted(t, n.Do(background, node.Acquire(request("copied"))))
-		requireGranted(t, n.Do(background, node.Release(request("copied"))))
+		requireGranted(t, n.Do(background, release(request("copied"))))
 		require.EqualValues(t, 1, tombstones("copied"))
 		r := newNode(t, server.Client()).Do(background, node.Acquire(request("copied"))) // n would not write it any more
 		require.Equal(t, backend.Refused, r.Outcome)
@@ -117,9 +117,7 @@ func TestTheReleaseOfACopiedTokenLeavesATombstone(t *testing.T) {
 
 		proxy.DropNextReply()
 		requireGranted(t, n.Do(background, node.Acquire(request("handed over"))))
-		req := request("handed over")
-		req.Successor = request("next")
-		requireGranted(t, n.Do(background, node.HandOver(req)))
+		requireGranted(t, n.Do(background, handOver(request("handed over"), request("next"))))
 		require.EqualValues(t, 1, tombstones("handed over"))
 	})
 }
@@ -141,11 +139,11 @@ func TestAnUnwantedCallIsNotSentAgain(t *testing.T) {
 
 // The first copy is held up until the lock has been released and its tombstone has expired.
 func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
-	redistest.RunVirtual(t, "release", func(t *testing.T) { testLateCopy(t, node.Release) })
-	redistest.RunVirtual(t, "complete", func(t *testing.T) { testLateCopy(t, node.Complete) })
+	redistest.RunVirtual(t, "release", func(t *testing.T) { testLateCopy(t, release) })
+	redistest.RunVirtual(t, "complete", func(t *testing.T) { testLateCopy(t, complete) })
 }
 
-func testLateCopy(t *testing.T, end func(*backend.Request) *node.Call) {
+func testLateCopy(t *testing.T, end func(*backend.AcquireRequest) *node.Call) {
 	server := redistest.Start(t)
 	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
 	var held atomic.Bool
@@ -158,7 +156,7 @@ func testLateCopy(t *testing.T, end func(*backend.Request) *node.Call) {
 	})
 	n := newNode(t, redistest.Connect(t, &redis.Options{Addr: addr, ReadTimeout: time.Minute}))
 	req := request("mine")
-	req.TTL, req.NodeTimeout, req.Completed = 3*time.Second, 2*time.Second, "done"
+	req.TTL, req.NodeTimeout = 3*time.Second, 2*time.Second
 	requireGranted(t, n.Do(background, node.Acquire(req)))
 	require.NoError(t, n.Do(background, end(req)).Err)
 	server.Await(func() bool { return server.Do("EXISTS", scripts.TombstoneKey(key, "mine")) == int64(0) })

@@ -21,12 +21,12 @@ const (
 	recognizeBatch = 128
 )
 
-// Scan returns the keys that begin with req.Key, and those of their permits, if they have the form of
+// Scan returns the keys that begin with req.Prefix, and those of their permits, if they have the form of
 // a lock. It searches all masters of the node. A key may come more than once. The reply is Granted if
 // the keys are complete; otherwise there are none.
-func (n *Node) Scan(ctx context.Context, req *backend.Request) ([]string, Reply) {
+func (n *Node) Scan(ctx context.Context, req *backend.ListRequest) ([]string, Reply) {
 	began := time.Now()
-	s := scan{node: n, prefix: req.Key, limits: limitsOf(req)}
+	s := scan{node: n, prefix: req.Prefix, limits: limitsOf(req.Limits)}
 	reply := s.run(ctx)
 	reply.Latency = time.Since(began)
 	if reply.Outcome != backend.Granted {

@@ -2,41 +2,40 @@ package node
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A reader's lease has scripts of its own, with the answers of those for a writer. So acquire, extend
-// and release serve both. They choose the script by Request.Shared, or by the token where the
+// and release serve both. They choose the script by the request's Shared, or by the token where the
 // clean-up knows nothing else.
 
 // shareEval returns the script that adds a reader.
-func shareEval(req *backend.Request, ttl time.Duration, overtakes bool) scripts.Eval {
+func shareEval(req *backend.AcquireRequest) scripts.Eval {
 	keys := []string{req.Key, scripts.TombstoneKey(req.Key, req.Token), scripts.WritersKey(req.Key)}
 	pass := cmp.Or(req.Waiter, scripts.None)
-	if overtakes {
+	if req.Overtake {
 		pass = scripts.Overtake
 	}
-	return scripts.Share.Eval(keys, req.Token, millis(ttl), pass)
+	return scripts.Share.Eval(keys, req.Token, millis(req.TTL), pass)
 }
 
 // Announce records for req.TTL that the reader or writer req.Waiter waits for the lock. If req.TTL is 0,
 // it removes the record.
-func Announce(req *backend.Request) *Call {
+func Announce(req *backend.AnnounceRequest) *Call {
 	waiting, as := scripts.WritersKey(req.Key), scripts.AsWriter
 	if req.Shared {
 		waiting, as = scripts.ReadersKey(req.Key), scripts.AsReader
 	}
 	if req.TTL > 0 {
-		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, limits: limitsOf(req)}
+		return &Call{op: &announce{scripts.Announce.EvalOn(waiting, req.Waiter, millis(req.TTL))}, limits: limitsOf(req.Limits)}
 	}
 	keys := []string{waiting, req.Key}
 	if req.Wake {
 		keys = append(keys, scripts.QueueKey(req.Key))
 	}
-	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, as)}}, limits: limitsOf(req)}
+	return &Call{op: &withdraw{announce{scripts.Withdraw.Eval(keys, req.Waiter, as)}}, limits: limitsOf(req.Limits)}
 }
 
 type announce struct{ base scripts.Eval }

@@ -38,7 +38,7 @@ func TestARequestThatAClientKeepsIsGivenUp(t *testing.T) {
 		end := make(chan struct{})
 		client.AddHook(hook{before: func(redis.Cmder) { <-end }})
 		n := newNode(t, client)
-		bounded(t, func() { requireNoVote(t, n.Do(background, node.Inspect(shortRequest(""))), "") })
+		bounded(t, func() { requireNoVote(t, n.Do(background, inspect(shortRequest(""))), "") })
 		close(end)
 	})
 }
@@ -51,17 +51,15 @@ func TestAFullQueueRefusesAHandOverWithBothReplies(t *testing.T) {
 		client := &stuckClient{end: make(chan struct{})}
 		n := newNode(t, client)
 		defer close(client.end)
-		call := node.Inspect(request(""))
+		call := inspect(request(""))
 		for _, requests := range []int{100, 1 << 17} { // more than there are flights, and as many as may wait
 			for range requests {
 				defer n.Start(background, call, func(node.Reply) {}).GiveUp(context.Canceled)
 			}
 			synctest.Wait() // each flight has taken its request
 		}
-		req := request("mine")
-		req.Successor = request("next")
 		replies := make(chan node.Reply, 1)
-		n.Start(background, node.HandOver(req), func(r node.Reply) { replies <- r })
+		n.Start(background, handOver(request("mine"), request("next")), func(r node.Reply) { replies <- r })
 		r := <-replies
 		requireNoVote(t, r, "too many requests wait for this node")
 		require.False(t, r.MaySet)
@@ -77,7 +75,7 @@ func TestARequestThatIsGivenUpTwiceIsNotSent(t *testing.T) {
 		n := newNode(t, client)
 		defer close(client.end)
 		for range 1100 { // more than there are flights
-			n.Start(background, node.Inspect(request("")), func(node.Reply) {})
+			n.Start(background, inspect(request("")), func(node.Reply) {})
 		}
 		r := n.Start(background, node.Acquire(request("mine")), func(node.Reply) {})
 		for range 2 {

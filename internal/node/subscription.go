@@ -39,7 +39,7 @@ type subscriptions struct {
 // A Subscription waits for the release of one lock.
 type Subscription struct {
 	of     *subscriptions
-	req    *backend.Request // its Key, NodeTimeout, and in TTL how long the node keeps the queue
+	req    *backend.AwaitRequest // its Key, NodeTimeout, and in TTL how long the node keeps the queue
 	since  clock.Instant
 	notify func(token string)
 	ctx    context.Context // only its values count
@@ -75,7 +75,7 @@ func (n *Node) CanNotify() bool {
 // Subscribe calls notify when req.Key is released on this node, with the token that was released, and
 // with "" when the lock is free or a notification may have been missed. It does so from other
 // goroutines, until Stop is called. It returns nil if the node cannot notify.
-func (n *Node) Subscribe(req *backend.Request, notify func(token string)) *Subscription {
+func (n *Node) Subscribe(req *backend.AwaitRequest, notify func(token string)) *Subscription {
 	s := &n.subs
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,10 +83,10 @@ func (n *Node) Subscribe(req *backend.Request, notify func(token string)) *Subsc
 		return nil
 	}
 	sub := &Subscription{
-		of: s, req: req, since: clock.Now().Add(-req.Waited), notify: notify, ctx: s.ctx, storedKey: req.Key,
+		of: s, req: req, since: clock.Now().Add(-req.CallerWaited), notify: notify, ctx: s.ctx, storedKey: req.Key,
 	}
-	if req.Context != nil {
-		sub.ctx = req.Context
+	if req.Values != nil {
+		sub.ctx = req.Values
 	}
 	if previous := s.byKey[req.Key]; previous != nil && previous.storedKey == req.Key {
 		sub.queuedUntil, sub.notified = previous.queuedUntil, previous.notified

@@ -34,7 +34,7 @@ func TestAReleaseNotifiesTheProcessThatHasWaitedLongest(t *testing.T) {
 			second, secondNotified := subscribe(t, c.server, newNode(t, c.newClient()))
 			third, thirdNotified := subscribe(t, c.server, newNode(t, c.newClient()))
 
-			r := owner.Do(background, node.Release(request("mine")))
+			r := owner.Do(background, release(request("mine")))
 			requireGranted(t, r)
 			require.True(t, r.Notified)
 			require.Equal(t, "mine", receive(t, firstNotified))
@@ -43,7 +43,7 @@ func TestAReleaseNotifiesTheProcessThatHasWaitedLongest(t *testing.T) {
 			// The second process waits no longer when it is notified, so it notifies the third.
 			second.Stop()
 			requireGranted(t, owner.Do(background, node.Acquire(request("again"))))
-			require.True(t, owner.Do(background, node.Release(request("again"))).Notified)
+			require.True(t, owner.Do(background, release(request("again"))).Notified)
 			require.Equal(t, "again", receive(t, thirdNotified))
 			require.Empty(t, secondNotified)
 			first.Stop()
@@ -71,7 +71,7 @@ func TestABrokenSubscriptionIsRenewed(t *testing.T) {
 				return len(server.Do("PUBSUB", "CHANNELS").([]any)) == 1
 			})
 			server.Await(func() bool { return server.Do("ZCARD", scripts.QueueKey(key)) == int64(1) })
-			requireGranted(t, owner.Do(background, node.Release(request("mine"))))
+			requireGranted(t, owner.Do(background, release(request("mine"))))
 			receive(t, notified)
 		})
 	}
@@ -95,9 +95,7 @@ func TestOneConnectionServesThousandsOfKeys(t *testing.T) {
 	}
 	var notified atomic.Int64
 	for i := range keys {
-		req := request("")
-		req.Key = name(i)
-		sub := waiting.Subscribe(req, func(token string) {
+		sub := waiting.Subscribe(awaiting(name(i)), func(token string) {
 			if token == "mine" {
 				notified.Add(1)
 			}
@@ -111,7 +109,7 @@ func TestOneConnectionServesThousandsOfKeys(t *testing.T) {
 	for i := range keys {
 		req := request("mine")
 		req.Key = name(i)
-		owner.Start(background, node.Release(req), func(node.Reply) {})
+		owner.Start(background, release(req), func(node.Reply) {})
 	}
 	eventually(t, func() bool { return notified.Load() == keys })
 }
@@ -124,10 +122,10 @@ func TestLocksWorkWithoutTheRightToNotify(t *testing.T) {
 	client := redistest.Connect(t, &redis.Options{Addr: server.Addr(), Username: "worker", Password: "secret"})
 	n := newNode(t, client)
 	requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
-	sub := newNode(t, client).Subscribe(request(""), func(string) {})
+	sub := newNode(t, client).Subscribe(awaiting(key), func(string) {})
 	defer sub.Stop()
 	sub.Enqueue()
-	requireGranted(t, n.Do(background, node.Release(request("mine"))))
+	requireGranted(t, n.Do(background, release(request("mine"))))
 	requireGranted(t, n.Do(background, node.Acquire(request("next"))))
 }
 
@@ -143,16 +141,16 @@ func TestCloseEndsASubscriptionToAServerThatHangs(t *testing.T) {
 				Addrs: []string{server.Addr()}, IsClusterMode: name == "a Cluster", ReadTimeout: -1,
 			}))
 			n := open(client)
-			requireGranted(t, n.Do(background, node.Inspect(request(""))))
+			requireGranted(t, n.Do(background, inspect(request(""))))
 			server.Freeze()
 			defer server.Thaw()
-			n.Subscribe(request(""), func(string) {}) // needs a new connection
+			n.Subscribe(awaiting(key), func(string) {}) // needs a new connection
 			eventually(t, func() bool { return client.PoolStats().PubSubStats.Created > 0 }, "it does not connect")
 			closed := make(chan error, 1)
 			go func() { closed <- n.Close() }()
 			eventually(t, func() bool { return len(closed) > 0 }, "Close does not return")
 			require.NoError(t, <-closed)
-			require.Nil(t, n.Subscribe(request(""), func(string) {}))
+			require.Nil(t, n.Subscribe(awaiting(key), func(string) {}))
 		})
 	}
 }

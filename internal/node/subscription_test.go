@@ -18,7 +18,7 @@ func subscribe(t *testing.T, server *redistest.Server, n *node.Node) (*node.Subs
 	t.Helper()
 	notified := make(chan string, 100)
 	before := server.Do("ZCARD", scripts.QueueKey(key))
-	sub := n.Subscribe(request(""), func(token string) { notified <- token })
+	sub := n.Subscribe(awaiting(key), func(token string) { notified <- token })
 	sub.Enqueue()
 	server.Await(func() bool { return server.Do("ZCARD", scripts.QueueKey(key)) != before })
 	return sub, notified
@@ -43,7 +43,7 @@ func TestAReleaseDoesNotNotifyItsOwnProcess(t *testing.T) {
 		requireGranted(t, n.Do(background, node.Acquire(request("mine"))))
 		sub, notified := subscribe(t, server, n)
 		defer sub.Stop()
-		require.False(t, n.Do(background, node.Release(request("mine"))).Notified)
+		require.False(t, n.Do(background, release(request("mine"))).Notified)
 		require.Empty(t, notified)
 		require.EqualValues(t, 0, server.Do("EXISTS", scripts.QueueKey(key)))
 	})
@@ -63,7 +63,7 @@ func TestARingCannotNotify(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		n := newNode(t, newRing(t, redistest.Start(t)))
 		require.False(t, n.CanNotify())
-		sub := n.Subscribe(request(""), func(string) {})
+		sub := n.Subscribe(awaiting(key), func(string) {})
 		require.Nil(t, sub)
 		sub.Enqueue()
 		sub.Stop()
@@ -77,10 +77,10 @@ func TestAStoppedSubscriptionLeavesItsSuccessorAlone(t *testing.T) {
 		requireGranted(t, owner.Do(background, node.Acquire(request("mine"))))
 		first, firstNotified := subscribe(t, server, waiting)
 		notified := make(chan string, 100)
-		second := waiting.Subscribe(request(""), func(token string) { notified <- token })
+		second := waiting.Subscribe(awaiting(key), func(token string) { notified <- token })
 		defer second.Stop()
 		first.Stop()
-		require.Equal(t, backend.Granted, owner.Do(background, node.Release(request("mine"))).Outcome)
+		require.Equal(t, backend.Granted, owner.Do(background, release(request("mine"))).Outcome)
 		require.Equal(t, "mine", receive(t, notified))
 		require.Empty(t, firstNotified)
 	})
@@ -89,11 +89,11 @@ func TestAStoppedSubscriptionLeavesItsSuccessorAlone(t *testing.T) {
 func TestAProcessCountsOnItsEntryUntilItMayBeGone(t *testing.T) {
 	for name, remove := range map[string]func(t *testing.T, n, owner *node.Node, notified <-chan string){
 		"a notification": func(t *testing.T, _, owner *node.Node, notified <-chan string) {
-			requireGranted(t, owner.Do(background, node.Release(request("mine"))))
+			requireGranted(t, owner.Do(background, release(request("mine"))))
 			receive(t, notified)
 		},
 		"its own release": func(t *testing.T, n, _ *node.Node, _ <-chan string) {
-			requireGranted(t, n.Do(background, node.Release(request("mine"))))
+			requireGranted(t, n.Do(background, release(request("mine"))))
 		},
 		"time, because a notification may be lost": func(*testing.T, *node.Node, *node.Node, <-chan string) {
 			time.Sleep(250 * time.Millisecond)
@@ -107,7 +107,7 @@ func TestAProcessCountsOnItsEntryUntilItMayBeGone(t *testing.T) {
 			notified := make(chan string, 100)
 			server.Await(func() bool {
 				sub.Enqueue()
-				sub = n.Subscribe(request(""), func(token string) { notified <- token }) // as after a poll
+				sub = n.Subscribe(awaiting(key), func(token string) { notified <- token }) // as after a poll
 				return sub.IsQueued()
 			})
 			remove(t, n, owner, notified)
@@ -128,7 +128,7 @@ func subscribeSlowly(t *testing.T, server *redistest.Server) (n *node.Node, sub 
 			}
 			return forward(request)
 		})))
-	sub = n.Subscribe(request(""), func(string) {})
+	sub = n.Subscribe(awaiting(key), func(string) {})
 	<-asked.Done()
 	noteQuestion()
 	return n, sub, letGo
@@ -139,7 +139,7 @@ func TestTheAnswerThatALockIsFreeReachesTheNextSubscription(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		n, old, letGo := subscribeSlowly(t, redistest.Start(t))
 		notified := make(chan string, 100)
-		defer n.Subscribe(request(""), func(token string) { notified <- token }).Stop()
+		defer n.Subscribe(awaiting(key), func(token string) { notified <- token }).Stop()
 		old.Stop()
 		letGo()
 		require.Empty(t, receive(t, notified))
@@ -154,7 +154,7 @@ func TestALateEntryOnAFreeLockDoesNotHoldUpTheNextProcess(t *testing.T) {
 		letGo()
 		server.Await(func() bool { return server.Requests()["zadd"] > 0 })
 		notified := make(chan string, 100)
-		defer newNode(t, server.Client()).Subscribe(request(""), func(token string) { notified <- token }).Stop()
+		defer newNode(t, server.Client()).Subscribe(awaiting(key), func(token string) { notified <- token }).Stop()
 		require.Empty(t, receive(t, notified))
 	})
 }

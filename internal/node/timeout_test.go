@@ -92,7 +92,7 @@ func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
 				server := redistest.Start(t)
 				n := newNode(t, newClient(t, server))
 				if connected {
-					requireGranted(t, n.Do(background, node.Inspect(request(""))))
+					requireGranted(t, n.Do(background, inspect(request(""))))
 				}
 				server.Freeze()
 				for name, call := range calls {
@@ -102,7 +102,7 @@ func TestAServerThatHangsCostsTheNodeTimeout(t *testing.T) {
 				}
 				require.True(t, n.Silent(key))
 				server.Thaw()
-				eventually(t, func() bool { return n.Do(background, node.Inspect(request(""))).Err == nil })
+				eventually(t, func() bool { return n.Do(background, inspect(request(""))).Err == nil })
 				require.False(t, n.Silent(key))
 			})
 		}
@@ -202,7 +202,7 @@ func TestAContextThatHasEndedSendsNothing(t *testing.T) {
 			require.Equal(t, backend.Unreachable, r.Outcome)
 			require.ErrorIs(t, r.Err, cause)
 			require.False(t, r.MaySet)
-			requireGranted(t, n.Do(background, node.Inspect(request("")))) // no key is set
+			requireGranted(t, n.Do(background, inspect(request("")))) // no key is set
 		}
 	})
 }

@@ -13,9 +13,9 @@ import (
 
 // Acquire implements [backend.Store]. It has a second phase unless the nodes have all stored the fencing
 // token with their grants.
-func (s *Store) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *Store) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	s.dropHintIfAlone(&req)
-	grant := s.newElection(&req, onLock)
+	grant := s.newElection(req.Key, req.OnVote, onLock)
 	grant.seeksOwner = req.SeeksOwner
 	call := node.Acquire(&req)
 	call.Wanted = grant.isOpen
@@ -25,12 +25,12 @@ func (s *Store) Acquire(ctx context.Context, req backend.Request) backend.Result
 
 // finishAcquire returns the result of an acquisition whose first phase, grant, has a verdict. It runs
 // the second phase if the token needs one, and rolls a failed attempt back.
-func (s *Store) finishAcquire(ctx context.Context, req *backend.Request, grant *election) backend.Result {
+func (s *Store) finishAcquire(ctx context.Context, req *backend.AcquireRequest, grant *election) backend.AcquireResult {
 	if slices.ContainsFunc(grant.replies, func(r node.Reply) bool { return r.HeldAlready }) {
 		s.sameServer.Store(true)
 	}
-	res := grant.result()
-	token, isStored := grant.fencingToken(req.FencingToken)
+	res := grant.acquireResult()
+	token, isStored := grant.fencingToken(req.Hint)
 	if res.Verdict == backend.Agreed && !isStored {
 		res = s.propose(ctx, req, grant, token)
 	}
@@ -41,7 +41,7 @@ func (s *Store) finishAcquire(ctx context.Context, req *backend.Request, grant *
 	res.Remaining = freeIn(grant.replies)
 	value, held := majorityOwner(grant.replies)
 	res.Owner, res.Split = value, res.Verdict == backend.Denied && !held && len(s.nodes) > 1
-	res.Shared = anyReaders(grant.replies)
+	res.MetReaders = anyReaders(grant.replies)
 	if i := slices.IndexFunc(grant.replies, hasYielded); i >= 0 && res.Split { // a release is on its way through the nodes
 		res.Owner, res.Split, res.Remaining = owner.Waiters, false, grant.replies[i].Remaining
 	}
@@ -51,6 +51,16 @@ func (s *Store) finishAcquire(ctx context.Context, req *backend.Request, grant *
 	replaced := s.spreadSuccess(ctx, req, grant.replies, value)
 	s.rollback(ctx, req, grant, replaced)
 	return res
+}
+
+// acquireResult returns what both phases of an acquisition have in common. It may be called after wait.
+func (e *election) acquireResult() backend.AcquireResult {
+	return backend.AcquireResult{Decision: e.decision(), Obstacle: backend.Obstacle{SilentHolder: anySilentHolder(e.replies)}}
+}
+
+// anySilentHolder reports whether a node has refused because of a holder that will not notify of its release.
+func anySilentHolder(replies []node.Reply) bool {
+	return slices.ContainsFunc(replies, func(r node.Reply) bool { return r.Poll })
 }
 
 // isWon reports whether the nodes have granted the lock, and no second phase is needed.

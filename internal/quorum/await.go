@@ -107,8 +107,8 @@ func (w *wakeQuorum) stop() {
 }
 
 // Await implements [backend.Store].
-func (s *Store) Await(req backend.Request, wake func(released bool)) (stop func()) {
-	w := &wakeQuorum{needed: majority.Of(len(s.nodes)), wake: wake, recheck: req.Recheck}
+func (s *Store) Await(req backend.AwaitRequest) (stop func()) {
+	w := &wakeQuorum{needed: majority.Of(len(s.nodes)), wake: req.OnWake, recheck: req.Recheck}
 	subs := make([]*node.Subscription, len(s.nodes))
 	w.ask = func() {
 		for _, sub := range subs {

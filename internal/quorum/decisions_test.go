@@ -15,56 +15,74 @@ import (
 	"github.com/lilith/distlock/internal/quorum"
 )
 
-// request returns a request with the token "own", after the changes.
-func request(changes ...func(*backend.Request)) backend.Request {
-	req := backend.Request{
-		Key: "k", Token: "own", TTL: 10 * hour, NodeTimeout: 200 * ms, Wake: true, Permits: 1, FencingToken: 1,
-		Completed: "done", Keep: hour, RepairTTL: hour, Held: func() bool { return true },
-	}
+// A lease is what the methods below make their requests of.
+type lease struct {
+	backend.AcquireRequest
+	resumed, repeated bool
+	left              time.Duration
+}
+
+// request returns a lease with the token "own", after the changes.
+func request(changes ...func(*lease)) lease {
+	l := lease{AcquireRequest: backend.AcquireRequest{
+		Limits: backend.Limits{NodeTimeout: 200 * ms}, Key: "k", Token: "own", TTL: 10 * hour, Wake: true, Permits: 1, Hint: 1,
+	}}
 	for _, change := range changes {
-		change(&req)
+		change(&l)
 	}
-	return req
+	return l
 }
 
-func forPermit(r *backend.Request) { r.Permits = 2 }
-func forReader(r *backend.Request) { r.Shared, r.Token = true, owner.Shared(someID) }
-func resumed(r *backend.Request)   { r.Resume = true }
-func repeated(r *backend.Request)  { r.Repeated = true }
-func patient(r *backend.Request)   { r.Patience, r.LeaseLeft = 2*time.Second, 4*time.Second }
-func asAnother(r *backend.Request) { r.Token = "next" }
+func forPermit(l *lease) { l.Permits = 2 }
+func forReader(l *lease) { l.Shared, l.Token = true, owner.Shared(someID) }
+func resumed(l *lease)   { l.resumed = true }
+func repeated(l *lease)  { l.repeated = true }
+func patient(l *lease)   { l.Patience, l.left = 2*time.Second, 4*time.Second }
+func asAnother(l *lease) { l.Token = "next" }
 
-type method func(*quorum.Store, backend.Request) backend.Result
-
-func acquire(s *quorum.Store, req backend.Request) backend.Result {
-	return s.Acquire(background, req)
-}
-func extend(s *quorum.Store, req backend.Request) backend.Result { return s.Extend(background, req) }
-func release(s *quorum.Store, req backend.Request) backend.Result {
-	return s.Release(background, req)
+func (l lease) release() backend.ReleaseRequest {
+	return backend.ReleaseRequest{
+		Limits: l.Limits, Key: l.Key, Token: l.Token, TTL: l.TTL, Wake: l.Wake, Resume: l.resumed, Repeated: l.repeated,
+	}
 }
 
-func complete(s *quorum.Store, req backend.Request) backend.Result {
-	return s.Complete(background, req)
+type method func(*quorum.Store, lease) backend.Verdict
+
+func acquire(s *quorum.Store, l lease) backend.Verdict {
+	return s.Acquire(background, l.AcquireRequest).Verdict
 }
 
-func handOverToNext(s *quorum.Store, req backend.Request) backend.Result {
-	req.Successor = new(request(asAnother))
-	return s.HandOver(background, req, func(backend.Result) {})
+func extend(s *quorum.Store, l lease) backend.Verdict {
+	return s.Extend(background, backend.ExtendRequest{
+		Limits: l.Limits, Key: l.Key, Token: l.Token, TTL: l.TTL, FencingToken: l.Hint, Resume: l.resumed, LeaseLeft: l.left,
+		RepairTTL: hour, Held: func() bool { return true },
+	}).Verdict
 }
 
-func acquireNext(s *quorum.Store, _ backend.Request) backend.Result {
-	return acquire(s, request(asAnother))
+func release(s *quorum.Store, l lease) backend.Verdict {
+	return s.Release(background, l.release()).Verdict
 }
 
-// inTurn calls the methods a second apart, and returns the result of the last one.
+func complete(s *quorum.Store, l lease) backend.Verdict {
+	return s.Complete(background, backend.CompleteRequest{ReleaseRequest: l.release(), Completed: "done", Keep: hour}).Verdict
+}
+
+func handOverToNext(s *quorum.Store, l lease) backend.Verdict {
+	return s.HandOver(background, backend.HandOverRequest{
+		Release: l.release(), Acquire: request(asAnother).AcquireRequest, OnAcquired: func(backend.AcquireResult) {},
+	}).Verdict
+}
+
+func acquireNext(s *quorum.Store, _ lease) backend.Verdict { return acquire(s, request(asAnother)) }
+
+// inTurn calls the methods a second apart, and returns the verdict of the last one.
 func inTurn(methods ...method) method {
-	return func(s *quorum.Store, req backend.Request) backend.Result {
+	return func(s *quorum.Store, l lease) backend.Verdict {
 		for _, m := range methods[:len(methods)-1] {
-			m(s, req)
+			m(s, l)
 			time.Sleep(time.Second)
 		}
-		return methods[len(methods)-1](s, req)
+		return methods[len(methods)-1](s, l)
 	}
 }
 
@@ -79,7 +97,7 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 	type nodes = [][]answer
 	for name, c := range map[string]struct {
 		call    method
-		req     backend.Request
+		req     lease
 		answers nodes
 		verdict backend.Verdict
 		last    string // what the last node is asked
@@ -260,7 +278,7 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			asked := withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
-				require.Equal(t, c.verdict, c.call(s, c.req).Verdict)
+				require.Equal(t, c.verdict, c.call(s, c.req))
 			})
 			// Two requests of the clean-up may overtake each other.
 			require.ElementsMatch(t, strings.Split(c.last, ", "), strings.Split(asked[len(asked)-1], ", "))
@@ -306,7 +324,8 @@ func TestNothingIsSentForAContextThatHasEnded(t *testing.T) {
 	ended, cancel := context.WithCancel(background)
 	cancel()
 	asked := withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
-		req := request(func(r *backend.Request) { r.OnVote = func(backend.Vote) { t.Error("the hook blames a node") } })
+		req := request().AcquireRequest
+		req.OnVote = func(backend.Vote) { t.Error("the hook blames a node") }
 		for _, v := range s.Acquire(ended, req).Votes {
 			require.EqualError(t, v.Err, "context canceled")
 		}
@@ -338,9 +357,9 @@ func TestTheHookGetsOneVoteOfEachNode(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(background, c.wait)
 				defer cancel()
-				s.Acquire(ctx, request(func(r *backend.Request) {
-					r.OnVote = func(v backend.Vote) { votes <- assemble.Vote(v).Outcome.String() }
-				}))
+				req := request().AcquireRequest
+				req.OnVote = func(v backend.Vote) { votes <- assemble.Vote(v).Outcome.String() }
+				s.Acquire(ctx, req)
 				require.Equal(t, c.before, soFar())
 				time.Sleep(time.Minute)
 				require.Equal(t, c.after, soFar())
@@ -352,8 +371,10 @@ func TestTheHookGetsOneVoteOfEachNode(t *testing.T) {
 // The caller can recover from a panic in a hook only on its own goroutine.
 func TestOnOneNodeAFailedHandOverEndsBeforeItReturns(t *testing.T) {
 	withScripted(t, [][]answer{{breaks, breaks}}, func(t *testing.T, s *quorum.Store) {
-		req := request()
-		req.Successor = new(request(asAnother))
-		require.PanicsWithValue(t, "hook", func() { s.HandOver(background, req, func(backend.Result) { panic("hook") }) })
+		req := backend.HandOverRequest{
+			Release: request().release(), Acquire: request(asAnother).AcquireRequest,
+			OnAcquired: func(backend.AcquireResult) { panic("hook") },
+		}
+		require.PanicsWithValue(t, "hook", func() { s.HandOver(background, req) })
 	})
 }

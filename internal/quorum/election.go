@@ -22,13 +22,13 @@ type election struct {
 	exchanges []*node.Exchange // nil where a node is not asked
 	key       string
 	began     time.Time
-	repeated  bool // see backend.Request.Repeated
+	repeated  bool // see backend.ReleaseRequest.Repeated
 	onVote    func(backend.Vote)
 
 	// The caller may set these before it asks.
 	certain        func(replies []node.Reply) bool // decides instead of the tally, if not nil
 	onLateReply    func(i int, r node.Reply)       // may be nil
-	onLateVerdict  func(backend.Result)            // is called if late replies change an Unanswered verdict, if not nil
+	onLateVerdict  func(backend.Decision)          // is called if late replies change an Unanswered verdict, if not nil
 	seeksOwner     bool                            // see mayShowOwner
 	waitsForSilent bool                            // see mayEndEarly
 	lingerTime     time.Duration                   // for the other nodes after a majority: see mayEndEarly
@@ -50,11 +50,10 @@ type election struct {
 // other nodes have decided without it, and its request goes on.
 func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, health.ErrNotAwaited) }
 
-func (s *Store) newElection(req *backend.Request, on subject) *election {
+func (s *Store) newElection(key string, onVote func(backend.Vote), on subject) *election {
 	n := len(s.nodes)
 	e := &election{
-		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: req.Key, began: time.Now(),
-		repeated: req.Repeated, onVote: req.OnVote,
+		nodes: s.nodes, exchanges: make([]*node.Exchange, n), key: key, began: time.Now(), onVote: onVote,
 		tally: tally{subject: on, size: n}, replies: slices.Repeat([]node.Reply{{Err: health.ErrNotAwaited}}, n),
 		waitReports: n == 1, // its vote is the result, so the hook runs on the caller's goroutine and never late
 		done:        make(chan struct{}),
@@ -149,7 +148,7 @@ func (e *election) countLate(i int, r node.Reply) {
 	after := e.tally.settled()
 	e.mu.Unlock()
 	if after != before && (after == backend.Agreed || after == backend.Denied) {
-		e.onLateVerdict(backend.Result{Verdict: after, Votes: []backend.Vote{e.nodes[i].Vote(r)}})
+		e.onLateVerdict(backend.Decision{Verdict: after, Votes: []backend.Vote{e.nodes[i].Vote(r)}})
 	}
 }
 
@@ -230,12 +229,11 @@ func (e *election) wait(ctx context.Context) backend.Verdict {
 	return e.verdict
 }
 
-// result returns the verdict with every node's vote. It may be called after wait.
-func (e *election) result() backend.Result {
-	res := backend.Result{Verdict: e.verdict, Votes: make([]backend.Vote, len(e.replies))}
+// decision returns the verdict with every node's vote. It may be called after wait.
+func (e *election) decision() backend.Decision {
+	d := backend.Decision{Verdict: e.verdict, Votes: make([]backend.Vote, len(e.replies))}
 	for i, r := range e.replies {
-		res.Votes[i] = e.nodes[i].Vote(r)
-		res.Woken, res.Poll = res.Woken || r.Notified, res.Poll || r.Poll
+		d.Votes[i] = e.nodes[i].Vote(r)
 	}
-	return res
+	return d
 }

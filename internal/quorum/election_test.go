@@ -14,7 +14,7 @@ func TestAnElectionCountsEachNodeOnce(t *testing.T) {
 	withScripted(t, make([][]answer, 3), func(t *testing.T, s *quorum.Store) {
 		for kind := range quorum.NumKinds {
 			votes := 0
-			e := quorum.NewElection(s, backend.Request{OnVote: func(backend.Vote) { votes++ }}, kind, nil)
+			e := quorum.NewElection(s, kind, func(backend.Vote) { votes++ }, nil, nil)
 			e.Add(0, backend.Granted)
 			e.Add(0, backend.Granted)
 			require.True(t, e.IsOpen(), "one node of three has decided")
@@ -33,8 +33,8 @@ func TestAClosedElectionCountsEachNodeOnce(t *testing.T) {
 	withScripted(t, make([][]answer, 5), func(t *testing.T, s *quorum.Store) {
 		var late []int
 		var verdicts []backend.Verdict
-		req := backend.Request{OnLate: func(res backend.Result) { verdicts = append(verdicts, res.Verdict) }}
-		e := quorum.NewElection(s, req, quorum.Lease, func(i int, _ node.Reply) { late = append(late, i) })
+		onLateVerdict := func(d backend.Decision) { verdicts = append(verdicts, d.Verdict) }
+		e := quorum.NewElection(s, quorum.Lease, nil, func(i int, _ node.Reply) { late = append(late, i) }, onLateVerdict)
 		e.Add(0, backend.Granted)
 		require.Equal(t, backend.Unanswered, e.End().Verdict)
 

@@ -49,10 +49,12 @@ func WakeQuorum(size int, wake func(released bool)) (notify func(token string), 
 // An Election is one that asks no node. The test hands it the replies.
 type Election struct{ e *election }
 
-// NewElection returns an open election of the nodes of s, with the hooks of req. onLateReply may be nil.
-func NewElection(s *Store, req backend.Request, kind Kind, onLateReply func(int, node.Reply)) Election {
-	e := s.newElection(&req, kind)
-	e.onLateReply, e.onLateVerdict = onLateReply, req.OnLate
+// NewElection returns an open election of the nodes of s, with these hooks. Each may be nil.
+func NewElection(
+	s *Store, kind Kind, onVote func(backend.Vote), onLateReply func(int, node.Reply), onLateVerdict func(backend.Decision),
+) Election {
+	e := s.newElection("", onVote, kind)
+	e.onLateReply, e.onLateVerdict = onLateReply, onLateVerdict
 	return Election{e}
 }
 
@@ -62,8 +64,8 @@ func (e Election) Add(i int, outcome backend.Outcome) { e.e.add(i, node.Reply{Ou
 // IsOpen reports whether a reply can still change the verdict.
 func (e Election) IsOpen() bool { return e.e.isOpen() }
 
-// End closes the election with the replies so far, and returns its result.
-func (e Election) End() backend.Result {
+// End closes the election with the replies so far, and returns its decision.
+func (e Election) End() backend.Decision {
 	e.e.endLinger()
-	return e.e.result()
+	return e.e.decision()
 }

@@ -16,9 +16,9 @@ import (
 
 // dropHintIfAlone lets a lone node take the token from its own clock. Of two clocks that differ, nothing
 // tells which is right, and only the node's is the same for all owners and is read at the grant.
-func (s *Store) dropHintIfAlone(req *backend.Request) {
-	if len(s.nodes) == 1 && req.FencingToken > 0 {
-		req.FencingToken = node.NoHint
+func (s *Store) dropHintIfAlone(req *backend.AcquireRequest) {
+	if len(s.nodes) == 1 && req.Hint > 0 {
+		req.Hint = node.NoHint
 	}
 }
 
@@ -91,9 +91,8 @@ func clocksDisagree(replies []node.Reply) bool {
 
 // propose runs the second phase: token becomes the fencing token if a quorum of nodes still has the lock
 // and no counter above token. DESIGN.md proves that two holders never share a token then.
-func (s *Store) propose(ctx context.Context, req *backend.Request, grant *election, token int64) backend.Result {
-	accept := s.newElection(req, onLock)
-	accept.onVote = nil // the hook has had the votes of the first phase
+func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant *election, token int64) backend.AcquireResult {
+	accept := s.newElection(req.Key, nil, onLock) // the hook has had the votes of the first phase
 	for i, r := range grant.replies {
 		if r.Outcome != backend.Granted && !isMissing(r) {
 			accept.add(i, r)
@@ -115,7 +114,7 @@ func (s *Store) propose(ctx context.Context, req *backend.Request, grant *electi
 		}
 	}
 	accept.wait(ctx)
-	res := accept.result()
+	res := accept.acquireResult()
 	showsOwner := func(r node.Reply) bool { return r.Outcome == backend.Refused && !r.Absent }
 	if res.Verdict == backend.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
 		res.Verdict = backend.Unanswered // nodes have lost the key, but nobody else has it

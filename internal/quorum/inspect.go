@@ -13,17 +13,16 @@ import (
 
 // Inspect implements [backend.Store]. While the lock changes hands, the answers come from different
 // moments, and may not show which owner has a majority. Then it asks again, until the node timeout is over.
-func (s *Store) Inspect(ctx context.Context, req backend.Request) backend.Result {
+func (s *Store) Inspect(ctx context.Context, req backend.InspectRequest) backend.InspectResult {
 	for deadline, pause := time.Now().Add(req.NodeTimeout), time.Millisecond; ; pause *= 2 {
-		e := s.newElection(&req, onLock)
+		e := s.newElection(req.Key, req.OnVote, onLock)
 		e.certain = ownerCertain
 		e.allNodes = !req.OwnerOnly
 		if req.OwnerOnly {
 			e.lingerTime = 4 * pause
 		}
 		e.ask(ctx, node.Inspect(&req))
-		res := e.result()
-		res.Succeeded = lastSuccess(e.replies)
+		res := backend.InspectResult{Decision: e.decision(), Succeeded: lastSuccess(e.replies)}
 		if ownerCertain(e.replies) {
 			with, held := holder(e.replies)
 			res.Verdict = backend.Agreed // the nodes agree, be it held or free

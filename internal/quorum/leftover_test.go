@@ -238,13 +238,16 @@ var operations = map[string]operation{
 	}},
 	"a hand-over": {run: func(r *faultyRun) {
 		// Ask the Store, because a Locker hands over only to a waiter.
-		next := backend.Request{Key: "k", Token: "next", TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
-		req, granted := next, make(chan backend.Result, 1)
-		req.Token, req.Successor = r.hold().Token(), new(next)
+		limits, granted := backend.Limits{NodeTimeout: 50 * time.Millisecond}, make(chan backend.AcquireResult, 1)
+		req := backend.HandOverRequest{
+			Release:    backend.ReleaseRequest{Limits: limits, Key: "k", Token: r.hold().Token(), TTL: time.Hour},
+			Acquire:    backend.AcquireRequest{Limits: limits, Key: "k", Token: "next", TTL: time.Hour},
+			OnAcquired: func(res backend.AcquireResult) { granted <- res },
+		}
 		r.strike(scripts.HandOver)
-		r.store.HandOver(background, req, func(res backend.Result) { granted <- res })
+		r.store.HandOver(background, req)
 		if (<-granted).Verdict == backend.Agreed {
-			r.store.Release(background, next)
+			r.store.Release(background, backend.ReleaseRequest{Limits: limits, Key: "k", Token: "next", TTL: time.Hour})
 		}
 	}},
 	"a repair": {minorityOnly: true, run: func(r *faultyRun) {

@@ -10,7 +10,7 @@ import (
 
 // List implements [backend.Store]. It scans all nodes, and stops when a majority is complete: that
 // majority shares a node with the majority of each lock.
-func (s *Store) List(ctx context.Context, req backend.Request) ([]string, backend.Result) {
+func (s *Store) List(ctx context.Context, req backend.ListRequest) backend.ListResult {
 	type scanned struct {
 		index int
 		keys  []string
@@ -26,8 +26,7 @@ func (s *Store) List(ctx context.Context, req backend.Request) ([]string, backen
 		}()
 	}
 
-	var keys []string
-	res := backend.Result{Votes: make([]backend.Vote, len(s.nodes))}
+	res := backend.ListResult{Decision: backend.Decision{Votes: make([]backend.Vote, len(s.nodes))}}
 	count, decided := tally{size: len(s.nodes)}, false
 	for range s.nodes { // a scan that is stopped returns at once
 		scan := <-scans
@@ -40,11 +39,11 @@ func (s *Store) List(ctx context.Context, req backend.Request) ([]string, backen
 		if req.OnVote != nil {
 			req.OnVote(res.Votes[scan.index])
 		}
-		keys = append(keys, scan.keys...)
+		res.Keys = append(res.Keys, scan.keys...)
 		count.add(ballotOf(scan.reply))
 		if res.Verdict, decided = count.verdict(); decided {
 			stop(health.ErrNotAwaited)
 		}
 	}
-	return keys, res
+	return res
 }

@@ -11,14 +11,14 @@ import (
 
 // FreePermits implements [backend.Store]. It counts the nodes for each permit, because a node's
 // own number of free permits says nothing: different majorities hold different ones.
-func (s *Store) FreePermits(ctx context.Context, req backend.Request) backend.Result {
-	e := s.newElection(&req, onLock)
+func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest) backend.FreePermitsResult {
+	e := s.newElection(req.Key, req.OnVote, onLock)
 	e.certain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
 		return answered(replies) >= majority.Of(len(replies)) && (len(free) > 0 || !undecided)
 	}
 	e.ask(ctx, node.Survey(&req))
-	res := e.result()
+	res := backend.FreePermitsResult{Decision: e.decision(), Obstacle: backend.Obstacle{SilentHolder: anySilentHolder(e.replies)}}
 	if answered(e.replies) < majority.Of(len(s.nodes)) {
 		res.Remaining = freeIn(e.replies) // It is known if guards are in the way.
 		return res                        // Unanswered or Rejected

@@ -17,18 +17,18 @@ import (
 
 // rollbackTime bounds how long a failed attempt waits for the release of its grants, which the next
 // attempt would meet otherwise.
-func rollbackTime(req *backend.Request) time.Duration {
+func rollbackTime(req *backend.AcquireRequest) time.Duration {
 	return min(100*time.Millisecond, req.NodeTimeout)
 }
 
 // rollback releases the lock on every node that may have granted it, except those in done. The release
 // leaves a tombstone for requests that are still in flight.
-func (s *Store) rollback(ctx context.Context, req *backend.Request, grant *election, done []*node.Node) {
+func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant *election, done []*node.Node) {
 	if !slices.ContainsFunc(grant.replies, mayHaveKey) {
 		return
 	}
-	undo := *req
-	undo.Abandon, undo.Patience, undo.Wake = true, 0, rollbackWakes(req, grant.replies)
+	undo := req.Undo()
+	undo.Wake = rollbackWakes(req, grant.replies)
 	release := node.Release(&undo)
 	// While a majority fails, a reader whose clean-up notifies would wake itself after each attempt.
 	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
@@ -45,10 +45,10 @@ func (s *Store) rollback(ctx context.Context, req *backend.Request, grant *elect
 		case r.Outcome == backend.Granted:
 			granted = append(granted, n)
 		case grant.verdict == backend.Unanswered && mustNotWake && !n.Silent(req.Key):
-			n.AbandonQuietly(ctx, req)
+			n.AbandonQuietly(ctx, &undo)
 		case len(s.nodes) == 1, grant.verdict == backend.Unanswered:
 			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
-			n.Abandon(ctx, req)
+			n.Abandon(ctx, &undo)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
 			grant.exchanges[i].UndoUnlessRefused(rollbackTime(req), send)
@@ -73,7 +73,7 @@ func mayHaveMajority(replies []node.Reply) bool {
 // It does not if another owner has a majority: the lock is still held, and that owner's release will
 // notify. Nor does it for permits and readers, because their waiters act on the notification of a
 // single node. Each would be granted the same minority, and wake the next.
-func rollbackWakes(req *backend.Request, replies []node.Reply) bool {
+func rollbackWakes(req *backend.AcquireRequest, replies []node.Reply) bool {
 	holder, _ := majorityOwner(replies)
 	return req.Wake && holder == "" && req.Permits <= 1 && !req.Shared && !anyReaders(replies)
 }
@@ -82,7 +82,7 @@ func rollbackWakes(req *backend.Request, replies []node.Reply) bool {
 // of Once. The nodes can then restart one after the other without losing the success. It returns those on
 // which the success replaces the attempt's own key.
 func (s *Store) spreadSuccess(
-	ctx context.Context, req *backend.Request, replies []node.Reply, value string,
+	ctx context.Context, req *backend.AcquireRequest, replies []node.Reply, value string,
 ) (replaced []*node.Node) {
 	// The new key outlives its source by the request's latency. Stop spreading near the end of the period, or
 	// the keys could renew each other forever.
@@ -90,8 +90,9 @@ func (s *Store) spreadSuccess(
 	if !owner.IsCompleted(value) || left <= req.NodeTimeout || req.Shared {
 		return nil
 	}
-	success := &backend.Request{
-		Key: req.Key, Token: value, RepairTTL: left, NodeTimeout: req.NodeTimeout, Held: func() bool { return true },
+	success := &node.Repair{
+		Limits: backend.Limits{NodeTimeout: req.NodeTimeout}, Key: req.Key, Value: value, TTL: left,
+		IsWanted: func() bool { return true },
 	}
 	for i, r := range replies {
 		switch abstained := r.Outcome == backend.Abstained; { // it needs the success before it votes again

@@ -12,8 +12,8 @@ import (
 
 // Announce implements [backend.Store]. A majority is enough, because it shares a node with that of
 // every reader and writer.
-func (s *Store) Announce(ctx context.Context, req backend.Request) {
-	s.newElection(&req, onLock).ask(ctx, node.Announce(&req))
+func (s *Store) Announce(ctx context.Context, req backend.AnnounceRequest) {
+	s.newElection(req.Key, nil, onLock).ask(ctx, node.Announce(&req))
 }
 
 // anyReaders reports whether a node has refused because readers have the lock.

@@ -197,8 +197,9 @@ func TestThousandsOfConcurrentCallsSucceed(t *testing.T) {
 // wakesAtTheFallback reports whether a subscription to the held lock "k" is woken soon after its fallback.
 func wakesAtTheFallback(store assemble.Store) bool {
 	var woken atomic.Bool
-	req := backend.Request{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
-	store.Await(req, func(bool) { woken.Store(true) }) // the next call replaces it, or Close ends it
+	req := backend.AwaitRequest{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
+	req.OnWake = func(bool) { woken.Store(true) }
+	store.Await(req) // the next call replaces it, or Close ends it
 	time.Sleep(5 * req.Fallback)
 	return woken.Load()
 }

@@ -3,7 +3,7 @@ package retry
 import "time"
 
 // This file has the time limits that several packages share, or that depend on each other. All of them derive from
-// three promises: Config.NodeTimeout, Config.Patience and the two seconds of Locker.Close. The tests of this file
+// three promises: Config.NodeTimeout, the wait of half a TTL without it, and the two seconds of Locker.Close. The tests of this file
 // state what must hold between them.
 
 // TimeoutsOnHungNode is how many node timeouts a request without a patience may wait for a hung node, as

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
@@ -76,7 +77,7 @@ type Report struct {
 func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Options) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
-	timeout := min(max(cfg.NodeTimeout, cfg.Patience(cfg.TTL), minTimeout), maxTimeout)
+	timeout := min(max(cfg.NodeTimeout, assemble.Patience(cfg), minTimeout), maxTimeout)
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{

@@ -14,19 +14,34 @@ import (
 
 var errVanished = errors.New("a lock was lost at once: its key is evicted, or requests reach different servers")
 
-func (e *examination) newRequest(key string) *backend.Request {
-	token := owner.Token(e.cfg.Owner, uuid.New())
-	return &backend.Request{
-		Key: key, Token: token, Completed: owner.Completed(token), TTL: timeLimit, NodeTimeout: e.timeout,
-	}
+func (e *examination) limits() backend.Limits { return backend.Limits{NodeTimeout: e.timeout} }
+
+func (e *examination) newLock(key string) *backend.AcquireRequest {
+	return &backend.AcquireRequest{Limits: e.limits(), Key: key, Token: owner.Token(e.cfg.Owner, uuid.New()), TTL: timeLimit}
+}
+
+func extend(lock *backend.AcquireRequest) *node.Call {
+	return node.Extend(&backend.ExtendRequest{Limits: lock.Limits, Key: lock.Key, Token: lock.Token, TTL: lock.TTL, FencingToken: lock.Hint})
+}
+
+func release(lock *backend.AcquireRequest) *node.Call { return node.Release(releaseOf(lock)) }
+
+func complete(lock *backend.AcquireRequest) *node.Call {
+	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(lock), Completed: owner.Completed(lock.Token)})
+}
+
+func releaseOf(lock *backend.AcquireRequest) *backend.ReleaseRequest {
+	req := lock.Undo()
+	req.Abandon = false
+	return &req
 }
 
 // tryLock holds the lock twice: as Do does, and as Once does. It returns the first failure, or a
 // reply without an error.
 func (v *visit) tryLock(ctx context.Context) node.Reply {
-	reply := v.hold(ctx, node.Extend, node.Release)
+	reply := v.hold(ctx, extend, release)
 	if reply.Err == nil {
-		reply = v.hold(ctx, node.Complete)
+		reply = v.hold(ctx, complete)
 	}
 	if !isAnswered(reply.Err) {
 		v.purgeInBackground(ctx)
@@ -37,14 +52,14 @@ func (v *visit) tryLock(ctx context.Context) node.Reply {
 }
 
 // hold acquires the lock and makes the calls, the last of which must free it.
-func (v *visit) hold(ctx context.Context, calls ...func(*backend.Request) *node.Call) node.Reply {
+func (v *visit) hold(ctx context.Context, calls ...func(*backend.AcquireRequest) *node.Call) node.Reply {
 	do := func(c *node.Call) node.Reply {
 		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
-	req := v.newRequest(v.key)
+	req := v.newLock(v.key)
 	req.RestartGuard, req.Wake = v.cfg.RestartGuard, v.wantsWakeups()
 	if !v.cfg.NoFencing {
-		req.FencingToken = node.NoHint
+		req.Hint = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == backend.Abstained { // the guard works, and must not hide other faults
@@ -63,8 +78,8 @@ func (v *visit) hold(ctx context.Context, calls ...func(*backend.Request) *node.
 		reply.Err = errVanished
 	case reply.Err != nil && maySet:
 		// Abandon leaves a tombstone, which only a request that may still be under way needs.
-		if !isAnswered(reply.Err) || do(node.Release(req)).Outcome != backend.Granted {
-			v.node.Abandon(ctx, req)
+		if !isAnswered(reply.Err) || do(release(req)).Outcome != backend.Granted {
+			v.node.Abandon(ctx, releaseOf(req))
 		}
 	}
 	return reply

@@ -68,7 +68,7 @@ func (v *visit) hasSameServer(other *visit) bool {
 // findSameDatabase takes one lock on all nodes. A node that has it already shares another's database.
 func findSameDatabase(ctx context.Context, visits []*visit) (findings []distlock.Finding) {
 	onePerNode := slices.CompactFunc(slices.Clone(visits), func(a, b *visit) bool { return a.node == b.node })
-	req := visits[0].newRequest(visits[0].newKey())
+	req := visits[0].newLock(visits[0].newKey())
 	var mu sync.Mutex
 	inParallel(onePerNode, func(v *visit) {
 		if v.node.Do(ctx, node.Acquire(req)).HeldAlready {
@@ -77,7 +77,7 @@ func findSameDatabase(ctx context.Context, visits []*visit) (findings []distlock
 			findings = append(findings, sameServer(v.node.Name(), "another node"))
 		}
 	})
-	inParallel(onePerNode, func(v *visit) { v.node.Do(ctx, node.Release(req)) })
+	inParallel(onePerNode, func(v *visit) { v.node.Do(ctx, release(req)) })
 	return findings
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -181,7 +182,7 @@ func (s *settings) checkClock() *distlock.Finding {
 
 func (s *settings) checkRoundTrip() *distlock.Finding {
 	needed := s.roundTrip * roundTripPart
-	if needed <= max(s.cfg.NodeTimeout, s.cfg.Patience(s.cfg.TTL)) {
+	if needed <= max(s.cfg.NodeTimeout, assemble.Patience(s.cfg)) {
 		return nil
 	}
 	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower

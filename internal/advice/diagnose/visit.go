@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
@@ -83,7 +84,7 @@ func (v *visit) reach(ctx context.Context) node.Reply {
 			return node.Reply{Err: err}
 		}
 	}
-	return v.node.Do(ctx, node.Inspect(v.newRequest(v.key)))
+	return v.node.Do(ctx, node.Inspect(&backend.InspectRequest{Limits: v.limits(), Key: v.key}))
 }
 
 func (v *visit) report(kind finding.Kind, problem, advice string) {

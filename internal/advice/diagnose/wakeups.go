@@ -68,7 +68,7 @@ func (v *visit) tryWakeups(ctx context.Context) (w wakeups) {
 // tryQueue enters the queue of waiters and leaves it. The scripts of a lock ignore errors of ZREM.
 func (v *visit) tryQueue(ctx context.Context) error {
 	const entry = "p" + scripts.ChannelPrefix + "check"
-	req := &backend.Request{Key: v.key, TTL: time.Second, NodeTimeout: v.timeout}
+	req := &backend.AwaitRequest{Key: v.key, TTL: time.Second, NodeTimeout: v.timeout}
 	if err := v.node.Do(ctx, node.Enqueue(req, entry, 0)).Err; err != nil {
 		return err
 	}

@@ -72,10 +72,12 @@ type failingStore struct {
 	vote backend.Vote
 }
 
-func (s failingStore) Inspect(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: backend.Unanswered, Votes: []backend.Vote{s.vote}}
+func (s failingStore) Inspect(context.Context, backend.InspectRequest) backend.InspectResult {
+	return backend.InspectResult{
+		Decision: backend.Decision{Verdict: backend.Unanswered, Votes: []backend.Vote{s.vote}},
+	}
 }
 
-func (s failingStore) Release(context.Context, backend.Request) backend.Result {
-	return backend.Result{Verdict: backend.Denied, Votes: []backend.Vote{s.vote}}
+func (s failingStore) Release(context.Context, backend.ReleaseRequest) backend.ReleaseResult {
+	return backend.ReleaseResult{Decision: backend.Decision{Verdict: backend.Denied, Votes: []backend.Vote{s.vote}}}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/chaos/server"
 	"github.com/lilith/distlock/internal/chaos/workload"
 )
@@ -58,7 +59,7 @@ type lockerSettings struct {
 }
 
 func lockerSettingsOf(c distlock.Config) lockerSettings {
-	if c.Patience(c.TTL) > 0 {
+	if assemble.Patience(c) > 0 {
 		c.NodeTimeout = 0 // Validate has filled it in, and must do so again
 	}
 	return lockerSettings{

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/chaos/invariant"
 	"github.com/lilith/distlock/internal/chaos/proxy"
 	"github.com/lilith/distlock/internal/lease"
@@ -47,7 +48,7 @@ func repliesLost(s *stage) {
 // [aimedFaults] checks that a reply that is less late shortens the lease.
 func repliesLate(s *stage) {
 	s.describe("replies come after the lease has ended")
-	if s.cfg.Patience(s.ttl) > 0 { // an extension would give up halfway through the rest of its lease
+	if assemble.Patience(s.cfg) > 0 { // an extension would give up halfway through the rest of its lease
 		s.cfg.NodeTimeout += time.Millisecond
 		s.step("the clients set a NodeTimeout of %v", s.cfg.NodeTimeout)
 	}

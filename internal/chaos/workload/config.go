@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 )
 
 // A Config determines what a client does, together with the nodes' replies. It is sent to client
@@ -95,7 +96,7 @@ const cleanupTime = 100 * time.Millisecond
 // vote, two phases of four node timeouts each, its patience, and the release of the votes.
 func (c *Config) requestTime() time.Duration {
 	timeout := c.Locker.NodeTimeout
-	return timeout + 2*4*timeout + c.Locker.Patience(c.Locker.TTL) + min(cleanupTime, timeout)
+	return timeout + 2*4*timeout + assemble.Patience(c.Locker) + min(cleanupTime, timeout)
 }
 
 // callBound returns the bound of an extension, a release or a resumption.

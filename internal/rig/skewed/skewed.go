@@ -27,19 +27,19 @@ type store struct {
 }
 
 // Acquire implements [backend.Store].
-func (s store) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s store) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	return s.Store.Acquire(ctx, s.shifted(req))
 }
 
 // HandOver implements [backend.Store].
-func (s store) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
-	req.Successor = new(s.shifted(*req.Successor))
-	return s.Store.HandOver(ctx, req, granted)
+func (s store) HandOver(ctx context.Context, req backend.HandOverRequest) backend.ReleaseResult {
+	req.Acquire = s.shifted(req.Acquire)
+	return s.Store.HandOver(ctx, req)
 }
 
-func (s store) shifted(req backend.Request) backend.Request {
-	if now := time.Now().Add(s.offset).UnixMicro(); req.FencingToken > 0 && (s.offset < 0 || now > req.FencingToken) {
-		req.FencingToken = now
+func (s store) shifted(req backend.AcquireRequest) backend.AcquireRequest {
+	if now := time.Now().Add(s.offset).UnixMicro(); req.Hint > 0 && (s.offset < 0 || now > req.Hint) {
+		req.Hint = now
 	}
 	return req
 }

@@ -54,15 +54,15 @@ func (n redisNode) delete(t *testing.T, key string) {
 type memoryNode struct{ server *memstore.Server }
 
 func (n memoryNode) get(_ *testing.T, key string) string {
-	return n.server.Store().Inspect(background, backend.Request{Key: key}).Owner
+	return n.server.Store().Inspect(background, backend.InspectRequest{Key: key}).Owner
 }
 
 func (n memoryNode) ttl(_ *testing.T, key string) time.Duration {
-	return n.server.Store().Inspect(background, backend.Request{Key: key}).Remaining
+	return n.server.Store().Inspect(background, backend.InspectRequest{Key: key}).Remaining
 }
 
 func (n memoryNode) setNX(_ *testing.T, key, value string, ttl time.Duration) bool {
-	res := n.server.Store().Acquire(background, backend.Request{Key: key, Token: value, TTL: ttl})
+	res := n.server.Store().Acquire(background, backend.AcquireRequest{Key: key, Token: value, TTL: ttl})
 	return res.Verdict == backend.Agreed
 }
 

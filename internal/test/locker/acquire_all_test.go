@@ -211,9 +211,9 @@ type rejectingStore struct {
 	key string
 }
 
-func (s rejectingStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s rejectingStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	if req.Key == s.key {
-		return failed(req, backend.Rejected, errWork)
+		return backend.AcquireResult{Decision: failed(req.OnVote, backend.Rejected, errWork)}
 	}
 	return s.fakeStore.Acquire(ctx, req)
 }

@@ -23,9 +23,9 @@ func TestEachAttemptHasATokenOfItsOwn(t *testing.T) {
 		_, err := l.Acquire(context.Background(), "k")
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		seen := make(map[string]bool)
-		for _, c := range store.requests("acquire") {
-			require.False(t, seen[c.req.Token])
-			seen[c.req.Token] = true
+		for _, req := range sent[backend.AcquireRequest](store) {
+			require.False(t, seen[req.Token])
+			seen[req.Token] = true
 		}
 	})
 }
@@ -40,7 +40,7 @@ func TestALateGrantIsReleased(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.ErrorContains(t, err, "too late")
 		require.Empty(t, store.owner("k"), "it is released")
-		require.True(t, store.requests("release")[0].req.Abandon)
+		require.True(t, sent[backend.ReleaseRequest](store)[0].Abandon)
 	})
 }
 
@@ -90,7 +90,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 			{1000 * time.Hour, false},
 		} {
 			counter := time.Now().Add(c.ahead).UnixMicro()
-			store.store.Acquire(background, backend.Request{Key: "corrupt", TTL: time.Second, FencingToken: counter})
+			store.store.Acquire(background, backend.AcquireRequest{Key: "corrupt", TTL: time.Second, Hint: counter})
 			var tokens [2]int64
 			for i, key := range []string{"first", "second"} {
 				h, err := l.Acquire(context.Background(), key)
@@ -98,8 +98,8 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 				tokens[i] = h.FencingToken()
 				require.NoError(t, h.Release(context.Background()))
 			}
-			calls := store.requests("acquire")
-			hint := calls[len(calls)-1].req.FencingToken
+			attempts := sent[backend.AcquireRequest](store)
+			hint := attempts[len(attempts)-1].Hint
 			require.Equal(t, c.accepted, hint > time.Now().Add(time.Millisecond).UnixMicro(), "%v", c.ahead)
 			require.True(t, !c.accepted || hint > tokens[0], "%v", c.ahead)
 			l, store = newLocker(t, distlock.Config{})
@@ -113,7 +113,7 @@ func TestNoFencingDisablesTheToken(t *testing.T) {
 		h, err := l.Acquire(context.Background(), "k")
 		require.NoError(t, err)
 		require.Zero(t, h.FencingToken())
-		require.Zero(t, store.requests("acquire")[0].req.FencingToken)
+		require.Zero(t, sent[backend.AcquireRequest](store)[0].Hint)
 		require.NoError(t, h.Release(context.Background()))
 	})
 }
@@ -149,7 +149,7 @@ func TestAGrantAfterTheEndOfTheContextIsReleased(t *testing.T) {
 // ignoresContext is a Store whose Acquire ignores the end of its context.
 type ignoresContext struct{ *fakeStore }
 
-func (d ignoresContext) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (d ignoresContext) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	return d.fakeStore.Acquire(context.WithoutCancel(ctx), req)
 }
 

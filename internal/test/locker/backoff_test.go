@@ -134,7 +134,7 @@ func (s *quorumStore) each(f func(i int, v *voter)) {
 	all.Wait()
 }
 
-func (s *quorumStore) Acquire(_ context.Context, req backend.Request) backend.Result {
+func (s *quorumStore) Acquire(_ context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	owners := make([]string, len(s.nodes))
 	s.each(func(i int, v *voter) { owners[i] = v.set(req.Token) })
 	votes := make(map[string]int)
@@ -144,18 +144,18 @@ func (s *quorumStore) Acquire(_ context.Context, req backend.Request) backend.Re
 			winner = owner
 		}
 	}
-	res := backend.Result{Verdict: backend.Denied, Votes: make([]backend.Vote, len(s.nodes))}
+	res := backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Denied, Votes: make([]backend.Vote, len(s.nodes))}}
 	res.Split = 2*votes[winner] <= len(s.nodes)
 	if winner == req.Token && !res.Split {
-		return backend.Result{Verdict: backend.Agreed, FencingToken: req.FencingToken}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Agreed}, FencingToken: req.Hint}
 	}
 	s.each(func(_ int, v *voter) { v.delete(req.Token) })
 	return res
 }
 
-func (s *quorumStore) Release(_ context.Context, req backend.Request) backend.Result {
+func (s *quorumStore) Release(_ context.Context, req backend.ReleaseRequest) backend.ReleaseResult {
 	s.each(func(_ int, v *voter) { v.delete(req.Token) })
-	return backend.Result{Verdict: backend.Agreed}
+	return backend.ReleaseResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 }
 
 // openQuorum returns n Lockers over three nodes. Each is close to one of them and rtt/2 away

@@ -22,7 +22,7 @@ type suspendsInExtend struct {
 	suspend time.Duration
 }
 
-func (d suspendsInExtend) Extend(ctx context.Context, req backend.Request) backend.Result {
+func (d suspendsInExtend) Extend(ctx context.Context, req backend.ExtendRequest) backend.ExtendResult {
 	res := d.fakeStore.Extend(ctx, req)
 	clock.SimulateSuspend(d.suspend)
 	return res
@@ -296,12 +296,12 @@ func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.
 		tries := store.requests("extend")
 		require.Greater(t, len(tries), 5, "further tries go on meanwhile")
 
-		tries[0].req.OnLate(backend.Result{Verdict: backend.Agreed})
+		tries[0].req.(backend.ExtendRequest).OnLate(backend.ExtendResult{Decision: backend.Decision{Verdict: backend.Agreed}})
 		synctest.Wait()
 		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))
 
 		<-h.Done()
-		tries[len(tries)-1].req.OnLate(backend.Result{Verdict: backend.Agreed})
+		tries[len(tries)-1].req.(backend.ExtendRequest).OnLate(backend.ExtendResult{Decision: backend.Decision{Verdict: backend.Agreed}})
 		synctest.Wait()
 		require.ErrorIs(t, h.Err(), distlock.ErrLost)
 		require.Equal(t, 10*time.Second, h.ValidUntil().Sub(firstEnd))

@@ -85,7 +85,7 @@ func TestEverySignOfALeaseEndsWithItsGrace(t *testing.T) {
 		require.NoError(t, h.Extend(background, 0))
 		require.NoError(t, h.Extend(background, time.Second), "a TTL below the grace changes nothing")
 		require.Equal(t, graceLease, time.Until(h.ValidUntil()))
-		require.InDelta(t, 30*time.Second, store.requests("extend")[1].req.RepairTTL, float64(time.Millisecond))
+		require.InDelta(t, 30*time.Second, sent[backend.ExtendRequest](store)[1].RepairTTL, float64(time.Millisecond))
 
 		time.Sleep(graceLease)
 		requireOver(t, h, distlock.ErrLost)
@@ -135,7 +135,7 @@ func TestTheLongestGraceLeavesRenewalsSeveralTries(t *testing.T) {
 			tries := store.requests("extend")
 			require.GreaterOrEqual(t, len(tries), 3)
 			require.Equal(t, ttl/6, tries[0].at.Sub(h.Info().AcquiredAt))
-			require.LessOrEqual(t, tries[0].req.NodeTimeout, ttl/4)
+			require.LessOrEqual(t, tries[0].NodeTimeout, ttl/4)
 		})
 	}
 }

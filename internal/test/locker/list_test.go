@@ -47,16 +47,17 @@ func ExampleLocker_List() {
 type listingStore struct {
 	*fakeStore
 	lists     atomic.Int64
-	onInspect func(context.Context, *backend.Result) // may be nil
+	onInspect func(context.Context, *backend.InspectResult) // may be nil
 }
 
-func (s *listingStore) List(ctx context.Context, req backend.Request) ([]string, backend.Result) {
+func (s *listingStore) List(ctx context.Context, req backend.ListRequest) backend.ListResult {
 	s.lists.Add(1)
-	keys, res := s.store.List(ctx, req)
-	return append(keys, keys...), res
+	res := s.store.List(ctx, req)
+	res.Keys = append(res.Keys, res.Keys...)
+	return res
 }
 
-func (s *listingStore) Inspect(ctx context.Context, req backend.Request) backend.Result {
+func (s *listingStore) Inspect(ctx context.Context, req backend.InspectRequest) backend.InspectResult {
 	res := s.store.Inspect(ctx, req)
 	if s.onInspect != nil {
 		s.onInspect(ctx, &res)
@@ -112,7 +113,7 @@ func TestListInspectsEachKeyOnceAndFewAtATime(t *testing.T) {
 		l, store := newListingLocker(t, distlock.Config{}, 1000)
 		var inspections atomic.Int64
 		proceed := make(chan struct{})
-		store.onInspect = func(context.Context, *backend.Result) {
+		store.onInspect = func(context.Context, *backend.InspectResult) {
 			inspections.Add(1)
 			<-proceed
 		}
@@ -147,7 +148,7 @@ func TestListFailsWhileTheServerIsDown(t *testing.T) {
 func TestListAsksTwiceAboutAKeyOnWhichTheNodesDisagree(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1)
 	failures := 1
-	store.onInspect = func(_ context.Context, res *backend.Result) {
+	store.onInspect = func(_ context.Context, res *backend.InspectResult) {
 		if failures--; failures >= 0 {
 			res.Verdict = backend.Unanswered
 		}
@@ -164,7 +165,7 @@ func TestListAsksTwiceAboutAKeyOnWhichTheNodesDisagree(t *testing.T) {
 func TestListEndsWithItsContext(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1000)
 	ctx, cancel := context.WithCancelCause(background)
-	store.onInspect = func(context.Context, *backend.Result) { cancel(errWork) }
+	store.onInspect = func(context.Context, *backend.InspectResult) { cancel(errWork) }
 	entries, err := l.List(ctx, "k")
 	require.Nil(t, entries)
 	require.ErrorIs(t, err, context.Canceled)
@@ -173,7 +174,7 @@ func TestListEndsWithItsContext(t *testing.T) {
 
 func TestCloseEndsAList(t *testing.T) {
 	l, store := newListingLocker(t, distlock.Config{}, 1000)
-	store.onInspect = func(ctx context.Context, _ *backend.Result) {
+	store.onInspect = func(ctx context.Context, _ *backend.InspectResult) {
 		_ = l.Close()
 		<-ctx.Done()
 	}

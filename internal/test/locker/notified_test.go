@@ -231,7 +231,7 @@ func TestOnlyTheCallThatHasSubscribedAheadYields(t *testing.T) {
 			go func() { assert.NoError(t, l.Do(background, "k", succeed)) }()
 		}
 		time.Sleep(time.Minute)
-		yields := slices.DeleteFunc(store.requests("acquire"), func(c storeCall) bool { return !c.req.Yields })
+		yields := slices.DeleteFunc(sent[backend.AcquireRequest](store), func(r backend.AcquireRequest) bool { return !r.Yields })
 		require.Len(t, yields, 1)
 	})
 }

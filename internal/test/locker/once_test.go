@@ -98,15 +98,15 @@ type slowNodes struct {
 	late time.Duration
 }
 
-func (s *slowNodes) Complete(ctx context.Context, req backend.Request) backend.Result {
+func (s *slowNodes) Complete(ctx context.Context, req backend.CompleteRequest) backend.CompleteResult {
 	res := s.fakeStore.Complete(ctx, req)
 	time.Sleep(s.late)
 	return res
 }
 
-func (s *slowNodes) Inspect(ctx context.Context, req backend.Request) backend.Result {
+func (s *slowNodes) Inspect(ctx context.Context, req backend.InspectRequest) backend.InspectResult {
 	if req.OwnerOnly {
-		return failed(req, backend.Unanswered, nil)
+		return backend.InspectResult{Decision: failed(req.OnVote, backend.Unanswered, nil)}
 	}
 	return s.fakeStore.Inspect(context.WithoutCancel(ctx), req) // it answers nevertheless
 }
@@ -148,8 +148,8 @@ type completedThenHeld struct {
 	called atomic.Bool
 }
 
-func (s *completedThenHeld) Acquire(_ context.Context, req backend.Request) backend.Result {
-	res := failed(req, backend.Denied, nil)
+func (s *completedThenHeld) Acquire(_ context.Context, req backend.AcquireRequest) backend.AcquireResult {
+	res := backend.AcquireResult{Decision: failed(req.OnVote, backend.Denied, nil)}
 	if !s.called.Swap(true) {
 		time.Sleep(time.Second)
 		res.Owner = owner.Completed(uuid.NewString())

@@ -38,7 +38,7 @@ func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
 		_, err := l.IsLocked(background, "k")
 		require.NoError(t, err)
 		for _, op := range []string{"acquire", "release", "inspect"} {
-			require.Equal(t, want, store.requests(op)[0].req.Patience, "%s with %+v", op, cfg)
+			require.Equal(t, want, store.requests(op)[0].Patience, "%s with %+v", op, cfg)
 		}
 	}
 }
@@ -48,13 +48,13 @@ func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(15 * time.Second)
-		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].req.Patience)
+		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].Patience)
 
 		left := time.Until(h.ValidUntil())
 		require.NoError(t, h.Extend(background, time.Second))
-		require.Equal(t, left/2, store.requests("extend")[1].req.Patience)
+		require.Equal(t, left/2, store.requests("extend")[1].Patience)
 		require.NoError(t, h.Complete(background, time.Hour))
-		require.Equal(t, left/2, store.requests("complete")[0].req.Patience)
+		require.Equal(t, left/2, store.requests("complete")[0].Patience)
 	})
 }
 
@@ -64,7 +64,7 @@ func TestTheReleaseOfALostLeaseIsNotPatient(t *testing.T) {
 		h := acquire(t, l)
 		time.Sleep(time.Minute)
 		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-		require.Zero(t, store.requests("release")[0].req.Patience)
+		require.Zero(t, store.requests("release")[0].Patience)
 	})
 }
 
@@ -82,32 +82,39 @@ func (pausedStore) Traits() backend.Traits {
 	return backend.Traits{Notifications: retry.OfSomeReleases, ReadTimeout: 5 * time.Second}
 }
 
-// ask waits for the server, and makes the request if the answer comes in time.
-func (s pausedStore) ask(ctx context.Context, req backend.Request,
-	op func(context.Context, backend.Request) backend.Result,
-) backend.Result {
-	limit := max(req.NodeTimeout*5/4, min(req.Patience, 5*time.Second)-req.Waited)
+// await waits for the server. If the answer does not come in time, ok is false, and d is the failure.
+func (s pausedStore) await(ctx context.Context, limits backend.Limits, onVote func(backend.Vote)) (d backend.Decision, ok bool) {
+	limit := max(limits.NodeTimeout*5/4, min(limits.Patience, 5*time.Second)-limits.Waited)
 	needed := max(time.Until(s.until), s.slowness)
 	select {
 	case <-time.After(min(limit, needed)):
 		if needed <= limit {
-			return op(ctx, req)
+			return d, true
 		}
 	case <-ctx.Done():
 	}
-	return failed(req, backend.Unanswered, fmt.Errorf("no answer within %v", limit))
+	return failed(onVote, backend.Unanswered, fmt.Errorf("no answer within %v", limit)), false
 }
 
-func (s pausedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
-	return s.ask(ctx, req, s.fakeStore.Acquire)
+func (s pausedStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
+	if d, ok := s.await(ctx, req.Limits, req.OnVote); !ok {
+		return backend.AcquireResult{Decision: d}
+	}
+	return s.fakeStore.Acquire(ctx, req)
 }
 
-func (s pausedStore) Extend(ctx context.Context, req backend.Request) backend.Result {
-	return s.ask(ctx, req, s.fakeStore.Extend)
+func (s pausedStore) Extend(ctx context.Context, req backend.ExtendRequest) backend.ExtendResult {
+	if d, ok := s.await(ctx, req.Limits, req.OnVote); !ok {
+		return backend.ExtendResult{Decision: d}
+	}
+	return s.fakeStore.Extend(ctx, req)
 }
 
-func (s pausedStore) FreePermits(ctx context.Context, req backend.Request) backend.Result {
-	return s.ask(ctx, req, s.fakeStore.FreePermits)
+func (s pausedStore) FreePermits(ctx context.Context, req backend.FreePermitsRequest) backend.FreePermitsResult {
+	if d, ok := s.await(ctx, req.Limits, req.OnVote); !ok {
+		return backend.FreePermitsResult{Decision: d}
+	}
+	return s.fakeStore.FreePermits(ctx, req)
 }
 
 func TestAShortLastTryDoesNotReplaceTheErrorOfALongAttempt(t *testing.T) {

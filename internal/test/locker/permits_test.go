@@ -37,8 +37,8 @@ func processes(t *testing.T, n int, cfg distlock.Config) (lockers []*distlock.Lo
 // A notifyingStore is a fakeStore that gets the notifications of its server.
 type notifyingStore struct{ *fakeStore }
 
-func (s notifyingStore) Await(req backend.Request, wake func(released bool)) (stop func()) {
-	return s.store.Await(req, wake)
+func (s notifyingStore) Await(req backend.AwaitRequest) (stop func()) {
+	return s.store.Await(req)
 }
 
 func TestTheRequestsForAPermitDoNotGrowWithTheirNumber(t *testing.T) {

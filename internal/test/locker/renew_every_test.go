@@ -139,6 +139,7 @@ func TestTheRenewalsThatAreNotEarlyAreAsFewAsWithoutTheOption(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		require.Equal(t, []float64{0, 10, 20, 21, 22, 23, 33}, usual["k"])
-		require.Len(t, usual["plain"], len(slices.DeleteFunc(store.requests("extend"), func(c storeCall) bool { return c.req.Key == "k" })))
+		isOfK := func(r backend.ExtendRequest) bool { return r.Key == "k" }
+		require.Len(t, usual["plain"], len(slices.DeleteFunc(sent[backend.ExtendRequest](store), isOfK)))
 	})
 }

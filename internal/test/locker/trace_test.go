@@ -194,7 +194,7 @@ func TestAHookMayCallTheHandle(t *testing.T) {
 // checksAfterSuspend is a Store that checks after a suspend whether the lease is still held.
 type checksAfterSuspend struct{ *fakeStore }
 
-func (s checksAfterSuspend) Extend(ctx context.Context, req backend.Request) backend.Result {
+func (s checksAfterSuspend) Extend(ctx context.Context, req backend.ExtendRequest) backend.ExtendResult {
 	res := s.fakeStore.Extend(ctx, req)
 	clock.SimulateSuspend(time.Minute)
 	if req.Held() {

@@ -33,22 +33,24 @@ func (s *slowStore) pause() {
 	time.Sleep(d)
 }
 
-func (s *slowStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *slowStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	s.pause()
 	defer s.pause()
 	return s.fakeStore.Acquire(ctx, req)
 }
 
-func (s *slowStore) Release(ctx context.Context, req backend.Request) backend.Result {
+func (s *slowStore) Release(ctx context.Context, req backend.ReleaseRequest) backend.ReleaseResult {
 	s.pause()
 	defer s.pause()
 	return s.fakeStore.Release(ctx, req)
 }
 
-func (s *slowStore) HandOver(ctx context.Context, req backend.Request, granted func(backend.Result)) backend.Result {
+func (s *slowStore) HandOver(ctx context.Context, req backend.HandOverRequest) backend.ReleaseResult {
 	s.pause()
 	defer s.pause()
-	return s.fakeStore.HandOver(ctx, req, func(r backend.Result) { s.pause(); granted(r) })
+	deliver := req.OnAcquired
+	req.OnAcquired = func(res backend.AcquireResult) { s.pause(); deliver(res) }
+	return s.fakeStore.HandOver(ctx, req)
 }
 
 // In TestNoWaiterWaitsLongForAFreeLock callers of one Locker wait, give up and release at random, without

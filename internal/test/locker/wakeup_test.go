@@ -21,7 +21,7 @@ type hookedStore struct {
 	during func()
 }
 
-func (s *hookedStore) Acquire(ctx context.Context, req backend.Request) backend.Result {
+func (s *hookedStore) Acquire(ctx context.Context, req backend.AcquireRequest) backend.AcquireResult {
 	res := s.fakeStore.Acquire(ctx, req)
 	if s.during != nil {
 		s.during()
@@ -164,12 +164,12 @@ type releasesInAwait struct {
 	release func()
 }
 
-func (s *releasesInAwait) Await(req backend.Request, wake func(released bool)) (stop func()) {
+func (s *releasesInAwait) Await(req backend.AwaitRequest) (stop func()) {
 	if release := s.release; release != nil {
 		s.release = nil
 		release()
 	}
-	return s.fakeStore.Await(req, wake)
+	return s.fakeStore.Await(req)
 }
 
 func TestAReleaseDuringASubscriptionIsNotMissed(t *testing.T) {
@@ -311,6 +311,6 @@ func TestNoWakeupsDisablesNotifications(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		require.NoError(t, h.Release(background))
 		require.Empty(t, store.requests("await"))
-		require.False(t, store.requests("release")[0].req.Wake)
+		require.False(t, sent[backend.ReleaseRequest](store)[0].Wake)
 	})
 }

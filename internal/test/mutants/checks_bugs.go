@@ -18,7 +18,7 @@ var forChecks = []Mutant{
 	},
 	{
 		Name: "release-hides-the-loss",
-		File: "release.go", Old: "return h.errAfterLoss(op, res.Votes)", New: "return nil",
+		File: "release.go", Old: "return h.errAfterLoss(op, votesOf(res.Votes))", New: "return nil",
 	},
 	{
 		Name: "extension-moves-the-end-back",
@@ -68,7 +68,7 @@ var forChecks = []Mutant{
 	},
 	{
 		Name: "success-is-not-recorded",
-		File: "release.go", Old: "h.l.completer.Complete(ctx, req)", New: "h.l.store.Release(ctx, req)",
+		File: "release.go", Old: "if r.Period > 0 {", New: "if false {",
 	},
 	{
 		Name: "reader-joins-a-writer",

@@ -9,7 +9,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "repair-after-the-release", Breaks: "I4",
-		File: "internal/node/acquire.go", Old: "if req.Held() {", New: "if true {",
+		File: "internal/node/repair.go", Old: "if !r.IsWanted() {", New: "if false {",
 		Test: explorer + "extend-quorum",
 	},
 	{
@@ -47,8 +47,8 @@ var forExplorer = []Mutant{
 	{
 		Name: "hand-over-without-the-guard", Breaks: "I1, one owner",
 		File: "internal/node/handover.go",
-		Old:  "a := newAcquire(next, next.TTL, next.FencingToken)",
-		New:  "a := newAcquire(next, next.TTL, next.FencingToken)\n\ta.guard = 0",
+		Old:  "a := newAcquire(next)",
+		New:  "a := newAcquire(next)\n\ta.guard = 0",
 		Test: explorer + "hand-over-quorum",
 	},
 	{
@@ -115,7 +115,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "lone-node-takes-the-successors-hint", Breaks: "I2, rising tokens",
-		File: "internal/quorum/lease.go", Old: "s.dropHintIfAlone(req.Successor)", New: "",
+		File: "internal/quorum/lease.go", Old: "s.dropHintIfAlone(next)", New: "",
 		Test: explorer + "turns-hand-over",
 	},
 	{

@@ -66,8 +66,8 @@ var inStores = []Mutant{
 	{
 		Name: "minority-records-a-success", Breaks: "I14, one success",
 		File: "internal/quorum/lease.go",
-		Old:  "e := s.askHolders(ctx, &req, node.Complete(&req), mend)",
-		New:  "_ = mend\n\te := s.newRelease(&req)\n\te.ask(ctx, node.Complete(&req))",
+		Old:  "onLease)\n\ts.askHolders(ctx, e, req.Limits, node.Complete(&req), func(",
+		New:  "onRelease)\n\te.repeated = req.Repeated\n\te.ask(ctx, node.Complete(&req))\n\t_ = (func(",
 		Test: explorer + "once-quorum",
 	},
 	{

@@ -97,11 +97,10 @@ func ForDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Clos
 	return c.Locker, c, err
 }
 
-// Request returns req with the limits that the Locker gives its own requests. Open must have succeeded.
-func (t *Target) Request(req backend.Request) *backend.Request {
+// Limits returns the limits that the Locker gives its own requests. Open must have succeeded.
+func (t *Target) Limits() backend.Limits {
 	cfg, _ := t.Config.Validate()
-	req.NodeTimeout, req.Patience = cfg.NodeTimeout, cfg.Patience(cfg.TTL)
-	return &req
+	return backend.Limits{NodeTimeout: cfg.NodeTimeout, Patience: assemble.Patience(cfg)}
 }
 
 // Check is that of the Locker, in the given words.

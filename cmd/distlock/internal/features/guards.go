@@ -52,9 +52,9 @@ func (t *trial) askNodes(call *node.Call, counts func(node.Reply) bool) (running
 // tryRestartGuard locks with the guard, which stores nothing on a server.
 func tryRestartGuard(t *trial) verdict {
 	given := t.target.Config
-	req := t.target.Request(backend.Request{
-		Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(), TTL: t.cfg.TTL, RestartGuard: given.RestartGuard,
-	})
+	req := &backend.AcquireRequest{
+		Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(), TTL: t.cfg.TTL, RestartGuard: given.RestartGuard,
+	}
 	t.keys.note(distlock.Event{Key: req.Key, Token: req.Token})
 	running, failure := t.askNodes(node.Acquire(req), func(r node.Reply) bool {
 		return r.Outcome == backend.Granted || r.Outcome == backend.Abstained
@@ -78,7 +78,7 @@ func tryRestartGuard(t *trial) verdict {
 // readFailoverGuard reads what the trial lock of Check has made of the guard. It takes no lock of its own, because that
 // would store the guard's time, and all other processes would have to wait for it.
 func readFailoverGuard(t *trial) verdict {
-	call := node.InspectGuard(t.target.Request(backend.Request{Key: t.cfg.KeyPrefix + t.key}), t.target.Config)
+	call := node.InspectGuard(&backend.InspectRequest{Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key}, t.target.Config)
 	running, failure := t.askNodes(call, func(r node.Reply) bool {
 		isOver, isPausing := r.Outcome == backend.Granted && r.IsUsed, r.Outcome == backend.Abstained && r.VotesIn > 0
 		return isOver || isPausing

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/backend"
 )
 
 // The Store for Redis ranks these requests by LeaseLeft. Without it, it would take their TTL, and no call would fail at once.
@@ -35,10 +36,20 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 		}
 		var got []told
 		for _, c := range store.calls {
-			if c.op != "acquire" && c.op != "release" {
-				require.Equal(t, c.req.LeaseLeft/2, c.req.Patience, c.op)
-				got = append(got, told{c.op, c.req.LeaseLeft.Round(time.Second), c.req.IsAutomatic})
+			fact := told{op: c.op}
+			switch req := c.req.(type) {
+			case backend.InspectRequest:
+				fact.leaseLeft = req.LeaseLeft
+			case backend.ExtendRequest:
+				fact.leaseLeft, fact.isAutomatic = req.LeaseLeft, req.IsAutomatic
+			case backend.CompleteRequest:
+				fact.leaseLeft = req.LeaseLeft
+			default:
+				continue
 			}
+			require.Equal(t, fact.leaseLeft/2, c.Patience, c.op)
+			fact.leaseLeft = fact.leaseLeft.Round(time.Second)
+			got = append(got, fact)
 		}
 		require.Equal(t, []told{
 			{"inspect", 30 * time.Second, false},

@@ -1,0 +1,103 @@
+package backend
+
+import "time"
+
+// An AcquireRequest is one attempt to get a lock: a plain lock, one permit of a semaphore, or a reader's share.
+type AcquireRequest struct {
+	Limits
+	OnVote func(Vote)
+
+	Key          string // for a permit, the permit's own key: see scripts.PermitKey
+	Token        string // unique to this attempt
+	TTL          time.Duration
+	RestartGuard time.Duration // a node that has started less than this ago abstains; 0 for no guard
+
+	// Hint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's clock in µs. The Store may
+	// take it as a lower bound, or use the nodes' clocks instead.
+	Hint int64
+
+	// Waits means that the caller will wait if it is refused. If it has called Await for the key, the nodes may renew that
+	// subscription in the same step.
+	Waits bool
+
+	// Yields, with Waits, means that this process has just released the lock to other processes. If some of those
+	// still wait, the nodes refuse the attempt even if the lock is free. The caller must have called Await just before.
+	Yields bool
+
+	// Wake is the ReleaseRequest.Wake for undoing this attempt.
+	Wake bool
+
+	// SeeksOwner asks for Obstacle.Suspects. A failed attempt then waits briefly for the votes that could show an owner.
+	SeeksOwner bool
+
+	Permits  int    // how many permits the lock has; 0 or 1 for a plain lock
+	PermitOf string // the key of the semaphore if Key is that of a permit other than 0, and otherwise ""
+
+	// Shared means that the caller is a reader. The other two fields are only for readers.
+	Shared   bool
+	Overtake bool   // waiting writers do not keep this reader out
+	Waiter   string // the AnnounceRequest.Waiter of this reader, for which the lock may be reserved, or ""
+}
+
+// Undo returns the release of what the nodes may have granted to r. No caller waits for it, so it has no patience.
+func (r *AcquireRequest) Undo() ReleaseRequest {
+	undo := ReleaseRequest{Limits: r.Limits, Key: r.Key, Token: r.Token, TTL: r.TTL, PermitOf: r.PermitOf, Wake: r.Wake, Abandon: true}
+	undo.Patience = 0
+	return undo
+}
+
+// An AcquireResult is Agreed if a majority has granted the lock, and Denied if other callers were in the way.
+type AcquireResult struct {
+	Decision
+
+	FencingToken int64 // if Agreed; 0 if the request had no Hint
+
+	// The other fields explain a failure.
+	Obstacle
+	MetReaders bool // on at least one node, readers have the lock or a reservation
+
+	// Owner is the value with which a majority has refused, or "" if there is none. It is a token, the record of a
+	// success, or one of the values in package owner that stand for readers, a waiting writer, or the waiters to which
+	// the attempt has yielded.
+	Owner string
+}
+
+// An Obstacle tells a caller that did not get a lock or a permit when to try again.
+type Obstacle struct {
+	// Remaining is the time until enough leases and guards have ended for a majority to grant it; 0 if unknown.
+	Remaining time.Duration
+
+	// SilentHolder means that a holder will not notify of its release, so the caller has to poll.
+	SilentHolder bool
+
+	// Split means that the verdict is Denied although no single owner has the lock, or one of the permits, on a majority.
+	Split bool
+
+	// Suspects is set only if the vote is split and the request SeeksOwner. It has a list for each lock or permit without
+	// such an owner: the tokens that would have a majority if the nodes that have not voted were theirs.
+	Suspects [][]string
+}
+
+// A FreePermitsRequest asks which of the permits 0 to Permits-1 of a semaphore are free.
+type FreePermitsRequest struct {
+	Limits
+	OnVote func(Vote)
+
+	Key     string // of the semaphore
+	Permits int
+
+	// Enough is how many free permits suffice, or 0 if the caller wants all. The Store may return more, or fewer as long
+	// as that is at least one. Seed then decides which permits it reads first, so that callers get different ones.
+	Enough int
+	Seed   string
+
+	SeeksOwner bool // as in AcquireRequest
+}
+
+// A FreePermitsResult is Agreed if at least one permit is free on a majority, and Denied if none is.
+type FreePermitsResult struct {
+	Decision
+
+	Free     []int // if Agreed: the numbers of free permits
+	Obstacle       // unless Agreed; Remaining is for the permit that will be free first
+}

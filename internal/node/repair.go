@@ -1,0 +1,48 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock/internal/backend"
+)
+
+// maxCounter is MAX_COUNTER of lib/counter.lua.
+const maxCounter = 1<<53 - 1
+
+// A Repair is a key that a quorum has just confirmed and a node lacks: a lease, or the record of a success.
+type Repair struct {
+	backend.Limits // of the request that has found the key missing
+
+	Key, Value   string
+	TTL          time.Duration
+	FencingToken int64         // of the lease; 0 leaves the counter alone
+	RestartGuard time.Duration // 0 for none
+	Shared       bool          // the lease is a reader's
+	IsAutomatic  bool          // see backend.ExtendRequest
+
+	// IsWanted reports whether the key should still exist. It must return false from before a release is sent.
+	IsWanted func() bool
+}
+
+// Repair sets the key of r again if it is free. It does not wait for the answer. The guards apply as to any
+// acquisition, because a node that has lost data may have forgotten a later holder.
+func (n *Node) Repair(ctx context.Context, r *Repair) {
+	// Record the value before asking IsWanted. A later release then leaves a tombstone that refuses this
+	// repair, and an earlier release has already made IsWanted false.
+	n.records.note(r.Value, record{requests: copied})
+	if !r.IsWanted() {
+		return
+	}
+	hint := -r.FencingToken // A negative hint restores the lease's own fencing token, instead of raising the counter.
+	if r.FencingToken >= maxCounter {
+		hint = 0 // Resume was given a wrong token. As a counter, it would make the node reject all later owners.
+	}
+	a := newAcquire(&backend.AcquireRequest{
+		Limits: r.Limits, Key: r.Key, Token: r.Value, TTL: r.TTL, RestartGuard: r.RestartGuard, Hint: hint,
+		Shared: r.Shared, Overtake: true,
+	})
+	a.call.isAutomatic = r.IsAutomatic
+	a.call.patience = 0                   // nobody waits for it
+	n.Start(ctx, &a.call, func(Reply) {}) // if it fails, the next extension repeats it
+}
