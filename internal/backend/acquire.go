@@ -46,6 +46,9 @@ func (r *AcquireRequest) Undo() ReleaseRequest {
 	return undo
 }
 
+// TurnTime is how long an attempt that yields leaves a free lock to each waiting process, which may have died.
+const TurnTime = 10 * time.Millisecond
+
 // An AcquireResult is Agreed if a majority has granted the lock, and Denied if other callers were in the way.
 type AcquireResult struct {
 	Decision

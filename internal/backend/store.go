@@ -14,8 +14,6 @@ package backend
 import (
 	"context"
 	"time"
-
-	"github.com/lilith/distlock/internal/retry"
 )
 
 // A Store sends the requests of a Locker to the nodes, and counts their answers. All methods are safe for concurrent use.
@@ -77,8 +75,8 @@ type Store interface {
 
 // Traits are what a Locker has to know of its [Store] to plan its waits.
 type Traits struct {
-	Notifications retry.Notifications // which releases Await reports
-	ReadTimeout   time.Duration       // the longest time for which one of the clients waits for an answer
+	CanNotify   bool          // Await reports releases; otherwise waiters have to poll
+	ReadTimeout time.Duration // the longest time for which one of the clients waits for an answer
 }
 
 // Limits say how long a request waits for the nodes.

@@ -2,7 +2,6 @@ package memstore
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -32,14 +31,6 @@ type lease struct {
 type completion struct {
 	token string
 	at    clock.Instant
-}
-
-// A waiter is the subscription of one Locker to one key.
-type waiter struct {
-	store   *store
-	since   clock.Instant
-	permits int // see backend.AwaitRequest.Permits
-	wake    func(released bool)
 }
 
 // completionKept is how long a completion is remembered at least.
@@ -146,48 +137,11 @@ func (k *key) denied() backend.Decision {
 
 // refusal returns the result of an attempt that the lease of k is in the way of.
 func (k *key) refusal() backend.AcquireResult {
-	hasReaders := k.readers() != nil
 	return backend.AcquireResult{
-		Decision: k.denied(), Owner: k.lease.value, MetReaders: hasReaders,
-		Obstacle: backend.Obstacle{Remaining: k.remaining(), SilentHolder: !hasReaders && !owner.Notifies(k.lease.value)},
+		Decision: k.denied(), Owner: k.lease.value, MetReaders: k.readers() != nil,
+		Obstacle: backend.Obstacle{Remaining: k.remaining(), SilentHolder: k.hasSilentHolder()},
 	}
 }
 
-// enqueue adds w behind those that have waited as long.
-func (k *key) enqueue(w *waiter) {
-	i := slices.IndexFunc(k.waiters, func(other *waiter) bool { return w.since.Before(other.since) })
-	if i < 0 {
-		i = len(k.waiters)
-	}
-	k.waiters = slices.Insert(k.waiters, i, w)
-}
-
-// dequeue removes the subscription of s.
-func (k *key) dequeue(s *store) {
-	k.waiters = slices.DeleteFunc(k.waiters, func(w *waiter) bool { return w.store == s })
-}
-
-// next removes and returns the first waiter that can use the permit, or else the first of all, as
-// scripts/lib/permit.lua does. It returns nil if there is none.
-func (k *key) next(permit int) *waiter {
-	if len(k.waiters) == 0 {
-		return nil
-	}
-	i := max(0, slices.IndexFunc(k.waiters, func(w *waiter) bool { return permit < max(w.permits, 1) }))
-	w := k.waiters[i]
-	k.waiters = slices.Delete(k.waiters, i, i+1)
-	return w
-}
-
-// dequeueAll removes and returns all waiters.
-func (k *key) dequeueAll() (all []*waiter) {
-	all, k.waiters = k.waiters, nil
-	return all
-}
-
-// wake tells waiters of a release. The Server must not be locked.
-func wake(waiters []*waiter) {
-	for _, w := range waiters {
-		w.wake(true)
-	}
-}
+// hasSilentHolder reports whether the owner of the lease will not notify of its release.
+func (k *key) hasSilentHolder() bool { return k.readers() == nil && !owner.Notifies(k.lease.value) }

@@ -20,19 +20,22 @@ func (s *store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(*key) backend.Decision {
 		var first *key // to be free
 		for permit := range req.Permits {
-			switch k := s.server.peekLocked(scripts.PermitKey(req.Key, permit)); {
-			case k == nil || k.lease == nil:
+			k := s.server.peekLocked(scripts.PermitKey(req.Key, permit))
+			if k == nil || k.lease == nil {
 				res.Free = append(res.Free, permit)
-			case first == nil || k.lease.until.Before(first.lease.until):
+				continue
+			}
+			res.SilentHolder = res.SilentHolder || k.hasSilentHolder()
+			if first == nil || k.lease.until.Before(first.lease.until) {
 				first = k
 			}
 		}
 		if len(res.Free) > 0 {
 			return agreed()
 		}
-		refusal := first.refusal()
-		res.Obstacle, refusal.Votes[0].Owner = refusal.Obstacle, ""
-		return refusal.Decision
+		d := first.denied()
+		res.Remaining, d.Votes[0].Owner = first.remaining(), ""
+		return d
 	})
 	return res
 }

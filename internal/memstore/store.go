@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
-	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -58,6 +56,12 @@ func noAnswer(ctx context.Context, timeout time.Duration) backend.Vote {
 // Acquire implements [backend.Store].
 func (s *store) Acquire(ctx context.Context, req backend.AcquireRequest) (res backend.AcquireResult) {
 	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
+		if req.Yields {
+			if refusal, isRefused := k.yield(s); isRefused {
+				res = refusal
+				return res.Decision
+			}
+		}
 		res = s.server.acquire(k, &req)
 		return res.Decision
 	})
@@ -138,36 +142,13 @@ func (s *store) Complete(ctx context.Context, req backend.CompleteRequest) (res 
 		}
 		k.lease.value, k.lease.until = req.Completed, clock.Now().Add(req.Keep) // if Keep is 0, it has expired
 		k.completed = completion{req.Token, clock.Now()}
-		woken = k.dequeueAll()
+		if req.Wake {
+			woken = k.dequeueAll()
+		}
 		return agreed()
 	})
 	wake(woken)
 	return res
-}
-
-// Await implements [backend.Store].
-func (s *store) Await(req backend.AwaitRequest) (stop func()) {
-	w := &waiter{store: s, since: clock.Now().Add(-req.CallerWaited), permits: req.Permits, wake: req.OnWake}
-	free := false
-	s.server.update(req.Key, func(k *key) {
-		free = k.lease == nil || req.Completed == "" && owner.IsCompleted(k.lease.value)
-		if req.Recheck {
-			free = !slices.ContainsFunc(k.waiters, func(w *waiter) bool { return w.store == s && w.permits >= req.Permits })
-		}
-		free = free && !s.server.down
-		k.dequeue(s)
-		k.enqueue(w)
-	})
-	if free { // since the attempt that was refused
-		req.OnWake(false)
-	}
-	return func() {
-		s.server.update(req.Key, func(k *key) {
-			if slices.Contains(k.waiters, w) { // otherwise it was notified or replaced
-				k.dequeue(s)
-			}
-		})
-	}
 }
 
 // Inspect implements [backend.Store].
@@ -195,9 +176,9 @@ func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Find
 	return nil, nil
 }
 
-// Traits implements [backend.Store]. Await has no Fallback, so a waiter must not rely on it.
+// Traits implements [backend.Store].
 func (s *store) Traits() backend.Traits {
-	return backend.Traits{Notifications: retry.OfSomeReleases, ReadTimeout: retry.Forever}
+	return backend.Traits{CanNotify: true, ReadTimeout: retry.Forever}
 }
 
 // Servers implements [backend.Store]. There are none to name.

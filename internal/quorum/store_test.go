@@ -8,7 +8,6 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/quorum"
-	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -19,7 +18,7 @@ func TestWaitersPollOnlyBehindARing(t *testing.T) {
 		_, clients := redistest.Minis(t, 1)
 		ring := redistest.NewRing(&redis.RingOptions{})
 		defer ring.Close()
-		require.Equal(t, retry.OfNoRelease, quorum.New(transport.OfAll(ring), distlock.Config{}).Traits().Notifications)
-		require.Equal(t, retry.OfEachRelease, quorum.New(transport.OfAll(clients[0]), distlock.Config{}).Traits().Notifications)
+		require.False(t, quorum.New(transport.OfAll(ring), distlock.Config{}).Traits().CanNotify)
+		require.True(t, quorum.New(transport.OfAll(clients[0]), distlock.Config{}).Traits().CanNotify)
 	})
 }

@@ -35,7 +35,7 @@ type Notifications uint8
 // The values of Notifications.
 const (
 	OfNoRelease    Notifications = iota // the Config or the Store has no notifications
-	OfSomeReleases                      // a release may wake only other callers, or the Store does not say
+	OfSomeReleases                      // a release may wake only other callers
 	OfEachRelease                       // unless the message is lost
 )
 

@@ -11,25 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
-	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
 )
-
-// A poller is a fakeStore that says that it has notifications.
-type poller struct{ *fakeStore }
-
-func (poller) Traits() backend.Traits {
-	return backend.Traits{Notifications: retry.OfEachRelease, ReadTimeout: retry.Forever}
-}
-
-func newNotified(t *testing.T, cfg distlock.Config) (*distlock.Locker, *fakeStore) {
-	store := newFakeStore()
-	l, err := assemble.Locker(poller{store}, cfg)
-	require.NoError(t, err)
-	return l, store
-}
 
 // pausesOf returns the times between the attempts that store has seen.
 func pausesOf(store *fakeStore) (pauses []time.Duration) {
@@ -47,25 +31,20 @@ func TestAWaiterAsksAsOftenAsCanHelp(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg         distlock.Config
 		holder      string
-		isPoller    bool
 		first, last time.Duration // backoffs before jitter
 	}{
-		"notified":                {forever, another, true, 900 * ms, 900 * ms},
-		"a validated Config":      {validated, another, true, 900 * ms, 900 * ms},
-		"the Store does not say":  {forever, another, false, 100 * ms, 900 * ms},
-		"behind another library":  {forever, "another library", true, 100 * ms, 120 * ms},
-		"NoPipelining":            {distlock.Config{MaxRetries: endless, NoPipelining: true}, another, true, 100 * ms, 900 * ms},
-		"NoWakeups":               {distlock.Config{MaxRetries: endless, NoWakeups: true}, another, false, 100 * ms, 120 * ms},
-		"RetryDelay is set":       {distlock.Config{MaxRetries: endless, RetryDelay: 100 * ms}, another, true, 100 * ms, 2000 * ms},
-		"MaxRetryDelay is set":    {distlock.Config{MaxRetries: endless, MaxRetryDelay: 2000 * ms}, another, true, 100 * ms, 2000 * ms},
-		"the retries are counted": {distlock.Config{MaxRetries: 100}, another, true, 100 * ms, 2000 * ms},
+		"notified":                {forever, another, 900 * ms, 900 * ms},
+		"a validated Config":      {validated, another, 900 * ms, 900 * ms},
+		"behind another library":  {forever, "another library", 100 * ms, 120 * ms},
+		"NoPipelining":            {distlock.Config{MaxRetries: endless, NoPipelining: true}, another, 100 * ms, 900 * ms},
+		"NoWakeups":               {distlock.Config{MaxRetries: endless, NoWakeups: true}, another, 100 * ms, 120 * ms},
+		"RetryDelay is set":       {distlock.Config{MaxRetries: endless, RetryDelay: 100 * ms}, another, 100 * ms, 2000 * ms},
+		"MaxRetryDelay is set":    {distlock.Config{MaxRetries: endless, MaxRetryDelay: 2000 * ms}, another, 100 * ms, 2000 * ms},
+		"the retries are counted": {distlock.Config{MaxRetries: 100}, another, 100 * ms, 2000 * ms},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l, store := newLocker(t, c.cfg)
-				if c.isPoller {
-					l, store = newNotified(t, c.cfg)
-				}
 				store.lockAs(c.holder, "k", time.Hour)
 				ctx, cancel := context.WithTimeout(background, time.Minute)
 				defer cancel()
@@ -85,7 +64,7 @@ func TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost(t *testing.
 	for _, kind := range []distlock.Option{distlock.WithPermits(1), distlock.WithPermits(2), distlock.WithShared()} {
 		for held := 7 * time.Millisecond; held < 20*time.Second; held += held / 2 {
 			synctest.Test(t, func(t *testing.T) {
-				l, store := newNotified(t, distlock.Config{})
+				l, store := newLocker(t, distlock.Config{})
 				store.lockAsOther("k", time.Hour)
 				store.lockAsOther(scripts.PermitKey("k", 1), time.Hour)
 				time.AfterFunc(held, func() { store.deleteKey("k") })
@@ -100,7 +79,7 @@ func TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost(t *testing.
 
 func TestNotifiedCallersInOneQueueDoNotShortenItsBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newNotified(t, distlock.Config{})
+		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		for range 5 {
 			go func() {
@@ -127,7 +106,7 @@ func TestACallWithLittleTimeKeepsItsEarlyAttempts(t *testing.T) {
 	for name, call := range calls {
 		for _, others := range slices.Repeat([]int{0, 1}, 20) { // before the call in its queue, and behind it
 			synctest.Test(t, func(t *testing.T) {
-				l, store := newNotified(t, distlock.Config{})
+				l, store := newLocker(t, distlock.Config{})
 				defer l.Close()
 				store.lockAsOther("k", time.Hour)
 				for range others {
@@ -145,7 +124,7 @@ func TestACallWithLittleTimeKeepsItsEarlyAttempts(t *testing.T) {
 
 // passOn returns a Locker that has just left "k" to other processes, which do not take it.
 func passOn(t *testing.T, cfg distlock.Config) (*distlock.Locker, *fakeStore) {
-	l, store := newNotified(t, cfg)
+	l, store := newLocker(t, cfg)
 	store.woken, store.yields = true, true
 	require.NoError(t, acquire(t, l).Release(background))
 	return l, store

@@ -15,7 +15,6 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
-	"github.com/lilith/distlock/internal/retry"
 )
 
 func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
@@ -79,7 +78,7 @@ type pausedStore struct {
 func newHungStore() pausedStore { return pausedStore{newFakeStore(), time.Now().Add(time.Hour), 0} }
 
 func (pausedStore) Traits() backend.Traits {
-	return backend.Traits{Notifications: retry.OfSomeReleases, ReadTimeout: 5 * time.Second}
+	return backend.Traits{CanNotify: true, ReadTimeout: 5 * time.Second}
 }
 
 // await waits for the server. If the answer does not come in time, ok is false, and d is the failure.
