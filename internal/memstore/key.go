@@ -144,4 +144,12 @@ func (k *key) refusal() backend.AcquireResult {
 }
 
 // hasSilentHolder reports whether the owner of the lease will not notify of its release.
-func (k *key) hasSilentHolder() bool { return k.readers() == nil && !owner.Notifies(k.lease.value) }
+// Of readers, the one whose lease ends last counts.
+func (k *key) hasSilentHolder() bool {
+	for token, until := range k.readers() {
+		if until == k.lease.until {
+			return !owner.Notifies(token)
+		}
+	}
+	return !owner.Notifies(k.lease.value)
+}
