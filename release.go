@@ -160,8 +160,9 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 	if h.permit > 0 {
 		req.PermitOf = h.redisKey
 	}
+	base := h.patienceBase(r.Period)
 	if patient && !r.Lost { // after a loss, the caller must not wait for an answer that changes nothing
-		req.Patience, req.PatientWhile = h.l.cfg.patience(h.patienceBase(r.Period)), ctx
+		req.Patience, req.PatientWhile = h.l.cfg.patience(base), ctx
 	}
 	if h.resumed {
 		// Only the earlier holder knows whether a request of its own that sets the key is still in
@@ -175,7 +176,12 @@ func (h *Handle) sendRelease(ctx context.Context, op string, r lease.Release, pa
 			defer context.AfterFunc(caller, func() { time.AfterFunc(abandonTimeout, cancel) })()
 		}
 	}
-	res := h.askRelease(ctx, req, r)
+	var res backend.Decision
+	if r.Period > 0 {
+		res = h.askComplete(ctx, req, r.Period, base)
+	} else {
+		res = h.askRelease(ctx, req, r)
+	}
 	switch {
 	case res.Verdict == backend.Denied && !r.Lost && r.Period == 0 && h.mayHaveExpired():
 		// The lease has lasted until its release, and the key has expired while the nodes did not answer.
@@ -203,18 +209,20 @@ func (h *Handle) errAfterLoss(op string, votes []Vote) error {
 	return err
 }
 
-// askRelease sends req as a record of success, as a hand-over to the next caller in this process, or
-// as a plain release. It then wakes the callers that wait for the key.
+// askComplete sends req as a record of success, and then wakes the callers that wait for the key.
+func (h *Handle) askComplete(ctx context.Context, req backend.ReleaseRequest, period, leaseLeft time.Duration) backend.Decision {
+	res := h.l.store.Complete(ctx, backend.CompleteRequest{
+		ReleaseRequest: req, Completed: owner.Completed(h.token), LeaseLeft: leaseLeft,
+		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
+		Keep: max(0, lease.WholeMillis(period-clock.Since(h.granted))),
+	})
+	h.l.queues.Released(h.redisKey, false, 0)
+	return res.Decision
+}
+
+// askRelease sends req as a hand-over to the next caller in this process, or as a plain release. It then wakes the
+// callers that wait for the key.
 func (h *Handle) askRelease(ctx context.Context, req backend.ReleaseRequest, r lease.Release) backend.Decision {
-	if r.Period > 0 {
-		res := h.l.store.Complete(ctx, backend.CompleteRequest{
-			ReleaseRequest: req, Completed: owner.Completed(h.token), LeaseLeft: h.leaseLeft(h.ttl),
-			// The period counts from the grant's arrival and is rounded up: a job must not run again early.
-			Keep: max(0, lease.WholeMillis(r.Period-clock.Since(h.granted))),
-		})
-		h.l.queues.Released(h.redisKey, false, 0)
-		return res.Decision
-	}
 	if h.mode.Shared {
 		defer h.l.queues.Wake(h.redisKey)
 		return h.l.store.Release(ctx, req).Decision

@@ -156,14 +156,8 @@ func (r *Report) count(name string) int {
 	return n
 }
 
-// leases returns the number of leases during the random faults. The report of an earlier version lacks that count,
-// so all its leases are taken. One that has moved was acquired twice.
-func (r *Report) leases() int {
-	if n, ok := r.Counts[check.FaultLeases]; ok {
-		return n
-	}
-	return r.count("acquired") - r.count("resumed")
-}
+// leases returns the number of leases during the random faults.
+func (r *Report) leases() int { return r.count(check.FaultLeases) }
 
 // matrix returns the report's matrix, or an empty one.
 func (r *Report) matrix() *history.Matrix {

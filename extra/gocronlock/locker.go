@@ -85,7 +85,7 @@ func (r *run) Unlock(ctx context.Context) error {
 	ctx, cancel := context.WithDeadline(ctx, r.handle.ValidUntil())
 	defer cancel()
 	err := retry(ctx, func() error { return r.handle.Complete(ctx, r.period) })
-	if r.handle.IsHeld() { // Complete does not support the Store or the period
+	if r.handle.IsHeld() { // Complete has refused the period
 		_ = r.handle.Release(ctx)
 	}
 	return err

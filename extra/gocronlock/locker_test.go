@@ -179,6 +179,15 @@ func TestASplitVoteDoesNotSkipARun(t *testing.T) {
 	})
 }
 
+func TestARunThatCannotBeRecordedLeavesTheJobFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memstore.Server
+		l := newLocker(t, &server, 200*365*24*time.Hour) // longer than Complete allows
+		require.ErrorIs(t, lock(t, l).Unlock(background), distlock.ErrInvalidArgument)
+		require.ErrorIs(t, lock(t, l).Unlock(background), distlock.ErrInvalidArgument)
+	})
+}
+
 func TestThePeriodMustBePositive(t *testing.T) {
 	var server memstore.Server
 	require.Panics(t, func() { newLocker(t, &server, 0) })

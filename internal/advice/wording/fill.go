@@ -58,10 +58,5 @@ func Steps(remedy string) (steps []string) {
 	return steps
 }
 
-// Tag returns the id of a finding as it follows the problem. The findings of another Store may have none.
-func Tag(id string) string {
-	if id == "" {
-		return ""
-	}
-	return " [" + id + "]"
-}
+// Tag returns the id of a finding as it follows the problem.
+func Tag(id string) string { return " [" + id + "]" }
