@@ -36,17 +36,8 @@ func keyID(key string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// inheritedLeases returns the entries of leasesEnv, and one for a parent of a version that does not
-// set that variable.
-func inheritedLeases() []string {
-	leases := strings.Fields(os.Getenv(leasesEnv))
-	token := os.Getenv("DISTLOCK_TOKEN")
-	isListed := slices.ContainsFunc(leases, func(lease string) bool { return strings.HasSuffix(lease, ":"+token) })
-	if token != "" && !isListed {
-		leases = append(leases, keyID(os.Getenv("DISTLOCK_KEY"))+":"+token)
-	}
-	return leases
-}
+// inheritedLeases returns the entries of leasesEnv.
+func inheritedLeases() []string { return strings.Fields(os.Getenv(leasesEnv)) }
 
 // leasesWith returns the value of leasesEnv for a command that runs under h.
 func leasesWith(h *distlock.Handle) string {

@@ -31,7 +31,6 @@ func nest(nodes []*miniredis.Miniredis, levels ...string) (line []string) {
 
 func TestARunThatAnOuterRunBlocksFailsAtOnce(t *testing.T) {
 	t.Parallel()
-	const released = "env -u DISTLOCK_LEASES -u DISTLOCK_PERMIT" // leaves what earlier versions set
 	for _, levels := range [][]string{
 		{"", ""},
 		{"--once 1h", "--once 1h"},
@@ -39,8 +38,6 @@ func TestARunThatAnOuterRunBlocksFailsAtOnce(t *testing.T) {
 		{"--once 1h", "--once 1h --wait 0 --quiet --held-code 0"},
 		{"--keep", "--keep"},
 		{"", "--key other", "--wait 1h"},
-		{"", released, "--wait 1h"},
-		{"", released, "--key other", "--wait 1h"},
 		{"", "--shared --wait 1h"},
 		{"--shared", "--wait 1h"},
 		{"--shared", "--once 1h"},
@@ -90,7 +87,7 @@ func TestANestedRunThatNeedNotWaitDoesItsWork(t *testing.T) {
 }
 
 // inheritance is what a command passes on to an inner run, as arguments of env.
-const inheritance = "env DISTLOCK_KEY=$DISTLOCK_KEY DISTLOCK_TOKEN=$DISTLOCK_TOKEN DISTLOCK_LEASES=$DISTLOCK_LEASES"
+const inheritance = "env DISTLOCK_LEASES=$DISTLOCK_LEASES"
 
 func TestANestedRunDoesNotWaitForThePermitOfAThirdRun(t *testing.T) {
 	t.Parallel()

@@ -97,7 +97,7 @@ func Parse(cmd *cli.Command) (*Target, error) {
 	if err != nil {
 		return nil, exit.Usagef("%v", err)
 	}
-	// Earlier versions use these names as they are, and all versions must mean the same lock.
+	// The names stay as they are, because the library and all other processes must mean the same lock.
 	for _, flag := range []string{"key", "prefix", "token"} {
 		if oddity := input.Oddity(cmd.String(flag)); oddity != "" {
 			warn(cmd, "--%s has %s, which counts as a part of it: %s", flag, oddity, output.Quote(cmd.String(flag)))
