@@ -9,6 +9,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
@@ -16,8 +17,8 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 		"Safe: No violation found": func(r *report.Report) { r.Findings = []report.Finding{{Severity: "risky"}} },
 		"Violated: 1 violation":    func(r *report.Report) { r.Stopped, r.Verdict.Violations = "early", []history.Violation{{}} },
 
-		"Inconclusive: No lease was acquired":     func(r *report.Report) { r.Counts["acquired"] = 0 },
-		"Inconclusive: The run had only 9 leases": func(r *report.Report) { r.Counts["acquired"] = 9 },
+		"Inconclusive: No lease was acquired":     func(r *report.Report) { r.Counts["acquired"], r.Counts[check.FaultLeases] = 0, 0 },
+		"Inconclusive: The run had only 9 leases": func(r *report.Report) { r.Counts[check.FaultLeases] = 9 },
 		"Inconclusive: No fault was injected":     func(r *report.Report) { r.Counts["faults"] = 0 },
 		"Inconclusive: The run ended early.":      func(r *report.Report) { r.Stopped, r.Doubts = "early", []string{"Busy"} },
 		"Inconclusive: A setting of the servers is unsafe": func(r *report.Report) {

@@ -115,6 +115,7 @@ func sampleOps(r *rand.Rand, h *history.History, report *report.Report, key stri
 		granted := now + ms(8)
 		add(history.OpAcquire, now, granted, history.Done, until(now))
 		report.Counts["acquired"]++
+		report.Counts[check.FaultLeases]++
 		end := granted + ms(120)
 		add(history.OpOpen, granted, granted+ms(2), history.Done, nil)
 		add(history.OpWrite, granted+ms(4), granted+ms(9), history.Done, func(p *history.Op) { p.Value = fencing % 1000 })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/check"
 )
 
 // smallReport returns a report for textWithout.
@@ -28,7 +29,7 @@ func smallReport() *report.Report {
 		Layer: "embedded", Seed: 42, Command: "distlock chaos --seed 42", TTL: 800 * time.Millisecond, Guard: time.Second,
 		Nodes: []string{"n0", "n1", "n2"}, Clients: []string{"c0"}, Matrix: m, NodeTimeout: 200 * ms,
 		Unreached: map[string]string{"tls": "no TLS here", "noscript/fence": "runs no script"},
-		Counts:    map[string]int{"acquired": 1234, "faults": 2},
+		Counts:    map[string]int{"acquired": 1234, check.FaultLeases: 1234, "faults": 2},
 		Latency: []history.Latency{
 			{Kind: history.OpAcquire, Count: 9, P50: 1234567, P99: 98765432, Max: 1234567890},
 			{
@@ -156,7 +157,7 @@ func TestTextHasNoControlCharacters(t *testing.T) {
 
 func TestReportWithoutLeases(t *testing.T) {
 	r := smallReport()
-	r.Counts["acquired"] = 0
+	r.Counts["acquired"], r.Counts[check.FaultLeases] = 0, 0
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	require.Contains(t, b.String(), "No lease was acquired")

@@ -83,7 +83,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "period-counts-from-the-success", Breaks: "I14",
-		File: "release.go", Old: "r.Period-clock.Since(h.granted)", New: "r.Period",
+		File: "release.go", Old: "period-clock.Since(h.granted)", New: "period",
 		Test: explorer + "complete",
 	},
 	{
