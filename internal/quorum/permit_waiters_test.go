@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -81,21 +80,11 @@ func TestAPermitPassesManyWaitersThatCannotUseItWithoutWakingThem(t *testing.T) 
 	})
 }
 
-// The entry of an earlier version has a whole number as its score, and does not tell its limit.
-func TestAPermitIsOfferedToAnEarlierVersionAndToAWaiterThatCanUseIt(t *testing.T) {
+func TestAPermitPassesAWaiterForThePlainLockWithoutWakingIt(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
-		const channel = scripts.ChannelPrefix + "earlier"
 		r := newFixture(t, 1)
-		earlier := r.servers[0].Client().Subscribe(background, channel)
-		defer earlier.Close()
-		_, err := earlier.Receive(background)
-		require.NoError(t, err)
-		held, got := r.holdAll(4), r.startWaiters(4)
-		r.servers[0].Do("ZADD", scripts.QueueKey("k"), 1, "p"+channel)
-		r.scriptsOf(func() { require.NoError(t, held[3].Release(background)) })
+		held, got := r.holdAll(4), r.startWaiters(1, 4)
+		require.LessOrEqual(t, r.scriptsOf(func() { require.NoError(t, held[3].Release(background)) }), 3)
 		require.Len(t, got, 1)
-		message, err := earlier.ReceiveTimeout(background, time.Second)
-		require.NoError(t, err)
-		require.Regexp(t, `permit:\S+ k>$`, fmt.Sprint(message))
 	})
 }

@@ -19,9 +19,10 @@
 local left = redis.call('PTTL', KEYS[1])
 if ARGV[1] == 'pass-on' then
   local token = ARGV[2] or ''
-  if string.sub(token, 1, #PERMIT) == PERMIT then
+  local permit = string.match(token, '^' .. PERMIT .. '(%d+):')
+  if permit then
     --#include lib/permit.lua
-    notifyOfPermit(KEYS[2], KEYS[1], token)
+    notifyOfPermit(KEYS[2], KEYS[1], tonumber(permit), token)
   elseif left == -2 then
     notify(KEYS[2], KEYS[1], token)
   end

@@ -16,7 +16,6 @@ const (
 	second    = "pdistlock:wake:second"
 	gone      = "pdistlock:wake:gone"
 	onCluster = "cdistlock:wake:cluster"
-	sharded   = "s{" + lock + "}:wake:" + other // of format version 1
 )
 
 // queued is a queue of these entries, the first one the longest there. Their scores are smaller

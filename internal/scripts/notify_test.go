@@ -54,7 +54,7 @@ var notifyScenarios = []scenario{
 	},
 	{
 		name:  "notify: entries without subscribers leave the queue",
-		given: append(queued(short, first, second, sharded), set(lock, own, long)),
+		given: append(queued(short, first, second), set(lock, own, long)),
 		call:  releaseAndNotify(own, caller),
 		want:  outcome{reply: 1},
 		again: &onlyTombstone,
@@ -83,15 +83,6 @@ var notifyScenarios = []scenario{
 		call:       releaseAndNotify(own, caller),
 		want:       outcome{reply: 2, queue: queueOf(short, first)},
 		again:      &outcome{reply: 0, tombstone: text("", short), queue: queueOf(short, first)},
-	},
-	{
-		name:       "notify: an entry of format version 1 gets the message on a sharded channel",
-		given:      append(queued(short, sharded, first), set(lock, own, long)),
-		subscribed: []string{sharded, "p" + sharded[1:], first},
-		call:       releaseAndNotify(own, caller),
-		want:       outcome{reply: 2, message: notification(sharded, own), queue: queueOf(short, first)},
-		again:      &outcome{reply: 0, tombstone: text("", short), queue: queueOf(short, first)},
-		redisOnly:  true, // miniredis has no sharded channels
 	},
 	{
 		name:       "notify: releasing a free lock notifies no process",

@@ -44,7 +44,7 @@ if mine then
   if KEYS[5] then
     --#include lib/permit.lua
     local number = string.match(KEYS[1], '^.*:distlock:permit:(%d+)') or '0'
-    return notifyOfPermit(KEYS[4], KEYS[5], PERMIT .. number .. ':' .. ARGV[1], ARGV[4]) and 2 or 1
+    return notifyOfPermit(KEYS[4], KEYS[5], tonumber(number), PERMIT .. number .. ':' .. ARGV[1], ARGV[4]) and 2 or 1
   end
   return KEYS[4] and notify(KEYS[4], KEYS[1], ARGV[1], ARGV[4]) and 2 or 1
 end

@@ -21,18 +21,14 @@ func (r *runner) subscribe(entries []string) *subscribers {
 	all := &subscribers{runner: r}
 	for _, entry := range entries {
 		channel := entry[1:]
-		subscribe, unsubscribe := r.client.Subscribe, (*redis.PubSub).Unsubscribe
-		if strings.HasPrefix(entry, "s") {
-			subscribe, unsubscribe = r.client.SSubscribe, (*redis.PubSub).SUnsubscribe
-		}
-		s := subscribe(context.Background(), channel)
+		s := r.client.Subscribe(context.Background(), channel)
 		r.Cleanup(func() {
 			defer s.Close()
-			require.NoError(r, unsubscribe(s, context.Background(), channel))
+			require.NoError(r, s.Unsubscribe(context.Background(), channel))
 			for { // wait for the confirmation, otherwise the next scenario could still have the subscriber
 				got, err := s.Receive(context.Background())
 				require.NoError(r, err)
-				if change, ok := got.(*redis.Subscription); ok && strings.HasSuffix(change.Kind, "unsubscribe") {
+				if change, ok := got.(*redis.Subscription); ok && change.Kind == "unsubscribe" {
 					return
 				}
 			}

@@ -30,7 +30,7 @@ var (
 func library(name, about string, cfg distlock.Config) Contestant {
 	return Contestant{
 		Name: name, About: about,
-		Sends: []string{"evalsha", "eval", "subscribe", "unsubscribe", "ssubscribe", "sunsubscribe"},
+		Sends: []string{"evalsha", "eval", "subscribe", "unsubscribe"},
 		Open: each(func(s Settings) (Locker, error) {
 			cfg := cfg // Open may be called concurrently
 			if cfg.TTL = s.TTL; !s.DefaultRetries {

@@ -11,7 +11,7 @@ import (
 // A twinServer is the Go implementation of Redis in internal/rig/twin.
 type twinServer struct{ *twin.Node }
 
-func newTwin(runID string, now time.Duration, published func(channel, message string, sharded bool) int) redisServer {
+func newTwin(runID string, now time.Duration, published func(channel, message string) int) redisServer {
 	n := twin.New(runID, now)
 	n.Published = published
 	return twinServer{n}

@@ -106,14 +106,14 @@ func (d *node) push(s *subscription, text string) {
 
 // publish sends a message to all subscribers of a channel. It returns their number, including those
 // whose connections are dead.
-func (d *node) publish(channel, message string, sharded bool) int {
+func (d *node) publish(channel, message string) int {
 	d.mu.Lock()
 	all := slices.Clone(d.subscriptions)
 	d.mu.Unlock()
 	receivers := 0
 	for _, s := range all {
-		if s.wire.Hears(channel, sharded) {
-			d.push(s, twin.Message(channel, message, sharded))
+		if s.wire.Hears(channel) {
+			d.push(s, twin.Message(channel, message))
 			receivers++
 			d.net.notifications++
 		}

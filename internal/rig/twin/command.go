@@ -32,7 +32,6 @@ var commands = map[string]command{
 	"publish":  {publish, 2, reads},
 	"scan":     {scan, 1, reads},
 	"set":      {set, 2, grows},
-	"spublish": {spublish, 2, reads},
 	"time":     {clock, 0, reads},
 	"type":     {typeOf, 1, reads},
 	"zadd":     {zadd, 3, grows},

@@ -9,8 +9,8 @@ import (
 // A Node is one Redis node. It is not safe for concurrent use.
 type Node struct {
 	// Published, if not nil, is called for each message that is published, and returns the
-	// number of receivers. A sharded channel and a plain one of the same name differ.
-	Published func(channel, message string, sharded bool) (receivers int)
+	// number of receivers.
+	Published func(channel, message string) (receivers int)
 
 	// Replicas is how many replicas INFO reports.
 	Replicas int

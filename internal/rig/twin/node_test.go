@@ -125,7 +125,7 @@ func TestASnapshotKeepsSortedSets(t *testing.T) {
 func TestPublishReturnsTheNumberOfReceivers(t *testing.T) {
 	n := newNodeTest(t)
 	n.want(int64(0), start, "publish", "channel", "message")
-	n.Published = func(channel, message string, _ bool) int { return len(channel) + len(message) }
+	n.Published = func(channel, message string) int { return len(channel) + len(message) }
 	n.want(int64(14), start, "publish", "channel", "message")
 }
 

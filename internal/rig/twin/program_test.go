@@ -83,7 +83,7 @@ var (
 
 	entries = []string{ // of a queue
 		"pdistlock:wake:one", "pdistlock:wake:two", "cdistlock:wake:one", "pdistlock:wake:gone", "cdistlock:wake:gone",
-		"s{job}:wake:91c4d7f0-3e5a-4b6c-8d7e-0f1a2b3c4d5e", "p", "x",
+		"p", "x",
 	}
 	channels = []string{"distlock:wake:one", "distlock:wake:two"} // have a subscriber
 

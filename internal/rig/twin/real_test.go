@@ -253,17 +253,13 @@ func TestAWireSendsTheBytesOfRedis(t *testing.T) {
 	}
 	for _, words := range [][]string{
 		{"SUBSCRIBE", "a", "b"},
-		{"ssubscribe", "c"},
 		{"subscribe", "a"},
 		{"ping"},
 		{"PING", "payload"},
 		{"get", "k"},
 		{"unsubscribe", "b"},
 		{"unsubscribe", "none"},
-		{"sunsubscribe"},
-
 		{"unsubscribe"},
-		{"ssubscribe", "c"},
 		{"unsubscribe"},
 		{"subscribe", "e"},
 	} {
@@ -280,11 +276,8 @@ func TestAWireSendsTheBytesOfRedis(t *testing.T) {
 		require.NoError(t, err)
 		requireSame(w.Carry(words))
 	}
-	for _, publish := range []string{"publish", "spublish"} {
-		channel := map[string]string{"publish": "e", "spublish": "c"}[publish]
-		require.EqualValues(t, 1, server.Do(publish, channel, "message"))
-		require.True(t, w.Hears(channel, publish == "spublish"))
-		require.False(t, w.Hears(channel, publish == "publish"))
-		requireSame(twin.Message(channel, "message", publish == "spublish"))
-	}
+	require.EqualValues(t, 1, server.Do("publish", "e", "message"))
+	require.True(t, w.Hears("e"))
+	require.False(t, w.Hears("a"))
+	requireSame(twin.Message("e", "message"))
 }

@@ -10,10 +10,10 @@ import (
 // Carry executes a command that the client sent over the wire, and returns the node's reply.
 func (w *Wire) Carry(words []string) string {
 	switch name := strings.ToLower(words[0]); name {
-	case "subscribe", "ssubscribe":
-		return w.change(name, words[1:], name == "ssubscribe", true)
-	case "unsubscribe", "sunsubscribe":
-		return w.change(name, words[1:], name == "sunsubscribe", false)
+	case "subscribe":
+		return w.change(name, words[1:], true)
+	case "unsubscribe":
+		return w.change(name, words[1:], false)
 	case "ping":
 		payload := ""
 		if len(words) > 1 {
@@ -27,51 +27,29 @@ func (w *Wire) Carry(words []string) string {
 
 // change subscribes to channels or unsubscribes from them. Without channels it unsubscribes from all,
 // in the order of subscription. In Redis this order is undefined.
-func (w *Wire) change(kind string, channels []string, sharded, on bool) string {
+func (w *Wire) change(kind string, channels []string, on bool) string {
 	if !on && len(channels) == 0 {
-		for _, h := range w.subscriptions {
-			if h.sharded == sharded {
-				channels = append(channels, h.channel)
-			}
+		if len(w.channels) == 0 {
+			return "*3\r\n" + bulk(kind) + "$-1\r\n:0\r\n"
 		}
-		if len(channels) == 0 {
-			return "*3\r\n" + bulk(kind) + "$-1\r\n:" + strconv.Itoa(w.count(sharded)) + "\r\n"
-		}
+		channels = slices.Clone(w.channels)
 	}
 	reply := ""
 	for _, channel := range channels {
-		h := subscription{channel, sharded}
-		w.subscriptions = slices.DeleteFunc(w.subscriptions, func(o subscription) bool { return o == h })
+		w.channels = slices.DeleteFunc(w.channels, func(other string) bool { return other == channel })
 		if on {
-			w.subscriptions = append(w.subscriptions, h)
+			w.channels = append(w.channels, channel)
 		}
-		reply += "*3\r\n" + bulk(kind) + bulk(channel) + ":" + strconv.Itoa(w.count(sharded)) + "\r\n"
+		reply += "*3\r\n" + bulk(kind) + bulk(channel) + ":" + strconv.Itoa(len(w.channels)) + "\r\n"
 	}
 	return reply
 }
 
-// count returns the number of subscriptions to plain or to sharded channels.
-func (w *Wire) count(sharded bool) (n int) {
-	for _, h := range w.subscriptions {
-		if h.sharded == sharded {
-			n++
-		}
-	}
-	return n
-}
-
 // Hears reports whether the client has subscribed to the channel over this wire.
-func (w *Wire) Hears(channel string, sharded bool) bool {
-	return slices.Contains(w.subscriptions, subscription{channel, sharded})
-}
+func (w *Wire) Hears(channel string) bool { return slices.Contains(w.channels, channel) }
 
 // Message returns a message as a node sends it to a subscriber of the channel.
-func Message(channel, message string, sharded bool) string {
-	if sharded {
-		return push("smessage", channel, message)
-	}
-	return push("message", channel, message)
-}
+func Message(channel, message string) string { return push("message", channel, message) }
 
 func push(words ...string) string {
 	text := "*" + strconv.Itoa(len(words)) + "\r\n"

@@ -49,8 +49,8 @@ func subscribe(tb testing.TB, client *redis.Client) *subscriber {
 // follow subscribes to the channels of a new twin.
 func (s *subscriber) follow(n *twin.Node) {
 	s.twins = nil
-	n.Published = func(channel, message string, sharded bool) int {
-		if sharded || !slices.Contains(channels, channel) {
+	n.Published = func(channel, message string) int {
+		if !slices.Contains(channels, channel) {
 			return 0
 		}
 		s.twins = append(s.twins, channel+" "+message)

@@ -27,12 +27,7 @@ type Wire struct {
 	err      error         // returned by Read after incoming
 	changed  chan struct{} // capacity 1; wakes Read
 
-	subscriptions []subscription // in order; used by Carry and Hears, not guarded by mu
-}
-
-type subscription struct {
-	channel string
-	sharded bool
+	channels []string // in order; used by Carry and Hears, not guarded by mu
 }
 
 // NewWire returns an open wire.

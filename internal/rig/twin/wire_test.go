@@ -37,8 +37,8 @@ func (s *pubSubServer) dial(context.Context) (net.Conn, error) {
 
 func (s *pubSubServer) publish(channel, message string) {
 	for _, w := range s.wires {
-		if w.Hears(channel, false) {
-			w.Deliver(twin.Message(channel, message, false))
+		if w.Hears(channel) {
+			w.Deliver(twin.Message(channel, message))
 		}
 	}
 }

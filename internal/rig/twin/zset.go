@@ -145,16 +145,8 @@ func zrange(n *Node, now time.Duration, args []string) (any, error) {
 }
 
 func publish(n *Node, _ time.Duration, args []string) (any, error) {
-	return n.publish(args[0], args[1], false), nil
-}
-
-func spublish(n *Node, _ time.Duration, args []string) (any, error) {
-	return n.publish(args[0], args[1], true), nil
-}
-
-func (n *Node) publish(channel, message string, sharded bool) int64 {
 	if n.Published == nil {
-		return 0
+		return int64(0), nil
 	}
-	return int64(n.Published(channel, message, sharded))
+	return int64(n.Published(args[0], args[1])), nil
 }

@@ -2,14 +2,10 @@
 -- token begins with PERMIT, the permit's number and a colon.
 --
 -- It notifies the first process whose limit admits the permit, and leaves those with smaller limits in
--- the queue. Of the entries that tell no limit, it also notifies the first that it passes, because that
--- may be an earlier version with any limit.
---
--- If it finds neither, it notifies the first process all the same. A waiter that was told of another
+-- the queue. If it finds none, it notifies the first process all the same. A waiter that was told of another
 -- permit may take this one instead, and so leave free a permit that the first process can use.
-local function notifyOfPermit(key, lock, token, own)
+local function notifyOfPermit(key, lock, permit, token, own)
   local MAX_SEARCHED = 1000 -- bounds the script's time; further waiters poll
-  local permit = tonumber(string.match(token, '^' .. PERMIT .. '(%d+):') or 0) -- earlier versions name none
   local entries = readQueue(key, true)
   if not entries then
     return false
@@ -17,36 +13,22 @@ local function notifyOfPermit(key, lock, token, own)
   if own then
     redis.pcall('ZREM', key, own)
   end
-  local toldUnknown = false
 
-  local function search(part)
+  -- tellFirst notifies the first process of part that can, or cannot, use the permit.
+  local function tellFirst(part, canUse)
     for _, entry in ipairs(part) do
-      local limit = part.limits[entry]
-      if entry ~= own and isEntry(entry) then
-        if limit == 0 then
-          toldUnknown = toldUnknown or tell(key, entry, lock, token)
-        elseif limit > permit and tell(key, entry, lock, token) then
-          return true
-        end
+      if entry ~= own and isEntry(entry) and (part.limits[entry] > permit) == canUse and tell(key, entry, lock, token) then
+        return true
       end
     end
     return false
   end
 
-  if search(entries) then
+  if tellFirst(entries, true) then
     return true
   end
-  if #entries == WINDOW and search(withLimits(redis.pcall('ZRANGE', key, '0', tostring(MAX_SEARCHED - 1), 'WITHSCORES'))) then
+  if #entries == WINDOW and tellFirst(withLimits(redis.pcall('ZRANGE', key, '0', tostring(MAX_SEARCHED - 1), 'WITHSCORES')), true) then
     return true
   end
-  if toldUnknown then
-    return true
-  end
-  for _, entry in ipairs(entries) do
-    local limit = entries.limits[entry]
-    if entry ~= own and limit > 0 and limit <= permit and tell(key, entry, lock, token) then
-      return true
-    end
-  end
-  return false
+  return tellFirst(entries, false)
 end

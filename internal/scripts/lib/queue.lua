@@ -3,32 +3,29 @@
 --   p  PUBLISH. If there are no receivers, the process has ended.
 --   c  PUBLISH on a Cluster. The receiver may be connected to another node, so the number of
 --      receivers says nothing.
---   s  SPUBLISH, for processes of format 1 on a Cluster.
 --
 -- The score is the start of the wait in µs. That of a process which waits for one of n permits also
 -- tells n, its limit: the start is rounded down to a multiple of MAX_LIMIT, and n - 0.5 is added. All
--- other scores are whole numbers. Earlier versions use a score only for the order.
+-- other scores are whole numbers, and stand for the limit 1.
 --
 -- These functions raise no error: a user without permissions for the queue can still release a lock.
 
-local PERMIT = 'permit:' -- precedes the token in a notification about a permit other than 0
+local PERMIT = 'permit:' -- begins a notification about a permit other than 0: see lib/permit.lua
 local MAX_LIMIT = 1024   -- of WithPermits
 local WINDOW = 16        -- how many entries readQueue reads
 
 local function isEntry(member)
-  local SUFFIX_LENGTH = 42 -- of ':wake:' and a UUID, which follow the lock's name in format 1
   return string.find(member, '^[pc]distlock:wake:')
-    or string.find(member, '^s') and string.find(string.sub(member, -SUFFIX_LENGTH), '^:wake:[%x%-]+$')
 end
 
 -- withLimits returns the entries in an answer of ZRANGE WITHSCORES. The field limits has the limit of
--- each entry, or 0 if its score tells none.
+-- each entry.
 local function withLimits(answer)
   local entries = {limits = {}}
   for i = 1, #answer, 2 do
     local score = answer[i + 1] + 0 -- see lib/leases.lua
     entries[#entries + 1] = answer[i]
-    entries.limits[answer[i]] = score % 1 == 0.5 and score % MAX_LIMIT + 0.5 or 0
+    entries.limits[answer[i]] = score % 1 == 0.5 and score % MAX_LIMIT + 0.5 or 1
   end
   return entries
 end
@@ -61,7 +58,7 @@ end
 local function tell(key, entry, lock, token)
   redis.pcall('ZREM', key, entry)
   local kind, channel = string.sub(entry, 1, 1), string.sub(entry, 2)
-  local receivers = redis.pcall(kind == 's' and 'SPUBLISH' or 'PUBLISH', channel, token .. ' ' .. lock)
+  local receivers = redis.pcall('PUBLISH', channel, token .. ' ' .. lock)
   return type(receivers) == 'number' and (receivers > 0 or kind == 'c')
 end
 

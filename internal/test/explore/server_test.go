@@ -112,10 +112,10 @@ type node struct {
 func (w *world) newNode(index int) *node {
 	n := &node{w: w, index: index, replicas: make([][]entry, w.program.cfg.MinReplicas), released: make(map[string]time.Duration)}
 	n.server, n.aloneFrom = twin.New(fmt.Sprint("run", index), n.clock()-time.Hour), forever
-	n.server.Published = func(channel, message string, sharded bool) (receivers int) {
+	n.server.Published = func(channel, message string) (receivers int) {
 		for _, wire := range n.wires {
-			if wire.Hears(channel, sharded) {
-				w.after(ms, func() { wire.Deliver(twin.Message(channel, message, sharded)) })
+			if wire.Hears(channel) {
+				w.after(ms, func() { wire.Deliver(twin.Message(channel, message)) })
 				receivers++
 			}
 		}

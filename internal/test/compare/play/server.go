@@ -352,11 +352,11 @@ func (s *server) waitForReplica(timeout time.Duration) string {
 }
 
 // publish is called by a script, so s.mu is held.
-func (s *server) publish(channel, message string, _ bool) (receivers int) {
+func (s *server) publish(channel, message string) (receivers int) {
 	for l := range s.links {
 		if l.channel == channel && l.node == s.node {
 			if receivers++; !s.isDead(l) {
-				time.AfterFunc(s.replyTime(l), func() { _, _ = l.Write([]byte(twin.Message(channel, message, false))) })
+				time.AfterFunc(s.replyTime(l), func() { _, _ = l.Write([]byte(twin.Message(channel, message))) })
 			}
 		}
 	}
