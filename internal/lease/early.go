@@ -13,18 +13,18 @@ import (
 // MinInterval is the shortest interval that a caller may ask for. A shorter one is most likely a number without a unit.
 const MinInterval = 10 * time.Millisecond
 
-// earlyRate is the number of renewals a second that the leases of a Budget share. Without a limit, many leases would
+// EarlyRate is the number of renewals a second that the leases of a Budget share. Without a limit, many leases would
 // keep the server and this process busy.
-const earlyRate = 400
+const EarlyRate = 400
 
 // A Budget spaces the early renewals of the leases that share it. Its zero value is ready to use.
 type Budget struct {
 	leases atomic.Int64 // that are held, and have early renewals
 }
 
-// interval returns the interval at which the leases of b reach earlyRate together.
+// interval returns the interval at which the leases of b reach EarlyRate together.
 func (b *Budget) interval() time.Duration {
-	return time.Duration(b.leases.Load()) * time.Second / earlyRate
+	return time.Duration(b.leases.Load()) * time.Second / EarlyRate
 }
 
 // early is the schedule of early renewals. Its zero value has none.

@@ -4,6 +4,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/transport/window"
 )
 
@@ -20,7 +21,7 @@ const (
 
 	// earlySpacing is the time between two early renewals at the full rate of a Locker. A flight takes only as many as
 	// that gives in the quickest round trip, or window.Min. More would be a backlog in a slow server, which no call can pass.
-	earlySpacing = time.Second / 400
+	earlySpacing = time.Second / lease.EarlyRate
 
 	// reconnectInterval is how long early renewals wait after a flight has got no connection. It leaves 100 ms of a
 	// second to notice that the server is back.
