@@ -110,14 +110,14 @@ func release(ctx context.Context, cmd *cli.Command) error {
 func releaseOnAll(
 	ctx context.Context, clients []connect.Client, req backend.ReleaseRequest,
 ) (votes []distlock.Vote, deleted int) {
-	for _, a := range askAll(ctx, clients, node.Release(&req)) {
+	for _, a := range connect.AskAll(ctx, clients, node.Release(&req)) {
 		switch {
 		case a.Outcome == backend.Granted:
 			deleted++
 		case a.Absent:
-			a.vote.Outcome = distlock.Granted
+			a.Vote.Outcome = distlock.Granted
 		}
-		votes = append(votes, a.vote)
+		votes = append(votes, a.Vote)
 	}
 	return votes, deleted
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/backend"
@@ -67,7 +68,7 @@ func (j *job) isNested(ctx context.Context) bool {
 	for _, lease := range slices.Clone(j.outer) {
 		holding, lacking := 0, 0
 		call := node.Inspect(&backend.InspectRequest{Limits: j.Limits(), Key: lease.key})
-		for _, a := range askAll(ctx, j.conn.Clients, call) {
+		for _, a := range connect.AskAll(ctx, j.conn.Clients, call) {
 			switch {
 			case a.Outcome == backend.Unreachable:
 			case a.Owner == lease.token || slices.Contains(a.Readers, lease.token):

@@ -90,12 +90,12 @@ func readObstacles(
 
 // badKey describes the first companion key whose content makes a server reject the lock, or returns "".
 func badKey(ctx context.Context, client connect.Client, t *connect.Target, words wording.Glossary) string {
-	req, clients := &backend.InspectRequest{Limits: t.Limits(), Key: t.Key}, []connect.Client{client}
+	req := &backend.InspectRequest{Limits: t.Limits(), Key: t.Key}
 	condition := "for processes with fencing tokens"
-	err := askAll(ctx, clients, node.InspectCounter(req))[0].Err
+	err := connect.Ask(ctx, client, node.InspectCounter(req)).Err
 	if err == nil { // Only the record of the last success is left to be at fault.
 		condition = "for jobs of run --once"
-		err = askAll(ctx, clients, node.InspectCompanion(req))[0].Err
+		err = connect.Ask(ctx, client, node.InspectCompanion(req)).Err
 	}
 	if !redis.HasErrorPrefix(err, "WRONGTYPE") {
 		return "" // The server's own line has any other error.
@@ -119,7 +119,7 @@ func obstaclesOf(
 	if t.MayHaveGuard() {
 		cfg := distlock.Config{KeyPrefix: t.GuardPrefix, FailoverGuard: guard, MinReplicas: needed}
 		call := node.InspectGuard(&backend.InspectRequest{Limits: t.Limits(), Key: t.Key}, cfg)
-		marker = askAll(ctx, []connect.Client{client}, call)[0].Reply
+		marker = connect.Ask(ctx, client, call).Reply
 	}
 	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""
 	if guard == 0 {

@@ -28,7 +28,7 @@ type permitReport struct {
 func heldPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) (held []permitReport) {
 	count := min(maxPermits, maxPermitKeysSize/len(t.Key))
 	survey := node.Survey(&backend.FreePermitsRequest{Limits: t.Limits(), Key: t.Key, Permits: count})
-	answers := askAll(ctx, conn.Clients, survey)
+	answers := connect.AskAll(ctx, conn.Clients, survey)
 	quorum := majority.Of(len(answers))
 	for permit := 1; permit < count; permit++ {
 		remaining := make(map[string][]time.Duration) // by token

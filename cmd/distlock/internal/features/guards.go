@@ -35,11 +35,8 @@ func tryGuards(t *trial) verdict {
 // askNodes sends a call to each node. A Locker would return once a guard has refused, and miss the errors of other nodes.
 // running has the replies for which counts is true, and failure is an error of the others.
 func (t *trial) askNodes(call *node.Call, counts func(node.Reply) bool) (running []node.Reply, failure error) {
-	for _, r := range onEachNode(t.ctx, t.reachableClients(), func(c connect.Client) node.Reply {
-		n := node.New([]*transport.Client{c.Transport()}, distlock.Config{})[0]
-		defer n.Close()
-		return n.Do(t.ctx, call)
-	}) {
+	ask := func(c connect.Client) node.Reply { return connect.Ask(t.ctx, c, call).Reply }
+	for _, r := range onEachNode(t.ctx, t.reachableClients(), ask) {
 		if counts(r) {
 			running = append(running, r)
 		} else if failure == nil || transport.IsAnswer(r.Err) {

@@ -37,7 +37,8 @@ func tryLock(t *trial) verdict {
 func (t *trial) awaitExpiry() {
 	cfg := t.cfg
 	cfg.NoWakeups = true
-	if waiter := t.newLocker(1, cfg); t.goesOn() {
+	waiter := t.newLocker(1, cfg)
+	if t.goesOn() {
 		_, err := waiter.Acquire(t.ctx, t.key, distlock.WithWait(t.limit))
 		t.require(!errors.Is(err, distlock.ErrHeld), "a lock did not expire")
 		t.check(err)
@@ -60,7 +61,8 @@ func tryRenewal(t *trial) verdict {
 		least := time.Until(unrenewedEnd) + interval/2
 		votes := t.refuse(t.b, secondOwner)
 		renewed := slices.DeleteFunc(slices.Clone(votes), func(v distlock.Vote) bool { return v.Remaining < least })
-		if isLater = len(renewed) >= majority.Of(len(votes)); isLater || !t.goesOn() {
+		isLater = len(renewed) >= majority.Of(len(votes))
+		if isLater || !t.goesOn() {
 			break
 		}
 	}
@@ -133,7 +135,8 @@ func tryReaders(t *trial) verdict {
 	writer := t.acquire(t.b)
 	t.refuse(t.a, writerBesideReader, distlock.WithShared())
 	t.release(writer)
-	if t.acquire(t.a, distlock.WithShared()); t.goesOn() && t.isOverwritten() {
+	t.acquire(t.a, distlock.WithShared())
+	if t.goesOn() && t.isOverwritten() {
 		return verdict{Limited, "readers and writers excluded each other, but another library's SET NX overwrites a read lock"}
 	}
 	return works("two readers shared the lock, and readers and writers excluded each other")
@@ -171,7 +174,8 @@ func tryGroups(t *trial) verdict {
 		groups = append(groups, group)
 		return err
 	}
-	if t.check(acquireAll(t.a, "b", "c")); t.goesOn() {
+	t.check(acquireAll(t.a, "b", "c"))
+	if t.goesOn() {
 		t.requireHeld(acquireAll(t.b, "a", "b"), secondOwner)
 	}
 	if t.goesOn() {
@@ -189,7 +193,8 @@ func tryResume(t *trial) verdict {
 		return verdict{}
 	}
 	info, err := h.Detach()
-	if t.check(err); t.goesOn() {
+	t.check(err)
+	if t.goesOn() {
 		h, err = t.b.Resume(t.ctx, info)
 		t.check(err)
 	}

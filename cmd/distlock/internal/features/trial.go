@@ -69,7 +69,8 @@ func (t *trial) newLocker(conn int, cfg distlock.Config) *distlock.Locker {
 	}
 	cfg.Trace = &trace
 	l, err := t.conns[conn].NewLocker(cfg)
-	if t.check(err); err == nil {
+	t.check(err)
+	if err == nil {
 		t.lockers = append(t.lockers, l)
 	}
 	return l

@@ -72,7 +72,8 @@ func tryNotifications(t *trial) verdict {
 		case <-time.After(10*time.Millisecond + t.limit/500):
 		}
 	}
-	if t.release(h); t.goesOn() {
+	t.release(h)
+	if t.goesOn() {
 		t.check(<-result)
 	}
 	switch due := nextPoll.Load(); {
@@ -115,7 +116,8 @@ func (t *trial) newCandidate(conn int) candidate {
 	}}
 	ctx, cancel := context.WithCancel(t.ctx)
 	var call sync.WaitGroup
-	if l := t.newLocker(conn, cfg); t.goesOn() {
+	l := t.newLocker(conn, cfg)
+	if t.goesOn() {
 		call.Go(func() {
 			offer(events, l.Lead(ctx, t.key, func(ctx context.Context) error {
 				offer(events, nil)
@@ -130,7 +132,8 @@ func (t *trial) newCandidate(conn int) candidate {
 func tryLead(t *trial) verdict {
 	leader := t.newCandidate(0)
 	defer leader.resign()
-	if t.check(receive(t.ctx, leader.events)); !t.goesOn() {
+	t.check(receive(t.ctx, leader.events))
+	if !t.goesOn() {
 		return verdict{}
 	}
 	standby := t.newCandidate(1)
