@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the tests build the released versions too
+          fetch-depth: 0 # the tests build earlier versions too
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x

@@ -18,7 +18,7 @@ type Trade struct {
 }
 
 // tradesAgainst is the release that the trades refer to. A new release begins without trades.
-const tradesAgainst = "c4f6f1a"
+const tradesAgainst = "54f91633"
 
 // trades has at most ten entries, each with a bound that can fail. One that loses leases or calls also stands in
 // "Weak spots" of design/costs.md.

@@ -21,8 +21,8 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// build builds the command once for all tests.
-var build = sync.OnceValues(func() (string, error) {
+// buildCommand builds the command once for all tests.
+var buildCommand = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(buildDir, "distlock")
 	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "github.com/lilith/distlock/cmd/distlock").CombinedOutput()
 	if err != nil {
@@ -54,7 +54,7 @@ type process struct {
 // start runs the command with args, in a directory of its own.
 func start(t *testing.T, env []string, args ...string) *process {
 	t.Helper()
-	path, err := build()
+	path, err := buildCommand()
 	require.NoError(t, err)
 	p := &process{t: t, cmd: exec.Command(path, args...)}
 	p.cmd.Dir = t.TempDir()
@@ -244,8 +244,6 @@ func TestChaosWritesReleasedFields(t *testing.T) {
 	requireFields(t, report["verdict"], map[string]any{"overlaps": 0.0, "staleWrites": 0.0, "lostUpdates": 0.0})
 }
 
-// The tests from here on are for what 83829cb added.
-
 func TestOnceStatusAndReleaseKeepTheirFlagsAndFields(t *testing.T) {
 	_, flags := startNodes(t, 1)
 	lock := join(flags, []string{"--key", "job", "--node-timeout", "10s"})
@@ -296,8 +294,6 @@ func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
 		start(t, []string{"DISTLOCK_" + strings.ToUpper(kind) + "=" + url}, status...).endsWith(0)
 	}
 }
-
-// The tests from here on are for what cb0c885 added.
 
 // With --help, a subcommand reads its flags and starts nothing.
 func TestTheFlagsForConnectionsAndSettingsStay(t *testing.T) {
@@ -369,8 +365,6 @@ func TestRunKeepsVerboseAndStatusTheAgeOfALease(t *testing.T) {
 	requireFields(t, report, map[string]any{"held_ms": 0.0})
 }
 
-// The tests from here on are for what 20d5a66 added.
-
 func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
 	start(t, nil, "chaos", "--failover-guard", "1m", "--no-scenarios", "--help").endsWith(0)
 
@@ -396,8 +390,6 @@ func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
 	redistest.Start(t).Follow(master)
 	requireFields(t, status()["failover_guard"], map[string]any{"reason": "", "remaining_ms": 0.0})
 }
-
-// The tests from here on are for what d54d32b added.
 
 func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
 	master := redistest.Start(t)
@@ -426,8 +418,6 @@ func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
 	requireFields(t, status(guard...), map[string]any{"warning": ""})
 }
 
-// The tests from here on are for what 6b2645f added.
-
 func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
 	server := redistest.Start(t, "--save", "")
 	lock := []string{"--node", server.Addr(), "--node-timeout", "10s", "--key", "job"}
@@ -442,8 +432,6 @@ func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
 	require.Len(t, report.Nodes, 1)
 	requireFields(t, report.Nodes[0], map[string]any{"bad_key": ""})
 }
-
-// The tests from here on are for what c4f6f1a added.
 
 func TestAcceptedFindingsAndFrequentRenewalsStay(t *testing.T) {
 	lock := []string{"--node", redistest.Start(t, "--save", "").Addr(), "--node-timeout", "10s", "--key", "job"}

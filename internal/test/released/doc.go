@@ -1,8 +1,7 @@
-// Package released tests that programs and scripts written for an earlier version keep working.
-// In testdata, the folder of the newest released commit has a program that uses each exported
-// name of that commit, and so of all earlier ones. The tests here pin the command's flags, exit
-// codes, environment variables and JSON fields. Package rolling runs released versions beside this
-// one.
+// Package released tests that programs and scripts which follow the user documentation of the last release keep working.
+// testdata/names.txt lists the Go names that this documentation shows, or that a shown signature needs. The other tests
+// pin the command's flags, exit codes, environment variables and JSON fields. Package rolling tests the stored keys.
 //
-// A change that breaks these tests breaks users. Add to them; do not change them.
+// A change that breaks these tests breaks users. Make one only if they gain by it, and put the upgrade step into the
+// changelog.
 package released

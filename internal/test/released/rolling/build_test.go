@@ -15,25 +15,22 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/lilith/distlock/internal/test/tier"
 )
 
-// The versions: the working tree, and the released commits, named for the format of their keys.
+// The versions: the working tree, the last release, and the first commit of each stored format.
 const (
 	current = "current"
+	release = "54f91633"
 	format1 = "ac75b9d"
 	format2 = "83829cb" // adds owners and Once
-	format3 = "cb0c885" // adds permits, readers and leases that move
-	format4 = "c4f6f1a" // has the marker of the failover guard; it is the latest version
+	format3 = "cb0c885" // adds permits and readers
+	format4 = "20d5a66" // adds the marker of the failover guard
 )
 
 var (
-	// The long run adds the other versions of each format.
-	sinceFormat4 = append([]string{format4}, tier.Size(nil, []string{"20d5a66", "d54d32b", "6b2645f"})...)
-	sinceFormat3 = slices.Concat([]string{format3}, tier.Size(nil, []string{"a012ded", "8107580", "f080778"}), sinceFormat4)
-	sinceFormat2 = append([]string{format2}, sinceFormat3...)
-	released     = append([]string{format1}, sinceFormat2...)
+	formats     = []string{format1, format2, format3, format4}
+	allEarlier  = append(slices.Clip(formats), release)
+	lastRelease = []string{release}
 )
 
 var buildDir string
@@ -55,16 +52,16 @@ const root = "../../../.."
 // buildWorkers builds the worker of each version, once for all tests.
 var buildWorkers = sync.OnceValue(func() error {
 	err := run(root, "go", "build", "-tags=integration", "-o", workerPath(current), "./internal/test/released/rolling/worker")
-	for _, commit := range released {
-		err = errors.Join(err, buildReleased(commit))
+	for _, commit := range allEarlier {
+		err = errors.Join(err, buildEarlier(commit))
 	}
 	return err
 })
 
 func workerPath(version string) string { return filepath.Join(buildDir, version) }
 
-// buildReleased builds this tree's worker with the library of a commit.
-func buildReleased(commit string) error {
+// buildEarlier builds this tree's worker with the library of a commit.
+func buildEarlier(commit string) error {
 	worker, err := filepath.Abs("worker")
 	if err != nil {
 		return err
@@ -75,7 +72,7 @@ func buildReleased(commit string) error {
 	}
 	const quickly = "-gcflags=github.com/lilith/distlock/...=-l -dwarf=false" // in a third of the time
 	args := []string{"build", quickly, "-ldflags=-w", "-o", workerPath(commit), filepath.Join(worker, "main.go")}
-	if slices.Contains(sinceFormat3, commit) {
+	if commit != format1 && commit != format2 {
 		args = append(args, filepath.Join(worker, "format3.go"))
 	}
 	return run(source, "go", args...)

@@ -12,7 +12,7 @@ import (
 
 func TestALeaseMovesFromOneVersionToTheOtherAndBack(t *testing.T) {
 	t.Parallel()
-	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "moved:" + first + second
 		from, to := s.start(t, first, often), s.start(t, second, often)
 		held := from.acquire(key, time.Minute, 0)

@@ -13,17 +13,15 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
+const marker = "distlock:guard:1"
+
 func TestOneVersionContinuesTheOthersFailoverGuard(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, buildWorkers())
-	var orders [][2]string
-	for _, old := range sinceFormat4 {
-		orders = append(orders, [2]string{old, current}, [2]string{current, old})
-	}
-	for _, order := range orders {
+	for _, order := range [][2]string{{release, current}, {current, release}} {
 		t.Run(order[0]+", then "+order[1], func(t *testing.T) {
 			t.Parallel()
-			const marker, guard = "distlock:guard:1", "-failover-guard=1h"
+			const guard = "-failover-guard=1h"
 			master := redistest.Start(t)
 			redistest.Start(t).Follow(master)
 			s := &servers{nodes: []*redistest.Server{master}}

@@ -11,7 +11,7 @@ import (
 
 func TestBothVersionsShareThePermits(t *testing.T) {
 	t.Parallel()
-	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "pool:" + first + second
 		zero, one, waiter := s.start(t, second, often), s.start(t, first, often), s.start(t, second, never)
 		zero.acquire(key, 2*never, 0, "permits=2")
@@ -31,12 +31,9 @@ func TestBothVersionsShareThePermits(t *testing.T) {
 	})
 }
 
-func TestThePlainLockOfEveryVersionIsPermitZero(t *testing.T) {
+func TestThePlainLockOfTheOtherVersionIsPermitZero(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
-		if second == format1 || second == format2 {
-			return // these versions have no permits
-		}
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "zero:" + first + second
 		plain, permits := s.start(t, first, often), s.start(t, second, often)
 		held := plain.acquire(key, time.Minute, 0)

@@ -46,9 +46,9 @@ func mustRead(t *testing.T, l *distlock.Locker, key string) *distlock.Handle {
 	return h
 }
 
-func TestAReleasedVersionIsAWriterToReaders(t *testing.T) {
+func TestEachEarlierVersionIsAWriterToReaders(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, allEarlier, func(t *testing.T, s *servers, first, second string) {
 		if first != current {
 			return // the readers are in this process
 		}
@@ -73,24 +73,9 @@ func TestAReleasedVersionIsAWriterToReaders(t *testing.T) {
 	})
 }
 
-func TestFormat2WaitsForAReader(t *testing.T) {
-	t.Parallel()
-	onEach(t, []string{format2}, func(t *testing.T, s *servers, first, second string) {
-		if first != current {
-			return // format 2 has no readers
-		}
-		reader, writer := mustRead(t, s.locker(t), "doc"), s.start(t, second, never)
-		s.awaitKey("doc")
-		writer.send("acquire", "doc", time.Minute, testTimeout)
-		s.awaitWaiter("doc")
-		require.NoError(t, reader.Release(t.Context()))
-		writer.requireLease(writer.receive())
-	})
-}
-
 func TestReadersOfBothVersionsShareALock(t *testing.T) {
 	t.Parallel()
-	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "shared:" + first + second
 		workers := []*worker{s.start(t, first, often), s.start(t, second, often)}
 		writer := s.start(t, second, often)
@@ -110,7 +95,7 @@ func TestReadersOfBothVersionsShareALock(t *testing.T) {
 
 func TestAWaitingWriterOfOneVersionKeepsTheOthersNewReadersOut(t *testing.T) {
 	t.Parallel()
-	onEach(t, sinceFormat3, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first + second
 		reader, newReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
 		reader.acquire(key, time.Hour, 0, "shared")

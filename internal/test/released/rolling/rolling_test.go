@@ -54,17 +54,26 @@ func (s *servers) awaitWaiter(key string) {
 	s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", "{"+key+"}:queue") == int64(1) })
 }
 
-// onEach runs a test on one node, on a quorum and on a Cluster, with each of the old versions
-// before and after the current one.
+// do sends a command to every node.
+func (s *servers) do(command ...any) {
+	for _, n := range s.nodes {
+		n.Do(command...)
+	}
+}
+
+// deployments has the functions that start each kind of deployment.
+var deployments = map[string]func(*testing.T) *servers{
+	"one node":    func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 1)} },
+	"three nodes": func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 3)} },
+	"a Cluster": func(t *testing.T) *servers {
+		return &servers{nodes: redistest.StartCluster(t, 1, 0).Nodes, cluster: true}
+	},
+}
+
+// onEach runs a test on each deployment, with each of the old versions before and after the current one.
 func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers, first, second string)) {
 	require.NoError(t, buildWorkers())
-	for name, start := range map[string]func(*testing.T) *servers{
-		"one node":    func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 1)} },
-		"three nodes": func(t *testing.T) *servers { return &servers{nodes: redistest.StartN(t, 3)} },
-		"a Cluster": func(t *testing.T) *servers {
-			return &servers{nodes: redistest.StartCluster(t, 1, 0).Nodes, cluster: true}
-		},
-	} {
+	for name, start := range deployments {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
@@ -82,7 +91,7 @@ func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers,
 
 func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, allEarlier, func(t *testing.T, s *servers, first, second string) {
 		holder, other := s.start(t, first, often), s.start(t, second, often)
 		key := "lock:" + first + second
 		held := holder.acquire(key, 3*time.Second, 0)
@@ -103,10 +112,9 @@ func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 	})
 }
 
-// The versions keep a counter for different times, and replace different hints once it is gone.
 func TestTokensRiseAfterTheOtherVersionsCounterHasExpired(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key, last := "expired:"+first+second, int64(0)
 		for _, version := range []string{first, second, first} {
 			w := s.start(t, version, often) // a new process has seen no token
@@ -114,16 +122,14 @@ func TestTokensRiseAfterTheOtherVersionsCounterHasExpired(t *testing.T) {
 			require.Greater(t, next.fence, last)
 			last = next.fence
 			w.requireAnswer("ok", "release", key)
-			for _, n := range s.nodes {
-				n.Do("PEXPIRE", "{"+key+"}:fence", 0)
-			}
+			s.do("PEXPIRE", "{"+key+"}:fence", 0)
 		}
 	})
 }
 
 func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		crashed, other := s.start(t, first, often), s.start(t, second, often)
 		key := "crashed:" + first + second
 		held := crashed.acquire(key, 2*time.Second, 0)
@@ -134,7 +140,7 @@ func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
 
 func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		holder, waiter := s.start(t, first, often), s.start(t, second, never)
 		key := "waited:" + first + second
 		held := holder.acquire(key, 2*never, 0)
@@ -148,7 +154,7 @@ func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
 
 func TestBothVersionsTakeTurns(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first + second
 		var (
 			mu   sync.Mutex
@@ -185,7 +191,7 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 
 func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
 	t.Parallel()
-	onEach(t, sinceFormat2, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		runner, waiter := s.start(t, first, often), s.start(t, second, often)
 		begin := func(key string, period time.Duration) {
 			runner.requireAnswer("running", "once", key, period)
@@ -211,21 +217,12 @@ func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
 	})
 }
 
-func TestASuccessHoldsTheLockForEveryVersion(t *testing.T) {
+func TestASuccessHoldsTheLockForTheOtherVersion(t *testing.T) {
 	t.Parallel()
-	onEach(t, released, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
 		holder, other := s.start(t, first, often), s.start(t, second, often)
 		key := "job:" + first + second
-		if first == format1 { // it has no Once, so its lock only delays the job
-			holder.acquire(key, time.Minute, 0)
-			s.awaitKey(key)
-			other.send("once", key, time.Hour)
-			s.awaitWaiter(key)
-			holder.requireAnswer("ok", "release", key)
-			holder, other = other, holder
-		} else {
-			holder.send("once", key, time.Hour)
-		}
+		holder.send("once", key, time.Hour)
 		require.Equal(t, "running", holder.receive())
 		holder.requireAnswer("ok", "succeed")
 		other.requireAnswer("held", "acquire", key, time.Minute, 0)

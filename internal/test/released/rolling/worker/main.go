@@ -1,7 +1,7 @@
 //go:build integration
 
 // Command worker takes and releases locks as told on its standard input. The tests build it from
-// the tree and from each released commit. So it looks up the names of formats 2 and 4 at run time,
+// the tree and from a commit of each stored format. So it looks up the names of formats 2 and 4 at run time,
 // and has those of format 3 in a file that the builds of earlier commits leave out.
 //
 // Requests are lines, and so are answers:
