@@ -56,4 +56,4 @@ package chaos
 //	plan, nemesis    when faults occur
 //	recorder         recording
 //	check, verify    the verdicts on the library and on a user's program
-//	run              Run; its clients are in internal/client, and their program in internal/workload
+//	run              Run; its clients are in internal/chaos/client, and their program in internal/chaos/workload

@@ -98,13 +98,15 @@ func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
 	}
 }
 
-func TestLeaseQueueAndRetryImportNoPartOfTheProtocol(t *testing.T) {
+func TestTheRulesAndTheSeamImportNoPartOfTheProtocol(t *testing.T) {
 	const internal = "github.com/lilith/distlock/internal/"
 	for name, allowed := range map[string][]string{
 		"clock": {},
 		"lease": {internal + "clock", internal + "retry"},
 		"retry": {internal + "clock"},
 		"queue": {internal + "clock", internal + "retry"},
+
+		"backend": {internal + "clock"},
 
 		"transport/window": {internal + "retry"},
 		"transport/probe":  {internal + "retry"},
@@ -158,7 +160,7 @@ func TestOnlyTheLeasesOfACallTravelInAContext(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, []string{"context.go"}, putters, "pass the fact in a field: see internal/private")
+	require.Equal(t, []string{"context.go"}, putters, "pass the fact in a field: see internal/backend")
 }
 
 func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {

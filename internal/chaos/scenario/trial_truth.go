@@ -130,8 +130,8 @@ func (t *trial) auditLease(l *holding) {
 	}
 }
 
-// keepsCounter reports whether a node can give no lower token than that of l. Without a counter, a process
-// of a released version may give it a hint that is up to a minute behind its clock.
+// keepsCounter reports whether a node can give no lower token than that of l. The counter must stay until
+// the clock is a minute past the token, because a clock may be set back.
 func (t *trial) keepsCounter(node int, l *holding) bool {
 	if l.FencingToken() == 0 {
 		return true

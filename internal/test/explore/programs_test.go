@@ -237,7 +237,7 @@ func missesTheGrant(p *process, node int) *process {
 	return p
 }
 
-// setCounter sets a node's fencing counter ahead, as a released version does for a client with a fast clock.
+// setCounter sets a node's fencing counter ahead of all clocks, as an earlier owner may have left it.
 func setCounter(w *world, node int, ahead time.Duration) {
 	w.apply(func() {
 		_, _ = w.nodes[node].do("set", scripts.FenceKey(prefix+k.name), time.Now().Add(ahead).UnixMicro(), "px", ttl.Milliseconds())

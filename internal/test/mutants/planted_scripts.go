@@ -43,7 +43,7 @@ var inScripts = []Mutant{
 		Test: explorer + "counters-ahead",
 	},
 	{
-		Name: "counter-forgets-slow-clocks", Breaks: "I2, rising tokens", Needs: "a released version whose clock is slow",
+		Name: "counter-forgets-slow-clocks", Breaks: "I2, rising tokens", Needs: "a clock that is set back by a minute",
 		File: "internal/scripts/lib/retention.lua",
 		Old:  "FENCE_RETENTION_MS = 240000",
 		New:  "FENCE_RETENTION_MS = 30000",

@@ -165,7 +165,7 @@ func TestCheckLengthensNobodysWait(t *testing.T) {
 	master, typo := redistest.Start(t), guardedConfig()
 	typo.TTL, typo.FailoverGuard, typo.RestartGuard = 30*time.Hour, 30*time.Hour, 30*time.Hour
 	short, long := twoGuards(t, master)
-	// Released versions wait for the stored guard too, so the test reads the marker itself.
+	// Other processes wait for the stored guard too, so the test reads the marker itself.
 	requireStored := func(cfg distlock.Config, guard time.Duration) (findings string) {
 		t.Helper()
 		findings = findingsOf(t, cfg, master.Client())
