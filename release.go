@@ -212,7 +212,7 @@ func (h *Handle) errAfterLoss(op string, votes []Vote) error {
 // askComplete sends req as a record of success, and then wakes the callers that wait for the key.
 func (h *Handle) askComplete(ctx context.Context, req backend.ReleaseRequest, period, leaseLeft time.Duration) backend.Decision {
 	res := h.l.store.Complete(ctx, backend.CompleteRequest{
-		ReleaseRequest: req, Completed: owner.Completed(h.token), LeaseLeft: leaseLeft,
+		ReleaseRequest: req, Record: owner.Completed(h.token), LeaseLeft: leaseLeft,
 		// The period counts from the grant's arrival and is rounded up: a job must not run again early.
 		Keep: max(0, lease.WholeMillis(period-clock.Since(h.granted))),
 	})

@@ -23,7 +23,7 @@ type Store = interface {
 var (
 	newLocker  = backend.NewLocker.(func(Store, distlock.Config) (*distlock.Locker, error))
 	publicVote = backend.PublicVote.(func(backend.Vote) distlock.Vote)
-	patience   = backend.Patience.(func(*distlock.Config, time.Duration) time.Duration)
+	patience   = backend.ConfigPatience.(func(*distlock.Config, time.Duration) time.Duration)
 )
 
 // Locker returns a Locker that uses store, which must have been made with the same cfg.

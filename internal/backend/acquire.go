@@ -12,16 +12,16 @@ type AcquireRequest struct {
 	TTL          time.Duration
 	RestartGuard time.Duration // a node that has started less than this ago abstains; 0 for no guard
 
-	// Hint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's clock in µs. The Store may
-	// take it as a lower bound, or use the nodes' clocks instead.
-	Hint int64
+	// FencingHint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's Unix time in µs. The Store
+	// may take it as a lower bound, or use the nodes' clocks instead.
+	FencingHint int64
 
 	// Waits means that the caller will wait if it is refused. If it has called Await for the key, the nodes may renew that
 	// subscription in the same step.
 	Waits bool
 
 	// Yields, with Waits, means that this process has just released the lock to other processes. If some of those
-	// still wait, the nodes refuse the attempt even if the lock is free. The caller must have called Await just before.
+	// still wait, the nodes may refuse the attempt even if the lock is free. The caller must have called Await just before.
 	Yields bool
 
 	// Wake is the ReleaseRequest.Wake for undoing this attempt.
@@ -30,7 +30,10 @@ type AcquireRequest struct {
 	// SeeksOwner asks for Obstacle.Suspects. A failed attempt then waits briefly for the votes that could show an owner.
 	SeeksOwner bool
 
-	Permits  int    // how many permits the lock has; 0 or 1 for a plain lock
+	// Permits is how many permits the lock has; 0 or 1 for a plain lock. With more, the Store undoes a failed attempt
+	// without notifying a waiter.
+	Permits int
+
 	PermitOf string // the key of the semaphore if Key is that of a permit other than 0, and otherwise ""
 
 	// Shared means that the caller is a reader. The other two fields are only for readers.
@@ -39,7 +42,8 @@ type AcquireRequest struct {
 	Waiter   string // the AnnounceRequest.Waiter of this reader, for which the lock may be reserved, or ""
 }
 
-// Undo returns the release of what the nodes may have granted to r. No caller waits for it, so it has no patience.
+// Undo returns the release of what the nodes may have granted to r. A Store sends it after a failed attempt, and a Locker
+// after a grant that it cannot use. No caller waits for it, so it has no patience.
 func (r *AcquireRequest) Undo() ReleaseRequest {
 	undo := ReleaseRequest{Limits: r.Limits, Key: r.Key, Token: r.Token, TTL: r.TTL, PermitOf: r.PermitOf, Wake: r.Wake, Abandon: true}
 	undo.Patience = 0
@@ -53,9 +57,9 @@ const TurnTime = 10 * time.Millisecond
 type AcquireResult struct {
 	Decision
 
-	FencingToken int64 // if Agreed; 0 if the request had no Hint
+	FencingToken int64 // if Agreed; 0 if the request had no FencingHint
 
-	// The other fields explain a failure.
+	// The other fields explain any other verdict.
 	Obstacle
 	MetReaders bool // on at least one node, readers have the lock or a reservation
 
@@ -73,7 +77,8 @@ type Obstacle struct {
 	// SilentHolder means that a holder will not notify of its release, so the caller has to poll.
 	SilentHolder bool
 
-	// Split means that the verdict is Denied although no single owner has the lock, or one of the permits, on a majority.
+	// Split means that the verdict is Denied although the lock, or at least one of the permits, has no single owner
+	// on a majority.
 	Split bool
 
 	// Suspects is set only if the vote is split and the request SeeksOwner. It has a list for each lock or permit without

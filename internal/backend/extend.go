@@ -19,8 +19,8 @@ type ExtendRequest struct {
 	// refuse a key without an expiry, because that may be the program's data.
 	Resume bool
 
-	// With one of these two fields, a node refuses the request if its fencing counter shows a later owner. HeldSince is
-	// for a lease without a fencing token of its own: a time at which it was held already. Both may be 0.
+	// A node refuses the request if its fencing counter shows an owner later than FencingToken. A lease without a fencing
+	// token, such as a reader's, may give HeldSince instead: a time at which it was held already. Both may be 0.
 	FencingToken int64
 	HeldSince    clock.Instant
 
@@ -44,7 +44,8 @@ type ExtendRequest struct {
 	Held func() bool
 
 	// If a majority agrees and Held returns true, the Store sets the key again on the nodes that have lost it. That repair
-	// happens in the background, and is an acquisition with this TTL and this guard.
+	// happens in the background, and is an acquisition with this TTL and this guard. RepairTTL must be positive unless
+	// Held always returns false.
 	RepairTTL    time.Duration
 	RestartGuard time.Duration
 }

@@ -13,8 +13,8 @@ type InspectRequest struct {
 	// for all nodes.
 	OwnerOnly bool
 
-	// NeedsSuccess means that the caller holds the lock, and that its job depends on InspectResult.Succeeded. A node that
-	// cannot keep a record of successes for this key then rejects the request.
+	// NeedsSuccess means that the caller holds the lock, and that its job depends on InspectResult.Succeeded. A node then
+	// rejects the request if the program's own data has the name of that record, so that no success could be stored.
 	NeedsSuccess bool
 
 	// TTL and LeaseLeft, with NeedsSuccess, are those of the caller's lease. They only rank the request, as in
@@ -31,7 +31,7 @@ type InspectResult struct {
 	// not to 0, which means that no node knows of one.
 	Succeeded time.Duration
 
-	// Held means that one owner has a majority. The other fields are zero without it.
+	// Held means that the verdict is Agreed and that one owner has a majority. The other fields are zero without it.
 	Held         bool
 	Owner        string        // the value of the key: a token, the record of a success, or owner.Readers
 	FencingToken int64         // of the owner; 0 if it has none, or no majority agrees on it
@@ -47,11 +47,13 @@ type ListRequest struct {
 	Prefix string // with Config.KeyPrefix
 }
 
-// A ListResult is Agreed if a majority has searched all of its keys, which a node shows by the vote Granted.
+// A ListResult is Agreed if a majority has searched all of its keys, which a node shows by the vote Granted. It is never
+// Denied.
 type ListResult struct {
 	Decision
 
 	// Keys, if Agreed, has the key of each lock and permit that is held throughout the call, in any order. It may also
-	// have duplicates, companion keys and locks that are not held, but no data for which Inspect fails.
+	// have duplicates, locks that are not held, and the keys that are stored beside a lock, such as its fencing
+	// counter. It has no data for which Inspect fails.
 	Keys []string
 }

@@ -22,7 +22,8 @@ type ReleaseRequest struct {
 	// queue up in this process.
 	HeldSince clock.Instant
 
-	// Wake means that the nodes notify the other process that has waited longest.
+	// Wake means that the nodes notify the other process that has waited longest and can use the lock. They notify all
+	// waiters if the last reader leaves, or if the lock is now reserved for readers.
 	Wake bool
 
 	// Abandon means that the request that sets the key may still be in flight, as after an attempt without an answer. The
@@ -43,11 +44,11 @@ type ReleaseRequest struct {
 type ReleaseResult struct {
 	Decision
 
-	Woken bool // a node has notified a waiter in another process
+	Woken bool // a node has notified one waiter in another process, not all of them; valid for each verdict
 }
 
 // A HandOverRequest passes an exclusive lock or a permit to another caller of the same Locker. Each half has its own
-// OnVote. Neither has patience, and the longer of the two node timeouts applies to both.
+// OnVote. Neither has patience, and the longer of the two node timeouts applies to both. Release.Wake has no effect.
 type HandOverRequest struct {
 	Release ReleaseRequest
 	Acquire AcquireRequest // for the same key; it is not Shared, and neither Waits nor Yields
@@ -60,11 +61,11 @@ type HandOverRequest struct {
 // A CompleteRequest ends an exclusive lease or a permit whose job has succeeded. It may be repeated: a node that has
 // carried it out agrees again.
 type CompleteRequest struct {
-	// The lease ends as with this release, except that Abandon and Repeated have no effect. Wake notifies all waiters if
-	// the key is kept, and otherwise at least one.
+	// The lease ends as with this release, except that Abandon, Repeated, PermitOf and HeldSince have no effect on the
+	// completion. Wake notifies those that wait for Key: all if the key is kept, and otherwise at least one.
 	ReleaseRequest
 
-	Completed string        // the value of the key from now on, which refuses all attempts
+	Record    string        // the record of the success: the value of the key from now on, which refuses all attempts
 	Keep      time.Duration // how long the key stays with that value; with 0 it is deleted
 	LeaseLeft time.Duration // as in ExtendRequest
 }

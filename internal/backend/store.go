@@ -5,10 +5,13 @@
 // These conventions hold for all requests:
 //
 //   - A key includes Config.KeyPrefix.
-//   - A token is the value of a lock's key, and identifies one lease: see package owner.
+//   - Permit 0 of a semaphore is the lock with the semaphore's own key. Each other permit is a lock with the key that
+//     scripts.PermitKey returns, and has its own fencing tokens and successes.
+//   - A token identifies one lease, and is the value of its key. Package owner makes and recognizes tokens, the special
+//     form of a reader's token, and the record of a success.
 //   - A TTL is in whole milliseconds.
 //   - OnVote, unless it is nil, is called with the vote of each node. Late votes come after the method has returned,
-//     from other goroutines.
+//     from other goroutines. Any other function must not be nil, unless its comment allows that.
 package backend
 
 import (
@@ -26,8 +29,7 @@ type Store interface {
 	// clean-up may go on in the background.
 	Acquire(ctx context.Context, req AcquireRequest) AcquireResult
 
-	// FreePermits finds the permits of a semaphore that are free, and changes nothing. Each permit is an ordinary lock
-	// with a key of its own, so the caller then acquires one.
+	// FreePermits finds the permits of a semaphore that are free, and changes nothing. The caller then tries to acquire one.
 	FreePermits(ctx context.Context, req FreePermitsRequest) FreePermitsResult
 
 	// Extend makes the key last for at least req.TTL on the nodes where it still has req.Token.
@@ -38,11 +40,12 @@ type Store interface {
 	Release(ctx context.Context, req ReleaseRequest) ReleaseResult
 
 	// HandOver releases a lock and acquires it for the next owner. Each node does both in one step, so that no other
-	// owner can come in between. It returns the result of the release. That of the acquisition goes to req.OnAcquired.
+	// owner can come in between. It returns the result of the release. That of the acquisition goes to req.OnAcquired,
+	// and may be Agreed even if the old lease had been lost.
 	HandOver(ctx context.Context, req HandOverRequest) ReleaseResult
 
-	// Complete ends a lease whose job has succeeded. It replaces the token in the key by req.Completed, and records the
-	// time of the success, which Inspect reports for an hour at least.
+	// Complete ends a lease whose job has succeeded. It keeps the key for req.Keep, with req.Record in the place of
+	// the token. It also records the time of the success, which Inspect reports for an hour at least.
 	Complete(ctx context.Context, req CompleteRequest) CompleteResult
 
 	// Await subscribes to the release of a lock until stop is called, and does not block. A later Await for the same
@@ -85,7 +88,7 @@ type Limits struct {
 	NodeTimeout time.Duration
 
 	// Patience, unless it is 0, lets the request wait beyond NodeTimeout for as long as no majority has answered, but no
-	// longer than the nodes' clients would.
+	// longer than the nodes' clients would. Package memstore ignores it.
 	Patience time.Duration
 
 	// Waited is the part of Patience that earlier requests of the same call have used up.

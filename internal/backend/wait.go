@@ -25,13 +25,13 @@ type AwaitRequest struct {
 	// It also ranks the requests that enter the subscription when they queue up in this process.
 	CallerWaited time.Duration
 
-	// Permits is the largest number of permits among the callers that wait. The release of a permit beyond it notifies
-	// other processes first.
+	// Permits is the largest number of permits among the callers that wait, and 0 or 1 for a plain lock. The release of a
+	// permit beyond it notifies other processes first.
 	Permits int
 
-	// Completed is the record of a success with which the caller's last attempt was refused. If it is "", the caller
+	// Record is the record of a success with which the caller's last attempt was refused. If it is "", the caller
 	// knows of no success, so OnWake is also called if the key has one.
-	Completed string
+	Record string
 
 	// Yields means that an AcquireRequest with Yields follows at once, so the Store need not find out whether the lock is
 	// free.

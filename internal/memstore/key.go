@@ -91,8 +91,8 @@ func (s *Server) acquire(k *key, req *backend.AcquireRequest) backend.AcquireRes
 		return k.refusal()
 	}
 	k.lease = &lease{value: req.Token, until: clock.Now().Add(req.TTL)}
-	if req.Hint > 0 {
-		s.fencing = max(s.fencing+1, req.Hint)
+	if req.FencingHint > 0 {
+		s.fencing = max(s.fencing+1, req.FencingHint)
 		k.lease.fencing = s.fencing
 	}
 	return backend.AcquireResult{Decision: agreed(), FencingToken: k.lease.fencing}

@@ -140,7 +140,7 @@ func (s *store) Complete(ctx context.Context, req backend.CompleteRequest) (res 
 		if !k.isHeldBy(req.Token) {
 			return k.denied()
 		}
-		k.lease.value, k.lease.until = req.Completed, clock.Now().Add(req.Keep) // if Keep is 0, it has expired
+		k.lease.value, k.lease.until = req.Record, clock.Now().Add(req.Keep) // if Keep is 0, it has expired
 		k.completed = completion{req.Token, clock.Now()}
 		if req.Wake {
 			woken = k.dequeueAll()

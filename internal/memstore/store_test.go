@@ -29,7 +29,7 @@ func attemptOf(token string) backend.AcquireRequest {
 // completion returns the request that completes the lease of the token "a".
 func completion(keep time.Duration) backend.CompleteRequest {
 	return backend.CompleteRequest{
-		ReleaseRequest: backend.ReleaseRequest{Key: "k", Token: "a", TTL: time.Minute, Wake: true}, Completed: "a/completed", Keep: keep,
+		ReleaseRequest: backend.ReleaseRequest{Key: "k", Token: "a", TTL: time.Minute, Wake: true}, Record: "a/completed", Keep: keep,
 	}
 }
 
@@ -44,7 +44,7 @@ func TestCompleteKeepsTheKey(t *testing.T) {
 		require.Equal(t, backend.Agreed, store.Acquire(background, attemptOf("a")).Verdict)
 		woken := 0
 		for range 3 {
-			server.Store().Await(backend.AwaitRequest{Key: "k", Completed: req.Completed, OnWake: func(bool) { woken++ }})
+			server.Store().Await(backend.AwaitRequest{Key: "k", Record: req.Record, OnWake: func(bool) { woken++ }})
 		}
 		for range 2 { // the second is a repeated request
 			require.Equal(t, backend.Agreed, store.Complete(background, req).Verdict)

@@ -35,7 +35,7 @@ func (s *store) Await(req backend.AwaitRequest) (stop func()) {
 		case k.lease == nil:
 			shouldTry = k.waiters[0] == w // Otherwise the release has notified a Locker that has waited longer.
 		default:
-			shouldTry = req.Completed == "" && owner.IsCompleted(k.lease.value)
+			shouldTry = req.Record == "" && owner.IsCompleted(k.lease.value)
 		}
 	})
 	if shouldTry {

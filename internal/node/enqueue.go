@@ -20,7 +20,7 @@ func Enqueue(req *backend.AwaitRequest, entry string, waited time.Duration) *Cal
 	mode := scripts.TryIfFreeOrDone
 	if req.Recheck {
 		mode = scripts.TryIfNew
-	} else if req.Completed != "" {
+	} else if req.Record != "" {
 		mode = scripts.TryIfFree
 	}
 	args := slices.Insert(placeInQueue(req, entry, waited), 3, mode)

@@ -41,7 +41,7 @@ const (
 // request returns a request for the lock, with fencing and a long node timeout.
 func request(token string) *backend.AcquireRequest {
 	return &backend.AcquireRequest{
-		Limits: backend.Limits{NodeTimeout: testTimeout}, Key: key, Token: token, TTL: time.Minute, Hint: node.NoHint, Wake: true,
+		Limits: backend.Limits{NodeTimeout: testTimeout}, Key: key, Token: token, TTL: time.Minute, FencingHint: node.NoHint, Wake: true,
 	}
 }
 
@@ -55,7 +55,7 @@ func shortRequest(token string) *backend.AcquireRequest {
 // These functions return the other calls for the lock of req.
 
 func extend(req *backend.AcquireRequest) *node.Call {
-	return node.Extend(&backend.ExtendRequest{Limits: req.Limits, Key: req.Key, Token: req.Token, TTL: req.TTL, FencingToken: req.Hint})
+	return node.Extend(&backend.ExtendRequest{Limits: req.Limits, Key: req.Key, Token: req.Token, TTL: req.TTL, FencingToken: req.FencingHint})
 }
 
 func release(req *backend.AcquireRequest) *node.Call { return node.Release(releaseOf(req)) }
@@ -65,7 +65,7 @@ func handOver(req, next *backend.AcquireRequest) *node.Call {
 }
 
 func complete(req *backend.AcquireRequest) *node.Call {
-	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(req), Completed: "done"})
+	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(req), Record: "done"})
 }
 
 func inspect(req *backend.AcquireRequest) *node.Call {

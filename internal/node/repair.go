@@ -39,7 +39,7 @@ func (n *Node) Repair(ctx context.Context, r *Repair) {
 		hint = 0 // Resume was given a wrong token. As a counter, it would make the node reject all later owners.
 	}
 	a := newAcquire(&backend.AcquireRequest{
-		Limits: r.Limits, Key: r.Key, Token: r.Value, TTL: r.TTL, RestartGuard: r.RestartGuard, Hint: hint,
+		Limits: r.Limits, Key: r.Key, Token: r.Value, TTL: r.TTL, RestartGuard: r.RestartGuard, FencingHint: hint,
 		Shared: r.Shared, Overtake: true,
 	})
 	a.call.isAutomatic = r.IsAutomatic

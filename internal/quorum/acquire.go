@@ -30,7 +30,7 @@ func (s *Store) finishAcquire(ctx context.Context, req *backend.AcquireRequest, 
 		s.sameServer.Store(true)
 	}
 	res := grant.acquireResult()
-	token, isStored := grant.fencingToken(req.Hint)
+	token, isStored := grant.fencingToken(req.FencingHint)
 	if res.Verdict == backend.Agreed && !isStored {
 		res = s.propose(ctx, req, grant, token)
 	}

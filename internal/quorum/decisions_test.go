@@ -25,7 +25,7 @@ type lease struct {
 // request returns a lease with the token "own", after the changes.
 func request(changes ...func(*lease)) lease {
 	l := lease{AcquireRequest: backend.AcquireRequest{
-		Limits: backend.Limits{NodeTimeout: 200 * ms}, Key: "k", Token: "own", TTL: 10 * hour, Wake: true, Permits: 1, Hint: 1,
+		Limits: backend.Limits{NodeTimeout: 200 * ms}, Key: "k", Token: "own", TTL: 10 * hour, Wake: true, Permits: 1, FencingHint: 1,
 	}}
 	for _, change := range changes {
 		change(&l)
@@ -54,7 +54,7 @@ func acquire(s *quorum.Store, l lease) backend.Verdict {
 
 func extend(s *quorum.Store, l lease) backend.Verdict {
 	return s.Extend(background, backend.ExtendRequest{
-		Limits: l.Limits, Key: l.Key, Token: l.Token, TTL: l.TTL, FencingToken: l.Hint, Resume: l.resumed, LeaseLeft: l.left,
+		Limits: l.Limits, Key: l.Key, Token: l.Token, TTL: l.TTL, FencingToken: l.FencingHint, Resume: l.resumed, LeaseLeft: l.left,
 		RepairTTL: hour, Held: func() bool { return true },
 	}).Verdict
 }
@@ -64,7 +64,7 @@ func release(s *quorum.Store, l lease) backend.Verdict {
 }
 
 func complete(s *quorum.Store, l lease) backend.Verdict {
-	return s.Complete(background, backend.CompleteRequest{ReleaseRequest: l.release(), Completed: "done", Keep: hour}).Verdict
+	return s.Complete(background, backend.CompleteRequest{ReleaseRequest: l.release(), Record: "done", Keep: hour}).Verdict
 }
 
 func handOverToNext(s *quorum.Store, l lease) backend.Verdict {

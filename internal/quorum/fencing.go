@@ -17,8 +17,8 @@ import (
 // dropHintIfAlone lets a lone node take the token from its own clock. Of two clocks that differ, nothing
 // tells which is right, and only the node's is the same for all owners and is read at the grant.
 func (s *Store) dropHintIfAlone(req *backend.AcquireRequest) {
-	if len(s.nodes) == 1 && req.Hint > 0 {
-		req.Hint = node.NoHint
+	if len(s.nodes) == 1 && req.FencingHint > 0 {
+		req.FencingHint = node.NoHint
 	}
 }
 

@@ -59,7 +59,7 @@ func (s *Store) Complete(ctx context.Context, req backend.CompleteRequest) backe
 	s.askHolders(ctx, e, req.Limits, node.Complete(&req), func(n *node.Node, r node.Reply) {
 		if r.Absent {
 			n.Repair(ctx, &node.Repair{
-				Limits: req.Limits, Key: req.Key, Value: req.Completed, TTL: req.Keep, IsWanted: func() bool { return req.Keep > 0 },
+				Limits: req.Limits, Key: req.Key, Value: req.Record, TTL: req.Keep, IsWanted: func() bool { return req.Keep > 0 },
 			})
 		} else if r.Outcome == backend.Unreachable { // its old key would refuse the next run for a TTL
 			n.Abandon(ctx, &req.ReleaseRequest)
@@ -67,7 +67,7 @@ func (s *Store) Complete(ctx context.Context, req backend.CompleteRequest) backe
 	})
 	res := backend.CompleteResult{Decision: e.decision()}
 	if res.Verdict == backend.Denied { // the lease was lost: a minority must not keep the key for the period
-		success := &backend.ReleaseRequest{Key: req.Key, Token: req.Completed, TTL: req.TTL}
+		success := &backend.ReleaseRequest{Key: req.Key, Token: req.Record, TTL: req.TTL}
 		for i, r := range e.replies {
 			if r.Outcome != backend.Refused {
 				s.nodes[i].Abandon(ctx, &req.ReleaseRequest) // so that a late request finds no lock to complete
@@ -125,7 +125,7 @@ func (s *Store) HandOver(ctx context.Context, req backend.HandOverRequest) backe
 	case len(s.nodes) == 1: // one reply decides both, so the successor need not wait for the hooks of the release
 		conclude()
 		release.wait(ctx)
-	case release.wait(ctx) == backend.Agreed && grant.isWon(next.Hint):
+	case release.wait(ctx) == backend.Agreed && grant.isWon(next.FencingHint):
 		conclude()
 	default:
 		go conclude() // a release does not wait for the rest of an acquisition

@@ -21,13 +21,13 @@ func (e *examination) newLock(key string) *backend.AcquireRequest {
 }
 
 func extend(lock *backend.AcquireRequest) *node.Call {
-	return node.Extend(&backend.ExtendRequest{Limits: lock.Limits, Key: lock.Key, Token: lock.Token, TTL: lock.TTL, FencingToken: lock.Hint})
+	return node.Extend(&backend.ExtendRequest{Limits: lock.Limits, Key: lock.Key, Token: lock.Token, TTL: lock.TTL, FencingToken: lock.FencingHint})
 }
 
 func release(lock *backend.AcquireRequest) *node.Call { return node.Release(releaseOf(lock)) }
 
 func complete(lock *backend.AcquireRequest) *node.Call {
-	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(lock), Completed: owner.Completed(lock.Token)})
+	return node.Complete(&backend.CompleteRequest{ReleaseRequest: *releaseOf(lock), Record: owner.Completed(lock.Token)})
 }
 
 func releaseOf(lock *backend.AcquireRequest) *backend.ReleaseRequest {
@@ -59,7 +59,7 @@ func (v *visit) hold(ctx context.Context, calls ...func(*backend.AcquireRequest)
 	req := v.newLock(v.key)
 	req.RestartGuard, req.Wake = v.cfg.RestartGuard, v.wantsWakeups()
 	if !v.cfg.NoFencing {
-		req.Hint = node.NoHint
+		req.FencingHint = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == backend.Abstained { // the guard works, and must not hide other faults

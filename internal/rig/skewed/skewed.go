@@ -38,8 +38,8 @@ func (s store) HandOver(ctx context.Context, req backend.HandOverRequest) backen
 }
 
 func (s store) shifted(req backend.AcquireRequest) backend.AcquireRequest {
-	if now := time.Now().Add(s.offset).UnixMicro(); req.Hint > 0 && (s.offset < 0 || now > req.Hint) {
-		req.Hint = now
+	if now := time.Now().Add(s.offset).UnixMicro(); req.FencingHint > 0 && (s.offset < 0 || now > req.FencingHint) {
+		req.FencingHint = now
 	}
 	return req
 }

@@ -90,7 +90,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 			{1000 * time.Hour, false},
 		} {
 			counter := time.Now().Add(c.ahead).UnixMicro()
-			store.store.Acquire(background, backend.AcquireRequest{Key: "corrupt", TTL: time.Second, Hint: counter})
+			store.store.Acquire(background, backend.AcquireRequest{Key: "corrupt", TTL: time.Second, FencingHint: counter})
 			var tokens [2]int64
 			for i, key := range []string{"first", "second"} {
 				h, err := l.Acquire(context.Background(), key)
@@ -99,7 +99,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 				require.NoError(t, h.Release(context.Background()))
 			}
 			attempts := sent[backend.AcquireRequest](store)
-			hint := attempts[len(attempts)-1].Hint
+			hint := attempts[len(attempts)-1].FencingHint
 			require.Equal(t, c.accepted, hint > time.Now().Add(time.Millisecond).UnixMicro(), "%v", c.ahead)
 			require.True(t, !c.accepted || hint > tokens[0], "%v", c.ahead)
 			l, store = newLocker(t, distlock.Config{})
@@ -113,7 +113,7 @@ func TestNoFencingDisablesTheToken(t *testing.T) {
 		h, err := l.Acquire(context.Background(), "k")
 		require.NoError(t, err)
 		require.Zero(t, h.FencingToken())
-		require.Zero(t, sent[backend.AcquireRequest](store)[0].Hint)
+		require.Zero(t, sent[backend.AcquireRequest](store)[0].FencingHint)
 		require.NoError(t, h.Release(context.Background()))
 	})
 }

@@ -147,7 +147,7 @@ func (s *quorumStore) Acquire(_ context.Context, req backend.AcquireRequest) bac
 	res := backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Denied, Votes: make([]backend.Vote, len(s.nodes))}}
 	res.Split = 2*votes[winner] <= len(s.nodes)
 	if winner == req.Token && !res.Split {
-		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Agreed}, FencingToken: req.Hint}
+		return backend.AcquireResult{Decision: backend.Decision{Verdict: backend.Agreed}, FencingToken: req.FencingHint}
 	}
 	s.each(func(_ int, v *voter) { v.delete(req.Token) })
 	return res

@@ -12,7 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 )
 
-// The Store for Redis ranks these requests by LeaseLeft. Without it, it would take their TTL, and no call would fail at once.
+// The Store for Redis ranks these requests by LeaseLeft. A wrong value would fail no call at once, only in overload.
 func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{NoPipelining: true})
