@@ -7,14 +7,6 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// permitOf returns the number of the permit that req is about, which is 0 for a plain lock.
-func permitOf(req *backend.ReleaseRequest) (permit int) {
-	if req.PermitOf != "" {
-		_, permit, _ = scripts.LockOf(req.Key, "")
-	}
-	return permit
-}
-
 // FreePermits implements [backend.Store].
 func (s *store) FreePermits(ctx context.Context, req backend.FreePermitsRequest) (res backend.FreePermitsResult) {
 	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(*key) backend.Decision {

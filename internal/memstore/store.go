@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/retry"
@@ -90,16 +91,16 @@ func (s *store) Release(ctx context.Context, req backend.ReleaseRequest) (res ba
 	res.Decision = s.do(ctx, req.Key, req.Limits, req.OnVote, func(k *key) backend.Decision {
 		held := k.isHeldBy(req.Token)
 		d, forAll := k.release(&req)
-		switch awaited := s.server.peekLocked(cmp.Or(req.PermitOf, req.Key)); {
+		name := cmp.Or(req.PermitOf, req.Key)
+		switch awaited := s.server.peekLocked(name); {
 		case !req.Wake:
 		case forAll:
 			woken = k.dequeueAll()
 		case held && awaited != nil:
 			// Do not notify the releasing Locker: another process should get the lock next.
 			awaited.dequeue(s)
-			if next := awaited.next(permitOf(&req)); next != nil {
-				woken, res.Woken = []*waiter{next}, true
-			}
+			woken = awaited.offer(name, req.Key)
+			res.Woken = woken != nil
 		}
 		return d
 	})
@@ -171,7 +172,7 @@ func (s *store) Inspect(ctx context.Context, req backend.InspectRequest) (res ba
 func (s *store) Check(ctx context.Context, cfg distlock.Config) ([]distlock.Finding, error) {
 	res := s.Inspect(ctx, backend.InspectRequest{Limits: backend.Limits{NodeTimeout: cfg.NodeTimeout}})
 	if res.Verdict != backend.Agreed {
-		return nil, fmt.Errorf("%w: %s: %v", distlock.ErrUnavailable, node, res.Votes[0].Err)
+		return nil, fmt.Errorf("%w: %v", distlock.ErrUnavailable, assemble.Vote(res.Votes[0]))
 	}
 	return nil, nil
 }

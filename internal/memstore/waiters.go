@@ -7,6 +7,7 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // This file has the queue of the Lockers that wait for a key. It decides as the scripts do for one Redis, so that a test
@@ -18,6 +19,9 @@ type waiter struct {
 	since   clock.Instant
 	permits int // see backend.AwaitRequest.Permits
 	wake    func(released bool)
+
+	// turn is the key of the free lock or permit of which this waiter alone was told, or "".
+	turn string
 }
 
 // Await implements [backend.Store]. The subscription is in place at once, so req.Fallback is never needed.
@@ -33,7 +37,9 @@ func (s *store) Await(req backend.AwaitRequest) (stop func()) {
 		case req.Recheck:
 			shouldTry = !wasQueued
 		case k.lease == nil:
-			shouldTry = k.waiters[0] == w // Otherwise the release has notified a Locker that has waited longer.
+			if k.waiters[0] == w { // Otherwise the release has notified a Locker that has waited longer.
+				shouldTry, w.turn = true, req.Key
+			}
 		default:
 			shouldTry = req.Record == "" && owner.IsCompleted(k.lease.value)
 		}
@@ -41,18 +47,33 @@ func (s *store) Await(req backend.AwaitRequest) (stop func()) {
 	if shouldTry {
 		req.OnWake(false)
 	}
-	return func() {
-		s.server.update(req.Key, func(k *key) {
-			if slices.Contains(k.waiters, w) { // otherwise it was notified or replaced
-				k.dequeue(s)
-			}
-		})
-	}
+	return func() { s.leave(req.Key, w) }
+}
+
+// leave ends the subscription w to the key of that name. If w leaves its turn unused, the next waiter gets it, or the
+// lock would stay free until that waiter polls.
+func (s *store) leave(name string, w *waiter) {
+	var woken []*waiter
+	s.server.update(name, func(k *key) {
+		if slices.ContainsFunc(k.waiters, func(other *waiter) bool { return other.store == s && other != w }) {
+			return // A later subscription has replaced w.
+		}
+		k.dequeue(s)
+		if w.turn == "" || s.server.down {
+			return
+		}
+		if offered := s.server.peekLocked(w.turn); offered == nil || offered.lease == nil {
+			woken = k.offer(name, w.turn)
+		}
+		w.turn = ""
+	})
+	wake(woken)
 }
 
 // yield returns the refusal of an attempt of s that yields, if the lock is free and other Lockers wait for it. See
 // scripts/contend.lua.
 func (k *key) yield(s *store) (res backend.AcquireResult, isRefused bool) {
+	const maxTurns = 16 // WINDOW of scripts/lib/queue.lua
 	others := 0
 	for _, w := range k.waiters {
 		if w.store != s {
@@ -62,7 +83,7 @@ func (k *key) yield(s *store) (res backend.AcquireResult, isRefused bool) {
 	if k.lease != nil || others == 0 {
 		return res, false
 	}
-	res.Decision, res.Owner, res.Remaining = k.denied(), owner.Waiters, time.Duration(others)*backend.TurnTime
+	res.Decision, res.Owner, res.Remaining = k.denied(), owner.Waiters, time.Duration(min(others, maxTurns))*backend.TurnTime
 	return res, true
 }
 
@@ -80,16 +101,20 @@ func (k *key) dequeue(s *store) {
 	k.waiters = slices.DeleteFunc(k.waiters, func(w *waiter) bool { return w.store == s })
 }
 
-// next removes and returns the first waiter that can use the permit, or else the first of all, as
-// scripts/lib/permit.lua does. It returns nil if there is none.
-func (k *key) next(permit int) *waiter {
+// offer gives the turn for the key free, which is name or one of its permits, to the first waiter that can use it, or
+// else to the first of all, as scripts/lib/permit.lua does. It removes and returns that waiter, or none.
+func (k *key) offer(name, free string) []*waiter {
 	if len(k.waiters) == 0 {
 		return nil
 	}
+	permit := 0
+	if free != name {
+		_, permit, _ = scripts.LockOf(free, "")
+	}
 	i := max(0, slices.IndexFunc(k.waiters, func(w *waiter) bool { return permit < max(w.permits, 1) }))
 	w := k.waiters[i]
-	k.waiters = slices.Delete(k.waiters, i, i+1)
-	return w
+	k.waiters, w.turn = slices.Delete(k.waiters, i, i+1), free
+	return []*waiter{w}
 }
 
 // dequeueAll removes and returns all waiters.

@@ -3,6 +3,7 @@ package conformance_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -91,4 +92,59 @@ func TestAProcessThatAsksAgainAtOnceGoesBehindTheWaiters(t *testing.T) {
 		require.NoError(t, errors.Join(errs...))
 		require.Equal(t, []string{"starter", "busy", "first", "second", "busy"}, order)
 	})
+}
+
+func TestAWaiterThatLeavesPassesItsTurnOn(t *testing.T) {
+	longBackoff := distlock.Config{RetryDelay: 10 * time.Second, MaxRetryDelay: 10 * time.Second}
+	type leaver struct {
+		*distlock.Locker
+		cancel func()
+	}
+	for name, leave := range map[string]func(l leaver, release func()){
+		"cancelled before the release": func(l leaver, release func()) { l.cancel(); release() },
+		"closed before the release":    func(l leaver, release func()) { _ = l.Close(); release() },
+	} {
+		for permits := 1; permits <= 2; permits++ {
+			t.Run(fmt.Sprint(name, " of permit ", permits-1), func(t *testing.T) {
+				onMemoryAndRedis(t, func(t *testing.T, f fixture) {
+					var last *distlock.Handle
+					for range permits {
+						var err error
+						last, err = f.locker(t, longBackoff).Acquire(background, "k", distlock.WithPermits(permits))
+						require.NoError(t, err)
+					}
+					ctx, cancel := context.WithCancel(background)
+					defer cancel()
+					first := leaver{f.locker(t, longBackoff), cancel}
+					go func() { _, _ = first.Acquire(ctx, "k", distlock.WithPermits(permits)) }()
+					time.Sleep(10 * time.Millisecond)
+					time.AfterFunc(10*time.Millisecond, func() { leave(first, func() { _ = last.Release(background) }) })
+
+					var err error
+					second := f.locker(t, longBackoff)
+					took := redistest.Took(t, func() { _, err = second.Acquire(background, "k", distlock.WithPermits(permits)) })
+					require.NoError(t, err)
+					require.Less(t, took, beforeFirstPoll)
+				})
+			})
+		}
+	}
+}
+
+func TestAWaiterPollsQuicklyOnlyBehindAHolderThatWillNotNotify(t *testing.T) {
+	for name, kind := range map[string]distlock.Option{"a writer": distlock.WithPermits(1), "a reader": distlock.WithShared()} {
+		for _, isSilent := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, " with NoWakeups ", isSilent), func(t *testing.T) {
+				onMemoryAndRedis(t, func(t *testing.T, f fixture) {
+					_, err := f.locker(t, distlock.Config{NoWakeups: isSilent}).Acquire(background, "k", kind)
+					require.NoError(t, err)
+					var attempts attemptCounter
+					_, err = f.locker(t, attempts.config()).WaitForLock(background, "k", 10*time.Second)
+					require.ErrorIs(t, err, distlock.ErrHeld)
+					const quickPolls = 80 // one in 125 ms
+					require.Equal(t, isSilent, attempts.Load() > quickPolls, "%d attempts", attempts.Load())
+				})
+			})
+		}
+	}
 }
