@@ -58,7 +58,7 @@ func (f Finding) String() string {
 // The trial lock starts a [Config].FailoverGuard, whose marker key stays in Redis. An [Advice] says
 // when locks with this Config resume. Check does not store the length of its guard, so other
 // processes do not wait for that. If another process has stored a guard that delays locks for longer
-// than this Config would, the finding is [Risky], and has the way out.
+// than this Config would, the finding is [Risky], and its remedy says how to shorten that guard.
 //
 // If no server answers, Check fails with [ErrUnavailable].
 func (l *Locker) Check(ctx context.Context) ([]Finding, error) {

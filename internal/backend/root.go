@@ -3,4 +3,8 @@ package backend
 // Package distlock stores functions here that other packages of the library need and users do not, as package log does
 // for log/slog. Their types are made of those of package distlock, which this package cannot import. Call them through
 // package assemble, which restores the types.
-var NewLocker, PublicVote, ConfigPatience any
+var (
+	NewLocker      any // makes a Locker of a Store
+	PublicVote     any // converts a Vote to that of package distlock
+	ConfigPatience any // returns the Limits.Patience for a Config and a TTL
+)
