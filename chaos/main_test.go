@@ -40,8 +40,12 @@ func pageOf(t *testing.T, r *report.Report) string {
 
 // A permissiveStore grants every lease without asking a node.
 type permissiveStore struct {
-	assemble.Store // nil: no test calls its other methods
-	tokens         *atomic.Int64
+	assemble.Store               // an empty one, in which all permits are free
+	tokens         *atomic.Int64 // nil without fencing
+}
+
+func newPermissiveStore(tokens *atomic.Int64) permissiveStore {
+	return permissiveStore{new(memstore.Server).Store(), tokens}
 }
 
 func (s permissiveStore) Acquire(context.Context, backend.AcquireRequest) backend.AcquireResult {
@@ -74,9 +78,3 @@ func (permissiveStore) Inspect(context.Context, backend.InspectRequest) backend.
 func (permissiveStore) Complete(context.Context, backend.CompleteRequest) backend.CompleteResult {
 	return backend.CompleteResult{Decision: backend.Decision{Verdict: backend.Agreed}}
 }
-
-func (permissiveStore) Traits() backend.Traits { return new(memstore.Server).Store().Traits() }
-
-func (permissiveStore) Servers(string) string { return "" }
-
-func (permissiveStore) Close(time.Time) error { return nil }

@@ -83,7 +83,7 @@ func TestCheckDetectsOverlappingLeasesRecordedByHooks(t *testing.T) {
 	t.Parallel()
 	rec := chaos.NewRecorder()
 	for _, name := range []string{"a", "b"} {
-		l, err := assemble.Locker(permissiveStore{}, distlock.Config{NoFencing: true, Trace: rec.Trace(name)})
+		l, err := assemble.Locker(newPermissiveStore(nil), distlock.Config{NoFencing: true, Trace: rec.Trace(name)})
 		require.NoError(t, err)
 		h, err := l.Acquire(t.Context(), "k")
 		require.NoError(t, err)

@@ -175,7 +175,7 @@ func TestARunDetectsMissingMutualExclusion(t *testing.T) {
 	o := chaos.Options{Duration: time.Second, Nodes: 1, Clients: 3, Keys: 1, Kinds: kinds, NoScenarios: true}
 	var tokens atomic.Int64
 	o.SetLocker(func(_ []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-		return assemble.Locker(permissiveStore{tokens: &tokens}, cfg)
+		return assemble.Locker(newPermissiveStore(&tokens), cfg)
 	})
 	report, err := chaos.Run(t.Context(), o)
 	require.NoError(t, err)

@@ -260,7 +260,7 @@ func TestARenewalThatAReleaseCancelsIsNoViolation(t *testing.T) {
 		trace := s.Trace("a")
 		ended := trace.Ended
 		trace.Ended = func(e distlock.Event) { time.Sleep(ms); ended(e) } // the renewal is recorded first
-		l, err := assemble.Locker(silentExtender{}, distlock.Config{TTL: 3 * time.Second, NoFencing: true, Trace: trace})
+		l, err := assemble.Locker(silentExtender{newPermissiveStore(nil)}, distlock.Config{TTL: 3 * time.Second, NoFencing: true, Trace: trace})
 		require.NoError(t, err)
 		require.NoError(t, l.Do(t.Context(), "k", func(context.Context) error { s.work("a", 1100*ms); return nil }))
 		require.Equal(t, history.OpExtend, s.History().Ops[1].Kind)
