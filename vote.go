@@ -17,7 +17,7 @@ const (
 	Unreachable Outcome = iota // no answer in time, too few replicas, or an error; see Vote.Err
 	Granted                    // the node did as requested
 	Refused                    // the key has another owner, or none
-	Abstained                  // the node does not vote, because of Config.RestartGuard or Config.FailoverGuard
+	Abstained                  // the node does not vote, because of a guard or because it has just started
 )
 
 func (o Outcome) String() string {

@@ -12,6 +12,10 @@ type AcquireRequest struct {
 	TTL          time.Duration
 	RestartGuard time.Duration // a node that has started less than this ago abstains; 0 for no guard
 
+	// Memory is 0 without the recovery. Otherwise it is the result of recovery.Memory: a node that is younger may pause, and
+	// on a quorum its grant may be in doubt.
+	Memory time.Duration
+
 	// FencingHint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's Unix time in µs. The Store
 	// may take it as a lower bound, or use the nodes' clocks instead.
 	FencingHint int64
@@ -62,6 +66,9 @@ type AcquireResult struct {
 	// The other fields explain any other verdict.
 	Obstacle
 	MetReaders bool // on at least one node, readers have the lock or a reservation
+
+	// Pause is 0, unless the verdict is Unanswered and nodes have just started. They grant locks again after that time.
+	Pause time.Duration
 
 	// Owner is the value with which a majority has refused, or "" if there is none. It is a token, the record of a
 	// success, or one of the values in package owner that stand for readers, a waiting writer, or the waiters to which

@@ -14,7 +14,7 @@ const (
 	Unreachable Outcome = iota // no answer in time, too few replicas, or an error
 	Granted                    // the node did as requested; for a read, the lock is free there
 	Refused                    // the key has another owner, or the request's token has lost it
-	Abstained                  // the node does not vote, because of a guard; that is no usable answer
+	Abstained                  // the node does not vote, because of a guard or a restart; that is no usable answer
 )
 
 // A Vote is the answer of one node to one request. Users see it as distlock.Vote.

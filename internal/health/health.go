@@ -33,6 +33,9 @@ var (
 	// ErrGuardedSlotMoves is an ErrFailoverGuard whose time starts only when a Cluster has moved the slot.
 	ErrGuardedSlotMoves = fmt.Errorf("%w", ErrFailoverGuard)
 
+	// ErrJustStarted says that the server may have lost locks in a restart: see package recovery.
+	ErrJustStarted = errors.New("the server has just started")
+
 	// ErrOverloaded says that a request has not got its turn in time, because of the other requests of its process.
 	ErrOverloaded = errors.New("other requests of this process go first")
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -45,7 +46,9 @@ func (g *guard) args(length time.Duration) (known, uptime string) {
 
 // uptimeFor is the uptime that a node must report to have been up for length. It rounds up, and adds
 // the second by which the uptime may run ahead: a node that votes too late is safe.
-func uptimeFor(length time.Duration) int64 { return int64(math.Ceil(length.Seconds())) + 1 }
+func uptimeFor(length time.Duration) int64 {
+	return int64(math.Ceil((length + recovery.AgeError).Seconds()))
+}
 
 // check records what an acquire script said about its node, and completes r.
 func (g *guard) check(r *Reply, answer []any, length time.Duration) {

@@ -26,12 +26,10 @@ type Repair struct {
 }
 
 // Repair sets the key of r again if it is free. It does not wait for the answer. The guards apply as to any
-// acquisition, because a node that has lost data may have forgotten a later holder.
+// acquisition, because a node that has lost data may have forgotten a later holder. The pause of the recovery
+// does not, because it is the time in which keys come back.
 func (n *Node) Repair(ctx context.Context, r *Repair) {
-	// Record the value before asking IsWanted. A later release then leaves a tombstone that refuses this
-	// repair, and an earlier release has already made IsWanted false.
-	n.records.note(r.Value, record{requests: copied})
-	if !r.IsWanted() {
+	if !n.maySetAgain(r.Value, r.IsWanted) {
 		return
 	}
 	hint := -r.FencingToken // A negative hint restores the lease's own fencing token, instead of raising the counter.
@@ -45,4 +43,11 @@ func (n *Node) Repair(ctx context.Context, r *Repair) {
 	a.call.isAutomatic = r.IsAutomatic
 	a.call.patience = 0                   // nobody waits for it
 	n.Start(ctx, &a.call, func(Reply) {}) // if it fails, the next extension repeats it
+}
+
+// maySetAgain reports whether a repair or a restoration of value may be sent. It records the value before it asks isWanted. A
+// later release then leaves a tombstone that refuses the request, and an earlier release has already made isWanted false.
+func (n *Node) maySetAgain(value string, isWanted func() bool) bool {
+	n.records.note(value, record{requests: copied})
+	return isWanted()
 }

@@ -27,6 +27,7 @@ type attemptCounter struct {
 	endedAt   clock.Instant // of the latest finished one
 	busySince clock.Instant // start of the attempt in flight; 0 if there is none
 	hungSince clock.Instant // start of the first of the latest attempts in a row that timed out, or 0
+	pauseEnd  clock.Instant // of the latest pause of a server that the head has sat out, or 0
 }
 
 func (c *attemptCounter) begin(now clock.Instant) { c.busySince = now }
@@ -42,8 +43,24 @@ func (c *attemptCounter) discard() {
 	c.hungSince, c.busySince = c.unansweredSince(), 0
 }
 
-// unansweredSince returns since when the queue has been asking without an answer, or 0.
-func (c *attemptCounter) unansweredSince() clock.Instant { return cmp.Or(c.hungSince, c.busySince) }
+// unansweredSince returns since when the queue has been asking without an answer, or 0. A pause does not count.
+func (c *attemptCounter) unansweredSince() clock.Instant {
+	since := cmp.Or(c.hungSince, c.busySince)
+	if since == 0 || c.pauseEnd.Before(since) {
+		return since
+	}
+	return min(c.pauseEnd, clock.Now())
+}
+
+// NotePause records that the attempt of w waits until end, because a server has just started. If w is the head, its followers
+// wait too. They must not take that time for a hang, or those with a short TTL would use up their last try.
+func (w *Waiter[C, R]) NotePause(end clock.Instant) {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	if w.asksForAll() {
+		w.queue.spent.pauseEnd = end
+	}
+}
 
 // newBudget returns the budget of a caller that joins now, and whose backoffs count from start.
 func (c *attemptCounter) newBudget(start clock.Instant) budget {

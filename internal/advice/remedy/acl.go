@@ -125,7 +125,7 @@ func (g Grant) remedyFor(key string) Remedy {
 
 // commandsOf returns the commands that locks, the client's login and its routing need.
 func commandsOf(c *transport.Client) []string {
-	commands := strings.Fields("evalsha eval get set del exists pttl pexpire time info " +
+	commands := strings.Fields("evalsha eval get set del exists pttl pexpire time info lastsave " +
 		"zadd zrem zrange zscore ping publish subscribe wait scan strlen type")
 	add := func(needed bool, more ...string) {
 		if needed {

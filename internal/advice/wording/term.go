@@ -11,6 +11,7 @@ const (
 	KeyPrefix     Term = "Config.KeyPrefix"
 	MinReplicas   Term = "Config.MinReplicas"
 	NoFencing     Term = "Config.NoFencing"
+	NoRecovery    Term = "Config.NoRecovery"
 	NodeTimeout   Term = "Config.NodeTimeout"
 	Owner         Term = "Config.Owner"
 	RenewEvery    Term = "Config.RenewEvery"

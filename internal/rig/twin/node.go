@@ -16,6 +16,9 @@ type Node struct {
 	Replicas int
 	Unlisted int // further connections that INFO counts as replicas, but gives no line
 
+	// Loaded is how many keys INFO reports as loaded at the start. Restart sets it.
+	Loaded int
+
 	keys  keyspace
 	saved *keyspace // by Snapshot
 

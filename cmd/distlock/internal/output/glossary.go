@@ -21,6 +21,7 @@ func Glossary() wording.Glossary {
 		wording.KeyPrefix:     "--key",
 		wording.MinReplicas:   "--min-replicas",
 		wording.NoFencing:     "--no-fencing",
+		wording.NoRecovery:    "--no-recovery",
 		wording.NodeTimeout:   "--node-timeout",
 		wording.Once:          "--once",
 		wording.Owner:         "--owner",

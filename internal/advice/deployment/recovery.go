@@ -1,0 +1,16 @@
+package deployment
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/lilith/distlock/internal/advice/wording"
+)
+
+// NoRecovery returns the warning about a server that does not tell a script since when it runs. refusal is its answer to
+// INFO, or "" if that only lacks the fields. The warning matches errors.ErrUnsupported.
+func NoRecovery(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "the recovery from a restart is off, so a restart that loses a lock can give it "+
+		"a second owner: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
+		cmp.Or(refusal, "INFO has no run_id or no uptime"), wording.NoRecovery)
+}

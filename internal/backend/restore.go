@@ -1,0 +1,68 @@
+package backend
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// A WatchRequest asks the servers that have leases whether they have restarted. Each server gets one request.
+type WatchRequest struct {
+	Leases []Watched     // at least one
+	Memory time.Duration // as in AcquireRequest
+
+	// OnEpoch is called when a server has answered, once for each of its leases, with the index in Leases. It runs on
+	// another goroutine, and must not block.
+	OnEpoch func(lease int, e *recovery.Epoch)
+}
+
+// A Watched is a lease in a WatchRequest.
+type Watched struct {
+	Key    string
+	Values context.Context // for the hooks of the client; it may have ended
+}
+
+// A RestoreRequest puts a key back on the nodes whose restart has taken it. No node does that if it shows that the lease was
+// meant to end: by a tombstone, by a later owner, or by data in which the key was deleted.
+type RestoreRequest struct {
+	Limits
+	OnVote func(Vote)
+
+	// These are as in the ExtendRequest of the lease.
+	Key, Token   string
+	Shared       bool
+	FencingToken int64
+	HeldSince    clock.Instant
+
+	Purpose Purpose
+	TTL     time.Duration // that covers the rest of the lease; it has no effect with ToRelease
+	Memory  time.Duration // as in AcquireRequest
+
+	// IsFirstTerm means that the TTL of the acquisition is not over. A node that knows the grant and lacks the key has
+	// then deleted it.
+	IsFirstTerm bool
+
+	// Confirmation decides which nodes may take the key back. OnSettled is called with the epoch of each that has
+	// answered, also after Restore has returned. It must not block.
+	Confirmation recovery.Confirmation
+	OnSettled    func(*recovery.Epoch)
+
+	// Held is as in ExtendRequest. It is only for ToHold, and nodes that lack the key for another reason are then repaired.
+	Held func() bool
+}
+
+// A Purpose says what the holder is about to do with a lease whose key may be lost.
+type Purpose uint8
+
+// The purposes. The last two follow a request that was denied, and ignore the tombstone that it has left.
+const (
+	ToHold     Purpose = iota // the work goes on
+	ToComplete                // the holder will repeat its CompleteRequest
+	ToRelease                 // no key is set: the holder only needs to know whether the lease has lasted
+)
+
+// A RestoreResult is Agreed if a majority has the key, or with ToRelease would have taken it back. It is Denied if no
+// majority can have it, and Unanswered without any vote if no server supports the recovery.
+type RestoreResult struct{ Decision }

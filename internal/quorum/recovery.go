@@ -1,0 +1,112 @@
+package quorum
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// This file has the Store's part of the recovery from a restart. Package recovery has the rules.
+
+// Watch implements [backend.Store].
+func (s *Store) Watch(req backend.WatchRequest) {
+	for _, n := range s.nodes {
+		n.Watch(&req)
+	}
+}
+
+// Restore implements [backend.Store].
+func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend.RestoreResult {
+	now := clock.Now()
+	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
+		return backend.RestoreResult{}
+	}
+	e := s.newElection(req.Key, req.OnVote, onLease)
+	s.askHolders(ctx, e, req.Limits, func(n *node.Node) *node.Call { return n.Restore(&req) }, func(n *node.Node, r node.Reply) {
+		if r.Absent && req.Purpose == backend.ToHold {
+			n.Repair(ctx, &node.Repair{
+				Limits: req.Limits, Key: req.Key, Value: req.Token, TTL: req.TTL, FencingToken: req.FencingToken,
+				Shared: req.Shared, IsAutomatic: true, IsWanted: req.Held,
+			})
+		}
+	})
+	return backend.RestoreResult{Decision: e.decision()}
+}
+
+// pauseIn returns how long the nodes that have just started still grant no lock, or 0 if there are none.
+func pauseIn(replies []node.Reply) (left time.Duration) {
+	const spread = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
+	for _, r := range replies {
+		if r.IsPaused {
+			left = max(left, r.VotesIn+spread)
+		}
+	}
+	return left
+}
+
+// voters returns the nodes of an attempt as package recovery sees them. It returns nil if no young node has granted the
+// lock, so that no grant is in doubt. The mutex must be held, here and in the following methods.
+func (e *election) voters(now clock.Instant) []recovery.Voter {
+	isYoungGrant := func(r node.Reply) bool { return r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now) }
+	if !slices.ContainsFunc(e.replies, isYoungGrant) {
+		return nil
+	}
+	voters := make([]recovery.Voter, len(e.nodes))
+	for i, n := range e.nodes {
+		v, r := &voters[i], &e.replies[i]
+		if v.Epoch = r.Epoch; v.Epoch == nil {
+			v.Epoch = n.History(e.key).Current()
+		}
+		switch {
+		case r.Outcome == backend.Granted:
+			v.Answer = recovery.Granted
+		case r.Outcome == backend.Refused:
+			v.Answer = recovery.Refused
+		case isMissing(*r) && !n.Silent(e.key):
+			v.Answer = recovery.Awaited
+		}
+	}
+	return voters
+}
+
+// mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
+func (e *election) mayDoubt() bool { return e.memory > 0 && e.tally.got[yes] < len(e.nodes) }
+
+// awaitsElders reports whether the majority that has granted the lock needs the answers of the other nodes.
+func (e *election) awaitsElders() bool {
+	if !e.mayDoubt() {
+		return false
+	}
+	now := clock.Now()
+	return recovery.MustWait(e.voters(now), e.memory, now)
+}
+
+// discountRestarted turns the grants that must not count into abstentions, and returns the verdict on an attempt that
+// a majority has granted.
+func (e *election) discountRestarted() backend.Verdict {
+	if !e.mayDoubt() {
+		return backend.Agreed
+	}
+	now := clock.Now()
+	discounted := recovery.Discounted(e.voters(now), e.memory, now)
+	for _, i := range discounted {
+		r := &e.replies[i]
+		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.memory).Sub(now)
+		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if all nodes grant",
+			health.ErrJustStarted, r.VotesIn.Round(time.Millisecond))
+	}
+	switch {
+	case len(discounted) == 0:
+		return backend.Agreed
+	case e.tally.got[no] > 0: // It may be a rival's attempt, so the callers must settle this as they do any split vote.
+		return backend.Denied
+	}
+	return backend.Unanswered
+}

@@ -1,0 +1,10 @@
+-- watch: tell a holder whether the server has restarted. It changes nothing.
+--
+-- KEYS  1 any lock of the holder, which only chooses the server
+-- ARGV  1 the terms of lib/stamp.lua
+--
+-- Returns 1 if the server has the stamp, and otherwise {'epoch', the report of lib/epoch.lua, 1}.
+
+local terms, epoch, isPaused = ARGV[1], nil, nil
+--#include lib/stamp.lua
+return epoch and {'epoch', epoch, 1} or 1

@@ -1,0 +1,152 @@
+package distlock
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// This file has what calls and handles do when a server has restarted. Calls sit out its pause, and holders use that time to
+// put their keys back. Package recovery has the rules, and watch.go notices the restart.
+
+// memory returns the Memory of a request for a lease of ttl, or 0 if the Locker has no recovery.
+func (l *Locker) memory(ttl time.Duration) time.Duration {
+	if !l.recovers {
+		return 0
+	}
+	return recovery.Memory(max(ttl, l.cfg.TTL))
+}
+
+// maxPauses is how many pauses one attempt sits out. On a quorum, it may meet those of several nodes in a row. Any further
+// one fails the attempt, or a server that keeps crashing would hold up the call for ever.
+const maxPauses = 3
+
+// sitOutPauses returns res, the result of the current attempt, unless that has met the pause of a server. It then waits as for
+// a slow answer, and returns the result of a new request. That uses no retry.
+func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireResult {
+	for pauses := 0; res.Pause > 0 && pauses < maxPauses; pauses++ {
+		if a.stage == inQueue {
+			a.waiter.NotePause(clock.Now().Add(res.Pause))
+		}
+		select {
+		case <-time.After(res.Pause):
+		case <-a.ctx.Done():
+		case <-a.l.open.Done():
+		}
+		if a.isCancelled() {
+			break
+		}
+		res = a.sendOnce(a.current.permit)
+	}
+	return res
+}
+
+// A restoration is what a Handle knows about restarts.
+type restoration struct {
+	firstTermEnd clock.Instant // constant
+
+	mu           sync.Mutex
+	confirmation recovery.Confirmation
+	isUnderWay   bool // one that the watch has begun
+}
+
+// update replaces the Confirmation by the result of change.
+func (r *restoration) update(change func(recovery.Confirmation) recovery.Confirmation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.confirmation = change(r.confirmation)
+}
+
+// noteExtension records that a majority has agreed to the extension for term. A shorter one than the present term confirms
+// nothing, because a snapshot may have brought the key back with less time than the lease has.
+func (h *Handle) noteExtension(term lease.Term) {
+	if present, _ := h.lease.Term(); !term.End.Before(present.End) {
+		h.restoration.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithExtension(term.Start) })
+	}
+}
+
+// noteEpoch is called with each answer to the watch. If the server may have lost the key, it begins a restoration in the
+// background, and ends the lease if the nodes deny that. If they do not answer, the next call repeats it.
+func (h *Handle) noteEpoch(e *recovery.Epoch) {
+	r := &h.restoration
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isUnderWay || !r.confirmation.MayBeLostIn(e) {
+		return
+	}
+	r.isUnderWay = true
+	go func() {
+		ctx := h.background()
+		if d := h.restore(ctx); d.Verdict == backend.Denied {
+			h.loseInRestart(ctx, d)
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.isUnderWay = false
+	}()
+}
+
+// loseInRestart ends the lease, whose restoration the nodes have denied with d.
+func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
+	cause := h.invalid("hold", ErrLost, votesOf(d.Votes))
+	cause.inRestart = true
+	if justLost, _ := h.lease.Apply(lease.Term{}, lease.Refused, cause); justLost {
+		h.traceLost(ctx)
+	}
+}
+
+// isRestored reports whether the nodes have the key again after they have denied an extension. That request may have reached
+// a new server before the watch has.
+func (h *Handle) isRestored(ctx context.Context, d backend.Decision) bool {
+	return d.Verdict == backend.Denied && h.l.recovers && h.restore(ctx).Verdict == backend.Agreed
+}
+
+// restore puts the key of a held lease back where a restart has taken it. The lease keeps its term.
+func (h *Handle) restore(ctx context.Context) backend.Decision {
+	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
+	defer cancel(nil)
+	defer h.lease.OnEnd(cancel)()
+	_, ttl, err := h.lease.BeginExtension(0)
+	if err != nil {
+		return backend.Decision{}
+	}
+	defer h.lease.FinishExtension()
+	req := h.restoreRequest(backend.ToHold, ttl)
+	req.Patience, req.OnVote = recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
+	return h.l.store.Restore(leaseCtx, req).Decision
+}
+
+// hasLasted reports whether only a restart has taken the key, after the nodes have denied end, the request that ends the
+// lease. With ToComplete, they then have the key again.
+func (h *Handle) hasLasted(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose) bool {
+	left := h.leaseLeft(maxTTL)
+	if !h.l.recovers || left <= 0 {
+		return false
+	}
+	req := h.restoreRequest(purpose, lease.WholeMillis(left+h.grace))
+	req.Limits, req.OnVote = end.Limits, end.OnVote
+	req.Patience = min(end.Patience, recovery.Pause)
+	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
+}
+
+func (h *Handle) restoreRequest(purpose backend.Purpose, ttl time.Duration) backend.RestoreRequest {
+	r := &h.restoration
+	req := backend.RestoreRequest{
+		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
+		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, TTL: ttl, Memory: h.l.memory(h.ttl),
+		IsFirstTerm: clock.Now().Before(r.firstTermEnd), Held: h.lease.IsHeld,
+		OnSettled: func(e *recovery.Epoch) {
+			r.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithRestoration(e) })
+		},
+	}
+	req.FencingToken, req.HeldSince = h.grant()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	req.Confirmation = r.confirmation
+	return req
+}
