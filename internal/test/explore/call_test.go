@@ -112,13 +112,14 @@ func (p *process) calls(yield func(*call) bool) {
 func (c *call) work(ctx context.Context, work job, handles ...*distlock.Handle) error {
 	w := c.process.w
 	for i, h := range handles {
-		w.rely(ctx, h, c.locks[i])
+		c.process.rely(ctx, h, c.locks[i])
 	}
 	c.serve()
 	err := work(ctx)
 	w.apply(func() {
 		c.workErr, c.endedInLease = err, !slices.ContainsFunc(handles, func(h *distlock.Handle) bool { return !h.IsHeld() })
 		w.checkLeaseOutlasts(c)
+		w.checkLeaseOutlastsRestarts(c, handles)
 	})
 	return err
 }

@@ -38,7 +38,7 @@ func (n *node) promote(entries []entry, comesOver, serves time.Duration) {
 	old.server, old.replicas, old.released = n.server.Clone(), slices.Clone(n.replicas), maps.Clone(n.released)
 	old.aloneFrom, old.servesUntil = now+comesOver, now+serves
 	n.former, n.aloneUntil = &old, now+comesOver
-	n.replace(nil) // It is another process.
+	n.replace(nil, time.Hour) // It is another process.
 	n.forget(entries)
 }
 
@@ -48,7 +48,7 @@ func (n *node) forget(entries []entry) {
 		n.guardBegins = max(n.w.now(), n.aloneUntil)
 		n.excludedUntil = n.guardBegins + onFastClock(guard)
 	}
-	n.w.hasLostKeys = true
+	n.w.hasLostKeys, n.w.hasLostOtherKeys = true, true
 	n.owe(n.replicas[0])
 	n.load(entries)
 	n.replicas[0] = n.stored

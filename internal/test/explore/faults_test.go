@@ -128,7 +128,8 @@ func decides(s step) bool {
 
 // writes reports whether the step is a request that decides and may change a key.
 func writes(s step) bool {
-	return decides(s) && s.request.script != "inspect" && s.request.script != "survey" && !s.node.refusesKeys(s.request.keys)
+	return decides(s) && !slices.Contains([]string{"inspect", "survey", "watch"}, s.request.script) &&
+		!s.node.refusesKeys(s.request.keys)
 }
 
 func isForALock(s step) bool {
@@ -175,9 +176,13 @@ func (w *world) takeStep(s step) {
 	if w.program.pausesOnly && isRequest(s) {
 		return
 	}
+	// The questions of the watch are too many, and each is like the one before. Only the first to a new process is a step.
+	if isRequest(s) && s.request.script == "watch" && !s.node.reboot.isFirstQuestion(s.request.process) {
+		return
+	}
 	var fitting []*fault
 	for _, f := range faults {
-		if f.family&^w.program.faults == 0 && (f.family != 0 || !w.hasOutages()) && f.fits(s) {
+		if w.program.has(f.family) && (f.family != 0 || !w.hasOutages()) && f.fits(s) {
 			fitting = append(fitting, f)
 		}
 	}

@@ -63,6 +63,9 @@ func (r *request) isRelease() bool {
 	return r.script == "release" || r.script == "unshare" || r.script == "handover" || r.script == "complete"
 }
 
+// isRepair reports whether r is an acquisition with a negative hint.
+func (r *request) isRepair() bool { return r.script == "acquire" && strings.HasPrefix(r.argv[2], "-") }
+
 // newToken returns the token for which r asks for a lock, or "".
 func (r *request) newToken() string {
 	switch r.script {
@@ -213,6 +216,7 @@ func (w *world) send(r *request) {
 		}
 	}
 	if sent < l.downUntil {
+		w.noteDelay(r, ms, true)
 		time.AfterFunc(ms, func() { r.answer(nil, syscall.ECONNREFUSED) }) // no event: a run may end meanwhile
 		return
 	}
@@ -224,10 +228,14 @@ func (w *world) send(r *request) {
 	if sent < w.outage.resetsUntil {
 		r.delay, r.breaks = forever, 400*ms // as long as go-redis repeats a dial
 	}
-	runsAfter := r.node.serve(max(r.delay, l.stalledUntil-sent, w.outage.pausedUntil-sent))
+	runsAfter := r.node.serve(r, max(r.delay, l.stalledUntil-sent, w.outage.pausedUntil-sent))
 	answersAfter := cmp.Or(r.breaks, max(runsAfter+ms, l.heldUntil-sent))
+	w.noteDelay(r, answersAfter, r.breaks > 0 || r.refusal != nil)
+	isForCalls := r.script != "watch" // The library's other parts learn nothing from a question of the watch.
 	for c := range r.process.calls {
-		c.requestTime += answersAfter
+		if isForCalls {
+			c.requestTime += answersAfter
+		}
 	}
 	var value any
 	err := io.EOF
@@ -239,17 +247,26 @@ func (w *world) send(r *request) {
 		if r.breaks > 0 {
 			value, err = nil, cmp.Or(r.report, io.EOF)
 		}
-		for c := range r.process.calls {
-			if c.metAnError = c.metAnError || err != nil; err == nil && answersAfter <= c.longestRequest() {
-				c.answeredTime += min(answersAfter, w.now()-c.began)
-			}
-		}
-		l.isSilent = r.breaks > 0 && r.report == nil && (l.isSilent || l.answered <= sent)
-		if !l.isSilent {
-			l.answered = w.now()
+		if isForCalls {
+			w.noteResult(r, sent, err)
 		}
 		r.answer(value, err)
 	})
+}
+
+// noteResult tells the calls and the link of r, which was sent at the given time, that it has ended with err.
+func (w *world) noteResult(r *request, sent time.Duration, err error) {
+	took, l := w.now()-sent, r.link()
+	for c := range r.process.calls {
+		c.metAnError = c.metAnError || err != nil
+		if err == nil && took <= c.longestRequest() {
+			c.answeredTime += min(took, w.now()-c.began)
+		}
+	}
+	l.isSilent = r.breaks > 0 && r.report == nil && (l.isSilent || l.answered <= sent)
+	if !l.isSilent {
+		l.answered = w.now()
+	}
 }
 
 func (r *request) answer(value any, err error) {
@@ -297,6 +314,10 @@ func (w *world) execute(r *request) (value any, err error) {
 	value, err = n.do(args...)
 	w.logf("%v, ARGV %.12s: %v", r, r.argv, cmp.Or[any](err, value))
 
+	if r.script == "watch" {
+		return value, err
+	}
+	w.checkRecovery(r, before, value)
 	n.beforeLastRequest = before
 	for _, e := range newLocks(before, n.stored) {
 		t := w.token(e.value)
@@ -307,7 +328,7 @@ func (w *world) execute(r *request) (value any, err error) {
 		n.beforeLastGrant = before
 	}
 	switch {
-	case r.script == "extend" && value == int64(1):
+	case (r.script == "extend" || r.script == "restore") && withoutEpoch(value) == int64(1):
 		w.token(r.argv[0]).extendedOn |= 1 << n.index
 	case r.script == "complete" && value == int64(1), r.script == "success" && r.argv[0] != scripts.None:
 		w.token(strings.TrimSuffix(r.argv[0], completed)).recorded = w.now()

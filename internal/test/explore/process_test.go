@@ -165,19 +165,21 @@ func (l lock) options(more []distlock.Option) []distlock.Option {
 // A holder is work under a lease.
 type holder struct {
 	*distlock.Handle
-	ctx    context.Context // of the work
-	key    string          // that the nodes must have, if the lease is what the call has asked for
-	shared bool
-	began  time.Duration
+	process *process
+	ctx     context.Context // of the work
+	key     string          // that the nodes must have, if the lease is what the call has asked for
+	shared  bool
+	began   time.Duration
 
 	hasBegun bool // the rules have seen its beginning
 }
 
 // rely tells the rules that work with ctx begins under h, which a call for l has got.
-func (w *world) rely(ctx context.Context, h *distlock.Handle, l lock) {
+func (p *process) rely(ctx context.Context, h *distlock.Handle, l lock) {
+	w := p.w
 	w.apply(func() {
 		key := scripts.PermitKey(prefix+l.name, min(h.Permit(), max(l.permits-1, 0)))
-		begun := &holder{Handle: h, ctx: ctx, key: key, shared: l.shared, began: w.now()}
+		begun := &holder{Handle: h, process: p, ctx: ctx, key: key, shared: l.shared, began: w.now()}
 		w.logf("work begins under %.12s, with the fencing token %d", h.Token(), h.FencingToken())
 		isNested := slices.ContainsFunc(w.holders, func(other *holder) bool { return other.Handle == h })
 		if !w.token(h.Token()).isDetached && !isNested && !l.shared && !w.program.cfg.NoFencing {
@@ -221,7 +223,7 @@ func (p *process) acquire(l lock, opts ...option) *distlock.Handle {
 	h, err := p.Acquire(c.ctx, l.name, c.options...)
 	if err == nil {
 		ctx, _ := h.Context(context.Background())
-		p.w.rely(ctx, h, l)
+		p.rely(ctx, h, l)
 		c.serve()
 	}
 	end(err)
@@ -247,7 +249,7 @@ func (p *process) resumeInfo(info distlock.Info, opts ...distlock.Option) *distl
 	if mustBeValid(err); err == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel() // this work has no context, and goes by Done
-		p.w.rely(ctx, h, l)
+		p.rely(ctx, h, l)
 	}
 	return h
 }

@@ -19,12 +19,21 @@ type program struct {
 	nodes    int
 	cfg      distlock.Config
 	notifies bool
-	faults   family // besides those of every program, or with outageFaults instead of them
+	faults   family // besides those of every program, or with outageFaults instead of them; see has
 	play     func(*world)
 
 	pausesOnly    bool // its requests are too many to be steps
 	hasNoDelays   bool // its Config sets none, so calls that wait for a time rely on notifications
 	hidesReplicas bool // INFO always counts two replicas, and lists none
+}
+
+// has reports whether p has the faults of f. Each program without a guard has restarts, unless its faults are outages.
+func (p *program) has(f family) bool {
+	all := p.faults
+	if p.recovers() && all&(outageFaults|failoverFaults) == 0 {
+		all |= restartFaults
+	}
+	return f&^all == 0
 }
 
 var (
@@ -229,7 +238,7 @@ var programs = slices.Concat([]*program{
 		w.apply(func() { w.nodes[1].slotMoves = true })
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil)
 	}},
-}, outagePrograms, failoverPrograms)
+}, recoveryPrograms, outagePrograms, failoverPrograms)
 
 // missesTheGrant keeps the first request of p from a node, and returns p.
 func missesTheGrant(p *process, node int) *process {
@@ -240,6 +249,7 @@ func missesTheGrant(p *process, node int) *process {
 // setCounter sets a node's fencing counter ahead of all clocks, as an earlier owner may have left it.
 func setCounter(w *world, node int, ahead time.Duration) {
 	w.apply(func() {
+		w.hasCountersAhead = true
 		_, _ = w.nodes[node].do("set", scripts.FenceKey(prefix+k.name), time.Now().Add(ahead).UnixMicro(), "px", ttl.Milliseconds())
 	})
 }

@@ -22,6 +22,7 @@ import (
 // Rule 1, one owner: while work relies on a lease, a majority of the nodes has its token, and keeps it for
 // the grace beyond both now and ValidUntil. Two such majorities would share a node, so no leases overlap.
 // A failover guard covers leases that a master has lost, so the rule also compares the holders themselves.
+// So does the recovery from a restart, under the condition of mayOverlapAfterRestart.
 //
 // checkOneOwner returns when it must run again at the latest.
 func (w *world) checkOneOwner() (next time.Duration) {
@@ -39,7 +40,8 @@ func (w *world) checkOneOwner() (next time.Duration) {
 		conflicts := func(other *holder) bool {
 			return other.key == h.key && other.Token() != h.Token() && (!h.shared || !other.shared) && other.relies()
 		}
-		if !w.mayOverlap && slices.ContainsFunc(w.holders, conflicts) {
+		isExcused := func(other *holder) bool { return w.mayOverlapAfterRestart(h) || w.mayOverlapAfterRestart(other) }
+		if !w.mayOverlap && slices.ContainsFunc(w.holders, func(other *holder) bool { return conflicts(other) && !isExcused(other) }) {
 			w.violate("rule 1: %s has two owners", h.key)
 		}
 		isLease := func(e entry) bool { return e.key == h.key && e.value == h.Token() && (h.shared || !e.isMember) }
@@ -73,11 +75,12 @@ func (w *world) majorityKeeps(matches func(entry) bool) time.Duration {
 }
 
 // Rule 2, no other owner's key: no request changes another owner's key or its fencing counter, or gets a key
-// from a node that its guard should exclude. before is what the node stored before r ran.
+// from a node that its guard should exclude. before is what the node stored before r ran. See
+// replacesEarlierOwner for the one exception.
 func (w *world) checkOthersKeys(r *request, before []entry) {
 	n := r.node
 	for _, e := range before {
-		if !e.isLock() || slices.Contains(r.mayChange, e.value) {
+		if !e.isLock() || slices.Contains(r.mayChange, e.value) || w.replacesEarlierOwner(r, e) {
 			continue
 		}
 		if (lastEnd(n.stored, e.isSame) - e.end).Abs() > ms {

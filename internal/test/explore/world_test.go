@@ -32,15 +32,19 @@ type world struct {
 	running          int        // goroutines of the program
 
 	// What the faults have done.
-	clientOffset    time.Duration // of the clock of processes that start from now on
-	wrongBy         time.Duration // the one clock that is or was wrong
-	latestReply     time.Duration // the longest that a reply was under way
-	idled           time.Duration
-	idles           bool // the present pause is a long one
-	hasLostKeys     bool // to a fault
-	mayOverlap      bool // that fault is outside the guarantees, or a restart
-	hasLostCounters bool
-	outage          outage
+	clientOffset     time.Duration // of the clock of processes that start from now on
+	wrongBy          time.Duration // the one clock that is or was wrong
+	latestReply      time.Duration // the longest that a reply was under way
+	idled            time.Duration
+	idles            bool // the present pause is a long one
+	hasLostKeys      bool // to a fault
+	hasLostOtherKeys bool // to one that is no restart with the recovery
+	mayOverlap       bool // that fault is outside the guarantees, or a restart with a guard
+	hasCountersAhead bool // of all clocks
+	reboots          []*reboot
+	delayed          []delay
+	hasLostCounters  bool
+	outage           outage
 
 	// What the rules look at.
 	holders []*holder

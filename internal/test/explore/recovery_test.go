@@ -1,0 +1,365 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// This file is the part of the specification for a restart without a guard, and has the programs that begin with one.
+
+const (
+	pause = 2 * time.Second
+
+	// A holder reaches a node in time if its requests to that node lose at most maxDelay during the pause. One that fails
+	// counts as half a second more, because it is repeated only then.
+	maxDelay     = time.Second
+	failureDelay = 500 * ms
+	promptAnswer = 10 * ms
+)
+
+// A reboot is a restart of a node in a program that has the recovery.
+type reboot struct {
+	node   *node
+	at     time.Duration              // when the node answered again
+	loaded []entry                    // from its snapshot
+	delays map[*process]time.Duration // see noteDelay
+
+	isRepeated bool // the node has restarted during the pause of its previous restart
+	looksOld   bool // the node's clock has jumped forward since
+	askedBy    []*process
+	confirmed  map[string]bool // the tokens that the new process has confirmed to their holders
+	hasOwner   map[string]bool // the keys that it has granted to a new writer
+}
+
+func (p *program) recovers() bool { return p.cfg.RestartGuard == 0 && p.cfg.FailoverGuard == 0 }
+
+// beginPause notes that n has just restarted. lost are the indexes of its entries in n.taken.
+//
+// Rule 1 for a restart: a holder that reaches the node in time has its key back when the pause ends, or has stopped. So
+// from then on, what the restart has taken no longer counts for it.
+func (n *node) beginPause(lost int) {
+	w := n.w
+	b := &reboot{
+		node: n, at: w.now(), loaded: n.stored,
+		delays: make(map[*process]time.Duration), confirmed: make(map[string]bool), hasOwner: make(map[string]bool),
+	}
+	b.isRepeated = n.reboot != nil && b.at < n.reboot.at+pause
+	n.reboot, w.reboots = b, append(w.reboots, b)
+	for _, r := range w.delayed {
+		b.noteDelay(r)
+	}
+	taken := len(n.taken)
+	w.after(onFastClock(pause), func() {
+		for i := lost; i < taken && n.reboot == b; i++ {
+			e := &n.taken[i]
+			if h := w.holderOf(e.value); h != nil && b.isReachedBy(h.process) && !b.isBlockedBySnapshot(h) && !w.mayOverlap {
+				e.end = min(e.end, w.now())
+			}
+		}
+	})
+}
+
+// isFirstQuestion is true once for each process. b may be nil.
+func (b *reboot) isFirstQuestion(p *process) bool {
+	if b == nil || slices.Contains(b.askedBy, p) {
+		return false
+	}
+	b.askedBy = append(b.askedBy, p)
+	return true
+}
+
+// holderOf returns the latest holder of token, or nil.
+func (w *world) holderOf(token string) *holder {
+	for _, h := range slices.Backward(w.holders) {
+		if h.Token() == token {
+			return h
+		}
+	}
+	return nil
+}
+
+// A delay is a request that was slow or has failed.
+type delay struct {
+	request     *request
+	from, until time.Duration
+}
+
+// noteDelay records that r, which is sent now, ends after took. hasFailed means that it gets no answer of the script.
+func (w *world) noteDelay(r *request, took time.Duration, hasFailed bool) {
+	if hasFailed {
+		took += failureDelay
+	}
+	if took > promptAnswer {
+		d := delay{r, w.now(), w.now() + took}
+		w.delayed = append(w.delayed, d)
+		for _, b := range w.reboots {
+			b.noteDelay(d)
+		}
+	}
+}
+
+func (b *reboot) noteDelay(d delay) {
+	if lost := min(d.until, b.at+pause) - max(d.from, b.at); lost > 0 && d.request.node.index == b.node.index {
+		b.delays[d.request.process] += lost
+	}
+}
+
+// isReachedBy reports whether p reaches the node in time. A node that restarts again has a new pause.
+func (b *reboot) isReachedBy(p *process) bool { return b.delays[p] <= maxDelay }
+
+// isBlockedBySnapshot reports whether the snapshot has an earlier lease that the holder may not replace. It replaces only a
+// writer's, whose token has this library's mark and whose fencing counter shows that it is earlier.
+func (b *reboot) isBlockedBySnapshot(h *holder) bool {
+	if w := b.node.w; counter(b.loaded, h.key) > 0 && (w.hasCountersAhead || w.wrongBy != 0) {
+		return true // That counter may look like a later owner's.
+	}
+	return slices.ContainsFunc(b.loaded, func(e entry) bool {
+		isWriters := !e.isMember && strings.Contains(e.value, "-d15c-") && !strings.HasSuffix(e.value, completed)
+		isReplaced := isWriters && counter(b.loaded, e.key) > 0
+		return e.key == h.key && e.value != h.Token() && !isReplaced && (!h.shared || !e.isMember)
+	})
+}
+
+// mayOverlapAfterRestart is the condition of rule 1 without a guard. Another owner may work beside h only if a node has
+// restarted since the acquisition of h began, and h has not reached it in time. On a quorum, even that is no excuse unless
+// so many nodes have restarted that they are a majority with those that h has never had.
+func (w *world) mayOverlapAfterRestart(h *holder) bool {
+	t := w.token(h.Token())
+	var restarted nodeSet
+	isLate := false
+	for _, b := range w.reboots {
+		if b.at >= t.asked-ttl { // Such a node is no older than one that has just restarted.
+			restarted |= 1 << b.node.index
+		}
+		isLate = isLate || b.at >= t.asked && (!b.isReachedBy(h.process) || b.isBlockedBySnapshot(h) && len(w.nodes) > 1)
+	}
+	return isLate && w.isMajority(restarted)
+}
+
+// mayLoseLeases is the condition of rule 7 without a guard: a restart costs no lease, and makes no call report a loss, unless
+// a request is slow or fails in the pause, the node restarts again, the snapshot is in the way, or a Cluster
+// moves the slot.
+func (w *world) mayLoseLeases() bool {
+	completesOnAQuorum := len(w.nodes) > 1 && len(w.runs) > 0 // That needs a majority of nodes that take the key back.
+	mayLose := completesOnAQuorum || w.program.has(slotFaults)
+	return w.hasLostOtherKeys || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
+		return mayLose || b.isRepeated || len(b.delays) > 0 || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
+	})
+}
+
+// Rule 7 for a restart: the work goes on.
+func (w *world) checkLeaseOutlastsRestarts(c *call, handles []*distlock.Handle) {
+	isLost := slices.ContainsFunc(handles, func(h *distlock.Handle) bool { return errors.Is(h.Err(), distlock.ErrLost) })
+	if len(w.reboots) > 0 && len(w.delayed) == 0 && isLost && !w.mayLoseLeases() {
+		w.violate("rule 7: the lease of the call from %v has not outlasted a restart", c.began)
+	}
+}
+
+// replacesEarlierOwner is the exception to rule 2: a restoration may replace e, the key of an owner that had it before
+// the restoring holder did, and before the node restarted.
+func (w *world) replacesEarlierOwner(r *request, e entry) bool {
+	if r.script != "restore" || r.node.reboot == nil {
+		return false
+	}
+	earlier := w.token(e.value).asked
+	return earlier <= w.token(r.argv[0]).granted && earlier <= r.node.reboot.at
+}
+
+// Rule 2 for a restart: the node grants nothing in its pause. Rule 8 for a restart: it takes back only a lease from before
+// the end of that pause which it has not confirmed since, and none after which it has had another writer.
+func (w *world) checkRecovery(r *request, before []entry, value any) {
+	b := r.node.reboot
+	for _, e := range newLocks(before, r.node.stored) {
+		isGrant := r.script != "restore" && !r.isRepair() && w.holderOf(e.value) == nil && !strings.HasSuffix(e.value, completed)
+		switch {
+		case r.script == "restore" && (b == nil || w.token(e.value).asked > b.at+pause || b.confirmed[e.value]):
+			w.violate("rule 8: %v has restored a key that no restart has taken", r)
+		case r.script == "restore" && b.hasOwner[e.key]:
+			w.violate("rule 8: %v has restored a key after another owner", r)
+		case b == nil || !isGrant:
+		case w.now() < b.at+onFastClock(pause) && !b.looksOld:
+			w.violate("rule 2: %v has got a key from a node in its pause", r)
+		case !e.isMember:
+			b.hasOwner[e.key] = true
+		}
+	}
+	if b != nil && r.script == "restore" && withoutEpoch(value) == int64(1) {
+		w.after(promptAnswer, func() { b.confirmed[r.argv[0]] = len(b.delays) == 0 })
+	}
+}
+
+// withoutEpoch returns an answer without the report on the node's process.
+func withoutEpoch(value any) any {
+	if wrapped, _ := value.([]any); len(wrapped) == 3 && wrapped[0] == "epoch" {
+		return wrapped[2]
+	}
+	return value
+}
+
+// isForCompletion reports whether r puts a key back so that its holder can repeat a completion. It names the tombstone of
+// the success instead of the lease's.
+func (r *request) isForCompletion() bool {
+	return r.script == "restore" && r.argv[1] != "0" && r.keys[1] == scripts.TombstoneKey(r.keys[0], r.argv[0]+completed)
+}
+
+// restarts has the given nodes restart without data after a time. It does not wait.
+func restarts(w *world, after time.Duration, nodes ...int) {
+	w.start(after, func() {
+		w.apply(func() {
+			for _, i := range nodes {
+				w.nodes[i].restart(nil)
+			}
+		})
+	})
+}
+
+// isCutOff keeps p from all nodes for a time.
+func isCutOff(p *process, d time.Duration) {
+	p.w.apply(func() {
+		for i := range p.links {
+			p.links[i].downUntil = max(p.links[i].downUntil, p.w.now()+d)
+		}
+	})
+}
+
+// holds works under a lease that is not renewed, for the given time.
+func holds(p *process, l lock, d time.Duration) {
+	h := p.acquire(l)
+	time.Sleep(d)
+	_ = h.Release(background)
+}
+
+var recoveryPrograms = []*program{
+	{name: "restart", nodes: 1, play: func(w *world) {
+		restarts(w, 100*ms, 0)
+		w.start(150*ms, func() { w.process().do(k, briefly, tries) })
+		w.process().do(k, works(3*time.Second))
+	}},
+	{name: "restart-of-readers", nodes: 1, play: func(w *world) {
+		a, b := w.process(), w.process()
+		b.do(j, briefly)
+		restarts(w, 100*ms, 0)
+		w.start(150*ms, func() { b.do(k, briefly, tries) })
+		holds(a, reader, 3*time.Second)
+	}},
+	{name: "restart-before-a-renewal", nodes: 1, play: func(w *world) {
+		restarts(w, 1700*ms, 0)
+		w.start(1750*ms, func() { w.process().do(reader, briefly, tries) })
+		w.process().do(k, works(4*time.Second))
+	}},
+	{name: "restart-before-the-end", nodes: 1, play: func(w *world) {
+		p := w.process()
+		restarts(w, 50*ms, 0)
+		w.start(0, func() { p.do(j, works(100*ms)) })
+		p.once(k, period, works(100*ms))
+	}},
+	{name: "restart-from-a-snapshot", nodes: 1, notifies: true, play: loadsAnEarlierOwner},
+	{name: "restart-after-an-outage", nodes: 1, play: func(w *world) {
+		a, b := w.process(), w.process()
+		w.start(100*ms, func() {
+			isCutOff(a, 3*time.Second)
+			isCutOff(b, 3*time.Second)
+			w.start(0, func() { b.do(j, briefly, tries) })
+			time.Sleep(3 * time.Second)
+			w.apply(func() { w.nodes[0].restartLate(nil, 3*time.Second) })
+			b.do(k, briefly, tries)
+		})
+		a.do(k, long)
+	}},
+	{name: "restart-and-deletion", nodes: 1, play: isDeletedAroundARestart},
+	{name: "restart-without-the-holder", nodes: 1, play: returnsTooLate},
+	{name: "restart-without-fencing", nodes: 1, cfg: distlock.Config{NoFencing: true}, play: returnsTooLate},
+	{name: "restart-of-a-minority", nodes: 3, play: func(w *world) {
+		a := w.process(0, 1)
+		w.start(100*ms, func() { isCutOff(a, ttl) })
+		restarts(w, 200*ms, 1)
+		w.start(3300*ms, func() { w.process(1, 2).do(k, briefly, tries) })
+		holds(a, k, 4*time.Second)
+	}},
+	{name: "restart-beside-a-slow-elder", nodes: 3, play: func(w *world) {
+		a, b := w.process(0, 1), w.process()
+		w.start(100*ms, func() { isCutOff(a, ttl) })
+		restarts(w, 200*ms, 1, 2)
+		w.start(3300*ms, func() {
+			w.apply(func() { b.links[0].heldUntil = w.now() + 40*ms })
+			b.do(k, func(context.Context) error {
+				w.apply(func() { w.checkElderWasAsked() })
+				return nil
+			}, tries)
+		})
+		holds(a, k, 4*time.Second)
+	}},
+	{name: "restart-of-all", nodes: 3, play: func(w *world) {
+		restarts(w, 100*ms, 0, 1, 2)
+		w.start(150*ms, func() { w.process().do(k, briefly, tries) })
+		holds(w.process(), k, 2500*ms)
+	}},
+}
+
+// checkElderWasAsked is for a caller that has got a lock from two nodes that have restarted. Without a fault, the third one
+// answers a little later, and has the holder's key.
+func (w *world) checkElderWasAsked() {
+	if len(w.plan) == 0 {
+		w.violate("rule 1: a caller has not waited for the only node that has kept its data")
+	}
+}
+
+// loadsAnEarlierOwner has a node that takes three seconds to load a snapshot. That has the key of an earlier owner, which
+// ends before the present lease does.
+func loadsAnEarlierOwner(w *world) {
+	p := w.process()
+	var snapshot []entry
+	p.do(k, func(context.Context) error {
+		w.apply(func() { snapshot = w.nodes[0].current() })
+		return nil
+	}, withTTL(4*time.Second))
+	if snapshot == nil { // A new process cannot tell that an empty node has answered late.
+		return
+	}
+	w.start(100*ms, func() {
+		isCutOff(p, 3*time.Second)
+		time.Sleep(3 * time.Second)
+		w.apply(func() { w.nodes[0].restartLate(snapshot, 3*time.Second) })
+		w.start(0, func() { w.process().do(j, briefly, tries) })
+		w.process().do(k, briefly, withWait(2500*ms))
+	})
+	p.do(k, long)
+}
+
+// isDeletedAroundARestart has an operator delete a key before a restart that keeps all data, and another one after its
+// restoration. Neither may come back.
+func isDeletedAroundARestart(w *world) {
+	p, n := w.process(), w.nodes[0]
+	before, after := p.acquire(j), p.acquire(k)
+	deletes := func(l lock) {
+		n.lose()
+		_, _ = n.do("del", prefix+l.name)
+	}
+	w.apply(func() {
+		deletes(j)
+		n.restart(slices.DeleteFunc(slices.Clone(n.current()), func(e entry) bool { return strings.Contains(e.key, prefix+k.name) }))
+		n.reboot.confirmed[before.Token()] = len(w.plan) == 0 // The snapshot shows the deletion.
+	})
+	time.Sleep(700 * ms)
+	w.apply(func() { deletes(k) })
+	time.Sleep(time.Second)
+	_ = after.Extend(background, 0)
+	_, _ = before.Release(background), after.Release(background)
+}
+
+// returnsTooLate has a holder that is cut off beyond the pause, while another owner comes and goes.
+func returnsTooLate(w *world) {
+	a := w.process()
+	w.start(100*ms, func() {
+		isCutOff(a, 3*time.Second)
+		w.apply(func() { w.nodes[0].restart(nil) })
+		w.process().do(k, briefly, tries)
+	})
+	holds(a, k, 4*time.Second)
+}
