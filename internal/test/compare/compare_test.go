@@ -50,7 +50,7 @@ func TestATradeAllowsOnlyItsFiguresWithinItsBound(t *testing.T) {
 	before := figures{compare.Requests: 200, compare.Connections: 20}
 	require.Empty(t, judge(trades, before, figures{compare.Requests: 400}))
 	require.Len(t, judge(trades, before, figures{compare.Requests: 401, compare.Connections: 40}), 2)
-	require.Empty(t, compare.TradesFor("another commit", compare.Situation{"stream", "hang"}))
+	require.Empty(t, compare.TradesFor("another commit", compare.Situation{"stream", "hang"}, true))
 }
 
 func TestChanceIsNotReportedButFrequentHarmIs(t *testing.T) {

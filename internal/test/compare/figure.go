@@ -30,6 +30,7 @@ const (
 	LossSignal  Figure = "seconds from the trouble's end to the last signal of a loss"
 
 	Requests     Figure = "requests"
+	Questions    Figure = "questions of a Locker's watch to one server in a second, at most" // Requests and Commands omit them
 	Commands     Figure = "commands"
 	ErrorReplies Figure = "error replies"
 	Connections  Figure = "connections"

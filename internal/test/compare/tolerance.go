@@ -35,6 +35,7 @@ var WithoutTrouble = Tolerances{
 	LossSignal:   {factor: 1.5, amount: 0.3},
 
 	Requests:     {factor: 1.3, amount: 20},
+	Questions:    {factor: 1.3, amount: 0.5},
 	Commands:     {factor: 1.3, amount: 100},
 	ErrorReplies: {factor: 1.5, amount: 8},
 	Connections:  {factor: 1.4, amount: 10},
@@ -69,6 +70,7 @@ var InTrouble = Tolerances{
 
 	CalmTakeOver: {factor: 2, amount: 0.1}, // A trouble must leave no lasting harm, such as polling instead of notifications.
 	Requests:     {factor: 2, amount: 100},
+	Questions:    {factor: 2, amount: 0.5},
 
 	ClientFailures: {factor: 2, amount: 5},
 }

@@ -15,7 +15,7 @@ var Space = compare.Space{
 	compare.Program:    append(slices.Sorted(maps.Keys(programs)), "rare", "quiet", "exits"),
 	compare.Trouble:    troubles,
 	compare.Length:     {"0.7s", "3s", "8s", "15s", "33s", recurring},
-	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-hung"},
+	compare.Struck:     {"minority", "majority", "all", "last-empty", "last-restarted", "last-hung"},
 	compare.Deployment: append(keysExcept(deployments, onlyAimed[compare.Deployment]), "one", "one"),
 	compare.Setting:    append(keysExcept(settings, onlyAimed[compare.Setting]), "defaults", "defaults", "defaults"),
 }
@@ -23,7 +23,7 @@ var Space = compare.Space{
 // onlyAimed has the values that no sample chooses.
 var onlyAimed = compare.Space{
 	compare.Program:    slices.Sorted(maps.Keys(mixtures)),
-	compare.Trouble:    append(slices.Sorted(maps.Keys(jumps)), lateReplica, forgotten, moving),
+	compare.Trouble:    append(slices.Sorted(maps.Keys(jumps)), lateReplica, forgotten, moving, reboot),
 	compare.Deployment: {"one-far"},
 	compare.Setting:    {"full-pools", "long-timeouts"},
 }
@@ -31,6 +31,8 @@ var onlyAimed = compare.Space{
 // Aimed are the situations that belong to each sample, because chance would rarely or never choose them.
 var Aimed = parseAll(
 	"leases/flush/3s/majority/three/defaults", // A renewal must repair a node before the next one loses its data.
+	"leases/reboot/3s/all/one/defaults",
+	"leases/reboot/3s/all/three/no-pipelining",
 
 	"hurried/jump-0.2s/8s/all/one/defaults",
 	"hurried/jump-0.9s/8s/all/one/idle-connections",

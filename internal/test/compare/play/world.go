@@ -97,6 +97,7 @@ func newWorld(s compare.Situation, round int) *world {
 		figures: compare.Figures{
 			compare.Successes: 0, compare.Failures: 0, compare.WrongErrors: 0, compare.LostLeases: 0, compare.Orphans: 0,
 			compare.ErrorReplies: 0, compare.LeadersGone: 0, compare.LostSuccesses: 0, compare.ClientFailures: 0,
+			compare.Questions: 0,
 		},
 	}
 	w.setting.Trace = &distlock.Trace{Acquired: w.onAcquired, Extended: w.onExtended, Ended: w.onEnded}
@@ -120,14 +121,16 @@ func newWorld(s compare.Situation, round int) *world {
 	return w
 }
 
-// troubleOf returns the trouble of the i-th of n nodes. A lone node is always struck. With "last-empty" and
-// "last-hung", the trouble strikes a minority, and the last node has another one, so the minority is needed.
+// troubleOf returns the trouble of the i-th of n nodes. A lone node is always struck. With "last-empty",
+// "last-restarted" and "last-hung", the trouble strikes a minority, and the last node has another one, so the minority is needed.
 func troubleOf(s compare.Situation, i, n int) string {
 	switch struck := s[compare.Struck]; {
 	case i < max(n/2, 1), struck == "majority" && i == n/2, struck == "all":
 		return s[compare.Trouble]
 	case i == n-1 && struck == "last-empty":
 		return flush
+	case i == n-1 && struck == "last-restarted":
+		return reboot
 	case i == n-1 && struck == "last-hung":
 		return hang
 	}
@@ -149,10 +152,12 @@ func (w *world) add(f compare.Figure, n float64) float64 {
 	return w.figures[f]
 }
 
-func (w *world) longest(f compare.Figure, d time.Duration) {
+func (w *world) longest(f compare.Figure, d time.Duration) { w.atLeast(f, d.Seconds()) }
+
+func (w *world) atLeast(f compare.Figure, value float64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.figures[f] = max(w.figures[f], d.Seconds())
+	w.figures[f] = max(w.figures[f], value)
 }
 
 func (w *world) average(f compare.Figure, d time.Duration) {

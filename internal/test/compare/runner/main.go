@@ -107,15 +107,16 @@ func judgeAll(situations []compare.Situation, minRounds int, known *record) (wor
 	return worse, sums
 }
 
-// limitsOf returns what may be worse in s. No trade applies to a situation without trouble.
+// limitsOf returns what may be worse in s.
 func limitsOf(s compare.Situation) (compare.Tolerances, []compare.Trade) {
-	switch {
-	case !play.HasTrouble(s):
-		return compare.WithoutTrouble, nil
-	case *noTrades:
-		return compare.InTrouble, nil
+	tolerances, hasTrouble := compare.WithoutTrouble, play.HasTrouble(s)
+	if hasTrouble {
+		tolerances = compare.InTrouble
 	}
-	return compare.InTrouble, compare.TradesFor(*commit, s)
+	if *noTrades {
+		return tolerances, nil
+	}
+	return tolerances, compare.TradesFor(*commit, s, hasTrouble)
 }
 
 func report(s compare.Situation, findings []compare.Finding) string {
