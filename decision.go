@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -68,7 +69,8 @@ func onlyContextFailed(ctx context.Context, votes []backend.Vote) bool {
 		}
 	}
 	preventMajority := failed > 0 && 2*failed >= len(votes)
-	return ctx.Err() != nil && !preventMajority
+	neededAll := backend.AnyFailedWith(votes, health.ErrJustStarted) // Beside a node that has restarted, a majority is too few.
+	return ctx.Err() != nil && !preventMajority && !neededAll
 }
 
 // lackOpenClients reports whether so many clients are closed that no majority can ever answer.

@@ -121,16 +121,19 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 	return h.l.store.Restore(leaseCtx, req).Decision
 }
 
-// hasLasted reports whether only a restart has taken the key, after the nodes have denied end, the request that ends the
+// hasLasted reports whether only a restart has taken the key, if d is a denial of end, the request that ends the
 // lease. With ToComplete, they then have the key again.
-func (h *Handle) hasLasted(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose) bool {
+func (h *Handle) hasLasted(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
 	left := h.leaseLeft(maxTTL)
-	if !h.l.recovers || left <= 0 {
+	if d.Verdict != backend.Denied || !h.l.recovers || left <= 0 {
 		return false
 	}
 	req := h.restoreRequest(purpose, lease.WholeMillis(left+h.grace))
 	req.Limits, req.OnVote = end.Limits, end.OnVote
 	req.Patience = min(end.Patience, recovery.Pause)
+	if purpose == backend.ToRelease {
+		req.Denial = d.Votes
+	}
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 

@@ -50,6 +50,9 @@ func (v Vote) String() string { return v.format(v.Outcome.verb()) }
 // isGuarded reports whether the node has abstained because of its failover guard.
 func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }
 
+// hasJustStarted reports whether the node has abstained because of the recovery from its restart.
+func hasJustStarted(v Vote) bool { return errors.Is(v.Err, health.ErrJustStarted) }
+
 // isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
 func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
 

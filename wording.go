@@ -30,6 +30,8 @@ func verdictText(verdict error, votes []Vote) string {
 		return "too few replicas confirmed the write"
 	case len(votes) == 1 && isGuarded(votes[0]):
 		return "Redis is within its failover guard, and grants no locks yet"
+	case len(votes) == 1 && hasJustStarted(votes[0]):
+		return "Redis has just started, and grants no locks yet"
 	case len(votes) == 1 && votes[0].Outcome == Abstained:
 		return "Redis is within its restart guard, and grants no locks yet"
 	}
@@ -184,7 +186,7 @@ func (v Vote) format(outcome string) string {
 	return s
 }
 
-// lacksOnlyGuardedNodes reports whether a majority has answered, but some of those nodes are within a guard.
+// lacksOnlyGuardedNodes reports whether a majority has answered, but some of those nodes are within a guard or have just started.
 func lacksOnlyGuardedNodes(votes []Vote) bool {
 	counts := map[Outcome]int{}
 	for _, v := range votes {

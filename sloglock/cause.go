@@ -15,6 +15,7 @@ const (
 	tooSlow cause = iota // no node has failed, as in overload
 	noAnswer
 	errorReply
+	restart
 	guard
 	replicasMissing
 	rejected
@@ -22,7 +23,7 @@ const (
 )
 
 func (c cause) String() string {
-	return [causes]string{"too slow", "no answer", "error reply", "guard", "replicas missing", "rejected"}[c]
+	return [causes]string{"too slow", "no answer", "error reply", "restart", "guard", "replicas missing", "rejected"}[c]
 }
 
 // causeOf returns the cause of an ErrUnavailable or an ErrRejected.
@@ -47,6 +48,8 @@ func causeOfVote(v distlock.Vote) cause {
 	switch {
 	case errors.Is(v.Err, health.ErrUnconfirmed), errors.Is(v.Err, health.ErrGuardLacksReplicas):
 		return replicasMissing
+	case errors.Is(v.Err, health.ErrJustStarted):
+		return restart
 	case v.Outcome == distlock.Abstained:
 		return guard
 	case errors.As(v.Err, &reply):

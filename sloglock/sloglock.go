@@ -5,14 +5,15 @@
 // It is silent while all is well, even if locks are held by others. The number of its records does not depend on
 // how many calls fail.
 //
-//	ERROR  distlock: lease lost               key, fencing_token, error
-//	ERROR  distlock: more leases lost         count, keys, error
-//	WARN   distlock: locks are failing        cause, key, error
-//	WARN   distlock: locks are still failing  cause, key, error, duration, failures
-//	INFO   distlock: locks work again         duration, failures
-//	WARN   distlock: a node is failing        server, error, duration
-//	INFO   distlock: a node works again       server, duration
-//	WARN   distlock: locks are at risk        server, error
+//	ERROR  distlock: lease lost                 key, fencing_token, error
+//	ERROR  distlock: more leases lost           count, keys, error
+//	WARN   distlock: locks are failing          cause, key, error
+//	WARN   distlock: locks are still failing    cause, key, error, duration, failures
+//	INFO   distlock: locks work again           duration, failures
+//	WARN   distlock: a node is failing          server, error, duration
+//	INFO   distlock: a node works again         server, duration
+//	WARN   distlock: locks are at risk          server, error
+//	WARN   distlock: no recovery from restarts  server, error
 //
 // Keys include Config.KeyPrefix, as the command "distlock status --key" takes them. The attribute error names
 // each server that has failed, with advice.
@@ -26,7 +27,8 @@
 //
 // An outage begins with an attempt, a renewal or a release that fails with [distlock.ErrUnavailable] or
 // [distlock.ErrRejected]. It is logged at once, again for each new cause, and every 30 seconds while requests
-// fail. The cause is "no answer", "error reply", "rejected", "replicas missing", "guard" or "too slow".
+// fail. The cause is "no answer", "error reply", "rejected", "replicas missing", "guard", "restart" or
+// "too slow".
 //
 // The renewals that [distlock.WithRenewEvery] adds begin no outage, so that option does not turn each short
 // interruption into a warning: see [distlock.Event].Early.
@@ -41,11 +43,15 @@
 //
 // Locks are at risk if they work, but a failover guard no longer protects them: see [distlock.Trace].Warning. Each
 // Locker logs that at once, and then every five minutes.
+//
+// If a server does not tell scripts since when it runs, there is no recovery from its restarts: see
+// [distlock.Config].NoRecovery. Each Locker logs that once.
 package sloglock
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"time"
@@ -68,7 +74,11 @@ func New(log *slog.Logger) *distlock.Trace {
 		Vote:     nodes.voted,
 		Lost:     losses.lost,
 		Warning: func(e distlock.Event) {
-			w.write(e.Context, newRecord(slog.LevelWarn, "locks are at risk", serverAttr(e.Vote), errorAttr(e.Err)))
+			message := "locks are at risk"
+			if errors.Is(e.Err, errors.ErrUnsupported) {
+				message = "no recovery from restarts"
+			}
+			w.write(e.Context, newRecord(slog.LevelWarn, message, serverAttr(e.Vote), errorAttr(e.Err)))
 		},
 		GaveUp: func(e distlock.Event) {
 			if e.Attempt == 0 { // Otherwise Attempt has reported the failure.

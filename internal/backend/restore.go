@@ -49,6 +49,10 @@ type RestoreRequest struct {
 	Confirmation recovery.Confirmation
 	OnSettled    func(*recovery.Epoch)
 
+	// Denial has the votes on the release, for ToRelease. Only the nodes that have refused it are asked, and the others
+	// count as agreeing.
+	Denial []Vote
+
 	// Held is as in ExtendRequest. It is only for ToHold, and nodes that lack the key for another reason are then repaired.
 	Held func() bool
 }

@@ -51,9 +51,9 @@ func (n *Node) beginQuestion(s *serverEpochs) (route recovery.Route) {
 
 // askForEpoch returns the epoch of the server of a lease, or nil if that does not tell.
 func (n *Node) askForEpoch(req *backend.WatchRequest, l backend.Watched, route recovery.Route) *recovery.Epoch {
-	q, run := newInquiry(l.Key, req.Memory), n.client.RunAside
+	q, run := newInquiry(l.Key, req.Memory), n.sender.RunAside
 	if route == recovery.NewConnection {
-		run = n.client.RunOnNewConnection
+		run = n.sender.RunOnNewConnection
 	}
 	terms, _ := q.terms(n)
 	answer, err := run(l.Values, scripts.Watch.EvalOn(l.Key, formatTerms(terms)))

@@ -28,7 +28,13 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
 		return backend.RestoreResult{}
 	}
-	e := s.newElection(req.Key, req.OnVote, onLease)
+	e := s.newElection(req.Key, nil, onLease) // The hook has had the votes of the Denial.
+	for i, v := range req.Denial {
+		if v.Outcome != backend.Refused {
+			e.add(i, node.Reply{Outcome: backend.Granted})
+		}
+	}
+	e.onVote = req.OnVote
 	s.askHolders(ctx, e, req.Limits, func(n *node.Node) *node.Call { return n.Restore(&req) }, func(n *node.Node, r node.Reply) {
 		if r.Absent && req.Purpose == backend.ToHold {
 			n.Repair(ctx, &node.Repair{

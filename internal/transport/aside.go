@@ -14,16 +14,34 @@ import (
 // and that no caller waits for. Such a script gets no copy and no probe, and tells the lanes nothing about the server.
 // The client's Limiter does not see it either, because its failures must not open the program's circuit breaker.
 
-// RunAside runs e on a connection of the client's pool, and waits as long as the client does.
-func (c *Client) RunAside(ctx context.Context, e scripts.Eval) (any, error) {
-	ctx, via := detach(ctx), c.Commander
-	if s, _ := c.ServerOf(e.Key()); s != nil && !c.IsSharded() && c.Type == c.InnerType { // A wrapper must see the command.
-		via = s.withoutLimiter()
+// RunAside runs e on a connection of the client's pools, and waits as long as the client does. While an answer to a lane is
+// overdue, the pools are left to its probes and releases, and RunAside is RunOnNewConnection.
+func (s *Sender) RunAside(ctx context.Context, e scripts.Eval) (any, error) {
+	server, _ := s.client.ServerOf(e.Key())
+	s.mu.Lock()
+	isOverdue := s.laneOf(route{server: server}).isOverdue(s.now())
+	s.mu.Unlock()
+	if isOverdue {
+		return s.RunOnNewConnection(ctx, e)
+	}
+	return s.runInPools(ctx, e, server)
+}
+
+// runInPools runs e, whose server may be nil.
+func (s *Sender) runInPools(ctx context.Context, e scripts.Eval, server Server) (any, error) {
+	c := s.client
+	ctx, via, isPipeline := detach(ctx), c.Commander, s.asidesInPipeline(server)
+	if server != nil && !c.IsSharded() && !c.isWrapped() { // A wrapper must see the command.
+		via = server.withoutLimiter()
 	}
 	run := func(withSource bool) (any, error) {
-		cmd := commandOf(ctx, e, withSource)
-		cmd.settle(via.Process(ctx, cmd))
-		return cmd.Result()
+		cmds := []command{commandOf(ctx, e, withSource)}
+		if isPipeline {
+			execPipeline(ctx, via.Pipeline(), cmds, nil)
+		} else {
+			cmds[0].settle(via.Process(ctx, &cmds[0]))
+		}
+		return cmds[0].Result()
 	}
 	answer, err := run(false)
 	if isScriptMissing(err) {
@@ -32,41 +50,57 @@ func (c *Client) RunAside(ctx context.Context, e scripts.Eval) (any, error) {
 	return answer, err
 }
 
+// asidesInPipeline reports whether runInPools takes the pool for pipelines. A script that meets a stall keeps its connection,
+// and no login succeeds meanwhile. So it should leave an idle connection in that pool, on which all releases can leave. If
+// there is none, it opens one. It also keeps out of a main pool that the program needs.
+func (s *Sender) asidesInPipeline(server Server) bool {
+	if !s.pipelines() || s.client.Kind == Ring { // The program may close its Ring at any moment: see isClosedRing.
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	main, pipelines := s.laneOf(route{server: server}).pools()
+	return pipelines.idle == 0 || 2*main.inUse >= main.size
+}
+
 // RunOnNewConnection runs e on a connection outside the pools, once the server answers a PING. If the server of the script's
-// key is not known, it is RunAside.
-func (c *Client) RunOnNewConnection(ctx context.Context, e scripts.Eval) (any, error) {
+// key is not known, it has to use the pools.
+func (s *Sender) RunOnNewConnection(ctx context.Context, e scripts.Eval) (any, error) {
+	c := s.client
 	c.ReloadSlots() // The server may come back at another address.
-	s, err := c.ServerOf(e.Key())
+	server, err := c.ServerOf(e.Key())
 	if err != nil {
 		return nil, err
 	}
-	if s == nil || c.RenamesKeys.Load() {
-		return c.RunAside(ctx, e)
+	if server == nil || c.RenamesKeys.Load() {
+		return s.runInPools(ctx, e, server)
 	}
 	bounded, cancel := context.WithTimeout(detach(ctx), maxNewConnectionTime)
 	defer cancel()
-	timeout := min(c.ReadTimeout(s), maxNewConnectionTime)
-	if err := s.pingOutsidePools(bounded, timeout); err != nil {
+	server, timeout := server.withoutLimiter(), min(c.ReadTimeout(server), maxNewConnectionTime)
+	if err := server.pingOutsidePools(bounded, timeout); err != nil {
 		return nil, err
 	}
 	cmd := commandOf(bounded, e, true)
-	if _, err := s.processOutsidePools(bounded, cmd, timeout); err != nil {
+	if _, err := server.processOutsidePools(bounded, &cmd, timeout); err != nil {
 		return nil, err
 	}
-	if IsAnswer(cmd.Err()) && c.Type != c.InnerType { // The program's wrapper may give the key a name that is allowed.
-		return c.RunAside(ctx, e)
+	if IsAnswer(cmd.Err()) && c.isWrapped() { // The program's wrapper may give the key a name that is allowed.
+		return s.runInPools(ctx, e, server)
 	}
 	return cmd.Result()
 }
 
-func commandOf(ctx context.Context, e scripts.Eval, withSource bool) *command {
-	c := &command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
+func (c *Client) isWrapped() bool { return c.Type != c.InnerType }
+
+func commandOf(ctx context.Context, e scripts.Eval, withSource bool) command {
+	c := command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
 	c.SetFirstKeyPos(scripts.FirstKey)
 	return c
 }
 
 // withoutLimiter returns a copy of the client that shares its pools and its hooks.
-func (s server) withoutLimiter() Commander {
+func (s server) withoutLimiter() Server {
 	original := s.client.Options()
 	if original.Limiter == nil {
 		return s
