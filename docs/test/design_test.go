@@ -106,7 +106,8 @@ func TestTheRulesAndTheSeamImportNoPartOfTheProtocol(t *testing.T) {
 		"retry": {internal + "clock"},
 		"queue": {internal + "clock", internal + "retry"},
 
-		"backend": {internal + "clock"},
+		"recovery": {internal + "clock", internal + "majority"},
+		"backend":  {internal + "clock", internal + "recovery"},
 
 		"transport/window": {internal + "retry"},
 		"transport/probe":  {internal + "retry"},
@@ -127,7 +128,8 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 	for _, name := range rootFiles(t) {
 		file, err := parser.ParseFile(token.NewFileSet(), root+name, nil, 0)
 		require.NoError(t, err)
-		require.NotRegexp(t, `lease\.Term\{|\.End *[-+]?= `, read(t, root+name), "%s makes a term of its own", name)
+		// The empty term confirms nothing. It goes with a refusal, which ends the lease.
+		require.NotRegexp(t, `lease\.Term\{[^}]|\.End *[-+]?= `, read(t, root+name), "%s makes a term of its own", name)
 		function := ""
 		for node := range ast.Preorder(file) {
 			switch n := node.(type) {
@@ -144,7 +146,7 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 		"NewTerm":   {"prepare", "resume"},
 		"newHandle": {"judge", "resume"},
 		"Init":      {"newHandle"},
-		"Apply":     {"applyExtension"},
+		"Apply":     {"applyExtension", "loseInRestart"},
 	}, callers)
 }
 
