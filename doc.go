@@ -52,14 +52,17 @@
 //
 //   - Redis loses no lock's key. Persistence covers restarts, and so does [Config].RestartGuard on
 //     masters without replicas. With replicas, [Config].FailoverGuard covers both restarts and
-//     failovers. Eviction must be off. The defaults protect against neither restarts nor failovers.
-//     [Locker.Check] reports which settings are missing.
+//     failovers. Eviction must be off. [Locker.Check] reports which settings are missing.
 //   - Clocks do not jump, and drift by less than [Config].DriftFactor.
 //   - The clocks of a master and its replicas agree, and so do those of a Cluster.
 //
+// Without those settings, a holder still keeps its lock through a restart if it reaches the new
+// server within two seconds. New locks pause for that time: see [Config].NoRecovery. A failover, or
+// a restart while the holder is cut off, can give a lock two owners.
+//
 // Work must stop when its context ends; [Config].Grace gives it time for that. No lease can stop a process
 // that is paused until after its lease and then writes. A database that checks [Handle.FencingToken]
-// rejects that write. If Redis does lose a key, [Config].RenewEvery shortens the time with two owners.
+// rejects that write. If a failover loses a key, [Config].RenewEvery shortens the time with two owners.
 //
 // Locks are not reentrant, except in Do with [WithReentry]. Waiters are served in FIFO order within
 // a Locker, except in overload and with [Config].NoPipelining. Between processes the order is

@@ -1,18 +1,24 @@
 // Package redlock locks on a majority of N independent Redis masters. An owner has a lock while
 // more than half of them store its token, so the lock survives the failure of the others. The
 // package follows the Redlock algorithm (redis.io, "Distributed Locks with Redis") and adds fencing
-// tokens that rise from owner to owner, an optional waiting time for restarted nodes, and
+// tokens that rise from owner to owner, a recovery from the restart of nodes, and
 // background clean-up of the keys of failed calls.
 //
 // Use package single if there is one Redis; a replica does not count as an independent master.
 // Three masters survive the loss of one, five of two. An even number works and is no better than
 // the odd one below it.
 //
+// For one TTL after its restart, a node completes a majority only if all nodes grant the lock. If it
+// has an append-only file, it is enough that no node refuses. So a node that has forgotten a lock
+// does not give it to a second owner. The price is that three masters grant no lock for that time if
+// one has restarted without such a file and another is down.
+//
 // Limits: an owner that is paused beyond its lease, and a node whose clock jumps or runs faster than
-// Config.DriftFactor, can make two owners. So can a node that forgets its keys in a restart, unless
-// Config.RestartGuard is on. A resource that checks fencing tokens refuses the earlier of two owners, as
-// long as the tokens rise. They may not if two clocks are wrong, or if the nodes lose the key and grant it
-// again within two seconds of the last grant: docs/operating.md has the conditions.
+// Config.DriftFactor, can make two owners. Without Config.RestartGuard, so can a majority that forgets
+// its keys while the holder is cut off: docs/restarts.md has all such cases. A resource that checks
+// fencing tokens refuses the earlier of two owners, as long as the tokens rise. They may not if two
+// clocks are wrong, or if the nodes lose the key and grant it again within two seconds of the last
+// grant: docs/operating.md has the conditions.
 package redlock
 
 import (
