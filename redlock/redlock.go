@@ -8,10 +8,10 @@
 // Three masters survive the loss of one, five of two. An even number works and is no better than
 // the odd one below it.
 //
-// For one TTL after its restart, a node completes a majority only if all nodes grant the lock. If it
-// has an append-only file, it is enough that no node refuses. So a node that has forgotten a lock
-// does not give it to a second owner. The price is that three masters grant no lock for that time if
-// one has restarted without such a file and another is down.
+// For one TTL after its restart, a node completes a majority only if all nodes grant the lock, so
+// it does not give a lock that it has forgotten to a second owner. A node with an append-only file is
+// trusted, though, unless another node refuses. The price is that three masters grant no lock for
+// that time if one has restarted without such a file and another is down.
 //
 // Limits: an owner that is paused beyond its lease, and a node whose clock jumps or runs faster than
 // Config.DriftFactor, can make two owners. Without Config.RestartGuard, so can a majority that forgets
