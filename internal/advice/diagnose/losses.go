@@ -141,15 +141,15 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	case !s.isVolatile():
 		return finding.FsyncUnknown.New("the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	}
-	kind, effect := kindOfVolatility(s.fsync), ": a restart loses "
+	kind, effect, remains := kindOfVolatility(s.fsync), ": a restart loses ", s.whatRemains()
 	if loss == deployment.Successes {
-		kind = finding.RestartRepeatsJobs // locks work, and the program may have no jobs
+		kind, remains = finding.RestartRepeatsJobs, "" // locks work, and the program may have no jobs
 	}
 	if s.fsync != "" {
 		effect = ": a crash loses the latest "
 	}
 	setting := volatility(s.info, s.fsync)
-	return kind.New(setting+effect+s.describe(loss), s.againstRestart(setting))
+	return kind.New(setting+effect+s.describe(loss)+remains, s.againstRestart(setting))
 }
 
 // kindOfVolatility tells the settings of a volatile server apart, because they lose very different amounts.

@@ -113,9 +113,11 @@ func (s *settings) checkHidden() *distlock.Finding {
 	byHand := strings.Join(sentences, ". Likewise, ") + s.orElsewhere()
 	switch {
 	case s.infoErr != nil:
-		return unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+". Or "+byHand)
+		f := unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+". Or "+byHand)
+		f.Problem += s.andNoRecovery()
+		return f
 	case len(fields) > 0:
-		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", "), byHand)
+		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", ")+s.andNoRecovery(), byHand)
 	}
 	return nil
 }

@@ -40,6 +40,7 @@ type settings struct {
 	timeErr  error // of TIME in a script, which the failover guard needs; likewise
 
 	refusesFencing bool // the trial lock has failed because its script may not call TIME
+	lacksRecovery  bool // the trial lock has shown that the server cannot support the recovery
 
 	clock
 	clockErr error

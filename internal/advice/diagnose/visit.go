@@ -33,7 +33,7 @@ type visit struct {
 	wakeups  wakeups
 	findings []distlock.Finding
 
-	abstention     error             // why a guard has refused the trial lock, or nil
+	abstention     error             // why a guard or a pause has refused the trial lock, or nil
 	doubtsReplicas bool              // one of them is not known to have persistence
 	forbidden      *distlock.Finding // a copy of the finding about a permission that locks need, or nil
 }
@@ -59,6 +59,7 @@ func (v *visit) run(ctx context.Context) {
 	}
 	parts.Wait()
 	v.settings.refusesFencing = remedy.RefusedCommand(reply.Err) == "TIME"
+	v.settings.lacksRecovery = v.lacksRecovery()
 
 	if reply.Err == nil {
 		v.locked = true

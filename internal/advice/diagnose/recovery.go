@@ -1,0 +1,59 @@
+package diagnose
+
+import (
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/wording"
+	steady "github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// This file says what the recovery does about a restart that loses locks. The recovery narrows that risk and does not end
+// it, so it changes the text of a finding, but never its id or its severity.
+
+func hasGuard(cfg distlock.Config) bool { return cfg.RestartGuard > 0 || cfg.FailoverGuard > 0 }
+
+// memory returns the Memory that the Locker gives its requests, or 0 if its Config turns the recovery off.
+func (e *examination) memory() time.Duration {
+	if e.cfg.NoRecovery || hasGuard(e.cfg) {
+		return 0
+	}
+	return recovery.Memory(e.cfg.TTL)
+}
+
+// lacksRecovery reports whether a lock has shown that the server cannot support the recovery.
+func (v *visit) lacksRecovery() bool {
+	return v.node.History(v.key).State(steady.Now()) == recovery.Unsupported
+}
+
+// andNoRecovery returns the clause that follows a problem about INFO, or "" if scripts have what the recovery needs.
+func (s *settings) andNoRecovery() string {
+	if s.lacksRecovery {
+		return "; the recovery from a restart is off, because it needs the run_id and the uptime from INFO in scripts"
+	}
+	return ""
+}
+
+// whatRemains returns the clause that follows a problem of the form "a restart loses locks and completion records".
+func (s *settings) whatRemains() string {
+	const off = "; the recovery, which would restore some of those locks, is off "
+	switch {
+	case s.cfg.NoRecovery:
+		return s.words.Sprintf(off+"with %s", wording.NoRecovery)
+	case hasGuard(s.cfg):
+		return off + "with a guard"
+	case s.lacksRecovery:
+		return off + "because scripts cannot read the server's run_id and uptime with INFO"
+	}
+	inTime := "only if its holder reaches the server within " + recovery.Pause.String() + " of its start"
+	switch server := s.server(); {
+	case server.Kind() == deployment.Quorum && s.info["aof_enabled"] == "0": // see recovery.Discounted
+		return "; for one TTL, the recovery keeps a node that has restarted alone from completing a second majority, " +
+			"but it restores a lock " + inTime + ", and never a record"
+	case server.Replicas > 0 || server.Kind() == deployment.Replicated:
+		return "; the recovery restores a lock " + inTime + " and no failover follows, and never a record"
+	}
+	return "; the recovery restores a lock " + inTime + ", and never a record"
+}
