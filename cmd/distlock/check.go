@@ -38,6 +38,8 @@ remedy. Give the --prefix, --ttl, --min-replicas and guard that your locks use.
 If it finds no problem, it prints "sound: nothing to change".
 A new --failover-guard delays the first locks. The trial lock starts that wait,
 so run check before you deploy the guard.
+The recovery restores some of the locks that a restart of Redis loses, but not
+all. So a server without persistence stays risky; its finding says what remains.
 
 With --features it also uses each feature of the library for a moment, on keys
 of its own, and prints a table of what works. That does not change the exit
@@ -75,6 +77,7 @@ Exit codes:
 				Category: connect.Faults, Name: "failover-guard", DefaultText: "off",
 				Usage: "the `TIME` for which your locks stop after a failover",
 			},
+			connect.NoRecoveryFlag(connect.Faults),
 			connect.NoFencingFlag(""),
 			&cli.BoolFlag{Name: "features", Usage: "also try each feature, and print a table of what works"},
 			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky, as a deployment pipeline should"},
@@ -122,7 +125,7 @@ func readCheckedConfig(cmd *cli.Command, t *connect.Target) {
 	if strings.HasSuffix(t.Config.KeyPrefix, "*") { // as in an ACL rule
 		output.Message(cmd.Root().ErrWriter, "warning: --prefix is text, not a pattern: leave out the * unless your keys have one")
 	}
-	t.Config.NoFencing = cmd.Bool("no-fencing")
+	t.Config.NoFencing, t.Config.NoRecovery = cmd.Bool("no-fencing"), cmd.Bool("no-recovery")
 	t.Config.TTL, t.Config.RestartGuard = cmd.Duration("ttl"), cmd.Duration("restart-guard")
 	if t.Config.FailoverGuard = cmd.Duration("failover-guard"); t.Config.FailoverGuard > 0 && !cmd.IsSet("ttl") {
 		t.Config.TTL = min(t.Config.TTL, t.Config.FailoverGuard) // No Locker with this guard has a longer one.

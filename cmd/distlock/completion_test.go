@@ -72,7 +72,7 @@ func TestShellsCompleteTheCommandLine(t *testing.T) {
 			for line, want := range map[string][]string{
 				"distlock r":                            {"release", "run"},
 				"distlock run --t":                      {"--timeout", "--ttl"},
-				"distlock run --node a --quiet --no":    {"--no-fencing", "--node", "--node-timeout"},
+				"distlock run --node a --quiet --no":    {"--no-fencing", "--no-recovery", "--node", "--node-timeout"},
 				"distlock release --t":                  {"--token"},
 				"distlock chaos --sim":                  {"--simulate"},
 				"distlock check --cacert auth":          {"authority.pem"},

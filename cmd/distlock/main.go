@@ -27,6 +27,7 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -65,6 +66,9 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	}
 	if strings.HasPrefix(err.Error(), "No help topic") { // the parser repeats the argument, which may be a secret
 		err = exit.Usagef("--help takes no argument but the name of a command; see distlock --help")
+	}
+	if invalid := connect.InvalidVariable(err); invalid != nil {
+		err = usageOf(args[1], invalid)
 	}
 	output.Message(stderr, err.Error())
 	return exit.Code(err)
@@ -121,11 +125,16 @@ func cleanArgs(root *cli.Command, args []string) ([]string, error) {
 	}
 	sub := root.Command(args[1])
 	clean, err := input.Clean(args[2:], sub.Flags)
-	switch {
-	case err != nil && sub.Name == "chaos":
-		return nil, chaoscmd.NoRun(err)
-	case err != nil:
-		return nil, exit.Usagef("%v", err)
+	if err != nil {
+		return nil, usageOf(sub.Name, err)
 	}
 	return append(args[:2:2], clean...), nil
+}
+
+// usageOf gives err the exit code that the named subcommand has for a wrong flag.
+func usageOf(subcommand string, err error) error {
+	if subcommand == "chaos" {
+		return chaoscmd.NoRun(err)
+	}
+	return exit.Usagef("%v", err)
 }

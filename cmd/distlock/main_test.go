@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "building distlock:", err)
 		os.Exit(1)
 	}
-	for _, name := range []string{connect.NodesEnv, connect.PasswordEnv, "DISTLOCK_CLUSTER", "DISTLOCK_SENTINEL"} {
+	for _, name := range []string{connect.NodesEnv, connect.PasswordEnv, connect.NoRecoveryEnv, "DISTLOCK_CLUSTER", "DISTLOCK_SENTINEL"} {
 		_ = os.Unsetenv(name)
 	}
 	if signal.Ignored(syscall.SIGHUP) { // as under nohup; the programs under test must not inherit that

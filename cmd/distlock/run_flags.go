@@ -72,6 +72,7 @@ func runFlags() []cli.Flag {
 		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
 		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+
 			"give at least the longest --ttl (default: off)"),
+		connect.NoRecoveryFlag(connect.Faults),
 		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the command "+
 			"sooner if Redis loses the lock (default: at most a third of --ttl)"),
 		duration(connect.Faults, "grace", 10*time.Second, "give the command `TIME` between SIGTERM and SIGKILL"),
@@ -114,6 +115,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 	t.Config.Owner = ownerOf(cmd)
 	t.Config.TTL = cmd.Duration("ttl")
 	t.Config.NoFencing = cmd.Bool("no-fencing")
+	t.Config.NoRecovery = cmd.Bool("no-recovery")
 	t.Config.RestartGuard = cmd.Duration("restart-guard")
 	if err := t.ParseGuard(cmd); err != nil {
 		return nil, err

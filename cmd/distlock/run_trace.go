@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -39,9 +40,17 @@ func (j *job) trace() *distlock.Trace {
 			hook(e)
 		}
 	}
-	trace.Warning = func(e distlock.Event) { j.say("warning: " + e.Vote.Server + ": " + output.Error(e.Err)) }
+	trace.Warning = j.warn
 	trace.Released = func(e distlock.Event) { j.releaseErr = e.Err }
 	return trace
+}
+
+// warn is the hook for Trace.Warning. A server that cannot support the recovery is no news, and each run is a new process
+// that finds it again. Under cron, that warning would be a mail for each run.
+func (j *job) warn(e distlock.Event) {
+	if j.explains() || !errors.Is(e.Err, errors.ErrUnsupported) {
+		j.say("warning: " + e.Vote.Server + ": " + output.Error(e.Err))
+	}
 }
 
 // explains reports whether the run says why it waits or is skipped, and not only why it fails.

@@ -83,7 +83,8 @@ func GlossaryOf(cmd *cli.Command) wording.Glossary {
 		g[wording.TTL] = g[wording.NodeTimeout]
 	}
 	for _, term := range []wording.Term{
-		wording.FailoverGuard, wording.GuardPrefix, wording.NoFencing, wording.Once, wording.Owner, wording.RestartGuard,
+		wording.FailoverGuard, wording.GuardPrefix, wording.NoFencing, wording.NoRecovery,
+		wording.Once, wording.Owner, wording.RestartGuard,
 	} {
 		if !has(g[term]) {
 			g[term] = "distlock run " + g[term]
