@@ -27,9 +27,12 @@ var usualFeatures = strings.Fields("lock renewal fencing notifications once lead
 
 // usualResults returns those of a server on which everything works, but for the given changes.
 func usualResults(changes results) results {
-	all := results{"replicas": "not-tried", "guard": "not-tried"}
+	all := results{"replicas": "not-tried", "guard": "not-tried", "recovery": "works"}
 	for _, name := range usualFeatures {
 		all[name] = "works"
+	}
+	if changes["guard"] != "" { // The guard was given, and replaces the recovery.
+		all["recovery"] = "not-tried"
 	}
 	maps.Copy(all, changes)
 	return all

@@ -15,7 +15,7 @@ import (
 // The text of an error may have an address, a user or a key. So the table repeats only these words of it.
 var (
 	knownCommands = []string{
-		"EVAL", "EVALSHA", "GET", "SET", "DEL", "EXISTS", "PTTL", "PEXPIRE", "TIME", "INFO", "WAIT", "SCAN",
+		"EVAL", "EVALSHA", "GET", "SET", "DEL", "EXISTS", "PTTL", "PEXPIRE", "TIME", "INFO", "LASTSAVE", "WAIT", "SCAN",
 		"ZADD", "ZREM", "ZRANGE", "ZSCORE",
 	}
 	knownCodes = []string{

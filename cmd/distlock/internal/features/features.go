@@ -71,7 +71,8 @@ func (s *session) tryAll(ctx context.Context) []Row {
 	given := s.target.Config
 	lock := s.try(ctx, "lock", s.plain, tryLock)
 	fencing, replicas, guard := s.trySettings(ctx)
-	if limit := s.limitOfLocks(fencing, replicas, guard); lock.Result == Works && limit != "" {
+	recovery := s.recoveryRow(ctx)
+	if limit := s.limitOfLocks(fencing, replicas, guard, recovery); lock.Result == Works && limit != "" {
 		lock.Result, lock.Detail = Limited, limit
 	}
 	usable := s.plain
@@ -83,7 +84,7 @@ func (s *session) tryAll(ctx context.Context) []Row {
 	return []Row{
 		lock, try("renewal", tryRenewal), fencing, try("notifications", tryNotifications), try("once", tryOnce),
 		try("lead", tryLead), try("permits", tryPermits), try("readers", tryReaders), try("groups", tryGroups),
-		try("resume", tryResume), try("inspect", tryInspect), try("list", tryList), replicas, guard,
+		try("resume", tryResume), try("inspect", tryInspect), try("list", tryList), replicas, guard, recovery,
 	}
 }
 
@@ -112,14 +113,28 @@ func (s *session) trySettings(ctx context.Context) (fencing, replicas, guard Row
 	return fencing, replicas, guard
 }
 
+// recoveryRow tries the recovery, unless the user's locks do without it.
+func (s *session) recoveryRow(ctx context.Context) Row {
+	const name = "recovery"
+	switch given := s.target.Config; {
+	case given.NoRecovery:
+		return Row{Name: name, Result: NotTried, Detail: "--no-recovery is given"}
+	case given.RestartGuard > 0 || given.FailoverGuard > 0:
+		return Row{Name: name, Result: NotTried, Detail: "a guard is given, which replaces the recovery"}
+	}
+	return s.try(ctx, name, s.plain, tryRecovery)
+}
+
 // limitOfLocks returns why the user's locks may fail although a plain one works, or "". It names a way out only for a
 // permanent error, because an outage is no reason to give up a protection.
-func (s *session) limitOfLocks(fencing, replicas, guard Row) string {
+func (s *session) limitOfLocks(fencing, replicas, guard, recovery Row) string {
 	var waysOut, failed []string
 	for _, setting := range []struct {
 		Row
 		wayOut string
-	}{{fencing, "with --no-fencing"}, {replicas, "without --min-replicas"}, {guard, "without the guard"}} {
+	}{
+		{fencing, "with --no-fencing"}, {replicas, "without --min-replicas"}, {guard, "without the guard"}, {recovery, "with --no-recovery"},
+	} {
 		if isPermanent(setting.Err) {
 			waysOut = append(waysOut, setting.wayOut)
 		}

@@ -27,7 +27,7 @@ type session struct {
 	findings []distlock.Finding
 	servers  []server
 
-	plain   distlock.Config // without fencing, replicas and guards
+	plain   distlock.Config // without fencing, replicas, guards and the recovery
 	latency time.Duration   // of a login and one request on the slowest node that answers
 	limit   time.Duration   // of one trial
 
@@ -53,6 +53,7 @@ func newSession(ctx context.Context, t *connect.Target, findings []distlock.Find
 	s.limit += loginsPerTrial * s.latency
 	// No lease may expire during a trial, or that would pass for a release.
 	s.plain = distlock.Config{KeyPrefix: prefix, TTL: 2 * s.limit, NodeTimeout: t.Config.NodeTimeout, NoFencing: true}
+	s.plain.NoRecovery = true // Each trial has new Lockers, which would all wait for the pause of a new server.
 	return s, nil
 }
 

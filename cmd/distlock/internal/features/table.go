@@ -10,7 +10,7 @@ import (
 // beyondReach are the last rows of the table.
 var beyondReach = []Row{
 	{Name: "failover", Result: NotTried, Detail: "check cannot cause one: see the findings, and try one on a staging server"},
-	{Name: "restart", Result: NotTried, Detail: "check cannot cause one: see the findings"},
+	{Name: "restart", Result: NotTried, Detail: "check cannot cause one: see the row recovery, and the findings"},
 }
 
 // WriteTable writes the report in Markdown. version is that of distlock, and deployment the kind of the servers.
