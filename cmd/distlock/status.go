@@ -38,7 +38,7 @@ Usage:
 		Description: `States:
   held     one owner or some readers have the key on a majority of the servers,
            or a job of run --once has succeeded and its period is not over
-  free     nobody holds the key
+  free     a majority of the servers does not have the key
   split    some servers have the key, but no owner has a majority
   unknown  too few servers answered
 
@@ -55,6 +55,8 @@ replicas, or has other data in a key that the lock needs. "warning" says that
 it has too many replicas for the guard. Give the --min-replicas and
 --failover-guard of your locks: without them, status cannot always tell whether
 a guard is still in use, and writes a "note" instead.
+"just started" says that a server without the key has run for less than 30s.
+A restart may have lost the key, so its holder may still be at work.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 
@@ -95,6 +97,9 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	r.HeldMS = millis(heldFor(ctx, conn, t, st))
 	r.Permits = <-permits
 	for i, o := range (<-found)[:len(r.Nodes)] {
+		if r.Locked || r.Nodes[i].State != "free" {
+			o.JustStarted = "" // The restart casts no doubt on the state.
+		}
 		r.Nodes[i].obstacles = o
 	}
 	if r.State == "free" && len(r.Permits) == 0 && r.SinceSuccessMS == 0 {

@@ -30,6 +30,8 @@ type obstacles struct {
 	BadKey   string          `json:"bad_key,omitempty"` // about a companion key that has other data
 	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
 	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
+
+	JustStarted string `json:"just_started,omitempty"` // the server may have lost the key in a restart
 }
 
 type guardReport struct {
@@ -69,21 +71,24 @@ func (o obstacles) writeText(w io.Writer, server string) {
 	line("no new locks", o.BadKey)
 	line("warning", o.Warning)
 	line("note", o.Note)
+	line("just started", o.JustStarted)
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
 func readObstacles(
 	ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration, words wording.Glossary,
 ) []obstacles {
-	found, bad := make([]obstacles, len(conn.Clients)), make([]string, len(conn.Clients))
+	found := make([]obstacles, len(conn.Clients))
+	bad, started := make([]string, len(found)), make([]string, len(found))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
 		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard, words) })
 		servers.Go(func() { bad[i] = badKey(ctx, client, t, words) })
+		servers.Go(func() { started[i] = justStarted(ctx, client, t) })
 	}
 	servers.Wait()
 	for i := range found {
-		found[i].BadKey = bad[i]
+		found[i].BadKey, found[i].JustStarted = bad[i], started[i]
 	}
 	return found
 }
@@ -139,7 +144,7 @@ func obstaclesOf(
 			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
 	}
 	if hasGuard || t.Config.MinReplicas > 0 {
-		o.addReplicas(replicationInfo(ctx, client, t), t.Config.MinReplicas, hasGuard, ifGuarded)
+		o.addReplicas(readInfo(ctx, client, t, "replication"), t.Config.MinReplicas, hasGuard, ifGuarded)
 	}
 	return o
 }
@@ -162,10 +167,10 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 	}
 }
 
-// replicationInfo returns INFO replication of the master that has the key, or "" if that does not come in time.
-func replicationInfo(ctx context.Context, client connect.Client, t *connect.Target) string {
+// readInfo returns a section of INFO of the master that has the key, or "" if that does not come in time.
+func readInfo(ctx context.Context, client connect.Client, t *connect.Target, section string) string {
 	info := make(chan string, 1)
-	go func() { info <- client.Info(ctx, t.Key, "replication").Val() }() // ends with the client at the latest
+	go func() { info <- client.Info(ctx, t.Key, section).Val() }() // ends with the client at the latest
 	select {
 	case text := <-info:
 		return text
