@@ -34,7 +34,7 @@ var allSteps = []step{
 	{"Two workers, one key", showContention},
 	{"Two nodes die while a lock is held", showMinorityLoss},
 	{"A third node dies: no majority is left", showMajorityLoss},
-	{"The nodes restart", showRecovery},
+	{"The nodes restart with their data", showRestart},
 	{"A holder is paused for longer than its lease", showStaleWrite},
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // showMinorityLoss kills two nodes of five while a lock is held.
@@ -79,8 +80,9 @@ func firstFailure(d *state) func(distlock.Event) {
 	}
 }
 
-// showRecovery restarts the nodes with their data.
-func showRecovery(ctx context.Context, d *state) error {
+// showRestart restarts the nodes with their data. miniredis does not tell when it has started, so the step cannot show the
+// recovery, and only says what that would do.
+func showRestart(ctx context.Context, d *state) error {
 	for _, i := range []int{0, 1, 2} {
 		var err error
 		fips140.WithoutEnforcement(func() { err = d.nodes[i].Restart() }) // miniredis names scripts by SHA-1
@@ -89,6 +91,8 @@ func showRecovery(ctx context.Context, d *state) error {
 		}
 	}
 	d.print("nodes 1, 2 and 3 answer again")
+	d.print("a real Redis would now grant no lock for %v, so that holders can put back keys that it has lost", recovery.Pause)
+	d.print("these embedded nodes do not tell when they have started, so they do not pause")
 	locker, err := d.open(distlock.Config{})
 	if err != nil {
 		return err
