@@ -1,0 +1,117 @@
+//go:build integration && unix
+
+package main
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/test/redistest"
+)
+
+// jobOn returns the flags for the key "job" on the servers. The timeout is long for busy machines.
+func jobOn(servers ...*redistest.Server) []string {
+	flags := []string{"--key", "job", "--node-timeout", "4s"}
+	for _, server := range servers {
+		flags = append(flags, "--node", server.Addr())
+	}
+	return flags
+}
+
+func TestAJobKeepsItsLockThroughAnEmptyRestart(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	s := runUnderLock(t, jobOn(server), `echo "$DISTLOCK_TOKEN"; read wait; exit 0`)
+	token := s.line()
+	server.Kill()
+	server.Restart()
+	server.Await(func() bool { return server.Do("GET", "job") == token })
+	stdout, _ := runUnderLock(t, jobOn(server), "echo ran").endsWith(exit.Held)
+	require.Empty(t, stdout)
+	require.NoError(t, s.stdin.Close())
+	_, stderr := s.endsWith(0)
+	require.Empty(t, stderr)
+	require.Nil(t, server.Do("GET", "job"))
+}
+
+func TestThePauseOfANewServerIsNoOutage(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"--verbose", "--wait=100ms", "--once=1h"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			addr := redistest.ClosedAddr(t)
+			s := runUnderLock(t, args(jobOn(redistest.Start(t)), "--listen", addr, mode), `echo held; read wait; exit 0`)
+			awaitProbe(t, addr, "/livez", "")
+			require.Equal(t, "held", s.line())
+			awaitProbe(t, addr, "/readyz", "")
+			require.NoError(t, s.stdin.Close())
+			_, stderr := s.endsWith(0)
+			require.Empty(t, stderr)
+		})
+	}
+}
+
+func TestARunWithoutTheRecoveryAsksForNoRestart(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	runUnderLock(t, args(jobOn(server), "--no-recovery"), "true").endsWith(0)
+	nested := args(connect.NoRecoveryEnv+"=1", binary, "run", jobOn(server), "--shared", "--", binary, "run", jobOn(server), "--shared")
+	startSession(t, "env", args(nested, "--", "true")...).endsWith(0)
+	require.False(t, server.Reports("commandstats", "cmdstat_lastsave"))
+
+	checkFeaturesOf(t, "--node", server.Addr(), "--no-recovery").requireResults(t, results{"recovery": "not-tried"})
+	require.False(t, server.Reports("commandstats", "cmdstat_lastsave"))
+	require.Equal(t, "works", checkFeaturesOf(t, "--node", server.Addr()).results["recovery"])
+	require.True(t, server.Reports("commandstats", "cmdstat_lastsave"))
+}
+
+func TestOnlyARunThatExplainsItselfWarnsOfAServerWithoutTheRecovery(t *testing.T) {
+	t.Parallel()
+	flags := jobOn(redistest.Start(t, "--rename-command", "INFO", ""))
+	_, stderr := runUnderLock(t, flags, "true").endsWith(0)
+	require.Empty(t, stderr)
+	_, stderr = runUnderLock(t, args(flags, "--verbose"), "true").endsWith(0)
+	require.Regexp(t, `^distlock: warning: .*recovery.*--no-recovery.*\n$`, stderr)
+	_, stderr = runUnderLock(t, args(flags, "--verbose", "--no-recovery"), "true").endsWith(0)
+	require.Empty(t, stderr)
+}
+
+func TestTheRowOfTheRecoverySaysWhatTheServersLack(t *testing.T) {
+	t.Parallel()
+	usual := redistest.StartN(t, 2)
+	noLastSave, noInfo := redistest.Start(t, "--rename-command", "LASTSAVE", ""), redistest.Start(t, "--rename-command", "INFO", "")
+	for _, c := range []struct{ nodes, result, detail string }{
+		{usual[0].Addr(), "works", "uptime and LASTSAVE"},
+		{noLastSave.Addr(), "works", "INFO replication"},
+		{noInfo.Addr(), "fails", "locks work, but none is restored"},
+		{usual[0].Addr() + "," + usual[1].Addr() + "," + noInfo.Addr(), "limited", "on 1 of 3 nodes"},
+	} {
+		got := checkFeaturesOf(t, "--node", c.nodes)
+		got.requireResults(t, results{"recovery": c.result})
+		require.Contains(t, got.details["recovery"], c.detail)
+	}
+	requireNoKeys(t, usual[0], usual[1], noLastSave, noInfo)
+}
+
+func TestStatusSaysThatAFreeKeyIsOnAServerThatHasJustStarted(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	statusAt := func(uptime string, more ...string) string {
+		addr := withInfo(t, server.Addr(), `uptime_in_seconds:\d+`, "uptime_in_seconds:"+uptime)
+		code, stdout, stderr := inProcess(args("status", "--key", "job", "--node-timeout", "4s", "--node", addr, more)...)
+		require.Zero(t, code, stderr)
+		return stdout
+	}
+	require.Regexp(t, `state +free\njust started +\S+: up for 29s: `, statusAt("29"))
+	var report statusReport
+	require.NoError(t, json.Unmarshal([]byte(statusAt("1", "--json")), &report))
+	require.Contains(t, report.Nodes[0].JustStarted, "up for 1s")
+	require.NotContains(t, statusAt("30"), "just started")
+	require.NotContains(t, statusAt("1800000000"), "just started")
+	server.Do("SET", "job", "another")
+	require.NotContains(t, statusAt("1"), "just started")
+}
