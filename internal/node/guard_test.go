@@ -21,9 +21,17 @@ func guarded(token string, guard time.Duration) *backend.AcquireRequest {
 	return req
 }
 
+// startNew returns a server whose uptime is 0.
+func startNew(t *testing.T) *redistest.Server {
+	server := redistest.Start(t)
+	server.Kill()
+	server.Restart()
+	return server
+}
+
 func TestAServerThatStartedRecentlyAbstains(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
-		server := redistest.Start(t)
+		server := startNew(t)
 		n := newNode(t, server.Client())
 		r := n.Do(background, node.Acquire(guarded("mine", time.Hour)))
 		require.Equal(t, backend.Abstained, r.Outcome)
@@ -118,7 +126,7 @@ func TestAHandOverHasTwoReplies(t *testing.T) {
 
 func TestAShortGuardEarnsNoTrustUnderALongerOne(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
-		n := newNode(t, redistest.Start(t).Client())
+		n := newNode(t, startNew(t).Client())
 		eventually(t, func() bool {
 			return n.Do(background, node.Acquire(guarded("mine", time.Millisecond))).Outcome == backend.Granted
 		})

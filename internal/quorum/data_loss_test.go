@@ -19,17 +19,19 @@ func guarded(guard time.Duration) distlock.Config {
 }
 
 // Two of three nodes restart without their data while a lock is held.
-func TestWithoutAGuardRestartsCanCauseTwoHolders(t *testing.T) {
+func TestWithoutAGuardOrTheRecoveryRestartsCanCauseTwoHolders(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		r := newFixture(t, 3)
-		first, err := r.locker(guarded(0)).Acquire(background, "k", distlock.WithTTL(time.Minute))
+		cfg := guarded(0)
+		cfg.NoRecovery = true
+		first, err := r.locker(cfg).Acquire(background, "k", distlock.WithTTL(time.Minute))
 		require.NoError(t, err)
 		r.requireEverywhere(first) // a late grant would set the key again
 		for _, s := range r.servers[:2] {
 			s.Kill()
 			s.Restart()
 		}
-		second, err := newLocker(r.t, r.newClients(), guarded(0)).WaitForLock(background, "k", time.Minute)
+		second, err := newLocker(r.t, r.newClients(), cfg).WaitForLock(background, "k", time.Minute)
 		require.NoError(t, err)
 		require.True(t, first.IsHeld(), "without a guard there are two holders")
 		require.Greater(t, second.FencingToken(), first.FencingToken(), "fencing tokens distinguish them")

@@ -13,8 +13,8 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// neverPolls leaves it to notifications to end a wait.
-var neverPolls = distlock.Config{TTL: time.Hour, RetryDelay: 10 * time.Minute, MaxRetryDelay: 10 * time.Minute}
+// neverPolls leaves it to notifications to end a wait. Its holders ask no questions either, so a test can count the scripts.
+var neverPolls = distlock.Config{TTL: time.Hour, RetryDelay: 10 * time.Minute, MaxRetryDelay: 10 * time.Minute, NoRecovery: true}
 
 // holdAll returns the leases on all permits of "k", in their order.
 func (r *fixture) holdAll(permits int) (held []*distlock.Handle) {

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -81,6 +82,9 @@ func (e *election) voters(now clock.Instant) []recovery.Voter {
 	}
 	return voters
 }
+
+// isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.
+func isDiscounted(r node.Reply) bool { return !r.IsPaused && errors.Is(r.Err, health.ErrJustStarted) }
 
 // mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
 func (e *election) mayDoubt() bool { return e.memory > 0 && e.tally.got[yes] < len(e.nodes) }

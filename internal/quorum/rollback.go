@@ -42,7 +42,7 @@ func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant
 		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() } // if it fails, the clean-up repeats it
 		switch {
 		case slices.Contains(done, n):
-		case r.Outcome == backend.Granted:
+		case r.Outcome == backend.Granted, isDiscounted(r):
 			granted = append(granted, n)
 		case grant.verdict == backend.Unanswered && mustNotWake && !n.Silent(req.Key):
 			n.AbandonQuietly(ctx, &undo)
@@ -72,10 +72,12 @@ func mayHaveMajority(replies []node.Reply) bool {
 //
 // It does not if another owner has a majority: the lock is still held, and that owner's release will
 // notify. Nor does it for permits and readers, because their waiters act on the notification of a
-// single node. Each would be granted the same minority, and wake the next.
+// single node. Each would be granted the same minority, and wake the next. So would each waiter while a grant is
+// discounted.
 func rollbackWakes(req *backend.AcquireRequest, replies []node.Reply) bool {
 	holder, _ := majorityOwner(replies)
-	return req.Wake && holder == "" && req.Permits <= 1 && !req.Shared && !anyReaders(replies)
+	isExclusive := req.Permits <= 1 && !req.Shared && !anyReaders(replies)
+	return req.Wake && holder == "" && isExclusive && !slices.ContainsFunc(replies, isDiscounted)
 }
 
 // spreadSuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success

@@ -35,7 +35,7 @@ func refuseWithOneLate(t *testing.T, r *fixture) (l *distlock.Locker, answer fun
 				<-granted.Done() // or the rollback could overtake the third request
 			default:
 				if granted.Err() == nil { // not for a copy
-					assert.Regexp(t, `^:\d`, reply, "no grant")
+					assert.Regexp(t, `(^|\n):\d+\r\n$`, reply, "no grant")
 				}
 				noteGrant()
 				<-mayAnswer.Done()

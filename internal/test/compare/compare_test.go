@@ -95,7 +95,7 @@ func TestTheSumsCatchManySmallLosses(t *testing.T) {
 			after[f] = value
 			sums.Add(before, after)
 			sums.Add(before, after)
-			text, hold := sums.Report()
+			text, hold := sums.Report(nil)
 			require.Equal(t, holds, hold, text)
 			require.Equal(t, !holds, strings.Contains(text, "worse: sum of "+string(f)), text)
 		}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -34,11 +35,12 @@ func (s Sums) Add(before, after Figures) {
 	}
 }
 
-// Report returns a line for each sum, and whether all are within their limits.
-func (s Sums) Report() (text string, hold bool) {
+// Report returns a line for each sum, and whether all are within their limits. Those in traded replace the usual ones.
+func (s Sums) Report(traded Figures) (text string, hold bool) {
 	var b strings.Builder
 	hold = true
 	for _, limit := range sumLimits {
+		limit.factor = cmp.Or(traded[limit.figure], limit.factor)
 		was, is := s.before[limit.figure], s.after[limit.figure]
 		isWorse, verdict := is > was*limit.factor, "sum"
 		if limit.figure == Successes {

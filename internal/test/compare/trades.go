@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +17,9 @@ type Trade struct {
 	// The figures may grow to Factor times their earlier value, plus Amount.
 	Factor, Amount float64
 
+	// Sums replace the limits of sumLimits.
+	Sums Figures
+
 	Reason string
 }
 
@@ -26,27 +30,47 @@ const tradesAgainst = "54f91633"
 // "Weak spots" of design/costs.md.
 var trades = []Trade{
 	{
-		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Questions}, Amount: 2.5,
-		Reason: "the watch: a Locker with leases asks each server twice a second, and once more for a script that it lacks",
+		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Questions}, Amount: 3.5,
+		Reason: "the watch: a Locker with leases asks each server twice a second, and questions that have hung arrive together",
 	},
 	{
-		Situations: restarts, Figures: []Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, NextGrant}, Factor: 2, Amount: 3.5,
-		Reason: "the pause: a server that has restarted grants no lock for two seconds, and go-redis may notice it a second late",
+		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Connections}, Factor: 2.2,
+		Sums:   Figures{Connections: 1.55},
+		Reason: "the watch: it has a second connection, so that a release finds an idle one in a stall, and opens new ones in an outage",
 	},
 	{
-		Situations: restarts, Figures: []Figure{Successes, Failures}, Factor: 2, Amount: 200,
-		Reason: "the pause: it fails the calls whose deadline is shorter",
+		Situations: "^[^/]+/failover/", Figures: []Figure{Requests}, Factor: 2.6,
+		Reason: "the watch: a renewal that gets READONLY is repeated on that second connection",
 	},
 	{
-		Situations: "/last-restarted/", Figures: []Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, CalmTakeOver, NextGrant},
-		Factor: 1, Amount: 33,
+		Situations: "/dropped/.*/no-pipelining$", Figures: []Figure{Orphans}, Factor: 1, Amount: 12,
+		Reason: "the watch: without pipelines, a question may lose the only idle connection, so a release leaves a second later",
+	},
+	{
+		Situations: restarts, Figures: times, Factor: 2, Amount: 8,
+		Sums:   Figures{Commands: 1.2},
+		Reason: "the pause: a server that has restarted grants nothing for two seconds, and then a waiter waits for the restored lease",
+	},
+	{
+		Situations: restarts, Figures: []Figure{Successes, Failures, Requests}, Factor: 2.5, Amount: 200,
+		Sums:   Figures{Successes: 0.96},
+		Reason: "the pause: it fails the calls whose deadline is shorter, and holders restore their keys in it",
+	},
+	{
+		Situations: "^(exits|crashes)/(restart|reboot)/", Figures: []Figure{ClientFailures}, Factor: 3, Amount: 60,
+		Reason: "the pause: a call that waits for it may meet the next outage, or the crash of its process",
+	},
+	{
+		Situations: "/last-restarted/", Figures: append([]Figure{CalmTakeOver}, times...), Factor: 1, Amount: 33,
 		Reason: "the pause on a quorum: for a TTL, a node that has restarted does not make up for one that fails",
 	},
 	{
-		Situations: "/last-restarted/", Figures: []Figure{Successes, Failures}, Factor: 2, Amount: 300,
-		Reason: "the pause on a quorum: it fails the calls that do not wait for so long",
+		Situations: "/last-restarted/", Figures: []Figure{Successes, Failures, Requests}, Factor: 7, Amount: 300,
+		Reason: "the pause on a quorum: calls use their retries and fail, and each attempt is rolled back",
 	},
 }
+
+var times = []Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, NextGrant}
 
 const restarts = "^[^/]+/(restart|reboot)/"
 
@@ -56,6 +80,17 @@ func TradesFor(commit string, s Situation, hasTrouble bool) []Trade {
 		fits := (hasTrouble || t.AlsoWithoutTrouble) && regexp.MustCompile(t.Situations).MatchString(s.String())
 		return !fits || !strings.HasPrefix(commit, tradesAgainst)
 	})
+}
+
+// SumLimitsFor returns the limits that the trades set on sums, in a comparison with the commit.
+func SumLimitsFor(commit string) Figures {
+	limits := make(Figures)
+	for _, t := range trades {
+		if strings.HasPrefix(commit, tradesAgainst) {
+			maps.Copy(limits, t.Sums)
+		}
+	}
+	return limits
 }
 
 func (t Trade) allows(f Figure, before, after Figures) bool {

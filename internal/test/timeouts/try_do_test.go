@@ -41,6 +41,7 @@ func TestTryDoGivesUpWithinFourNodeTimeouts(t *testing.T) {
 
 func TestTryDoFailsWithinAGuard(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		restartAll(servers...)
 		l := newLocker(t, distlock.Config{RestartGuard: time.Minute}, redistest.Clients(servers)...)
 		requireNoRun(t, l, distlock.ErrUnavailable)
 	})

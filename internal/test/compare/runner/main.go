@@ -55,7 +55,11 @@ func main() {
 	}
 	known := readRecord(*kept, *baseline)
 	worse, sums := judgeAll(situations, minRounds, known)
-	text, sumsHold := sums.Report()
+	var traded compare.Figures
+	if !*noTrades {
+		traded = compare.SumLimitsFor(*commit)
+	}
+	text, sumsHold := sums.Report(traded)
 	fmt.Printf("%s%d of %d situations are worse than at %.7s\n", text, worse, len(situations), *commit)
 	isWholeSample := *only == "" && flag.NArg() == 0
 	areSumsWorse := isWholeSample && !sumsHold

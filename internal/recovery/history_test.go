@@ -1,0 +1,110 @@
+package recovery_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+const ms = time.Millisecond
+
+// at returns the instant at so many seconds.
+func at(seconds float64) clock.Instant {
+	return clock.Instant(time.Hour).Add(time.Duration(seconds*1000+0.5) * ms)
+}
+
+var policy = recovery.Policy{Memory: recovery.Memory(30 * time.Second)}
+
+func report(run string, age time.Duration) recovery.Report {
+	return recovery.Report{RunID: run, Age: age, Stamp: recovery.Stamp{Value: "stamp of " + run}}
+}
+
+// learn returns h after r, which arrives without a delay.
+func learn(h recovery.History, r recovery.Report, now clock.Instant) recovery.History {
+	h, _ = h.WithReport(r, policy, now, now)
+	return h
+}
+
+func TestWhenAPauseEnds(t *testing.T) {
+	var unknown recovery.History
+	earlier := learn(unknown, report("earlier", time.Hour), at(0))
+	for _, c := range []struct {
+		name    string
+		history recovery.History
+		age     time.Duration
+		loaded  bool
+		startup time.Duration
+		left    time.Duration // of the pause
+	}{
+		{name: "a server that has just started", age: 300 * ms, left: 2 * time.Second},
+		{name: "an empty one counts from its start", age: 2500 * ms, left: 500 * ms},
+		{name: "so a later process does not wait", age: 3 * time.Second},
+		{name: "the time of loading does not count", age: 20 * time.Second, loaded: true, left: 2 * time.Second},
+		{name: "nor the time in which it was away", history: unknown.WithOutage(), age: 20 * time.Second, left: 2 * time.Second},
+		{name: "nor that since an earlier process", history: earlier, age: 20 * time.Second, left: 2 * time.Second},
+		{name: "nor that in which a Cluster is down", age: 3 * time.Second, startup: 2 * time.Second, left: 2 * time.Second},
+		{name: "a server that is older than the TTL", history: earlier, age: 31 * time.Second, loaded: true},
+		{name: "one whose clock was set back", age: -time.Hour, left: 2 * time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, p := report("new", c.age), policy
+			r.HasLoadedKeys, p.Startup = c.loaded, c.startup
+			terms := c.history.Terms(p, at(100))
+			minAge := terms.MinAgeIfEmpty
+			if c.loaded {
+				minAge = terms.MinAge
+			}
+			require.Equal(t, c.left > 0, c.age < minAge, "the script pauses")
+
+			h, e := c.history.WithReport(r, p, at(100), at(100))
+			require.Equal(t, c.left, max(e.PauseEnd.Sub(at(100)), 0))
+			require.Equal(t, recovery.Serving, h.State(at(100).Add(c.left)))
+		})
+	}
+}
+
+func TestTermsAdmitAnEpochOnlyAfterItsPause(t *testing.T) {
+	h := learn(recovery.History{}, report("new", 0), at(100))
+	require.Equal(t, recovery.Pausing, h.State(at(101.999)))
+	during, after := h.Terms(policy, at(101.999)), h.Terms(policy, at(102))
+	require.Empty(t, during.Stamp.Value)
+	require.Empty(t, during.Served)
+	require.Equal(t, "stamp of new", after.Stamp.Value)
+	require.Equal(t, []string{"new"}, after.Served)
+
+	h = learn(h, report("new", time.Second), at(101))
+	require.Equal(t, at(102), h.Current().PauseEnd, "a further report does not prolong the pause")
+}
+
+func TestALateAnswerOfAnEarlierProcessChangesNothing(t *testing.T) {
+	h := learn(learn(recovery.History{}, report("old", time.Hour), at(0)), report("new", 0), at(100))
+	late, e := h.WithReport(report("old", time.Hour), policy, at(99), at(101))
+	require.Equal(t, "old", e.RunID)
+	require.Equal(t, h, late)
+
+	back := learn(h, report("old", time.Hour), at(110)) // as after a failback
+	require.Equal(t, "old", back.Current().RunID)
+	require.Equal(t, "stamp of old", back.Terms(policy, at(110)).Stamp.Value)
+	require.Equal(t, "new", h.Current().RunID, "a History never changes")
+}
+
+func TestEachShardBehindAProxyPausesOnce(t *testing.T) {
+	var h recovery.History
+	for i := range 100 {
+		h = learn(h, report(fmt.Sprint("shard", i), 0), at(100))
+	}
+	require.Len(t, h.Terms(policy, at(102)).Served, 16)
+	require.Equal(t, []string{"shard99"}, h.Terms(policy, at(200)).Served, "the others are old enough")
+}
+
+func TestTheStatesOfAHistory(t *testing.T) {
+	var h recovery.History
+	require.Equal(t, recovery.Unknown, h.State(at(0)))
+	require.Equal(t, recovery.Missed, h.WithOutage().State(at(0)))
+	require.Equal(t, recovery.Unsupported, learn(h.WithoutSupport(), report("a", 0), at(0)).State(at(0)))
+}

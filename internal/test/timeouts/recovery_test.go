@@ -1,0 +1,287 @@
+package timeouts_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"time"
+	"weak"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/single"
+)
+
+// This file has the times and the costs of the recovery from a restart.
+
+func restartAll(servers ...*redistest.Server) {
+	for _, s := range servers {
+		s.Kill()
+		s.Restart()
+	}
+}
+
+func nothing(context.Context) error { return nil }
+
+func TestACallWaitsOutThePauseAndUsesNoRetry(t *testing.T) {
+	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		restartAll(servers...)
+		var attempts []error
+		trace := &distlock.Trace{Attempt: func(e distlock.Event) { attempts = append(attempts, e.Err) }}
+		l := newLocker(t, distlock.Config{TTL: time.Second, Trace: trace}, redistest.Clients(servers)...)
+		took := redistest.Took(t, func() { require.NoError(t, second(l.TryDo(background, "k", nothing))) })
+		require.InDelta(t, 2*time.Second, took, float64(50*time.Millisecond))
+		require.Equal(t, []error{nil}, attempts)
+
+		time.Sleep(time.Second)
+		servers[0].Do("FLUSHALL")
+		l = newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		require.Less(t, redistest.Took(t, func() { redistest.Pair(t, l) }), 10*time.Millisecond)
+	})
+}
+
+func TestOnlyItsDeadlineOrCloseFailsACallInThePause(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		restartAll(s)
+		l := newLocker(t, distlock.Config{}, s.Client())
+		ctx, cancel := context.WithTimeout(background, 300*time.Millisecond)
+		defer cancel()
+		var err error
+		require.Equal(t, 300*time.Millisecond, redistest.Took(t, func() { _, err = l.Acquire(ctx, "k") }))
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "Redis has just started, and grants no locks yet")
+
+		time.AfterFunc(100*time.Millisecond, func() { _ = l.Close() })
+		require.Equal(t, 100*time.Millisecond, redistest.Took(t, func() { _, err = l.Acquire(background, "k") }))
+		require.ErrorIs(t, err, distlock.ErrClosed)
+	})
+}
+
+func TestAPausedServerRefusesAHeldLockAtOnce(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		restartAll(s)
+		s.Do("SET", "k", "another", "PX", 60_000)
+		l := newLocker(t, distlock.Config{}, s.Client())
+		took := redistest.Took(t, func() { require.ErrorIs(t, second(l.TryAcquire(background, "k")), distlock.ErrHeld) })
+		require.Less(t, took, 10*time.Millisecond)
+	})
+}
+
+func TestCallersOfOneKeyKeepTheirRetriesThroughThePause(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		restartAll(s)
+		l := newLocker(t, distlock.Config{TTL: time.Second}, s.Client())
+		var callers errgroup.Group
+		for range 10 {
+			callers.Go(func() error {
+				return l.Do(background, "k", func(context.Context) error {
+					time.Sleep(10 * time.Millisecond)
+					return nil
+				})
+			})
+		}
+		require.NoError(t, callers.Wait())
+	})
+}
+
+func TestTheWatchAsksTwiceASecondWhileThereAreLeases(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{}, s.Client())
+		requests := func(f func()) int {
+			s.ForgetRequests()
+			f()
+			return s.Requests()["evalsha"]
+		}
+		wait := func() { time.Sleep(5*time.Second + 100*time.Millisecond) }
+		require.Equal(t, 2*20, requests(func() {
+			for range 20 {
+				require.NoError(t, l.Do(background, "short", func(context.Context) error {
+					time.Sleep(400 * time.Millisecond)
+					return nil
+				}))
+			}
+			wait()
+		}), "short leases cost no further request")
+
+		for i := range 100 {
+			require.NoError(t, second(l.Acquire(background, fmt.Sprint("long:", i), distlock.WithTTL(8*time.Second))))
+		}
+		require.Equal(t, 10, requests(wait))
+		wait()
+		require.Zero(t, requests(wait), "the leases have expired")
+
+		require.NoError(t, second(l.Acquire(background, "left")))
+		require.NoError(t, l.Close())
+		require.Zero(t, requests(wait), "after Close")
+	})
+}
+
+func TestARenewedLeaseOutlastsARestartAfterClose(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{}, s.Client())
+		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		time.Sleep(time.Second)
+		restartAll(s)
+		time.Sleep(600 * time.Millisecond)
+		require.Equal(t, h.Token(), s.Do("GET", "k"))
+		require.NoError(t, h.Release(background))
+	})
+}
+
+func TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{}, s.Client())
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		require.NoError(t, h.Extend(background, time.Hour))
+		time.Sleep(10 * time.Millisecond)
+		restartAll(s)
+		s.Do("SET", "k", h.Token(), "PX", 30_000)
+		_, _ = l.TryAcquire(background, "k") // The Locker learns of the restart before its watch does.
+		require.NoError(t, h.Extend(background, time.Second))
+		time.Sleep(time.Second)
+		require.Greater(t, s.Do("PTTL", "k"), time.Until(h.ValidUntil()).Milliseconds())
+	})
+}
+
+// failures is a Limiter that counts what would open a circuit breaker.
+type failures struct{ atomic.Int64 }
+
+func (*failures) Allow() error { return nil }
+
+func (f *failures) ReportResult(err error) {
+	if _, isReply := errors.AsType[redis.Error](err); err != nil && !isReply {
+		f.Add(1)
+	}
+}
+
+func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
+	outages := map[string]func(*redistest.Server, *redistest.Proxy) (end func()){
+		"dead": func(s *redistest.Server, _ *redistest.Proxy) func() { s.Kill(); return s.Restart },
+		"hung": func(s *redistest.Server, _ *redistest.Proxy) func() { s.Freeze(); return s.Thaw },
+		"cut":  func(_ *redistest.Server, p *redistest.Proxy) func() { p.HoldAll(); return p.Heal },
+	}
+	for name, begin := range outages {
+		for _, noPipelining := range []bool{false, true} {
+			redistest.RunVirtual(t, fmt.Sprint(name, ", NoPipelining ", noPipelining), func(t *testing.T) {
+				s, breaker := redistest.Start(t), new(failures)
+				link := redistest.NewProxy(t, s.Addr())
+				client := redistest.Connect(t, &redis.Options{Addr: link.Addr(), Limiter: breaker})
+				h, err := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client).Acquire(background, "k", distlock.WithTTL(time.Hour))
+				require.NoError(t, err)
+				time.Sleep(time.Second)
+				end := begin(s, link)
+				time.Sleep(time.Minute)
+				end()
+				time.Sleep(1500 * time.Millisecond)
+				require.Zero(t, breaker.Load())
+				require.Equal(t, h.Token(), s.Do("GET", "k"))
+				require.NoError(t, h.Release(background))
+			})
+		}
+	}
+}
+
+func TestAHolderFindsANewServerBehindDeadConnections(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		link := redistest.NewProxy(t, s.Addr())
+		client := link.Client()
+		redistest.FillPools(t, client, 10)
+		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
+		require.NoError(t, err)
+		time.Sleep(1010 * time.Millisecond)
+		link.DropOpen()
+		restartAll(s)
+		time.Sleep(1900 * time.Millisecond)
+		require.Equal(t, h.Token(), s.Do("GET", "k"))
+		require.NoError(t, h.Release(background))
+	})
+}
+
+func TestWithoutTheRecoveryNothingPausesOrComesBack(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{NoRecovery: true}, s.Client())
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		require.Less(t, redistest.Took(t, func() { require.NoError(t, l.Do(background, "other", nothing)) }), 10*time.Millisecond)
+		time.Sleep(5 * time.Second)
+		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
+		requests := s.Requests()
+		require.Equal(t, 3, requests["evalsha"])
+		require.Zero(t, requests["lastsave"])
+	})
+}
+
+func TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted(t *testing.T) {
+	for name, opts := range map[string][]distlock.Option{"writers": nil, "readers": {distlock.WithShared()}} {
+		for state, spoil := range map[string]func(*redistest.Server){
+			"dead": (*redistest.Server).Kill, "hung": (*redistest.Server).Freeze,
+			"held": func(s *redistest.Server) { s.Do("SET", "k", owner.NewID(true).String(), "PX", 60_000) },
+		} {
+			redistest.RunVirtual(t, name+", "+state, func(t *testing.T) {
+				servers := redistest.StartN(t, 3)
+				spoil(servers[0])
+				restartAll(servers[1])
+				var waiters errgroup.Group
+				for range 2 {
+					l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+					waiters.Go(func() error { return second(l.WaitForLock(background, "k", 20*time.Second, opts...)) })
+				}
+				time.Sleep(5 * time.Second)
+				servers[2].ForgetRequests()
+				time.Sleep(10 * time.Second)
+				require.Less(t, servers[2].Requests()["evalsha"], 150)
+				require.Error(t, waiters.Wait())
+			})
+		}
+	}
+}
+
+func TestMiniredisNeitherPausesNorWarns(t *testing.T) {
+	var votes []distlock.Vote
+	_, clients := redistest.Minis(t, 1)
+	l, err := single.New(clients[0], distlock.Config{Trace: &distlock.Trace{Vote: func(e distlock.Event) { votes = append(votes, e.Vote) }}})
+	require.NoError(t, err)
+	defer l.Close()
+	require.NoError(t, second(l.TryAcquire(background, "k")))
+	require.Len(t, votes, 1)
+	require.NoError(t, votes[0].Warning)
+}
+
+func TestTheWatchKeepsOnlySoManyDroppedHandles(t *testing.T) {
+	const pinned, more = 10_000, 100
+	l, err := single.New(redistest.Instant(t), distlock.Config{TTL: time.Hour})
+	require.NoError(t, err)
+	defer l.Close()
+	var handles []weak.Pointer[distlock.Handle]
+	for range pinned + more {
+		h, err := l.TryAcquire(background, "k")
+		require.NoError(t, err)
+		handles = append(handles, weak.Make(h))
+	}
+	require.Eventually(t, func() bool {
+		runtime.GC()
+		return handles[pinned+more/2].Value() == nil
+	}, testTimeout, 10*time.Millisecond)
+	require.NotNil(t, handles[0].Value(), "work may still rely on a lease whose handle is dropped")
+}
