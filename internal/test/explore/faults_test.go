@@ -75,8 +75,8 @@ var faults = slices.Concat([]*fault{
 
 	// The node.
 	{"restart-empty", restartFaults, mayRestart, func(s step) { s.node.restart(nil) }},
-	{"snapshot-without-the-last-grant", restartFaults, mayRestart, func(s step) { s.node.restart(s.node.beforeLastGrant) }},
-	{"snapshot-without-the-last-request", restartFaults, mayRestart, func(s step) { s.node.restart(s.node.beforeLastRequest) }},
+	{"snapshot-without-the-last-grant", restartFaults, hasOlderSnapshot, func(s step) { s.node.restart(s.node.beforeLastGrant) }},
+	{"snapshot-without-the-last-request", restartFaults, hasNewerSnapshot, func(s step) { s.node.restart(s.node.beforeLastRequest) }},
 	{"replica-lags", 0, waitsForReplicas, func(s step) { s.request.wait.confirmed-- }},
 	{"wait-fails", 0, waitsForReplicas, func(s step) {
 		s.request.wait.confirmed, s.request.wait.refusal = 0, twin.Error("ERR unknown command 'wait'")
@@ -144,6 +144,13 @@ func findsItsKey(s step) bool {
 func waitsForReplicas(s step) bool { return isRequest(s) && s.request.wait != nil }
 
 func mayRestart(s step) bool { return s.request == nil || decides(s) }
+
+// These leave out a snapshot that is like none, or like the other one.
+func hasOlderSnapshot(s step) bool { return mayRestart(s) && len(s.node.beforeLastGrant) > 0 }
+
+func hasNewerSnapshot(s step) bool {
+	return mayRestart(s) && len(s.node.beforeLastRequest) > 0 && !slices.Equal(s.node.beforeLastRequest, s.node.beforeLastGrant)
+}
 
 // hasReplicas reports whether the program waits for both replicas. See failovers for one that does not.
 func hasReplicas(s step) bool { return len(s.node.replicas) > 1 && mayRestart(s) }

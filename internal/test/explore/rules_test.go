@@ -123,6 +123,9 @@ func (w *world) checkRisingTokens(h *holder) {
 // close for its clocks. It takes clocks within a second as right, and cannot tell a slow clock from a late
 // reply: see "The time in a token" in DESIGN.md. fall is between their tokens, and after between their leases.
 func (w *world) isBeyondAQuorum(fall, after time.Duration) bool {
+	if w.hasCountersAhead && len(w.reboots) > 0 {
+		return true // No clock stands in for a lost counter that was ahead of all clocks.
+	}
 	blind := blindTime
 	if w.wrongBy < 0 && -w.wrongBy <= w.latestReply+time.Second {
 		blind += w.latestReply
