@@ -28,5 +28,5 @@ const (
 )
 
 func catalogue() []Mutant {
-	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, forExplorer, forService, forTransport, forWaiting)
+	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, inRecovery, forExplorer, forService, forTransport, forWaiting)
 }

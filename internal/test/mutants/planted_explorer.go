@@ -9,7 +9,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "repair-after-the-release", Breaks: "I4",
-		File: "internal/node/repair.go", Old: "if !r.IsWanted() {", New: "if false {",
+		File: "internal/node/repair.go", Old: "if !n.maySetAgain(r.Value, r.IsWanted) {", New: "if false {",
 		Test: explorer + "extend-quorum",
 	},
 	{

@@ -59,14 +59,14 @@ var inStores = []Mutant{
 	{
 		Name: "repair-without-a-majority", Breaks: "I1, I6",
 		File: "internal/quorum/lease.go",
-		Old:  "if e.ask(ctx, call) == backend.Agreed {",
-		New:  "if e.ask(ctx, call) != backend.Denied {",
+		Old:  "if e.askEach(ctx, callOf) == backend.Agreed {",
+		New:  "if e.askEach(ctx, callOf) != backend.Denied {",
 		Test: explorer + "repair",
 	},
 	{
 		Name: "minority-records-a-success", Breaks: "I14, one success",
 		File: "internal/quorum/lease.go",
-		Old:  "onLease)\n\ts.askHolders(ctx, e, req.Limits, node.Complete(&req), func(",
+		Old:  "onLease)\n\ts.askHolders(ctx, e, req.Limits, same(node.Complete(&req)), func(",
 		New:  "onRelease)\n\te.repeated = req.Repeated\n\te.ask(ctx, node.Complete(&req))\n\t_ = (func(",
 		Test: explorer + "once-quorum",
 	},

@@ -257,6 +257,35 @@ func TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted(t *testing.T) {
 	}
 }
 
+func TestAHandOverDoesNotTrustARestartedNode(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers[1])
+		time.Sleep(4 * time.Second)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		time.AfterFunc(10*time.Millisecond, func() {
+			servers[0].Kill()
+			_ = h.Release(background)
+		})
+		require.ErrorIs(t, second(l.Acquire(background, "k")), distlock.ErrUnavailable)
+	})
+}
+
+// A snapshot and a start both set LASTSAVE to the present second.
+func TestARestartInTheSecondOfASnapshotIsNoticed(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		s.Do("SAVE")
+		h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		time.Sleep(time.Second)
+		require.Equal(t, h.Token(), s.Do("GET", "k"))
+	})
+}
+
 func TestMiniredisNeitherPausesNorWarns(t *testing.T) {
 	var votes []distlock.Vote
 	_, clients := redistest.Minis(t, 1)

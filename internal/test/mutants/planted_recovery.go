@@ -1,0 +1,164 @@
+package main
+
+const (
+	restoreScript = "internal/scripts/restore.lua"
+	historyRules  = "internal/recovery/history.go"
+	quorumRules   = "internal/recovery/quorum.go"
+	timeouts      = "./internal/test/timeouts "
+)
+
+// inRecovery has a bug for each safeguard of design/recovery.md.
+var inRecovery = []Mutant{
+	// The pause.
+	{
+		Name: "no-pause", Breaks: "I1, one owner",
+		File: "internal/scripts/acquire.lua", Old: "if isPaused and not owner then", New: "if false then",
+		Test: explorer + "restart",
+	},
+	{
+		Name: "no-pause-for-readers", Breaks: "I15",
+		File: "internal/scripts/share.lua", Old: "if isPaused and not again then", New: "if false then",
+		Test: explorer + "restart-before-a-renewal",
+	},
+	{
+		Name: "any-stamp-holds", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/stamp.lua", Old: "saved ~= stamp + 0", New: "stamp == '1'",
+		Test: explorer + "restart-of-readers",
+	},
+	{
+		Name: "stamp-of-the-present-second", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/epoch.lua", Old: "saved < seconds - 1 and", New: "",
+		Test: timeouts + "TestARestartInTheSecondOfASnapshotIsNoticed",
+	},
+	{
+		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
+		File: historyRules, Old: "p.Startup+Pause+AgeError", New: "p.Startup+Pause",
+		Test: explorer + "restart-without-the-holder",
+	},
+	{
+		Name: "loading-counts-as-pause", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/epoch.lua", Old: "report[5] == 0 and minAgeIfEmpty or minAge", New: "minAgeIfEmpty",
+		Test: explorer + "restart-from-a-snapshot",
+	},
+	{
+		Name: "outage-counts-as-pause", Breaks: "I1, one owner",
+		File: historyRules, Old: "h.hadOutage || ", New: "",
+		Test: explorer + "restart-after-an-outage",
+	},
+	{
+		Name: "cluster-startup-counts-as-pause", Breaks: "I1, one owner",
+		File: historyRules, Old: "p.Startup+Pause", New: "Pause",
+		Test: "./internal/recovery TestWhenAPauseEnds",
+	},
+	{
+		Name: "pause-fails-the-call", Breaks: "rule 10",
+		File: "recovery.go", Old: "res.Pause > 0 &&", New: "false &&",
+		Test: timeouts + "TestACallWaitsOutThePauseAndUsesNoRetry",
+	},
+	{
+		Name: "followers-take-the-pause-for-a-hang", Breaks: "rule 6",
+		File: "internal/queue/facts.go", Old: "w.queue.spent.pauseEnd = end", New: "_ = end",
+		Test: timeouts + "TestCallersOfOneKeyKeepTheirRetriesThroughThePause",
+	},
+
+	// The watch and the restoration.
+	{
+		Name: "no-watch", Breaks: "I1, one owner",
+		File: "attempt.go", Old: "a.l.watch(h)", New: "",
+		Test: explorer + "restart-of-readers",
+	},
+	{
+		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one owner",
+		File: "internal/recovery/watch.go", Old: "case w.newConnections == 0 || mayOverlap:", New: "case w.hasFailed && mayOverlap:",
+		Test: timeouts + "TestAHolderFindsANewServerBehindDeadConnections",
+	},
+	{
+		Name: "watch-opens-the-breaker", Breaks: "rule 9",
+		File: "internal/transport/aside.go", Old: "if original.Limiter == nil {", New: "if true {",
+		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
+	},
+	{
+		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
+		File: "handle.go", Old: "err == nil && h.isRestored(ctx, res.Decision)", New: "false",
+		Test: explorer + "restart-before-a-renewal",
+	},
+	{
+		Name: "end-before-the-watch-reports-a-loss", Breaks: "rule 5",
+		File: "recovery.go", Old: "|| left <= 0 {", New: "|| true {",
+		Test: explorer + "restart-before-the-end",
+	},
+	{
+		Name: "short-extension-confirms-the-term", Breaks: "I1, one owner",
+		File: "recovery.go", Old: "!term.End.Before(present.End)", New: "present.TTL > 0",
+		Test: timeouts + "TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease",
+	},
+	{
+		Name: "earlier-owner-stays", Breaks: "rule 7",
+		File: restoreScript, Old: "redis.call('DEL', lock)", New: "",
+		Test: explorer + "restart-from-a-snapshot",
+	},
+
+	// What must not come back.
+	{
+		Name: "any-epoch-restores", Breaks: "rule 8",
+		File: restoreScript, Old: "epoch[1] == ARGV[7] and ", New: "",
+		Test: explorer + "restart-and-deletion",
+	},
+	{
+		Name: "epoch-restores-twice", Breaks: "rule 8",
+		File: "internal/recovery/lease.go", Old: "c.settled = append(slices.Clip(c.settled), e)", New: "",
+		Test: explorer + "restart-and-deletion",
+	},
+	{
+		Name: "deletion-in-the-snapshot-is-undone", Breaks: "rule 8",
+		File: restoreScript, Old: "return ARGV[9] ~= 'first-term'", New: "return true",
+		Test: explorer + "restart-and-deletion",
+	},
+	{
+		Name: "restores-after-another-owner", Breaks: "rule 8",
+		File: restoreScript, Old: "if not precedes(counter) then", New: "if false then",
+		Test: explorer + "restart-without-the-holder",
+	},
+	{
+		Name: "restores-late-without-fencing", Breaks: "rule 8",
+		File: restoreScript, Old: "epoch[2] < ARGV[8] + 0 and ", New: "",
+		Test: explorer + "restart-without-fencing",
+	},
+	{
+		Name: "restoration-overtakes-the-release", Breaks: "rule 8",
+		File: "internal/node/restore.go", Old: "if req.Purpose != backend.ToHold {\n\t\tburied", New: "if true {\n\t\tburied",
+		Test: explorer + "restart-of-readers",
+	},
+	{
+		Name: "restoration-replaces-another-library", Breaks: "I5",
+		File: restoreScript, Old: "'%x%-d15c%-%x+%-%x+%-%x+$'", New: "'.'",
+		Test: situations + "TestTheKeyOfAnotherLibraryIsNotReplacedAfterARestart",
+	},
+
+	// The quorum.
+	{
+		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
+		File: quorumRules, Old: "v.Epoch.Started.Sub(oldest) > sameStart", New: "oldest > now",
+		Test: explorer + "restart-of-a-minority",
+	},
+	{
+		Name: "oldest-node-is-not-awaited", Breaks: "I1, one owner",
+		File: quorumRules, Old: "v.Answer == Awaited && v.Epoch == nil", New: "false",
+		Test: explorer + "restart-beside-a-slow-elder",
+	},
+	{
+		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
+		File: "internal/node/epoch.go", Old: "if q.memory == 0 {\n\t\treturn recovery.Terms{}", New: "if q.memory == 0 || n.inQuorum {\n\t\treturn recovery.Terms{}",
+		Test: explorer + "restart-of-all",
+	},
+	{
+		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
+		File: "internal/quorum/lease.go", Old: "grant.memory = next.Memory", New: "",
+		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
+	},
+	{
+		Name: "discounted-waiters-spin", Breaks: "rule 9",
+		File: "wait.go", Old: " || a.failure.isDueToRestart()", New: "",
+		Test: timeouts + "TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted",
+	},
+}
