@@ -21,6 +21,9 @@ import (
 //
 // The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
 // has its own clock. A clock jump changes TIME and the uptime in INFO, as well as the keys.
+//
+// The nodes begin with an uptime of three seconds, so the first lock does not wait for the pause of a new server. After
+// a restart they pause as Redis does: see distlock.Config.NoRecovery.
 func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
 	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{}, nil }, nil)
 }
@@ -37,6 +40,8 @@ func Embedded(tb testing.TB, n int) *Cluster {
 // The servers write each change to their append-only files before they reply, so it survives a
 // kill. The proxy simulates loading, since no server can be kept in that state. A clock jump
 // changes keys, but not TIME or the uptime in INFO.
+//
+// The first lock waits for about two seconds, because the servers have just started: see distlock.Config.NoRecovery.
 func StartProcesses(n int, o ClusterOptions) (*Cluster, error) {
 	program, err := exec.LookPath(redisserver.Program)
 	if err != nil {

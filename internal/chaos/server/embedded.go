@@ -16,10 +16,12 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/alicebob/miniredis/v2/server"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/recovery"
 )
 
-// An Embedded server is a miniredis server. It adds what the library needs: run_id and uptime in
-// INFO, also for scripts, and its own clock.
+// An Embedded server is a miniredis server. It adds what the library needs to notice a restart: LASTSAVE and
+// the fields of INFO, also for scripts. It has its own clock.
 type Embedded struct {
 	replication replication
 
@@ -32,6 +34,7 @@ type Embedded struct {
 	began     time.Time
 	skew      time.Duration // offset of its clock
 	beganSkew time.Duration // offset of its clock at the start
+	loaded    int           // keys at the start
 	condition Refusal
 
 	remembered []savedKey // the elements are not modified
@@ -106,14 +109,19 @@ func newMiniredis() *miniredis.Miniredis {
 	return m
 }
 
+// firstAge is the uptime of a server at its first start. It has no leases to wait for, so no test has to sit out its pause.
+const firstAge = recovery.Pause + recovery.AgeError
+
 // Start implements [Server].
 func (e *Embedded) Start(ctx context.Context) error {
 	e.mu.Lock()
 	m := e.m // after a crash it still has the keys, which have aged
 	e.mu.Unlock()
+	var age time.Duration
 	if m == nil {
-		m = newMiniredis()
+		m, age = newMiniredis(), firstAge
 	}
+	loaded := len(m.Keys())
 	m.Ctx, m.CtxCancel = context.WithCancel(context.Background())
 	// miniredis names scripts by SHA-1. Its goroutines inherit the exemption.
 	var err error
@@ -131,7 +139,7 @@ func (e *Embedded) Start(ctx context.Context) error {
 	client := redis.NewClient(adminOptions(&redis.Options{Addr: m.Addr()}))
 	e.mu.Lock()
 	e.m, e.addr, e.client = m, m.Addr(), client
-	e.runID, e.began, e.beganSkew = hex.EncodeToString(id), time.Now(), e.skew
+	e.runID, e.began, e.beganSkew, e.loaded = hex.EncodeToString(id), time.Now().Add(-age), e.skew, loaded
 	e.mu.Unlock()
 	if err := client.ScriptFlush(ctx).Err(); err != nil { // a new process has no cached scripts
 		return errors.Join(err, e.Crash(ctx))
@@ -159,6 +167,10 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 			text += fmt.Sprintf("slave%d:state=online\r\n", i)
 		}
 		c.WriteBulk(text)
+	case name == "INFO" && strings.EqualFold(args[0], "persistence"):
+		c.WriteBulk(fmt.Sprintf("# Persistence\r\nrdb_last_load_keys_loaded:%d\r\n", e.loaded))
+	case name == "LASTSAVE":
+		c.WriteInt(int(e.began.Add(e.beganSkew).Unix()))
 	case name == "TIME":
 		now := e.nowLocked()
 		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})
@@ -175,8 +187,9 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 // infoLocked returns the server section of INFO. Like Redis it computes the uptime from whole
 // seconds of the wall clock, so it may be one second too high.
 func (e *Embedded) infoLocked() string {
-	return fmt.Sprintf("# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:%s\r\nuptime_in_seconds:%d\r\n",
-		e.runID, e.nowLocked().Unix()-e.began.Add(e.beganSkew).Unix())
+	now := e.nowLocked()
+	return fmt.Sprintf("# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:%s\r\n"+
+		"server_time_usec:%d\r\nuptime_in_seconds:%d\r\n", e.runID, now.UnixMicro(), now.Unix()-e.began.Add(e.beganSkew).Unix())
 }
 
 // Remember implements [Server].
