@@ -1,6 +1,10 @@
 package proxy
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lilith/distlock/internal/scripts"
+)
 
 // commandName returns the name of a request's command in upper case.
 func commandName(request []string) string {
@@ -17,6 +21,12 @@ func IsHandshake(name string) bool {
 		return true
 	}
 	return false
+}
+
+// IsWatch reports whether a request only asks whether the server has restarted. A Locker with leases sends one twice a
+// second. No call waits for it, so it must not use up a fault that hits a number of requests.
+func IsWatch(request []string) bool {
+	return len(request) > 1 && (request[1] == scripts.Watch.SHA || request[1] == scripts.Watch.Source)
 }
 
 // isOneWay reports whether the server may send data without a request, or no reply, after a

@@ -34,7 +34,7 @@ type link struct {
 
 // An awaited reply. They are in the order of the requests.
 type awaited struct {
-	handshake bool
+	uncounted bool   // see Proxy.action
 	lost      bool   // see LoseReply
 	ownReply  string // reply of the proxy instead of the server's
 }
@@ -150,7 +150,7 @@ func (l *link) requests(b []byte) []byte {
 		if n == 0 {
 			break
 		}
-		if !l.request(commandName(words), b[:n], l.p.passGate(words)) {
+		if !l.request(words, b[:n], l.p.passGate(words)) {
 			return nil
 		}
 		b = b[n:]
@@ -164,12 +164,12 @@ func (l *link) stopMatching() {
 	l.oneWay, l.awaited = true, nil
 }
 
-func (l *link) request(name string, b []byte, fate Fate) bool {
+func (l *link) request(words []string, b []byte, fate Fate) bool {
 	if fate == LoseRequest {
 		l.end(true)
 		return false
 	}
-	if !l.expectReply(name, fate) {
+	if !l.expectReply(words, fate) {
 		return true
 	}
 	_, err := l.server.Write(b)
@@ -178,7 +178,8 @@ func (l *link) request(name string, b []byte, fate Fate) bool {
 
 // expectReply reports whether to forward a request to the server. It registers the reply before it can
 // arrive.
-func (l *link) expectReply(name string, fate Fate) bool {
+func (l *link) expectReply(words []string, fate Fate) bool {
+	name := commandName(words)
 	trouble, ownReplyTo := l.p.current()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,7 +187,7 @@ func (l *link) expectReply(name string, fate Fate) bool {
 	if l.requestsDropped || l.oneWay {
 		return !l.requestsDropped
 	}
-	a := awaited{handshake: IsHandshake(name), lost: fate == LoseReply}
+	a := awaited{uncounted: IsHandshake(name) || IsWatch(words), lost: fate == LoseReply}
 	if fate == Busy {
 		a.ownReply = "-BUSY Redis is busy running a script.\r\n"
 	} else if ownReplyTo != nil {

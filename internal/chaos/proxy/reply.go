@@ -79,7 +79,7 @@ func (l *link) reply(b []byte) replyAction {
 		if l.awaited[0].lost {
 			return replyLost
 		}
-		counted = !l.awaited[0].handshake
+		counted = !l.awaited[0].uncounted
 		l.awaited = l.awaited[1:]
 	}
 	action, delay := l.p.action(counted)
@@ -163,8 +163,8 @@ const (
 	replyCut                 // cut after one byte; the connection is reset
 )
 
-// action returns what to do with a reply. counted is false for replies of a handshake, which are
-// neither lost nor cut.
+// action returns what to do with a reply. counted is false for replies of a handshake and of the watch,
+// which are neither lost nor cut.
 func (p *Proxy) action(counted bool) (replyAction, time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

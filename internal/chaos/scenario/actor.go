@@ -108,8 +108,12 @@ func (a *actor) close() {
 	}
 }
 
-// gate records a request, and returns the fate that the schedule has for it.
+// gate records a request, and returns the fate that the schedule has for it. Schedules are about calls, so it
+// passes the watch by, although that names a key.
 func (a *actor) gate(r request) proxy.Fate {
+	if proxy.IsWatch(r.words) {
+		return proxy.Forward
+	}
 	a.mu.Lock()
 	a.sent = append(a.sent, r)
 	fate := a.fate

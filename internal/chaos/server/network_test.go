@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 func trouble(t *testing.T, n chaos.Node, what chaos.Trouble) {
@@ -180,6 +181,15 @@ func TestRequestsAreExecutedIfRepliesAreLost(t *testing.T) {
 		require.Equal(t, "2", do(t, n, "GET", "k"))
 		require.Equal(t, int64(3), client.Incr(t.Context(), "k").Val())
 	})
+}
+
+func TestTheWatchForRestartsDoesNotUseUpALostReply(t *testing.T) {
+	t.Parallel()
+	n := chaos.Embedded(t, 1).Nodes()[0]
+	trouble(t, n, chaos.Trouble{LoseReplies: 1})
+	client := client(t, n)
+	require.NoError(t, client.Eval(t.Context(), scripts.Watch.Source, []string{"k"}, "1 0 0").Err())
+	require.Error(t, client.Incr(t.Context(), "k").Err())
 }
 
 func TestCutReplyHasOneByte(t *testing.T) {

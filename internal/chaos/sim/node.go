@@ -129,7 +129,8 @@ func (d *node) execute(r *request) {
 		return
 	}
 	a := reply{value, err}
-	if t.LoseReplies > 0 || t.CutReplies > 0 {
+	isWatch := r.args[1] == scripts.Watch.SHA || r.args[1] == scripts.Watch.Source // see proxy.IsWatch
+	if hasCount := t.LoseReplies > 0 || t.CutReplies > 0; hasCount && !isWatch {
 		d.mu.Lock()
 		if t.LoseReplies > 0 {
 			d.trouble.LoseReplies--
