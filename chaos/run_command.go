@@ -36,6 +36,7 @@ func (o *Options) command() string {
 	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
 	addIf(o.Config.FailoverGuard != 0, "--failover-guard %v", o.Config.FailoverGuard)
 	addIf(o.Config.NoFencing, "--no-fencing")
+	addIf(o.Config.NoRecovery, "--no-recovery")
 	addIf(o.KeyPrefix != "", "--prefix %s", wording.ShellQuote(o.KeyPrefix))
 	var names []string
 	for _, k := range o.Kinds {

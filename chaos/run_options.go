@@ -19,6 +19,7 @@ import (
 	"github.com/lilith/distlock/internal/chaos/client"
 	"github.com/lilith/distlock/internal/chaos/scenario"
 	"github.com/lilith/distlock/internal/chaos/server"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // Options configures [Run]. The zero value is a run of less than a minute on embedded nodes.
@@ -35,7 +36,8 @@ type Options struct {
 	TTL      time.Duration // of most leases, default 800 ms
 
 	// Guard is Config.RestartGuard: at least TTL, or negative for none. The default is 5/4 of TTL, but none on
-	// a Cluster, on existing servers with Config.FailoverGuard, and in Report.Others.
+	// a Cluster, on existing servers with Config.FailoverGuard, and in Report.Others. Without a guard, the
+	// clients have the recovery from a restart, unless Config.NoRecovery is set.
 	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
@@ -314,6 +316,7 @@ func departures(c distlock.Config) []string {
 	add(c.NoPipelining, "NoPipelining")
 	add(c.NoFencing, "NoFencing")
 	add(c.NoWakeups, "NoWakeups")
+	add(c.NoRecovery, "NoRecovery")
 	return all
 }
 
@@ -326,6 +329,9 @@ func (o *Options) limits(c distlock.Config) history.Limits {
 	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set
 	// back, the guard, which counts whole seconds, and some attempts.
 	l.LiveWithin = 2*l.LongestTTL + o.TTL*3/2 + l.Guard + time.Second + 5*c.MaxRetryDelay
+	if server.HasRecovery(c) { // The pause of a node may begin with its first answer after the faults.
+		l.LiveWithin += recovery.Pause
+	}
 	if gained := time.Duration(c.DriftFactor * float64(o.Duration+l.LiveWithin)); gained > time.Second && !o.hasServers() {
 		l.ClockError = gained // see letClocksDrift
 	}

@@ -68,10 +68,12 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 
 func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
 	t.Parallel()
-	code, stdout, stderr, dir := chaosProcess(t, "--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m")
+	code, stdout, stderr, dir := chaosProcess(t,
+		"--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m", "--no-recovery")
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, "\nUnsafe with these settings: ")
 	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --ttl 1m0s")
+	require.Regexp(t, `(?s)--restart-guard\s+0s\s+--no-recovery\n.*settings: .*NoRecovery`, stdout)
 	text, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.json"))
 	require.NoError(t, err)
 	var result struct {

@@ -45,6 +45,7 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"a huge prefix":            {[]string{"--prefix", strings.Repeat("p", 1025)}, "--prefix has 1025 bytes"},
 		"settings in simulation":   {[]string{"--simulate", "--ttl", "1s"}, "--ttl cannot"},
 		"no fencing in simulation": {[]string{"--simulate", "--no-fencing"}, "--no-fencing cannot"},
+		"a simulated recovery":     {[]string{"--simulate", "--no-recovery"}, "--no-recovery cannot"},
 		"Sentinels without a name": {[]string{"--sentinel", "redis://" + addr}, "master_name"},
 		"an empty Cluster":         {[]string{"--cluster", ""}, "--node is missing"},
 		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},

@@ -55,7 +55,7 @@ type lockerSettings struct {
 	DriftFactor                                               float64
 	FailoverGuard, Grace, RenewEvery                          time.Duration
 	MinReplicas                                               int
-	NoFencing, NoWakeups, NoPipelining                        bool
+	NoFencing, NoWakeups, NoPipelining, NoRecovery            bool
 }
 
 func lockerSettingsOf(c distlock.Config) lockerSettings {
@@ -67,7 +67,7 @@ func lockerSettingsOf(c distlock.Config) lockerSettings {
 		NodeTimeout: c.NodeTimeout, RestartGuard: c.RestartGuard, MaxRetries: c.MaxRetries,
 		DriftFactor: c.DriftFactor, NoFencing: c.NoFencing, NoWakeups: c.NoWakeups,
 		MinReplicas: c.MinReplicas, FailoverGuard: c.FailoverGuard, NoPipelining: c.NoPipelining,
-		Grace: c.Grace, RenewEvery: c.RenewEvery,
+		Grace: c.Grace, RenewEvery: c.RenewEvery, NoRecovery: c.NoRecovery,
 	}
 }
 
@@ -77,7 +77,7 @@ func (s lockerSettings) config() distlock.Config {
 		NodeTimeout: s.NodeTimeout, RestartGuard: s.RestartGuard, MaxRetries: s.MaxRetries,
 		DriftFactor: s.DriftFactor, NoFencing: s.NoFencing, NoWakeups: s.NoWakeups,
 		MinReplicas: s.MinReplicas, FailoverGuard: s.FailoverGuard, NoPipelining: s.NoPipelining,
-		Grace: s.Grace, RenewEvery: s.RenewEvery,
+		Grace: s.Grace, RenewEvery: s.RenewEvery, NoRecovery: s.NoRecovery,
 	}
 }
 

@@ -116,3 +116,8 @@ func DialURLs(urls []string, ca []byte) (Clients, error) {
 	}
 	return ClientsOf(clients, NewLocker), nil
 }
+
+// HasRecovery reports whether Lockers with cfg have the recovery from a restart, which a guard replaces.
+func HasRecovery(cfg distlock.Config) bool {
+	return !cfg.NoRecovery && cfg.RestartGuard == 0 && cfg.FailoverGuard == 0
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/health"
 )
 
 // A call is one call of the library that acquires locks. Hooks record its leases, because Once, Lead
@@ -28,6 +29,7 @@ type call struct {
 	announced bool       // op is reported to Env.Begin; Once reports an operation of its own
 	attempts  int        // failed ones since the last lease
 	leases    map[string]*lease
+	detours   map[string]time.Duration // by token: see noteDetour
 }
 
 // callKey leads from an event to its call. All calls share the hooks of one Locker, which get nothing of a call but its context.
@@ -63,6 +65,39 @@ func (c *call) restart() {
 	c.op.Start = c.w.env.Now()
 }
 
+// noteDetour records how much longer the requests for a token may take because of the vote in e. The bounds allow for the
+// recovery from a restart only where a node has given cause for it.
+func (c *call) noteDetour(e distlock.Event) {
+	var detour time.Duration
+	switch {
+	case errors.Is(e.Vote.Err, health.ErrJustStarted):
+		detour = c.w.config.pauseTime()
+	case e.Op != "acquire" && e.Vote.Outcome == distlock.Refused:
+		detour = c.w.config.restorationTime()
+	default:
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.detours == nil {
+		c.detours = make(map[string]time.Duration)
+	}
+	c.detours[e.Token] = detour
+}
+
+// end records that the operation o of the call has ended now.
+func (c *call) end(o history.Op, err error) {
+	c.mu.Lock()
+	for token, detour := range c.detours {
+		concerns := o.Kind == history.OpAcquire || token == o.Token
+		if o.Bound > 0 && concerns {
+			o.Bound += detour
+		}
+	}
+	c.mu.Unlock()
+	c.w.end(o, err)
+}
+
 // finish closes the call, which has returned err. It records the last acquisition if that has failed.
 func (c *call) finish(err error) {
 	defer c.close()
@@ -77,7 +112,7 @@ func (c *call) finish(err error) {
 	if failure, ok := errors.AsType[*distlock.AcquisitionError](err); ok {
 		o.Key, o.Attempts = failure.Key, failure.Attempts
 	}
-	c.w.end(o, err)
+	c.end(o, err)
 	switch history.OutcomeOf(err) {
 	case history.Unavailable:
 		c.w.unavailable++
@@ -101,7 +136,7 @@ func onAttempt(e distlock.Event) {
 	case o.Grouped:
 		// The call's result names one key at most, but an attempt for any key may be in another's way.
 		o.Key, o.Attempts, o.Start = e.Key, e.Attempt, max(o.Start, c.w.env.Now()-e.Elapsed)
-		c.w.end(o, e.Err)
+		c.end(o, e.Err)
 	case announced:
 		c.w.env.Begin(o) // again, so that faults also meet callers that wait
 	}
@@ -121,7 +156,7 @@ func onAcquired(e distlock.Event) {
 	c.mu.Unlock()
 	o.Key, o.Token, o.Fencing, o.Permit, o.Attempts = e.Key, e.Token, e.FencingToken, e.Permit, e.Attempt
 	o.Until = l.until(e.ValidUntil, o.TTL)
-	c.w.end(o, nil)
+	c.end(o, nil)
 }
 
 // lease returns the call's lease with the given token, or nil.

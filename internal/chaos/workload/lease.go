@@ -79,13 +79,14 @@ func (l *lease) extend(ttl time.Duration) {
 	o = l.call.w.begin(o)
 	err := l.handle.Extend(explicit(l.call.ctx), ttl)
 	o.Until = l.until(l.handle.ValidUntil(), ttl)
-	l.call.w.end(o, err)
+	l.call.end(o, err)
 }
 
 // onVote is the hook for a node's reply. The first reply to an extension shows that a renewal is in
 // progress.
 func onVote(e distlock.Event) {
 	c := callOf(e)
+	c.noteDetour(e)
 	if vote, ok := check.VoteOf(c.w.config.Name, e, c.w.env.Now()); ok {
 		if vote.Kind == history.OpAcquire {
 			vote.Start = c.began // A hook may run late, and the key must not seem to be younger than it is.
@@ -137,7 +138,7 @@ func (l *lease) release(ctx context.Context) error {
 	o := l.call.w.begin(l.op(history.OpRelease))
 	l.markEnded()
 	err := l.handle.Release(explicit(ctx))
-	l.call.w.end(o, err)
+	l.call.end(o, err)
 	return err
 }
 
@@ -211,7 +212,7 @@ func (l *lease) watch(cancelled <-chan struct{}) {
 		return
 	}
 	o.Until = l.until(h.ValidUntil(), l.ttl)
-	l.call.w.end(o, err)
+	l.call.end(o, err)
 }
 
 // overdueAfter is how long after the end of a lease a missing signal is a failure. It exceeds the delays of a

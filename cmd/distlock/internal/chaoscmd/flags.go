@@ -8,6 +8,8 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 )
 
+const noRecoveryEnv = "DISTLOCK_NO_RECOVERY"
+
 // Flags returns the flags that [Run] reads, the common ones first.
 func Flags() []cli.Flag {
 	return slices.Concat(commonFlags(), serverFlags(), faultFlags(), simulationFlags())
@@ -27,6 +29,7 @@ func commonFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
 		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},
 		connect.NoFencingFlag(""),
+		&cli.BoolFlag{Name: "no-recovery", Sources: cli.EnvVars(noRecoveryEnv), Usage: "your Config.NoRecovery"},
 		&cli.StringFlag{
 			Name: "report", Value: "distlock-chaos.html", DefaultText: "distlock-chaos.html",
 			Usage: "write the report to `FILE`, and as JSON beside it; \"\" writes none",

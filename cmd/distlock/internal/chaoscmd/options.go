@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -68,9 +69,12 @@ func checkConflicts(cmd *cli.Command) error {
 	}
 	for _, name := range []string{
 		"nodes", "clients", "faults", "ttl", "node-timeout", "restart-guard", "failover-guard", "min-replicas", "prefix",
-		"no-fencing",
+		"no-fencing", "no-recovery",
 	} {
-		if cmd.IsSet(name) && cmd.Bool("simulate") {
+		// The variable may be set for all programs of a machine, so a simulation ignores it.
+		_, hasVariable := os.LookupEnv(noRecoveryEnv)
+		isFromEnv := name == "no-recovery" && hasVariable
+		if cmd.IsSet(name) && !isFromEnv && cmd.Bool("simulate") {
 			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
 		}
 	}
@@ -106,6 +110,7 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 			MinReplicas:   cmd.Int("min-replicas"),
 			FailoverGuard: cmd.Duration("failover-guard"),
 			NoFencing:     cmd.Bool("no-fencing"),
+			NoRecovery:    cmd.Bool("no-recovery"),
 		},
 	}
 	switch {
