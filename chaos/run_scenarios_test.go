@@ -27,7 +27,7 @@ func TestAViolatedScenarioViolatesTheRun(t *testing.T) {
 		TTL: time.Minute, Config: distlock.Config{NodeTimeout: 10 * time.Second},
 	}
 	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
-		cfg.RestartGuard = 0 // the bug
+		cfg.RestartGuard, cfg.NoRecovery = 0, true // the bug
 		return redlock.New(clients, cfg)
 	})
 	result, err := chaos.Run(t.Context(), o)

@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // An answer tells the owner of one deployment whether it is safe, and what to set. It follows
@@ -234,10 +235,24 @@ func (a *answer) addRestart(r *Report) {
 		a.ToDo = append(a.ToDo,
 			"a restart without data loses completion records of Once, and without the guard also locks: "+remedy)
 	case a.restart == deployment.Locks && isKnown:
-		a.addUnsafe(deployment.Restart, "a restart loses "+locksAndSuccesses+remedy)
+		a.addUnsafe(deployment.Restart, "a restart loses "+r.lostInRestart(a.kind)+remedy)
 	case a.restart == deployment.Locks:
-		a.ToDo = append(a.ToDo, "a restart without data is untested; it would lose "+locksAndSuccesses+remedy)
+		a.ToDo = append(a.ToDo, "a restart without data is untested; it would lose "+r.lostInRestart(a.kind)+remedy)
 	}
+}
+
+// lostInRestart returns what a restart loses without persistence and a guard that suffices, as the start of a remedy.
+func (r *Report) lostInRestart(kind deployment.Kind) string {
+	const successes = ", and completion records of Once: "
+	switch {
+	case slices.Contains(r.Departures, "NoRecovery"), r.FailoverGuard > 0, r.Guard > 0 && !r.RunsGuard:
+		return locksAndSuccesses // A guard replaces the recovery, even where it does not suffice.
+	case r.Layer == "servers": // They may not support the recovery.
+		return "locks that the recovery does not put back" + successes
+	case kind == deployment.Quorum:
+		return fmt.Sprintf("locks of holders cut off for %v if it hits a majority", recovery.Pause) + successes
+	}
+	return fmt.Sprintf("locks of holders cut off for %v", recovery.Pause) + successes
 }
 
 // triedRestart reports whether a node has restarted empty at the moment that matters.

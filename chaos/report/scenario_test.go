@@ -247,10 +247,10 @@ func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
 	require.Equal(t, `Unsafe with these settings: No bug was found in the library, but a fault did
   harm that a setting prevents.
 One Redis: UNSAFE in a restart
-  - a restart loses locks and completion records of Once: set appendonly to yes
-    and appendfsync to always (with CONFIG SET first, or the next restart loses
-    the data); or, for locks but not for Once, set RestartGuard
-    (--restart-guard) to your longest TTL (30s by default)
+  - a restart loses locks of holders cut off for 2s, and completion records of
+    Once: set appendonly to yes and appendfsync to always (with CONFIG SET
+    first, or the next restart loses the data); or, for locks but not for Once,
+    set RestartGuard (--restart-guard) to your longest TTL (30s by default)
 A master with replicas, or a Cluster: UNSAFE in a failover or a restart
   - a failover loses locks and completion records of Once: set MinReplicas
     (--min-replicas) to the number of replicas; locks then stop while a replica
@@ -260,8 +260,8 @@ A master with replicas, or a Cluster: UNSAFE in a failover or a restart
   - or, for locks alone, with 2 replicas: set MinReplicas to 1 and FailoverGuard
     (--failover-guard) to your longest TTL; a Cluster needs a hash tag
 A quorum of 4 or 5: UNSAFE in a restart
-  - a restart loses locks and completion records of Once: same remedy as for one
-    Redis
+  - a restart loses locks of holders cut off for 2s if it hits a majority, and
+    completion records of Once: same remedy as for one Redis
 Any deployment: needs fencing tokens
   - a long pause, a clock jump or a deleted key can give any lock two holders:
     make your database check Handle.FencingToken
@@ -273,6 +273,14 @@ A restart or a failover does the same to any lock on Redis.
 	r.MinReplicas = 1
 	require.Regexp(t, `(?s)^Unsafe in a restart: .*One Redis: safe for locks.*Cluster: UNSAFE in a restart.*4 or 5: safe for locks`,
 		verdictOf(t, r), "neither MinReplicas nor a guard covers the restart of a master with replicas")
+}
+
+func TestWithoutTheRecoveryARestartLosesAllLocks(t *testing.T) {
+	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
+	for i := range r.Others {
+		r.Others[i].Departures = []string{"NoRecovery"}
+	}
+	require.NotContains(t, verdictOf(t, r), "cut off")
 }
 
 func TestEachRemedyIsSpelledOutOnce(t *testing.T) {
@@ -304,7 +312,7 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 		}
 		verdict, text := verdictOf(t, r), textOf(t, r)
 		require.Regexp(t, want+"One Redis: UNSAFE", verdict)
-		require.Equal(t, 4, strings.Count(verdict, "records of Once: "), "each remedy stays")
+		require.Equal(t, 4, strings.Count(verdict, " Once: "), "each remedy stays")
 		require.Equal(t, 1, strings.Count(text, "It skipped faults"), "the further doubts stand once, above")
 		require.Contains(t, pageOf(t, r), "It skipped faults")
 		for _, output := range []string{verdict, pageOf(t, r), r.Summary()} {

@@ -57,18 +57,19 @@ func newFixture(t *testing.T, c *chaos.Cluster) *fixture {
 	return s
 }
 
+// These Configs have no recovery from a restart, so that no test sits out the pause of its new servers.
 var (
 	// shortLease is for leases that expire during a scenario.
 	shortLease = distlock.Config{
 		TTL: 500 * time.Millisecond, NodeTimeout: 400 * time.Millisecond,
-		RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
+		RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond, NoRecovery: true,
 	}
 
 	// longLease is for leases that do not expire, even on a slow machine. If two handles are both
 	// held, there are two holders.
 	longLease = distlock.Config{
 		TTL: 2 * time.Minute, NodeTimeout: 20 * time.Second,
-		RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
+		RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond, NoRecovery: true,
 	}
 )
 

@@ -85,6 +85,8 @@ type failover struct {
 	lag     func(t *testing.T)                       // stops the replication
 	promote func(t *testing.T)                       // kills the master and promotes the replica
 	age     func(by time.Duration)                   // embedded only: increases the uptime of the current server
+
+	isRestart bool // the promotion is imitated by a restart, from which a holder would recover
 }
 
 func (f *failover) locker(t *testing.T, cfg distlock.Config) *distlock.Locker {
@@ -117,6 +119,8 @@ func embeddedFailover(t *testing.T) *failover {
 			require.NoError(t, node.Start(t.Context(), chaos.Older))
 		},
 		age: func(by time.Duration) { require.NoError(t, node.JumpClock(t.Context(), by)) },
+
+		isRestart: true,
 	}
 }
 
@@ -164,9 +168,11 @@ func replicatedFailover(t *testing.T) *failover {
 // A master dies before replicating; its replica is promoted.
 func TestAPromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
 	onEachFailover(t, func(t *testing.T, f *failover) {
-		second := f.locker(t, longLease)
+		cfg := longLease
+		cfg.NoRecovery = f.isRestart
+		second := f.locker(t, cfg)
 		f.lag(t)
-		a := obtain(t, f.locker(t, longLease))
+		a := obtain(t, f.locker(t, cfg))
 		_, err := second.TryAcquire(t.Context(), "k")
 		require.ErrorIs(t, err, distlock.ErrHeld)
 		f.promote(t)

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/chaos/server"
 	"github.com/lilith/distlock/internal/chaos/truth"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -49,7 +51,7 @@ func (s *stage) high() span      { return span{s.n - s.quorum, s.n} }
 func (s *stage) pivot() span     { return span{s.n - s.quorum, s.quorum} }
 func (s *stage) minority() span  { return span{0, s.n - s.quorum} }
 
-// start starts the nodes, and waits until they are older than the restart guard.
+// start starts the nodes, and waits until they are older than the restart guard, or than the pause of a new server.
 func (s *stage) start() {
 	if s.setup.Obstacle != "" {
 		s.skip(s.setup.Obstacle)
@@ -61,18 +63,26 @@ func (s *stage) start() {
 	if s.cluster, err = s.setup.Start(s.cfg.KeyPrefix); err != nil {
 		s.miss("the nodes did not start: %v", err)
 	}
-	if guard := s.cfg.RestartGuard; guard > 0 {
-		age := time.Duration(math.Ceil(guard.Seconds())+1) * time.Second // the uptime may be a second ahead
-		for i := range s.everyNode().all {
-			if s.uptime(i) < age && !s.setup.Existing {
-				s.must(s.cluster.Nodes[i].JumpClock(s.ctx, age), "a clock jump") // ages an embedded node
-			}
-			for s.uptime(i) < age {
-				s.sleep(100 * time.Millisecond)
-			}
-		}
+	switch {
+	case s.cfg.RestartGuard > 0:
+		s.awaitAge(s.cfg.RestartGuard)
+	case server.HasRecovery(s.cfg) && !s.setup.Existing && !s.cluster.isLent:
+		s.awaitAge(recovery.Pause)
 	}
 	s.began = time.Now()
+}
+
+// awaitAge waits until all nodes are certainly so old.
+func (s *stage) awaitAge(least time.Duration) {
+	age := time.Duration(math.Ceil(least.Seconds())+1) * time.Second // the uptime may be a second ahead
+	for i := range s.cluster.Nodes {
+		if s.uptime(i) < age && !s.setup.Existing {
+			s.must(s.cluster.Nodes[i].JumpClock(s.ctx, age), "a clock jump") // ages an embedded node
+		}
+		for s.uptime(i) < age {
+			s.sleep(100 * time.Millisecond)
+		}
+	}
 }
 
 var uptimeField = regexp.MustCompile(`uptime_in_seconds:(\d+)`)

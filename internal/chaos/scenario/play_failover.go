@@ -23,6 +23,8 @@ const oldMaster, newMaster = 0, 1
 // A crash of the master loses the same writes: those that it has answered and not replicated.
 func failover(s *stage) {
 	s.describe("a replica takes over from its master")
+	// The recovery is for restarts. These nodes have just started, and their pause would hide what a failover does to old ones.
+	s.cfg.NoRecovery = true
 	switch {
 	case s.setup.Existing && s.cfg.MinReplicas > 0:
 		s.conclude(report.NotRun, "a run never fails over your servers", "run it with your settings and --processes")

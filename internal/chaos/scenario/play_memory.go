@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/chaos/invariant"
 	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // Scenarios in which nodes lose a lease that still runs.
@@ -30,17 +31,14 @@ func restartWithoutData(s *stage) {
 	} else if s.setup.Existing {
 		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
 	}
+	if server.HasRecovery(s.cfg) {
+		s.restartWithRecovery()
+	}
 	rivals := []*actor{s.actor("rival"), s.newcomer("newcomer")}
 	holder := s.actor("holder").reachOnly(s.low())
-	// The uptime counts whole seconds of the clock. Just before one ends, it is furthest ahead.
-	s.sleep(time.Until(time.Now().Add(time.Second / 4).Truncate(time.Second).Add(time.Second * 3 / 4)))
+	s.awaitEndOfSecond()
 	h := holder.takeEverywhere()
-	s.kill(s.pivot())
-	restarted := time.Now()
-	for i := range s.pivot().all {
-		s.must(s.cluster.Restart(s.ctx, i), "the restart")
-	}
-	s.step("restart of %v without data", s.pivot())
+	restarted := s.restart(s.pivot())
 	abstentions := make(map[*actor]int)
 	for ; h.IsHeld(); s.sleep(s.ttl / 20) {
 		for _, a := range rivals {
@@ -51,7 +49,7 @@ func restartWithoutData(s *stage) {
 				s.violated(invariant.OneHolder, "two holders at once: the restarted node voted in spite of the restart guard")
 			case err == nil:
 				s.fence(h, second)
-				s.needsGuard(left)
+				s.needsGuard(fmt.Sprintf("two holders at once, for %v", phrase.Duration(left)))
 			case abstained(err, s.pivot().from):
 				if abstentions[a]++; abstentions[a] == 1 {
 					s.step("%s does not get %q: the restarted node abstains", a.name, "lock")
@@ -68,13 +66,29 @@ func restartWithoutData(s *stage) {
 	s.pass("one holder: with RestartGuard, the node did not vote during the lease")
 }
 
+// awaitEndOfSecond waits for the worst moment for a restart. The uptime counts whole seconds of the clock, so it is
+// furthest ahead if the node starts just before one ends.
+func (s *stage) awaitEndOfSecond() {
+	s.sleep(time.Until(time.Now().Add(time.Second / 4).Truncate(time.Second).Add(time.Second * 3 / 4)))
+}
+
+// restart restarts the nodes without their data, and returns a time before any of them has started.
+func (s *stage) restart(nodes span) time.Time {
+	s.kill(nodes)
+	restarted := time.Now()
+	for i := range nodes.all {
+		s.must(s.cluster.Restart(s.ctx, i), "the restart")
+	}
+	s.step("restart of %v without data", nodes)
+	return restarted
+}
+
 // needsGuard ends a play in which a restart has given a lock two holders.
-func (s *stage) needsGuard(overlap time.Duration) {
+func (s *stage) needsGuard(harm string) {
 	guarded := s.setup.withShortLease() // the play lasts for a lease
 	guarded.Config.RestartGuard = guarded.Config.TTL
 	s.result.remedied, s.result.setting = []*Setup{guarded}, "RestartGuard" // these nodes have no persistence
-	s.conclude(report.NeedsSetting, fmt.Sprintf("two holders at once, for %v", phrase.Duration(overlap)),
-		phrase.AgainstRestart(deployment.Server{InQuorum: s.n > 1}.Kind(), s.setup.UsersTTL))
+	s.conclude(report.NeedsSetting, harm, phrase.AgainstRestart(deployment.Server{InQuorum: s.n > 1}.Kind(), s.setup.UsersTTL))
 }
 
 // getsNoVote checks that the pivot stores no lease of any kind before its restart guard ends: neither a new

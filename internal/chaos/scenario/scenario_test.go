@@ -176,13 +176,32 @@ func TestHarmThatASettingPreventsNamesTheSetting(t *testing.T) {
 	require.Contains(t, got["clock-jump"].Remedy, "NoFencing")
 }
 
+func TestWithTheRecoveryOnlyAHolderThatIsCutOffOverlapsAfterARestart(t *testing.T) {
+	t.Parallel()
+	const name = "restart-without-data"
+	cfg := roomy
+	cfg.TTL, cfg.RestartGuard = time.Second, 0
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
+			t.Parallel()
+			setup := setupOf(t, chaos.StartEmbedded, nodes, cfg)
+			r := requireOutcomes(t, setup, map[string]report.Outcome{name: report.NeedsSetting})[name]
+			require.Contains(t, r.Result, "the holder kept its lock, but two holders at once if it is cut off for 2s")
+
+			setup.Dial = withConfig(func(c *distlock.Config) { c.NoRecovery = true }) // the bug
+			r = requireOutcomes(t, setup, map[string]report.Outcome{name: report.Broken})[name]
+			require.Equal(t, "I1", r.Violation.Invariant)
+		})
+	}
+}
+
 func TestALibraryThatBreaksAPromiseIsReported(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		invariant string
 		dial      server.Dialer
 	}{
-		"restart-without-data": {"I1", withConfig(func(c *distlock.Config) { c.RestartGuard = 0 })},
+		"restart-without-data": {"I1", withConfig(func(c *distlock.Config) { c.RestartGuard, c.NoRecovery = 0, true })},
 		"aimed-faults":         {"I7", withConfig(func(c *distlock.Config) { c.DriftFactor = 0.001 })},
 		"client-clock":         {"I2", withConfig(func(c *distlock.Config) { c.NoFencing = true })},
 		"extension":            {"I7", withConfig(func(c *distlock.Config) { c.DriftFactor = 0.001 })},

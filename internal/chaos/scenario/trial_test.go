@@ -38,7 +38,7 @@ func playSteps(t *testing.T, steps func(*trial, *holding)) *stage {
 	addr := miniredis.RunT(t).Addr()
 	admin := redis.NewClient(&redis.Options{Addr: addr})
 	cluster := &Cluster{Nodes: []Node{plainNode{client: admin}}, Logins: []server.Login{{Addr: addr}}, Close: admin.Close}
-	cfg, err := distlock.Config{TTL: 20 * time.Second, NodeTimeout: time.Second}.Validate()
+	cfg, err := distlock.Config{TTL: 20 * time.Second, NodeTimeout: time.Second, NoRecovery: true}.Validate()
 	require.NoError(t, err)
 	s := newStage(t.Context(), &Setup{
 		Nodes: 1, Config: cfg, Start: func(string) (*Cluster, error) { return cluster, nil },

@@ -1,0 +1,112 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/proxy"
+	"github.com/lilith/distlock/internal/chaos/wait"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// restartWithRecovery is restartWithoutData for actors that have the recovery. One holder reaches its nodes, and must keep
+// its lock. Another is cut off. It is safe while only a minority restarts, and overlaps with a rival once all of its nodes do.
+func (s *stage) restartWithRecovery() {
+	if s.n > 1 {
+		s.describe("the holder's nodes restart empty")
+	}
+	s.cfg.TTL = max(s.ttl, time.Minute) // A lease that ends within the pause would show nothing.
+	s.step("this attempt has a TTL of %v", s.cfg.TTL)
+	rivals := []*actor{s.actor("rival"), s.newcomer("newcomer")}
+	holder, absent := s.actor("holder"), s.actor("absent holder")
+	s.awaitEndOfSecond()
+	kept, stranded := holder.reachOnly(s.low()).takeEverywhere(), absent.reachOnly(s.low()).take("stranded")
+	absent.awaitKeys(stranded)
+	absent.trouble(proxy.Faults{Refuse: true})
+	s.step("absent holder is cut off")
+
+	if s.pivot().len() < s.quorum {
+		if s.contestAfterRestart(s.pivot(), rivals, kept, stranded) != nil {
+			s.stillHeld(stranded)
+			s.violated(invariant.OneHolder, "two holders at once: a restarted minority has completed a second majority")
+		}
+		s.step("nobody gets %q: the restarted minority completes no majority", stranded.Key())
+	}
+	second := s.contestAfterRestart(s.low(), rivals, kept, stranded)
+	if second == nil {
+		s.miss("no rival got the lock that the nodes had lost")
+	}
+	s.stillHeld(stranded)
+	s.step("a rival gets %q after the pause, so it has two holders", stranded.Key())
+	s.fence(stranded, second)
+
+	absent.trouble(proxy.Faults{})
+	if !s.await(recovery.Pause+s.patience(), func() bool { return !stranded.IsHeld() }) {
+		s.late(invariant.TimelySignal, s.patience(), "a holder that came back after the pause was not told of its loss")
+	}
+	s.step("absent holder is back, and is told that it has lost the lock")
+	s.needsGuard(fmt.Sprintf("the holder kept its lock, but two holders at once if it is cut off for %v", recovery.Pause))
+}
+
+// contestAfterRestart restarts the nodes, and lets the rivals ask for both locks until the pause is over. It checks that
+// kept is restored, and returns the lease that a rival has got on the key of stranded, or nil.
+func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded *distlock.Handle) *distlock.Handle {
+	restarted := s.restart(nodes)
+	grants := s.askUntil(time.Now().Add(recovery.Pause+recovery.WatchInterval/2), rivals, kept.Key(), stranded.Key())
+	for _, g := range grants {
+		if g.at.Sub(restarted) < recovery.Pause-tolerance(recovery.Pause) {
+			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause after the restart", g.Key())
+		}
+	}
+	if grants[kept.Key()] != nil || !kept.IsHeld() {
+		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
+	}
+	for i := range nodes.all {
+		if !s.has(i, kept) {
+			s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not put its key back on node %d", i)
+		}
+	}
+	s.step("holder has put %q back, and no rival got it", kept.Key())
+	if g := grants[stranded.Key()]; g != nil {
+		return g.Handle
+	}
+	return nil
+}
+
+// A grant is a lease, with the time at which its call returned.
+type grant struct {
+	*distlock.Handle
+	at time.Time
+}
+
+// askUntil lets each rival ask for each key, side by side because a call sits out a pause. Their last calls begin after
+// the deadline. It returns the first grant of each key.
+func (s *stage) askUntil(deadline time.Time, rivals []*actor, keys ...string) map[string]*grant {
+	const interval = 100 * time.Millisecond
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	grants := make(map[string]*grant)
+	ask := func(a *actor, key string) {
+		for isLast := false; !isLast && wait.For(s.ctx, interval); {
+			isLast = time.Now().After(deadline)
+			h, err := a.TryAcquire(s.ctx, key)
+			mu.Lock()
+			if err == nil {
+				a.leases = append(a.leases, h)
+				grants[key] = cmp.Or(grants[key], &grant{h, time.Now()})
+			}
+			mu.Unlock()
+		}
+	}
+	for _, a := range rivals {
+		for _, key := range keys {
+			asking.Go(func() { ask(a, key) })
+		}
+	}
+	asking.Wait()
+	return grants
+}
