@@ -25,9 +25,9 @@ func (t *trial) setUp(d deployment, c column) bool {
 	if t.ctx.Err() != nil {
 		return false
 	}
-	// The warm-up needs only a majority, but no master may still be within its guard. Redis counts its uptime
-	// in whole seconds.
-	ready := time.Now().Add(c.guard + 2*time.Second)
+	// The warm-up needs only a majority, but no master may still be within its guard or its pause. Redis counts
+	// its uptime in whole seconds.
+	ready := time.Now().Add(max(c.guard+2*time.Second, server.PauseAge))
 	masters := t.servers
 	if d == replicated {
 		masters = t.servers[:1]

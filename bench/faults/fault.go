@@ -26,6 +26,7 @@ var faults = []fault{
 	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
 	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
+	{"the only Redis restarts empty while the holder is cut off", oneServer, restartWithoutHolder},
 	{"a failover loses the last writes", replicated, failover},
 }
 
@@ -132,10 +133,21 @@ func restartWithoutRival(t *trial) outcome {
 	return outcome{workCancelled: lost}
 }
 
+// restartWithoutHolder keeps the holder from the new server, so it can neither restore its key nor learn of the loss.
+func restartWithoutHolder(t *trial) outcome {
+	t.mustLock(t.first)
+	t.first.links[0].cut()
+	t.restart(t.servers[0])
+	return t.afterLoss()
+}
+
 // afterLoss lets the workers compete for a key that Redis has lost.
 func (t *trial) afterLoss() outcome {
 	began := time.Now()
-	o, _ := t.compete(2 * ttl)
+	o, lost := t.compete(ttl * 3 / 2)
+	if !lost && o.twoOwners <= 0 {
+		return o // The holder has kept its lock to the end of its work, so the other worker had to wait.
+	}
 	if o.twoOwners <= 0 {
 		o.noLock = time.Since(began)
 	}

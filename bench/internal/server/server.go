@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
@@ -42,6 +43,7 @@ type Server struct {
 	process *redisserver.Server
 	dir     string
 	admin   *redis.Client
+	started time.Time // or a moment later
 }
 
 // Start starts a server and waits until it answers.
@@ -58,7 +60,7 @@ func Start(o Options) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return &Server{process, dir, redis.NewClient(&redis.Options{Addr: process.Addr(), PoolSize: 2})}, nil
+	return &Server{process, dir, redis.NewClient(&redis.Options{Addr: process.Addr(), PoolSize: 2}), time.Now()}, nil
 }
 
 // FormCluster makes the servers the masters of one Redis Cluster, with equal shares of the slots,
@@ -121,7 +123,27 @@ func (s *Server) Resume() error {
 func (s *Server) Kill() { s.process.Kill() }
 
 // Restart starts a killed server again on its port. Only data on disk is kept.
-func (s *Server) Restart() error { return s.process.Restart() }
+func (s *Server) Restart() error {
+	err := s.process.Restart()
+	s.started = time.Now()
+	return err
+}
+
+// PauseAge is the age from which a server that has started empty grants distlock's locks at once, also to a new Locker.
+// A master of a Cluster needs twice as long at most.
+const PauseAge = recovery.Pause + recovery.AgeError
+
+// AwaitAge waits until each server has run for d since its latest start.
+func AwaitAge(ctx context.Context, d time.Duration, servers ...*Server) error {
+	for _, s := range servers {
+		select {
+		case <-time.After(time.Until(s.started.Add(d))):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
 
 // Close kills the process and removes its data.
 func (s *Server) Close() error {
