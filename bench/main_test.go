@@ -12,5 +12,6 @@ import (
 func TestMain(m *testing.M) {
 	server.Relay()
 	contest.Caller()
+	contest.Quick.NoRecovery = true
 	goleak.VerifyTestMain(m)
 }

@@ -29,7 +29,7 @@ func BenchmarkScripts(b *testing.B) {
 }
 
 func compareScripts(b *testing.B, keys int) {
-	addr := servertest.Start(b, 1)[0].Addr()
+	addr := servertest.StartReady(b, 1)[0].Addr()
 	ourRound, theirRound := scriptTimer(b, peer.Distlock, addr, keys), scriptTimer(b, peer.Redislock, addr, keys)
 	var ours, theirs, ratios []float64
 	for b.Loop() {

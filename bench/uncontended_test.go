@@ -23,7 +23,7 @@ func BenchmarkUncontended(b *testing.B) {
 	}
 	for _, n := range []int{1, 3, 5} {
 		b.Run(fmt.Sprintf("nodes=%d", n), func(b *testing.B) {
-			s := peer.Settings{Addrs: servertest.Addrs(servertest.Start(b, n)), TTL: 10 * time.Second}
+			s := peer.Settings{Addrs: servertest.Addrs(servertest.StartReady(b, n)), TTL: 10 * time.Second}
 			contestants := many
 			if n == 1 {
 				contestants = append([]peer.Contestant{peer.Redislock, peer.Rueidislock}, many...)

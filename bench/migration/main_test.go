@@ -37,6 +37,7 @@ func newWorld(t *testing.T, cfg distlock.Config) world {
 	t.Parallel()
 	s := servertest.Start(t, 1)[0]
 	client := newClient(t, s)
+	cfg.NoRecovery = true // The server has just started, and no test restarts it.
 	locker, err := single.New(client, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = locker.Close() }) // fails if the test has killed the server

@@ -99,7 +99,7 @@ func TestAnExtensionRestoresTheKeyOnAMinority(t *testing.T) {
 	for _, s := range servertest.Start(t, 3) {
 		clients = append(clients, newClient(t, s))
 	}
-	locker, err := redlock.New(clients, distlock.Config{TTL: time.Hour, NodeTimeout: time.Minute})
+	locker, err := redlock.New(clients, distlock.Config{TTL: time.Hour, NodeTimeout: time.Minute, NoRecovery: true})
 	require.NoError(t, err)
 	defer locker.Close()
 	handle, err := locker.TryAcquire(t.Context(), "job")

@@ -1,6 +1,10 @@
 package contest
 
-import "time"
+import (
+	"time"
+
+	"github.com/lilith/distlock/bench/internal/server"
+)
 
 // A Budget determines how much is measured.
 type Budget struct {
@@ -28,6 +32,9 @@ type Budget struct {
 	// SocketTimeout is the timeout of go-redis clients; 0 means their default of 5 s. Tests shorten
 	// it.
 	SocketTimeout time.Duration `json:"socketTimeout,omitempty"`
+
+	// NoRecovery is only for tests, which cannot wait for the pause of each new server. See distlock.Config.
+	NoRecovery bool `json:"-"`
 
 	Seed uint64 `json:"seed"` // determines the order of the turns
 }
@@ -68,7 +75,7 @@ func (w *Workload) Estimate(b Budget) time.Duration {
 	if w.Turn != nil {
 		turn += w.Turn(b)
 	}
-	return time.Duration(w.Nodes)*toStart + contestants*toPrepare + turns*turn
+	return time.Duration(w.Nodes)*toStart + server.PauseAge + contestants*toPrepare + turns*turn
 }
 
 // Durations of a turn, by what limits it.

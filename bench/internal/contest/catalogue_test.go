@@ -13,7 +13,7 @@ import (
 var tiny = contest.Budget{
 	Rounds: 1, Warmup: 2, Ops: 3, Window: 5 * time.Millisecond, MaxTurn: 2 * time.Second,
 	Sections: 6, Locks: 40, Limit: 10 * time.Second, SocketTimeout: 500 * time.Millisecond, Seed: 1,
-	Lease: 500 * time.Millisecond, Outage: 100 * time.Millisecond, Deadline: 30 * time.Millisecond,
+	Lease: 500 * time.Millisecond, Outage: 100 * time.Millisecond, Deadline: 30 * time.Millisecond, NoRecovery: true,
 }
 
 // requireValues requires that a contestant has an error, or a value for each metric.

@@ -16,11 +16,14 @@ type Cluster struct {
 	Proxies  []*server.Proxy // one for each server, or none
 	replicas []*server.Server
 	settings peer.Settings
+
+	hasRestarted bool
 }
 
 func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
 	c := &Cluster{settings: peer.Settings{
 		TTL: w.ttl(), SocketTimeout: b.SocketTimeout, Cluster: w.Servers.Cluster, DefaultRetries: w.DefaultRetries,
+		NoRecovery: b.NoRecovery,
 	}}
 	for range w.Nodes {
 		s, err := server.Start(w.Servers)
@@ -48,12 +51,35 @@ func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
 			return nil, errors.Join(err, c.close())
 		}
 	}
+	age := server.PauseAge
 	if w.Servers.Cluster {
+		age *= 2
 		if err := server.FormCluster(ctx, c.Servers); err != nil {
 			return nil, errors.Join(err, c.close())
 		}
 	}
+	if err := c.awaitAge(ctx, age); err != nil {
+		return nil, errors.Join(err, c.close())
+	}
 	return c, nil
+}
+
+// awaitAge waits until the servers are so old. distlock treats a server with care that has just started, and that must not
+// count as the time of a lock.
+func (c *Cluster) awaitAge(ctx context.Context, age time.Duration) error {
+	if c.settings.NoRecovery {
+		return nil
+	}
+	return server.AwaitAge(ctx, age, c.Servers...)
+}
+
+// restart restarts the first n servers.
+func (c *Cluster) restart(n int) error {
+	if err := eachServer(c, n, (*server.Server).Restart); err != nil {
+		return err
+	}
+	c.hasRestarted = true
+	return nil
 }
 
 func (c *Cluster) close() error {
@@ -108,7 +134,7 @@ func dead(n int) []Phase {
 		func(c *Cluster) error {
 			return eachServer(c, n, func(s *server.Server) error { s.Kill(); return nil })
 		},
-		func(c *Cluster) error { return eachServer(c, n, (*server.Server).Restart) })
+		func(c *Cluster) error { return c.restart(n) })
 }
 
 func slow(n int, by time.Duration) []Phase {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/bench/internal/peer"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // Progress describes the turn that begins. Round counts from 1; 0 is the preparation.
@@ -127,6 +128,11 @@ func warmUp(ctx context.Context, e *Entrant, b Budget) error {
 func (r *run) round(ctx context.Context, round int) error {
 	if err := r.cluster.clear(ctx); err != nil {
 		return err
+	}
+	if r.cluster.hasRestarted { // For one TTL, distlock does not count such a node's vote like the others.
+		if err := r.cluster.awaitAge(ctx, recovery.Memory(r.w.ttl())); err != nil {
+			return err
+		}
 	}
 	if round > 1 && len(r.w.Phases) > 0 {
 		r.reconnect(ctx)

@@ -49,6 +49,9 @@ type Settings struct {
 
 	// SocketTimeout is the timeout of go-redis clients; 0: their default.
 	SocketTimeout time.Duration
+
+	// NoRecovery is that of distlock.Config. Only tests set it.
+	NoRecovery bool
 }
 
 // A Contestant is an implementation of locks.

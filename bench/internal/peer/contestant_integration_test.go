@@ -12,6 +12,7 @@ import (
 )
 
 func TestEachContestantLocksOnOneNode(t *testing.T) {
+	t.Parallel()
 	addrs := servertest.Addrs(servertest.Start(t, 1))
 	for _, c := range append(oneNodeOnly, anyNodes...) {
 		t.Run(c.Name, func(t *testing.T) {
@@ -21,6 +22,7 @@ func TestEachContestantLocksOnOneNode(t *testing.T) {
 }
 
 func TestEachContestantLocksOnThreeNodes(t *testing.T) {
+	t.Parallel()
 	addrs := servertest.Addrs(servertest.Start(t, 3))
 	for _, c := range anyNodes {
 		t.Run(c.Name, func(t *testing.T) {

@@ -33,7 +33,8 @@ func library(name, about string, cfg distlock.Config) Contestant {
 		Sends: []string{"evalsha", "eval", "subscribe", "unsubscribe"},
 		Open: each(func(s Settings) (Locker, error) {
 			cfg := cfg // Open may be called concurrently
-			if cfg.TTL = s.TTL; !s.DefaultRetries {
+			cfg.TTL, cfg.NoRecovery = s.TTL, s.NoRecovery
+			if !s.DefaultRetries {
 				cfg.MaxRetries = distlock.RetryForever
 			}
 			clients := newPool(s)

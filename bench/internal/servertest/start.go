@@ -24,6 +24,14 @@ func Start(tb testing.TB, n int) []*server.Server {
 	return servers
 }
 
+// StartReady is Start for a benchmark. It also waits until distlock's pause for new servers is over.
+func StartReady(tb testing.TB, n int) []*server.Server {
+	tb.Helper()
+	servers := Start(tb, n)
+	require.NoError(tb, server.AwaitAge(tb.Context(), server.PauseAge, servers...))
+	return servers
+}
+
 // Addrs returns the servers' addresses.
 func Addrs(servers []*server.Server) []string {
 	addrs := make([]string, len(servers))
