@@ -25,7 +25,7 @@
 //	distlock.lock.count       up-down counter, {lock}  locks currently held
 //	distlock.lock.losses      counter, {loss}          leases that ended without a release, or whose release found no key
 //	distlock.lock.errors      counter, {error}         attempts and extensions that Redis did not answer, or rejected
-//	distlock.lock.warnings    counter, {warning}       calls of Trace.Warning: a failover guard does not protect the locks
+//	distlock.lock.warnings    counter, {warning}       calls of Trace.Warning because a failover guard does not protect the locks
 //
 // The counters exist at 0 before their first event, so that an alert on their increase sees that event.
 //

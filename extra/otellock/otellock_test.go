@@ -2,6 +2,8 @@ package otellock_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -33,6 +35,7 @@ type fixture struct {
 	*distlock.Locker
 	t      *testing.T
 	server memstore.Server
+	hooks  *distlock.Trace
 	tracer trace.Tracer
 	spans  *tracetest.InMemoryExporter
 	reader *sdkmetric.ManualReader
@@ -46,7 +49,7 @@ func newFixture(t *testing.T, cfg distlock.Config, opts ...otellock.Option) *fix
 	hooks, err := otellock.New(append(opts, otellock.WithTracerProvider(tracers),
 		otellock.WithMeterProvider(sdkmetric.NewMeterProvider(sdkmetric.WithReader(r.reader))))...)
 	require.NoError(t, err)
-	cfg.Trace = hooks
+	cfg.Trace, r.hooks = hooks, hooks
 	r.Locker, err = r.server.Locker(cfg)
 	require.NoError(t, err)
 	return r
@@ -415,4 +418,12 @@ func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
 		require.Len(t, r.spans.GetSpans(), 2)
 		require.Empty(t, r.span("hold lock").Events)
 	})
+}
+
+func TestOnlyWarningsAboutTheFailoverGuardAreCounted(t *testing.T) {
+	r := newFixture(t, distlock.Config{})
+	r.hooks.Warning(distlock.Event{Context: background, Err: fmt.Errorf("the recovery is off: %w", errors.ErrUnsupported)})
+	require.Zero(t, r.sums("warnings")[""])
+	r.hooks.Warning(distlock.Event{Context: background, Err: errors.New("too many replicas")})
+	require.Equal(t, map[string]int64{"": 1}, r.sums("warnings"))
 }
