@@ -30,7 +30,8 @@ func TestARotatingPasswordNeitherSkipsNorRepeatsARun(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "app", Password: "known"})
 	t.Cleanup(func() { _ = client.Close() })
 	locker, err := single.New(client, distlock.Config{
-		Trace: &distlock.Trace{GaveUp: restoreAfterRejection, Released: restoreAfterRejection},
+		NoRecovery: true, // The server has just started.
+		Trace:      &distlock.Trace{GaveUp: restoreAfterRejection, Released: restoreAfterRejection},
 	})
 	require.NoError(t, err)
 	defer redistest.Close(t, locker)
