@@ -75,7 +75,11 @@ func (w *Workload) Estimate(b Budget) time.Duration {
 	if w.Turn != nil {
 		turn += w.Turn(b)
 	}
-	return time.Duration(w.Nodes)*toStart + server.PauseAge + contestants*toPrepare + turns*turn
+	start := time.Duration(w.Nodes) * toStart
+	if w.Nodes > 0 {
+		start += server.PauseAge
+	}
+	return start + contestants*toPrepare + turns*turn
 }
 
 // Durations of a turn, by what limits it.

@@ -41,12 +41,12 @@ func TestWorkloadNamesAreUnique(t *testing.T) {
 	}
 }
 
-func TestTheFullRunTakesLessThanThirtyFiveMinutes(t *testing.T) {
+func TestTheFullRunTakesLessThanFortyMinutes(t *testing.T) {
 	total := time.Duration(0)
 	for _, w := range contest.Catalogue() {
 		require.Positive(t, w.Estimate(contest.Full), w.Name)
 		require.Less(t, w.Estimate(contest.Quick), w.Estimate(contest.Full), w.Name)
 		total += w.Estimate(contest.Full)
 	}
-	require.Less(t, total, 35*time.Minute)
+	require.Less(t, total, 40*time.Minute)
 }

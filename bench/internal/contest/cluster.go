@@ -51,17 +51,20 @@ func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
 			return nil, errors.Join(err, c.close())
 		}
 	}
-	age := server.PauseAge
 	if w.Servers.Cluster {
-		age *= 2
 		if err := server.FormCluster(ctx, c.Servers); err != nil {
 			return nil, errors.Join(err, c.close())
 		}
 	}
-	if err := c.awaitAge(ctx, age); err != nil {
-		return nil, errors.Join(err, c.close())
-	}
 	return c, nil
+}
+
+// awaitPause waits until the new servers grant distlock's locks at once.
+func (c *Cluster) awaitPause(ctx context.Context) error {
+	if c.settings.Cluster {
+		return c.awaitAge(ctx, 2*server.PauseAge)
+	}
+	return c.awaitAge(ctx, server.PauseAge)
 }
 
 // awaitAge waits until the servers are so old. distlock treats a server with care that has just started, and that must not

@@ -154,6 +154,11 @@ func (o *overload) offer(ctx context.Context, c peer.Contestant, b Budget, rate 
 	if err != nil {
 		return tally{}, err
 	}
+	if c.Name == peer.Distlock.Name { // For the others, the wait would only make the run longer.
+		if err := cluster.awaitPause(ctx); err != nil {
+			return tally{}, errors.Join(err, cluster.close())
+		}
+	}
 	f := o.traffic
 	f.Rate, f.Deadline = rate, b.Deadline
 	t, err := runCaller(ctx, c, cluster, f, offset)

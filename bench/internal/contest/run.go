@@ -41,6 +41,9 @@ func Run(ctx context.Context, w *Workload, b Budget, onProgress func(Progress)) 
 		return nil, fmt.Errorf("%s: %w", w.Name, err)
 	}
 	defer func() { err = errors.Join(err, cluster.close()) }()
+	if err := cluster.awaitPause(ctx); err != nil {
+		return nil, fmt.Errorf("%s: %w", w.Name, err)
+	}
 	r := &run{w: w, b: b, onProgress: onProgress, cluster: cluster, order: rand.New(rand.NewPCG(b.Seed, 1)), hangs: make(map[*Entrant]int)}
 	for _, c := range w.Contestants {
 		r.prepare(ctx, c)
