@@ -83,13 +83,13 @@ func (c *checker) grantSlack(l *lease) time.Duration {
 
 // latest returns the latest end that an operation can give a lease. The last attempt of an
 // acquisition began at some time before its end. An extension began at its start, unless the client
-// was paused.
+// was paused or the nodes denied its first request.
 func (c *checker) latest(l *lease, o *history.Op) time.Duration {
 	if o.TTL == 0 {
 		return Forever
 	}
 	began := o.Start
-	if o.Kind == history.OpAcquire || c.paused(o.Client, o.Start, o.End) {
+	if o.Kind == history.OpAcquire || c.paused(o.Client, o.Start, o.End) || c.mayBeRepeated(o) {
 		began = o.End
 	}
 	ttl := wholeMillis(o.TTL)

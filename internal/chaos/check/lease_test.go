@@ -36,6 +36,20 @@ func TestLeaseIsShorterByTheClockDrift(t *testing.T) {
 	run(t, limits, []testCase{{"the full TTL without a drift factor", "", historyOf(whole)}})
 }
 
+func TestAnExtensionThatWasDeniedAtFirstCountsFromItsSecondRequest(t *testing.T) {
+	h := historyOf(acquired("c1", "a", 10*ms, 1), with(extended("c1", 20*ms), func(o *history.Op) { o.End, o.Until = 30*ms, 127*ms }))
+	h.Votes = []history.Vote{{
+		Client: "c1", Kind: history.OpExtend, Key: "k", Token: "a", Node: "n0", Start: 20 * ms, End: 22 * ms, Outcome: history.Held,
+	}}
+	l := limits
+	l.Nodes, l.Guarded = 1, false
+	run(t, l, []testCase{{"the only node has refused", "", h}})
+	l.Nodes = 3
+	run(t, l, []testCase{{"a minority has refused", "I7", h}})
+	l.Nodes, l.Guarded = 1, true
+	run(t, l, []testCase{{"a guard replaces the recovery", "I7", h}})
+}
+
 func TestExtensions(t *testing.T) {
 	a := acquired("c1", "a", 10*ms, 1) // until 106 ms
 	until := func(at, until time.Duration) history.Op {

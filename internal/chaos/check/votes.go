@@ -6,6 +6,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 // VoteOf returns the record for an event of the hook Vote, unless its request changes no lease.
@@ -33,6 +34,22 @@ func (c *checker) indexVotes() {
 		}
 		c.votes[v.Token] = append(c.votes[v.Token], v)
 	}
+}
+
+// mayBeRepeated reports whether so many nodes have refused the extension o that no majority was left. The recovery then
+// restores the key if a restart has taken it, and repeats the request with a later term.
+func (c *checker) mayBeRepeated(o *history.Op) bool {
+	if c.l.Guarded {
+		return false
+	}
+	refusers := make(map[string]bool)
+	for _, v := range c.votes[o.Token] {
+		if v.Kind == history.OpExtend && v.Outcome == history.Held && o.Start <= v.End && v.End <= o.End {
+			refusers[v.Node] = true
+		}
+	}
+	n := max(c.nodeCount(o, o), 1)
+	return n-len(refusers) < majority.Of(n)
 }
 
 // A term is a time for which a node has to keep the key of a lease.
