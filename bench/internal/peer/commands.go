@@ -46,7 +46,7 @@ var (
 	releaseScript = redis.NewScript(scripts.Release.Source)
 )
 
-// scriptCommands call the library's scripts as the library does, with fencing tokens.
+// scriptCommands call the library's scripts as the library does with NoRecovery, with fencing tokens.
 // unfencedCommands omit the fencing tokens.
 var (
 	scriptCommands = commands{
