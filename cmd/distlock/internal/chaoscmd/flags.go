@@ -29,7 +29,6 @@ func commonFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
 		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},
 		connect.NoFencingFlag(""),
-		&cli.BoolFlag{Name: "no-recovery", Sources: cli.EnvVars(noRecoveryEnv), Usage: "your Config.NoRecovery"},
 		&cli.StringFlag{
 			Name: "report", Value: "distlock-chaos.html", DefaultText: "distlock-chaos.html",
 			Usage: "write the report to `FILE`, and as JSON beside it; \"\" writes none",
@@ -71,6 +70,7 @@ func faultFlags() []cli.Flag {
 		&cli.IntFlag{Category: group, Name: "nodes", Usage: "start `N` servers", DefaultText: "1, 4 and 5 side by side"},
 		&cli.IntFlag{Category: group, Name: "clients", Usage: "run `N` clients", DefaultText: "6"},
 		&cli.BoolFlag{Category: group, Name: "plain", Usage: "start the servers without TLS"},
+		&cli.BoolFlag{Category: group, Name: "no-recovery", Sources: cli.EnvVars(noRecoveryEnv), Usage: "your Config.NoRecovery"},
 	}
 }
 
