@@ -81,13 +81,6 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 	}
 }
 
-// isDueToRestart reports whether the attempt has failed for lack of a node that has just started. The lock may then be free
-// on a majority, so a subscription would wake the call again and again.
-func (f *failure) isDueToRestart() bool {
-	lacksVotes := f.cause == retry.Unanswered || f.cause == retry.Split
-	return lacksVotes && backend.AnyFailedWith(f.votes, health.ErrJustStarted)
-}
-
 // failedFast reports whether errors, such as a refused connection, have kept nodes from voting, and no timeout.
 func failedFast(votes []backend.Vote) bool {
 	const slowFailure = 2 * time.Second // go-redis repeats a refused dial for up to 0.8 s; a proxy's timeout takes longer

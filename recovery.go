@@ -62,21 +62,19 @@ func (r *restoration) update(change func(recovery.Confirmation) recovery.Confirm
 	r.confirmation = change(r.confirmation)
 }
 
-// noteExtension records that a majority has agreed to the extension for term. A shorter one than the present term confirms
-// nothing, because a snapshot may have brought the key back with less time than the lease has.
+// noteExtension records that a majority has agreed to the extension for term. The lease must have that term already, so that
+// each restoration covers the term of the Confirmation from which it is made.
 func (h *Handle) noteExtension(term lease.Term) {
-	if present, _ := h.lease.Term(); !term.End.Before(present.End) {
-		h.restoration.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithExtension(term.Start) })
-	}
+	h.restoration.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithExtension(term.Start, term.End) })
 }
 
 // noteEpoch is called with each answer to the watch. If the server may have lost the key, it begins a restoration in the
-// background, and ends the lease if the nodes deny that. If they do not answer, the next call repeats it.
+// background, and ends the lease if the nodes deny that. If that server does not answer, the next call repeats it.
 func (h *Handle) noteEpoch(e *recovery.Epoch) {
 	r := &h.restoration
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isUnderWay || !r.confirmation.MayBeLostIn(e) {
+	if r.isUnderWay || !r.confirmation.MustAsk(e, clock.Now()) {
 		return
 	}
 	r.isUnderWay = true
@@ -111,25 +109,25 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
 	defer cancel(nil)
 	defer h.lease.OnEnd(cancel)()
+	req := h.restoreRequest(backend.ToHold) // before the TTL is read: see noteExtension
 	_, ttl, err := h.lease.BeginExtension(0)
 	if err != nil {
 		return backend.Decision{}
 	}
 	defer h.lease.FinishExtension()
-	req := h.restoreRequest(backend.ToHold, ttl)
-	req.Patience, req.OnVote = recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
+	req.TTL, req.Patience, req.OnVote = ttl, recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
 	return h.l.store.Restore(leaseCtx, req).Decision
 }
 
-// hasLasted reports whether only a restart has taken the key, if d is a denial of end, the request that ends the
-// lease. With ToComplete, they then have the key again.
-func (h *Handle) hasLasted(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
+// forgiveDenial reports whether d denies end, the request that ends the lease, only because a restart has taken the key. With
+// ToComplete it puts the key back, so that the caller can repeat end.
+func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
 	left := h.leaseLeft(maxTTL)
 	if d.Verdict != backend.Denied || !h.l.recovers || left <= 0 {
 		return false
 	}
-	req := h.restoreRequest(purpose, lease.WholeMillis(left+h.grace))
-	req.Limits, req.OnVote = end.Limits, end.OnVote
+	req := h.restoreRequest(purpose)
+	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left+h.grace), end.Limits, end.OnVote
 	req.Patience = min(end.Patience, recovery.Pause)
 	if purpose == backend.ToRelease {
 		req.Denial = d.Votes
@@ -137,19 +135,20 @@ func (h *Handle) hasLasted(ctx context.Context, end *backend.ReleaseRequest, pur
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 
-func (h *Handle) restoreRequest(purpose backend.Purpose, ttl time.Duration) backend.RestoreRequest {
-	r := &h.restoration
+// restoreRequest returns a request that lacks its TTL.
+func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest {
+	r, now := &h.restoration, clock.Now()
+	r.mu.Lock()
+	asked := r.confirmation
+	r.mu.Unlock()
 	req := backend.RestoreRequest{
 		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
-		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, TTL: ttl, Memory: h.l.memory(h.ttl),
-		IsFirstTerm: clock.Now().Before(r.firstTermEnd), Held: h.lease.IsHeld,
-		OnSettled: func(e *recovery.Epoch) {
-			r.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithRestoration(e) })
+		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, Memory: h.l.memory(h.ttl),
+		IsFirstTerm: now.Before(r.firstTermEnd), Held: h.lease.IsHeld, Confirmation: asked,
+		OnAnswer: func(e *recovery.Epoch) {
+			r.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithAnswer(e, asked, now) })
 		},
 	}
 	req.FencingToken, req.HeldSince = h.grant()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	req.Confirmation = r.confirmation
 	return req
 }

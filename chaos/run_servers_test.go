@@ -23,7 +23,7 @@ import (
 )
 
 // lockRules are the permissions of docs/operating.md for one server, without the keys.
-const lockRules = "&distlock:wake:* +evalsha +eval +get +set +del +exists +pttl +pexpire +time +info " +
+const lockRules = "&distlock:wake:* +evalsha +eval +get +set +del +exists +pttl +pexpire +time +info +lastsave " +
 	"+zadd +zrem +zrange +ping +publish +subscribe +wait"
 
 // patiently ends a URL. With the race detector, the runs of other tests can delay an answer by seconds.

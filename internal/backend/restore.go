@@ -44,13 +44,12 @@ type RestoreRequest struct {
 	// then deleted it.
 	IsFirstTerm bool
 
-	// Confirmation decides which nodes may take the key back. OnSettled is called with the epoch of each that has
+	// Confirmation decides which nodes may take the key back. OnAnswer is called with the epoch of each that has
 	// answered, also after Restore has returned. It must not block.
 	Confirmation recovery.Confirmation
-	OnSettled    func(*recovery.Epoch)
+	OnAnswer     func(*recovery.Epoch)
 
-	// Denial has the votes on the release, for ToRelease. Only the nodes that have refused it are asked, and the others
-	// count as agreeing.
+	// Denial has the votes on the release, for ToRelease. The nodes that have agreed to it count as agreeing.
 	Denial []Vote
 
 	// Held is as in ExtendRequest. It is only for ToHold, and nodes that lack the key for another reason are then repaired.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // maxCounter is MAX_COUNTER of lib/counter.lua.
@@ -43,6 +45,26 @@ func (n *Node) Repair(ctx context.Context, r *Repair) {
 	a.call.isAutomatic = r.IsAutomatic
 	a.call.patience = 0                   // nobody waits for it
 	n.Start(ctx, &a.call, func(Reply) {}) // if it fails, the next extension repeats it
+}
+
+// RepairIfPaused gives the lock of req, which a majority has granted, to the node of x if that answers with its pause. A lease that
+// is not renewed would otherwise never get onto that node. hasPaused means that x has that answer already. It does not wait.
+func (x *Exchange) RepairIfPaused(req *backend.AcquireRequest, fencingToken int64, hasPaused bool) {
+	n, now := x.node, clock.Now()
+	if state := n.History(req.Key).State(now); !hasPaused && (state == recovery.Serving || state == recovery.Unsupported) {
+		return // This is the usual case. If the server has restarted after all, the watch finds that out.
+	}
+	r := &Repair{
+		Limits: backend.Limits{NodeTimeout: req.NodeTimeout}, Key: req.Key, Value: req.Token, TTL: req.TTL,
+		FencingToken: fencingToken, Shared: req.Shared,
+	}
+	// A release that is on its way finds no key, and so leaves a tombstone.
+	r.IsWanted = func() bool { return !n.hasGivenUp(r.Value) && clock.Since(now) < recovery.Pause }
+	x.afterReply(func() {
+		if x.isPaused {
+			n.Repair(x.ctx, r)
+		}
+	})
 }
 
 // maySetAgain reports whether a repair or a restoration of value may be sent. It records the value before it asks isWanted. A

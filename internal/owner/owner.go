@@ -37,6 +37,13 @@ func NewID(notifies bool) uuid.UUID {
 	return id
 }
 
+// MarkFenced returns id with 4fe7 as its third group, which takes 12 random bits. The mark says that the grant of this token
+// has raised the fencing counter. Only such a key can be dated by the counter, so restore.lua replaces no other.
+func MarkFenced(id uuid.UUID) uuid.UUID {
+	id[6], id[7] = 0x4f, 0xe7
+	return id
+}
+
 // Notifies reports whether waiters will be notified when value stops keeping them out.
 func Notifies(value string) bool {
 	return value == WaitingWriter || strings.Contains(value, notifyMark)

@@ -30,8 +30,10 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 		return backend.RestoreResult{}
 	}
 	e := s.newElection(req.Key, nil, onLease) // The hook has had the votes of the Denial.
+	// A node whose answer has not come has most likely released the key, unless there is a sign of another owner.
+	showsOwner := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
 	for i, v := range req.Denial {
-		if v.Outcome != backend.Refused {
+		if v.Outcome == backend.Granted || v.Outcome != backend.Refused && !showsOwner {
 			e.add(i, node.Reply{Outcome: backend.Granted})
 		}
 	}
@@ -56,6 +58,15 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 		}
 	}
 	return left
+}
+
+// repairPaused gives a lock that e has won to the nodes that have paused, or may yet turn out to.
+func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64) {
+	for i, r := range e.replies {
+		if req.Memory > 0 && (r.IsPaused || isMissing(r)) {
+			e.exchanges[i].RepairIfPaused(req, fencingToken, r.IsPaused)
+		}
+	}
 }
 
 // voters returns the nodes of an attempt as package recovery sees them. It returns nil if no young node has granted the

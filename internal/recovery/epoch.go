@@ -13,8 +13,8 @@ const (
 	// AgeError is by how much a server may overstate its age, because it counts the seconds of its wall clock.
 	AgeError = time.Second
 
-	// sameStart is the distance within which two times may both be the start of a server. No lease is granted so soon
-	// after a start, because it has to wait for the Pause.
+	// sameStart is the distance within which two times may both be the start of a server. A server grants no lease so
+	// soon after its start, because of the Pause.
 	sameStart = (AgeError + Pause) / 2
 )
 

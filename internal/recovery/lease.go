@@ -9,34 +9,70 @@ import (
 
 // A Confirmation says which epochs know a lease. A key that one of those lacks was deleted or evicted, and must not come
 // back. A Confirmation never changes: its methods return a new one.
+//
+// An epoch that began after the lease was last confirmed goes through these states:
+//
+//	may have lost it ──► has answered a restoration ──► has answered again after its pause
+//	       ▲                          │
+//	       └──────────────────────────┘  an extension that an earlier epoch may have confirmed lengthens the term
+//
+// The second answer is for a holder that had lost its lease unnoticed before the restart. Its key may be back first, and
+// is then replaced by that of the later owner.
 type Confirmation struct {
-	at      clock.Instant // when the latest request was sent that a majority has confirmed for the lease's whole term
-	settled []*Epoch      // those that began later, and have answered a restoration
+	at, end  clock.Instant // of the term of the latest request that a majority has confirmed, among those that end last
+	answered []answered
 }
 
-// ConfirmedAt returns the Confirmation of a lease whose acquisition was sent at the given time.
-func ConfirmedAt(sent clock.Instant) Confirmation { return Confirmation{at: sent} }
+// An answered is an epoch that has taken the key back, or has refused that.
+type answered struct {
+	*Epoch
+	end        clock.Instant // of the term that the restoration has covered
+	afterPause bool          // it was sent after the epoch's pause
+}
+
+// Confirmed returns the Confirmation of a lease whose acquisition has the given term.
+func Confirmed(start, end clock.Instant) Confirmation { return Confirmation{at: start, end: end} }
+
+func (c Confirmation) indexOf(e *Epoch) int {
+	return slices.IndexFunc(c.answered, func(a answered) bool { return a.RunID == e.RunID })
+}
 
 // MayBeLostIn reports whether the restart that began e may have taken the key of the lease. e may be nil.
 func (c Confirmation) MayBeLostIn(e *Epoch) bool {
-	isSame := func(other *Epoch) bool { return other.RunID == e.RunID }
-	return e != nil && c.at.Before(e.divide()) && !slices.ContainsFunc(c.settled, isSame)
-}
-
-// WithExtension returns c after a majority has agreed to an extension that was sent at the given time, and that lasts
-// at least as long as the lease's term.
-func (c Confirmation) WithExtension(sent clock.Instant) Confirmation {
-	next := Confirmation{at: max(c.at, sent)}
-	for _, e := range c.settled {
-		next = next.WithRestoration(e)
+	if e == nil || !c.at.Before(e.divide()) {
+		return false
 	}
-	return next
+	i := c.indexOf(e)
+	return i < 0 || c.answered[i].end.Before(c.end)
 }
 
-// WithRestoration returns c after e has taken the key back, or has refused that. Each epoch is asked only once.
-func (c Confirmation) WithRestoration(e *Epoch) Confirmation {
-	if c.MayBeLostIn(e) {
-		c.settled = append(slices.Clip(c.settled), e)
+// MustAsk reports whether the holder must send a restoration at now, because the watch has found e.
+func (c Confirmation) MustAsk(e *Epoch, now clock.Instant) bool {
+	i := c.indexOf(e)
+	return c.MayBeLostIn(e) || i >= 0 && !c.answered[i].afterPause && !now.Before(e.PauseEnd)
+}
+
+// WithExtension returns c after a majority has agreed to an extension with the given term. One that ends earlier than the
+// lease confirms nothing, because a snapshot may have brought the key back with less time than the lease has.
+func (c Confirmation) WithExtension(start, end clock.Instant) Confirmation {
+	if end.Before(c.end) {
+		return c
+	}
+	isDone := func(a answered) bool { return !start.Before(max(a.PauseEnd, a.divide())) }
+	return Confirmation{at: start, end: end, answered: slices.DeleteFunc(slices.Clone(c.answered), isDone)}
+}
+
+// WithAnswer returns c after e, which may be nil, has answered a restoration. That was made from asked, at the time sent.
+func (c Confirmation) WithAnswer(e *Epoch, asked Confirmation, sent clock.Instant) Confirmation {
+	if e == nil {
+		return c
+	}
+	a, i := answered{e, asked.end, !sent.Before(e.PauseEnd)}, c.indexOf(e)
+	if i >= 0 {
+		a.end, a.afterPause = max(a.end, c.answered[i].end), a.afterPause || c.answered[i].afterPause
+		c.answered = slices.Replace(slices.Clone(c.answered), i, i+1, a)
+	} else if c.MayBeLostIn(e) {
+		c.answered = append(slices.Clip(c.answered), a)
 	}
 	return c
 }

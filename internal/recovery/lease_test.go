@@ -26,20 +26,26 @@ func TestWhichEpochMayHaveLostALease(t *testing.T) {
 		{"after the pause of one that is seen late", 102.9, late, false},
 		{"on a server that is not known", 10, nil, false},
 	} {
-		require.Equal(t, c.isLost, recovery.ConfirmedAt(at(c.confirmed)).MayBeLostIn(c.epoch), c.name)
+		require.Equal(t, c.isLost, recovery.Confirmed(at(c.confirmed), at(1000)).MayBeLostIn(c.epoch), c.name)
 	}
 }
 
-func TestEachEpochIsAskedOnce(t *testing.T) {
-	a, b := &recovery.Epoch{RunID: "a", Started: at(100), Seen: at(101)}, &recovery.Epoch{RunID: "b", Started: at(99), Seen: at(105)}
-	before := recovery.ConfirmedAt(at(10))
-	c := before.WithRestoration(a).WithRestoration(nil)
+func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
+	a := &recovery.Epoch{RunID: "a", Started: at(100), Seen: at(101), PauseEnd: at(103)}
+	b := &recovery.Epoch{RunID: "b", Started: at(99), Seen: at(105), PauseEnd: at(107)}
+	before := recovery.Confirmed(at(90), at(120))
+	c := before.WithAnswer(a, before, at(101)).WithAnswer(nil, before, at(101))
+	require.False(t, c.MustAsk(a, at(102.9)))
+	require.True(t, c.MustAsk(a, at(103)))
 	require.False(t, c.MayBeLostIn(a))
+	require.False(t, c.WithAnswer(a, c, at(103)).MustAsk(a, at(104)))
 	require.True(t, c.MayBeLostIn(b), "another node of the quorum, which has started earlier and answers later")
 	require.True(t, before.MayBeLostIn(a), "a Confirmation never changes")
 
-	require.False(t, c.WithExtension(at(50)).MayBeLostIn(a))
-	require.Equal(t, recovery.ConfirmedAt(at(110)), c.WithExtension(at(110)).WithExtension(at(50)), "it keeps no more than it needs")
+	require.True(t, c.WithExtension(at(99), at(129)).MayBeLostIn(a), "the earlier epoch may have confirmed the longer term")
+	require.Equal(t, c, c.WithExtension(at(102), at(103)), "a short extension")
+	require.True(t, c.WithExtension(at(102), at(132)).MustAsk(a, at(103)))
+	require.False(t, c.WithExtension(at(110), at(140)).MustAsk(a, at(111)))
 }
 
 func TestWithoutFencingAKeyComesBackOnlyInThePause(t *testing.T) {

@@ -53,12 +53,11 @@ func Discounted(voters []Voter, memory time.Duration, now clock.Instant) []int {
 		return nil // A node that still has an earlier lease would have refused.
 	}
 	indexes := doubted(voters, oldestStart(voters, now), memory, now)
-	if count(voters, Refused) == 0 {
-		// A node with an append-only file has rarely lost anything, so only a refusal counts against it. Otherwise a
-		// rolling restart of such nodes would stop all locks.
-		indexes = slices.DeleteFunc(indexes, func(i int) bool { return voters[i].Epoch.HasLog })
-	}
-	if isMajorityWithout(indexes, voters) {
+	// Nodes with an append-only file have rarely lost anything, so only a refusal counts against them. Otherwise a rolling
+	// restart of such nodes would stop all locks. But they do not vouch for a young node without one.
+	mayBeWiped := func(v Voter) bool { return v.Answer == Granted && v.Epoch.IsYoung(memory, now) && !v.Epoch.HasLog }
+	areTrusted := count(voters, Refused) == 0 && !slices.ContainsFunc(voters, mayBeWiped)
+	if areTrusted || isMajorityWithout(indexes, voters) {
 		return nil
 	}
 	return indexes

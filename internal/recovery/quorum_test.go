@@ -13,7 +13,8 @@ import (
 func voters(text string) (all []recovery.Voter) {
 	epochs := map[string]*recovery.Epoch{
 		"old": {Started: at(0)}, "new": {Started: at(90)}, "as-new": {Started: at(91)}, "newer": {Started: at(95)},
-		"logged": {Started: at(90), HasLog: true}, "matured": {Started: at(69)}, "unknown": nil,
+		"logged": {Started: at(90), HasLog: true}, "logged-later": {Started: at(95), HasLog: true},
+		"matured": {Started: at(69)}, "unknown": nil,
 	}
 	answers := map[string]recovery.Answer{
 		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Awaited, "down": recovery.NoVote,
@@ -44,6 +45,7 @@ func TestWhichGrantsCount(t *testing.T) {
 		{"a rolling restart", "new:granted newer:granted new:down", []int{1}, false},
 		{"one with append-only files", "old:granted logged:granted old:down", nil, false},
 		{"whose refusal counts", "old:granted logged:granted old:refused", []int{1}, false},
+		{"and which vouch for no other", "unknown:down new:granted logged-later:granted", []int{2}, false},
 		{"a TTL later", "old:granted matured:granted unknown:awaited", nil, false},
 	} {
 		require.Equal(t, c.discounted, recovery.Discounted(voters(c.voters), policy.Memory, at(100)), c.name)

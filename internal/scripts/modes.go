@@ -24,7 +24,7 @@ const (
 	PassOn       = "pass-on"       // enqueue.lua
 	Yield        = "yield"         // contend.lua
 	OnlyExpiring = "only-expiring" // extend.lua
-	FirstTerm    = "first-term"    // restore.lua
+	Unexpired    = "unexpired"     // restore.lua
 	NeedSuccess  = "need-success"  // inspect.lua
 	ListReaders  = "list-readers"  // inspect.lua
 	Overtake     = "overtake"      // share.lua

@@ -114,13 +114,13 @@ func (b *reboot) noteDelay(d delay) {
 func (b *reboot) isReachedBy(p *process) bool { return b.delays[p] <= maxDelay }
 
 // isBlockedBySnapshot reports whether the snapshot has an earlier lease that the holder may not replace. It replaces only a
-// writer's, whose token has this library's mark and whose fencing counter shows that it is earlier.
+// writer's, whose token has the mark of a fenced grant and whose counter shows that it is earlier.
 func (b *reboot) isBlockedBySnapshot(h *holder) bool {
 	if w := b.node.w; counter(b.loaded, h.key) > 0 && (w.hasCountersAhead || w.wrongBy != 0) {
 		return true // That counter may look like a later owner's.
 	}
 	return slices.ContainsFunc(b.loaded, func(e entry) bool {
-		isWriters := !e.isMember && strings.Contains(e.value, "-d15c-") && !strings.HasSuffix(e.value, completed)
+		isWriters := !e.isMember && strings.Contains(e.value, "-4fe7-") && !strings.HasSuffix(e.value, completed)
 		isReplaced := isWriters && counter(b.loaded, e.key) > 0
 		return e.key == h.key && e.value != h.Token() && !isReplaced && (!h.shared || !e.isMember)
 	})
@@ -176,7 +176,7 @@ func (w *world) replacesEarlierOwner(r *request, e entry) bool {
 func (w *world) checkRecovery(r *request, before []entry, value any) {
 	b := r.node.reboot
 	for _, e := range newLocks(before, r.node.stored) {
-		isGrant := r.script != "restore" && !r.isRepair() && w.holderOf(e.value) == nil && !strings.HasSuffix(e.value, completed)
+		isGrant := r.script != "restore" && !w.isMajority(w.token(e.value).setOn) && !strings.HasSuffix(e.value, completed)
 		switch {
 		case r.script == "restore" && (b == nil || w.token(e.value).asked > b.at+pause || b.confirmed[e.value]):
 			w.violate("rule 8: %v has restored a key that no restart has taken", r)
@@ -237,9 +237,14 @@ func holds(p *process, l lock, d time.Duration) {
 
 var recoveryPrograms = []*program{
 	{name: "restart", nodes: 1, play: func(w *world) {
-		restarts(w, 100*ms, 0)
+		restarts(w, 50*ms, 0) // just before a second of its clock ends
 		w.start(150*ms, func() { w.process().do(k, briefly, tries) })
+		w.start(1300*ms, func() { w.process().do(j, briefly, tries) })
 		w.process().do(k, works(3*time.Second))
+	}},
+	{name: "restart-before-a-release", nodes: 1, play: func(w *world) {
+		restarts(w, 100*ms, 0)
+		holds(w.process(), k, 800*ms)
 	}},
 	{name: "restart-of-readers", nodes: 1, play: func(w *world) {
 		a, b := w.process(), w.process()
@@ -332,22 +337,22 @@ func loadsAnEarlierOwner(w *world) {
 	p.do(k, long)
 }
 
-// isDeletedAroundARestart has an operator delete a key before a restart that keeps all data, and another one after its
+// isDeletedAroundARestart has an operator delete a key before a restart that keeps all data, and flush another one after its
 // restoration. Neither may come back.
 func isDeletedAroundARestart(w *world) {
 	p, n := w.process(), w.nodes[0]
 	before, after := p.acquire(j), p.acquire(k)
-	deletes := func(l lock) {
+	deletes := func(command ...any) {
 		n.lose()
-		_, _ = n.do("del", prefix+l.name)
+		_, _ = n.do(command...)
 	}
 	w.apply(func() {
-		deletes(j)
+		deletes("del", prefix+j.name)
 		n.restart(slices.DeleteFunc(slices.Clone(n.current()), func(e entry) bool { return strings.Contains(e.key, prefix+k.name) }))
 		n.reboot.confirmed[before.Token()] = len(w.plan) == 0 // The snapshot shows the deletion.
 	})
 	time.Sleep(700 * ms)
-	w.apply(func() { deletes(k) })
+	w.apply(func() { deletes("flushall") })
 	time.Sleep(time.Second)
 	_ = after.Extend(background, 0)
 	_, _ = before.Release(background), after.Release(background)

@@ -3,6 +3,7 @@ package main
 const (
 	restoreScript = "internal/scripts/restore.lua"
 	historyRules  = "internal/recovery/history.go"
+	leaseRules    = "internal/recovery/lease.go"
 	quorumRules   = "internal/recovery/quorum.go"
 	timeouts      = "./internal/test/timeouts "
 )
@@ -33,7 +34,7 @@ var inRecovery = []Mutant{
 	{
 		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
 		File: historyRules, Old: "p.Startup+Pause+AgeError", New: "p.Startup+Pause",
-		Test: explorer + "restart-without-the-holder",
+		Test: explorer + "restart",
 	},
 	{
 		Name: "loading-counts-as-pause", Breaks: "I1, one owner",
@@ -89,13 +90,23 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "short-extension-confirms-the-term", Breaks: "I1, one owner",
-		File: "recovery.go", Old: "!term.End.Before(present.End)", New: "present.TTL > 0",
+		File: leaseRules, Old: "if end.Before(c.end) {", New: "if false {",
 		Test: timeouts + "TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease",
+	},
+	{
+		Name: "restoration-hides-a-longer-term", Breaks: "I1, one owner",
+		File: leaseRules, Old: " || c.answered[i].end.Before(c.end)", New: "",
+		Test: timeouts + "TestARestorationBesideAnExtensionGetsTheLongerTerm",
+	},
+	{
+		Name: "replaced-holder-is-not-told", Breaks: "I1, one owner",
+		File: leaseRules, Old: "i >= 0 && !c.answered[i].afterPause", New: "i >= 0 && false",
+		Test: timeouts + "TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause",
 	},
 	{
 		Name: "earlier-owner-stays", Breaks: "rule 7",
 		File: restoreScript, Old: "redis.call('DEL', lock)", New: "",
-		Test: explorer + "restart-from-a-snapshot",
+		Test: situations + "TestNoLockGetsASecondOwnerAfterARestart",
 	},
 
 	// What must not come back.
@@ -106,17 +117,17 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "epoch-restores-twice", Breaks: "rule 8",
-		File: "internal/recovery/lease.go", Old: "c.settled = append(slices.Clip(c.settled), e)", New: "",
+		File: leaseRules, Old: "c.answered = append(slices.Clip(c.answered), a)", New: "",
 		Test: explorer + "restart-and-deletion",
 	},
 	{
 		Name: "deletion-in-the-snapshot-is-undone", Breaks: "rule 8",
-		File: restoreScript, Old: "return ARGV[9] ~= 'first-term'", New: "return true",
+		File: restoreScript, Old: "return ARGV[9] ~= 'unexpired'", New: "return true",
 		Test: explorer + "restart-and-deletion",
 	},
 	{
 		Name: "restores-after-another-owner", Breaks: "rule 8",
-		File: restoreScript, Old: "if not precedes(counter) then", New: "if false then",
+		File: restoreScript, Old: "return precedes(counter)", New: "return true",
 		Test: explorer + "restart-without-the-holder",
 	},
 	{
@@ -127,12 +138,12 @@ var inRecovery = []Mutant{
 	{
 		Name: "restoration-overtakes-the-release", Breaks: "rule 8",
 		File: "internal/node/restore.go", Old: "if req.Purpose != backend.ToHold {\n\t\tburied", New: "if true {\n\t\tburied",
-		Test: explorer + "restart-of-readers",
+		Test: explorer + "restart-before-a-release",
 	},
 	{
-		Name: "restoration-replaces-another-library", Breaks: "I5",
-		File: restoreScript, Old: "'%x%-d15c%-%x+%-%x+%-%x+$'", New: "'.'",
-		Test: situations + "TestTheKeyOfAnotherLibraryIsNotReplacedAfterARestart",
+		Name: "restoration-replaces-a-later-owner", Breaks: "I5",
+		File: restoreScript, Old: "'%x%-4fe7%-%x+%-%x+$'", New: "'.'",
+		Test: situations + "TestALaterOwnerThatRaisesNoCounterIsNotReplacedAfterARestart",
 	},
 
 	// The quorum.
@@ -157,8 +168,13 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
 	},
 	{
+		Name: "paused-node-never-gets-the-key", Breaks: "rule 7",
+		File: "internal/quorum/acquire.go", Old: "grant.repairPaused(req, token)", New: "",
+		Test: timeouts + "TestANodeGetsTheLocksThatAreGrantedInItsPause",
+	},
+	{
 		Name: "discounted-waiters-spin", Breaks: "rule 9",
-		File: "wait.go", Old: " || a.failure.isDueToRestart()", New: "",
+		File: "internal/quorum/recovery.go", Old: "!r.IsPaused && errors", New: "false && errors",
 		Test: timeouts + "TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted",
 	},
 }

@@ -208,20 +208,31 @@ func TestOneWipedNodeGivesNoSecondOwnerWhileTheHolderIsCutOff(t *testing.T) {
 
 func TestAKeyThatWasDeletedDoesNotComeBackWithTheServersData(t *testing.T) {
 	t.Parallel()
-	s := redistest.Start(t)
-	h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k", distlock.WithTTL(time.Hour))
-	require.NoError(t, err)
-	s.Do("DEL", "k")
-	s.Do("SAVE")
-	restartAll(0, s)
-	s.Await(func() bool { return !h.IsHeld() })
-	require.ErrorContains(t, h.Err(), "Redis has restarted, and the key could not be restored")
-	require.Nil(t, s.Do("GET", "k"))
+	for name, c := range map[string]struct {
+		args      []string
+		firstTerm time.Duration
+	}{
+		"a snapshot from the first term": {nil, time.Hour},
+		"an append-only file":            {[]string{"--appendonly", "yes", "--appendfsync", "always"}, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := redistest.Start(t, c.args...)
+			h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k", distlock.WithTTL(c.firstTerm))
+			require.NoError(t, err)
+			require.NoError(t, h.Extend(background, time.Hour))
+			s.Do("DEL", "k")
+			s.Do("SAVE")
+			restartAll(time.Second, s)
+			s.Await(func() bool { return !h.IsHeld() })
+			require.ErrorContains(t, h.Err(), "Redis has restarted, and the key could not be restored")
+			require.Nil(t, s.Do("GET", "k"))
+		})
+	}
 }
 
-func TestTheKeyOfAnotherLibraryIsNotReplacedAfterARestart(t *testing.T) {
+func TestALaterOwnerThatRaisesNoCounterIsNotReplacedAfterARestart(t *testing.T) {
 	t.Parallel()
-	const foreign = "0b6f2f0e-3c1d-4a8e-9d55-7f6a1c2b3d4e"
 	s := redistest.Start(t)
 	link := redistest.NewProxy(t, s.Addr())
 	l := newLocker(t, distlock.Config{}, link.Client())
@@ -231,10 +242,11 @@ func TestTheKeyOfAnotherLibraryIsNotReplacedAfterARestart(t *testing.T) {
 	require.NoError(t, err)
 	link.HoldAll()
 	restartAll(0, s)
-	s.Do("SET", "k", foreign, "NX", "PX", time.Hour.Milliseconds())
+	later, err := newLocker(t, distlock.Config{NoFencing: true}, s.Client()).Acquire(background, "k")
+	require.NoError(t, err)
 	link.Heal()
 	s.Await(func() bool { return !h.IsHeld() })
-	require.Equal(t, foreign, s.Do("GET", "k"))
+	require.Equal(t, later.Token(), s.Do("GET", "k"))
 }
 
 func TestAHealthyLockReadsNoInfo(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -201,17 +202,23 @@ func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 
 func TestAHolderFindsANewServerBehindDeadConnections(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
-		s := redistest.Start(t)
-		link := redistest.NewProxy(t, s.Addr())
-		client := link.Client()
+		servers := redistest.StartN(t, 2)
+		var current atomic.Int64
+		client := redistest.Connect(t, &redis.Options{
+			Addr: servers[0].Addr(),
+			Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
+				return redistest.Dial(ctx, network, servers[current.Load()].Addr())
+			},
+		})
 		redistest.FillPools(t, client, 10)
 		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
 		require.NoError(t, err)
 		time.Sleep(1010 * time.Millisecond)
-		link.DropOpen()
-		restartAll(s)
+		servers[0].Freeze() // Its machine vanishes, and another one takes over the address.
+		restartAll(servers[1])
+		current.Store(1)
 		time.Sleep(1900 * time.Millisecond)
-		require.Equal(t, h.Token(), s.Do("GET", "k"))
+		require.Equal(t, h.Token(), servers[1].Do("GET", "k"))
 		require.NoError(t, h.Release(background))
 	})
 }
@@ -255,6 +262,70 @@ func TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestANodeGetsTheLocksThatAreGrantedInItsPause(t *testing.T) {
+	for _, roundTrip := range []time.Duration{0, 20 * time.Millisecond} {
+		redistest.RunVirtual(t, roundTrip.String(), func(t *testing.T) {
+			servers := redistest.StartN(t, 3)
+			restartAll(servers[0])
+			clients := []redis.UniversalClient{
+				redistest.NewLink(t, servers[0].Addr(), roundTrip).Client(),
+				redistest.NewLink(t, servers[1].Addr(), 10*time.Millisecond).Client(), servers[2].Client(),
+			}
+			h, err := newLocker(t, distlock.Config{}, clients...).Acquire(background, "k")
+			require.NoError(t, err)
+			_, err = h.Detach()
+			require.NoError(t, err)
+			time.Sleep(300 * time.Millisecond)
+			require.Equal(t, h.Token(), servers[0].Do("GET", "k"))
+		})
+	}
+}
+
+func TestARestorationBesideAnExtensionGetsTheLongerTerm(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 2)
+		slow := redistest.NewProxy(t, servers[1].Addr())
+		h, err := newLocker(t, distlock.Config{}, servers[0].Client(), slow.Client()).Acquire(background, "k")
+		require.NoError(t, err)
+		require.NoError(t, h.Extend(background, 0)) // loads the script
+		slow.Delay(700 * time.Millisecond)
+		time.AfterFunc(10*time.Millisecond, func() { restartAll(servers[0]) })
+		require.NoError(t, h.Extend(background, time.Hour))
+		slow.Heal()
+		time.Sleep(1200 * time.Millisecond)
+		require.Greater(t, servers[0].Do("PTTL", "k"), time.Until(h.ValidUntil()).Milliseconds())
+	})
+}
+
+func TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		former, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k")
+		require.NoError(t, err)
+		s.Do("DEL", "k")
+		time.Sleep(200 * time.Millisecond) // The former holder's watch comes first.
+		later, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		time.Sleep(3 * time.Second)
+		require.ErrorIs(t, former.Err(), distlock.ErrLost)
+		require.NoError(t, later.Release(background))
+	})
+}
+
+func TestAReleaseAfterARestartDoesNotHideAnotherOwner(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		h, err := newLocker(t, distlock.Config{}, redistest.Clients(servers)...).Acquire(background, "k")
+		require.NoError(t, err)
+		time.Sleep(10 * time.Millisecond)
+		servers[0].Do("SET", "k", "another", "PX", 60_000)
+		restartAll(servers[1])
+		servers[2].Kill()
+		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
+	})
 }
 
 func TestAHandOverDoesNotTrustARestartedNode(t *testing.T) {

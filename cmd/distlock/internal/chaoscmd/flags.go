@@ -8,8 +8,6 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 )
 
-const noRecoveryEnv = "DISTLOCK_NO_RECOVERY"
-
 // Flags returns the flags that [Run] reads, the common ones first.
 func Flags() []cli.Flag {
 	return slices.Concat(commonFlags(), serverFlags(), faultFlags(), simulationFlags())
@@ -70,7 +68,7 @@ func faultFlags() []cli.Flag {
 		&cli.IntFlag{Category: group, Name: "nodes", Usage: "start `N` servers", DefaultText: "1, 4 and 5 side by side"},
 		&cli.IntFlag{Category: group, Name: "clients", Usage: "run `N` clients", DefaultText: "6"},
 		&cli.BoolFlag{Category: group, Name: "plain", Usage: "start the servers without TLS"},
-		&cli.BoolFlag{Category: group, Name: "no-recovery", Sources: cli.EnvVars(noRecoveryEnv), Usage: "your Config.NoRecovery"},
+		connect.NoRecoveryFlag(group),
 	}
 }
 

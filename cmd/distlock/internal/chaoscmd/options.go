@@ -72,7 +72,7 @@ func checkConflicts(cmd *cli.Command) error {
 		"no-fencing", "no-recovery",
 	} {
 		// The variable may be set for all programs of a machine, so a simulation ignores it.
-		_, hasVariable := os.LookupEnv(noRecoveryEnv)
+		_, hasVariable := os.LookupEnv(connect.NoRecoveryEnv)
 		isFromEnv := name == "no-recovery" && hasVariable
 		if cmd.IsSet(name) && !isFromEnv && cmd.Bool("simulate") {
 			return exit.Usagef("--%s cannot be combined with --simulate: the seed decides", name)
