@@ -1,23 +1,26 @@
 package node
 
 import (
+	"time"
+
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // Watch asks each server that has one of the leases of req for its epoch. It does not wait.
 func (n *Node) Watch(req *backend.WatchRequest) {
 	for s, leases := range n.leasesByServer(req.Leases) {
-		route := n.beginQuestion(s)
-		if route == recovery.NotNow {
+		turn := n.beginQuestion(s)
+		if turn == recovery.Skip {
 			continue
 		}
 		go func() {
-			epoch := n.askForEpoch(req, req.Leases[leases[0]], route)
+			epoch := n.askForEpoch(&s.aside, req.Memory, req.Leases[leases[0]], turn)
 			n.epochs.mu.Lock()
-			s.watch = s.watch.End(route, epoch != nil)
+			s.watch = s.watch.End(epoch != nil)
 			n.epochs.mu.Unlock()
 			for i := 0; epoch != nil && i < len(leases); i++ {
 				req.OnEpoch(leases[i], epoch)
@@ -39,27 +42,33 @@ func (n *Node) leasesByServer(leases []backend.Watched) map[*serverEpochs][]int 
 	return byServer
 }
 
-// beginQuestion returns the route of the next question to s. Unless that is NotNow, the caller must end the question.
-func (n *Node) beginQuestion(s *serverEpochs) (route recovery.Route) {
+// beginQuestion returns the turn of the watch of s. Unless that is Skip, the caller must end the question.
+func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 	n.epochs.mu.Lock()
 	defer n.epochs.mu.Unlock()
 	if now := clock.Now(); s.history.State(now) != recovery.Unsupported {
-		s.watch, route = s.watch.Ask(now)
+		s.watch, turn = s.watch.Next(now)
 	}
-	return route
+	return turn
 }
 
 // askForEpoch returns the epoch of the server of a lease, or nil if that does not tell.
-func (n *Node) askForEpoch(req *backend.WatchRequest, l backend.Watched, route recovery.Route) *recovery.Epoch {
-	q, run := newInquiry(l.Key, req.Memory), n.sender.RunAside
-	if route == recovery.NewConnection {
-		run = n.sender.RunOnNewConnection
-	}
+func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backend.Watched, turn recovery.Turn) *recovery.Epoch {
+	q := newInquiry(l.Key, memory)
 	terms, _ := q.terms(n)
-	answer, err := run(l.Values, scripts.Watch.EvalOn(l.Key, formatTerms(terms)))
+	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(terms)), turn == recovery.AskInDoubt)
 	if err != nil {
 		return nil
 	}
 	_, seen := q.cut(n, answer)
 	return seen.epoch
+}
+
+// closeAsides closes the idle connections of the watch.
+func (n *Node) closeAsides() {
+	n.epochs.mu.Lock()
+	defer n.epochs.mu.Unlock()
+	for _, s := range n.epochs.byServer {
+		s.aside.Close()
+	}
 }

@@ -71,6 +71,10 @@ type Policy struct {
 	Startup time.Duration
 }
 
+// minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
+// for a day. Few servers need so long to load their data.
+func (p Policy) minAge() time.Duration { return min(p.Memory, 10*time.Minute) }
+
 // Terms tell the script of a request whether it may grant a lock. It may if any one of them holds.
 type Terms struct {
 	Stamp         Stamp         // the server has this one
@@ -81,12 +85,12 @@ type Terms struct {
 
 // Terms returns the Terms for a request that is sent at now.
 func (h History) Terms(p Policy, now clock.Instant) Terms {
-	t := Terms{Stamp: h.stamp, MinAge: p.Memory, MinAgeIfEmpty: h.minAgeIfEmpty(p)}
+	t := Terms{Stamp: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
 	if h.State(now) != Serving {
 		t.Stamp.Value = ""
 	}
 	for i, e := range h.epochs {
-		needsName := i == 0 || now.Sub(e.Started) < p.Memory+AgeError // Any other is old enough.
+		needsName := i == 0 || now.Sub(e.Started) < t.MinAge+AgeError // Any other is old enough.
 		if needsName && !now.Before(e.PauseEnd) {
 			t.Served = append(t.Served, e.RunID)
 		}
@@ -99,9 +103,9 @@ func (h History) Terms(p Policy, now clock.Instant) Terms {
 // from its first answer.
 func (h History) minAgeIfEmpty(p Policy) time.Duration {
 	if h.hadOutage || len(h.epochs) > 0 {
-		return p.Memory
+		return p.minAge()
 	}
-	return min(p.Startup+Pause+AgeError, p.Memory)
+	return min(p.Startup+Pause+AgeError, p.minAge())
 }
 
 // WithReport returns h after a Report that arrives at now, and the epoch of that Report. asked is when its request
@@ -124,7 +128,7 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 // newEpoch returns the epoch of a first Report. Its pause ends when the script would admit it by its age, and after Pause
 // at the latest.
 func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
-	minAge, started := p.Memory, now.Add(-max(r.Age, 0)) // The age is negative if the server's clock was set back.
+	minAge, started := p.minAge(), now.Add(-max(r.Age, 0)) // The age is negative if the server's clock was set back.
 	if !r.HasLoadedKeys {
 		minAge = h.minAgeIfEmpty(p)
 	}

@@ -68,6 +68,10 @@ func TestWhenAPauseEnds(t *testing.T) {
 	}
 }
 
+func TestALongTTLDoesNotMakeNewProcessesPauseForLong(t *testing.T) {
+	require.Equal(t, 10*time.Minute, recovery.History{}.Terms(recovery.Policy{Memory: recovery.Memory(24 * time.Hour)}, at(0)).MinAge)
+}
+
 func TestTermsAdmitAnEpochOnlyAfterItsPause(t *testing.T) {
 	h := learn(recovery.History{}, report("new", 0), at(100))
 	require.Equal(t, recovery.Pausing, h.State(at(101.999)))

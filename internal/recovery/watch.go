@@ -11,55 +11,45 @@ const (
 	// leaves half a second of the Pause for the keys.
 	WatchInterval = 500 * time.Millisecond
 
-	// A new connection that hangs must not hide a server that is back. So a further one is opened after overlapAfter, which is
-	// every second question. maxNewConnections bounds the load on a server that hangs.
-	overlapAfter      = 3 * WatchInterval / 2
-	maxNewConnections = 5
+	// A question that hangs must not hide a server that is back, so a further one takes a new connection. That happens at
+	// once for the first, and then after overlapAfter, which is at every second turn. maxUnderWay bounds the load on a
+	// server that hangs.
+	overlapAfter = 3 * WatchInterval / 2
+	maxUnderWay  = 6
 )
 
-// A Route is the way that a question of the watch takes.
-//
-// A healthy server is asked through the client's pool. Once that fails or hangs, the questions take new connections until
-// the server answers again. Further failures in the pool would make go-redis dial only once a second, and its idle
-// connections may all be dead.
-type Route uint8
+// A Turn says what the watch does when a question to a server is due.
+type Turn uint8
 
-// The routes.
+// The turns.
 const (
-	NotNow        Route = iota // enough questions are under way
-	Pooled                     // a connection of the client's pool
-	NewConnection              // one outside the pool, which is closed afterwards
+	Skip       Turn = iota // enough questions are under way
+	Ask                    // the server has answered the previous question
+	AskInDoubt             // that has failed, or is still under way
 )
 
 // A Watch is the state of the questions to one server. It never changes: its methods return a new one.
 type Watch struct {
-	hasFailed      bool // the latest question that has ended got no answer
-	isPoolWaiting  bool // a Pooled question is under way
-	newConnections int  // that are under way
-	connectedAt    clock.Instant
+	hasFailed bool // the latest question that has ended got no answer
+	underWay  int
+	askedAt   clock.Instant
 }
 
-// Ask returns the route of the question that is due at now, and w with that question under way.
-func (w Watch) Ask(now clock.Instant) (Watch, Route) {
-	mayOverlap := w.newConnections < maxNewConnections && now.Sub(w.connectedAt) >= overlapAfter
-	switch {
-	case !w.hasFailed && !w.isPoolWaiting:
-		w.isPoolWaiting = true
-		return w, Pooled
-	case w.newConnections == 0 || mayOverlap:
-		w.newConnections, w.connectedAt = w.newConnections+1, now
-		return w, NewConnection
+// Next returns the turn at now. Unless that is Skip, the new Watch has a further question under way.
+func (w Watch) Next(now clock.Instant) (Watch, Turn) {
+	turn := AskInDoubt
+	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < overlapAfter; {
+	case w.underWay == maxUnderWay, isTooSoon:
+		return w, Skip
+	case w.underWay == 0 && !w.hasFailed:
+		turn = Ask
 	}
-	return w, NotNow
+	w.underWay, w.askedAt = w.underWay+1, now
+	return w, turn
 }
 
-// End returns w after the end of a question that has taken the route r.
-func (w Watch) End(r Route, isAnswered bool) Watch {
-	if r == Pooled {
-		w.isPoolWaiting = false
-	} else {
-		w.newConnections--
-	}
-	w.hasFailed = !isAnswered
+// End returns w after the end of a question.
+func (w Watch) End(isAnswered bool) Watch {
+	w.underWay, w.hasFailed = w.underWay-1, !isAnswered
 	return w
 }

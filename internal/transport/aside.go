@@ -1,8 +1,13 @@
 package transport
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"io"
+	"math/bits"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -10,38 +15,71 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// This file runs a script that changes nothing, past the lanes. It is for a question that the library repeats on its own,
-// and that no caller waits for. Such a script gets no copy and no probe, and tells the lanes nothing about the server.
-// The client's Limiter does not see it either, because its failures must not open the program's circuit breaker.
+// An Aside runs scripts that change nothing on one server, past the lanes and the pools. It is for a question that the library
+// repeats on its own, and that no caller waits for. Such a question must do no harm in an outage:
+//
+//   - It has a connection of its own. In a stall, no login succeeds, so a release needs the idle connection of the pools.
+//   - It gets no copy and no probe, and tells the lanes nothing about the server.
+//   - The client's Limiter does not see it. The client's hooks do, but see few of its failures.
+//
+// The zero value is ready to use, and its methods are safe for concurrent use.
+type Aside struct {
+	mu       sync.Mutex
+	idle     ownConn // nil if there is none
+	uses     int     // counts the changes of idle
+	failures uint    // in a row
 
-// RunAside runs e on a connection of the client's pools, and waits as long as the client does. While an answer to a lane is
-// overdue, the pools are left to its probes and releases, and RunAside is RunOnNewConnection.
-func (s *Sender) RunAside(ctx context.Context, e scripts.Eval) (any, error) {
-	server, _ := s.client.ServerOf(e.Key())
-	s.mu.Lock()
-	isOverdue := s.laneOf(route{server: server}).isOverdue(s.now())
-	s.mu.Unlock()
-	if isOverdue {
-		return s.RunOnNewConnection(ctx, e)
-	}
-	return s.runInPools(ctx, e, server)
+	isClientClosed atomic.Bool
 }
 
-// runInPools runs e, whose server may be nil.
-func (s *Sender) runInPools(ctx context.Context, e scripts.Eval, server Server) (any, error) {
-	c := s.client
-	ctx, via, isPipeline := detach(ctx), c.Commander, s.asidesInPipeline(server)
-	if server != nil && !c.IsSharded() && !c.isWrapped() { // A wrapper must see the command.
-		via = server.withoutLimiter()
+// An ownConn is a connection outside the pools.
+type ownConn interface {
+	Process(context.Context, redis.Cmder) error
+	io.Closer
+}
+
+// asideIdleTime is how long an Aside keeps a connection that it does not use. Leases that follow each other share it.
+const asideIdleTime = 10 * time.Second
+
+// Run runs e, and waits as long as the client does. isInDoubt means that the server may be in trouble, so that a login may
+// fail. If the server of the script's key is not known, Run has to use the program's client like any other command.
+func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, isInDoubt bool) (any, error) {
+	if a.isClientClosed.Load() {
+		return nil, redis.ErrClosed
 	}
+	ctx = detach(ctx)
+	server, err := c.ServerOf(e.Key())
+	if err != nil {
+		return nil, err
+	}
+	if server == nil || c.RenamesKeys.Load() {
+		return runScript(ctx, c.Process, e)
+	}
+	var answer any
+	conn := a.swap(nil)
+	if conn == nil {
+		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), isInDoubt)
+		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
+	}
+	if err == nil {
+		answer, err = runScript(ctx, conn.Process, e)
+		a.keep(conn, err)
+	}
+	if a.mustReloadSlots(err) {
+		c.ReloadSlots()
+	}
+	if c.Type != c.InnerType && redis.IsPermissionError(err) { // The program's wrapper may rename the key.
+		return runScript(ctx, c.Process, e)
+	}
+	return answer, err
+}
+
+func runScript(ctx context.Context, process func(context.Context, redis.Cmder) error, e scripts.Eval) (any, error) {
 	run := func(withSource bool) (any, error) {
-		cmds := []command{commandOf(ctx, e, withSource)}
-		if isPipeline {
-			execPipeline(ctx, via.Pipeline(), cmds, nil)
-		} else {
-			cmds[0].settle(via.Process(ctx, &cmds[0]))
-		}
-		return cmds[0].Result()
+		cmd := &command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
+		cmd.SetFirstKeyPos(scripts.FirstKey)
+		cmd.settle(process(ctx, cmd))
+		return cmd.Result()
 	}
 	answer, err := run(false)
 	if isScriptMissing(err) {
@@ -50,77 +88,119 @@ func (s *Sender) runInPools(ctx context.Context, e scripts.Eval, server Server) 
 	return answer, err
 }
 
-// asidesInPipeline reports whether runInPools takes the pool for pipelines. A script that meets a stall keeps its connection,
-// and no login succeeds meanwhile. So it should leave an idle connection in that pool, on which all releases can leave. If
-// there is none, it opens one. It also keeps out of a main pool that the program needs.
-func (s *Sender) asidesInPipeline(server Server) bool {
-	if !s.pipelines() || s.client.Kind == Ring { // The program may close its Ring at any moment: see isClosedRing.
+// swap makes conn, which may be nil, the idle connection, and returns the previous one.
+func (a *Aside) swap(conn ownConn) (previous ownConn) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	previous, a.idle, a.uses = a.idle, conn, a.uses+1
+	if uses := a.uses; conn != nil {
+		time.AfterFunc(asideIdleTime, func() { a.closeIf(func() bool { return a.uses == uses }) })
+	}
+	return previous
+}
+
+// keep keeps conn for the next script, unless the previous one has ended with an error. Even after an error reply, a new
+// connection may lead to a better server.
+func (a *Aside) keep(conn ownConn, err error) {
+	if err == nil {
+		conn = a.swap(conn)
+	}
+	if conn != nil {
+		_ = conn.Close()
+	}
+}
+
+// Close closes the idle connection. A later Run opens a new one.
+func (a *Aside) Close() { a.closeIf(func() bool { return true }) }
+
+// closeIf closes the idle connection if isDue, which is called with the mutex held, returns true.
+func (a *Aside) closeIf(isDue func() bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.idle != nil && isDue() {
+		_ = a.idle.Close()
+		a.idle = nil
+	}
+}
+
+// mustReloadSlots records the result of a script, and reports whether a Cluster may have the key at another address. Each
+// reload may be a failure for the Limiter of a node, so an outage gets one only when its length has doubled.
+func (a *Aside) mustReloadSlots(err error) bool {
+	const firstAfter = 4 // failures
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failures++
+	if err == nil {
+		a.failures = 0
+	}
+	_, isMoved := redis.IsMovedError(err)
+	return isMoved || a.failures >= firstAfter && bits.OnesCount(a.failures) == 1
+}
+
+// A pubSubConn is the connection of a PubSub without channels. Only a PubSub gets a connection outside the pools with the
+// client's dial hooks and credentials, and the client closes it when it is closed itself. A PubSub takes no other commands,
+// so they go through the Conn that go-redis has used for its login.
+type pubSubConn struct {
+	login  *redis.Conn
+	pubSub *redis.PubSub
+}
+
+// Process implements ownConn.
+func (c pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
+	return c.login.Process(ctx, cmd)
+}
+
+// Close implements ownConn.
+func (c pubSubConn) Close() error { return c.pubSub.Close() }
+
+// connect returns a new connection to a server that is not loading its data. timeout is for each answer.
+func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bool) (ownConn, error) {
+	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
+	defer cancel()
+	if isInDoubt && s.acceptsInVain(ctx, timeout) {
+		return nil, errors.New("the server accepts connections, but does not answer")
+	}
+	var c pubSubConn
+	clone := s.forPubSub().WithTimeout(timeout)
+	onConnect := clone.Options().OnConnect
+	clone.Options().Limiter, clone.Options().OnConnect = nil, func(ctx context.Context, conn *redis.Conn) error {
+		c.login = conn
+		if onConnect != nil {
+			return onConnect(ctx, conn)
+		}
+		return nil
+	}
+	c.pubSub = clone.Subscribe(ctx)
+	err := c.pubSub.Ping(ctx) // No hook sees this PING, so a circuit breaker does not count a LOADING.
+	if err == nil {
+		_, err = c.pubSub.ReceiveTimeout(ctx, timeout)
+		if IsAnswer(err) && !redis.IsLoadingError(err) {
+			err = nil // The user may lack the permission for PING.
+		}
+	}
+	if err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// acceptsInVain reports whether a connection gets no answer, as from a server that hangs or from a proxy whose server is
+// away. The client's hooks would see each login on such a connection fail. A dial that fails shows nothing, because a dial
+// hook may know another way.
+func (s server) acceptsInVain(ctx context.Context, timeout time.Duration) bool {
+	const dialTime = time.Second
+	o := s.client.Options()
+	dialCtx, cancel := context.WithTimeout(ctx, dialTime)
+	defer cancel()
+	conn, err := o.Dialer(dialCtx, o.Network, o.Addr)
+	if err != nil {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	main, pipelines := s.laneOf(route{server: server}).pools()
-	return pipelines.idle == 0 || 2*main.inUse >= main.size
-}
-
-// RunOnNewConnection runs e on a connection outside the pools, once the server answers a PING. If the server of the script's
-// key is not known, it has to use the pools.
-func (s *Sender) RunOnNewConnection(ctx context.Context, e scripts.Eval) (any, error) {
-	c := s.client
-	c.ReloadSlots() // The server may come back at another address.
-	server, err := c.ServerOf(e.Key())
-	if err != nil {
-		return nil, err
+	defer conn.Close()
+	defer time.AfterFunc(timeout, func() { _ = conn.Close() }).Stop() // A dialer's connections may lack deadlines.
+	if _, err = io.WriteString(conn, "*1\r\n$4\r\nping\r\n"); err == nil {
+		_, err = bufio.NewReader(conn).ReadByte()
 	}
-	if server == nil || c.RenamesKeys.Load() {
-		return s.runInPools(ctx, e, server)
-	}
-	bounded, cancel := context.WithTimeout(detach(ctx), maxNewConnectionTime)
-	defer cancel()
-	server, timeout := server.withoutLimiter(), min(c.ReadTimeout(server), maxNewConnectionTime)
-	if err := server.pingOutsidePools(bounded, timeout); err != nil {
-		return nil, err
-	}
-	cmd := commandOf(bounded, e, true)
-	if _, err := server.processOutsidePools(bounded, &cmd, timeout); err != nil {
-		return nil, err
-	}
-	if IsAnswer(cmd.Err()) && c.isWrapped() { // The program's wrapper may give the key a name that is allowed.
-		return s.runInPools(ctx, e, server)
-	}
-	return cmd.Result()
-}
-
-func (c *Client) isWrapped() bool { return c.Type != c.InnerType }
-
-func commandOf(ctx context.Context, e scripts.Eval, withSource bool) command {
-	c := command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
-	c.SetFirstKeyPos(scripts.FirstKey)
-	return c
-}
-
-// withoutLimiter returns a copy of the client that shares its pools and its hooks.
-func (s server) withoutLimiter() Server {
-	original := s.client.Options()
-	if original.Limiter == nil {
-		return s
-	}
-	clone := s.client.WithTimeout(original.ReadTimeout)
-	clone.Options().WriteTimeout, clone.Options().Limiter = original.WriteTimeout, nil
-	return server{clone}
-}
-
-// pingOutsidePools fails unless the server answers on a new connection, and is not loading its data. The client's hooks
-// do not see the PING of a PubSub, so a circuit breaker among them does not count that answer.
-func (s server) pingOutsidePools(ctx context.Context, timeout time.Duration) error {
-	pubSub := s.forPubSub().WithTimeout(timeout).Subscribe(ctx)
-	defer pubSub.Close()
-	if err := pubSub.Ping(ctx); err != nil {
-		return err
-	}
-	_, err := pubSub.ReceiveTimeout(ctx, timeout)
-	if _, isReply := errors.AsType[redis.Error](err); isReply && !redis.IsLoadingError(err) {
-		return nil // The user may lack the permission for PING.
-	}
-	return err
+	return err != nil
 }

@@ -36,15 +36,7 @@ var trades = []Trade{
 	{
 		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Connections}, Factor: 2.2,
 		Sums:   Figures{Connections: 1.55},
-		Reason: "the watch: it has a second connection, so that a release finds an idle one in a stall, and opens new ones in an outage",
-	},
-	{
-		Situations: "^[^/]+/failover/", Figures: []Figure{Requests}, Factor: 2.6,
-		Reason: "the watch: a renewal that gets READONLY is repeated on that second connection",
-	},
-	{
-		Situations: "/dropped/.*/no-pipelining$", Figures: []Figure{Orphans}, Factor: 1, Amount: 12,
-		Reason: "the watch: without pipelines, a question may lose the only idle connection, so a release leaves a second later",
+		Reason: "the watch: it has a connection of its own, and opens new ones in an outage",
 	},
 	{
 		Situations: restarts, Figures: times, Factor: 2, Amount: 8,

@@ -146,8 +146,9 @@ func (w *world) mayOverlapAfterRestart(h *holder) bool {
 // a request is slow or fails in the pause, the node restarts again, the snapshot is in the way, or a Cluster
 // moves the slot.
 func (w *world) mayLoseLeases() bool {
-	completesOnAQuorum := len(w.nodes) > 1 && len(w.runs) > 0 // That needs a majority of nodes that take the key back.
-	mayLose := completesOnAQuorum || w.program.has(slotFaults)
+	// On a quorum, a completion needs a majority that takes the key back. So does a release that meets an earlier owner.
+	hasOwner := func(b *reboot) bool { return slices.ContainsFunc(b.loaded, entry.isLock) }
+	mayLose := len(w.nodes) > 1 && (len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner)) || w.program.has(slotFaults)
 	return w.hasLostOtherKeys || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
 		return mayLose || b.isRepeated || len(b.delays) > 0 || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
 	})

@@ -70,12 +70,17 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one owner",
-		File: "internal/recovery/watch.go", Old: "case w.newConnections == 0 || mayOverlap:", New: "case w.hasFailed && mayOverlap:",
+		File: "internal/recovery/watch.go", Old: "case w.underWay == maxUnderWay,", New: "case w.underWay > 0,",
 		Test: timeouts + "TestAHolderFindsANewServerBehindDeadConnections",
 	},
 	{
 		Name: "watch-opens-the-breaker", Breaks: "rule 9",
-		File: "internal/transport/aside.go", Old: "if original.Limiter == nil {", New: "if true {",
+		File: "internal/transport/aside.go", Old: "OnConnect = nil, func", New: "OnConnect = clone.Options().Limiter, func",
+		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
+	},
+	{
+		Name: "hooks-see-each-failed-login", Breaks: "rule 9",
+		File: "internal/transport/aside.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{

@@ -173,6 +173,41 @@ func (f *failures) ReportResult(err error) {
 	}
 }
 
+// A breakerHook reports each command to failures.
+type breakerHook struct {
+	redistest.IdleHook
+	*failures
+}
+
+func (h breakerHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		err := next(ctx, cmd)
+		h.ReportResult(err)
+		return err
+	}
+}
+
+func TestTheWatchLeavesTheIdleConnectionToAReleaseInAStall(t *testing.T) {
+	for _, stallsAfter := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
+		redistest.RunVirtual(t, stallsAfter.String(), func(t *testing.T) {
+			s := redistest.Start(t)
+			client := s.Client()
+			l := newLocker(t, distlock.Config{NoPipelining: true}, client)
+			redistest.Pair(t, l)
+			h, err := l.Acquire(background, "k", distlock.WithTTL(time.Hour))
+			require.NoError(t, err)
+			time.Sleep(stallsAfter)
+			s.Freeze()
+			time.Sleep(8 * time.Second)
+			require.Error(t, h.Release(background))
+			_, _ = l.Close(), client.Close()
+			s.Thaw()
+			time.Sleep(time.Second)
+			require.Nil(t, s.Do("GET", "k"))
+		})
+	}
+}
+
 func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 	outages := map[string]func(*redistest.Server, *redistest.Proxy) (end func()){
 		"dead": func(s *redistest.Server, _ *redistest.Proxy) func() { s.Kill(); return s.Restart },
@@ -185,6 +220,8 @@ func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 				s, breaker := redistest.Start(t), new(failures)
 				link := redistest.NewProxy(t, s.Addr())
 				client := redistest.Connect(t, &redis.Options{Addr: link.Addr(), Limiter: breaker})
+				hook := breakerHook{failures: new(failures)}
+				client.AddHook(hook)
 				h, err := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client).Acquire(background, "k", distlock.WithTTL(time.Hour))
 				require.NoError(t, err)
 				time.Sleep(time.Second)
@@ -193,6 +230,7 @@ func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 				end()
 				time.Sleep(1500 * time.Millisecond)
 				require.Zero(t, breaker.Load())
+				require.LessOrEqual(t, hook.Load(), int64(2))
 				require.Equal(t, h.Token(), s.Do("GET", "k"))
 				require.NoError(t, h.Release(background))
 			})
