@@ -2,6 +2,7 @@ package distlock
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -48,11 +49,16 @@ func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireRes
 
 // A restoration is what a Handle knows about restarts.
 type restoration struct {
-	firstTermEnd clock.Instant // constant
+	firstStart, firstEnd clock.Instant // of the term of the acquisition; they are constant
 
 	mu           sync.Mutex
 	confirmation recovery.Confirmation
 	isUnderWay   bool // one that the watch has begun
+}
+
+// init is called with the term of the acquisition.
+func (r *restoration) init(first lease.Term) {
+	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.Confirmed(first.Start, first.End)
 }
 
 // update replaces the Confirmation by the result of change.
@@ -123,15 +129,12 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 // ToComplete it puts the key back, so that the caller can repeat end.
 func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
 	left := h.leaseLeft(maxTTL)
-	if d.Verdict != backend.Denied || !h.l.recovers || left <= 0 {
+	if d.Verdict != backend.Denied || !h.l.recovers || errors.Is(h.lease.Err(), ErrLost) || left <= 0 {
 		return false
 	}
 	req := h.restoreRequest(purpose)
 	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left+h.grace), end.Limits, end.OnVote
-	req.Patience = min(end.Patience, recovery.Pause)
-	if purpose == backend.ToRelease {
-		req.Denial = d.Votes
-	}
+	req.Patience, req.Denial = min(end.Patience, recovery.Pause), d.Votes
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 
@@ -144,11 +147,13 @@ func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest 
 	req := backend.RestoreRequest{
 		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
 		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, Memory: h.l.memory(h.ttl),
-		IsFirstTerm: now.Before(r.firstTermEnd), Held: h.lease.IsHeld, Confirmation: asked,
+		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, Confirmation: asked,
 		OnAnswer: func(e *recovery.Epoch) {
 			r.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithAnswer(e, asked, now) })
 		},
 	}
 	req.FencingToken, req.HeldSince = h.grant()
+	// An owner that may have come after the grant must forbid the restoration, so the earliest time of that grant counts here.
+	req.HeldSince = min(req.HeldSince, r.firstStart)
 	return req
 }

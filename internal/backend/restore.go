@@ -30,7 +30,7 @@ type RestoreRequest struct {
 	Limits
 	OnVote func(Vote)
 
-	// These are as in the ExtendRequest of the lease.
+	// These are as in the ExtendRequest of the lease, but HeldSince is the earliest time at which it may have been granted.
 	Key, Token   string
 	Shared       bool
 	FencingToken int64
@@ -49,7 +49,8 @@ type RestoreRequest struct {
 	Confirmation recovery.Confirmation
 	OnAnswer     func(*recovery.Epoch)
 
-	// Denial has the votes on the release, for ToRelease. The nodes that have agreed to it count as agreeing.
+	// Denial has the votes on the request that was denied, unless the Purpose is ToHold. The nodes that have agreed to
+	// that count as agreeing.
 	Denial []Vote
 
 	// Held is as in ExtendRequest. It is only for ToHold, and nodes that lack the key for another reason are then repaired.

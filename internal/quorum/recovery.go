@@ -30,7 +30,7 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 		return backend.RestoreResult{}
 	}
 	e := s.newElection(req.Key, nil, onLease) // The hook has had the votes of the Denial.
-	// A node whose answer has not come has most likely released the key, unless there is a sign of another owner.
+	// A node whose answer has not come has most likely agreed, unless there is a sign of another owner.
 	showsOwner := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
 	for i, v := range req.Denial {
 		if v.Outcome == backend.Granted || v.Outcome != backend.Refused && !showsOwner {

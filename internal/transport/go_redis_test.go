@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/rig/resp"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -236,6 +237,27 @@ func TestGoRedisGivesACloneOptionsOfItsOwn(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, subscription.Close())
 		require.Same(t, notices, client.Options().MaintNotificationsConfig)
+	})
+}
+
+func TestGoRedisKeepsTheConnOfASubscriptionsLogin(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		client := s.Client()
+		var aside transport.Aside
+		run := func() error {
+			_, err := aside.Run(t.Context(), transport.Of(client), scripts.Watch.EvalOn("k", "1 0 0"), false)
+			return err
+		}
+		for range 3 {
+			require.NoError(t, run())
+		}
+		require.Equal(t, 1, s.Requests()["ping"], "one connection serves all scripts")
+		require.Zero(t, client.PoolStats().TotalConns)
+
+		require.NoError(t, client.Close())
+		require.Error(t, run())
+		require.ErrorIs(t, run(), redis.ErrClosed)
 	})
 }
 

@@ -325,6 +325,9 @@ func (w *world) execute(r *request) (value any, err error) {
 			t.granted = w.now()
 		}
 		t.setOn |= 1 << n.index
+		if r.script != "restore" {
+			t.grantedOn |= 1 << n.index
+		}
 		n.beforeLastGrant = before
 	}
 	switch {

@@ -3,6 +3,7 @@ package explore
 import (
 	"context"
 	"errors"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -128,7 +129,7 @@ func (b *reboot) isBlockedBySnapshot(h *holder) bool {
 
 // mayOverlapAfterRestart is the condition of rule 1 without a guard. Another owner may work beside h only if a node has
 // restarted since the acquisition of h began, and h has not reached it in time. On a quorum, even that is no excuse unless
-// so many nodes have restarted that they are a majority with those that h has never had.
+// a majority of the nodes has restarted within a TTL.
 func (w *world) mayOverlapAfterRestart(h *holder) bool {
 	t := w.token(h.Token())
 	var restarted nodeSet
@@ -146,9 +147,12 @@ func (w *world) mayOverlapAfterRestart(h *holder) bool {
 // a request is slow or fails in the pause, the node restarts again, the snapshot is in the way, or a Cluster
 // moves the slot.
 func (w *world) mayLoseLeases() bool {
-	// On a quorum, a completion needs a majority that takes the key back. So does a release that meets an earlier owner.
+	// On a quorum, a completion needs a majority that takes the key back. So does a release that meets an earlier owner, or a
+	// node that has never had the key.
 	hasOwner := func(b *reboot) bool { return slices.ContainsFunc(b.loaded, entry.isLock) }
-	mayLose := len(w.nodes) > 1 && (len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner)) || w.program.has(slotFaults)
+	isPartial := func(h *holder) bool { return bits.OnesCount8(uint8(w.token(h.Token()).grantedOn)) < len(w.nodes) }
+	needsMajority := len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner) || slices.ContainsFunc(w.holders, isPartial)
+	mayLose := len(w.nodes) > 1 && needsMajority || w.program.has(slotFaults)
 	return w.hasLostOtherKeys || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
 		return mayLose || b.isRepeated || len(b.delays) > 0 || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
 	})
@@ -162,24 +166,32 @@ func (w *world) checkLeaseOutlastsRestarts(c *call, handles []*distlock.Handle) 
 	}
 }
 
-// replacesEarlierOwner is the exception to rule 2: a restoration may replace e, the key of an owner that had it before
-// the restoring holder did, and before the node restarted.
+// replacesEarlierOwner is the exception to rule 2: a restoration may replace e, if that is from before the node
+// restarted. It must be the key of an owner that had the lock before the restoring holder, or of an attempt that has failed.
 func (w *world) replacesEarlierOwner(r *request, e entry) bool {
 	if r.script != "restore" || r.node.reboot == nil {
 		return false
 	}
-	earlier := w.token(e.value).asked
-	return earlier <= w.token(r.argv[0]).granted && earlier <= r.node.reboot.at
+	asked := w.token(e.value).asked
+	isEarlier := asked <= w.token(r.argv[0]).granted || w.holderOf(e.value) == nil
+	return isEarlier && asked <= r.node.reboot.at
 }
 
 // Rule 2 for a restart: the node grants nothing in its pause. Rule 8 for a restart: it takes back only a lease from before
 // the end of that pause which it has not confirmed since, and none after which it has had another writer.
 func (w *world) checkRecovery(r *request, before []entry, value any) {
 	b := r.node.reboot
+	for _, e := range newLocks(r.node.stored, before) { // those that are gone
+		if w.replacesEarlierOwner(r, e) { // That owner had lost its lease before, and learns it after the pause.
+			r.node.taken = append(r.node.taken, e)
+		}
+	}
 	for _, e := range newLocks(before, r.node.stored) {
 		isGrant := r.script != "restore" && !w.isMajority(w.token(e.value).setOn) && !strings.HasSuffix(e.value, completed)
+		// A holder whose acquisition was slow cannot tell which process has granted it.
+		isNew := b != nil && w.token(e.value).asked > b.at+pause && len(b.delays) == 0
 		switch {
-		case r.script == "restore" && (b == nil || w.token(e.value).asked > b.at+pause || b.confirmed[e.value]):
+		case r.script == "restore" && (b == nil || isNew || b.confirmed[e.value]):
 			w.violate("rule 8: %v has restored a key that no restart has taken", r)
 		case r.script == "restore" && b.hasOwner[e.key]:
 			w.violate("rule 8: %v has restored a key after another owner", r)

@@ -70,6 +70,7 @@ type event struct {
 // A token is what the nodes have seen of one value of a lock.
 type token struct {
 	setOn, extendedOn, releasedOn nodeSet                   // releasedOn has those that were sent a release
+	grantedOn                     nodeSet                   // the part of setOn that no restoration has added
 	granted                       time.Duration             // when a majority had first set it
 	recorded                      time.Duration             // when a node last recorded its success
 	asked                         time.Duration             // when its first request was sent

@@ -94,6 +94,11 @@ var inRecovery = []Mutant{
 		Test: explorer + "restart-before-the-end",
 	},
 	{
+		Name: "completion-is-not-repeated", Breaks: "rule 5",
+		File: "internal/quorum/lease.go", Old: "req.OnDenied != nil &&", New: "false &&",
+		Test: explorer + "restart-before-the-end",
+	},
+	{
 		Name: "short-extension-confirms-the-term", Breaks: "I1, one owner",
 		File: leaseRules, Old: "if end.Before(c.end) {", New: "if false {",
 		Test: timeouts + "TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease",
