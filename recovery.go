@@ -53,7 +53,8 @@ type restoration struct {
 
 	mu           sync.Mutex
 	confirmation recovery.Confirmation
-	isUnderWay   bool // one that the watch has begun
+	underWay     int           // of those that the watch has begun
+	beganAt      clock.Instant // of the latest one
 }
 
 // init is called with the term of the acquisition.
@@ -80,10 +81,13 @@ func (h *Handle) noteEpoch(e *recovery.Epoch) {
 	r := &h.restoration
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isUnderWay || !r.confirmation.MustAsk(e, clock.Now()) {
+	now := clock.Now()
+	// On a quorum, one restoration may wait for a hung node while another node needs a second try within its pause.
+	mayBegin := r.underWay == 0 || r.underWay == 1 && now.Sub(r.beganAt) >= recovery.OverlapAfter
+	if !mayBegin || !r.confirmation.MustAsk(e, now) {
 		return
 	}
-	r.isUnderWay = true
+	r.underWay, r.beganAt = r.underWay+1, now
 	go func() {
 		ctx := h.background()
 		if d := h.restore(ctx); d.Verdict == backend.Denied {
@@ -91,7 +95,7 @@ func (h *Handle) noteEpoch(e *recovery.Epoch) {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.isUnderWay = false
+		r.underWay--
 	}()
 }
 

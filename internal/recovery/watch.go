@@ -11,11 +11,12 @@ const (
 	// leaves half a second of the Pause for the keys.
 	WatchInterval = 500 * time.Millisecond
 
-	// A question that hangs must not hide a server that is back, so a further one takes a new connection. That happens at
-	// once for the first, and then after overlapAfter, which is at every second turn. maxUnderWay bounds the load on a
-	// server that hangs.
-	overlapAfter = 3 * WatchInterval / 2
-	maxUnderWay  = 6
+	// OverlapAfter lets a request that hangs be joined by a further one at every second turn. A question that hangs must
+	// not hide a server that is back, so the first one is joined at once.
+	OverlapAfter = 3 * WatchInterval / 2
+
+	// maxUnderWay bounds the questions to a server that hangs.
+	maxUnderWay = 6
 )
 
 // A Turn says what the watch does when a question to a server is due.
@@ -38,7 +39,7 @@ type Watch struct {
 // Next returns the turn at now. Unless that is Skip, the new Watch has a further question under way.
 func (w Watch) Next(now clock.Instant) (Watch, Turn) {
 	turn := AskInDoubt
-	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < overlapAfter; {
+	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < OverlapAfter; {
 	case w.underWay == maxUnderWay, isTooSoon:
 		return w, Skip
 	case w.underWay == 0 && !w.hasFailed:

@@ -35,7 +35,7 @@ type reboot struct {
 	looksOld   bool // the node's clock has jumped forward since
 	askedBy    []*process
 	confirmed  map[string]bool // the tokens that the new process has confirmed to their holders
-	hasOwner   map[string]bool // the keys that it has granted to a new writer
+	writers    []entry         // that it has granted
 }
 
 func (p *program) recovers() bool { return p.cfg.RestartGuard == 0 && p.cfg.FailoverGuard == 0 }
@@ -48,7 +48,7 @@ func (n *node) beginPause(lost int) {
 	w := n.w
 	b := &reboot{
 		node: n, at: w.now(), loaded: n.stored,
-		delays: make(map[*process]time.Duration), confirmed: make(map[string]bool), hasOwner: make(map[string]bool),
+		delays: make(map[*process]time.Duration), confirmed: make(map[string]bool),
 	}
 	b.isRepeated = n.reboot != nil && b.at < n.reboot.at+pause
 	n.reboot, w.reboots = b, append(w.reboots, b)
@@ -188,18 +188,19 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 	}
 	for _, e := range newLocks(before, r.node.stored) {
 		isGrant := r.script != "restore" && !w.isMajority(w.token(e.value).setOn) && !strings.HasSuffix(e.value, completed)
+		isOwner := func(other entry) bool { return other.key == e.key && w.holderOf(other.value) != nil }
 		// A holder whose acquisition was slow cannot tell which process has granted it.
 		isNew := b != nil && w.token(e.value).asked > b.at+pause && len(b.delays) == 0
 		switch {
 		case r.script == "restore" && (b == nil || isNew || b.confirmed[e.value]):
 			w.violate("rule 8: %v has restored a key that no restart has taken", r)
-		case r.script == "restore" && b.hasOwner[e.key]:
+		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner):
 			w.violate("rule 8: %v has restored a key after another owner", r)
 		case b == nil || !isGrant:
 		case w.now() < b.at+onFastClock(pause) && !b.looksOld:
 			w.violate("rule 2: %v has got a key from a node in its pause", r)
 		case !e.isMember:
-			b.hasOwner[e.key] = true
+			b.writers = append(b.writers, e)
 		}
 	}
 	if b != nil && r.script == "restore" && withoutEpoch(value) == int64(1) {
