@@ -27,7 +27,8 @@ func TestCallsEndAfterAMaintenanceNotice(t *testing.T) {
 				t.Parallel()
 				var clients []redis.UniversalClient
 				servers := redistest.StartN(t, c.nodes)
-				require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second}, redistest.Clients(servers)...), "warm-up"))
+				cfg := distlock.Config{NodeTimeout: time.Second, NoRecovery: true} // The first answer must be a grant, and not a pause.
+				require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second, NoRecovery: true}, redistest.Clients(servers)...), "warm-up"))
 				for i, s := range servers {
 					addr := s.Addr()
 					if i < c.silent {
@@ -36,7 +37,7 @@ func TestCallsEndAfterAMaintenanceNotice(t *testing.T) {
 					relaxed := &maintnotifications.Config{RelaxedTimeout: never}
 					clients = append(clients, redistest.Connect(t, &redis.Options{Addr: addr, MaintNotificationsConfig: relaxed}))
 				}
-				l := newLocker(t, distlock.Config{NodeTimeout: time.Second}, clients...)
+				l := newLocker(t, cfg, clients...)
 				h, err := l.TryAcquire(background, "held") // its reply comes with the notice
 				require.NoError(t, err)
 				for _, s := range servers { // the call has returned at a majority, and the extension needs each other node

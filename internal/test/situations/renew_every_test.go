@@ -39,7 +39,7 @@ func requireLost(t *testing.T, h *distlock.Handle, free time.Time) {
 
 func TestFrequentRenewalsFindAKeyThatTheServerHasLost(t *testing.T) {
 	onKinds(t, []string{"plain", "Sentinel", "Cluster"}, func(t *testing.T, d *deployment) {
-		l, master := d.locker(t, distlock.Config{}, clientOptions{}), d.masters[0]
+		l, master := d.locker(t, distlock.Config{NoRecovery: true}, clientOptions{}), d.masters[0]
 		for name, lose := range map[string]func(){
 			"DEL":      func() { master.Do("DEL", watchedKey) },
 			"FLUSHALL": func() { master.Do("FLUSHALL") },
