@@ -23,14 +23,14 @@ func (l *Locker) memory(ttl time.Duration) time.Duration {
 	return recovery.Memory(max(ttl, l.cfg.TTL))
 }
 
-// maxPauses is how many pauses one attempt sits out. On a quorum, it may meet those of several nodes in a row. Any further
-// one fails the attempt, or a server that keeps crashing would hold up the call for ever.
-const maxPauses = 3
+// maxRestarts is how many restarts one attempt or one extension outlasts. On a quorum, it may meet those of several nodes in
+// a row. Any further one fails it, or a server that keeps crashing would hold up the call for ever.
+const maxRestarts = 3
 
 // sitOutPauses returns res, the result of the current attempt, unless that has met the pause of a server. It then waits as for
 // a slow answer, and returns the result of a new request. That uses no retry.
 func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireResult {
-	for pauses := 0; res.Pause > 0 && pauses < maxPauses; pauses++ {
+	for pauses := 0; res.Pause > 0 && pauses < maxRestarts; pauses++ {
 		if a.stage == inQueue {
 			a.waiter.NotePause(clock.Now().Add(res.Pause))
 		}
