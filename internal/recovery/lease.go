@@ -13,11 +13,10 @@ import (
 // An epoch that began after the lease was last confirmed goes through these states:
 //
 //	may have lost it ──► has answered a restoration ──► has answered again after its pause
-//	       ▲                          │
-//	       └──────────────────────────┘  an extension that an earlier epoch may have confirmed lengthens the term
 //
-// The second answer is for a holder that had lost its lease unnoticed before the restart. Its key may be back first, and
-// is then replaced by that of the later owner.
+// Only the first state lets a request set the key. The second answer is for a holder that had lost its lease unnoticed before
+// the restart. Its key may be back first, and is then replaced by that of the later owner. An epoch is also asked again if an
+// extension that an earlier epoch may have confirmed has lengthened the term.
 type Confirmation struct {
 	at, end  clock.Instant // of the term of the latest request that a majority has confirmed, among those that end last
 	answered []answered
@@ -39,17 +38,17 @@ func (c Confirmation) indexOf(e *Epoch) int {
 
 // MayBeLostIn reports whether the restart that began e may have taken the key of the lease. e may be nil.
 func (c Confirmation) MayBeLostIn(e *Epoch) bool {
-	if e == nil || !c.at.Before(e.divide()) {
-		return false
-	}
-	i := c.indexOf(e)
-	return i < 0 || c.answered[i].end.Before(c.end)
+	return e != nil && c.at.Before(e.divide()) && c.indexOf(e) < 0
 }
 
 // MustAsk reports whether the holder must send a restoration at now, because the watch has found e.
 func (c Confirmation) MustAsk(e *Epoch, now clock.Instant) bool {
 	i := c.indexOf(e)
-	return c.MayBeLostIn(e) || i >= 0 && !c.answered[i].afterPause && !now.Before(e.PauseEnd)
+	if i < 0 {
+		return c.MayBeLostIn(e)
+	}
+	hasShorterTerm := c.at.Before(e.divide()) && c.answered[i].end.Before(c.end)
+	return hasShorterTerm || !c.answered[i].afterPause && !now.Before(e.PauseEnd)
 }
 
 // WithExtension returns c after a majority has agreed to an extension with the given term. One that ends earlier than the

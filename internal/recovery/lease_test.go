@@ -42,7 +42,9 @@ func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
 	require.True(t, c.MayBeLostIn(b), "another node of the quorum, which has started earlier and answers later")
 	require.True(t, before.MayBeLostIn(a), "a Confirmation never changes")
 
-	require.True(t, c.WithExtension(at(99), at(129)).MayBeLostIn(a), "the earlier epoch may have confirmed the longer term")
+	longer := c.WithExtension(at(99), at(129))
+	require.True(t, longer.MustAsk(a, at(99)), "the earlier epoch may have confirmed the longer term")
+	require.False(t, longer.MayBeLostIn(a), "a key that is gone now was deleted")
 	require.Equal(t, c, c.WithExtension(at(102), at(103)), "a short extension")
 	require.True(t, c.WithExtension(at(102), at(132)).MustAsk(a, at(103)))
 	require.False(t, c.WithExtension(at(110), at(140)).MustAsk(a, at(111)))

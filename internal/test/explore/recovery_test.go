@@ -117,7 +117,10 @@ func (b *reboot) isReachedBy(p *process) bool { return b.delays[p] <= maxDelay }
 // isBlockedBySnapshot reports whether the snapshot has an earlier lease that the holder may not replace. It replaces only a
 // writer's, whose token has the mark of a fenced grant and whose counter shows that it is earlier.
 func (b *reboot) isBlockedBySnapshot(h *holder) bool {
-	if w := b.node.w; counter(b.loaded, h.key) > 0 && (w.hasCountersAhead || w.wrongBy != 0) {
+	w := b.node.w
+	isOwn := func(d delay) bool { return slices.Contains(d.request.argv, h.Token()) }
+	isUndated := h.shared && slices.ContainsFunc(w.delayed, isOwn) // A reader knows only when it has asked.
+	if counter(b.loaded, h.key) > 0 && (w.hasCountersAhead || w.wrongBy != 0 || isUndated) {
 		return true // That counter may look like a later owner's.
 	}
 	return slices.ContainsFunc(b.loaded, func(e entry) bool {

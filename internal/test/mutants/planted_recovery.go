@@ -105,12 +105,12 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "restoration-hides-a-longer-term", Breaks: "I1, one owner",
-		File: leaseRules, Old: " || c.answered[i].end.Before(c.end)", New: "",
+		File: leaseRules, Old: "return hasShorterTerm || ", New: "return hasShorterTerm && false || ",
 		Test: timeouts + "TestARestorationBesideAnExtensionGetsTheLongerTerm",
 	},
 	{
 		Name: "replaced-holder-is-not-told", Breaks: "I1, one owner",
-		File: leaseRules, Old: "i >= 0 && !c.answered[i].afterPause", New: "i >= 0 && false",
+		File: leaseRules, Old: "|| !c.answered[i].afterPause", New: "|| false",
 		Test: timeouts + "TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause",
 	},
 	{
