@@ -20,7 +20,7 @@ func (n *Node) Watch(req *backend.WatchRequest) {
 		go func() {
 			epoch := n.askForEpoch(&s.aside, req.Memory, req.Leases[leases[0]], turn)
 			n.epochs.mu.Lock()
-			s.watch = s.watch.End(epoch != nil)
+			s.watch = s.watch.End()
 			n.epochs.mu.Unlock()
 			for i := 0; epoch != nil && i < len(leases); i++ {
 				req.OnEpoch(leases[i], epoch)
@@ -56,8 +56,12 @@ func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backend.Watched, turn recovery.Turn) *recovery.Epoch {
 	q := newInquiry(l.Key, memory)
 	terms, _ := q.terms(n)
-	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(terms)), turn == recovery.AskInDoubt)
+	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(terms)), turn == recovery.AskBeside)
 	if err != nil {
+		return nil
+	}
+	if answer == "replica" { // The address may lead to its successor by now.
+		aside.Close()
 		return nil
 	}
 	_, seen := q.cut(n, answer)

@@ -31,6 +31,9 @@ const notifyMark = "-d15c-"
 // NewID returns the UUID of a new token. With the mark of a holder that notifies, 106 bits are random.
 func NewID(notifies bool) uuid.UUID {
 	id := uuid.New()
+	if id == MarkFenced(id) { // by chance
+		id[7]++
+	}
 	if notifies {
 		id[4], id[5] = 0xd1, 0x5c
 	}

@@ -24,25 +24,24 @@ type Turn uint8
 
 // The turns.
 const (
-	Skip       Turn = iota // enough questions are under way
-	Ask                    // the server has answered the previous question
-	AskInDoubt             // that has failed, or is still under way
+	Skip      Turn = iota // enough questions are under way
+	Ask                   // no question is under way
+	AskBeside             // the server, or only one connection, may hang
 )
 
 // A Watch is the state of the questions to one server. It never changes: its methods return a new one.
 type Watch struct {
-	hasFailed bool // the latest question that has ended got no answer
-	underWay  int
-	askedAt   clock.Instant
+	underWay int
+	askedAt  clock.Instant
 }
 
 // Next returns the turn at now. Unless that is Skip, the new Watch has a further question under way.
 func (w Watch) Next(now clock.Instant) (Watch, Turn) {
-	turn := AskInDoubt
+	turn := AskBeside
 	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < OverlapAfter; {
 	case w.underWay == maxUnderWay, isTooSoon:
 		return w, Skip
-	case w.underWay == 0 && !w.hasFailed:
+	case w.underWay == 0:
 		turn = Ask
 	}
 	w.underWay, w.askedAt = w.underWay+1, now
@@ -50,7 +49,7 @@ func (w Watch) Next(now clock.Instant) (Watch, Turn) {
 }
 
 // End returns w after the end of a question.
-func (w Watch) End(isAnswered bool) Watch {
-	w.underWay, w.hasFailed = w.underWay-1, !isAnswered
+func (w Watch) End() Watch {
+	w.underWay--
 	return w
 }

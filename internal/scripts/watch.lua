@@ -3,8 +3,12 @@
 -- KEYS  1 any lock of the holder, which only chooses the server
 -- ARGV  1 the terms of lib/stamp.lua
 --
--- Returns 1 if the server has the stamp, and otherwise {'epoch', the report of lib/epoch.lua, 1}.
+-- Returns 'replica' on a replica, 1 if the server has the stamp, and otherwise {'epoch', the report of lib/epoch.lua, 1}.
 
+--#include lib/replica.lua
+if isReplica() then
+  return 'replica'
+end
 local terms, epoch, isPaused = ARGV[1], nil, nil
 --#include lib/stamp.lua
 return epoch and {'epoch', epoch, 1} or 1

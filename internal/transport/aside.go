@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"math/bits"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -28,6 +30,7 @@ type Aside struct {
 	idle     ownConn // nil if there is none
 	uses     int     // counts the changes of idle
 	failures uint    // in a row
+	isInVain bool    // the latest connection was accepted, but got no answer
 
 	isClientClosed atomic.Bool
 }
@@ -38,12 +41,15 @@ type ownConn interface {
 	io.Closer
 }
 
-// asideIdleTime is how long an Aside keeps a connection that it does not use. Leases that follow each other share it.
-const asideIdleTime = 10 * time.Second
+// asideIdleTime is how long an Aside keeps a connection that it does not use. It is short, because a program may
+// make a Locker for each call, and close none.
+const asideIdleTime = 1500 * time.Millisecond
 
-// Run runs e, and waits as long as the client does. isInDoubt means that the server may be in trouble, so that a login may
-// fail. If the server of the script's key is not known, Run has to use the program's client like any other command.
-func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, isInDoubt bool) (any, error) {
+var errInVain = errors.New("the server accepts connections, but does not answer")
+
+// Run runs e, and waits as long as the client does. mayHang means that an earlier Run still waits. If the server of the
+// script's key is not known, Run has to use the program's client like any other command.
+func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool) (any, error) {
 	if a.isClientClosed.Load() {
 		return nil, redis.ErrClosed
 	}
@@ -53,39 +59,39 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, isInDoubt bo
 		return nil, err
 	}
 	if server == nil || c.RenamesKeys.Load() {
-		return runScript(ctx, c.Process, e)
+		return runScript(ctx, c.Process, e, false)
 	}
 	var answer any
 	conn := a.swap(nil)
-	if conn == nil {
-		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), isInDoubt)
-		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
-	}
-	if err == nil {
-		answer, err = runScript(ctx, conn.Process, e)
+	if conn != nil {
+		answer, err = runScript(ctx, conn.Process, e, false)
 		a.keep(conn, err)
 	}
-	if a.mustReloadSlots(err) {
+	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
+		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.isInDoubt())
+		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
+		if err == nil {
+			answer, err = runScript(ctx, conn.Process, e, true) // A new server lacks the script.
+			a.keep(conn, err)
+		}
+	}
+	if a.noteResult(err) {
 		c.ReloadSlots()
 	}
 	if c.Type != c.InnerType && redis.IsPermissionError(err) { // The program's wrapper may rename the key.
-		return runScript(ctx, c.Process, e)
+		return runScript(ctx, c.Process, e, false)
 	}
 	return answer, err
 }
 
-func runScript(ctx context.Context, process func(context.Context, redis.Cmder) error, e scripts.Eval) (any, error) {
-	run := func(withSource bool) (any, error) {
-		cmd := &command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
-		cmd.SetFirstKeyPos(scripts.FirstKey)
-		cmd.settle(process(ctx, cmd))
-		return cmd.Result()
+func runScript(ctx context.Context, process func(context.Context, redis.Cmder) error, e scripts.Eval, withSource bool) (any, error) {
+	cmd := &command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
+	cmd.SetFirstKeyPos(scripts.FirstKey)
+	cmd.settle(process(ctx, cmd))
+	if !withSource && isScriptMissing(cmd.Err()) {
+		return runScript(ctx, process, e, true)
 	}
-	answer, err := run(false)
-	if isScriptMissing(err) {
-		return run(true)
-	}
-	return answer, err
+	return cmd.Result()
 }
 
 // swap makes conn, which may be nil, the idle connection, and returns the previous one.
@@ -123,18 +129,33 @@ func (a *Aside) closeIf(isDue func() bool) {
 	}
 }
 
-// mustReloadSlots records the result of a script, and reports whether a Cluster may have the key at another address. Each
-// reload may be a failure for the Limiter of a node, so an outage gets one only when its length has doubled.
-func (a *Aside) mustReloadSlots(err error) bool {
-	const firstAfter = 4 // failures
+// noteResult records the result of Run, and reports whether a Cluster may have the key at another address. Each reload of
+// its slots may be a failure for the Limiter of a node, so an outage gets few.
+func (a *Aside) noteResult(err error) (mustReloadSlots bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.failures++
 	if err == nil {
 		a.failures = 0
 	}
+	if op, _ := errors.AsType[*net.OpError](err); !errors.Is(err, errInVain) {
+		a.isInVain = err != nil && !IsAnswer(err) && (op == nil || op.Op != "dial")
+	}
 	_, isMoved := redis.IsMovedError(err)
-	return isMoved || a.failures >= firstAfter && bits.OnesCount(a.failures) == 1
+	return isMoved || a.hasDoubled(4)
+}
+
+// isInDoubt reports whether a login must wait until acceptsInVain has had an answer. That never comes if a dial hook adds TLS,
+// so a long outage gets a few logins anyway.
+func (a *Aside) isInDoubt() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.isInVain && !a.hasDoubled(128)
+}
+
+// hasDoubled reports whether the failures have just reached first, which is a power of two, or have doubled since.
+func (a *Aside) hasDoubled(first uint) bool {
+	return a.failures >= first && bits.OnesCount(a.failures) == 1
 }
 
 // A pubSubConn is the connection of a PubSub without channels. Only a PubSub gets a connection outside the pools with the
@@ -153,15 +174,17 @@ func (c pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
 // Close implements ownConn.
 func (c pubSubConn) Close() error { return c.pubSub.Close() }
 
-// connect returns a new connection to a server that is not loading its data. timeout is for each answer.
+// connect returns a new connection to a server that is not loading its data. timeout is for each answer. isInDoubt means
+// that the login may fail.
 func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bool) (ownConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
 	defer cancel()
 	if isInDoubt && s.acceptsInVain(ctx, timeout) {
-		return nil, errors.New("the server accepts connections, but does not answer")
+		return nil, errInVain
 	}
 	var c pubSubConn
 	clone := s.forPubSub().WithTimeout(timeout)
+	clone.Options().DisableIdentity = true // That would take a round trip of the pause.
 	onConnect := clone.Options().OnConnect
 	clone.Options().Limiter, clone.Options().OnConnect = nil, func(ctx context.Context, conn *redis.Conn) error {
 		c.login = conn

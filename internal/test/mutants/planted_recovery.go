@@ -79,6 +79,11 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
+		Name: "watch-waits-a-turn-to-connect-again", Breaks: "I1, one owner",
+		File: "internal/transport/aside.go", Old: "stateAfter(err) == health.Unreachable", New: "health.Unreachable == health.Healthy",
+		Test: timeouts + "TestADistantHolderPutsItsKeyBackWithinThePause",
+	},
+	{
 		Name: "hooks-see-each-failed-login", Breaks: "rule 9",
 		File: "internal/transport/aside.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -309,4 +310,23 @@ func TestAServerThatHidesInfoWorksWithoutTheRecoveryAndWarnsOnce(t *testing.T) {
 	for _, r := range refusals {
 		require.EqualValues(t, 1, r.Count, r.Object)
 	}
+}
+
+func TestTheWatchLeavesAMasterThatHasBecomeAReplica(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2)
+	var current atomic.Int64
+	client := redistest.Connect(t, &redis.Options{
+		Addr: servers[0].Addr(),
+		Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return redistest.Dial(ctx, network, servers[current.Load()].Addr())
+		},
+	})
+	h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k", distlock.WithTTL(time.Hour))
+	require.NoError(t, err)
+	time.Sleep(time.Second) // The watch connects.
+	current.Store(1)        // The address moves, and the connections stay.
+	servers[0].Demote()
+	restartAll(0, servers[1])
+	servers[1].Await(func() bool { return servers[1].Do("GET", "k") == h.Token() })
 }

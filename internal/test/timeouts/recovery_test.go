@@ -2,6 +2,7 @@ package timeouts_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -101,10 +102,11 @@ func TestTheWatchAsksTwiceASecondWhileThereAreLeases(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		s := redistest.Start(t)
 		l := newLocker(t, distlock.Config{}, s.Client())
+		redistest.Pair(t, l) // loads the scripts
 		requests := func(f func()) int {
 			s.ForgetRequests()
 			f()
-			return s.Requests()["evalsha"]
+			return s.Requests()["evalsha"] + s.Requests()["eval"]
 		}
 		wait := func() { time.Sleep(5*time.Second + 100*time.Millisecond) }
 		require.Equal(t, 2*20, requests(func() {
@@ -422,4 +424,53 @@ func TestTheWatchKeepsOnlySoManyDroppedHandles(t *testing.T) {
 		return handles[pinned+more/2].Value() == nil
 	}, testTimeout, 10*time.Millisecond)
 	require.NotNil(t, handles[0].Value(), "work may still rely on a lease whose handle is dropped")
+}
+
+func TestADistantHolderPutsItsKeyBackWithinThePause(t *testing.T) {
+	for phase := range 10 {
+		redistest.RunVirtual(t, fmt.Sprint(phase), func(t *testing.T) {
+			s := redistest.Start(t)
+			link := redistest.NewLink(t, s.Addr(), 120*time.Millisecond)
+			h, err := newLocker(t, distlock.Config{}, link.Client()).Acquire(background, "k")
+			require.NoError(t, err)
+			time.Sleep(3*time.Second + time.Duration(phase)*50*time.Millisecond)
+			restartAll(s)
+			time.Sleep(1950 * time.Millisecond)
+			require.Equal(t, h.Token(), s.Do("GET", "k"))
+			require.NoError(t, h.Release(background))
+		})
+	}
+}
+
+// A tlsHook adds TLS to the connections of a client whose Dialer knows nothing of it.
+type tlsHook struct {
+	redistest.IdleHook
+	config *tls.Config
+}
+
+func (h tlsHook) DialHook(next redis.DialHook) redis.DialHook {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := next(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return tls.Client(conn, h.config), nil
+	}
+}
+
+func TestTheWatchConnectsAgainThroughTheDialHooks(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		addr, trusting := redistest.NewTLS(t, s.Addr())
+		trusting.ServerName, _, _ = net.SplitHostPort(addr)
+		client := redistest.Connect(t, &redis.Options{Addr: addr})
+		client.AddHook(tlsHook{config: trusting})
+		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
+		require.NoError(t, err)
+		time.Sleep(1250 * time.Millisecond)
+		restartAll(s)
+		time.Sleep(time.Second)
+		require.Equal(t, h.Token(), s.Do("GET", "k"))
+		require.NoError(t, h.Release(background))
+	})
 }
