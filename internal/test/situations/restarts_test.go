@@ -330,3 +330,13 @@ func TestTheWatchLeavesAMasterThatHasBecomeAReplica(t *testing.T) {
 	restartAll(0, servers[1])
 	servers[1].Await(func() bool { return servers[1].Do("GET", "k") == h.Token() })
 }
+
+func TestAReplicaThatGrantsLocksHasTheRecovery(t *testing.T) {
+	t.Parallel()
+	host, port, _ := net.SplitHostPort(redistest.ClosedAddr(t))
+	s := redistest.Start(t, "--replicaof", host, port, "--replica-read-only", "no")
+	h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k", distlock.WithTTL(time.Hour))
+	require.NoError(t, err)
+	s.Restart()
+	s.Await(func() bool { return s.Do("GET", "k") == h.Token() })
+}
