@@ -30,8 +30,8 @@ const tradesAgainst = "54f91633"
 // "Weak spots" of design/costs.md.
 var trades = []Trade{
 	{
-		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Questions}, Amount: 3.5,
-		Reason: "the watch: a Locker with leases asks each server twice a second, and questions that have hung arrive together",
+		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Questions}, Amount: 4.2,
+		Reason: "the watch: a Locker with leases asks each server twice a second, and once more if that breaks the connection",
 	},
 	{
 		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Connections}, Factor: 2.2,

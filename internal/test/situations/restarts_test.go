@@ -337,6 +337,6 @@ func TestAReplicaThatGrantsLocksHasTheRecovery(t *testing.T) {
 	s := redistest.Start(t, "--replicaof", host, port, "--replica-read-only", "no")
 	h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k", distlock.WithTTL(time.Hour))
 	require.NoError(t, err)
-	s.Restart()
+	restartAll(0, s)
 	s.Await(func() bool { return s.Do("GET", "k") == h.Token() })
 }
