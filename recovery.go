@@ -109,9 +109,24 @@ func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
 }
 
 // isRestored reports whether the nodes have the key again after they have denied an extension. That request may have reached
-// a new server before the watch has.
+// a new server before the watch has. A restoration that fails is repeated for the length of a pause, because a pool of go-redis
+// may still return its latest dial error.
 func (h *Handle) isRestored(ctx context.Context, d backend.Decision) bool {
-	return d.Verdict == backend.Denied && h.l.recovers && h.restore(ctx).Verdict == backend.Agreed
+	if d.Verdict != backend.Denied || !h.l.recovers {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, recovery.Pause)
+	defer cancel()
+	for {
+		if d = h.restore(ctx); d.Verdict != backend.Unanswered || len(d.Votes) == 0 {
+			return d.Verdict == backend.Agreed
+		}
+		select {
+		case <-time.After(recovery.WatchInterval / 2):
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // restore puts the key of a held lease back where a restart has taken it. The lease keeps its term.

@@ -94,6 +94,11 @@ var inRecovery = []Mutant{
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
+		Name: "failed-restoration-confirms-the-denial", Breaks: "rule 7",
+		File: "recovery.go", Old: "backend.Unanswered || len(d.Votes) == 0", New: "backend.Unanswered || true",
+		Test: timeouts + "TestADenialCountsOnlyOnceTheRestorationHasHadItsTime",
+	},
+	{
 		Name: "end-before-the-watch-reports-a-loss", Breaks: "rule 5",
 		File: "recovery.go", Old: "|| left <= 0 {", New: "|| true {",
 		Test: explorer + "restart-before-the-end",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
 )
@@ -473,4 +475,36 @@ func TestTheWatchConnectsAgainThroughTheDialHooks(t *testing.T) {
 		require.Equal(t, h.Token(), s.Do("GET", "k"))
 		require.NoError(t, h.Release(background))
 	})
+}
+
+// A dialErrorHook fails the restorations until a time. A pool of go-redis repeats its latest dial error for up to a second, while
+// another pool may reach the server already.
+type dialErrorHook struct {
+	redistest.IdleHook
+	until time.Time
+}
+
+func (h dialErrorHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if time.Now().Before(h.until) && strings.Contains(cmd.String(), " "+scripts.Unexpired+" ") {
+			return &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
+		}
+		return next(ctx, cmd)
+	}
+}
+
+func TestADenialCountsOnlyOnceTheRestorationHasHadItsTime(t *testing.T) {
+	for failsFor, want := range map[time.Duration]error{time.Second: nil, time.Hour: distlock.ErrLost} {
+		redistest.RunVirtual(t, failsFor.String(), func(t *testing.T) {
+			s := redistest.Start(t)
+			client := s.Client()
+			client.AddHook(dialErrorHook{until: time.Now().Add(failsFor)})
+			h, err := newLocker(t, distlock.Config{NoPipelining: true}, client).Acquire(background, "k")
+			require.NoError(t, err)
+			restartAll(s)
+			require.LessOrEqual(t, redistest.Took(t, func() { err = h.Extend(background, 0) }), 2100*time.Millisecond)
+			require.ErrorIs(t, err, want)
+			_ = h.Release(background)
+		})
+	}
 }
