@@ -158,7 +158,7 @@ var inRecovery = []Mutant{
 	{
 		Name: "restoration-overtakes-the-release", Breaks: "rule 8",
 		File: "internal/node/restore.go", Old: "if req.Purpose != backend.ToHold {\n\t\tburied", New: "if true {\n\t\tburied",
-		Test: explorer + "restart-before-a-release",
+		Test: timeouts + "TestARestorationThatArrivesAfterTheReleaseSetsNothing",
 	},
 	{
 		Name: "restoration-replaces-a-later-owner", Breaks: "I5",

@@ -5,8 +5,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -293,7 +295,8 @@ func TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted(t *testing.T) {
 				restartAll(servers[1])
 				var waiters errgroup.Group
 				for range 2 {
-					l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+					link := redistest.NewLink(t, servers[2].Addr(), 5*time.Millisecond) // Otherwise a loop would stop the time.
+					l := newLocker(t, distlock.Config{}, servers[0].Client(), servers[1].Client(), link.Client())
 					waiters.Go(func() error { return second(l.WaitForLock(background, "k", 20*time.Second, opts...)) })
 				}
 				time.Sleep(5 * time.Second)
@@ -507,4 +510,40 @@ func TestADenialCountsOnlyOnceTheRestorationHasHadItsTime(t *testing.T) {
 			_ = h.Release(background)
 		})
 	}
+}
+
+// A holdUpHook fails the restorations, and passes on the words of the first one.
+type holdUpHook struct {
+	redistest.IdleHook
+	first chan []any
+}
+
+func (h holdUpHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if !strings.Contains(cmd.String(), " "+scripts.Unexpired+" ") {
+			return next(ctx, cmd)
+		}
+		select {
+		case h.first <- slices.Clone(cmd.Args()):
+		default:
+		}
+		return io.ErrUnexpectedEOF
+	}
+}
+
+func TestARestorationThatArrivesAfterTheReleaseSetsNothing(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s, hook := redistest.Start(t), holdUpHook{first: make(chan []any, 1)}
+		client := s.Client()
+		client.AddHook(hook)
+		h, err := newLocker(t, distlock.Config{NoPipelining: true}, client).Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		time.Sleep(700 * time.Millisecond)
+		_ = h.Release(background)
+		late := <-hook.first
+		copy(late, scripts.Restore.EvalOn("k").Command(true)[:2]) // The new server lacks the script.
+		s.Do(late...)
+		require.Nil(t, s.Do("GET", "k"))
+	})
 }
