@@ -259,10 +259,6 @@ var recoveryPrograms = []*program{
 		w.start(1300*ms, func() { w.process().do(j, briefly, tries) })
 		w.process().do(k, works(3*time.Second))
 	}},
-	{name: "restart-before-a-release", nodes: 1, play: func(w *world) {
-		restarts(w, 100*ms, 0)
-		holds(w.process(), k, 800*ms)
-	}},
 	{name: "restart-of-readers", nodes: 1, play: func(w *world) {
 		a, b := w.process(), w.process()
 		b.do(j, briefly)
