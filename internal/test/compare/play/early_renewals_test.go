@@ -90,6 +90,7 @@ func TestALostKeyIsNoticedWithinTwoSecondsOfTheEndOfAnOutage(t *testing.T) {
 			for _, length := range []string{"0.7s", "3s", "8s", "15s"} {
 				situation := "rare/" + trouble + "/" + length + "/all/" + rest
 				playWith(t, situation, func(w *world) {
+					w.setting.NoRecovery = trouble == restart // Otherwise the keys come back.
 					handles := w.newProcess().watch(t, 10)
 					time.Sleep(time.Until(w.ends.Add(-ms)))
 					w.evict(handles)
