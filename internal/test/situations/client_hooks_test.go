@@ -116,7 +116,9 @@ func TestHooksSeeEveryRequest(t *testing.T) {
 				for _, c := range clients {
 					c.(interface{ AddHook(redis.Hook) }).AddHook(h)
 				}
-				l := newLocker(t, distlock.Config{NodeTimeout: 5 * time.Second, MaxRetries: distlock.NoRetries}, clients...)
+				cfg := distlock.Config{NodeTimeout: 5 * time.Second, MaxRetries: distlock.NoRetries}
+				cfg.NoRecovery = name == "Ring" || name == "Cluster" // Their watch passes only the hooks of a node's client.
+				l := newLocker(t, cfg, clients...)
 				_, err := l.TryAcquire(background, "alone")
 				if reject != nil && err == nil {
 					t.Error("the mock rejects each command, and TryAcquire succeeds")
