@@ -35,7 +35,8 @@ func (n *Node) leasesByServer(leases []backend.Watched) map[*serverEpochs][]int 
 	var s *serverEpochs
 	for i, l := range leases {
 		if s == nil || n.client.IsSharded() {
-			s = n.epochsOf(l.Key)
+			s = n.lockEpochs(l.Key)
+			n.epochs.mu.Unlock()
 		}
 		byServer[s] = append(byServer[s], i)
 	}
@@ -55,8 +56,7 @@ func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 // askForEpoch returns the epoch of the server of a lease, or nil if that does not tell.
 func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backend.Watched, turn recovery.Turn) *recovery.Epoch {
 	q := newInquiry(l.Key, memory)
-	terms, _ := q.terms(n)
-	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(terms)), turn == recovery.AskBeside)
+	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(q.terms(n))), turn == recovery.AskBeside)
 	if err != nil {
 		return nil
 	}

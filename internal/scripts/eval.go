@@ -25,6 +25,18 @@ func (e Eval) With(args ...string) Eval {
 	return e
 }
 
+// A Word is an argument that many Evals share, so it is converted only once.
+type Word struct{ text any }
+
+// NewWord returns text as a Word.
+func NewWord(text string) Word { return Word{text} }
+
+// WithWord returns e with one more argument.
+func (e Eval) WithWord(w Word) Eval {
+	e.words = slices.Concat(e.words, []any{w.text})
+	return e
+}
+
 // WithKey returns e with one more key.
 func (e Eval) WithKey(key string) Eval {
 	return Eval{e.script, slices.Insert(slices.Clip(e.words), e.keys, any(key)), e.keys + 1}

@@ -179,7 +179,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
-		File: "internal/node/epoch.go", Old: "if q.memory == 0 {\n\t\treturn recovery.Terms{}", New: "if q.memory == 0 || n.inQuorum {\n\t\treturn recovery.Terms{}",
+		File: "internal/node/epoch.go", Old: "if q.memory == 0 {\n\t\treturn e,", New: "if q.memory == 0 || n.inQuorum {\n\t\treturn e,",
 		Test: explorer + "restart-of-all",
 	},
 	{
