@@ -1,12 +1,10 @@
 package transport
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io"
 	"math/bits"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +20,7 @@ import (
 //
 //   - It has a connection of its own. In a stall, no login succeeds, so a release needs the idle connection of the pools.
 //   - It gets no copy and no probe, and tells the lanes nothing about the server.
-//   - The client's Limiter does not see it. The client's hooks do, but see few of its failures.
+//   - The client's Limiter does not see it. The client's hooks do, but see none of its errors, and few logins that fail.
 //
 // The zero value is ready to use, and its methods are safe for concurrent use.
 type Aside struct {
@@ -30,7 +28,6 @@ type Aside struct {
 	idle     ownConn // nil if there is none
 	uses     int     // counts the changes of idle
 	failures uint    // in a row
-	isInVain bool    // the latest connection was accepted, but got no answer
 
 	isClientClosed atomic.Bool
 }
@@ -44,8 +41,6 @@ type ownConn interface {
 // asideIdleTime is how long an Aside keeps a connection that it does not use. It is short, because a program may
 // make a Locker for each call, and close none.
 const asideIdleTime = 1500 * time.Millisecond
-
-var errInVain = errors.New("the server accepts connections, but does not answer")
 
 // Run runs e, and waits as long as the client does. mayHang means that an earlier Run still waits. If the server of the
 // script's key is not known, Run has to use the program's client like any other command.
@@ -62,19 +57,22 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		return runScript(ctx, c.Process, e, false)
 	}
 	var answer any
-	conn := a.swap(nil)
+	conn, doubt := a.swap(nil), server.doubt()
 	if conn != nil {
 		answer, err = runScript(ctx, conn.Process, e, false)
 		a.keep(conn, err)
 	}
 	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
-		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.isInDoubt())
+		// Of the Lockers that find their connections closed, only the first logs in at once.
+		isInDoubt := mayHang || conn != nil && doubt.raise() || conn == nil && doubt.holdsLoginBack()
+		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), isInDoubt)
 		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
 		if err == nil {
 			answer, err = runScript(ctx, conn.Process, e, true) // A new server lacks the script.
 			a.keep(conn, err)
 		}
 	}
+	doubt.note(err)
 	if a.noteResult(err) {
 		c.ReloadSlots()
 	}
@@ -138,92 +136,7 @@ func (a *Aside) noteResult(err error) (mustReloadSlots bool) {
 	if err == nil {
 		a.failures = 0
 	}
-	if op, _ := errors.AsType[*net.OpError](err); !errors.Is(err, errInVain) {
-		a.isInVain = err != nil && !IsAnswer(err) && (op == nil || op.Op != "dial")
-	}
 	_, isMoved := redis.IsMovedError(err)
-	return isMoved || a.hasDoubled(4)
-}
-
-// isInDoubt reports whether a login must wait until acceptsInVain has had an answer. That never comes if a dial hook adds TLS,
-// so a long outage gets a few logins anyway.
-func (a *Aside) isInDoubt() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.isInVain && !a.hasDoubled(128)
-}
-
-// hasDoubled reports whether the failures have just reached first, which is a power of two, or have doubled since.
-func (a *Aside) hasDoubled(first uint) bool {
-	return a.failures >= first && bits.OnesCount(a.failures) == 1
-}
-
-// A pubSubConn is the connection of a PubSub without channels. Only a PubSub gets a connection outside the pools with the
-// client's dial hooks and credentials, and the client closes it when it is closed itself. A PubSub takes no other commands,
-// so they go through the Conn that go-redis has used for its login.
-type pubSubConn struct {
-	login  *redis.Conn
-	pubSub *redis.PubSub
-}
-
-// Process implements ownConn.
-func (c pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
-	return c.login.Process(ctx, cmd)
-}
-
-// Close implements ownConn.
-func (c pubSubConn) Close() error { return c.pubSub.Close() }
-
-// connect returns a new connection to a server that is not loading its data. timeout is for each answer. isInDoubt means
-// that the login may fail.
-func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bool) (ownConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
-	defer cancel()
-	if isInDoubt && s.acceptsInVain(ctx, timeout) {
-		return nil, errInVain
-	}
-	var c pubSubConn
-	clone := s.forPubSub().WithTimeout(timeout)
-	clone.Options().DisableIdentity = true // That would take a round trip of the pause.
-	onConnect := clone.Options().OnConnect
-	clone.Options().Limiter, clone.Options().OnConnect = nil, func(ctx context.Context, conn *redis.Conn) error {
-		c.login = conn
-		if onConnect != nil {
-			return onConnect(ctx, conn)
-		}
-		return nil
-	}
-	c.pubSub = clone.Subscribe(ctx)
-	err := c.pubSub.Ping(ctx) // No hook sees this PING, so a circuit breaker does not count a LOADING.
-	if err == nil {
-		_, err = c.pubSub.ReceiveTimeout(ctx, timeout)
-		if IsAnswer(err) && !redis.IsLoadingError(err) {
-			err = nil // The user may lack the permission for PING.
-		}
-	}
-	if err != nil {
-		_ = c.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
-// acceptsInVain reports whether a connection gets no answer, as from a server that hangs or from a proxy whose server is
-// away. The client's hooks would see each login on such a connection fail. A dial that fails shows nothing, because a dial
-// hook may know another way.
-func (s server) acceptsInVain(ctx context.Context, timeout time.Duration) bool {
-	const dialTime = time.Second
-	o := s.client.Options()
-	dialCtx, cancel := context.WithTimeout(ctx, dialTime)
-	defer cancel()
-	conn, err := o.Dialer(dialCtx, o.Network, o.Addr)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	defer time.AfterFunc(timeout, func() { _ = conn.Close() }).Stop() // A dialer's connections may lack deadlines.
-	if _, err = io.WriteString(conn, "*1\r\n$4\r\nping\r\n"); err == nil {
-		_, err = bufio.NewReader(conn).ReadByte()
-	}
-	return err != nil
+	hasDoubled := a.failures >= 4 && bits.OnesCount(a.failures) == 1
+	return isMoved || hasDoubled
 }

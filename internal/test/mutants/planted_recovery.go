@@ -75,7 +75,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "watch-opens-the-breaker", Breaks: "rule 9",
-		File: "internal/transport/aside.go", Old: "OnConnect = nil, func", New: "OnConnect = clone.Options().Limiter, func",
+		File: "internal/transport/aside_conn.go", Old: "OnConnect = nil, func", New: "OnConnect = clone.Options().Limiter, func",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
@@ -85,7 +85,17 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "hooks-see-each-failed-login", Breaks: "rule 9",
-		File: "internal/transport/aside.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
+		File: "internal/transport/aside_conn.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
+		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
+	},
+	{
+		Name: "hooks-see-each-failed-question", Breaks: "rule 9",
+		File: "internal/transport/aside_conn.go", Old: "c.login.AddHook(&c.muffler)", New: "",
+		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
+	},
+	{
+		Name: "each-locker-fails-a-login", Breaks: "rule 9",
+		File: "internal/transport/aside.go", Old: "conn != nil && doubt.raise() || ", New: "",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{

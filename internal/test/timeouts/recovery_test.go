@@ -215,33 +215,53 @@ func TestTheWatchLeavesTheIdleConnectionToAReleaseInAStall(t *testing.T) {
 }
 
 func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
-	outages := map[string]func(*redistest.Server, *redistest.Proxy) (end func()){
-		"dead": func(s *redistest.Server, _ *redistest.Proxy) func() { s.Kill(); return s.Restart },
-		"hung": func(s *redistest.Server, _ *redistest.Proxy) func() { s.Freeze(); return s.Thaw },
-		"cut":  func(_ *redistest.Server, p *redistest.Proxy) func() { p.HoldAll(); return p.Heal },
+	outages := map[string]struct {
+		begin        func(*redistest.Server, *redistest.Proxy) (end func())
+		hasProxy     bool
+		failedLogins int64
+	}{
+		"dead":                {begin: killServer},
+		"dead behind a proxy": {begin: killServer, hasProxy: true, failedLogins: 1},
+		"hung":                {begin: func(s *redistest.Server, _ *redistest.Proxy) func() { s.Freeze(); return s.Thaw }},
+		"cut":                 {begin: func(_ *redistest.Server, p *redistest.Proxy) func() { p.HoldAll(); return p.Heal }, hasProxy: true},
 	}
-	for name, begin := range outages {
+	for name, outage := range outages {
 		for _, noPipelining := range []bool{false, true} {
 			redistest.RunVirtual(t, fmt.Sprint(name, ", NoPipelining ", noPipelining), func(t *testing.T) {
-				s, breaker := redistest.Start(t), new(failures)
-				link := redistest.NewProxy(t, s.Addr())
-				client := redistest.Connect(t, &redis.Options{Addr: link.Addr(), Limiter: breaker})
-				hook := breakerHook{failures: new(failures)}
+				s, breaker, hook := redistest.Start(t), new(failures), breakerHook{failures: new(failures)}
+				link, addr := redistest.NewProxy(t, s.Addr()), s.Addr()
+				if outage.hasProxy {
+					addr = link.Addr()
+				}
+				client := redistest.Connect(t, &redis.Options{Addr: addr, Limiter: breaker})
 				client.AddHook(hook)
-				h, err := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client).Acquire(background, "k", distlock.WithTTL(time.Hour))
-				require.NoError(t, err)
+				handles := make([]*distlock.Handle, 10)
+				for i := range handles {
+					var err error
+					l := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client)
+					handles[i], err = l.Acquire(background, fmt.Sprint(i), distlock.WithTTL(time.Hour))
+					require.NoError(t, err)
+					time.Sleep(time.Duration(i/5) * 70 * time.Millisecond) // Some Lockers ask at the same moment, and some do not.
+				}
 				time.Sleep(time.Second)
-				end := begin(s, link)
+				end := outage.begin(s, link)
 				time.Sleep(time.Minute)
 				end()
 				time.Sleep(1500 * time.Millisecond)
 				require.Zero(t, breaker.Load())
-				require.LessOrEqual(t, hook.Load(), int64(2))
-				require.Equal(t, h.Token(), s.Do("GET", "k"))
-				require.NoError(t, h.Release(background))
+				require.Equal(t, outage.failedLogins, hook.Load())
+				for _, h := range handles {
+					require.Equal(t, h.Token(), s.Do("GET", h.Key()))
+					require.NoError(t, h.Release(background))
+				}
 			})
 		}
 	}
+}
+
+func killServer(s *redistest.Server, _ *redistest.Proxy) (end func()) {
+	s.Kill()
+	return s.Restart
 }
 
 func TestAHolderFindsANewServerBehindDeadConnections(t *testing.T) {
@@ -470,13 +490,19 @@ func TestTheWatchConnectsAgainThroughTheDialHooks(t *testing.T) {
 		trusting.ServerName, _, _ = net.SplitHostPort(addr)
 		client := redistest.Connect(t, &redis.Options{Addr: addr})
 		client.AddHook(tlsHook{config: trusting})
-		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
-		require.NoError(t, err)
+		handles := make([]*distlock.Handle, 5)
+		for i := range handles {
+			var err error
+			handles[i], err = newLocker(t, distlock.Config{}, client).Acquire(background, fmt.Sprint(i))
+			require.NoError(t, err)
+		}
 		time.Sleep(1250 * time.Millisecond)
 		restartAll(s)
 		time.Sleep(time.Second)
-		require.Equal(t, h.Token(), s.Do("GET", "k"))
-		require.NoError(t, h.Release(background))
+		for _, h := range handles {
+			require.Equal(t, h.Token(), s.Do("GET", h.Key()))
+			require.NoError(t, h.Release(background))
+		}
 	})
 }
 
