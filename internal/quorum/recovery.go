@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/recovery"
 )
@@ -54,7 +55,7 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 	const spread = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
 	for _, r := range replies {
 		if r.IsPaused {
-			left = max(left, r.VotesIn+spread)
+			left = max(left, spread, r.Epoch.PauseEnd.Sub(clock.Now())+spread)
 		}
 	}
 	return left
@@ -69,16 +70,16 @@ func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64)
 	}
 }
 
-// voters returns the nodes of an attempt as package recovery sees them. It returns nil if no young node has granted the
-// lock, so that no grant is in doubt. The mutex must be held, here and in the following methods.
-func (e *election) voters(now clock.Instant) []recovery.Voter {
+// voters returns the nodes with these replies to an attempt as package recovery sees them. It returns nil if no young node has
+// granted the lock, so that no grant is in doubt. The mutex must be held, here and in the following methods.
+func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
 	isYoungGrant := func(r node.Reply) bool { return r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now) }
-	if !slices.ContainsFunc(e.replies, isYoungGrant) {
+	if !slices.ContainsFunc(replies, isYoungGrant) {
 		return nil
 	}
 	voters := make([]recovery.Voter, len(e.nodes))
 	for i, n := range e.nodes {
-		v, r := &voters[i], &e.replies[i]
+		v, r := &voters[i], &replies[i]
 		if v.Epoch = r.Epoch; v.Epoch == nil {
 			v.Epoch = n.History(e.key).Current()
 		}
@@ -94,6 +95,22 @@ func (e *election) voters(now clock.Instant) []recovery.Voter {
 	return voters
 }
 
+// lacksOnlyPaused reports whether the nodes that have paused would complete a majority of votes, and their grants would count.
+// A new request after their pause is then better than a long wait for a node that may hang.
+func (e *election) lacksOnlyPaused() bool {
+	if e.memory == 0 || pauseIn(e.replies) == 0 {
+		return false
+	}
+	later, paused := slices.Clone(e.replies), 0
+	for i := range later {
+		if later[i].IsPaused {
+			later[i].Outcome, paused = backend.Granted, paused+1
+		}
+	}
+	now, lacking := clock.Now(), majority.Of(len(later))-e.tally.got[yes]-e.tally.got[no]
+	return lacking > 0 && paused >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil
+}
+
 // isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.
 func isDiscounted(r node.Reply) bool { return !r.IsPaused && errors.Is(r.Err, health.ErrJustStarted) }
 
@@ -106,7 +123,7 @@ func (e *election) awaitsElders() bool {
 		return false
 	}
 	now := clock.Now()
-	return recovery.MustWait(e.voters(now), e.memory, now)
+	return recovery.MustWait(e.voters(e.replies, now), e.memory, now)
 }
 
 // discountRestarted turns the grants that must not count into abstentions, and returns the verdict on an attempt that
@@ -116,7 +133,7 @@ func (e *election) discountRestarted() backend.Verdict {
 		return backend.Agreed
 	}
 	now := clock.Now()
-	discounted := recovery.Discounted(e.voters(now), e.memory, now)
+	discounted := recovery.Discounted(e.voters(e.replies, now), e.memory, now)
 	for _, i := range discounted {
 		r := &e.replies[i]
 		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.memory).Sub(now)

@@ -99,6 +99,11 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
+		Name: "hung-node-prolongs-the-pause", Breaks: "rule 9",
+		File: "internal/quorum/election.go", Old: "case e.lacksOnlyPaused():", New: "case false:",
+		Test: timeouts + "TestACallWaitsForAHungNodeNoLongerThanForAPausedOne",
+	},
+	{
 		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
 		File: "handle.go", Old: "restarts < maxRestarts && h.isRestored(ctx, res.Decision)", New: "false",
 		Test: explorer + "restart-before-a-renewal",

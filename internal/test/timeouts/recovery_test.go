@@ -73,6 +73,32 @@ func TestOnlyItsDeadlineOrCloseFailsACallInThePause(t *testing.T) {
 	})
 }
 
+// The servers count whole seconds, so the pauses of a new quorum may end a second apart.
+func TestACallWaitsForAHungNodeNoLongerThanForAPausedOne(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers...)
+		time.Sleep(time.Second)
+		restartAll(servers[1])
+		servers[2].Freeze()
+		defer servers[2].Thaw()
+		time.Sleep(2100 * time.Millisecond)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		require.Less(t, redistest.Took(t, func() { require.NoError(t, second(l.TryDo(background, "k", nothing))) }), 2*time.Second)
+	})
+}
+
+func TestACallWaitsForAStalledNodeIfAPausedOneWillNotCount(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers[1])
+		servers[2].Freeze()
+		time.AfterFunc(2500*time.Millisecond, servers[2].Thaw)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		require.NoError(t, second(l.TryDo(background, "k", nothing)))
+	})
+}
+
 func TestAPausedServerRefusesAHeldLockAtOnce(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		s := redistest.Start(t)
