@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock/internal/rig/redisserver"
 	"github.com/lilith/distlock/internal/test/memnet"
@@ -55,12 +56,22 @@ func start(tb testing.TB, config string, args []string) *Server {
 	return &Server{tb: tb, process: process}
 }
 
-// StartN starts n servers at once.
+// StartN starts n servers at once. If a second of the clock ends meanwhile, it starts them again, because on a busy machine the
+// recovery could take one of them for a node that has restarted.
 func StartN(tb testing.TB, n int, args ...string) []*Server {
 	tb.Helper()
-	servers := make([]*Server, n)
+	servers, began := make([]*Server, n), time.Now()
 	for i := range servers {
 		servers[i] = Start(tb, args...)
+	}
+	for tries := 0; n > 1 && !isVirtual() && time.Now().Unix() != began.Unix() && tries < 10; tries++ {
+		var starts errgroup.Group
+		began = time.Now()
+		for _, s := range servers {
+			s.Kill()
+			starts.Go(func() error { return s.process.Restart() })
+		}
+		require.NoError(tb, starts.Wait())
 	}
 	return servers
 }
