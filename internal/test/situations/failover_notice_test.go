@@ -28,7 +28,8 @@ func TestCallsEndAfterAMaintenanceNotice(t *testing.T) {
 				var clients []redis.UniversalClient
 				servers := redistest.StartN(t, c.nodes)
 				cfg := distlock.Config{NodeTimeout: time.Second, NoRecovery: true} // The first answer must be a grant, and not a pause.
-				require.NoError(t, lockOnce(newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second, NoRecovery: true}, redistest.Clients(servers)...), "warm-up"))
+				first := newLocker(t, distlock.Config{NodeTimeout: 2 * time.Second, NoRecovery: true}, redistest.Clients(servers)...)
+				require.NoError(t, lockOnce(first, "warm-up"))
 				for i, s := range servers {
 					addr := s.Addr()
 					if i < c.silent {

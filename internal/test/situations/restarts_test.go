@@ -101,7 +101,8 @@ func TestEachKindOfLeaseOutlastsARestartWithEachOption(t *testing.T) {
 // The long run has all downtimes, and 3,000 leases.
 func TestNoLockGetsASecondOwnerAfterARestart(t *testing.T) {
 	t.Parallel()
-	downtimes := tier.Size([]time.Duration{50 * time.Millisecond}, []time.Duration{50 * time.Millisecond, time.Second, 5 * time.Second, 12 * time.Second})
+	const brief = 50 * time.Millisecond
+	downtimes := tier.Size([]time.Duration{brief}, []time.Duration{brief, time.Second, 5 * time.Second, 12 * time.Second})
 	for _, leases := range []int{1, tier.Size(100, 3000)} {
 		for _, downtime := range downtimes {
 			for _, hasSnapshot := range []bool{false, true} {

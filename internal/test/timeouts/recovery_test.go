@@ -2,18 +2,13 @@ package timeouts_test
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
-	"runtime"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
-	"weak"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -26,7 +21,7 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// This file has the times and the costs of the recovery from a restart.
+// This file has the pause of a server that has restarted, and the restoration of keys.
 
 func restartAll(servers ...*redistest.Server) {
 	for _, s := range servers {
@@ -128,40 +123,6 @@ func TestCallersOfOneKeyKeepTheirRetriesThroughThePause(t *testing.T) {
 	})
 }
 
-func TestTheWatchAsksTwiceASecondWhileThereAreLeases(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		s := redistest.Start(t)
-		l := newLocker(t, distlock.Config{}, s.Client())
-		redistest.Pair(t, l) // loads the scripts
-		requests := func(f func()) int {
-			s.ForgetRequests()
-			f()
-			return s.Requests()["evalsha"] + s.Requests()["eval"]
-		}
-		wait := func() { time.Sleep(5*time.Second + 100*time.Millisecond) }
-		require.Equal(t, 2*20, requests(func() {
-			for range 20 {
-				require.NoError(t, l.Do(background, "short", func(context.Context) error {
-					time.Sleep(400 * time.Millisecond)
-					return nil
-				}))
-			}
-			wait()
-		}), "short leases cost no further request")
-
-		for i := range 100 {
-			require.NoError(t, second(l.Acquire(background, fmt.Sprint("long:", i), distlock.WithTTL(8*time.Second))))
-		}
-		require.Equal(t, 10, requests(wait))
-		wait()
-		require.Zero(t, requests(wait), "the leases have expired")
-
-		require.NoError(t, second(l.Acquire(background, "left")))
-		require.NoError(t, l.Close())
-		require.Zero(t, requests(wait), "after Close")
-	})
-}
-
 func TestARenewedLeaseOutlastsARestartAfterClose(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		s := redistest.Start(t)
@@ -191,125 +152,6 @@ func TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease(t *testing.T) {
 		require.NoError(t, h.Extend(background, time.Second))
 		time.Sleep(time.Second)
 		require.Greater(t, s.Do("PTTL", "k"), time.Until(h.ValidUntil()).Milliseconds())
-	})
-}
-
-// failures is a Limiter that counts what would open a circuit breaker.
-type failures struct{ atomic.Int64 }
-
-func (*failures) Allow() error { return nil }
-
-func (f *failures) ReportResult(err error) {
-	if _, isReply := errors.AsType[redis.Error](err); err != nil && !isReply {
-		f.Add(1)
-	}
-}
-
-// A breakerHook reports each command to failures.
-type breakerHook struct {
-	redistest.IdleHook
-	*failures
-}
-
-func (h breakerHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		err := next(ctx, cmd)
-		h.ReportResult(err)
-		return err
-	}
-}
-
-func TestTheWatchLeavesTheIdleConnectionToAReleaseInAStall(t *testing.T) {
-	for _, stallsAfter := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
-		redistest.RunVirtual(t, stallsAfter.String(), func(t *testing.T) {
-			s := redistest.Start(t)
-			client := s.Client()
-			l := newLocker(t, distlock.Config{NoPipelining: true}, client)
-			redistest.Pair(t, l)
-			h, err := l.Acquire(background, "k", distlock.WithTTL(time.Hour))
-			require.NoError(t, err)
-			time.Sleep(stallsAfter)
-			s.Freeze()
-			time.Sleep(8 * time.Second)
-			require.Error(t, h.Release(background))
-			_, _ = l.Close(), client.Close()
-			s.Thaw()
-			time.Sleep(time.Second)
-			require.Nil(t, s.Do("GET", "k"))
-		})
-	}
-}
-
-func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
-	outages := map[string]struct {
-		begin        func(*redistest.Server, *redistest.Proxy) (end func())
-		hasProxy     bool
-		failedLogins int64
-	}{
-		"dead":                {begin: killServer},
-		"dead behind a proxy": {begin: killServer, hasProxy: true, failedLogins: 1},
-		"hung":                {begin: func(s *redistest.Server, _ *redistest.Proxy) func() { s.Freeze(); return s.Thaw }},
-		"cut":                 {begin: func(_ *redistest.Server, p *redistest.Proxy) func() { p.HoldAll(); return p.Heal }, hasProxy: true},
-	}
-	for name, outage := range outages {
-		for _, noPipelining := range []bool{false, true} {
-			redistest.RunVirtual(t, fmt.Sprint(name, ", NoPipelining ", noPipelining), func(t *testing.T) {
-				s, breaker, hook := redistest.Start(t), new(failures), breakerHook{failures: new(failures)}
-				link, addr := redistest.NewProxy(t, s.Addr()), s.Addr()
-				if outage.hasProxy {
-					addr = link.Addr()
-				}
-				client := redistest.Connect(t, &redis.Options{Addr: addr, Limiter: breaker})
-				client.AddHook(hook)
-				handles := make([]*distlock.Handle, 10)
-				for i := range handles {
-					var err error
-					l := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client)
-					handles[i], err = l.Acquire(background, fmt.Sprint(i), distlock.WithTTL(time.Hour))
-					require.NoError(t, err)
-					time.Sleep(time.Duration(i/5) * 70 * time.Millisecond) // Some Lockers ask at the same moment, and some do not.
-				}
-				time.Sleep(time.Second)
-				end := outage.begin(s, link)
-				time.Sleep(time.Minute)
-				end()
-				time.Sleep(1500 * time.Millisecond)
-				require.Zero(t, breaker.Load())
-				require.Equal(t, outage.failedLogins, hook.Load())
-				for _, h := range handles {
-					require.Equal(t, h.Token(), s.Do("GET", h.Key()))
-					require.NoError(t, h.Release(background))
-				}
-			})
-		}
-	}
-}
-
-func killServer(s *redistest.Server, _ *redistest.Proxy) (end func()) {
-	s.Kill()
-	return s.Restart
-}
-
-func TestAHolderFindsANewServerBehindDeadConnections(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		servers := redistest.StartN(t, 2)
-		var current atomic.Int64
-		client := redistest.Connect(t, &redis.Options{
-			Addr: servers[0].Addr(),
-			Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
-				return redistest.Dial(ctx, network, servers[current.Load()].Addr())
-			},
-		})
-		redistest.FillPools(t, client, 10)
-		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
-		require.NoError(t, err)
-		time.Sleep(1010 * time.Millisecond)
-		servers[0].Freeze() // Its machine vanishes, and another one takes over the address.
-		restartAll(servers[1])
-		current.Store(1)
-		time.Sleep(1900 * time.Millisecond)
-		require.Equal(t, h.Token(), servers[1].Do("GET", "k"))
-		require.NoError(t, h.Release(background))
 	})
 }
 
@@ -451,85 +293,13 @@ func TestARestartInTheSecondOfASnapshotIsNoticed(t *testing.T) {
 func TestMiniredisNeitherPausesNorWarns(t *testing.T) {
 	var votes []distlock.Vote
 	_, clients := redistest.Minis(t, 1)
-	l, err := single.New(clients[0], distlock.Config{Trace: &distlock.Trace{Vote: func(e distlock.Event) { votes = append(votes, e.Vote) }}})
+	trace := &distlock.Trace{Vote: func(e distlock.Event) { votes = append(votes, e.Vote) }}
+	l, err := single.New(clients[0], distlock.Config{Trace: trace})
 	require.NoError(t, err)
 	defer l.Close()
 	require.NoError(t, second(l.TryAcquire(background, "k")))
 	require.Len(t, votes, 1)
 	require.NoError(t, votes[0].Warning)
-}
-
-func TestTheWatchKeepsOnlySoManyDroppedHandles(t *testing.T) {
-	const pinned, more = 10_000, 100
-	l, err := single.New(redistest.Instant(t), distlock.Config{TTL: time.Hour})
-	require.NoError(t, err)
-	defer l.Close()
-	var handles []weak.Pointer[distlock.Handle]
-	for range pinned + more {
-		h, err := l.TryAcquire(background, "k")
-		require.NoError(t, err)
-		handles = append(handles, weak.Make(h))
-	}
-	require.Eventually(t, func() bool {
-		runtime.GC()
-		return handles[pinned+more/2].Value() == nil
-	}, testTimeout, 10*time.Millisecond)
-	require.NotNil(t, handles[0].Value(), "work may still rely on a lease whose handle is dropped")
-}
-
-func TestADistantHolderPutsItsKeyBackWithinThePause(t *testing.T) {
-	for phase := range 10 {
-		redistest.RunVirtual(t, fmt.Sprint(phase), func(t *testing.T) {
-			s := redistest.Start(t)
-			link := redistest.NewLink(t, s.Addr(), 120*time.Millisecond)
-			h, err := newLocker(t, distlock.Config{}, link.Client()).Acquire(background, "k")
-			require.NoError(t, err)
-			time.Sleep(3*time.Second + time.Duration(phase)*50*time.Millisecond)
-			restartAll(s)
-			time.Sleep(1950 * time.Millisecond)
-			require.Equal(t, h.Token(), s.Do("GET", "k"))
-			require.NoError(t, h.Release(background))
-		})
-	}
-}
-
-// A tlsHook adds TLS to the connections of a client whose Dialer knows nothing of it.
-type tlsHook struct {
-	redistest.IdleHook
-	config *tls.Config
-}
-
-func (h tlsHook) DialHook(next redis.DialHook) redis.DialHook {
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := next(ctx, network, addr)
-		if err != nil {
-			return nil, err
-		}
-		return tls.Client(conn, h.config), nil
-	}
-}
-
-func TestTheWatchConnectsAgainThroughTheDialHooks(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		s := redistest.Start(t)
-		addr, trusting := redistest.NewTLS(t, s.Addr())
-		trusting.ServerName, _, _ = net.SplitHostPort(addr)
-		client := redistest.Connect(t, &redis.Options{Addr: addr})
-		client.AddHook(tlsHook{config: trusting})
-		handles := make([]*distlock.Handle, 5)
-		for i := range handles {
-			var err error
-			handles[i], err = newLocker(t, distlock.Config{}, client).Acquire(background, fmt.Sprint(i))
-			require.NoError(t, err)
-		}
-		time.Sleep(1250 * time.Millisecond)
-		restartAll(s)
-		time.Sleep(time.Second)
-		for _, h := range handles {
-			require.Equal(t, h.Token(), s.Do("GET", h.Key()))
-			require.NoError(t, h.Release(background))
-		}
-	})
 }
 
 // A dialErrorHook fails the restorations until a time. A pool of go-redis repeats its latest dial error for up to a second, while

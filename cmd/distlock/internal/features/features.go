@@ -133,7 +133,10 @@ func (s *session) limitOfLocks(fencing, replicas, guard, recovery Row) string {
 		Row
 		wayOut string
 	}{
-		{fencing, "with --no-fencing"}, {replicas, "without --min-replicas"}, {guard, "without the guard"}, {recovery, "with --no-recovery"},
+		{fencing, "with --no-fencing"},
+		{replicas, "without --min-replicas"},
+		{guard, "without the guard"},
+		{recovery, "with --no-recovery"},
 	} {
 		if isPermanent(setting.Err) {
 			waysOut = append(waysOut, setting.wayOut)

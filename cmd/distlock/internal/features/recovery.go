@@ -26,7 +26,8 @@ type support struct {
 // process. Unlike a Locker, it does not wait for the pause of a server that has just started.
 func tryRecovery(t *trial) verdict {
 	req := &backend.AcquireRequest{
-		Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(), TTL: t.cfg.TTL, Memory: recovery.Memory(t.cfg.TTL),
+		Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(),
+		TTL: t.cfg.TTL, Memory: recovery.Memory(t.cfg.TTL),
 	}
 	t.keys.note(distlock.Event{Key: req.Key, Token: req.Token})
 	ask := func(c connect.Client) support {
