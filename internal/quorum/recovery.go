@@ -96,7 +96,6 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 }
 
 // lacksOnlyPaused reports whether the nodes that have paused would complete a majority of votes, and their grants would count.
-// A new request after their pause is then better than a long wait for a node that may hang.
 func (e *election) lacksOnlyPaused() bool {
 	if e.memory == 0 || pauseIn(e.replies) == 0 {
 		return false
@@ -109,6 +108,16 @@ func (e *election) lacksOnlyPaused() bool {
 	}
 	now, lacking := clock.Now(), majority.Of(len(later))-e.tally.got[yes]-e.tally.got[no]
 	return lacking > 0 && paused >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil
+}
+
+// endAfterPause gives up the nodes that have not answered for the length of a whole pause, if a new request would not need them.
+// It takes the mutex itself.
+func (e *election) endAfterPause() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.closed && e.lacksOnlyPaused() {
+		e.close(e.tally.settled())
+	}
 }
 
 // isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.

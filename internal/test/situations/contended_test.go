@@ -76,7 +76,8 @@ func TestAnAttemptThatYieldsDoesNotWaitForAHungNode(t *testing.T) {
 	l := newLocker(t, cfg, redistest.Clients(servers)...)
 	mustLock(t, newLocker(t, patientConfig(), redistest.Clients(servers)...), "other")
 	go func() { _, _ = l.WaitForLock(background, "other", time.Hour) }() // it keeps l subscribed, until Close
-	for _, s := range servers {                                          // l must have heard from each node, or the recovery waits to learn its age.
+	// l must have heard from each node, or the recovery waits to learn its age.
+	for _, s := range servers {
 		s.Await(func() bool { return s.Do("EXISTS", scripts.QueueKey("other")) == int64(1) })
 	}
 	queueTheDead(t, servers[0], "k")

@@ -79,7 +79,23 @@ func TestACallWaitsForAHungNodeNoLongerThanForAPausedOne(t *testing.T) {
 		defer servers[2].Thaw()
 		time.Sleep(2100 * time.Millisecond)
 		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
-		require.Less(t, redistest.Took(t, func() { require.NoError(t, second(l.TryDo(background, "k", nothing))) }), 2*time.Second)
+		require.Less(t, redistest.Took(t, func() { require.NoError(t, second(l.TryDo(background, "k", nothing))) }), 3*time.Second)
+	})
+}
+
+func TestACallDoesNotGiveUpASlowNodeWhenAPauseEnds(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers...)
+		time.Sleep(time.Second)
+		restartAll(servers[1])
+		time.Sleep(2900 * time.Millisecond)
+		servers[2].Freeze()
+		time.AfterFunc(time.Second, servers[2].Thaw)
+		servers[0].ForgetRequests()
+		l := newLocker(t, distlock.Config{NoFencing: true}, redistest.Clients(servers)...)
+		require.NoError(t, second(l.TryAcquire(background, "k")))
+		require.Equal(t, 1, servers[0].Requests()["evalsha"])
 	})
 }
 
