@@ -110,7 +110,7 @@ func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
 
 // isRestored reports whether the nodes have the key again after they have denied an extension. That request may have reached
 // a new server before the watch has. A restoration that fails is repeated for the length of a pause, because a pool of go-redis
-// may still return its latest dial error.
+// may still return its latest dial error. If ctx ends first, the denial stands, because another owner may have the lock.
 func (h *Handle) isRestored(ctx context.Context, d backend.Decision) bool {
 	if d.Verdict != backend.Denied || !h.l.recovers {
 		return false
@@ -118,7 +118,8 @@ func (h *Handle) isRestored(ctx context.Context, d backend.Decision) bool {
 	ctx, cancel := context.WithTimeout(ctx, recovery.Pause)
 	defer cancel()
 	for {
-		if d = h.restore(ctx); d.Verdict != backend.Unanswered || len(d.Votes) == 0 {
+		d = h.restore(ctx)
+		if wasSent := len(d.Votes) > 0; d.Verdict != backend.Unanswered || !wasSent {
 			return d.Verdict == backend.Agreed
 		}
 		select {

@@ -3,7 +3,8 @@
 -- KEYS  1 any lock of the holder, which only chooses the server
 -- ARGV  1 the terms of lib/stamp.lua
 --
--- Returns 'replica' on a replica, 1 if the server has the stamp, and otherwise {'epoch', the report of lib/epoch.lua, 1}.
+-- Returns 'replica' on a read-only replica, 1 if the server has the stamp, and otherwise
+-- {'epoch', the report of lib/epoch.lua, 1}.
 
 --#include lib/replica.lua
 if isReplica() then
