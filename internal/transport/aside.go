@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/bits"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,7 @@ import (
 //
 //   - It has a connection of its own. In a stall, no login succeeds, so a release needs the idle connection of the pools.
 //   - It gets no copy and no probe, and tells the lanes nothing about the server.
-//   - The client's Limiter does not see it. The client's hooks do, but see none of its errors, and few logins that fail.
+//   - The client's Limiter does not see it. The client's hooks do, but see none of its failures: see muffler.
 //
 // The zero value is ready to use, and its methods are safe for concurrent use.
 type Aside struct {
@@ -28,6 +29,7 @@ type Aside struct {
 	idle     ownConn // nil if there is none
 	uses     int     // counts the changes of idle
 	failures uint    // in a row
+	isInVain bool    // the latest connection was accepted, but got no answer
 
 	isClientClosed atomic.Bool
 }
@@ -41,6 +43,8 @@ type ownConn interface {
 // asideIdleTime is how long an Aside keeps a connection that it does not use. It is short, because a program may
 // make a Locker for each call, and close none.
 const asideIdleTime = 1500 * time.Millisecond
+
+var errInVain = errors.New("the server accepts connections, but does not answer")
 
 // Run runs e, and waits as long as the client does. mayHang means that an earlier Run still waits. If the server of the
 // script's key is not known, Run has to use the program's client like any other command.
@@ -57,22 +61,19 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		return runScript(ctx, c.Process, e, false)
 	}
 	var answer any
-	conn, doubt := a.swap(nil), server.doubt()
+	conn := a.swap(nil)
 	if conn != nil {
 		answer, err = runScript(ctx, conn.Process, e, false)
 		a.keep(conn, err)
 	}
 	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
-		// Of the Lockers that find their connections closed, only the first logs in at once.
-		isInDoubt := mayHang || conn != nil && doubt.raise() || conn == nil && doubt.holdsLoginBack()
-		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), isInDoubt)
+		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.isInDoubt())
 		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
 		if err == nil {
 			answer, err = runScript(ctx, conn.Process, e, true) // A new server lacks the script.
 			a.keep(conn, err)
 		}
 	}
-	doubt.note(err)
 	if a.noteResult(err) {
 		c.ReloadSlots()
 	}
@@ -136,7 +137,22 @@ func (a *Aside) noteResult(err error) (mustReloadSlots bool) {
 	if err == nil {
 		a.failures = 0
 	}
+	if op, _ := errors.AsType[*net.OpError](err); !errors.Is(err, errInVain) {
+		a.isInVain = err != nil && !IsAnswer(err) && (op == nil || op.Op != "dial")
+	}
 	_, isMoved := redis.IsMovedError(err)
-	hasDoubled := a.failures >= 4 && bits.OnesCount(a.failures) == 1
-	return isMoved || hasDoubled
+	return isMoved || a.hasDoubled(4)
+}
+
+// isInDoubt reports whether a login must wait until acceptsInVain has had an answer. That never comes if a dial hook adds TLS,
+// so a long outage gets a few logins anyway.
+func (a *Aside) isInDoubt() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.isInVain && !a.hasDoubled(128)
+}
+
+// hasDoubled reports whether the failures have just reached first, which is a power of two, or have doubled since.
+func (a *Aside) hasDoubled(first uint) bool {
+	return a.failures >= first && bits.OnesCount(a.failures) == 1
 }

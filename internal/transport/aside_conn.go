@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"bufio"
 	"context"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -12,18 +14,16 @@ import (
 // client's dial hooks and credentials, and the client closes it when it is closed itself. A PubSub takes no other commands,
 // so they go through the Conn that go-redis has used for its login.
 type pubSubConn struct {
-	login   *redis.Conn
+	login   atomic.Pointer[redis.Conn] // go-redis connects again when it gets new credentials
 	pubSub  *redis.PubSub
 	muffler muffler
 }
 
 // Process implements ownConn.
 func (c *pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
-	err := c.login.Process(ctx, cmd)
-	if hidden := c.muffler.hidden.Swap(nil); hidden != nil {
-		err = *hidden
-		cmd.SetErr(err)
-	}
+	err := c.muffler.reveal(c.login.Load().Process(ctx, cmd))
+	cmd.SetErr(err)
+	c.muffler.hidden.Store(nil) // The connection outlasts a NOSCRIPT.
 	return err
 }
 
@@ -41,16 +41,19 @@ func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bo
 	c := new(pubSubConn)
 	clone := s.forPubSub().WithTimeout(timeout)
 	clone.Options().DisableIdentity = true // That would take a round trip of the pause.
+	clone.Options().Protocol = 2           // With 3, a muffled HELLO would turn the client's cache off for good.
+	clone.AddHook(&c.muffler)
 	onConnect := clone.Options().OnConnect
 	clone.Options().Limiter, clone.Options().OnConnect = nil, func(ctx context.Context, conn *redis.Conn) error {
-		c.login = conn
-		if onConnect != nil {
-			return onConnect(ctx, conn)
+		err := c.muffler.reveal(nil)
+		if err == nil && onConnect != nil {
+			err = c.muffler.reveal(onConnect(ctx, conn))
 		}
-		return nil
+		c.login.Store(conn)
+		return err
 	}
 	c.pubSub = clone.Subscribe(ctx)
-	err := c.pubSub.Ping(ctx) // No hook sees this PING, so a circuit breaker does not count a LOADING.
+	err := c.muffler.reveal(c.pubSub.Ping(ctx)) // No hook sees this PING.
 	if err == nil {
 		_, err = c.pubSub.ReceiveTimeout(ctx, timeout)
 		if IsAnswer(err) && !redis.IsLoadingError(err) {
@@ -61,34 +64,26 @@ func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bo
 		_ = c.Close()
 		return nil, err
 	}
-	c.login.AddHook(&c.muffler)
+	c.muffler.hidesAnswers.Store(true)
 	return c, nil
 }
 
-// A muffler is the innermost hook of a connection. The program's hooks get redis.Nil in place of any error, because no circuit
-// breaker takes that for a failure.
-//
-// It cannot serve a login. go-redis would take redis.Nil for a refusal of HELLO, and turn the client's cache off for good.
-type muffler struct{ hidden atomic.Pointer[error] }
-
-// ProcessHook implements redis.Hook.
-func (m *muffler) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		err := next(ctx, cmd)
-		if err == nil {
-			m.hidden.Store(nil) // A hook may have repeated the command.
-			return nil
-		}
-		m.hidden.Store(&err)
-		cmd.SetErr(redis.Nil)
-		return redis.Nil
+// acceptsInVain reports whether a connection gets no answer, as from a server that hangs or from a proxy whose server is
+// away. Each login on such a connection would be muffled, and so keep a circuit breaker from opening. A dial that fails
+// shows nothing, because a dial hook may know another way.
+func (s server) acceptsInVain(ctx context.Context, timeout time.Duration) bool {
+	const dialTime = time.Second
+	o := s.client.Options()
+	dialCtx, cancel := context.WithTimeout(ctx, dialTime)
+	defer cancel()
+	conn, err := o.Dialer(dialCtx, o.Network, o.Addr)
+	if err != nil {
+		return false
 	}
-}
-
-// DialHook implements redis.Hook.
-func (*muffler) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-// ProcessPipelineHook implements redis.Hook.
-func (*muffler) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
+	defer conn.Close()
+	defer time.AfterFunc(timeout, func() { _ = conn.Close() }).Stop() // A dialer's connections may lack deadlines.
+	if _, err = io.WriteString(conn, "*1\r\n$4\r\nping\r\n"); err == nil {
+		_, err = bufio.NewReader(conn).ReadByte()
+	}
+	return err != nil
 }

@@ -84,23 +84,18 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestADistantHolderPutsItsKeyBackWithinThePause",
 	},
 	{
-		Name: "hooks-see-each-failed-login", Breaks: "rule 9",
+		Name: "watch-keeps-the-breaker-closed", Breaks: "rule 9",
 		File: "internal/transport/aside_conn.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
-		Name: "hooks-see-each-failed-question", Breaks: "rule 9",
-		File: "internal/transport/aside_conn.go", Old: "c.login.AddHook(&c.muffler)", New: "",
-		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
-	},
-	{
-		Name: "each-locker-fails-a-login", Breaks: "rule 9",
-		File: "internal/transport/aside.go", Old: "conn != nil && doubt.raise() || ", New: "",
+		Name: "hooks-see-the-watch-fail", Breaks: "rule 9",
+		File: "internal/transport/aside_conn.go", Old: "clone.AddHook(&c.muffler)", New: "",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
 		Name: "hung-node-prolongs-the-pause", Breaks: "rule 9",
-		File: "internal/quorum/election.go", Old: "case e.lacksOnlyPaused():", New: "case false:",
+		File: "internal/quorum/election.go", Old: "&& e.lacksOnlyPaused():", New: "&& false:",
 		Test: timeouts + "TestACallWaitsForAHungNodeNoLongerThanForAPausedOne",
 	},
 	{

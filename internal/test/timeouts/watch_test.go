@@ -71,12 +71,16 @@ func (f *failures) ReportResult(err error) {
 type breakerHook struct {
 	redistest.IdleHook
 	*failures
+	empty *atomic.Int64 // counts redis.Nil
 }
 
 func (h breakerHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
 		h.ReportResult(err)
+		if errors.Is(err, redis.Nil) {
+			h.empty.Add(1)
+		}
 		return err
 	}
 }
@@ -104,19 +108,18 @@ func TestTheWatchLeavesTheIdleConnectionToAReleaseInAStall(t *testing.T) {
 
 func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 	outages := map[string]struct {
-		begin        func(*redistest.Server, *redistest.Proxy) (end func())
-		hasProxy     bool
-		failedLogins int64
+		begin    func(*redistest.Server, *redistest.Proxy) (end func())
+		hasProxy bool
 	}{
 		"dead":                {begin: killServer},
-		"dead behind a proxy": {begin: killServer, hasProxy: true, failedLogins: 1},
+		"dead behind a proxy": {begin: killServer, hasProxy: true},
 		"hung":                {begin: func(s *redistest.Server, _ *redistest.Proxy) func() { s.Freeze(); return s.Thaw }},
 		"cut":                 {begin: func(_ *redistest.Server, p *redistest.Proxy) func() { p.HoldAll(); return p.Heal }, hasProxy: true},
 	}
 	for name, outage := range outages {
 		for _, noPipelining := range []bool{false, true} {
 			redistest.RunVirtual(t, fmt.Sprint(name, ", NoPipelining ", noPipelining), func(t *testing.T) {
-				s, breaker, hook := redistest.Start(t), new(failures), breakerHook{failures: new(failures)}
+				s, breaker, hook := redistest.Start(t), new(failures), breakerHook{failures: new(failures), empty: new(atomic.Int64)}
 				link, addr := redistest.NewProxy(t, s.Addr()), s.Addr()
 				if outage.hasProxy {
 					addr = link.Addr()
@@ -129,15 +132,15 @@ func TestTheWatchCountsForNoCircuitBreaker(t *testing.T) {
 					l := newLocker(t, distlock.Config{NoPipelining: noPipelining}, client)
 					handles[i], err = l.Acquire(background, fmt.Sprint(i), distlock.WithTTL(time.Hour))
 					require.NoError(t, err)
-					time.Sleep(time.Duration(i/5) * 70 * time.Millisecond) // Some Lockers ask at the same moment, and some do not.
+					time.Sleep(100 * time.Millisecond)
 				}
-				time.Sleep(time.Second)
-				end := outage.begin(s, link)
+				end := outage.begin(s, link) // Some watches have connected by now, and some have not.
 				time.Sleep(time.Minute)
 				end()
 				time.Sleep(1500 * time.Millisecond)
 				require.Zero(t, breaker.Load())
-				require.Equal(t, outage.failedLogins, hook.Load())
+				require.Zero(t, hook.Load())
+				require.LessOrEqual(t, hook.empty.Load(), int64(3*len(handles)), "each of them may keep a breaker from opening")
 				for _, h := range handles {
 					require.Equal(t, h.Token(), s.Do("GET", h.Key()))
 					require.NoError(t, h.Release(background))

@@ -1,0 +1,54 @@
+package transport
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A muffler is the innermost hook of one connection. The program's hooks get redis.Nil in place of an error, because circuit
+// breakers do not take that for a failure. Otherwise a few Lockers on one client would open a breaker in the shortest outage.
+type muffler struct {
+	hidden       atomic.Pointer[error] // while there is one, nothing is sent
+	hidesAnswers atomic.Bool           // the error replies too, which go-redis needs during a login
+}
+
+// reveal returns the hidden error, or else err.
+func (m *muffler) reveal(err error) error {
+	if hidden := m.hidden.Load(); hidden != nil {
+		return *hidden
+	}
+	return err
+}
+
+func (m *muffler) muffle(send func() error, cmds ...redis.Cmder) error {
+	if m.hidden.Load() == nil {
+		err := send()
+		if err == nil || IsAnswer(err) && !m.hidesAnswers.Load() {
+			return err
+		}
+		m.hidden.Store(&err)
+	}
+	for _, cmd := range cmds {
+		cmd.SetErr(redis.Nil)
+	}
+	return redis.Nil
+}
+
+// DialHook implements redis.Hook.
+func (*muffler) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+// ProcessHook implements redis.Hook.
+func (m *muffler) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		return m.muffle(func() error { return next(ctx, cmd) }, cmd)
+	}
+}
+
+// ProcessPipelineHook implements redis.Hook.
+func (m *muffler) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		return m.muffle(func() error { return next(ctx, cmds) }, cmds...)
+	}
+}
