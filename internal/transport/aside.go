@@ -21,7 +21,7 @@ import (
 //
 //   - It has a connection of its own. In a stall, no login succeeds, so a release needs the idle connection of the pools.
 //   - It gets no copy and no probe, and tells the lanes nothing about the server.
-//   - The client's Limiter does not see it. The client's hooks do, but see none of its failures: see muffler.
+//   - The client's Limiter does not see it. The client's hooks do, but see it fail only in a dial or a refused login.
 //
 // The zero value is ready to use, and its methods are safe for concurrent use.
 type Aside struct {

@@ -41,7 +41,9 @@ func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bo
 	c := new(pubSubConn)
 	clone := s.forPubSub().WithTimeout(timeout)
 	clone.Options().DisableIdentity = true // That would take a round trip of the pause.
-	clone.Options().Protocol = 2           // With 3, a muffled HELLO would turn the client's cache off for good.
+	if clone.Options().StreamingCredentialsProvider != nil {
+		clone.Options().Protocol = 2 // With 3, go-redis would send AUTH between the scripts, and its reply would pass for an answer.
+	}
 	clone.AddHook(&c.muffler)
 	onConnect := clone.Options().OnConnect
 	clone.Options().Limiter, clone.Options().OnConnect = nil, func(ctx context.Context, conn *redis.Conn) error {

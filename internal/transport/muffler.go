@@ -30,10 +30,14 @@ func (m *muffler) muffle(send func() error, cmds ...redis.Cmder) error {
 		}
 		m.hidden.Store(&err)
 	}
-	for _, cmd := range cmds {
-		cmd.SetErr(redis.Nil)
+	var shown error = redis.Nil
+	if len(cmds) == 1 && cmds[0].Name() == "hello" {
+		shown = nil // go-redis would take redis.Nil for a refusal, and turn the client's cache off for good.
 	}
-	return redis.Nil
+	for _, cmd := range cmds {
+		cmd.SetErr(shown)
+	}
+	return shown
 }
 
 // DialHook implements redis.Hook.

@@ -3,6 +3,7 @@
 package situations_test
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"time"
@@ -69,4 +70,18 @@ func TestTheWatchTakesNoReplyToNewCredentialsForItsAnswer(t *testing.T) {
 		tokens.renew()
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+func TestTheWatchGivesOnConnectTheProtocolOfTheClient(t *testing.T) {
+	t.Parallel()
+	var reply any
+	client := redistest.Connect(t, &redis.Options{
+		Addr: redistest.Start(t).Addr(), ReadTimeout: testTimeout,
+		OnConnect: func(ctx context.Context, conn *redis.Conn) (err error) {
+			reply, err = conn.Do(ctx, "config", "get", "maxmemory").Result()
+			return err
+		},
+	})
+	require.NoError(t, second(askAside(new(transport.Aside), client)))
+	require.IsType(t, map[any]any{}, reply)
 }

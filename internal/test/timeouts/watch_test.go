@@ -71,14 +71,14 @@ func (f *failures) ReportResult(err error) {
 type breakerHook struct {
 	redistest.IdleHook
 	*failures
-	empty *atomic.Int64 // counts redis.Nil
+	empty *atomic.Int64 // counts the muffled commands
 }
 
 func (h breakerHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
 		h.ReportResult(err)
-		if errors.Is(err, redis.Nil) {
+		if hello, is := cmd.(*redis.MapStringInterfaceCmd); errors.Is(err, redis.Nil) || is && len(hello.Val()) == 0 {
 			h.empty.Add(1)
 		}
 		return err
