@@ -15,7 +15,7 @@ import (
 )
 
 // The results are those of the table of services in docs/production.md.
-func TestOnKvrocksOnlyReadersAreLimited(t *testing.T) {
+func TestOnKvrocksOnlyReadersAndTheRecoveryAreLimited(t *testing.T) {
 	addr := redistest.ClosedAddr(t)
 	host, port, _ := net.SplitHostPort(addr)
 	cmd := exec.Command("kvrocks", "--bind", host, "--port", port, "--dir", t.TempDir())
@@ -26,7 +26,10 @@ func TestOnKvrocksOnlyReadersAreLimited(t *testing.T) {
 	require.Eventually(t, func() bool { return client.Ping(t.Context()).Err() == nil }, testTimeout, 50*time.Millisecond)
 
 	c := checkFeaturesOf(t, "--node", addr)
-	c.requireResults(t, results{"readers": "limited"})
+	c.requireResults(t, results{"readers": "limited", "recovery": "fails"})
 	require.Regexp(t, `^Kvrocks 2\.14\.`, c.servers[0])
 	require.Empty(t, client.Keys(t.Context(), "*").Val())
+
+	code, _, stderr := asProcess(t, "run", "--node", addr, "--key", "job", "--", "true")
+	require.Zero(t, code, stderr)
 }
