@@ -105,7 +105,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "failed-restoration-confirms-the-denial", Breaks: "rule 7",
-		File: "recovery.go", Old: "backend.Unanswered || len(d.Votes) == 0", New: "backend.Unanswered || true",
+		File: "recovery.go", Old: "backend.Unanswered || !wasSent", New: "backend.Unanswered || !wasSent || true",
 		Test: timeouts + "TestADenialCountsOnlyOnceTheRestorationHasHadItsTime",
 	},
 	{
