@@ -27,7 +27,7 @@ type program struct {
 	hidesReplicas bool // INFO always counts two replicas, and lists none
 }
 
-// has reports whether p has the faults of f. Each program without a guard has restarts, unless its faults are outages.
+// has reports whether p has the faults of f. Each program with the recovery has restarts, unless its faults are outages.
 func (p *program) has(f family) bool {
 	all := p.faults
 	if p.recovers() && all&(outageFaults|failoverFaults) == 0 {
@@ -51,6 +51,9 @@ var (
 	replicated = distlock.Config{MinReplicas: 2, Owner: "web"}
 	patient    = distlock.Config{NodeTimeout: ttl / 2} // it waits for answers beyond the end of a term
 	hasty      = distlock.Config{NodeTimeout: 10 * ms} // it does not repeat a split vote for long
+
+	// The recovery refuses a grant right after a restart, and so would hide a fencing token that does not rise then.
+	unpaused = distlock.Config{NoRecovery: true}
 
 	waits = withWait(4 * time.Second)
 	tries = withWait(0)
@@ -196,7 +199,7 @@ var programs = slices.Concat([]*program{
 	{name: "turns", nodes: 1, faults: tokenFaults, play: func(w *world) {
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil, nil)
 	}},
-	{name: "turns-hand-over", nodes: 1, faults: tokenFaults, play: func(w *world) {
+	{name: "turns-hand-over", nodes: 1, cfg: unpaused, faults: tokenFaults, play: func(w *world) {
 		takeTurns(w, func(p *process) { handsOver(p, k) }, nil, nil)
 	}},
 	{name: "turns-two-nodes", nodes: 2, faults: tokenFaults, play: func(w *world) {
@@ -205,12 +208,14 @@ var programs = slices.Concat([]*program{
 	{name: "turns-three-nodes", nodes: 3, cfg: guarded, faults: tokenFaults, play: func(w *world) {
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, []int{0, 1}, []int{1, 2}, []int{2, 0})
 	}},
-	{name: "turns-five-nodes", nodes: 5, faults: tokenFaults, play: func(w *world) {
+	{name: "turns-five-nodes", nodes: 5, cfg: unpaused, faults: tokenFaults, play: func(w *world) {
 		takeTurns(w, func(p *process) { p.do(permit, briefly) }, []int{0, 1, 2}, []int{2, 3, 4})
 	}},
 	{name: "overtaken", nodes: 1, faults: clockFaults, play: func(w *world) { isOvertaken(w, nil, nil) }},
-	{name: "overtaken-quorum", nodes: 3, faults: clockFaults, play: func(w *world) { isOvertaken(w, []int{0, 1}, []int{1, 2}) }},
-	{name: "overtaken-five-nodes", nodes: 5, play: func(w *world) { isOvertaken(w, []int{0, 1, 2}, []int{2, 3, 4}) }},
+	{name: "overtaken-quorum", nodes: 3, cfg: unpaused, faults: clockFaults, play: func(w *world) {
+		isOvertaken(w, []int{0, 1}, []int{1, 2})
+	}},
+	{name: "overtaken-five-nodes", nodes: 5, cfg: unpaused, play: func(w *world) { isOvertaken(w, []int{0, 1, 2}, []int{2, 3, 4}) }},
 	{name: "counters-ahead", nodes: 3, faults: idleFaults, play: func(w *world) {
 		setCounter(w, 0, 20*time.Minute)
 		w.process(0, 1).do(k, briefly)

@@ -38,7 +38,9 @@ type reboot struct {
 	writers    []entry         // that it has granted
 }
 
-func (p *program) recovers() bool { return p.cfg.RestartGuard == 0 && p.cfg.FailoverGuard == 0 }
+func (p *program) recovers() bool {
+	return p.cfg.RestartGuard == 0 && p.cfg.FailoverGuard == 0 && !p.cfg.NoRecovery
+}
 
 // beginPause notes that n has just restarted. lost are the indexes of its entries in n.taken.
 //
