@@ -53,6 +53,10 @@ var trades = []Trade{
 		Reason: "the pause: a call that waits for it may meet the next outage, or the crash of its process",
 	},
 	{
+		Situations: "^permits/(restart|reboot)/", Figures: []Figure{CalmTakeOver}, Factor: 1, Amount: 2.5,
+		Reason: "the pause: it counts from the first attempt on the new server, which a waiter makes only once a permit is free",
+	},
+	{
 		Situations: "/last-restarted/", Figures: append([]Figure{CalmTakeOver}, times...), Factor: 1, Amount: 33,
 		Reason: "the pause on a quorum: for a TTL, a node that has restarted does not make up for one that fails",
 	},
