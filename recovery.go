@@ -42,7 +42,11 @@ func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireRes
 		if a.isCancelled() {
 			break
 		}
-		res = a.sendOnce(a.current.permit)
+		next := a.sendOnce(a.current.permit)
+		if f := failureOf(&next); f.isCutShort(a.ctx) {
+			break // The pause has taken the call's time, so it makes the better error.
+		}
+		res = next
 	}
 	return res
 }

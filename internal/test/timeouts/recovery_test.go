@@ -110,6 +110,20 @@ func TestACallWaitsForAStalledNodeIfAPausedOneWillNotCount(t *testing.T) {
 	})
 }
 
+func TestACallWhoseTimeEndsJustAfterThePauseBlamesThePause(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		restartAll(s)
+		time.AfterFunc(time.Second, s.Freeze)
+		defer s.Thaw()
+		ctx, cancel := context.WithTimeout(background, 2030*time.Millisecond)
+		defer cancel()
+		_, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(ctx, "k")
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.ErrorContains(t, err, "Redis has just started")
+	})
+}
+
 func TestAPausedServerRefusesAHeldLockAtOnce(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		s := redistest.Start(t)
