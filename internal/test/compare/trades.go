@@ -49,8 +49,9 @@ var trades = []Trade{
 		Reason: "the pause: it fails the calls whose deadline is shorter, and holders restore their keys in it",
 	},
 	{
-		Situations: "^(exits|crashes)/(restart|reboot)/", Figures: []Figure{ClientFailures}, Factor: 3, Amount: 60,
-		Reason: "the pause: a call that waits for it may meet the next outage, or the crash of its process",
+		Situations: "^(exits|crashes)/(restart|reboot)/|^hot/resets/.*/last-restarted/",
+		Figures:    []Figure{ClientFailures}, Factor: 3, Amount: 60,
+		Reason: "the pause: a call that waits for it may meet the next outage or reset, or the crash of its process",
 	},
 	{
 		Situations: "^permits/(restart|reboot)/", Figures: []Figure{CalmTakeOver}, Factor: 1, Amount: 2.5,
