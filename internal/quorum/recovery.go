@@ -110,12 +110,17 @@ func (e *election) lacksOnlyPaused() bool {
 	return lacking > 0 && paused >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil
 }
 
-// endAfterPause gives up the nodes that have not answered for the length of a whole pause, if a new request would not need them.
-// It takes the mutex itself.
+// endAfterPause gives up the nodes that have not answered, if a new request would not need them. One that may only be slow gets
+// the length of a whole pause. It takes the mutex itself.
 func (e *election) endAfterPause() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.closed && e.lacksOnlyPaused() {
+	if e.closed || !e.lacksOnlyPaused() {
+		return
+	}
+	if left := recovery.Pause - time.Since(e.began); left > 0 && !e.awaitsOnlySilent() {
+		e.pauseEnd.Reset(left)
+	} else {
 		e.close(e.tally.settled())
 	}
 }

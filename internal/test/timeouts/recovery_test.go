@@ -83,6 +83,21 @@ func TestACallWaitsForAHungNodeNoLongerThanForAPausedOne(t *testing.T) {
 	})
 }
 
+func TestANodeThatIsKnownToHangDoesNotLengthenAPause(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers...)
+		time.Sleep(time.Second)
+		restartAll(servers[1])
+		servers[2].Freeze()
+		defer servers[2].Thaw()
+		time.Sleep(2100 * time.Millisecond)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		require.Error(t, second(l.WaitForLock(background, "first", 400*time.Millisecond)))
+		require.NoError(t, second(l.WaitForLock(background, "k", time.Second)))
+	})
+}
+
 func TestACallDoesNotGiveUpASlowNodeWhenAPauseEnds(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 3)
