@@ -7,7 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// A muffler is the innermost hook of one connection. The program's hooks get redis.Nil in place of an error, because circuit
+// A muffler is the innermost hook of one connection. The program's hooks get an empty reply in place of an error, because circuit
 // breakers do not take that for a failure. Otherwise a few Lockers on one client would open a breaker in the shortest outage.
 type muffler struct {
 	hidden       atomic.Pointer[error] // while there is one, nothing is sent
@@ -25,14 +25,14 @@ func (m *muffler) reveal(err error) error {
 func (m *muffler) muffle(send func() error, cmds ...redis.Cmder) error {
 	if m.hidden.Load() == nil {
 		err := send()
-		if err == nil || IsAnswer(err) && !m.hidesAnswers.Load() {
+		if err == nil || IsAnswer(err) && !m.hidesAnswers.Load() && !redis.IsMaxClientsError(err) {
 			return err
 		}
 		m.hidden.Store(&err)
 	}
 	var shown error = redis.Nil
 	if len(cmds) == 1 && cmds[0].Name() == "hello" {
-		shown = nil // go-redis would take redis.Nil for a refusal, and turn the client's cache off for good.
+		shown = nil // go-redis would take redis.Nil, like the reply of a full server, for a refusal, and turn the client's cache off for good.
 	}
 	for _, cmd := range cmds {
 		cmd.SetErr(shown)

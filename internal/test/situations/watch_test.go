@@ -35,6 +35,26 @@ func TestAFailedLoginOfTheWatchLeavesTheClientsCacheOn(t *testing.T) {
 	s.Thaw()
 	require.Error(t, err)
 	require.NotErrorIs(t, err, redis.Nil)
+	awaitCachedRead(t, s, client)
+}
+
+func TestAFullServerLeavesTheClientsCacheOn(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t)
+	client := redistest.Connect(t, &redis.Options{
+		Addr: s.Addr(), ReadTimeout: testTimeout, MaxRetries: -1,
+		Protocol: 3, ClientSideCacheConfig: &redis.ClientSideCacheConfig{MaxEntries: 10},
+	})
+	s.Do("SET", "cached", "value")
+	require.NoError(t, client.ConfigSet(background, "maxclients", "1").Err())
+	_, err := askAside(new(transport.Aside), client)
+	require.NoError(t, client.ConfigSet(background, "maxclients", "100").Err())
+	require.Error(t, err)
+	awaitCachedRead(t, s, client)
+}
+
+func awaitCachedRead(t *testing.T, s *redistest.Server, client *redis.Client) {
+	t.Helper()
 	await(t, "a read comes from the cache", func() bool {
 		s.ForgetRequests()
 		return client.Get(background, "cached").Val() == "value" && s.Requests()["get"] == 0
