@@ -105,7 +105,7 @@ func (h *Handle) noteEpoch(e *recovery.Epoch) {
 
 // loseInRestart ends the lease, whose restoration the nodes have denied with d.
 func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
-	cause := h.invalid("hold", ErrLost, votesOf(d.Votes))
+	cause := h.invalid("extend", ErrLost, votesOf(d.Votes))
 	cause.inRestart = true
 	if justLost, _ := h.lease.Apply(lease.Term{}, lease.Refused, cause); justLost {
 		h.traceLost(ctx)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,6 +37,21 @@ func TestAJobKeepsItsLockThroughAnEmptyRestart(t *testing.T) {
 	_, stderr := s.endsWith(0)
 	require.Empty(t, stderr)
 	require.Nil(t, server.Do("GET", "job"))
+}
+
+func TestAJobThatLosesItsLockInARestartIsNotToldToRaiseTheTTL(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	s := runUnderLock(t, jobOn(server), `echo held; while :; do sleep 0.05; done`)
+	require.Equal(t, "held", s.line())
+	s.signal(syscall.SIGSTOP)
+	server.Kill()
+	server.Restart()
+	server.Do("SET", "job", "another owner")
+	s.signal(syscall.SIGCONT)
+	_, stderr := s.endsWith(exit.Lost)
+	require.Contains(t, stderr, "lease lost")
+	require.NotContains(t, stderr, "--ttl")
 }
 
 func TestThePauseOfANewServerIsNoOutage(t *testing.T) {
