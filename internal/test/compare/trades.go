@@ -35,8 +35,8 @@ var trades = []Trade{
 	},
 	{
 		Situations: ".", AlsoWithoutTrouble: true, Figures: []Figure{Connections}, Factor: 2.2,
-		Sums:   Figures{Connections: 1.55},
-		Reason: "the watch: it has a connection of its own, and opens new ones in an outage",
+		Sums:   Figures{Connections: 1.55, ErrorReplies: 1.3},
+		Reason: "the watch: it has a connection of its own, opens new ones in an outage, and gets errors from a failing server",
 	},
 	{
 		Situations: restarts, Figures: times, Factor: 2, Amount: 8,
@@ -44,32 +44,35 @@ var trades = []Trade{
 		Reason: "the pause: a server that has restarted grants nothing for two seconds, and then a waiter waits for the restored lease",
 	},
 	{
-		Situations: restarts, Figures: []Figure{Successes, Failures, Requests}, Factor: 2.5, Amount: 200,
+		Situations: restarts, Figures: []Figure{Successes, Failures, Requests}, Factor: 2.5, Amount: 350,
 		Sums:   Figures{Successes: 0.96},
 		Reason: "the pause: it fails the calls whose deadline is shorter, and holders restore their keys in it",
 	},
 	{
-		Situations: "^(exits|crashes)/(restart|reboot)/|^hot/resets/.*/last-restarted/",
-		Figures:    []Figure{ClientFailures}, Factor: 3, Amount: 60,
-		Reason: "the pause: a call that waits for it may meet the next outage or reset, or the crash of its process",
+		Situations: "^exits/(restart|reboot)/|/restart/recurring/|" + restartsInAQuorum,
+		Figures:    []Figure{ClientFailures}, Factor: 5, Amount: 60,
+		Reason: "the pause: a call that waits or retries for it sends more requests to a node that is down, or meets the next outage",
 	},
 	{
 		Situations: "^permits/(restart|reboot)/", Figures: []Figure{CalmTakeOver}, Factor: 1, Amount: 2.5,
 		Reason: "the pause: it counts from the first attempt on the new server, which a waiter makes only once a permit is free",
 	},
 	{
-		Situations: "/last-restarted/", Figures: append([]Figure{CalmTakeOver}, times...), Factor: 1, Amount: 33,
+		Situations: restartsInAQuorum, Figures: append([]Figure{CalmTakeOver}, times...), Factor: 1, Amount: 33,
 		Reason: "the pause on a quorum: for a TTL, a node that has restarted does not make up for one that fails",
 	},
 	{
-		Situations: "/last-restarted/", Figures: []Figure{Successes, Failures, Requests}, Factor: 7, Amount: 300,
+		Situations: restartsInAQuorum, Figures: []Figure{Successes, Failures, Requests}, Factor: 7, Amount: 300,
 		Reason: "the pause on a quorum: calls use their retries and fail, and each attempt is rolled back",
 	},
 }
 
 var times = []Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, NextGrant}
 
-const restarts = "^[^/]+/(restart|reboot)/"
+const (
+	restarts          = "^[^/]+/(restart|reboot)/"
+	restartsInAQuorum = "/last-restarted/|/restart/[^/]+/last-empty/" // while another node fails, or has lost its keys too
+)
 
 // TradesFor returns the trades that apply to s in a comparison with the commit.
 func TradesFor(commit string, s Situation, hasTrouble bool) []Trade {

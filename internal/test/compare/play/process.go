@@ -116,7 +116,7 @@ func (*process) Allow() error { return nil }
 
 // ReportResult implements redis.Limiter. It counts what a circuit breaker would: each error that is no reply of Redis.
 func (p *process) ReportResult(err error) {
-	if _, isReply := errors.AsType[redis.Error](err); err != nil && !isReply && !p.exited.Load() {
+	if _, isReply := errors.AsType[redis.Error](err); err != nil && !isReply && !p.exited.Load() && !p.hasCrashed.Load() {
 		p.w.add(compare.ClientFailures, 1)
 	}
 }
