@@ -23,9 +23,9 @@ func (s *stage) restartWithRecovery() {
 	s.step("this attempt has a TTL of %v", s.cfg.TTL)
 	rivals := []*actor{s.actor("rival"), s.newcomer("newcomer")}
 	holder, absent := s.actor("holder"), s.actor("absent holder")
-	s.awaitEndOfSecond()
 	kept, stranded := holder.reachOnly(s.low()).takeEverywhere(), absent.reachOnly(s.low()).take("stranded")
 	absent.awaitKeys(stranded)
+	absent.awaitKeys(absent.take(wantedByReaders))
 	absent.trouble(proxy.Faults{Refuse: true})
 	s.step("absent holder is cut off")
 
@@ -35,6 +35,12 @@ func (s *stage) restartWithRecovery() {
 			s.violated(invariant.OneHolder, "two holders at once: a restarted minority has completed a second majority")
 		}
 		s.step("nobody gets %q: the restarted minority completes no majority", stranded.Key())
+	}
+	hazards := s.hazards()
+	s.sleep(recovery.WatchInterval) // Their holders begin to watch.
+	s.awaitEndOfSecond()
+	for _, h := range hazards {
+		h.begin()
 	}
 	second := s.contestAfterRestart(s.low(), rivals, kept, stranded)
 	if second == nil {
@@ -49,32 +55,59 @@ func (s *stage) restartWithRecovery() {
 		s.late(invariant.TimelySignal, s.patience(), "a holder that came back after the pause was not told of its loss")
 	}
 	s.step("absent holder is back, and is told that it has lost the lock")
+	s.awaitAge(recovery.Pause)
+	for _, h := range hazards {
+		h.check()
+	}
 	s.needsGuard(fmt.Sprintf("the holder kept its lock, but two holders at once if it is cut off for %v", recovery.Pause))
 }
 
-// contestAfterRestart restarts the nodes, and lets the rivals ask for both locks until the pause is over. It checks that
+// wantedByReaders is a second key of the holder that is cut off.
+const wantedByReaders = "read"
+
+// contestAfterRestart restarts the nodes, and lets the rivals ask for the locks until the pause is over. It checks that
 // kept is restored, and returns the lease that a rival has got on the key of stranded, or nil.
 func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded *distlock.Handle) *distlock.Handle {
 	restarted := s.restart(nodes)
-	grants := s.askUntil(time.Now().Add(recovery.Pause+recovery.WatchInterval/2), rivals, kept.Key(), stranded.Key())
-	for _, g := range grants {
-		if g.at.Sub(restarted) < recovery.Pause-tolerance(recovery.Pause) {
-			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause after the restart", g.Key())
-		}
-	}
-	if grants[kept.Key()] != nil || !kept.IsHeld() {
+	grants := s.askUntil(time.Now().Add(recovery.Pause+recovery.WatchInterval/2), rivals,
+		wish{key: kept.Key()}, wish{key: stranded.Key()}, wish{wantedByReaders, []distlock.Option{distlock.WithShared()}})
+	s.checkPause(restarted, grants)
+	if grants[kept.Key()] != nil {
 		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
 	}
-	for i := range nodes.all {
-		if !s.has(i, kept) {
-			s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not put its key back on node %d", i)
-		}
-	}
+	s.checkRestored(nodes, kept)
 	s.step("holder has put %q back, and no rival got it", kept.Key())
 	if g := grants[stranded.Key()]; g != nil {
 		return g.Handle
 	}
 	return nil
+}
+
+// checkPause checks that none of the grants came within a pause that began after the given time.
+func (s *stage) checkPause(after time.Time, grants map[string]*grant) {
+	for _, g := range grants {
+		if g.at.Sub(after) < recovery.Pause-tolerance(recovery.Pause) {
+			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause after the restart", g.Key())
+		}
+	}
+}
+
+// checkRestored checks that the lease has outlasted the restart of the nodes.
+func (s *stage) checkRestored(nodes span, h *distlock.Handle) {
+	if !h.IsHeld() {
+		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
+	}
+	for i := range nodes.all {
+		if !s.has(i, h) {
+			s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not put %q back on node %d", h.Key(), i)
+		}
+	}
+}
+
+// A wish is what a rival asks for.
+type wish struct {
+	key  string
+	opts []distlock.Option
 }
 
 // A grant is a lease, with the time at which its call returned.
@@ -85,26 +118,26 @@ type grant struct {
 
 // askUntil lets each rival ask for each key, side by side because a call sits out a pause. Their last calls begin after
 // the deadline. It returns the first grant of each key.
-func (s *stage) askUntil(deadline time.Time, rivals []*actor, keys ...string) map[string]*grant {
+func (s *stage) askUntil(deadline time.Time, rivals []*actor, wishes ...wish) map[string]*grant {
 	const interval = 100 * time.Millisecond
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	grants := make(map[string]*grant)
-	ask := func(a *actor, key string) {
+	ask := func(a *actor, w wish) {
 		for isLast := false; !isLast && wait.For(s.ctx, interval); {
 			isLast = time.Now().After(deadline)
-			h, err := a.TryAcquire(s.ctx, key)
+			h, err := a.TryAcquire(s.ctx, w.key, w.opts...)
 			mu.Lock()
 			if err == nil {
 				a.leases = append(a.leases, h)
-				grants[key] = cmp.Or(grants[key], &grant{h, time.Now()})
+				grants[w.key] = cmp.Or(grants[w.key], &grant{h, time.Now()})
 			}
 			mu.Unlock()
 		}
 	}
 	for _, a := range rivals {
-		for _, key := range keys {
-			asking.Go(func() { ask(a, key) })
+		for _, w := range wishes {
+			asking.Go(func() { ask(a, w) })
 		}
 	}
 	asking.Wait()

@@ -29,7 +29,7 @@ var inRecovery = []Mutant{
 	{
 		Name: "stamp-of-the-present-second", Breaks: "I1, one owner",
 		File: "internal/scripts/lib/epoch.lua", Old: "saved < seconds - 1 and", New: "",
-		Test: timeouts + "TestARestartInTheSecondOfASnapshotIsNoticed",
+		Test: timeouts + "TestARestartInTheSecondOfASnapshotIsNoticed", Needs: "a snapshot that changes LASTSAVE",
 	},
 	{
 		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
@@ -49,7 +49,7 @@ var inRecovery = []Mutant{
 	{
 		Name: "cluster-startup-counts-as-pause", Breaks: "I1, one owner",
 		File: historyRules, Old: "p.Startup+Pause", New: "Pause",
-		Test: "./internal/recovery TestWhenAPauseEnds",
+		Test: "./internal/recovery TestWhenAPauseEnds", Needs: "a Cluster",
 	},
 	{
 		Name: "pause-fails-the-call", Breaks: "rule 10",
