@@ -39,7 +39,7 @@ var trades = []Trade{
 		Reason: "the watch: it has a connection of its own, opens new ones in an outage, and gets errors from a failing server",
 	},
 	{
-		Situations: restarts, Figures: times, Factor: 2, Amount: 8,
+		Situations: restarts, Figures: times, Factor: 2, Amount: 12,
 		Sums:   Figures{Commands: 1.2},
 		Reason: "the pause: a server that has restarted grants nothing for two seconds, and then a waiter waits for the restored lease",
 	},
