@@ -50,12 +50,14 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	return backend.RestoreResult{Decision: e.decision()}
 }
 
+// pauseSpread allows for the nodes whose answers came just after the verdict, and which pause as much longer.
+const pauseSpread = 20 * time.Millisecond
+
 // pauseIn returns how long the nodes that have just started still grant no lock, or 0 if there are none.
 func pauseIn(replies []node.Reply) (left time.Duration) {
-	const spread = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
 	for _, r := range replies {
 		if r.IsPaused {
-			left = max(left, spread, r.Epoch.PauseEnd.Sub(clock.Now())+spread)
+			left = max(left, pauseSpread, r.Epoch.PauseEnd.Sub(clock.Now())+pauseSpread)
 		}
 	}
 	return left
@@ -118,7 +120,11 @@ func (e *election) endAfterPause() {
 	if e.closed || !e.lacksOnlyPaused() {
 		return
 	}
-	if left := recovery.Pause - time.Since(e.began); left > 0 && !e.awaitsOnlySilent() {
+	left := pauseIn(e.replies) - pauseSpread // A node with a longer pause may have answered meanwhile.
+	if !e.awaitsOnlySilent() {
+		left = max(left, recovery.Pause-time.Since(e.began))
+	}
+	if left > 0 {
 		e.pauseEnd.Reset(left)
 	} else {
 		e.close(e.tally.settled())

@@ -98,6 +98,25 @@ func TestANodeThatIsKnownToHangDoesNotLengthenAPause(t *testing.T) {
 	})
 }
 
+func TestACallListensForAHungNodeUntilTheLongestPauseEnds(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 5)
+		restartAll(servers...)
+		for _, s := range servers[2:4] {
+			time.Sleep(time.Second)
+			restartAll(s)
+		}
+		servers[4].Freeze()
+		time.Sleep(1100 * time.Millisecond)
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		require.Error(t, second(l.WaitForLock(background, "first", 400*time.Millisecond)))
+		servers[3].Freeze() // The node with the longer pause answers later.
+		time.AfterFunc(10*time.Millisecond, servers[3].Thaw)
+		time.AfterFunc(600*time.Millisecond, servers[4].Thaw)
+		require.NoError(t, second(l.WaitForLock(background, "k", time.Second)))
+	})
+}
+
 func TestACallDoesNotGiveUpASlowNodeWhenAPauseEnds(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 3)
