@@ -55,7 +55,7 @@ func (s *stage) slowElders() hazard {
 	return hazard{
 		begin: func() { holder.trouble(proxy.Faults{Refuse: true}) },
 		check: func() {
-			rival, delay := s.newcomer("hasty newcomer"), s.cfg.NodeTimeout/8
+			rival, delay := s.newcomer("hasty newcomer"), min(s.cfg.NodeTimeout/8, 100*time.Millisecond)
 			letGo := rival.hold(func(r request) bool { return r.node >= s.quorum })
 			time.AfterFunc(delay, letGo)
 			if _, err := rival.try(h.Key()); err == nil {
@@ -71,10 +71,11 @@ func (s *stage) slowElders() hazard {
 // the holders may have been away for as long.
 func (s *stage) lateNetwork() hazard {
 	rival := s.newcomer("late rival")
+	rival.trouble(proxy.Faults{Refuse: true})
+	_, _ = rival.try("late") // Its request has failed long before the check, even if the call gives it up sooner.
 	return hazard{
-		begin: func() { rival.trouble(proxy.Faults{Refuse: true}) },
+		begin: func() {},
 		check: func() {
-			_, _ = rival.try("late") // It meets the outage.
 			back := time.Now()
 			rival.trouble(proxy.Faults{})
 			s.checkPause(back, s.askUntil(back, []*actor{rival}, wish{key: "late"}))
