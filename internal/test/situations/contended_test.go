@@ -68,15 +68,29 @@ func TestAnAttemptThatYieldsDoesNotWaitForAHungNode(t *testing.T) {
 	t.Parallel()
 	servers := redistest.StartN(t, 3)
 	yields := 0
-	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: time.Minute, Trace: &distlock.Trace{Waiting: func(e distlock.Event) {
-		if e.Key == "k" {
-			yields++
-		}
-	}}}
+	var hasGranted sync.Map // by node
+	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: time.Minute, Trace: &distlock.Trace{
+		Waiting: func(e distlock.Event) {
+			if e.Key == "k" {
+				yields++
+			}
+		},
+		Vote: func(e distlock.Event) {
+			if e.Op == "acquire" && e.Vote.Outcome == distlock.Granted {
+				hasGranted.Store(e.Vote.Server, true)
+			}
+		},
+	}}
 	l := newLocker(t, cfg, redistest.Clients(servers)...)
+	// On a new quorum, an attempt would wait for a node whose age l has not learned yet, and for the end of each pause.
+	for _, s := range servers {
+		s.Await(func() bool {
+			_, isKnown := hasGranted.Load(s.Addr())
+			return tryOnce(l, "first") == nil && isKnown
+		})
+	}
 	mustLock(t, newLocker(t, patientConfig(), redistest.Clients(servers)...), "other")
 	go func() { _, _ = l.WaitForLock(background, "other", time.Hour) }() // it keeps l subscribed, until Close
-	// l must have heard from each node, or the recovery waits to learn its age.
 	for _, s := range servers {
 		s.Await(func() bool { return s.Do("EXISTS", scripts.QueueKey("other")) == int64(1) })
 	}
