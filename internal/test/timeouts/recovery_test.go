@@ -83,6 +83,23 @@ func TestACallWaitsForAHungNodeNoLongerThanForAPausedOne(t *testing.T) {
 	})
 }
 
+// The node may be older than the others, and have a lease that they have lost.
+func TestANewQuorumWaitsOnceForANodeThatHasNeverAnswered(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers...)
+		time.Sleep(5 * time.Second)
+		servers[2].Freeze()
+		defer servers[2].Thaw()
+		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+		lock := func(key string) time.Duration {
+			return redistest.Took(t, func() { require.NoError(t, second(l.Acquire(background, key))) })
+		}
+		require.Equal(t, 700*time.Millisecond, lock("first"))
+		require.Less(t, lock("second"), time.Millisecond)
+	})
+}
+
 func TestANodeThatIsKnownToHangDoesNotLengthenAPause(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 3)
