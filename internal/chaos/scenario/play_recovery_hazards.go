@@ -78,7 +78,8 @@ func (s *stage) lateNetwork() hazard {
 		check: func() {
 			back := time.Now()
 			rival.trouble(proxy.Faults{})
-			s.checkPause(back, s.askUntil(back, []*actor{rival}, wish{key: "late"}))
+			// Its first calls may still fail because of the outage.
+			s.checkPause(back, s.askUntil(back.Add(recovery.Pause), []*actor{rival}, wish{key: "late"}))
 			s.step("%s reaches the nodes after their pause, and sits out one of its own", rival.name)
 		},
 	}
