@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,14 +51,12 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	return backend.RestoreResult{Decision: e.decision()}
 }
 
-// pauseSpread allows for the nodes whose answers came just after the verdict, and which pause as much longer.
-const pauseSpread = 20 * time.Millisecond
-
 // pauseIn returns how long the nodes that have just started still grant no lock, or 0 if there are none.
 func pauseIn(replies []node.Reply) (left time.Duration) {
+	const spread = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
 	for _, r := range replies {
 		if r.IsPaused {
-			left = max(left, pauseSpread, r.Epoch.PauseEnd.Sub(clock.Now())+pauseSpread)
+			left = max(left, spread, r.Epoch.PauseEnd.Sub(clock.Now())+spread)
 		}
 	}
 	return left
@@ -73,7 +72,7 @@ func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64)
 }
 
 // voters returns the nodes with these replies to an attempt as package recovery sees them. It returns nil if no young node has
-// granted the lock, so that no grant is in doubt. The mutex must be held, here and in the following methods.
+// granted the lock, so that no grant is in doubt. Until wait has returned, this and the following methods need the mutex.
 func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
 	isYoungGrant := func(r node.Reply) bool { return r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now) }
 	if !slices.ContainsFunc(replies, isYoungGrant) {
@@ -97,19 +96,42 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 	return voters
 }
 
-// lacksOnlyPaused reports whether the nodes that have paused would complete a majority of votes, and their grants would count.
-func (e *election) lacksOnlyPaused() bool {
-	if e.memory == 0 || pauseIn(e.replies) == 0 {
-		return false
+// pauseToMajority returns how long it takes until enough of the nodes that have paused complete a majority of votes, with grants
+// that count. It returns 0 if they cannot, or if there is such a majority already.
+func (e *election) pauseToMajority() time.Duration {
+	lacking := majority.Of(len(e.nodes)) - e.tally.got[yes] - e.tally.got[no]
+	if e.memory == 0 || lacking <= 0 {
+		return 0
 	}
-	later, paused := slices.Clone(e.replies), 0
-	for i := range later {
-		if later[i].IsPaused {
-			later[i].Outcome, paused = backend.Granted, paused+1
+	var paused []int
+	for i := range e.replies {
+		if e.replies[i].IsPaused {
+			paused = append(paused, i)
 		}
 	}
-	now, lacking := clock.Now(), majority.Of(len(later))-e.tally.got[yes]-e.tally.got[no]
-	return lacking > 0 && paused >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil
+	if len(paused) < lacking {
+		return 0
+	}
+	slices.SortFunc(paused, func(i, j int) int { return cmp.Compare(e.replies[i].Epoch.PauseEnd, e.replies[j].Epoch.PauseEnd) })
+	later, now := slices.Clone(e.replies), clock.Now()
+	for n, i := range paused {
+		later[i].Outcome = backend.Granted
+		if n+1 >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil {
+			return pauseIn(e.replies[i : i+1])
+		}
+	}
+	return 0
+}
+
+// awaitPause lets endAfterPause run in time. Each reply can change the pause that matters.
+func (e *election) awaitPause() {
+	switch left := e.pauseToMajority(); {
+	case left == 0:
+	case e.pauseEnd == nil:
+		e.pauseEnd = time.AfterFunc(left, e.endAfterPause) // wait stops it
+	default:
+		e.pauseEnd.Reset(left)
+	}
 }
 
 // endAfterPause gives up the nodes that have not answered, if a new request would not need them. One that may only be slow gets
@@ -117,14 +139,10 @@ func (e *election) lacksOnlyPaused() bool {
 func (e *election) endAfterPause() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.closed || !e.lacksOnlyPaused() {
+	if e.closed || e.pauseToMajority() == 0 {
 		return
 	}
-	left := pauseIn(e.replies) - pauseSpread // A node with a longer pause may have answered meanwhile.
-	if !e.awaitsOnlySilent() {
-		left = max(left, recovery.Pause-time.Since(e.began))
-	}
-	if left > 0 {
+	if left := recovery.Pause - time.Since(e.began); left > 0 && !e.awaitsOnlySilent() {
 		e.pauseEnd.Reset(left)
 	} else {
 		e.close(e.tally.settled())

@@ -95,7 +95,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "hung-node-prolongs-the-pause", Breaks: "rule 9",
-		File: "internal/quorum/election.go", Old: "&& e.lacksOnlyPaused():", New: "&& false:",
+		File: "internal/quorum/election.go", Old: "e.awaitPause()", New: "",
 		Test: timeouts + "TestACallWaitsForAHungNodeNoLongerThanForAPausedOne",
 	},
 	{

@@ -115,23 +115,27 @@ func TestANodeThatIsKnownToHangDoesNotLengthenAPause(t *testing.T) {
 	})
 }
 
-func TestACallListensForAHungNodeUntilTheLongestPauseEnds(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		servers := redistest.StartN(t, 5)
-		restartAll(servers...)
-		for _, s := range servers[2:4] {
-			time.Sleep(time.Second)
-			restartAll(s)
-		}
-		servers[4].Freeze()
-		time.Sleep(1100 * time.Millisecond)
-		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
-		require.Error(t, second(l.WaitForLock(background, "first", 400*time.Millisecond)))
-		servers[3].Freeze() // The node with the longer pause answers later.
-		time.AfterFunc(10*time.Millisecond, servers[3].Thaw)
-		time.AfterFunc(600*time.Millisecond, servers[4].Thaw)
-		require.NoError(t, second(l.WaitForLock(background, "k", time.Second)))
-	})
+// Two of five nodes grant, two pause, and one hangs. While the call waits, its keys keep all others from the lock.
+func TestACallWaitsOnlyForThePauseThatCompletesAMajority(t *testing.T) {
+	for name, later := range map[string]int{"the shorter pause is reported later": 2, "the longer pause is reported later": 3} {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
+			servers := redistest.StartN(t, 5)
+			restartAll(servers...)
+			for _, s := range servers[2:4] {
+				time.Sleep(time.Second)
+				restartAll(s)
+			}
+			servers[4].Freeze()
+			defer servers[4].Thaw()
+			time.Sleep(1100 * time.Millisecond)
+			l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+			require.Error(t, second(l.WaitForLock(background, "first", 400*time.Millisecond)))
+			servers[later].Freeze()
+			time.AfterFunc(10*time.Millisecond, servers[later].Thaw)
+			took := redistest.Took(t, func() { require.NoError(t, second(l.TryAcquire(background, "k"))) })
+			require.Less(t, took, 600*time.Millisecond, "the pauses end after 0.5 s and 1.5 s")
+		})
+	}
 }
 
 func TestACallDoesNotGiveUpASlowNodeWhenAPauseEnds(t *testing.T) {
