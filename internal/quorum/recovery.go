@@ -96,10 +96,10 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 	return voters
 }
 
-// pauseToMajority returns how long it takes until enough of the nodes that have paused complete a majority of votes, with grants
-// that count. It returns 0 if they cannot, or if there is such a majority already.
-func (e *election) pauseToMajority() time.Duration {
-	lacking := majority.Of(len(e.nodes)) - e.tally.got[yes] - e.tally.got[no]
+// pauseToMajority returns how long it takes until enough of the nodes that have paused can make a majority of so many votes, with
+// grants that count. It returns 0 if they cannot, or if the votes are a majority already.
+func (e *election) pauseToMajority(votes int) time.Duration {
+	lacking := majority.Of(len(e.nodes)) - votes
 	if e.memory == 0 || lacking <= 0 {
 		return 0
 	}
@@ -125,7 +125,7 @@ func (e *election) pauseToMajority() time.Duration {
 
 // awaitPause lets endAfterPause run in time. Each reply can change the pause that matters.
 func (e *election) awaitPause() {
-	switch left := e.pauseToMajority(); {
+	switch left := e.pauseToMajority(e.tally.got[yes] + e.tally.got[no]); {
 	case left == 0:
 	case e.pauseEnd == nil:
 		e.pauseEnd = time.AfterFunc(left, e.endAfterPause) // wait stops it
@@ -139,7 +139,7 @@ func (e *election) awaitPause() {
 func (e *election) endAfterPause() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.closed || e.pauseToMajority() == 0 {
+	if e.closed || e.pauseToMajority(e.tally.got[yes]+e.tally.got[no]) == 0 {
 		return
 	}
 	if left := recovery.Pause - time.Since(e.began); left > 0 && !e.awaitsOnlySilent() {

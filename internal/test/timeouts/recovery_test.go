@@ -138,6 +138,23 @@ func TestACallWaitsOnlyForThePauseThatCompletesAMajority(t *testing.T) {
 	}
 }
 
+// After the shorter pause, the call would only get a split vote, and report a free lock as held.
+func TestACallWaitsForAFurtherPauseIfANodeHasAStaleKey(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		servers := redistest.StartN(t, 3)
+		restartAll(servers...)
+		servers[0].Do("SET", "k", "stale", "PX", 25000)
+		time.Sleep(time.Second)
+		restartAll(servers[2])
+		time.Sleep(1100 * time.Millisecond)
+		var clients []redis.UniversalClient
+		for i, s := range servers { // The refusal comes first.
+			clients = append(clients, redistest.NewLink(t, s.Addr(), time.Duration(i+1)*time.Millisecond).Client())
+		}
+		require.NoError(t, second(newLocker(t, distlock.Config{}, clients...).TryAcquire(background, "k")))
+	})
+}
+
 func TestACallDoesNotGiveUpASlowNodeWhenAPauseEnds(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		servers := redistest.StartN(t, 3)
