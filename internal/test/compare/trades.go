@@ -39,6 +39,14 @@ var trades = []Trade{
 		Reason: "the watch: it has a connection of its own, opens new ones in an outage, and gets errors from a failing server",
 	},
 	{
+		Situations: nearOverload, Figures: times, Factor: 1, Amount: 25,
+		Reason: "the watch: its questions take two fifths of what these slow servers can do, and any such load slows the calls as much",
+	},
+	{
+		Situations: nearOverload, Figures: []Figure{ClientFailures}, Factor: 1, Amount: 1500,
+		Reason: "the watch: under that load, requests run into the client's ReadTimeout",
+	},
+	{
 		Situations: restarts, Figures: times, Factor: 2, Amount: 12,
 		Sums:   Figures{Commands: 1.2},
 		Reason: "the pause: a server that has restarted grants nothing for two seconds, and then a waiter waits for the restored lease",
@@ -70,6 +78,7 @@ var trades = []Trade{
 var times = []Figure{MeanCall, MeanGrant, MeanFailure, LongestCall, TakeOver, NextGrant}
 
 const (
+	nearOverload      = "^once/slow/recurring/majority/"
 	restarts          = "^[^/]+/(restart|reboot)/"
 	restartsInAQuorum = "/last-restarted/|/restart/[^/]+/last-empty/" // while another node fails, or has lost its keys too
 )
