@@ -147,7 +147,7 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 		for _, row := range history.Rows() {
 			count := result.Counts["fault "+row.String()]
 			sum += count
-			if row != history.WrongType { // it needs a key that is free at that moment, so it depends on the operations
+			if row != history.WrongType && row != history.KeysLost { // they need a suitable key, so they depend on the operations
 				faults = append(faults, count)
 			}
 		}
