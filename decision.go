@@ -3,6 +3,7 @@ package distlock
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
@@ -69,7 +70,8 @@ func onlyContextFailed(ctx context.Context, votes []backend.Vote) bool {
 		}
 	}
 	preventMajority := failed > 0 && 2*failed >= len(votes)
-	neededAll := backend.AnyFailedWith(votes, health.ErrJustStarted) // Beside a node that has restarted, a majority is too few.
+	// Beside a node that has restarted or been promoted, a majority is too few.
+	neededAll := slices.ContainsFunc(votes, func(v backend.Vote) bool { return health.IsRecovering(v.Err) })
 	return ctx.Err() != nil && !preventMajority && !neededAll
 }
 

@@ -92,7 +92,7 @@ func failedFast(votes []backend.Vote) bool {
 			return false
 		}
 		wasAsked := v.Outcome == backend.Unreachable && v.Latency > 0
-		hasError = hasError || wasAsked || errors.Is(v.Err, health.ErrFailoverGuard) || errors.Is(v.Err, health.ErrJustStarted)
+		hasError = hasError || wasAsked || errors.Is(v.Err, health.ErrFailoverGuard) || health.IsRecovering(v.Err)
 	}
 	return hasError
 }

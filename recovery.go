@@ -12,8 +12,8 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// This file has what calls and handles do when a server has restarted. Calls sit out its pause, and holders use that time to
-// put their keys back. Package recovery has the rules, and watch.go notices the restart.
+// This file has what calls and handles do when a server has restarted or been promoted. Calls sit out its pause, and holders
+// use that time to put their keys back. Package recovery has the rules, and watch.go notices the new epoch.
 
 // memory returns the Memory of a request for a lease of ttl, or 0 if the Locker has no recovery.
 func (l *Locker) memory(ttl time.Duration) time.Duration {
@@ -62,8 +62,8 @@ type restoration struct {
 }
 
 // init is called with the term of the acquisition.
-func (r *restoration) init(first lease.Term) {
-	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.Confirmed(first.Start, first.End)
+func (r *restoration) init(first lease.Term, grantors []string) {
+	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.Confirmed(first.Start, first.End, grantors...)
 }
 
 // update replaces the Confirmation by the result of change.

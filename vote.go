@@ -53,6 +53,9 @@ func isGuarded(v Vote) bool { return errors.Is(v.Err, health.ErrFailoverGuard) }
 // hasJustStarted reports whether the node has abstained because of the recovery from its restart.
 func hasJustStarted(v Vote) bool { return errors.Is(v.Err, health.ErrJustStarted) }
 
+// wasJustPromoted reports whether the node has abstained because of the recovery from a failover.
+func wasJustPromoted(v Vote) bool { return errors.Is(v.Err, health.ErrJustPromoted) }
+
 // isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
 func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
 

@@ -32,6 +32,8 @@ func verdictText(verdict error, votes []Vote) string {
 		return "Redis is within its failover guard, and grants no locks yet"
 	case len(votes) == 1 && hasJustStarted(votes[0]):
 		return "Redis has just started, and grants no locks yet"
+	case len(votes) == 1 && wasJustPromoted(votes[0]):
+		return "Redis has just failed over, and grants no locks yet"
 	case len(votes) == 1 && votes[0].Outcome == Abstained:
 		return "Redis is within its restart guard, and grants no locks yet"
 	}

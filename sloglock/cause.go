@@ -16,6 +16,7 @@ const (
 	noAnswer
 	errorReply
 	restart
+	failover
 	guard
 	replicasMissing
 	rejected
@@ -23,7 +24,7 @@ const (
 )
 
 func (c cause) String() string {
-	return [causes]string{"too slow", "no answer", "error reply", "restart", "guard", "replicas missing", "rejected"}[c]
+	return [causes]string{"too slow", "no answer", "error reply", "restart", "failover", "guard", "replicas missing", "rejected"}[c]
 }
 
 // causeOf returns the cause of an ErrUnavailable or an ErrRejected.
@@ -50,6 +51,8 @@ func causeOfVote(v distlock.Vote) cause {
 		return replicasMissing
 	case errors.Is(v.Err, health.ErrJustStarted):
 		return restart
+	case errors.Is(v.Err, health.ErrJustPromoted):
+		return failover
 	case v.Outcome == distlock.Abstained:
 		return guard
 	case errors.As(v.Err, &reply):

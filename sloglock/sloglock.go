@@ -13,7 +13,7 @@
 //	WARN   distlock: a node is failing          server, error, duration
 //	INFO   distlock: a node works again         server, duration
 //	WARN   distlock: locks are at risk          server, error
-//	WARN   distlock: no recovery from restarts  server, error
+//	WARN   distlock: no recovery                server, error
 //
 // Keys include Config.KeyPrefix, as the command "distlock status --key" takes them. The attribute error names
 // each server that has failed, with advice.
@@ -27,8 +27,8 @@
 //
 // An outage begins with an attempt, a renewal or a release that fails with [distlock.ErrUnavailable] or
 // [distlock.ErrRejected]. It is logged at once, again for each new cause, and every 30 seconds while requests
-// fail. The cause is "no answer", "error reply", "rejected", "replicas missing", "guard", "restart" or
-// "too slow".
+// fail. The cause is "no answer", "error reply", "rejected", "replicas missing", "guard", "restart",
+// "failover" or "too slow".
 //
 // The renewals that [distlock.WithRenewEvery] adds begin no outage, so that option does not turn each short
 // interruption into a warning: see [distlock.Event].Early.
@@ -44,8 +44,9 @@
 // Locks are at risk if they work, but a failover guard no longer protects them: see [distlock.Trace].Warning. Each
 // Locker logs that at once, and then every five minutes.
 //
-// If a server does not tell scripts since when it runs, there is no recovery from its restarts: see
-// [distlock.Config].NoRecovery. Each Locker logs that once.
+// If a server does not tell scripts since when it runs, there is no recovery from its restarts and failovers: see
+// [distlock.Config].NoRecovery. A missing permission can turn off a part of the recovery, which the error names. Each Locker
+// logs that once.
 package sloglock
 
 import (
@@ -76,7 +77,7 @@ func New(log *slog.Logger) *distlock.Trace {
 		Warning: func(e distlock.Event) {
 			message := "locks are at risk"
 			if errors.Is(e.Err, errors.ErrUnsupported) {
-				message = "no recovery from restarts"
+				message = "no recovery"
 			}
 			w.write(e.Context, newRecord(slog.LevelWarn, message, serverAttr(e.Vote), errorAttr(e.Err)))
 		},

@@ -63,11 +63,13 @@ type AcquireResult struct {
 
 	FencingToken int64 // if Agreed; 0 if the request had no FencingHint
 
+	Grantors []string // if Agreed: the promoted masters that have the lock, for its recovery.Confirmation
+
 	// The other fields explain any other verdict.
 	Obstacle
 	MetReaders bool // on at least one node, readers have the lock or a reservation
 
-	// Pause is 0, unless the verdict is Unanswered and nodes have just started. They grant locks again after that time.
+	// Pause is 0, unless the verdict is Unanswered and nodes have just started or been promoted. They grant locks again after that time.
 	Pause time.Duration
 
 	// Owner is the value with which a majority has refused, or "" if there is none. It is a token, the record of a

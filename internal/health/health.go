@@ -36,6 +36,9 @@ var (
 	// ErrJustStarted says that the server may have lost locks in a restart: see package recovery.
 	ErrJustStarted = errors.New("the server has just started")
 
+	// ErrJustPromoted says that it may have lost them in a failover.
+	ErrJustPromoted = errors.New("the server has just become the master")
+
 	// ErrOverloaded says that a request has not got its turn in time, because of the other requests of its process.
 	ErrOverloaded = errors.New("other requests of this process go first")
 
@@ -48,3 +51,8 @@ var ErrUndecided = errors.New("the vote stayed split, and no caller is known to 
 
 // ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
 var ErrNotAwaited = errors.New("its answer was not needed, because the other nodes decided")
+
+// IsRecovering reports whether err says that the recovery keeps a server from granting a lock.
+func IsRecovering(err error) bool {
+	return errors.Is(err, ErrJustStarted) || errors.Is(err, ErrJustPromoted)
+}

@@ -22,6 +22,7 @@ func HandOver(req *backend.ReleaseRequest, next *backend.AcquireRequest) *Call {
 		// The release keeps its own timeout, however short the successor's is.
 		limits:  limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
 		sets:    a,
+		inquiry: a.inquiry,
 		heldFor: heldFor(req.HeldSince),
 	}
 }

@@ -56,7 +56,8 @@ func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 // askForEpoch returns the epoch of the server of a lease, or nil if that does not tell.
 func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backend.Watched, turn recovery.Turn) *recovery.Epoch {
 	q := newInquiry(l.Key, memory)
-	answer, err := aside.Run(l.Values, n.client, scripts.Watch.EvalOn(l.Key, formatTerms(q.terms(n))), turn == recovery.AskBeside)
+	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
+	answer, err := aside.Run(l.Values, n.client, question, turn == recovery.AskBeside)
 	if err != nil {
 		return nil
 	}
@@ -65,6 +66,9 @@ func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backe
 		return nil
 	}
 	_, seen := q.cut(n, answer)
+	if seen.epoch.NeedsDate() {
+		seen.epoch, _ = n.date(q, seen.epoch, func(e scripts.Eval) (any, error) { return n.client.Run(l.Values, e) })
+	}
 	return seen.epoch
 }
 

@@ -3,7 +3,6 @@ package quorum
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,7 +15,7 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// This file has the Store's part of the recovery from a restart. Package recovery has the rules.
+// This file has the Store's part of the recovery from a restart or a failover. Package recovery has the rules.
 
 // Watch implements [backend.Store].
 func (s *Store) Watch(req backend.WatchRequest) {
@@ -60,6 +59,20 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 		}
 	}
 	return left
+}
+
+// grantors returns the promoted masters that have a lock which e has won, or are getting it.
+func (e *election) grantors() (promotions []string) {
+	for i := range e.replies {
+		promotion := e.replies[i].Promotion
+		if e.memory > 0 && isMissing(e.replies[i]) { // The lease does not depend on this node.
+			promotion = e.nodes[i].History(e.key).PromotionOf(clock.Now())
+		}
+		if promotion != "" {
+			promotions = append(promotions, promotion)
+		}
+	}
+	return promotions
 }
 
 // repairPaused gives a lock that e has won to the nodes that have paused, or may yet turn out to.
@@ -150,7 +163,7 @@ func (e *election) endAfterPause() {
 }
 
 // isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.
-func isDiscounted(r node.Reply) bool { return !r.IsPaused && errors.Is(r.Err, health.ErrJustStarted) }
+func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
 
 // mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
 func (e *election) mayDoubt() bool { return e.memory > 0 && e.tally.got[yes] < len(e.nodes) }
@@ -176,7 +189,7 @@ func (e *election) discountRestarted() backend.Verdict {
 		r := &e.replies[i]
 		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.memory).Sub(now)
 		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if all nodes grant",
-			health.ErrJustStarted, r.VotesIn.Round(time.Millisecond))
+			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond))
 	}
 	switch {
 	case len(discounted) == 0:

@@ -34,10 +34,15 @@ const maxEpochs = 16
 // A History is what a Locker has learned about one server. The zero value is in the state Unknown. A History never
 // changes: its methods return a new one.
 type History struct {
-	epochs      []*Epoch // the current one first
-	stamp       Stamp    // of the current one
+	epochs      []*Epoch      // the current one first
+	since       clock.Instant // the current one has been that since then
 	hadOutage   bool
 	unsupported bool
+
+	stamp         Stamp // of the current one
+	lacksLastSave bool
+	isReplicated  bool
+	refreshed     clock.Instant // when the latest Report came, or was asked for
 }
 
 // State returns the state of h at now.
@@ -49,7 +54,7 @@ func (h History) State(now clock.Instant) State {
 		return Missed
 	case current == nil:
 		return Unknown
-	case now.Before(current.PauseEnd):
+	case current.isPausing(now):
 		return Pausing
 	}
 	return Serving
@@ -63,6 +68,21 @@ func (h History) Current() *Epoch {
 	return h.epochs[0]
 }
 
+// PromotionOf returns the promoted master that has answered a request without a Report. asked is when that was made. The result
+// is "" if the server was not promoted, or if the request may have had the Stamp of another epoch.
+func (h History) PromotionOf(asked clock.Instant) string {
+	if h.Current() == nil || !h.since.Before(asked) {
+		return ""
+	}
+	return h.Current().Promotion
+}
+
+// LacksLastSave reports whether LASTSAVE cannot serve as the server's Stamp.
+func (h History) LacksLastSave() bool { return h.lacksLastSave }
+
+// IsReplicated reports whether the server's latest Report had an active Replication.
+func (h History) IsReplicated() bool { return h.isReplicated }
+
 // A Policy has what the pause depends on, besides the server's History.
 type Policy struct {
 	Memory time.Duration // see the function Memory
@@ -75,10 +95,11 @@ type Policy struct {
 // for a day. Few servers need so long to load their data.
 func (p Policy) minAge() time.Duration { return min(p.Memory, 10*time.Minute) }
 
-// Terms tell the script of a request whether it may grant a lock. It may if any one of them holds.
+// Terms tell the script of a request whether it may grant a lock. It may if any one of them holds. The ages do not
+// admit a promoted master.
 type Terms struct {
 	Stamp         Stamp         // the server has this one
-	Served        []string      // it has one of these run IDs
+	Served        []string      // its epoch has one of these IDs
 	MinAge        time.Duration // it is so old
 	MinAgeIfEmpty time.Duration // it is so old, and has loaded no keys
 }
@@ -87,48 +108,91 @@ type Terms struct {
 func (h History) Terms(p Policy, now clock.Instant) Terms {
 	t := Terms{Stamp: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
 	if h.State(now) != Serving {
-		t.Stamp.Value = ""
+		t.Stamp = h.noStamp()
 	}
 	for i, e := range h.epochs {
-		needsName := i == 0 || now.Sub(e.Started) < t.MinAge+AgeError // Any other is old enough.
-		if needsName && !now.Before(e.PauseEnd) {
+		if e.isPausing(now) {
+			continue
+		}
+		if i == 0 || now.Sub(e.Started) < t.MinAge+AgeError { // Any other is old enough.
 			t.Served = append(t.Served, e.RunID)
+		}
+		if e.Promotion != "" {
+			t.Served = append(t.Served, e.Promotion)
 		}
 	}
 	return t
+}
+
+// TermsForReport is like Terms, for a request that must get a Report.
+func (h History) TermsForReport(p Policy, now clock.Instant) Terms {
+	t := h.Terms(p, now)
+	t.Stamp = h.noStamp()
+	return t
+}
+
+func (h History) noStamp() Stamp { return Stamp{IsReplicationID: h.lacksLastSave} }
+
+// refreshInterval is how often a Locker in use wants a Report, although the Stamp holds. The server may have got its first
+// replica, which can have the same LASTSAVE. That cannot copy the data and replace its master in so short a time.
+const refreshInterval = time.Second
+
+// NeedsRefresh reports whether the request that is made at now must get a Report.
+func (h History) NeedsRefresh(now clock.Instant) bool { return now.Sub(h.refreshed) >= refreshInterval }
+
+// WithRefresh returns h after such a request. The others keep the Stamp meanwhile, or a server that is slow would get dearer
+// requests. But they do not after an idle time, in which anything may have happened.
+func (h History) WithRefresh(now clock.Instant) History {
+	if now.Sub(h.refreshed) >= 2*refreshInterval {
+		h.stamp = h.noStamp()
+	}
+	h.refreshed = now
+	return h
 }
 
 // minAgeIfEmpty lets the pause of an empty server count from its start, so that it delays only the first processes. But a
 // server that was away for this Locker may have been away for the holders too, whatever its age. The pause then counts
 // from its first answer.
 func (h History) minAgeIfEmpty(p Policy) time.Duration {
-	if h.hadOutage || len(h.epochs) > 0 {
+	if h.hasPast() {
 		return p.minAge()
 	}
 	return min(p.Startup+Pause+AgeError, p.minAge())
 }
 
+func (h History) hasPast() bool { return h.hadOutage || len(h.epochs) > 0 }
+
 // WithReport returns h after a Report that arrives at now, and the epoch of that Report. asked is when its request
 // was made.
 func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (History, *Epoch) {
 	var e *Epoch
-	if i := slices.IndexFunc(h.epochs, func(e *Epoch) bool { return e.RunID == r.RunID }); i < 0 {
+	if i := slices.IndexFunc(h.epochs, func(e *Epoch) bool { return e.isOf(r) }); i < 0 {
 		e = h.newEpoch(r, p, now)
 	} else if e = h.epochs[i]; i > 0 && asked.Before(h.epochs[0].Seen) {
 		return h, e // This may be a late answer of a process that has ended since.
 	}
 	if e != h.Current() {
 		others := slices.DeleteFunc(slices.Clone(h.epochs), func(other *Epoch) bool { return other == e })
-		h.epochs = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e)
+		h.epochs, h.since = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
 	}
-	h.stamp = r.Stamp
+	h.lacksLastSave, h.isReplicated, h.refreshed = h.lacksLastSave || r.LacksLastSave, r.Replication.IsActive, now
+	h.stamp = Stamp{Value: r.LastSave}
+	if h.lacksLastSave || h.isReplicated {
+		h.stamp = Stamp{Value: r.Replication.ID, IsReplicationID: true}
+	}
 	return h, e
 }
 
 // newEpoch returns the epoch of a first Report. Its pause ends when the script would admit it by its age, and after Pause
-// at the latest.
+// at the latest. That of a promotion depends on its marker.
 func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
 	minAge, started := p.minAge(), now.Add(-max(r.Age, 0)) // The age is negative if the server's clock was set back.
+	if r.Promotion != "" {
+		return &Epoch{
+			RunID: r.RunID, Started: started, Seen: now, PauseEnd: now,
+			Promotion: r.Promotion, Predecessor: r.Replication.Predecessor, isFirst: !h.hasPast(),
+		}
+	}
 	if !r.HasLoadedKeys {
 		minAge = h.minAgeIfEmpty(p)
 	}

@@ -21,7 +21,7 @@ func at(seconds float64) clock.Instant {
 var policy = recovery.Policy{Memory: recovery.Memory(30 * time.Second)}
 
 func report(run string, age time.Duration) recovery.Report {
-	return recovery.Report{RunID: run, Age: age, Stamp: recovery.Stamp{Value: "stamp of " + run}}
+	return recovery.Report{RunID: run, Age: age, LastSave: "stamp of " + run}
 }
 
 // learn returns h after r, which arrives without a delay.

@@ -10,7 +10,8 @@ import (
 // A Confirmation says which epochs know a lease. A key that one of those lacks was deleted or evicted, and must not come
 // back. A Confirmation never changes: its methods return a new one.
 //
-// An epoch that began after the lease was last confirmed goes through these states:
+// An epoch that began after the lease was last confirmed goes through these states. So does a promoted master that has not
+// granted the lease, because the old master may still have granted or extended it after the promotion:
 //
 //	may have lost it ──► has answered a restoration ──► has answered again after its pause
 //
@@ -20,6 +21,7 @@ import (
 type Confirmation struct {
 	at, end  clock.Instant // of the term of the latest request that a majority has confirmed, among those that end last
 	answered []answered
+	grantors []string // the promoted masters that have granted the lease
 }
 
 // An answered is an epoch that has taken the key back, or has refused that.
@@ -29,16 +31,19 @@ type answered struct {
 	afterPause bool          // it was sent after the epoch's pause
 }
 
-// Confirmed returns the Confirmation of a lease whose acquisition has the given term.
-func Confirmed(start, end clock.Instant) Confirmation { return Confirmation{at: start, end: end} }
-
-func (c Confirmation) indexOf(e *Epoch) int {
-	return slices.IndexFunc(c.answered, func(a answered) bool { return a.RunID == e.RunID })
+// Confirmed returns the Confirmation of a lease whose acquisition has the given term. grantors are the promotions
+// of the servers that have granted it.
+func Confirmed(start, end clock.Instant, grantors ...string) Confirmation {
+	return Confirmation{at: start, end: end, grantors: grantors}
 }
 
-// MayBeLostIn reports whether the restart that began e may have taken the key of the lease. e may be nil.
+func (c Confirmation) indexOf(e *Epoch) int {
+	return slices.IndexFunc(c.answered, func(a answered) bool { return a.ID() == e.ID() })
+}
+
+// MayBeLostIn reports whether the restart or the promotion that began e may have taken the key of the lease. e may be nil.
 func (c Confirmation) MayBeLostIn(e *Epoch) bool {
-	return e != nil && c.at.Before(e.divide()) && c.indexOf(e) < 0
+	return e != nil && c.at.Before(e.divide()) && c.indexOf(e) < 0 && !slices.Contains(c.grantors, e.Promotion)
 }
 
 // MustAsk reports whether the holder must send a restoration at now, because the watch has found e.
@@ -58,7 +63,8 @@ func (c Confirmation) WithExtension(start, end clock.Instant) Confirmation {
 		return c
 	}
 	isDone := func(a answered) bool { return !start.Before(max(a.PauseEnd, a.divide())) }
-	return Confirmation{at: start, end: end, answered: slices.DeleteFunc(slices.Clone(c.answered), isDone)}
+	c.at, c.end, c.answered = start, end, slices.DeleteFunc(slices.Clone(c.answered), isDone)
+	return c
 }
 
 // WithAnswer returns c after e, which may be nil, has answered a restoration. That was made from asked, at the time sent.
@@ -79,11 +85,16 @@ func (c Confirmation) WithAnswer(e *Epoch, asked Confirmation, sent clock.Instan
 // counterLife is how long a fencing counter outlives its lease at least: see lib/retention.lua.
 const counterLife = 4 * time.Minute
 
-// MaxAge returns the age of a server from which it takes no key back, because another owner may have come and gone
+// MaxAge returns the age from which e takes no key back, because another owner may have come and gone
 // without a trace. With fencing, that owner's counter is the trace. Without it, only the pause rules such an owner out.
-func MaxAge(hasFencing bool) time.Duration {
-	if hasFencing {
+func (e *Epoch) MaxAge(hasFencing bool) time.Duration {
+	switch {
+	case e.Marker.IsRefused:
+		return 0
+	case hasFencing:
 		return counterLife
+	case e.Promotion != "":
+		return PromotionPause
 	}
 	return Pause
 }

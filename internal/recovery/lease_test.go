@@ -51,6 +51,6 @@ func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
 }
 
 func TestWithoutFencingAKeyComesBackOnlyInThePause(t *testing.T) {
-	require.Equal(t, recovery.Pause, recovery.MaxAge(false))
-	require.Equal(t, 4*time.Minute, recovery.MaxAge(true))
+	require.Equal(t, recovery.Pause, new(recovery.Epoch).MaxAge(false))
+	require.Equal(t, 4*time.Minute, new(recovery.Epoch).MaxAge(true))
 }

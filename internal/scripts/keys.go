@@ -33,6 +33,17 @@ func GuardKey(prefix string, minReplicas int) string {
 	return prefix + "distlock:guard:" + strconv.Itoa(minReplicas)
 }
 
+// PromotionKey names the marker of a promotion: prefix + {tag}:distlock:promotion. The tag chooses the server, unless the
+// prefix has one.
+func PromotionKey(prefix string, tag int) string {
+	return prefix + "{" + strconv.Itoa(tag) + "}" + promotionSuffix
+}
+
+// PromotionKeyBeside names the marker for a user who may touch only one lock: {key}:distlock:promotion.
+func PromotionKeyBeside(key string) string { return companion(key, promotionSuffix) }
+
+const promotionSuffix = ":distlock:promotion"
+
 // PermitKey names a permit of a semaphore: key itself for permit 0, and {key}:distlock:permit:N for the
 // others. Each is a lock with companions of its own.
 func PermitKey(key string, permit int) string {

@@ -64,7 +64,7 @@ func literal(text string) string {
 func IsCompanion(key string, keyPrefix int) bool {
 	tag := HashTag(key)
 	if len(tag) == len(key) {
-		return false // each companion has a hash tag
+		return strings.HasSuffix(key[keyPrefix:], "}"+promotionSuffix) // Any other has a hash tag, even after a prefix with {}.
 	}
 	afterTag := strings.IndexByte(key, '{') + len(tag) + len("{}")
 	rest := key[max(afterTag, keyPrefix):]

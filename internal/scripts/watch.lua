@@ -1,4 +1,4 @@
--- watch: tell a holder whether the server has restarted. It changes nothing.
+-- watch: tell a holder whether the server has restarted or been promoted. It changes nothing.
 --
 -- KEYS  1 any lock of the holder, which only chooses the server
 -- ARGV  1 the terms of lib/stamp.lua

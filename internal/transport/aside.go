@@ -58,7 +58,7 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		return nil, err
 	}
 	if server == nil || c.RenamesKeys.Load() {
-		return runScript(ctx, c.Process, e, false)
+		return c.Run(ctx, e)
 	}
 	var answer any
 	conn := a.swap(nil)
@@ -78,9 +78,14 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		c.ReloadSlots()
 	}
 	if c.Type != c.InnerType && redis.IsPermissionError(err) { // The program's wrapper may rename the key.
-		return runScript(ctx, c.Process, e, false)
+		return c.Run(ctx, e)
 	}
 	return answer, err
+}
+
+// Run runs e like any other command of the program, past the lanes. It waits as long as the client does.
+func (c *Client) Run(ctx context.Context, e scripts.Eval) (any, error) {
+	return runScript(detach(ctx), c.Process, e, false)
 }
 
 func runScript(ctx context.Context, process func(context.Context, redis.Cmder) error, e scripts.Eval, withSource bool) (any, error) {

@@ -14,3 +14,11 @@ func NoRecovery(refusal string) error {
 		"a second owner: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
 		cmp.Or(refusal, "INFO has no run_id or no uptime"), wording.NoRecovery)
 }
+
+// NoMarker returns the warning about a promoted master on which the marker of the promotion cannot be written. It matches
+// errors.ErrUnsupported.
+func NoMarker(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "the recovery from a failover is off, so a failover that loses a lock can give it "+
+		"a second owner: %s (allow keys that begin with the prefix and end in :distlock:promotion, or accept that with %s)",
+		refusal, wording.NoRecovery)
+}

@@ -46,7 +46,7 @@ func tryRecovery(t *trial) verdict {
 			unsupporting++
 		case recovery.Pausing, recovery.Serving:
 			supporting++
-			if s.history.Terms(recovery.Policy{}, now).Stamp.IsReplicationID {
+			if s.history.LacksLastSave() {
 				withoutLastSave++
 			}
 		default:

@@ -1,0 +1,129 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/scripts"
+)
+
+// This file finds the marker of a promotion. It must be on the master of the lock, under a name that the user may touch. All
+// processes with one prefix try the same names in the same order, so they find the same marker.
+
+var errOtherMaster = errors.New("a failover is under way: the request has reached another master than the one before")
+
+// date returns e, the promoted master that has answered q, with the date of its marker. run runs a script.
+func (n *Node) date(q inquiry, e *recovery.Epoch, run func(scripts.Eval) (any, error)) (*recovery.Epoch, error) {
+	marker, refusal, err := n.readMarker(q.key, e, run)
+	if err != nil {
+		return nil, err
+	}
+	s := n.lockEpochs(q.key)
+	defer n.epochs.mu.Unlock()
+	history, dated := s.history.WithMarker(e, marker, q.policy(n), clock.Now())
+	s.setHistory(history)
+	if marker.IsRefused {
+		s.warning = deployment.NoMarker(refusal)
+	}
+	return dated, nil
+}
+
+// readMarker reads or writes the first marker that works. If it returns one that IsRefused, refusal has the last reason. An
+// error is transient.
+func (n *Node) readMarker(key string, e *recovery.Epoch, run func(scripts.Eval) (any, error)) (m recovery.Marker, refusal string, err error) {
+	var last error // why the latest name has not worked, unless it was refused
+	for names := range n.markerNames(key) {
+		for name := range names {
+			answer, err := run(scripts.Date.EvalOn(name, e.Promotion))
+			fields, _ := answer.([]any)
+			since, isDated := at[int64](fields, 0)
+			age, _ := at[int64](fields, 1)
+			other, isElsewhere := at[string](fields, 1)
+			switch {
+			case isDated:
+				return recovery.Marker{Since: since, Age: time.Duration(age) * time.Millisecond}, "", nil
+			case isElsewhere && other == e.Predecessor:
+				return m, "", errOtherMaster
+			case isElsewhere: // It may be another shard.
+				last = errOtherMaster
+				continue
+			case err == nil:
+				refusal = "the key " + name + " has other data"
+			case n.isPermanent(err) && !isLoginError(err):
+				refusal = err.Error()
+			default:
+				return m, "", err
+			}
+			last = nil
+			break
+		}
+	}
+	return recovery.Marker{IsRefused: true}, refusal, last
+}
+
+// markerNames yields groups of names for the marker on the server of key. The names of a group differ only in their tag, so
+// a user may touch all of them or none. The first group has the KeyPrefix. The next ones add the parts of key up to a colon,
+// because permissions tend to end there. The last one is beside key.
+func (n *Node) markerNames(key string) iter.Seq[iter.Seq[string]] {
+	const maxPrefixes = 4
+	return func(yield func(iter.Seq[string]) bool) {
+		prefix := n.failover.prefix
+		for range maxPrefixes {
+			if !yield(n.tagged(prefix, key)) {
+				return
+			}
+			rest, hasPrefix := strings.CutPrefix(strings.TrimPrefix(key, "{"), prefix) // The key of a permit has braces.
+			part, _, hasColon := strings.Cut(rest, ":")
+			if !hasPrefix || !hasColon {
+				break
+			}
+			prefix += part + ":"
+		}
+		yield(func(yield func(string) bool) { yield(scripts.PromotionKeyBeside(key)) })
+	}
+}
+
+// tagged yields the names with prefix that may be on the server of key. A proxy or a hook may spread them over servers
+// without the client's knowledge.
+func (n *Node) tagged(prefix, key string) iter.Seq[string] {
+	const maxTags, maxNames = 4096, 32 // enough for a Cluster of several hundred masters, and for a proxy with ten shards
+	server, _ := n.client.ServerOf(key)
+	return func(yield func(string) bool) {
+		for tag, names := 0, 0; tag < maxTags && names < maxNames; tag++ {
+			name := scripts.PromotionKey(prefix, tag)
+			if other, _ := n.client.ServerOf(name); other != server && !n.client.RenamesKeys.Load() {
+				continue
+			}
+			if names++; !yield(name) {
+				return
+			}
+		}
+	}
+}
+
+// date follows a reply whose epoch needs a date. If that shows the pause to be over, an acquisition is repeated at once.
+func (x *Exchange) date(reply Reply) Reply {
+	dated, err := x.node.date(x.call.inquiry, reply.Epoch, x.run)
+	a, isAcquire := x.call.op.(*acquire)
+	released := reply.Released
+	switch {
+	case !reply.IsPaused:
+		reply.Epoch = cmp.Or(dated, reply.Epoch)
+	case err != nil:
+		reply = x.failed(err)
+	case isAcquire && !clock.Now().Before(dated.PauseEnd):
+		again := *a
+		again.inquiry = a.inquiry.withReport()
+		reply = x.do(&again)
+	default:
+		reply = paused(dated)
+	}
+	reply.Released = released
+	return reply
+}

@@ -1,0 +1,30 @@
+-- date: tell since when this master is known as promoted. INFO does not say, so the first to ask leaves a marker.
+--
+-- KEYS  1 the marker, which is 'promotion', the master_replid, and the server's clock in ms at the first request
+-- ARGV  1 the promotion: see lib/promotion.lua
+--
+-- Returns {that clock, the ms since}, or {'elsewhere', its master_replid} on another server, or 'foreign' if the key has
+-- other data.
+
+--#include lib/run.lua
+--#include lib/promotion.lua
+
+local LIFE_MS = '3024000000' -- 35 days, so that a monthly job keeps the marker
+
+local info = redis.call('INFO', 'replication')
+if readPromotion(info) ~= ARGV[1] then
+  return {'elsewhere', infoField(info, 'master_replid:', '^%w+') or ''}
+end
+local value = redis.call('GET', KEYS[1])
+local id, since = string.match(value or '', '^promotion (%w+) (%d+)$')
+if value and (not id or redis.call('PTTL', KEYS[1]) < 0) then
+  return 'foreign'
+end
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+if id == ARGV[1] and since + 0 <= now then
+  redis.call('PEXPIRE', KEYS[1], LIFE_MS)
+  return {since + 0, now - since}
+end
+redis.call('SET', KEYS[1], 'promotion ' .. ARGV[1] .. ' ' .. string.format('%.0f', now), 'PX', LIFE_MS)
+return {now, 0}
