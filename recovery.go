@@ -23,14 +23,21 @@ func (l *Locker) memory(ttl time.Duration) time.Duration {
 	return recovery.Memory(max(ttl, l.cfg.TTL))
 }
 
-// maxRestarts is how many restarts one attempt or one extension outlasts. On a quorum, it may meet those of several nodes in
-// a row. Any further one fails it, or a server that keeps crashing would hold up the call for ever.
-const maxRestarts = 3
+// On a quorum, a request may meet the restarts of several nodes in a row. But it outlasts only so many, or a server that keeps
+// crashing would hold up the call for ever.
+const (
+	maxRestarts = 3 // of an extension
+
+	// maxPaused is for how long an attempt begins to sit out pauses. It allows for three restarts or two promotions, or for
+	// the verdict on a master that is in doubt.
+	maxPaused = recovery.PromotionPause + recovery.WatchInterval
+)
 
 // sitOutPauses returns res, the result of the current attempt, unless that has met the pause of a server. It then waits as for
 // a slow answer, and returns the result of a new request. That uses no retry.
 func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireResult {
-	for pauses := 0; res.Pause > 0 && pauses < maxRestarts; pauses++ {
+	for paused := time.Duration(0); res.Pause > 0 && paused < maxPaused; {
+		paused += max(res.Pause, recovery.WatchInterval) // That also limits the number of requests.
 		if a.stage == inQueue {
 			a.waiter.NotePause(clock.Now().Add(res.Pause))
 		}
@@ -51,7 +58,7 @@ func (a *acquisition) sitOutPauses(res backend.AcquireResult) backend.AcquireRes
 	return res
 }
 
-// A restoration is what a Handle knows about restarts.
+// A restoration is what a Handle knows about restarts and failovers.
 type restoration struct {
 	firstStart, firstEnd clock.Instant // of the term of the acquisition; they are constant
 
@@ -59,6 +66,7 @@ type restoration struct {
 	confirmation recovery.Confirmation
 	underWay     int           // of those that the watch has begun
 	beganAt      clock.Instant // of the latest one
+	copies       *copiedTerms  // nil unless the watch has found replicas
 }
 
 // init is called with the term of the acquisition.
@@ -66,17 +74,13 @@ func (r *restoration) init(first lease.Term, grantors []string) {
 	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.Confirmed(first.Start, first.End, grantors...)
 }
 
-// update replaces the Confirmation by the result of change.
-func (r *restoration) update(change func(recovery.Confirmation) recovery.Confirmation) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.confirmation = change(r.confirmation)
-}
-
 // noteExtension records that a majority has agreed to the extension for term. The lease must have that term already, so that
 // each restoration covers the term of the Confirmation from which it is made.
 func (h *Handle) noteExtension(term lease.Term) {
-	h.restoration.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithExtension(term.Start, term.End) })
+	r := &h.restoration
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.confirmation = r.confirmation.WithExtension(term.Start, term.End)
 }
 
 // noteEpoch is called with each answer to the watch. If the server may have lost the key, it begins a restoration in the
@@ -173,7 +177,12 @@ func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest 
 		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, Memory: h.l.memory(h.ttl),
 		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, Confirmation: asked,
 		OnAnswer: func(e *recovery.Epoch) {
-			r.update(func(c recovery.Confirmation) recovery.Confirmation { return c.WithAnswer(e, asked, now) })
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if r.confirmation.MayBeLostIn(e) {
+				r.copies = nil // The replicas of e have yet to get the key.
+			}
+			r.confirmation = r.confirmation.WithAnswer(e, asked, now)
 		},
 	}
 	req.FencingToken, req.HeldSince = h.grant()

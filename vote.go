@@ -56,6 +56,9 @@ func hasJustStarted(v Vote) bool { return errors.Is(v.Err, health.ErrJustStarted
 // wasJustPromoted reports whether the node has abstained because of the recovery from a failover.
 func wasJustPromoted(v Vote) bool { return errors.Is(v.Err, health.ErrJustPromoted) }
 
+// mayBeReplaced reports whether the node's answer does not count, because another server may be the master.
+func mayBeReplaced(v Vote) bool { return errors.Is(v.Err, health.ErrReplaced) }
+
 // isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
 func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }
 

@@ -22,7 +22,7 @@ type watchList struct {
 	hasTimer bool
 }
 
-// watch adds the lease of h, which has just begun, to those for which the Locker looks out for restarts.
+// watch adds the lease of h, which has just begun, to those for which the Locker looks out for restarts and failovers.
 func (l *Locker) watch(h *Handle) {
 	if !l.recovers {
 		return
@@ -57,6 +57,9 @@ func (l *Locker) askServers() {
 	req := backend.WatchRequest{
 		Leases: make([]backend.Watched, len(handles)), Memory: l.memory(0),
 		OnEpoch: func(i int, e *recovery.Epoch) { handles[i].noteEpoch(e) },
+		OnStanding: func(i int, copiedBefore clock.Instant, replaced error) {
+			handles[i].noteStanding(copiedBefore, replaced)
+		},
 	}
 	for i, h := range handles {
 		req.Leases[i] = backend.Watched{Key: h.leaseKey, Values: h.ctx}

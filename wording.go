@@ -34,6 +34,8 @@ func verdictText(verdict error, votes []Vote) string {
 		return "Redis has just started, and grants no locks yet"
 	case len(votes) == 1 && wasJustPromoted(votes[0]):
 		return "Redis has just failed over, and grants no locks yet"
+	case len(votes) == 1 && mayBeReplaced(votes[0]):
+		return "Redis may have failed over to another master"
 	case len(votes) == 1 && votes[0].Outcome == Abstained:
 		return "Redis is within its restart guard, and grants no locks yet"
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// A WatchRequest asks the servers that have leases whether they have restarted. Each server gets one request.
+// A WatchRequest asks the servers that have leases whether they have restarted or been replaced. Each server gets one request.
 type WatchRequest struct {
 	Leases []Watched     // at least one
 	Memory time.Duration // as in AcquireRequest
@@ -16,6 +16,10 @@ type WatchRequest struct {
 	// OnEpoch is called when a server has answered, once for each of its leases, with the index in Leases. It runs on
 	// another goroutine, and must not block.
 	OnEpoch func(lease int, e *recovery.Epoch)
+
+	// OnStanding is called during Watch for each lease on a lone node that has replicas. Those have all writes that were confirmed
+	// before copiedBefore. replaced is nil, or says why the master is presumed replaced. It must not block.
+	OnStanding func(lease int, copiedBefore clock.Instant, replaced error)
 }
 
 // A Watched is a lease in a WatchRequest.

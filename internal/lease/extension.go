@@ -100,3 +100,22 @@ func (l *Lease) Apply(t Term, a Answer, cause error) (justLost bool, err error) 
 	}
 	return justLost, l.err
 }
+
+// FallBack makes t the term again if that ends earlier, because the later ones may not count. t may be the zero value. cause
+// becomes the error of the lease if it runs out before another extension is confirmed. If justLost is true, the caller must
+// report the loss.
+func (l *Lease) FallBack(t Term, cause error) (justLost bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state != held || !t.End.Before(l.term.End) {
+		return false
+	}
+	l.extensions.failure = cause
+	if now := clock.Now(); t.IsOver(now) {
+		l.term.End = min(l.term.End, now) // The holder has relied on the lease until now.
+	} else {
+		l.term = t
+		l.startTimerLocked()
+	}
+	return l.expireLocked()
+}

@@ -1,14 +1,19 @@
 package node
 
 import (
+	"cmp"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
-// parseReport parses the result of lib/epoch.lua. If that has no run ID, refusal is the error of INFO or "".
-func parseReport(value any) (r recovery.Report, refusal string) {
+// parseReport parses the result of lib/epoch.lua. question is that of the request, for lib/deciders.lua. refusal is its error,
+// or "". If the report has no run ID, it is that of INFO.
+func parseReport(value any, question string) (r recovery.Report, refusal string) {
 	fields, _ := value.([]any)
 	text := func(i int) string {
 		s, _ := at[string](fields, i)
@@ -19,11 +24,18 @@ func parseReport(value any) (r recovery.Report, refusal string) {
 		return n
 	}
 	const maxAge = 100 * 365 * 24 * time.Hour // does not overflow an Instant; some services report the Unix time
-	return recovery.Report{
+	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,
 		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0, HasLog: number(5) == 1,
 		Promotion: text(6), Replication: parseReplication(text(7)),
-	}, text(1)
+	}
+	switch question {
+	case scripts.AskSentinels:
+		r.Replication.Sentinels = int(number(8))
+	case scripts.AskMasters, scripts.AskMastersIfLate:
+		r.Replication.IsOutvoted = number(8) == 1
+	}
+	return r, cmp.Or(text(1), text(8))
 }
 
 // parseReplication parses an answer of INFO replication.
@@ -36,7 +48,25 @@ func parseReplication(info string) (r recovery.Replication) {
 			r.Predecessor = value
 		case "repl_backlog_active":
 			r.IsActive = value == "1"
+		case "master_repl_offset":
+			r.Offset = wholeNumber(value)
+		default:
+			if m := onlineReplica.FindStringSubmatch(value); m != nil {
+				const lateAfter = 2 // s, as in lib/deciders.lua
+				r.Replicas = append(r.Replicas, recovery.Replica{
+					Addr: m[1] + ":" + m[2], Offset: wholeNumber(m[3]), IsLate: wholeNumber(m[4]) >= lateAfter,
+				})
+			}
 		}
 	}
 	return r
+}
+
+// onlineReplica matches the line of a replica that has its master's data. A tool that takes a backup has the port 0.
+var onlineReplica = regexp.MustCompile(`^ip=([^,]*),port=([1-9]\d*),state=online,offset=(\d+),lag=(\d+)`)
+
+// wholeNumber returns 0 for a text that is no number.
+func wholeNumber(digits string) int64 {
+	n, _ := strconv.ParseInt(digits, 10, 64)
+	return n
 }

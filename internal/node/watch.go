@@ -7,25 +7,41 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/transport"
 )
 
 // Watch asks each server that has one of the leases of req for its epoch. It does not wait.
 func (n *Node) Watch(req *backend.WatchRequest) {
 	for s, leases := range n.leasesByServer(req.Leases) {
+		n.reportStanding(req, leases)
 		turn := n.beginQuestion(s)
 		if turn == recovery.Skip {
 			continue
 		}
 		go func() {
-			epoch := n.askForEpoch(&s.aside, req.Memory, req.Leases[leases[0]], turn)
+			n.askForEpoch(s, req.Memory, req.Leases[leases[0]], turn, func(e *recovery.Epoch) {
+				for _, i := range leases {
+					req.OnEpoch(i, e)
+				}
+			})
 			n.epochs.mu.Lock()
+			defer n.epochs.mu.Unlock()
 			s.watch = s.watch.End()
-			n.epochs.mu.Unlock()
-			for i := 0; epoch != nil && i < len(leases); i++ {
-				req.OnEpoch(leases[i], epoch)
-			}
 		}()
+	}
+}
+
+// reportStanding calls OnStanding for the leases of one server. That needs no answer, because a verdict must end them in time.
+func (n *Node) reportStanding(req *backend.WatchRequest, leases []int) {
+	standing := n.standing(req.Leases[leases[0]].Key)
+	if n.inQuorum || standing.ID() == "" {
+		return
+	}
+	var replaced error
+	if standing.Trust(clock.Now()) == recovery.Replaced {
+		replaced = errReplaced
+	}
+	for _, i := range leases {
+		req.OnStanding(i, standing.CopiedBefore(), replaced)
 	}
 }
 
@@ -53,23 +69,71 @@ func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 	return turn
 }
 
-// askForEpoch returns the epoch of the server of a lease, or nil if that does not tell.
-func (n *Node) askForEpoch(aside *transport.Aside, memory time.Duration, l backend.Watched, turn recovery.Turn) *recovery.Epoch {
+// askForEpoch asks the server of a lease, and calls report with each epoch that it learns of.
+//
+// The connection of the watch lasts, so it may stay with an old master that the client has left. Or it is the only one that
+// has reached the new master. If there is a sign of either, the question is repeated on the client's own connections.
+func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watched, turn recovery.Turn, report func(*recovery.Epoch)) {
 	q := newInquiry(l.Key, memory)
+	q.isAside = true
 	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
-	answer, err := aside.Run(l.Values, n.client, question, turn == recovery.AskBeside)
-	if err != nil {
-		return nil
-	}
+	answer, err := s.aside.Run(l.Values, n.client, question, turn == recovery.AskBeside)
 	if answer == "replica" { // The address may lead to its successor by now.
-		aside.Close()
+		s.aside.Close()
+		return
+	}
+	if err != nil {
+		n.noteLookWhileDown(q, answer)
+		return
+	}
+	seen := n.noteAnswer(l, q, answer, report)
+	mayDiffer := !seen.isOfStanding || n.standing(l.Key).MayHaveSuccessor(clock.Now())
+	if seen.epoch != nil && mayDiffer && s.isAskingPool.CompareAndSwap(false, true) {
+		go func() { // The pool may need a connection that it cannot get, and the watch must go on.
+			defer s.isAskingPool.Store(false)
+			if own := n.askPool(l, memory, report); own != nil && seen.epoch.Seen.Before(own.Seen) {
+				s.aside.Close() // It leads to an earlier master.
+			}
+		}()
+	}
+}
+
+// askPool is like askForEpoch, on the connections that the locks use. It returns the epoch, or nil.
+func (n *Node) askPool(l backend.Watched, memory time.Duration, report func(*recovery.Epoch)) *recovery.Epoch {
+	if n.standing(l.Key).MayBeFailingOver(clock.Now()) {
+		n.client.FindMaster(l.Values)
+	}
+	q := newInquiry(l.Key, memory).withReport()
+	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
+	answer, err := n.client.Run(l.Values, question)
+	if err != nil || answer == "replica" {
 		return nil
 	}
+	return n.noteAnswer(l, q, answer, report).epoch
+}
+
+// noteAnswer records an answer of watch.lua, and reports its epoch if that is known.
+func (n *Node) noteAnswer(l backend.Watched, q inquiry, answer any, report func(*recovery.Epoch)) sighting {
 	_, seen := q.cut(n, answer)
-	if seen.epoch.NeedsDate() {
-		seen.epoch, _ = n.date(q, seen.epoch, func(e scripts.Eval) (any, error) { return n.client.Run(l.Values, e) })
+	epoch := seen.epoch
+	if epoch.NeedsDate() {
+		epoch, _ = n.date(q, epoch, func(e scripts.Eval) (any, error) { return n.client.Run(l.Values, e) })
 	}
-	return seen.epoch
+	if epoch != nil {
+		report(epoch)
+	}
+	return seen
+}
+
+// noteLookWhileDown records the answer, which may be nil, of a master whose Cluster is down. It may be the side of a partition that
+// has lost. Its epoch is not recorded, because no pause may pass while the holders cannot write.
+func (n *Node) noteLookWhileDown(q inquiry, answer any) {
+	if fields, _ := answer.([]any); len(fields) == 3 {
+		s := n.lockEpochs(q.key)
+		defer n.epochs.mu.Unlock()
+		report, refusal := parseReport(fields[1], n.question(s))
+		n.noteLook(s, q, report.Replication, refusal)
+	}
 }
 
 // closeAsides closes the idle connections of the watch.

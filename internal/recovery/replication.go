@@ -7,4 +7,17 @@ type Replication struct {
 
 	// IsActive means that it has a replica, has been one, or has had one within the last hour or so.
 	IsActive bool
+	Offset   int64     // of its stream of writes
+	Replicas []Replica // that are online
+
+	// These are about those who could replace it: see lib/deciders.lua.
+	Sentinels  int
+	IsOutvoted bool // most masters of its Cluster do not answer it
+}
+
+// A Replica is a line of INFO replication.
+type Replica struct {
+	Addr   string // as its Sentinels know it, too
+	Offset int64  // that it has acknowledged
+	IsLate bool   // it has missed a report, which is due each second
 }

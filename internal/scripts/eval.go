@@ -45,6 +45,9 @@ func (e Eval) WithKey(key string) Eval {
 // OnFirstKey returns e without its other keys.
 func (e Eval) OnFirstKey() Eval { return e.script.EvalOn(e.Key(), e.Args()...) }
 
+// WithoutKeys returns e without any key. A master of a Cluster runs that even while the Cluster is down.
+func (e Eval) WithoutKeys() Eval { return Eval{e.script, e.words[e.keys:], 0} }
+
 // Script returns the script that e runs.
 func (e Eval) Script() *Script { return e.script }
 

@@ -19,6 +19,11 @@ const (
 	ByOwner   = "by-owner"
 	ByAge     = "by-age"
 
+	// What lib/deciders.lua asks.
+	AskSentinels     = "ask-sentinels"
+	AskMasters       = "ask-masters"
+	AskMastersIfLate = "ask-masters-if-late"
+
 	NoRestartGuard = "off" // lib/guard.lua
 
 	PassOn       = "pass-on"       // enqueue.lua

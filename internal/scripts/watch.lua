@@ -1,6 +1,6 @@
 -- watch: tell a holder whether the server has restarted or been promoted. It changes nothing.
 --
--- KEYS  1 any lock of the holder, which only chooses the server
+-- KEYS  1 any lock of the holder, which only chooses the server; it is left out while a Cluster is down
 -- ARGV  1 the terms of lib/stamp.lua
 --
 -- Returns 'replica' on a read-only replica, 1 if the server has the stamp, and otherwise

@@ -48,6 +48,8 @@ var errInVain = errors.New("the server accepts connections, but does not answer"
 
 // Run runs e, and waits as long as the client does. mayHang means that an earlier Run still waits. If the server of the
 // script's key is not known, Run has to use the program's client like any other command.
+//
+// If the server refuses e because its Cluster is down, Run returns that error with the answer to e without its keys.
 func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool) (any, error) {
 	if a.isClientClosed.Load() {
 		return nil, redis.ErrClosed
@@ -63,15 +65,13 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 	var answer any
 	conn := a.swap(nil)
 	if conn != nil {
-		answer, err = runScript(ctx, conn.Process, e, false)
-		a.keep(conn, err)
+		answer, err = a.runOn(ctx, conn, e, false)
 	}
 	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
 		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.isInDoubt())
 		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
 		if err == nil {
-			answer, err = runScript(ctx, conn.Process, e, true) // A new server lacks the script.
-			a.keep(conn, err)
+			answer, err = a.runOn(ctx, conn, e, true) // A new server lacks the script.
 		}
 	}
 	if a.noteResult(err) {
@@ -80,6 +80,16 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 	if c.Type != c.InnerType && redis.IsPermissionError(err) { // The program's wrapper may rename the key.
 		return c.Run(ctx, e)
 	}
+	return answer, err
+}
+
+// runOn runs e on conn, which it then keeps or closes.
+func (a *Aside) runOn(ctx context.Context, conn ownConn, e scripts.Eval, withSource bool) (any, error) {
+	answer, err := runScript(ctx, conn.Process, e, withSource)
+	if redis.IsClusterDownError(err) {
+		answer, _ = runScript(ctx, conn.Process, e.WithoutKeys(), false)
+	}
+	a.keep(conn, err)
 	return answer, err
 }
 

@@ -58,6 +58,7 @@ type Pipeline interface {
 // A PubSub is the part of redis.PubSub that the library uses.
 type PubSub interface {
 	Subscribe(ctx context.Context, channels ...string) error
+	PSubscribe(ctx context.Context, patterns ...string) error
 	Ping(ctx context.Context, payload ...string) error
 	ReceiveTimeout(context.Context, time.Duration) (any, error)
 	Close() error

@@ -41,6 +41,10 @@ type Topology interface {
 	// master for up to a minute.
 	ReloadSlots()
 
+	// FindMaster has a Sentinel client ask which server is the master. The Sentinels know a new one a second or two before
+	// they tell their clients. It blocks as a dial does.
+	FindMaster(context.Context)
+
 	// ServerName returns how messages name a result of ServerOf: by its address. If that is not known, it describes
 	// the deployment instead. It returns "" for a client of an unknown kind.
 	ServerName(Server) string
@@ -91,6 +95,20 @@ func (t *topology) loadSlots(ctx context.Context, key string) {
 func (t *topology) ReloadSlots() {
 	if cluster, is := t.inner.(*redis.ClusterClient); is {
 		cluster.ReloadState(context.Background())
+	}
+}
+
+// FindMaster makes a connection, because the dialer of a Sentinel client asks each time, and then switches the whole client.
+func (t *topology) FindMaster(ctx context.Context) {
+	client, is := t.inner.(*redis.Client)
+	if !is || !t.usesSentinels {
+		return
+	}
+	ctx, cancel := context.WithTimeout(detach(ctx), maxNewConnectionTime)
+	defer cancel()
+	o := client.Options()
+	if conn, err := o.Dialer(ctx, o.Network, o.Addr); err == nil {
+		_ = conn.Close()
 	}
 }
 

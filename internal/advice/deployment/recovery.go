@@ -22,3 +22,10 @@ func NoMarker(refusal string) error {
 		"a second owner: %s (allow keys that begin with the prefix and end in :distlock:promotion, or accept that with %s)",
 		refusal, wording.NoRecovery)
 }
+
+// NoVerdict returns the warning about a server that does not show its Sentinels or the other masters of its Cluster. It
+// matches errors.ErrUnsupported.
+func NoVerdict(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "a master that is cut off and replaced goes on granting locks: %s (behind Sentinel, "+
+		"allow +psubscribe, +pubsub|numsub and &__sentinel__:hello; on a Cluster, allow +cluster|nodes)", refusal)
+}

@@ -1,8 +1,8 @@
 -- Sets epoch and isPaused to the results of readEpoch in lib/epoch.lua, unless the server has the stamp of terms.
 --
 -- terms has the words of recovery.Terms: the stamp, the least age in ms, that for a server that has loaded no keys,
--- and the run_ids and promotions whose pause is over. The stamp is an answer of LASTSAVE, or 1 for none. Or it is
--- 'replid:' and the master_replid, or 'none' for a server that refuses LASTSAVE.
+-- and the run_ids and promotions whose pause is over. A question for lib/deciders.lua may follow. The stamp is an answer
+-- of LASTSAVE, or 1 for none. Or it is 'replid:' and the master_replid, or 'none' for a server that refuses LASTSAVE.
 local stamp = string.match(terms, '^%d+')
 local saved, hasStamp = stamp and redis.pcall('LASTSAVE'), false
 if stamp then

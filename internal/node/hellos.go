@@ -1,0 +1,129 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/transport"
+)
+
+// This file listens to the Sentinels of a master, on that master. It never connects to a Sentinel.
+
+// HelloChannel is where Sentinels announce themselves and their master.
+const HelloChannel = "__sentinel__:hello"
+
+// listen adds hellos to the standing of s, for as long as that is about the master with the replication ID id, and needs them.
+func (n *Node) listen(s *serverEpochs, key, id string) {
+	const retryDelay = 2 * time.Second
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		select {
+		case <-n.cleanup.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	err := n.receiveHellos(ctx, key, func(change func(recovery.Standing) recovery.Standing) bool {
+		n.epochs.mu.Lock()
+		defer n.epochs.mu.Unlock()
+		m := &s.master
+		if m.standing.ID() != id || !m.standing.NeedsHellos(clock.Now()) {
+			return false
+		}
+		m.standing = change(m.standing)
+		return true
+	})
+
+	n.epochs.mu.Lock()
+	defer n.epochs.mu.Unlock()
+	m, now := &s.master, clock.Now()
+	m.isListening = false
+	if m.standing.ID() == id {
+		m.standing = m.standing.WithoutHellos(now)
+	}
+	if err != nil {
+		m.listenAfter = now.Add(retryDelay)
+	}
+	if n.isPermanent(err) && !isLoginError(err) {
+		n.blind(s, err.Error(), true)
+	}
+}
+
+// receiveHellos subscribes, and passes each hello and each answer to a ping to note, until that returns false.
+func (n *Node) receiveHellos(ctx context.Context, key string, note func(func(recovery.Standing) recovery.Standing) bool) error {
+	const deadAfter = 5 * time.Second // without the answer to a ping
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	sub, err := n.client.PubSub(ctx, key)
+	if err != nil {
+		return err
+	}
+	defer sub.Close()
+	defer context.AfterFunc(ctx, func() { _ = sub.Close() })()
+	if err := sub.PSubscribe(ctx, HelloChannel); err != nil { // by pattern, or the master would count this as a Sentinel
+		return err
+	}
+	pingedAt, isAnswered := clock.Now(), false // The subscription's own answer stands for the first one.
+	for goesOn := true; goesOn; {
+		wait := deadAfter
+		if isAnswered {
+			wait = recovery.PingInterval
+		}
+		received, err := sub.ReceiveTimeout(ctx, max(wait-clock.Since(pingedAt), time.Millisecond))
+		if err != nil && (!isAnswered || !errors.Is(err, os.ErrDeadlineExceeded)) {
+			return err
+		}
+		switch received := received.(type) {
+		case *redis.Subscription:
+			isAnswered = true
+		case *redis.Pong:
+			isAnswered, goesOn = true, note(func(s recovery.Standing) recovery.Standing { return s.WithPong(clock.Now()) })
+		case *redis.Message:
+			if hello, is := parseHello(received.Payload); is {
+				goesOn = note(func(s recovery.Standing) recovery.Standing { return s.WithHello(hello) })
+			}
+		}
+		if isAnswered && clock.Since(pingedAt) >= recovery.PingInterval {
+			pingedAt, isAnswered = clock.Now(), false
+			if err := sub.Ping(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// parseHello parses "ip,port,run ID,epoch,master's name,master's ip,master's port,master's epoch" (sentinel.c,
+// sentinelSendHello). A Sentinel may know one master by several names, and then subscribes for each.
+func parseHello(text string) (recovery.Hello, bool) {
+	f := strings.Split(text, ",")
+	if len(f) != 8 {
+		return recovery.Hello{}, false
+	}
+	return recovery.Hello{Sentinel: f[2] + " " + f[4], Master: f[5] + ":" + f[6], ConfigEpoch: wholeNumber(f[7])}, true
+}
+
+// activeSentinel matches the connection on which a Sentinel pings each second, if it has just done so.
+var activeSentinel = regexp.MustCompile(` name=sentinel-\w+-cmd age=\d+ idle=[01] `)
+
+// countActiveSentinels returns how many Sentinels reach the master of key, or 0 if that does not tell.
+func (n *Node) countActiveSentinels(ctx context.Context, key string) int {
+	var client transport.Commander = n.client
+	if server, _ := n.client.ServerOf(key); server != nil {
+		client = server
+	}
+	ctx = context.WithoutCancel(ctx)
+	list := redis.NewStringCmd(ctx, "client", "list", "type", "normal")
+	_ = client.Process(ctx, list) // Without an answer, the hellos decide.
+	return len(activeSentinel.FindAllStringIndex(list.Val(), -1))
+}

@@ -1,0 +1,110 @@
+package recovery
+
+import (
+	"maps"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// This file has the part of a Standing that comes from a subscription to the hellos of the Sentinels. Each Sentinel publishes
+// one on the master every two seconds. Silence is counted in pings that the master has answered on the same connection, because
+// each answer follows all earlier hellos. So neither a stall nor a dead connection is taken for silence.
+
+const (
+	// PingInterval is the least time between two such pings.
+	PingInterval = 500 * time.Millisecond
+
+	// silentPings make a Sentinel silent. They take at least 3 s.
+	silentPings = 7
+
+	// listenTime is how long a subscription lasts after the latest look.
+	listenTime = 10 * time.Second
+)
+
+// A Hello is what a Sentinel has published.
+type Hello struct {
+	Sentinel    string
+	Master      string // the address in its configuration
+	ConfigEpoch int64  // the higher, the newer
+}
+
+type sentinels struct {
+	subscribed int // by the master's count at the latest look, which includes dead connections and other subscribers
+	expected   int
+	isCounted  bool          // expected comes from their hellos
+	completeAt clock.Instant // when that many were last heard
+
+	pongs int              // on the present subscription
+	heard map[string]heard // those that are not silent
+}
+
+type heard struct {
+	Hello
+	pongs int // when it came
+}
+
+func (s sentinels) withCount(subscribed int) sentinels {
+	s.subscribed = subscribed
+	if !s.isCounted {
+		s.expected = max(s.expected, subscribed)
+	}
+	return s
+}
+
+func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
+func (s sentinels) areHeard() bool  { return 2*len(s.heard) > s.expected }
+
+// master returns the address in the newest configuration, or "".
+func (s sentinels) master() string {
+	var newest Hello
+	for _, h := range s.heard {
+		if newest.Master == "" || h.ConfigEpoch > newest.ConfigEpoch {
+			newest = h.Hello
+		}
+	}
+	return newest.Master
+}
+
+// Sentinels returns how many Sentinels the master should have.
+func (s Standing) Sentinels() int { return s.sentinels.expected }
+
+// NeedsHellos reports whether the Locker should be subscribed at now. A process that takes only one short lock need not be.
+func (s Standing) NeedsHellos(now clock.Instant) bool {
+	hasSentinels := s.sentinels.subscribed > 0 || s.sentinels.expected > 0
+	isInUse := now.Sub(s.latest) < listenTime && (s.latest.Sub(s.first) >= confirmTime || s.MissesReplica())
+	return hasSentinels && isInUse
+}
+
+// WithHello returns s after a hello.
+func (s Standing) WithHello(h Hello) Standing {
+	all := map[string]heard{}
+	maps.Copy(all, s.sentinels.heard)
+	all[h.Sentinel] = heard{h, s.sentinels.pongs}
+	s.sentinels.heard = all
+	return s
+}
+
+// WithPong returns s after the answer to a ping, which comes at now.
+func (s Standing) WithPong(now clock.Instant) Standing {
+	t := &s.sentinels
+	t.pongs++
+	t.heard = maps.Clone(t.heard)
+	maps.DeleteFunc(t.heard, func(_ string, h heard) bool { return t.pongs-h.pongs >= silentPings })
+	// The number falls only while no replica is missing, or a partition would soon look like a smaller deployment.
+	mayFall := !s.MissesReplica() && t.pongs >= silentPings && (!t.isCounted || now.Sub(t.completeAt) > forgetTime)
+	// A Sentinel that is replaced may be heard beside its successor for a moment, but only one of them is subscribed.
+	if count := min(len(t.heard), t.subscribed); count >= t.expected || mayFall {
+		t.expected, t.isCounted, t.completeAt = count, true, now
+	}
+	return s
+}
+
+// WithoutHellos returns s after the end of its subscription. The next one may have missed some, so silence counts anew. But
+// only hellos, or the return of the replica, can end a verdict.
+func (s Standing) WithoutHellos(now clock.Instant) Standing {
+	if s.Trust(now) != Replaced {
+		s.sentinels.pongs, s.sentinels.heard = 0, nil
+	}
+	return s.WithoutDoubt()
+}

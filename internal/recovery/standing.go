@@ -1,0 +1,186 @@
+package recovery
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock/internal/clock"
+)
+
+// This file finds out that a master which still answers may have been replaced. A wrong verdict stops a healthy deployment,
+// so it takes two facts that the master itself has reported. It misses a replica, and
+//
+//   - a Sentinel names that replica as the master, or
+//   - most of its Sentinels are silent, or
+//   - most masters of its Cluster do not answer it.
+//
+// Silence of our own connection is no evidence.
+
+const (
+	// confirmTime is how long a fact must last. A master that goes on after a stall has not yet read what it was sent.
+	confirmTime = WatchInterval / 2
+
+	// moveTime is how long the holders of a master have to reach a successor that the Sentinels name. It leaves a turn of the
+	// watch, and a margin, before the pause of that successor can be over.
+	moveTime = PromotionPause - 2*WatchInterval
+
+	// forgetTime is how long a replica or a Sentinel that is gone counts as missing, unless the master is Replaced.
+	forgetTime = time.Minute
+
+	// doubtTime is enough for a new Locker to find out that most Sentinels are silent.
+	doubtTime = (silentPings + 1) * PingInterval
+
+	// settleTime is how long a planned failover may take to move the clients.
+	settleTime = 10 * time.Second
+)
+
+// A Trust says whether the grants of a master count.
+type Trust uint8
+
+// The kinds of trust.
+const (
+	Trusted  Trust = iota
+	Doubted        // a replica was late when the Locker began to look, and it does not know yet why; no lock is granted
+	Replaced       // no lease is extended either, and each falls back to the term that the replicas have
+)
+
+// A Standing is what a Locker has found out about one master. A look is an answer with its Replication. The zero value is
+// for a server without replication. A Standing never changes: its methods return a new one.
+type Standing struct {
+	id               string        // of the Replication; all evidence belongs to it
+	first, latest    clock.Instant // when those looks came
+	asked            clock.Instant // when the latest one was asked for
+	keptUp           map[string]clock.Instant
+	missing          []string // the replicas in keptUp that were gone or late at the latest look
+	missed, outvoted fact
+	doubtEnd         clock.Instant
+	sentinels        sentinels
+
+	// The replicas have each write that was confirmed before copiedBefore. That moves to markedAt once they have reached mark.
+	copiedBefore, markedAt clock.Instant
+	mark                   int64
+}
+
+// A fact is something that the latest looks have all shown.
+type fact struct {
+	since       clock.Instant // when the first of those came; 0 if the latest look has not shown it
+	isConfirmed bool
+}
+
+func (f fact) after(holds bool, asked, now clock.Instant) fact {
+	switch {
+	case !holds:
+		return fact{}
+	case f.since == 0:
+		return fact{since: now}
+	}
+	return fact{f.since, asked.Sub(f.since) >= confirmTime}
+}
+
+// ID returns the replication ID of the master, or "" if it has no active Replication.
+func (s Standing) ID() string { return s.id }
+
+// IsOf reports whether r comes from the master of s.
+func (s Standing) IsOf(r Replication) bool {
+	return r.IsActive && s.id == r.ID || !r.IsActive && s.id == ""
+}
+
+// WithLook returns s after a look that was asked for at asked, and arrives at now. A look at another master starts anew.
+func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
+	isReplaced := s.Trust(now) == Replaced
+	switch {
+	case asked.Before(s.asked):
+		return s
+	case !r.IsActive:
+		return Standing{asked: asked}
+	case s.id != r.ID, asked.Sub(s.latest) > forgetTime && !isReplaced:
+		s, isReplaced = Standing{id: r.ID, first: now}, false
+	}
+	followsGap := s.latest == 0 || asked.Sub(s.latest) > moveTime
+	s.asked, s.latest = asked, now
+	s = s.withReplicas(r, isReplaced)
+	s.missed = s.missed.after(len(s.missing) > 0, asked, now)
+	s.outvoted = s.outvoted.after(r.IsOutvoted, asked, now)
+	s.sentinels = s.sentinels.withCount(r.Sentinels)
+
+	switch isLate := slices.ContainsFunc(r.Replicas, func(r Replica) bool { return r.IsLate }); {
+	case !isLate, r.Sentinels == 0 && !r.IsOutvoted:
+		s.doubtEnd = 0
+	case followsGap:
+		s.doubtEnd = now.Add(doubtTime)
+	}
+	return s
+}
+
+// withReplicas returns s with the replicas of its latest look.
+func (s Standing) withReplicas(r Replication, isReplaced bool) Standing {
+	keptUp := make(map[string]clock.Instant, len(r.Replicas))
+	maps.Copy(keptUp, s.keptUp)
+	maps.DeleteFunc(keptUp, func(_ string, at clock.Instant) bool { return s.latest.Sub(at) > forgetTime && !isReplaced })
+	var present []string
+	haveMark := 0
+	for _, replica := range r.Replicas {
+		if _, isKnown := keptUp[replica.Addr]; !replica.IsLate || !isKnown {
+			keptUp[replica.Addr] = s.latest
+		}
+		if !replica.IsLate {
+			present = append(present, replica.Addr)
+		}
+		if replica.Offset >= s.mark {
+			haveMark++
+		}
+	}
+	s.keptUp = keptUp
+	s.missing = slices.DeleteFunc(slices.Collect(maps.Keys(keptUp)), func(addr string) bool { return slices.Contains(present, addr) })
+	if haveMark >= max(len(keptUp), 1) {
+		s.copiedBefore, s.mark, s.markedAt = s.markedAt, r.Offset, s.asked
+	}
+	return s
+}
+
+// Trust returns the verdict at now.
+func (s Standing) Trust(now clock.Instant) Trust {
+	if len(s.missing) == 0 {
+		return Trusted
+	}
+	named := s.sentinels.master()
+	isNamed := slices.Contains(s.missing, named) && now.Sub(s.keptUp[named]) >= moveTime
+	isCutOff := s.sentinels.areSilent() || s.outvoted.isConfirmed
+	switch {
+	case s.missed.isConfirmed && (isNamed || isCutOff):
+		return Replaced
+	case now.Before(s.doubtEnd) && !s.sentinels.areHeard():
+		return Doubted
+	}
+	return Trusted
+}
+
+// WithoutDoubt returns s after most Sentinels have shown otherwise that they reach the master, or cannot be heard at all.
+func (s Standing) WithoutDoubt() Standing {
+	s.doubtEnd = 0
+	return s
+}
+
+// DoubtEnd tells one doubt from the next.
+func (s Standing) DoubtEnd() clock.Instant { return s.doubtEnd }
+
+// CopiedBefore returns a time such that each replica has all writes that were confirmed earlier.
+func (s Standing) CopiedBefore() clock.Instant { return s.copiedBefore }
+
+// MissesReplica reports whether a replica was gone or late at the latest look.
+func (s Standing) MissesReplica() bool { return len(s.missing) > 0 }
+
+// MayBeFailingOver reports whether a replica has just left, as it does when it is promoted. A master without any may have lost
+// it just before the first look.
+func (s Standing) MayBeFailingOver(now clock.Instant) bool {
+	if s.MissesReplica() {
+		return now.Sub(s.missed.since) < settleTime
+	}
+	return s.id != "" && len(s.keptUp) == 0 && now.Sub(s.first) < settleTime
+}
+
+// MayHaveSuccessor reports whether the client's other connections may lead to another master by now.
+func (s Standing) MayHaveSuccessor(now clock.Instant) bool {
+	return s.MissesReplica() || s.MayBeFailingOver(now)
+}
