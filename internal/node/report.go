@@ -43,7 +43,9 @@ func parseReplication(info string) (r recovery.Replication) {
 	for line := range strings.Lines(info) {
 		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ":"); name {
 		case "master_replid":
-			r.ID = value
+			if strings.Contains(info, "role:master") { // A replica has that of its master, which must not become its stamp.
+				r.ID = value
+			}
 		case "master_replid2":
 			r.Predecessor = value
 		case "repl_backlog_active":

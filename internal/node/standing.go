@@ -87,29 +87,26 @@ func (r *Reply) needsWitness() bool {
 	return r.trust == recovery.Doubted && r.Outcome == backend.Granted
 }
 
-// seekWitness spares a new process the wait for hellos, if the master's list of clients shows that most Sentinels reach it.
+// seekWitness spares a new process the wait for hellos, if the master's list of clients shows that enough Sentinels reach it.
 func (n *Node) seekWitness(x *Exchange, reply Reply) Reply {
 	key := x.call.inquiry.key
 	s := n.lockEpochs(key)
 	m := &s.master
-	if end, expected := m.standing.DoubtEnd(), m.standing.Sentinels(); m.askClients == nil || end != m.doubtEnd {
+	if end := m.standing.DoubtEnd(); m.askClients == nil || end != m.doubtEnd {
 		m.doubtEnd, m.askClients = end, sync.OnceFunc(func() {
-			if expected > 0 && 2*n.countActiveSentinels(x.ctx, key) > expected {
-				n.changeStanding(s, recovery.Standing.WithoutDoubt)
-			}
+			count := n.countActiveSentinels(x.ctx, key)
+			n.epochs.mu.Lock()
+			defer n.epochs.mu.Unlock()
+			m.standing = m.standing.WithWitnesses(count)
 		})
 	}
-	ask := m.askClients
+	ask, hasSentinels := m.askClients, m.standing.HasSentinels()
 	n.epochs.mu.Unlock()
-	ask()
+	if hasSentinels {
+		ask()
+	}
 	reply.trust = n.standing(key).Trust(clock.Now())
 	return reply
-}
-
-func (n *Node) changeStanding(s *serverEpochs, change func(recovery.Standing) recovery.Standing) {
-	n.epochs.mu.Lock()
-	defer n.epochs.mu.Unlock()
-	s.master.standing = change(s.master.standing)
 }
 
 // withhold turns a grant of a master that is not trusted into a short pause, so that the caller asks again. By then the doubt

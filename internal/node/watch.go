@@ -14,6 +14,9 @@ func (n *Node) Watch(req *backend.WatchRequest) {
 	for s, leases := range n.leasesByServer(req.Leases) {
 		n.reportStanding(req, leases)
 		turn := n.beginQuestion(s)
+		if turn != recovery.Ask {
+			n.seekSuccessor(req.Leases[leases[0]].Key)
+		}
 		if turn == recovery.Skip {
 			continue
 		}
@@ -83,6 +86,7 @@ func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watc
 		return
 	}
 	if err != nil {
+		n.seekSuccessor(l.Key)
 		n.noteLookWhileDown(q, answer)
 		return
 	}
@@ -110,6 +114,14 @@ func (n *Node) askPool(l backend.Watched, memory time.Duration, report func(*rec
 		return nil
 	}
 	return n.noteAnswer(l, q, answer, report).epoch
+}
+
+// seekSuccessor is called while the master of key does not answer. A Cluster client would not notice within the pause that a
+// replica has taken over.
+func (n *Node) seekSuccessor(key string) {
+	if n.History(key).IsReplicated() {
+		n.client.ReloadSlots()
+	}
 }
 
 // noteAnswer records an answer of watch.lua, and reports its epoch if that is known.

@@ -2,7 +2,7 @@ package recovery
 
 // A Replication is what a master says about its replicas.
 type Replication struct {
-	ID          string // its master_replid; a replica has that of its master
+	ID          string // its master_replid; "" if the server is a replica
 	Predecessor string // its master_replid2
 
 	// IsActive means that it has a replica, has been one, or has had one within the last hour or so.

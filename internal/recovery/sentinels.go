@@ -53,7 +53,9 @@ func (s sentinels) withCount(subscribed int) sentinels {
 }
 
 func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
-func (s sentinels) areHeard() bool  { return 2*len(s.heard) > s.expected }
+
+// canBlock reports whether so many Sentinels leave too few others for a failover.
+func (s sentinels) canBlock(count int) bool { return count > 0 && 2*count >= s.expected }
 
 // master returns the address in the newest configuration, or "".
 func (s sentinels) master() string {
@@ -66,14 +68,21 @@ func (s sentinels) master() string {
 	return newest.Master
 }
 
-// Sentinels returns how many Sentinels the master should have.
-func (s Standing) Sentinels() int { return s.sentinels.expected }
+// WithWitnesses returns s after the master has shown otherwise that so many Sentinels reach it.
+func (s Standing) WithWitnesses(count int) Standing {
+	if s.sentinels.canBlock(count) {
+		s.doubtEnd = 0
+	}
+	return s
+}
 
-// NeedsHellos reports whether the Locker should be subscribed at now. A process that takes only one short lock need not be.
+// HasSentinels reports whether the master has Sentinels, or has had some lately.
+func (s Standing) HasSentinels() bool { return s.sentinels.subscribed > 0 || s.sentinels.expected > 0 }
+
+// NeedsHellos reports whether the Locker should be subscribed at now. A process that takes a short lock now and then need not be.
 func (s Standing) NeedsHellos(now clock.Instant) bool {
-	hasSentinels := s.sentinels.subscribed > 0 || s.sentinels.expected > 0
-	isInUse := now.Sub(s.latest) < listenTime && (s.latest.Sub(s.first) >= confirmTime || s.MissesReplica())
-	return hasSentinels && isInUse
+	isInUse := now.Sub(s.latest) < listenTime && (s.latest.Sub(s.busySince) >= confirmTime || s.MissesReplica())
+	return s.HasSentinels() && isInUse
 }
 
 // WithHello returns s after a hello.
@@ -106,5 +115,6 @@ func (s Standing) WithoutHellos(now clock.Instant) Standing {
 	if s.Trust(now) != Replaced {
 		s.sentinels.pongs, s.sentinels.heard = 0, nil
 	}
-	return s.WithoutDoubt()
+	s.doubtEnd = 0 // Our own deafness must not stop locks.
+	return s
 }

@@ -50,6 +50,7 @@ const (
 type Standing struct {
 	id               string        // of the Replication; all evidence belongs to it
 	first, latest    clock.Instant // when those looks came
+	busySince        clock.Instant // no two looks have been more than listenTime apart since then
 	asked            clock.Instant // when the latest one was asked for
 	keptUp           map[string]clock.Instant
 	missing          []string // the replicas in keptUp that were gone or late at the latest look
@@ -98,6 +99,9 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 		s, isReplaced = Standing{id: r.ID, first: now}, false
 	}
 	followsGap := s.latest == 0 || asked.Sub(s.latest) > moveTime
+	if s.latest == 0 || asked.Sub(s.latest) > listenTime {
+		s.busySince = now
+	}
 	s.asked, s.latest = asked, now
 	s = s.withReplicas(r, isReplaced)
 	s.missed = s.missed.after(len(s.missing) > 0, asked, now)
@@ -150,16 +154,10 @@ func (s Standing) Trust(now clock.Instant) Trust {
 	switch {
 	case s.missed.isConfirmed && (isNamed || isCutOff):
 		return Replaced
-	case now.Before(s.doubtEnd) && !s.sentinels.areHeard():
+	case now.Before(s.doubtEnd) && !s.sentinels.canBlock(len(s.sentinels.heard)):
 		return Doubted
 	}
 	return Trusted
-}
-
-// WithoutDoubt returns s after most Sentinels have shown otherwise that they reach the master, or cannot be heard at all.
-func (s Standing) WithoutDoubt() Standing {
-	s.doubtEnd = 0
-	return s
 }
 
 // DoubtEnd tells one doubt from the next.

@@ -1,0 +1,187 @@
+package recovery_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/recovery"
+)
+
+// A site is a master with one replica and three Sentinels, as a Locker sees it that looks and pings twice a second.
+type site struct {
+	recovery.Standing
+	now    clock.Instant
+	turns  int
+	master recovery.Replication
+	speak  int    // how many Sentinels publish a hello every two seconds
+	named  string // by the first of those
+	isDeaf bool   // the subscription gets nothing
+}
+
+func newSite() *site {
+	return &site{now: at(0), speak: 3, master: recovery.Replication{
+		ID: "id", IsActive: true, Sentinels: 3, Replicas: []recovery.Replica{{Addr: "replica"}},
+	}}
+}
+
+// run lets seconds pass, and returns the worst verdict in that time.
+func (s *site) run(seconds float64) (worst recovery.Trust) {
+	for end := s.now.Add(time.Duration(seconds * float64(time.Second))); s.now.Before(end); s.turns++ {
+		s.now = s.now.Add(recovery.WatchInterval)
+		s.Standing = s.WithLook(s.master, s.now, s.now)
+		for i := 0; i < s.speak && s.turns%4 == 0 && !s.isDeaf; i++ {
+			hello := recovery.Hello{Sentinel: fmt.Sprint(i), Master: "master"}
+			if i == 0 && s.named != "" {
+				hello.Master, hello.ConfigEpoch = s.named, 1
+			}
+			s.Standing = s.WithHello(hello)
+		}
+		if !s.isDeaf {
+			s.Standing = s.WithPong(s.now)
+		}
+		worst = max(worst, s.Trust(s.now))
+	}
+	return worst
+}
+
+func (s *site) loseReplica()  { s.master.Replicas = nil }
+func (s *site) delayReplica() { s.master.Replicas[0].IsLate = true }
+
+func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
+	for name, c := range map[string]struct {
+		event func(*site)
+		want  recovery.Trust
+	}{
+		"the replica dies":                    {(*site).loseReplica, recovery.Trusted},
+		"it hangs":                            {(*site).delayReplica, recovery.Trusted},
+		"all Sentinels are silent":            {func(s *site) { s.speak = 0 }, recovery.Trusted},
+		"the replica dies with one Sentinel":  {func(s *site) { s.loseReplica(); s.speak = 2 }, recovery.Trusted},
+		"our own subscription hangs":          {func(s *site) { s.loseReplica(); s.isDeaf = true }, recovery.Trusted},
+		"the Sentinels have been gone a time": {func(s *site) { s.speak = 0; s.run(70); s.loseReplica() }, recovery.Trusted},
+		"so has the replica":                  {func(s *site) { s.loseReplica(); s.run(70); s.speak = 0 }, recovery.Trusted},
+		"a Sentinel names another server":     {func(s *site) { s.loseReplica(); s.named = "other" }, recovery.Trusted},
+		"it names a replica that is there":    {func(s *site) { s.named = "replica" }, recovery.Trusted},
+		"a Cluster is silent":                 {func(s *site) { s.master.IsOutvoted = true }, recovery.Trusted},
+		"others subscribe to the hellos":      {func(s *site) { s.master.Sentinels = 9; s.run(5); s.loseReplica() }, recovery.Trusted},
+
+		"a partition":                      {func(s *site) { s.delayReplica(); s.speak = 0 }, recovery.Replaced},
+		"one with a Sentinel on this side": {func(s *site) { s.delayReplica(); s.speak = 1 }, recovery.Replaced},
+		"one that closes the connections":  {func(s *site) { s.loseReplica(); s.speak, s.master.Sentinels = 0, 0 }, recovery.Replaced},
+		"one in a Cluster":                 {func(s *site) { s.delayReplica(); s.master.IsOutvoted = true }, recovery.Replaced},
+		"a Sentinel names the replica":     {func(s *site) { s.loseReplica(); s.named = "replica" }, recovery.Replaced},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite()
+			require.Equal(t, recovery.Trusted, s.run(5))
+			c.event(s)
+			require.Equal(t, c.want, s.run(3.5), "within the pause of a successor")
+			require.Equal(t, c.want, s.run(600))
+			require.Equal(t, c.want, s.Trust(s.now), "for as long as it lasts")
+		})
+	}
+}
+
+func TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster(t *testing.T) {
+	for name, heal := range map[string]func(*site){
+		"the replica":    func(s *site) { s.master.Replicas = []recovery.Replica{{Addr: "replica"}} },
+		"the Sentinels":  func(s *site) { s.speak = 2 },
+		"another master": func(s *site) { s.master.ID, s.isDeaf = "next", true },
+	} {
+		s := newSite()
+		s.run(5)
+		s.loseReplica()
+		s.speak = 0
+		s.run(5)
+		s.Standing = s.WithoutHellos(s.now)
+		require.Equal(t, recovery.Replaced, s.Trust(s.now), "not with the subscription")
+		heal(s)
+		s.run(2)
+		require.Equal(t, recovery.Trusted, s.run(5), name)
+	}
+}
+
+func TestHoldersGetTimeToReachASuccessorThatIsNamed(t *testing.T) {
+	s := newSite()
+	s.run(4)
+	s.loseReplica()
+	s.named = "replica"
+	require.Equal(t, recovery.Trusted, s.run(2.5))
+}
+
+func TestWhatAMasterShowsRightAfterAStallIsNoEvidence(t *testing.T) {
+	s := newSite()
+	s.run(5)
+	asked, stalled := s.now, s.master
+	stalled.Replicas, stalled.IsOutvoted = []recovery.Replica{{Addr: "replica", IsLate: true}}, true
+	for i := range 5 {
+		s.Standing = s.WithLook(stalled, asked.Add(time.Duration(i)*time.Second), asked.Add(5*time.Second))
+	}
+	require.Equal(t, recovery.Trusted, s.Trust(asked.Add(5*time.Second)))
+}
+
+func TestANewLockerDoubtsAMasterWithALateReplicaUntilItKnowsWhy(t *testing.T) {
+	begin := func() *site {
+		s := newSite()
+		s.delayReplica()
+		s.speak = 0
+		require.Equal(t, recovery.Doubted, s.run(0.5))
+		return s
+	}
+	s := begin()
+	require.Equal(t, recovery.Doubted, s.WithWitnesses(1).Trust(s.now))
+	require.Equal(t, recovery.Trusted, s.WithWitnesses(2).Trust(s.now))
+	require.Equal(t, recovery.Trusted, s.WithoutHellos(s.now).Trust(s.now))
+	for s.Trust(s.now) == recovery.Doubted {
+		s.run(0.5)
+	}
+	require.Equal(t, recovery.Replaced, s.Trust(s.now))
+
+	s = begin()
+	s.speak = 2
+	s.run(2)
+	require.Equal(t, recovery.Trusted, s.run(10))
+
+	s = begin()
+	s.isDeaf = true
+	s.run(4)
+	require.Equal(t, recovery.Trusted, s.run(10))
+
+	s = newSite()
+	s.delayReplica()
+	s.master.Sentinels, s.speak = 0, 0
+	require.Equal(t, recovery.Trusted, s.run(10), "nobody could replace it")
+}
+
+func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
+	s := newSite()
+	s.master.Offset, s.master.Replicas = 100, []recovery.Replica{{Addr: "a", Offset: 100}, {Addr: "b", Offset: 99}}
+	s.run(0.5)
+	marked := s.now
+	s.master.Offset = 200
+	s.run(2)
+	require.Zero(t, s.CopiedBefore())
+
+	s.master.Replicas[1].Offset = 100
+	s.run(2)
+	require.Equal(t, marked, s.CopiedBefore())
+
+	s.master.Replicas = []recovery.Replica{{Addr: "a", Offset: 200}, {Addr: "new", Offset: 200}}
+	s.run(2)
+	require.Equal(t, marked, s.CopiedBefore(), "the one that has left may be the successor")
+}
+
+func TestOnlyALockerInUseListensToTheSentinels(t *testing.T) {
+	s := newSite()
+	s.run(0.5)
+	require.False(t, s.NeedsHellos(s.now))
+	s.run(0.5)
+	require.True(t, s.NeedsHellos(s.now))
+	s.now = s.now.Add(20 * time.Second)
+	require.False(t, s.NeedsHellos(s.now))
+	s.run(0.5)
+	require.False(t, s.NeedsHellos(s.now))
+}
