@@ -1,31 +1,34 @@
 package node
 
 import (
+	"context"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // Watch asks each server that has one of the leases of req for its epoch. It does not wait.
 func (n *Node) Watch(req *backend.WatchRequest) {
 	for s, leases := range n.leasesByServer(req.Leases) {
 		n.reportStanding(req, leases)
+		report := func(e *recovery.Epoch) {
+			for _, i := range leases {
+				req.OnEpoch(i, e)
+			}
+		}
 		turn := n.beginQuestion(s)
 		if turn != recovery.Ask {
-			n.seekSuccessor(req.Leases[leases[0]].Key)
+			n.seekSuccessor(s, req.Memory, req.Leases[leases[0]], report)
 		}
 		if turn == recovery.Skip {
 			continue
 		}
 		go func() {
-			n.askForEpoch(s, req.Memory, req.Leases[leases[0]], turn, func(e *recovery.Epoch) {
-				for _, i := range leases {
-					req.OnEpoch(i, e)
-				}
-			})
+			n.askForEpoch(s, req.Memory, req.Leases[leases[0]], turn, report)
 			n.epochs.mu.Lock()
 			defer n.epochs.mu.Unlock()
 			s.watch = s.watch.End()
@@ -86,11 +89,11 @@ func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watc
 		return
 	}
 	if err != nil {
-		n.seekSuccessor(l.Key)
+		n.seekSuccessor(s, memory, l, report)
 		n.noteLookWhileDown(q, answer)
 		return
 	}
-	seen := n.noteAnswer(l, q, answer, report)
+	seen := n.noteAnswer(l.Values, n.client, q, answer, report)
 	mayDiffer := !seen.isOfStanding || n.standing(l.Key).MayHaveSuccessor(clock.Now())
 	if seen.epoch != nil && mayDiffer && s.isAskingPool.CompareAndSwap(false, true) {
 		go func() { // The pool may need a connection that it cannot get, and the watch must go on.
@@ -109,27 +112,19 @@ func (n *Node) askPool(l backend.Watched, memory time.Duration, report func(*rec
 	}
 	q := newInquiry(l.Key, memory).withReport()
 	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
-	answer, err := n.client.Run(l.Values, question)
+	answer, err := transport.Run(l.Values, n.client, question)
 	if err != nil || answer == "replica" {
 		return nil
 	}
-	return n.noteAnswer(l, q, answer, report).epoch
+	return n.noteAnswer(l.Values, n.client, q, answer, report).epoch
 }
 
-// seekSuccessor is called while the master of key does not answer. A Cluster client would not notice within the pause that a
-// replica has taken over.
-func (n *Node) seekSuccessor(key string) {
-	if n.History(key).IsReplicated() {
-		n.client.ReloadSlots()
-	}
-}
-
-// noteAnswer records an answer of watch.lua, and reports its epoch if that is known.
-func (n *Node) noteAnswer(l backend.Watched, q inquiry, answer any, report func(*recovery.Epoch)) sighting {
+// noteAnswer records an answer of watch.lua, and reports its epoch if that is known. master is for the marker.
+func (n *Node) noteAnswer(ctx context.Context, master transport.Commander, q inquiry, answer any, report func(*recovery.Epoch)) sighting {
 	_, seen := q.cut(n, answer)
 	epoch := seen.epoch
 	if epoch.NeedsDate() {
-		epoch, _ = n.date(q, epoch, func(e scripts.Eval) (any, error) { return n.client.Run(l.Values, e) })
+		epoch, _ = n.date(q, epoch, func(e scripts.Eval) (any, error) { return transport.Run(ctx, master, e) })
 	}
 	if epoch != nil {
 		report(epoch)

@@ -60,7 +60,7 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		return nil, err
 	}
 	if server == nil || c.RenamesKeys.Load() {
-		return c.Run(ctx, e)
+		return Run(ctx, c, e)
 	}
 	var answer any
 	conn := a.swap(nil)
@@ -78,7 +78,7 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		c.ReloadSlots()
 	}
 	if c.Type != c.InnerType && redis.IsPermissionError(err) { // The program's wrapper may rename the key.
-		return c.Run(ctx, e)
+		return Run(ctx, c, e)
 	}
 	return answer, err
 }
@@ -94,7 +94,7 @@ func (a *Aside) runOn(ctx context.Context, conn ownConn, e scripts.Eval, withSou
 }
 
 // Run runs e like any other command of the program, past the lanes. It waits as long as the client does.
-func (c *Client) Run(ctx context.Context, e scripts.Eval) (any, error) {
+func Run(ctx context.Context, c Commander, e scripts.Eval) (any, error) {
 	return runScript(detach(ctx), c.Process, e, false)
 }
 

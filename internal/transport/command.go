@@ -41,7 +41,7 @@ func (c *command) Args() []any {
 // prepare makes the go-redis command. Its arguments are its own, because hooks may change them.
 func (c *command) prepare(ctx context.Context) {
 	r := c.request
-	if r.Direct != nil { // It changes nothing, so it can be its own probe.
+	if r.Direct != nil { // It is safe to repeat, so it can be its own probe.
 		c.Cmd = redis.NewCmd(ctx, slices.Clone(r.Direct.Words)...)
 		return
 	}

@@ -70,6 +70,20 @@ func mastersOf(ctx context.Context, cluster *redis.ClusterClient) ([]Server, err
 	return slices.Collect(maps.Keys(masters)), nil
 }
 
+// ReplicasOf implements [Topology]. go-redis picks one at random each time, or the master.
+func (t *topology) ReplicasOf(ctx context.Context, key string) (replicas []Server) {
+	const tries = 8
+	cluster, is := t.inner.(*redis.ClusterClient)
+	master, _ := t.ServerOf(key)
+	for i := 0; is && master != nil && i < tries; i++ {
+		client, err := cluster.SlaveForKey(detach(ctx), key)
+		if s := Server(server{client}); err == nil && s != master && !slices.Contains(replicas, s) {
+			replicas = append(replicas, s)
+		}
+	}
+	return replicas
+}
+
 // Replicas implements [Topology].
 func (t *topology) Replicas(ctx context.Context) ([]Server, error) {
 	if cluster, is := t.inner.(*redis.ClusterClient); is {

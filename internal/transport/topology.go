@@ -26,6 +26,9 @@ type Topology interface {
 	// Replicas reloads a Cluster client's map of slots, and returns its replicas. Other clients have none.
 	Replicas(context.Context) ([]Server, error)
 
+	// ReplicasOf returns replicas that a Cluster client knows for key. It may miss one of several, and blocks while one hangs.
+	ReplicasOf(ctx context.Context, key string) []Server
+
 	// MasterAt reloads a Cluster client's map of slots, and returns the master to which the server from has
 	// redirected a request, or nil.
 	MasterAt(ctx context.Context, addr string, from Server) Server
