@@ -1,12 +1,13 @@
-// Package recovery decides how a lock keeps one owner when a server restarts and has lost it. Its functions are pure: they
-// read no clock, send nothing and change none of their arguments. Package node gives them what the servers report.
+// Package recovery decides how a lock keeps one owner when a restart or a failover has lost it. Its functions are pure:
+// they read no clock, send nothing and change none of their arguments. Package node gives them what the servers report.
 //
-// The life of one process of a server is an [Epoch]. The recovery has four parts:
+// The life of one process of a server is an [Epoch], and a promotion begins another one. The recovery has five parts:
 //
-//   - The pause (history.go). A new epoch grants no lock for two seconds.
+//   - The pause (history.go, promotion.go). A new epoch grants no lock for two seconds, or for four after a promotion.
 //   - The watch (watch.go). A Locker with leases asks each server for its epoch twice a second.
 //   - The restoration (lease.go). A holder puts its key back if the epoch began after the lease was last confirmed.
 //   - The doubt (quorum.go). On a quorum, a node that has started later than another cannot complete a majority.
+//   - The standing (standing.go, sentinels.go). A master that shows signs of having been replaced no longer counts.
 //
 // For example, process A holds a lock with a TTL of 30 s, which it has last renewed at 95 s. The server crashes at 100 s,
 // and starts again without data at 100.2 s:
