@@ -59,6 +59,9 @@ func (r *Recorder) inSection() bool {
 // continues, as after t.Error. Call it when the program has stopped; an earlier call judges what has
 // been recorded so far.
 //
+// A fault that takes a holder's key, such as [FlushAll], can make the sections of a correct program overlap.
+// The test fails then too, but the message blames the fault if the work has stopped when its context ended.
+//
 // The time in which the test's process has stalled, as on a busy CI runner, does not count against a section, and
 // the Slack grows to three times the longest stall. Stalls are measured from the first call of [Recorder.Trace].
 // Sections that overlap fail the test even after a stall, and the message then names the stall.

@@ -134,14 +134,14 @@ func newVerifier(p Program) *verifier {
 
 func (v *verifier) describeOverlap(o overlap) string {
 	first, second := v.sections[o.first], v.sections[o.second]
-	cause := v.describeFaults(v.lastConfirmed(first), second.Start)
+	cause := v.describeFaults(v.lastConfirmed(first), second.Start) + v.blameFault(first, second)
 	if a, b := v.lastLease(first, first.Start), v.lastLease(second, second.Start); a != nil && b != nil {
 		if mismatch := cmp.Or(prefixMismatch(a.acquire, b.acquire), v.nodeMismatch(first.Client, second.Client)); mismatch != "" {
 			cause = "\n  " + mismatch
 		}
 	}
 	return fmt.Sprintf("sections of %q overlap at %v:", first.Key, phrase.Time(second.Start)) +
-		v.describeSection(first) + v.describeSection(second) + cause
+		v.describeSection(first, second.Start) + v.describeSection(second, second.Start) + cause
 }
 
 // unprotectedSections describes the sections that ran without their lock, although no other section
@@ -160,7 +160,7 @@ func (v *verifier) unprotectedSections(overlaps []overlap) []string {
 	return describeFirst(found, func(s section) string {
 		since := v.lastConfirmed(s)
 		return fmt.Sprintf("a section of %q ran without the lock:", s.Key) +
-			v.describeSection(s) + v.describeFaults(since, since+v.longest)
+			v.describeSection(s, Forever) + v.describeFaults(since, since+v.longest)
 	})
 }
 

@@ -63,8 +63,8 @@ func describeFirst[T any](failures []T, describe func(T) string) []string {
 	return texts
 }
 
-// describeSection returns a line about a section and its lease.
-func (v *verifier) describeSection(s section) string {
+// describeSection returns a line about a section and its lease. overlapAt is when it began to overlap another, or Forever.
+func (v *verifier) describeSection(s section, overlapAt time.Duration) string {
 	text := fmt.Sprintf("\n  %q worked from %v to %v", s.Client, phrase.Time(s.Start), phrase.Time(s.End))
 	if s.End == Forever {
 		text = fmt.Sprintf("\n  %q has been working since %v (the function that Section returned was not called)",
@@ -79,13 +79,15 @@ func (v *verifier) describeSection(s section) string {
 			text, phrase.Time(failed.End), phrase.Truncate(phrase.Printable(failed.Err), textWidth))
 	case l == nil:
 		return text + "; no lease is recorded for this client and key at the start"
-	case len(l.releases) > 0 && l.releases[0].Start <= l.end() && l.releases[0].Outcome != history.Lost:
+	case l.endedByRelease():
 		return fmt.Sprintf("%s, but released its lease at %v", text, phrase.Time(l.end()))
 	case l.detached():
 		return fmt.Sprintf("%s, but detached its lease at %v", text, phrase.Time(l.end()))
+	case v.hasStoppedInTime(s, l, overlapAt):
+		return fmt.Sprintf("%s, and stopped in time when its lease ended at %v", text, phrase.Time(l.end()))
 	case v.stalls.during(l.end(), l.graceEnd()) && min(s.End, v.h.Elapsed) <= v.mustStopBy(l):
 		return fmt.Sprintf("%s, but its lease ended at %v, and a stall took its time to stop", text, phrase.Time(l.end()))
-	case len(l.extensions) == 0:
+	case len(l.extensions) == 0 && l.end() >= l.until(Forever)-UsualSlack: // Its timer may end it a little early.
 		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it", text, phrase.Time(l.end()))
 	default:
 		return fmt.Sprintf("%s, but lost its lease at %v: stop when the context ends", text, phrase.Time(l.end()))
