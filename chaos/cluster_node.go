@@ -37,6 +37,7 @@ type node struct {
 	board       effect.Board
 	tokens      tokenSet
 	startedWith atomic.Uint32 // the Memory of the last start
+	isPromoted  atomic.Bool   // the last start was that of a Failover
 }
 
 var _ Node = (*node)(nil)
@@ -128,7 +129,21 @@ func (n *node) crashLocked(ctx context.Context) error {
 
 // Start restarts the server, in the condition that Suffer set last. It does nothing if the server
 // runs.
-func (n *node) Start(ctx context.Context, with Memory) error {
+func (n *node) Start(ctx context.Context, with Memory) error { return n.start(ctx, with, false) }
+
+// promoteReplica is Start for a [Failover]. No client reaches the server before it shows the promotion.
+func (n *node) promoteReplica(ctx context.Context) error {
+	err := n.start(ctx, Older, true)
+	if !errors.Is(err, server.ErrNoSnapshot) {
+		return err
+	}
+	if err = n.start(ctx, Empty, true); err == nil {
+		n.board.EndKeys()
+	}
+	return err
+}
+
+func (n *node) start(ctx context.Context, with Memory, promote bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
@@ -144,6 +159,11 @@ func (n *node) Start(ctx context.Context, with Memory) error {
 	if err := n.startServer(ctx, with); err != nil {
 		return n.err("start", err)
 	}
+	if promote {
+		if err := n.s.Promote(ctx); err != nil {
+			return n.err("promote", errors.Join(err, n.s.Crash(ctx)))
+		}
+	}
 	n.dead = false
 	if err := n.sufferLocked(ctx, n.condition); err != nil {
 		n.dead = true
@@ -151,6 +171,7 @@ func (n *node) Start(ctx context.Context, with Memory) error {
 	}
 	n.p.SetDown(false)
 	n.startedWith.Store(uint32(with))
+	n.isPromoted.Store(promote)
 	n.board.End(effect.Down)
 	return nil
 }

@@ -31,7 +31,7 @@
 // A [Fault] is a value. [Inject] injects one, and a [Nemesis] a list of them, written by hand or drawn
 // by [Plan]. Nodes are numbered from 0.
 //
-//   - Processes: [Crash], [Freeze], [Forget], [Remember] and [GoBack], [StayDown], [PowerCut]
+//   - Processes: [Crash], [Freeze], [Forget], [Remember] and [GoBack], [Failover], [StayDown], [PowerCut]
 //   - Networks: [Slow], [Cut], [Partitioned], [LoseReplies], [CutReplies], [Deaden]
 //   - Error replies: [Suffer], [FlushScripts]
 //   - Clocks: [JumpClock], [JumpClocks], [SkewClock]

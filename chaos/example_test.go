@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 // A test of your own program: start nodes, record what the Locker does, inject a fault, and check
@@ -46,6 +47,42 @@ func Example() {
 	// locked while a node was frozen: true
 	// healed: true
 	// violations: 0
+}
+
+// A replica that lacks the lock replaces the master while the work runs. The holder puts its key back, and goes on.
+func ExampleFailover() {
+	cluster, err := chaos.StartEmbedded(1, chaos.ClusterOptions{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer cluster.Close()
+	recorder := chaos.NewRecorder()
+	locker, err := single.New(cluster.Dial()[0], distlock.Config{Trace: recorder.Trace("web-1")})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer locker.Close()
+
+	err = locker.Do(context.Background(), "export", func(held context.Context) error {
+		promote, err := chaos.Inject(held, chaos.Failover{Node: 0}, cluster, recorder) // The master dies.
+		if err != nil {
+			return err
+		}
+		if err := promote(); err != nil {
+			return err
+		}
+		select {
+		case <-time.After(time.Second): // your work
+			return nil
+		case <-held.Done():
+			return context.Cause(held)
+		}
+	})
+	fmt.Println("kept the lock:", err == nil)
+	// Output:
+	// kept the lock: true
 }
 
 // A second of random faults. The zero Options make the whole run of the command distlock chaos.

@@ -106,6 +106,10 @@ func actualRestart(f Fault, nodes []Node, down time.Duration) Fault {
 		return plain(f.Node, Empty)
 	case GoBack:
 		return plain(f.Node, Older)
+	case Failover:
+		if n, ok := nodes[f.Node].(*node); ok && !n.isPromoted.Load() {
+			return plain(f.Node, Kept)
+		}
 	case StayDown:
 		if down < f.Down {
 			return plain(f.Node, f.With)

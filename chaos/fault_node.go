@@ -81,8 +81,8 @@ func (f StayDown) Inject(ctx context.Context, w World) (func(context.Context) er
 	return crash(ctx, w, f.Node, f.With)
 }
 
-// Remember saves the state of a node for [GoBack]. It does no harm. A plan has one some time before
-// each GoBack.
+// Remember saves the state of a node for [GoBack] and [Failover]. It does no harm. A plan has one some
+// time before each GoBack.
 type Remember struct{ Node int }
 
 // Row implements [Fault].

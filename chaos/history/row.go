@@ -10,7 +10,7 @@ const (
 	NodeCrash       Row = iota // the process is killed and restarts with its data
 	CrashMemoryLost            // the process is killed and restarts without data
 	DelayedRestart             // the process is killed and restarts after longer than a lease
-	OlderData                  // the process restarts with an older state of its data
+	OlderData                  // the process restarts with an older state of its data, or a replica that lags replaces it
 	NodeFrozen                 // SIGSTOP: accepts connections and answers nothing
 	SlowNode                   // replies are late
 	Partition                  // no traffic between the clients and the node
@@ -192,7 +192,7 @@ func (r Row) Traits() Traits {
 }
 
 // Restarts reports whether a node has a new run_id after a fault of the row. A restart guard
-// detects such faults, but not FLUSHALL, eviction and deleted keys.
+// detects such faults, but not FLUSHALL, eviction, deleted keys and every chaos.Failover.
 func (r Row) Restarts() bool { return r.Traits().Restarts }
 
 func (r Row) String() string { return r.Traits().Name }

@@ -10,6 +10,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 func TestAnExportSurvivesAFrozenNode(t *testing.T) {
@@ -21,6 +22,21 @@ func TestAnExportSurvivesAFrozenNode(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, locker.Do(t.Context(), "export", export))
 	require.NoError(t, heal())
+	chaos.Verify(t, recorder)
+}
+
+func TestAnExportSurvivesAFailover(t *testing.T) {
+	cluster, recorder := chaos.Embedded(t, 1), chaos.NewRecorder()
+	locker, err := single.New(cluster.Dial()[0], distlock.Config{Trace: recorder.Trace("web-1")})
+	require.NoError(t, err)
+	defer locker.Close()
+	require.NoError(t, locker.Do(t.Context(), "export", func(held context.Context) error {
+		defer recorder.Section("web-1", "export")()
+		promote, err := chaos.Inject(held, chaos.Failover{Node: 0}, cluster, recorder)
+		require.NoError(t, err)
+		require.NoError(t, promote())
+		return export(held)
+	}))
 	chaos.Verify(t, recorder)
 }
 

@@ -77,7 +77,7 @@ func newChecker(h *history.History, l history.Limits) *checker {
 	}
 	guarded := l.Guarded && (l.Guard == 0 || l.Guard >= c.longest)
 	c.breaks = indexFaults(h, func(in *history.Injection) bool {
-		noticed := guarded && in.Breaks == history.KeptMemory && in.Row.Restarts()
+		noticed := guarded && in.Breaks == history.KeptMemory && IsRestart(in)
 		return in.Breaks != "" && !noticed
 	})
 	c.clocks = indexFaults(h, func(in *history.Injection) bool { return in.Row.Traits().MovesClock })

@@ -4,10 +4,20 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
 )
+
+// Failover begins the description of a chaos.Failover, which shares its row with a restart on older data.
+const Failover = "failover"
+
+// IsRestart reports whether a fault has restarted a node. A restart guard covers that, but not a failover: to a new
+// client, the promoted replica is old.
+func IsRestart(in *history.Injection) bool {
+	return in.Row.Restarts() && !strings.HasPrefix(in.Fault, Failover+" ")
+}
 
 // A faultIndex finds the faults that were in effect during an interval. A nil index has none.
 type faultIndex struct {

@@ -27,7 +27,7 @@ func (c *checker) checkSightings() {
 				c.violated(invariant.BoundedKeys, s.Key, s.At, nil, "%s on %s is %d, beyond 2^53", s.Key, s.Node, n)
 			}
 		case IsCompanion(s.Key), s.Value == "":
-			// A tombstone, a set of waiters, the record of a success, or another program's key.
+			// A tombstone, a set of waiters, the record of a success, a marker, or another program's key.
 		case owner.IsCompleted(s.Value):
 			// A success. The key stays until its period ends.
 		default:
@@ -162,9 +162,9 @@ func (c *checker) acquiresOf(nodeKey string) []*history.Op {
 }
 
 // IsCompanion reports whether a key belongs to a lock without being one: it is the fencing counter, a
-// tombstone, a set of waiters or the record of a success.
+// tombstone, a set of waiters or the record of a success. The marker of a promotion counts too.
 func IsCompanion(name string) bool {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
-	return strings.Contains(name, ":dead:") ||
-		slices.ContainsFunc([]string{":fence", ":queue", ":success", ":distlock:readers", ":distlock:writers"}, hasSuffix)
+	suffixes := []string{":fence", ":queue", ":success", ":distlock:readers", ":distlock:writers", ":distlock:promotion"}
+	return strings.Contains(name, ":dead:") || slices.ContainsFunc(suffixes, hasSuffix)
 }

@@ -15,7 +15,7 @@ func (p *Process) Erase() error { return RemoveAll(p.data()) }
 // Restore implements [Server].
 func (p *Process) Restore() error {
 	if _, err := os.Stat(p.older()); err != nil {
-		return errNoSnapshot
+		return ErrNoSnapshot
 	}
 	if err := p.Erase(); err != nil {
 		return err

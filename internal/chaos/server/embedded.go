@@ -20,7 +20,7 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// An Embedded server is a miniredis server. It adds what the library needs to notice a restart: LASTSAVE and
+// An Embedded server is a miniredis server. It adds what the library needs to notice a restart or a promotion: LASTSAVE and
 // the fields of INFO, also for scripts. It has its own clock.
 type Embedded struct {
 	replication replication
@@ -35,7 +35,11 @@ type Embedded struct {
 	skew      time.Duration // offset of its clock
 	beganSkew time.Duration // offset of its clock at the start
 	loaded    int           // keys at the start
+	lastSave  time.Time     // by its clock, without the skew
 	condition Refusal
+	role      role
+
+	previousBegan time.Time // began of the previous process
 
 	remembered []savedKey // the elements are not modified
 }
@@ -84,7 +88,7 @@ func (e *Embedded) Restore() error {
 	remembered := e.remembered
 	e.mu.Unlock()
 	if remembered == nil {
-		return errNoSnapshot
+		return ErrNoSnapshot
 	}
 	return e.load(remembered)
 }
@@ -129,8 +133,6 @@ func (e *Embedded) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := make([]byte, 20)
-	_, _ = rand.Read(id) // never fails
 	expiry := &expiryClock{m: m}
 	m.Server().SetPreHook(func(c *server.Peer, name string, args ...string) bool {
 		expiry.beforeCommand(c)
@@ -139,12 +141,29 @@ func (e *Embedded) Start(ctx context.Context) error {
 	client := redis.NewClient(adminOptions(&redis.Options{Addr: m.Addr()}))
 	e.mu.Lock()
 	e.m, e.addr, e.client = m, m.Addr(), client
-	e.runID, e.began, e.beganSkew, e.loaded = hex.EncodeToString(id), time.Now().Add(-age), e.skew, loaded
+	e.previousBegan = e.began
+	e.runID, e.began, e.beganSkew, e.loaded = newID(), time.Now().Add(-age), e.skew, loaded
+	e.lastSave, e.role = e.began, role{id: newID()}
 	e.mu.Unlock()
 	if err := client.ScriptFlush(ctx).Err(); err != nil { // a new process has no cached scripts
 		return errors.Join(err, e.Crash(ctx))
 	}
 	return nil
+}
+
+// Promote implements [Server]. The replica is as old as the master that it replaces.
+func (e *Embedded) Promote(context.Context) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.began, e.role = e.previousBegan, e.role.promoted()
+	return nil
+}
+
+// newID returns a run_id or a master_replid.
+func newID() string {
+	id := make([]byte, 20)
+	_, _ = rand.Read(id) // never fails
+	return hex.EncodeToString(id)
 }
 
 // nowLocked returns the time of the server's clock.
@@ -160,17 +179,12 @@ func (e *Embedded) hook(c *server.Peer, name string, args ...string) bool {
 	switch {
 	case name == "INFO" && (len(args) == 0 || strings.EqualFold(args[0], "server")):
 		c.WriteBulk(e.infoLocked())
-	case name == "INFO" && strings.EqualFold(args[0], "replication"): // No play promotes a server twice, so one id serves.
-		count := e.replication.count.Load()
-		text := fmt.Sprintf("# Replication\r\nmaster_replid:%s\r\nconnected_slaves:%d\r\n", e.runID, count)
-		for i := range count {
-			text += fmt.Sprintf("slave%d:state=online\r\n", i)
-		}
-		c.WriteBulk(text)
+	case name == "INFO" && strings.EqualFold(args[0], "replication"):
+		c.WriteBulk(e.role.info(int(e.replication.count.Load())))
 	case name == "INFO" && strings.EqualFold(args[0], "persistence"):
 		c.WriteBulk(fmt.Sprintf("# Persistence\r\nrdb_last_load_keys_loaded:%d\r\n", e.loaded))
 	case name == "LASTSAVE":
-		c.WriteInt(int(e.began.Add(e.beganSkew).Unix()))
+		c.WriteInt(int(e.lastSave.Add(e.beganSkew).Unix()))
 	case name == "TIME":
 		now := e.nowLocked()
 		c.WriteStrings([]string{strconv.FormatInt(now.Unix(), 10), strconv.Itoa(now.Nanosecond() / 1000)})

@@ -50,6 +50,9 @@ func (f *Existing) Erase() error {
 // Restore is unsupported, as Erase is.
 func (f *Existing) Restore() error { return f.Erase() }
 
+// Promote is unsupported, as Erase is.
+func (f *Existing) Promote(context.Context) error { return ErrUnsupported }
+
 // Start implements [Server].
 func (f *Existing) Start(ctx context.Context) error {
 	if f.client != nil {

@@ -74,6 +74,7 @@ var (
 	counterValue  = regexp.MustCompile(`^[1-9]\d{15}$`) // a time in µs
 	markerName    = regexp.MustCompile(`distlock:guard:\d+$`)
 	markerValue   = regexp.MustCompile(`^\w+ \d+ \d+$`)
+	promotionName = regexp.MustCompile(`\}.*:distlock:promotion$`)
 	tombstoneName = regexp.MustCompile(`\{.+\}.*:dead:(.+)$`)
 )
 
@@ -87,6 +88,8 @@ func (c contents) isOfLock(key string, hasPrefix bool) bool {
 		return hasPrefix && markerName.MatchString(key) && markerValue.MatchString(v.text)
 	case v.isSet:
 		return owner.OfValue(v.text) == owner.Readers || strings.HasPrefix(v.text, scripts.ChannelPrefix)
+	case promotionName.MatchString(key):
+		return hasPrefix && strings.HasPrefix(v.text, "promotion ")
 	case v.text == "":
 		match := tombstoneName.FindStringSubmatch(key)
 		return match != nil && owner.Notifies(match[1])

@@ -22,7 +22,7 @@ import (
 // redisserver.Server it listens on a Unix socket only, so that clients cannot bypass its proxy.
 type Process struct {
 	program, dir, socket string
-	absentMaster         *redisserver.Port // of the server while it is ReadOnly; nil until then
+	absentMaster         *redisserver.Port // of the server while it is a replica; nil until then
 
 	mu     sync.Mutex // guards the following fields; held briefly
 	client *redis.Client

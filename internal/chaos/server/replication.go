@@ -1,10 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,19 +27,70 @@ type replication struct {
 	count    atomic.Int64 // of replicas, for scripts, which must not wait for mu
 }
 
+// A role is what INFO replication says about an embedded server.
+type role struct {
+	id, previousID string // master_replid and master_replid2; the latter is "" unless the server was promoted
+	isReplica      bool
+	hasBacklog     bool // the server takes part in replication
+}
+
+func (r role) promoted() role { return role{id: newID(), previousID: r.id, hasBacklog: true} }
+
+// info returns the section of INFO for a server with so many replicas.
+func (r role) info(replicas int) string {
+	name, backlog := "master", 0
+	if r.isReplica {
+		name = "slave"
+	}
+	if r.hasBacklog {
+		backlog = 1
+	}
+	text := fmt.Sprintf("# Replication\r\nrole:%s\r\nconnected_slaves:%d\r\n", name, replicas)
+	for i := range replicas {
+		text += fmt.Sprintf("slave%d:state=online\r\n", i)
+	}
+	return text + fmt.Sprintf("master_replid:%s\r\nmaster_replid2:%s\r\nrepl_backlog_active:%d\r\n",
+		r.id, cmp.Or(r.previousID, strings.Repeat("0", len(r.id))), backlog)
+}
+
+var promotedMaster = regexp.MustCompile(`(?s)role:master.*master_replid:(\w+).*master_replid2:0*[1-9a-f]`)
+
+// OldPromotionMarker returns the value of a marker which says that the server was promoted long ago: see design/format.md.
+// info is its INFO replication. The result is "" unless that shows a promotion.
+func OldPromotionMarker(info string) string {
+	match := promotedMaster.FindStringSubmatch(info)
+	if match == nil {
+		return ""
+	}
+	return "promotion " + match[1] + " 1"
+}
+
 // AddReplica makes r a replica of e, and replaces its data. Clients must not use r until RemoveReplica.
 func (e *Embedded) AddReplica(ctx context.Context, r *Embedded) error {
 	e.replication.mu.Lock()
 	defer e.replication.mu.Unlock()
 	e.replication.isMaster, e.replication.replicas = true, append(e.replication.replicas, r)
 	e.replication.count.Add(1)
+	e.mu.Lock()
+	e.role.hasBacklog = true
+	id := e.role.id
+	e.mu.Unlock()
+	r.mu.Lock()
+	r.role = role{id: id, isReplica: true, hasBacklog: true}
+	r.mu.Unlock()
 	return e.copyTo(ctx, r)
 }
 
-// RemoveReplica ends the replication to r, which keeps its data.
+// RemoveReplica promotes r if it is a replica of e. It keeps its data.
 func (e *Embedded) RemoveReplica(r *Embedded) {
 	e.replication.mu.Lock()
 	defer e.replication.mu.Unlock()
+	if !slices.Contains(e.replication.replicas, r) {
+		return
+	}
+	r.mu.Lock()
+	r.role = r.role.promoted()
+	r.mu.Unlock()
 	e.replication.replicas = slices.DeleteFunc(e.replication.replicas, func(x *Embedded) bool { return x == r })
 	e.replication.count.Store(int64(len(e.replication.replicas)))
 }

@@ -31,6 +31,9 @@ type Server interface {
 	Restore() error                     // replaces the data of a crashed server by the snapshot
 	Erase() error                       // deletes the data of a crashed server
 
+	// Promote makes a server that has just started look like a replica that has replaced the previous process.
+	Promote(ctx context.Context) error
+
 	Jump(ctx context.Context, by time.Duration) error // moves the clock
 	SetClock()                                        // corrects the clock; keys do not change
 

@@ -26,13 +26,11 @@ func (p *Process) Refuse(ctx context.Context, c Refusal) (func(string) string, e
 	settings := healthySettings
 	switch c {
 	case ReadOnly:
-		if p.absentMaster == nil {
-			var err error
-			if p.absentMaster, err = redisserver.ReservePort(); err != nil {
-				return nil, err
-			}
+		follow, err := p.followNobody()
+		if err != nil {
+			return nil, err
 		}
-		settings = append(settings[:len(settings)-1:len(settings)-1], []any{"REPLICAOF", "127.0.0.1", p.absentMaster.Number})
+		settings = append(settings[:len(settings)-1:len(settings)-1], follow)
 	case OOM:
 		settings = append(settings[:len(settings):len(settings)], []any{"CONFIG", "SET", "maxmemory", "1"})
 	case Misconf: // enable snapshots, and let one fail
@@ -56,6 +54,28 @@ func (p *Process) Refuse(ctx context.Context, c Refusal) (func(string) string, e
 		return answers(c), nil
 	}
 	return nil, nil
+}
+
+// followNobody returns the command that makes the server a replica. It keeps its data, because its master never answers.
+func (p *Process) followNobody() (command []any, err error) {
+	if p.absentMaster == nil {
+		if p.absentMaster, err = redisserver.ReservePort(); err != nil {
+			return nil, err
+		}
+	}
+	return []any{"REPLICAOF", "127.0.0.1", p.absentMaster.Number}, nil
+}
+
+// Promote implements [Server]. The promotion is Redis's own, but the uptime shows that the server has just started.
+func (p *Process) Promote(ctx context.Context) error {
+	follow, err := p.followNobody()
+	if err != nil {
+		return err
+	}
+	if err := p.Admin().Do(ctx, follow...).Err(); err != nil {
+		return err
+	}
+	return p.Admin().Do(ctx, "REPLICAOF", "NO", "ONE").Err()
 }
 
 // failSnapshot starts a snapshot and waits until it has failed.

@@ -11,7 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-var errNoSnapshot = errors.New("there is no snapshot to restore: Remember was not called")
+// ErrNoSnapshot is the error of Restore before the first Remember.
+var ErrNoSnapshot = errors.New("there is no snapshot to restore: Remember was not called")
 
 // A savedKey is a copy of one key of an embedded server.
 type savedKey struct {
