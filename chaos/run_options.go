@@ -37,7 +37,7 @@ type Options struct {
 
 	// Guard is Config.RestartGuard: at least TTL, or negative for none. The default is 5/4 of TTL, but none on
 	// a Cluster, on existing servers with Config.FailoverGuard, and in Report.Others. Without a guard, the
-	// clients have the recovery from a restart, unless Config.NoRecovery is set.
+	// clients have the recovery from a restart or a failover, unless Config.NoRecovery is set.
 	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
@@ -320,6 +320,15 @@ func departures(c distlock.Config) []string {
 	return all
 }
 
+// longestPause returns for how long the recovery may keep a node from granting locks. A real server counts as promoted
+// once the fault readonly has ended, and the kinds of a program may include a [Failover].
+func (o *Options) longestPause() time.Duration {
+	if o.layer() == "embedded" && o.Kinds == nil {
+		return recovery.Pause
+	}
+	return recovery.PromotionPause
+}
+
 // limits returns the limits that the run's history is checked against.
 func (o *Options) limits(c distlock.Config) history.Limits {
 	l := history.Limits{
@@ -330,7 +339,7 @@ func (o *Options) limits(c distlock.Config) history.Limits {
 	// back, the guard, which counts whole seconds, and some attempts.
 	l.LiveWithin = 2*l.LongestTTL + o.TTL*3/2 + l.Guard + time.Second + 5*c.MaxRetryDelay
 	if server.HasRecovery(c) { // The pause of a node may begin with its first answer after the faults.
-		l.LiveWithin += recovery.Pause
+		l.LiveWithin += o.longestPause()
 	}
 	if gained := time.Duration(c.DriftFactor * float64(o.Duration+l.LiveWithin)); gained > time.Second && !o.hasServers() {
 		l.ClockError = gained // see letClocksDrift

@@ -102,7 +102,7 @@ func (d *deployment) scenarioSetup() scenario.Setup {
 		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
 		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
 		NoReaders: d.checked.noReaders, Obstacle: d.checked.noExpiryWarning(),
-		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard,
+		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard, HasUsersGuard: o.given.guard && o.Guard > 0,
 		Start: o.scenarioCluster, Dial: server.NewDialer(o.locker),
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.

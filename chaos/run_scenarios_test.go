@@ -99,7 +99,7 @@ func failoverOutcome(t *testing.T, o chaos.Options) report.Scenario {
 	}
 }
 
-func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
+func TestWithoutTheRecoveryAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
 	t.Parallel()
 	for _, processes := range []bool{false, true} {
 		t.Run(fmt.Sprint("processes=", processes), func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestAFailoverGivesTwoHoldersUnlessMinReplicasIsSet(t *testing.T) {
 			if processes {
 				tier.RequireRedis(t)
 			}
-			o := chaos.Options{Processes: processes}
+			o := chaos.Options{Processes: processes, Config: distlock.Config{NoRecovery: true}}
 			s := failoverOutcome(t, o)
 			require.Equal(t, report.NeedsSetting, s.Outcome, "%+v", s)
 			require.Regexp(t, "^two holders at once; one holder with MinReplicas, and with FailoverGuard .*stopped locks for", s.Result)

@@ -61,6 +61,9 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		}
 		defer deleteOnAll(context.WithoutCancel(ctx), slices.Clone(clients), scripts.GuardKey(anyRun.KeyPrefix, cfg.MinReplicas))
 	}
+	if server.HasRecovery(anyRun) {
+		defer deleteMarkers(context.WithoutCancel(ctx), slices.Clone(clients), anyRun.KeyPrefix)
+	}
 	// Locker.Check does the same, but its findings do not tell a missing permission from other faults.
 	examined, err := examineClients(ctx, clients, anyRun, words)
 	if err != nil {
@@ -234,6 +237,9 @@ func tryLock(ctx context.Context, clients []redis.UniversalClient, cfg distlock.
 	}
 	_ = locker.Close()
 	deleteOnAll(ctx, clients, scripts.FenceKey(cfg.KeyPrefix+key))
+	if server.HasRecovery(cfg) {
+		deleteMarkers(ctx, clients, cfg.KeyPrefix)
+	}
 
 	var failure *distlock.AcquisitionError
 	abstained := func(v distlock.Vote) bool { return v.Outcome == distlock.Abstained }
@@ -254,6 +260,19 @@ func deleteOnAll(ctx context.Context, clients []redis.UniversalClient, key strin
 		all.Go(func() { client.Del(ctx, key) })
 	}
 	all.Wait()
+}
+
+// deleteMarkers deletes the markers that Lockers with the prefix have left on masters that were once promoted.
+func deleteMarkers(ctx context.Context, clients []redis.UniversalClient, prefix string) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	tags := 1
+	if _, isCluster := clients[0].(*redis.ClusterClient); isCluster && scripts.HashTag(prefix) == prefix {
+		tags = 64 // A marker has the first tag that leads to its master. On a large Cluster, one may be left to expire.
+	}
+	for tag := range tags {
+		deleteOnAll(ctx, clients, scripts.PromotionKey(prefix, tag))
+	}
 }
 
 // probeServer returns an error if the run cannot use a server. info is the answer to INFO, or "" if the

@@ -108,7 +108,7 @@ func (r *Report) answer() answer {
 	case a.failover == deployment.Successes:
 		a.ToDo = append(a.ToDo, failoverLosesSuccesses)
 	case a.failover == deployment.Locks && server.HasFailoverGuard:
-		a.addFailover(fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
+		a.addFailover(r, fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
 			deployment.ForMajority(r.Replicas)))
 	case a.failover == deployment.Locks:
 		remedy := phrase.SetMinReplicas(strconv.Itoa(r.Replicas))
@@ -118,7 +118,7 @@ func (r *Report) answer() answer {
 		if r.Replicas == 1 {
 			remedy += phrase.WithOneReplica(r.limitHarm(), r.advises(deployment.UseTwoReplicas))
 		}
-		a.addFailover(remedy)
+		a.addFailover(r, remedy)
 	}
 	a.addRestart(r)
 	if max(a.restart, a.failover) == deployment.Locks && r.Replicas > 0 && r.offersGuard() {
@@ -151,8 +151,13 @@ func (r *Report) answer() answer {
 // on them, too.
 func (r *Report) answerWithReplicas(s *Scenario, violated bool) answer {
 	a := answer{Deployment: replicated, kind: deployment.Replicated}
+	if strings.HasPrefix(s.Result, phrase.KeptItsLock) { // Its clients had the recovery, so any guard is of other nodes.
+		unguarded := *r
+		unguarded.Guard = 0
+		r = &unguarded
+	}
 	if s.Outcome == NeedsSetting {
-		a.addFailover(s.Remedy + phrase.AcceptFailovers)
+		a.addFailover(r, s.Remedy+phrase.AcceptFailovers)
 	}
 	if r.FailoverGuard > 0 {
 		a.has, a.failover = deployment.FailoverGuard, deployment.Successes
@@ -203,12 +208,13 @@ func (a *answer) addUnsafe(event deployment.Event, toDo string) {
 }
 
 const (
+	restartLoses           = "a restart loses "
 	locksAndSuccesses      = "locks and completion records of Once: "
 	failoverLosesSuccesses = "a failover loses completion records of Once: make such jobs idempotent"
 )
 
-func (a *answer) addFailover(remedy string) {
-	a.addUnsafe(deployment.Failover, "a failover loses "+locksAndSuccesses+remedy)
+func (a *answer) addFailover(r *Report, remedy string) {
+	a.addUnsafe(deployment.Failover, "a failover loses "+r.lostIn(deployment.Failover, a.kind)+remedy)
 }
 
 // addRestart adds what a restart loses on a's kind of deployment, with the settings and the persistence of r.
@@ -235,20 +241,22 @@ func (a *answer) addRestart(r *Report) {
 		a.ToDo = append(a.ToDo,
 			"a restart without data loses completion records of Once, and without the guard also locks: "+remedy)
 	case a.restart == deployment.Locks && isKnown:
-		a.addUnsafe(deployment.Restart, "a restart loses "+r.lostInRestart(a.kind)+remedy)
+		a.addUnsafe(deployment.Restart, restartLoses+r.lostIn(deployment.Restart, a.kind)+remedy)
 	case a.restart == deployment.Locks:
-		a.ToDo = append(a.ToDo, "a restart without data is untested; it would lose "+r.lostInRestart(a.kind)+remedy)
+		a.ToDo = append(a.ToDo, "a restart without data is untested; it would lose "+r.lostIn(deployment.Restart, a.kind)+remedy)
 	}
 }
 
-// lostInRestart returns what a restart loses without persistence and a guard that suffices, as the start of a remedy.
-func (r *Report) lostInRestart(kind deployment.Kind) string {
+// lostIn returns what a restart or a failover loses if no setting prevents it, as the start of a remedy.
+func (r *Report) lostIn(event deployment.Event, kind deployment.Kind) string {
 	const successes = ", and completion records of Once: "
 	switch {
 	case slices.Contains(r.Departures, "NoRecovery"), r.FailoverGuard > 0, r.Guard > 0 && !r.RunsGuard:
 		return locksAndSuccesses // A guard replaces the recovery, even where it does not suffice.
 	case r.Layer == "servers": // They may not support the recovery.
 		return "locks that the recovery does not put back" + successes
+	case event == deployment.Failover: // Such a holder is cut off, or stays with the old master.
+		return fmt.Sprintf("locks of holders left behind for %v", recovery.PromotionPause) + successes
 	case kind == deployment.Quorum:
 		return fmt.Sprintf("locks of holders cut off for %v if it hits a majority", recovery.Pause) + successes
 	}

@@ -20,7 +20,10 @@ func withoutRepeats(answers []answer) []answer {
 			if name, found := deploymentWith(answers[:i], remedy); found {
 				a.ToDo[j] = problem + ": same remedy as for " + name
 			} else if name, found := deploymentWith(answers[:i], deployment.SetPersistence); found {
-				a.ToDo[j] = strings.Replace(toDo, deployment.SetPersistence, "turn on persistence as for "+name, 1)
+				if same, _ := deploymentWith(answers[:i], problem+": "); same == name && strings.HasPrefix(problem, restartLoses) {
+					problem = restartLoses + "the same as on " + name
+				}
+				a.ToDo[j] = problem + ": " + strings.Replace(remedy, deployment.SetPersistence, "turn on persistence as for "+name, 1)
 			}
 		}
 	}

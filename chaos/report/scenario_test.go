@@ -137,6 +137,10 @@ func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
 			func(r *report.Report) { r.Layer, r.Replicas, r.MinReplicas = "servers", 2, 1 },
 			report.Safe, "Unsafe in a failover", "set MinReplicas (--min-replicas) to 2",
 		},
+		"servers with replicas and the recovery": {
+			func(r *report.Report) { r.Layer, r.Replicas, r.Guard = "servers", 1, 0 },
+			report.Safe, "Unsafe in a failover", "a failover loses locks that the recovery does not put back",
+		},
 		"servers whose replicas confirm": {
 			func(r *report.Report) {
 				r.Layer, r.Replicas, r.MinReplicas, r.RestartLoses = "servers", 2, 2, "nothing"
@@ -240,6 +244,9 @@ func defaultReport(failover, restarted report.Outcome) *report.Report {
 	r.Scenarios = append(r.Scenarios, report.Scenario{
 		Name: "failover", Outcome: failover, Fault: "a replica takes over from its master", Remedy: phrase.SetMinReplicas(""),
 	})
+	if failover == report.NeedsSetting {
+		r.Scenarios[len(r.Scenarios)-1].Result = phrase.KeptItsLock + ", but two holders at once"
+	}
 	return r
 }
 
@@ -252,11 +259,11 @@ One Redis: UNSAFE in a restart
     first, or the next restart loses the data); or, for locks but not for Once,
     set RestartGuard (--restart-guard) to your longest TTL (30s by default)
 A master with replicas, or a Cluster: UNSAFE in a failover or a restart
-  - a failover loses locks and completion records of Once: set MinReplicas
-    (--min-replicas) to the number of replicas; locks then stop while a replica
-    is down; or accept the risk, with fencing tokens and Config.RenewEvery
-  - a restart loses locks and completion records of Once: turn on persistence as
-    for one Redis, also on the replicas: a restart guard does not replace that
+  - a failover loses locks of holders left behind for 4s, and completion records
+    of Once: set MinReplicas (--min-replicas) to the number of replicas; locks
+    then stop while a replica is down; or accept the risk, with fencing tokens
+  - a restart loses the same as on one Redis: turn on persistence as for one
+    Redis, also on the replicas: a restart guard does not replace that
   - or, for locks alone, with 2 replicas: set MinReplicas to 1 and FailoverGuard
     (--failover-guard) to your longest TTL; a Cluster needs a hash tag
 A quorum of 4 or 5: UNSAFE in a restart
@@ -275,12 +282,14 @@ A restart or a failover does the same to any lock on Redis.
 		verdictOf(t, r), "neither MinReplicas nor a guard covers the restart of a master with replicas")
 }
 
-func TestWithoutTheRecoveryARestartLosesAllLocks(t *testing.T) {
+func TestWithoutTheRecoveryARestartOrAFailoverLosesAllLocks(t *testing.T) {
 	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
+	r.Departures = []string{"NoRecovery"}
 	for i := range r.Others {
 		r.Others[i].Departures = []string{"NoRecovery"}
 	}
 	require.NotContains(t, verdictOf(t, r), "cut off")
+	require.Contains(t, verdictOf(t, r), "a failover loses locks and completion records")
 }
 
 func TestEachRemedyIsSpelledOutOnce(t *testing.T) {
@@ -312,7 +321,7 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 		}
 		verdict, text := verdictOf(t, r), textOf(t, r)
 		require.Regexp(t, want+"One Redis: UNSAFE", verdict)
-		require.Equal(t, 4, strings.Count(verdict, " Once: "), "each remedy stays")
+		require.Equal(t, 4, strings.Count(verdict, " loses "), "each remedy stays")
 		require.Equal(t, 1, strings.Count(text, "It skipped faults"), "the further doubts stand once, above")
 		require.Contains(t, pageOf(t, r), "It skipped faults")
 		for _, output := range []string{verdict, pageOf(t, r), r.Summary()} {

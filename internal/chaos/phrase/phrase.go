@@ -127,7 +127,10 @@ func WithOneReplica(limitHarm string, hasGuard bool) string {
 }
 
 // AcceptFailovers is the short form of WithOneReplica, for a run that does not know the user's replicas.
-const AcceptFailovers = "; or accept the risk, with fencing tokens and Config.RenewEvery"
+const AcceptFailovers = "; or accept the risk, with fencing tokens"
+
+// KeptItsLock begins the result of a scenario in which the recovery has saved the lock of one holder, and not of another.
+const KeptItsLock = "the holder kept its lock"
 
 // Missed names kinds of faults that no operation has met, and says whether they were injected.
 func Missed(rows []history.Row, wasInjected func(history.Row) bool) string {

@@ -1,10 +1,12 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -21,7 +23,8 @@ type actor struct {
 	links   []*proxy.Proxy
 	clients server.Clients // nil if a link did not start
 	reaches span
-	leases  []*distlock.Handle // all that try has got
+	leases  []*distlock.Handle     // all that try has got
+	movedTo atomic.Pointer[string] // the address of the node that has replaced its own, or nil
 
 	mu   sync.Mutex
 	sent []request
@@ -55,7 +58,7 @@ func (s *stage) enter(name string, nodes span, offset time.Duration) *actor {
 			if s.cluster.isLent {
 				return s.cluster.Direct(ctx, i)
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", login.Addr)
+			return new(net.Dialer).DialContext(ctx, "tcp", *cmp.Or(a.movedTo.Load(), &login.Addr))
 		}, nil)
 		if err != nil {
 			s.miss("a proxy did not start: %v", err)

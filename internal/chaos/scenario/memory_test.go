@@ -85,17 +85,13 @@ type failover struct {
 	lag     func(t *testing.T)                       // stops the replication
 	promote func(t *testing.T)                       // kills the master and promotes the replica
 	age     func(by time.Duration)                   // embedded only: increases the uptime of the current server
-
-	isRestart bool // the promotion is imitated by a restart, from which a holder would recover
 }
 
 func (f *failover) locker(t *testing.T, cfg distlock.Config) *distlock.Locker {
 	return lockerOver(t, []redis.UniversalClient{f.client(t)}, cfg)
 }
 
-// onEachFailover calls run on redis-server processes with replication, and on an embedded node. An
-// embedded node has no replicas. A lagging replica is simulated by its earlier state under a new
-// run_id.
+// onEachFailover calls run on redis-server processes with replication, and on an embedded node.
 func onEachFailover(t *testing.T, run func(t *testing.T, f *failover)) {
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T) *failover{
@@ -115,12 +111,11 @@ func embeddedFailover(t *testing.T) *failover {
 		client: func(*testing.T) redis.UniversalClient { return c.Dial()[0] },
 		lag:    func(t *testing.T) { require.NoError(t, node.Remember(t.Context())) },
 		promote: func(t *testing.T) {
-			require.NoError(t, node.Crash(t.Context()))
-			require.NoError(t, node.Start(t.Context(), chaos.Older))
+			promote, err := chaos.Failover{}.Inject(t.Context(), c)
+			require.NoError(t, err)
+			require.NoError(t, promote(t.Context()))
 		},
 		age: func(by time.Duration) { require.NoError(t, node.JumpClock(t.Context(), by)) },
-
-		isRestart: true,
 	}
 }
 
@@ -166,10 +161,10 @@ func replicatedFailover(t *testing.T) *failover {
 }
 
 // A master dies before replicating; its replica is promoted.
-func TestAPromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
+func TestWithoutTheRecoveryAPromotedReplicaWithoutTheLeaseMakesTwoHolders(t *testing.T) {
 	onEachFailover(t, func(t *testing.T, f *failover) {
 		cfg := longLease
-		cfg.NoRecovery = f.isRestart
+		cfg.NoRecovery = true
 		second := f.locker(t, cfg)
 		f.lag(t)
 		a := obtain(t, f.locker(t, cfg))

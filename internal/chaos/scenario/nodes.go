@@ -68,8 +68,22 @@ func (s *stage) start() {
 		s.awaitAge(s.cfg.RestartGuard)
 	case server.HasRecovery(s.cfg) && !s.setup.Existing && !s.cluster.isLent:
 		s.awaitAge(recovery.Pause)
+	case server.HasRecovery(s.cfg) && s.setup.Existing:
+		s.backdatePromotions()
 	}
 	s.began = time.Now()
+}
+
+// backdatePromotions spares the play the pause of an existing master that was once promoted. Each play has a prefix of its own,
+// so each would be the first to notice the promotion, although that has taken none of its leases.
+func (s *stage) backdatePromotions() {
+	for _, n := range s.cluster.Nodes {
+		info, _ := n.Do(s.ctx, "info", "replication") // A server that hides it never pauses.
+		if marker := server.OldPromotionMarker(fmt.Sprint(info)); marker != "" {
+			_, err := n.Do(s.ctx, "set", scripts.PromotionKey(s.cfg.KeyPrefix, 0), marker, "px", time.Hour.Milliseconds())
+			s.must(err, "writing the marker of a promotion")
+		}
+	}
 }
 
 // awaitAge waits until all nodes are certainly so old.

@@ -14,17 +14,18 @@ import (
 	"github.com/lilith/distlock/internal/chaos/invariant"
 	"github.com/lilith/distlock/internal/chaos/phrase"
 	"github.com/lilith/distlock/internal/chaos/proxy"
+	"github.com/lilith/distlock/internal/chaos/server"
 )
 
 // The nodes of the scenario failover. Further nodes are replicas, too.
 const oldMaster, newMaster = 0, 1
 
+var onlyOldMaster, onlyNewMaster = span{oldMaster, oldMaster + 1}, span{newMaster, newMaster + 1}
+
 // failover promotes a replica while the old master still answers, as a planned failover or a partition does.
 // A crash of the master loses the same writes: those that it has answered and not replicated.
 func failover(s *stage) {
 	s.describe("a replica takes over from its master")
-	// The recovery is for restarts. These nodes have just started, and their pause would hide what a failover does to old ones.
-	s.cfg.NoRecovery = true
 	switch {
 	case s.setup.Existing && s.cfg.MinReplicas > 0:
 		s.conclude(report.NotRun, "a run never fails over your servers", "run it with your settings and --processes")
@@ -37,11 +38,16 @@ func failover(s *stage) {
 	case s.setup.FailoverGuard > 0:
 		s.guardedFailover()
 	}
-	// No lease expires during this play. A restart guard is no help: to a new client, the replica is old.
+	// No lease expires during this play. A restart guard is no help: to a new client, the replica is old. These nodes are
+	// too young to show that, so the actors have no guard. But they lack the recovery if the user's guard replaces it.
+	s.cfg.NoRecovery = s.cfg.NoRecovery || s.setup.HasUsersGuard
 	s.cfg.TTL, s.cfg.RestartGuard, s.cfg.MinReplicas = max(s.ttl, time.Minute, 10*s.cfg.NodeTimeout), 0, s.setup.MinReplicas
 	s.startReplicated(1 + max(s.cfg.MinReplicas, 1))
 	s.step("this attempt has a TTL of %v, and no restart guard", s.cfg.TTL)
-	holder, rival := s.enter("holder", span{oldMaster, oldMaster + 1}, 0), s.enter("rival", span{newMaster, newMaster + 1}, 0)
+	if s.cfg.MinReplicas == 0 && server.HasRecovery(s.cfg) {
+		s.failoverWithRecovery()
+	}
+	holder, rival := s.enter("holder", onlyOldMaster, 0), s.enter("rival", onlyNewMaster, 0)
 	held := make(map[string]*distlock.Handle)
 	for _, key := range []string{"kept", "extended", "resumed", "completed"} {
 		held[key] = holder.take(key)
@@ -53,6 +59,7 @@ func failover(s *stage) {
 		renewed := holder.take("renewed", distlock.WithTTL(brief), distlock.WithAutoExtend())
 		holder.getsNoHandOver(s.promote)
 		latest := time.Now().Add(brief)
+		rival.isRefused(held["kept"]) // This begins the new master's pause, which then passes during the next steps.
 		holder.getsNothingConfirmed(held)
 		// With a short node timeout, the calls above end before the first renewal is due.
 		s.await(2*brief, func() bool { return !renewed.IsHeld() || renewed.ValidUntil().After(latest) })
@@ -75,13 +82,18 @@ func failover(s *stage) {
 	s.stillHeld(held["kept"])
 	s.step("both hold %q now", second.Key())
 	s.fence(held["kept"], second)
+	s.needsReplicas("two holders at once")
+}
+
+// needsReplicas ends a play in which a failover has given a lock two holders.
+func (s *stage) needsReplicas(harm string) {
 	for replicas := range 2 { // with two, one of them goes on confirming
 		remedied := *s.setup
 		remedied.MinReplicas = 1 + replicas
 		s.result.remedied, s.result.setting = append(s.result.remedied, &remedied), "MinReplicas"
 	}
 	s.result.remedied = append(s.result.remedied, s.setup.withFailoverGuard())
-	s.conclude(report.NeedsSetting, "two holders at once", phrase.SetMinReplicas(""))
+	s.conclude(report.NeedsSetting, harm, phrase.SetMinReplicas(""))
 }
 
 func (s *stage) startReplicated(nodes int) {

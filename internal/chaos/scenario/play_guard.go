@@ -17,9 +17,10 @@ func (s *stage) guardedFailover() {
 	guard := s.setup.FailoverGuard * (s.ttl / s.setup.Config.TTL) // as stretched as the TTL
 	s.cfg.RestartGuard, s.cfg.MinReplicas = 0, s.setup.MinReplicas
 	s.startReplicated(1 + 2*s.cfg.MinReplicas)
-	careless := s.enter("a rival without the guard", span{newMaster, newMaster + 1}, 0)
-	s.cfg.FailoverGuard = guard
-	holder, rival := s.enter("holder", span{oldMaster, oldMaster + 1}, 0), s.enter("rival", span{newMaster, newMaster + 1}, 0)
+	s.cfg.NoRecovery = true // The guard replaces it for the others, and its pause would outlast the lease.
+	careless := s.enter("a rival without the guard", onlyNewMaster, 0)
+	s.cfg.FailoverGuard, s.cfg.NoRecovery = guard, s.setup.Config.NoRecovery
+	holder, rival := s.enter("holder", onlyOldMaster, 0), s.enter("rival", onlyNewMaster, 0)
 	holder.meetsGuardOfFirstUse(guard)
 	if _, err := holder.TryAcquire(s.ctx, "long", distlock.WithTTL(2*guard)); err == nil {
 		s.violated(invariant.OneHolder, "a lease was granted that can outlast the failover guard")
@@ -33,7 +34,7 @@ func (s *stage) guardedFailover() {
 	}
 	s.sleep(s.ttl/4 + tolerance(guard)) // so that such a guard would end too early
 	h, control := holder.take("lock"), holder.take("control")
-	s.kill(span{oldMaster, oldMaster + 1})
+	s.kill(onlyOldMaster)
 	died := time.Now()
 	for i := newMaster + 1; i < len(s.cluster.Nodes); i++ {
 		s.must(s.cluster.Follow(s.ctx, i, newMaster), "the replication")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/chaos/invariant"
+	"github.com/lilith/distlock/internal/chaos/phrase"
 	"github.com/lilith/distlock/internal/chaos/proxy"
 	"github.com/lilith/distlock/internal/chaos/wait"
 	"github.com/lilith/distlock/internal/recovery"
@@ -59,7 +60,7 @@ func (s *stage) restartWithRecovery() {
 	for _, h := range hazards {
 		h.check()
 	}
-	s.needsGuard(fmt.Sprintf("the holder kept its lock, but two holders at once if it is cut off for %v", recovery.Pause))
+	s.needsGuard(fmt.Sprintf("%s, but two holders at once if it is cut off for %v", phrase.KeptItsLock, recovery.Pause))
 }
 
 // wantedByReaders is a second key of the holder that is cut off.
@@ -71,7 +72,7 @@ func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded 
 	restarted := s.restart(nodes)
 	grants := s.askUntil(time.Now().Add(recovery.Pause+recovery.WatchInterval/2), rivals,
 		wish{key: kept.Key()}, wish{key: stranded.Key()}, wish{wantedByReaders, []distlock.Option{distlock.WithShared()}})
-	s.checkPause(restarted, grants)
+	s.checkPause(restarted, recovery.Pause, grants)
 	if grants[kept.Key()] != nil {
 		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
 	}
@@ -84,18 +85,18 @@ func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded 
 }
 
 // checkPause checks that none of the grants came within a pause that began after the given time.
-func (s *stage) checkPause(after time.Time, grants map[string]*grant) {
+func (s *stage) checkPause(after time.Time, pause time.Duration, grants map[string]*grant) {
 	for _, g := range grants {
-		if g.at.Sub(after) < recovery.Pause-tolerance(recovery.Pause) {
-			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause after the restart", g.Key())
+		if g.at.Sub(after) < pause-tolerance(pause) {
+			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause of a new server", g.Key())
 		}
 	}
 }
 
-// checkRestored checks that the lease has outlasted the restart of the nodes.
+// checkRestored checks that the lease has outlasted the restart or the promotion of the nodes.
 func (s *stage) checkRestored(nodes span, h *distlock.Handle) {
 	if !h.IsHeld() {
-		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
+		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock on %q", h.Key())
 	}
 	for i := range nodes.all {
 		if !s.has(i, h) {

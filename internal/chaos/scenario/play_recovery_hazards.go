@@ -79,7 +79,7 @@ func (s *stage) lateNetwork() hazard {
 			back := time.Now()
 			rival.trouble(proxy.Faults{})
 			// Its first calls may still fail because of the outage.
-			s.checkPause(back, s.askUntil(back.Add(recovery.Pause), []*actor{rival}, wish{key: "late"}))
+			s.checkPause(back, recovery.Pause, s.askUntil(back.Add(recovery.Pause), []*actor{rival}, wish{key: "late"}))
 			s.step("%s reaches the nodes after their pause, and sits out one of its own", rival.name)
 		},
 	}

@@ -135,6 +135,7 @@ type Setup struct {
 	StartReplicated func(n int) (*Cluster, error)
 	MinReplicas     int
 	FailoverGuard   time.Duration
+	HasUsersGuard   bool // the user has chosen Config.RestartGuard, which is otherwise for other deployments
 
 	Dial server.Dialer // makes the clients of each actor
 
@@ -198,8 +199,14 @@ func Run(ctx context.Context, maxNodes int, setups ...Setup) [][]Result {
 // answer plays the scenario. If that asks for a setting, it also shows that the setting helps.
 func (sc scenario) answer(ctx context.Context, setup *Setup) Result {
 	r := sc.run(ctx, setup)
-	for _, remedied := range r.remedied {
-		switch second := sc.run(ctx, remedied); second.Outcome {
+	seconds := make([]Result, len(r.remedied))
+	var playing sync.WaitGroup
+	for i, remedied := range r.remedied { // side by side, because each may sit out a pause
+		playing.Go(func() { seconds[i] = sc.run(ctx, remedied) })
+	}
+	playing.Wait()
+	for _, second := range seconds {
+		switch second.Outcome {
 		case report.Passed:
 			r.cost = cmp.Or(second.cost, r.cost)
 		case report.Broken:

@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // A call is one call of the library that acquires locks. Hooks record its leases, because Once, Lead
@@ -66,12 +67,14 @@ func (c *call) restart() {
 }
 
 // noteDetour records how much longer the requests for a token may take because of the vote in e. The bounds allow for the
-// recovery from a restart only where a node has given cause for it.
+// recovery only where a node has given cause for it.
 func (c *call) noteDetour(e distlock.Event) {
 	var detour time.Duration
 	switch {
 	case errors.Is(e.Vote.Err, health.ErrJustStarted):
-		detour = c.w.config.pauseTime()
+		detour = c.w.config.pauseTime(recovery.Pause)
+	case errors.Is(e.Vote.Err, health.ErrJustPromoted):
+		detour = c.w.config.pauseTime(recovery.PromotionPause)
 	case e.Op != "acquire" && e.Vote.Outcome == distlock.Refused:
 		detour = c.w.config.restorationTime()
 	default:
