@@ -321,7 +321,7 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 		}
 		verdict, text := verdictOf(t, r), textOf(t, r)
 		require.Regexp(t, want+"One Redis: UNSAFE", verdict)
-		require.Equal(t, 4, strings.Count(verdict, " loses "), "each remedy stays")
+		require.Equal(t, 4, strings.Count(verdict, "- a restart loses ")+strings.Count(verdict, "- a failover loses "), "each remedy stays")
 		require.Equal(t, 1, strings.Count(text, "It skipped faults"), "the further doubts stand once, above")
 		require.Contains(t, pageOf(t, r), "It skipped faults")
 		for _, output := range []string{verdict, pageOf(t, r), r.Summary()} {
