@@ -49,6 +49,7 @@ const (
 // for a server without replication. A Standing never changes: its methods return a new one.
 type Standing struct {
 	id               string        // of the Replication; all evidence belongs to it
+	former           string        // that of the master whose replica this one was, if the Locker has seen it leave
 	first, latest    clock.Instant // when those looks came
 	busySince        clock.Instant // no two looks have been more than listenTime apart since then
 	asked            clock.Instant // when the latest one was asked for
@@ -87,6 +88,15 @@ func (s Standing) IsOf(r Replication) bool {
 	return r.IsActive && s.id == r.ID || !r.IsActive && s.id == ""
 }
 
+// Former returns the replication ID of the master that this one has just replaced, or "". The client may still have connections
+// to that one, and its answers must not count. That ends if the successor no longer answers, because the failover may have been undone.
+func (s Standing) Former(now clock.Instant) string {
+	if now.Sub(s.first) < changeOver && now.Sub(s.latest) < settleTime {
+		return s.former
+	}
+	return ""
+}
+
 // WithLook returns s after a look that was asked for at asked, and arrives at now. A look at another master starts anew.
 func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 	isReplaced := s.Trust(now) == Replaced
@@ -95,6 +105,8 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 		return s
 	case !r.IsActive:
 		return Standing{asked: asked}
+	case s.id == r.Predecessor && s.MissesReplica():
+		s, isReplaced = Standing{id: r.ID, first: now, former: s.id}, false
 	case s.id != r.ID, asked.Sub(s.latest) > forgetTime && !isReplaced:
 		s, isReplaced = Standing{id: r.ID, first: now}, false
 	}

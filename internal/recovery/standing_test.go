@@ -104,6 +104,22 @@ func TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster(t *testing.T) {
 	}
 }
 
+func TestAMasterWhoseReplicaHasTakenOverIsShunnedWhileThatAnswers(t *testing.T) {
+	successor := recovery.Replication{ID: "next", Predecessor: "id", IsActive: true}
+	s := newSite()
+	s.run(5)
+	require.Empty(t, s.WithLook(successor, s.now, s.now).Former(s.now), "a shard that began as a copy of another")
+
+	s.loseReplica()
+	s.run(1)
+	s.master = successor
+	s.run(20)
+	require.Equal(t, "id", s.Former(s.now))
+	require.Empty(t, s.Former(s.now.Add(10*time.Second)), "the failover was undone")
+	s.run(41)
+	require.Empty(t, s.Former(s.now))
+}
+
 func TestHoldersGetTimeToReachASuccessorThatIsNamed(t *testing.T) {
 	s := newSite()
 	s.run(4)
