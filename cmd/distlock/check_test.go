@@ -74,7 +74,7 @@ func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
 	code, stdout := check("--accept no-persistence")
 	require.Equal(t, exit.False, code)
 	require.Regexp(t, `(?m)^risky .* \[no-persistence\] \(accepted\)$`, stdout)
-	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*\n.*run --renew-every.* --accept failover-loses-locks`, stdout)
+	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*\n.*fencing tokens.* --accept failover-loses-locks`, stdout)
 	code, stdout = check(both)
 	require.Zero(t, code, stdout)
 

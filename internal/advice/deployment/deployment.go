@@ -191,17 +191,16 @@ func LimitHarm(hasFencing bool) string {
 	return "make the work safe to run twice"
 }
 
-// WithOneReplica follows ThenLocksStop for a master with one replica, whose locks cannot be both safe and available.
-// The text summarizes the manual's recipe. limitHarm is a result of [LimitHarm]. hasGuard means that the servers support
-// a failover guard.
+// WithOneReplica follows ThenLocksStop for a master with one replica, whose locks stay available only with the risk that
+// the recovery leaves. limitHarm is a result of [LimitHarm]. hasGuard means that the servers support a failover guard.
 func WithOneReplica(g wording.Glossary, limitHarm string, hasGuard bool) string {
 	both := "use a quorum"
 	if hasGuard {
 		both = g.Sprintf("%s and %s", UseTwoReplicas, wording.FailoverGuard)
 	}
-	return g.Sprintf(". To keep locks available instead, %s, renew long work often with %s, "+
-		"and accept the risk with distlock check --accept %s. To be both safe and available, %s",
-		limitHarm, wording.RenewEvery, finding.FailoverLosesLocks.ID, both)
+	return g.Sprintf(". To keep locks available instead, %s, "+
+		"and accept the remaining risk with distlock check --accept %s. To be both safe and available, %s",
+		limitHarm, finding.FailoverLosesLocks.ID, both)
 }
 
 // UseTwoReplicas is the part of WithOneReplica from which a report of chaos learns that Check has offered a guard.

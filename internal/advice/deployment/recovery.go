@@ -10,7 +10,7 @@ import (
 // NoRecovery returns the warning about a server that does not tell a script since when it runs. refusal is its answer to
 // INFO, or "" if that only lacks the fields. The warning matches errors.ErrUnsupported.
 func NoRecovery(refusal string) error {
-	return wording.Errorf(errors.ErrUnsupported, "the recovery from a restart is off, so a restart that loses a lock can give it "+
+	return wording.Errorf(errors.ErrUnsupported, "the recovery is off, so a restart or a failover that loses a lock can give it "+
 		"a second owner: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
 		cmp.Or(refusal, "INFO has no run_id or no uptime"), wording.NoRecovery)
 }
@@ -19,8 +19,8 @@ func NoRecovery(refusal string) error {
 // errors.ErrUnsupported.
 func NoMarker(refusal string) error {
 	return wording.Errorf(errors.ErrUnsupported, "the recovery from a failover is off, so a failover that loses a lock can give it "+
-		"a second owner: %s (allow keys that begin with the prefix and end in :distlock:promotion, or accept that with %s)",
-		refusal, wording.NoRecovery)
+		"a second owner: %s (let scripts call TIME, and allow keys that begin with the prefix and end in :distlock:promotion; "+
+		"or accept that with %s)", refusal, wording.NoRecovery)
 }
 
 // NoVerdict returns the warning about a server that does not show its Sentinels or the other masters of its Cluster. It

@@ -289,7 +289,8 @@ func (s *settings) checkReplicas() *distlock.Finding {
 		return nil
 	default:
 		return finding.FailoverLosesLocks.New(
-			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr),
+			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr)+
+				s.whatRemainsOfFailovers(),
 			"enable WAIT and check again"+s.orElsewhere()+s.orStayAvailable())
 	}
 	confirmAll := advice + deployment.ThenLocksStop + s.orStayAvailable()
@@ -309,9 +310,10 @@ func (s *settings) checkReplicas() *distlock.Finding {
 		return finding.ReplicaDisconnected.New(state+"a replica that is not connected may be promoted, and "+forgets,
 			deployment.BringBack+", and check again")
 	case wanted == 0:
-		return finding.FailoverLosesLocks.New(state+forgets, confirmAll)
+		return finding.FailoverLosesLocks.New(state+forgets+s.whatRemainsOfFailovers(), confirmAll)
 	}
 	return finding.PartlyConfirmed.New(
-		s.words.Sprintf("%sa failover may promote a replica that lacks a lock or a completion record of %s", state, wording.Once),
+		s.words.Sprintf("%sa failover may promote a replica that lacks a lock or a completion record of %s", state, wording.Once)+
+			s.whatRemainsOfFailovers(),
 		confirmAll)
 }

@@ -31,29 +31,35 @@ func (v *visit) lacksRecovery() bool {
 // andNoRecovery returns the clause that follows a problem about INFO, or "" if scripts have what the recovery needs.
 func (s *settings) andNoRecovery() string {
 	if s.lacksRecovery {
-		return "; the recovery from a restart is off, because it needs the run_id and the uptime from INFO in scripts"
+		return "; the recovery is off, because it needs the run_id and the uptime from INFO in scripts"
+	}
+	return ""
+}
+
+const recoveryIsOff = "; the recovery, which would restore some of those locks, is off "
+
+// whyNoRecovery returns the clause that follows a problem about lost locks, or "" if the Locker has the recovery.
+func (s *settings) whyNoRecovery() string {
+	switch {
+	case s.cfg.NoRecovery:
+		return s.words.Sprintf(recoveryIsOff+"with %s", wording.NoRecovery)
+	case hasGuard(s.cfg):
+		return recoveryIsOff + "with a guard"
+	case s.lacksRecovery:
+		return recoveryIsOff + "because scripts cannot read the server's run_id and uptime with INFO"
 	}
 	return ""
 }
 
 // whatRemains returns the clause that follows a problem of the form "a restart loses locks and completion records".
 func (s *settings) whatRemains() string {
-	const off = "; the recovery, which would restore some of those locks, is off "
-	switch {
-	case s.cfg.NoRecovery:
-		return s.words.Sprintf(off+"with %s", wording.NoRecovery)
-	case hasGuard(s.cfg):
-		return off + "with a guard"
-	case s.lacksRecovery:
-		return off + "because scripts cannot read the server's run_id and uptime with INFO"
+	if off := s.whyNoRecovery(); off != "" {
+		return off
 	}
 	inTime := "only if its holder reaches the server within " + recovery.Pause.String() + " of its start"
-	switch server := s.server(); {
-	case server.Kind() == deployment.Quorum && s.info["aof_enabled"] == "0": // see recovery.Discounted
+	if s.server().Kind() == deployment.Quorum && s.info["aof_enabled"] == "0" { // see recovery.Discounted
 		return "; for one TTL, the recovery keeps a node that has restarted alone from completing a second majority, " +
 			"but it restores a lock " + inTime + ", and never a record"
-	case server.Replicas > 0 || server.Kind() == deployment.Replicated:
-		return "; the recovery restores a lock " + inTime + " and no failover follows, and never a record"
 	}
 	return "; the recovery restores a lock " + inTime + ", and never a record"
 }

@@ -41,6 +41,7 @@ type settings struct {
 
 	refusesFencing bool // the trial lock has failed because its script may not call TIME
 	lacksRecovery  bool // the trial lock has shown that the server cannot support the recovery
+	failover       failoverSupport
 
 	clock
 	clockErr error

@@ -65,6 +65,8 @@ func (v *visit) run(ctx context.Context) {
 		v.locked = true
 		v.reportWakeups(ctx)
 		v.reportOptionalCommands(ctx)
+		v.settings.failover = v.tryFailoverSupport(ctx)
+		v.reportFailoverSupport(ctx)
 	} else if cause := v.settings.causeOf(reply.Err); cause != nil {
 		v.failure = cause.Problem
 	} else {

@@ -84,6 +84,7 @@ var (
 	NoNotifications     = define(distlock.Advice, "no-notifications")
 	NoSharedLeases      = define(distlock.Advice, "no-shared-leases")
 	NoList              = define(distlock.Advice, "no-list")
+	LimitedRecovery     = define(distlock.Advice, "limited-recovery")
 	ReadersOverwritten  = define(distlock.Advice, "readers-overwritten")
 
 	SettingsUnknown     = define(distlock.Advice, "settings-unknown")

@@ -35,6 +35,7 @@ func IsPermissionError(err error) bool {
 // So a Grant has the patterns only if there is a sign that they are missing.
 type Grant struct {
 	Keys, Channels bool // whether it has these patterns
+	Sentinels      bool // whether it has the commands, and among the Channels the one, with which a Locker hears Sentinels
 
 	user      string
 	marker    string // the key of the failover guard, if the patterns of the locks do not cover it
@@ -47,10 +48,10 @@ type Grant struct {
 func NewGrant(ctx context.Context, c *transport.Client, err error) Grant {
 	_, bare := Split(err)
 	text := bare.Error()
-	g := Grant{user: userOf(ctx, c, text), commands: commandsOf(c)}
+	g := Grant{user: userOf(ctx, c, text), commands: commandsOf(c), Sentinels: c.Settings.UsesSentinels}
 	denied := submatch(deniedCommand, text)
 	covers := func(command string) bool { return strings.HasPrefix(command+"|", denied+"|") }
-	if denied != "" && !slices.ContainsFunc(g.commands, covers) {
+	if denied != "" && !slices.ContainsFunc(g.allCommands(), covers) {
 		g.commands = append(g.commands, denied) // OnConnect or a hook sends it
 	}
 	switch {
@@ -81,12 +82,15 @@ func (g Grant) Remedy(key string, common int) string {
 	if g.Channels {
 		words = append(words, "&"+scripts.ChannelPrefix+"*")
 	}
+	if g.Channels && g.Sentinels {
+		words = append(words, "&"+helloChannel)
+	}
 	text := "grant the permissions: ACL SETUSER"
 	if g.databases {
 		words = append(words, "alldbs")
 		text = "with alldbs, or with db= and all databases that the user needs, " + text
 	}
-	for _, command := range g.commands {
+	for _, command := range g.allCommands() {
 		words = append(words, "+"+command)
 	}
 	if g.Channels {
@@ -96,6 +100,17 @@ func (g Grant) Remedy(key string, common int) string {
 		text += " " + wording.ShellQuote(word)
 	}
 	return text
+}
+
+// helloChannel is node.HelloChannel. That package imports this one.
+const helloChannel = "__sentinel__:hello"
+
+func (g Grant) allCommands() []string {
+	if !g.Sentinels {
+		return g.commands
+	}
+	more := slices.DeleteFunc([]string{"psubscribe", "pubsub|numsub"}, func(c string) bool { return slices.Contains(g.commands, c) })
+	return slices.Concat(g.commands, more)
 }
 
 // WithMarker returns err, the result of [Explain] for key. marker is the key of the failover guard for prefix. If the
@@ -133,7 +148,7 @@ func commandsOf(c *transport.Client) []string {
 		}
 	}
 	s, isUnknown := &c.Settings, c.Kind == transport.Unknown
-	add(c.Kind == transport.Cluster || isUnknown, "cluster|shards", "cluster|slots", "asking")
+	add(c.Kind == transport.Cluster || isUnknown, "cluster|shards", "cluster|slots", "cluster|nodes", "asking")
 	add(c.IsSharded(), "command")
 	add(s.SelectsDB || isUnknown, "select")
 	add(s.ReadsReplicas || isUnknown, "readonly")

@@ -3,6 +3,9 @@
 package situations_test
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/finding"
+	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -27,7 +31,7 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfARestart(t *testing.T) {
 	}{
 		{checkConfig, one, "restores a lock only if its holder reaches the server within 2s of its start, and never a record"},
 		{checkConfig, redistest.Clients(servers), "from completing a second majority, but it restores a lock only if"},
-		{checkConfig, replicated, "and no failover follows, and never a record"},
+		{checkConfig, replicated, "within 2s of its start, and never a record"},
 		{without, one, "is off with Config.NoRecovery"},
 		{guarded, replicated, "is off with a guard"},
 	} {
@@ -46,7 +50,7 @@ func TestCheckSaysThatTheRecoveryIsOffIfScriptsCannotCallInfo(t *testing.T) {
 	requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "is off because scripts cannot read")
 
 	server.Do("ACL", "SETUSER", "default", "-info")
-	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Advice, "the recovery from a restart is off")
+	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Advice, "the recovery is off")
 	require.Equal(t, finding.SettingsUnknown.ID, f.ID)
 }
 
@@ -56,4 +60,76 @@ func TestCheckPromisesNothingForANodeThatLosesTheEndOfItsFile(t *testing.T) {
 	clients := redistest.Clients(redistest.StartN(t, 3, "--appendonly", "yes", "--appendfsync", "everysec"))
 	f := requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "restores a lock only if")
 	require.NotContains(t, f.Problem, "majority")
+}
+
+const oldMasterGoesOn = "goes on granting locks"
+
+func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfAFailover(t *testing.T) {
+	t.Parallel()
+	d := startDeployment(t, "plain", true)
+	problem := func(cfg distlock.Config) string {
+		f := requireFindingOf(t, check(t, cfg, d.masters[0].Client()), distlock.Risky, "a failover loses")
+		require.Equal(t, finding.FailoverLosesLocks.ID, f.ID)
+		return f.Problem
+	}
+	require.Regexp(t, "reaches the new master within 4s, and never a record.*"+oldMasterGoesOn, problem(checkConfig))
+
+	redistest.StartSentinels(t, 1, d.masters[0], never) // The client has the master's address, as behind a proxy.
+	awaitSentinel(d.masters[0])
+	require.Regexp(t, "within 4s, and never a record$", problem(checkConfig))
+
+	without, unfenced := checkConfig, checkConfig
+	without.NoRecovery, unfenced.NoFencing = true, true
+	require.Contains(t, problem(without), "is off with Config.NoRecovery")
+	d.masters[0].Do("ACL", "SETUSER", "default", "-time")
+	require.Contains(t, problem(unfenced), "is off because scripts cannot call TIME")
+}
+
+func awaitSentinel(master *redistest.Server) {
+	master.Await(func() bool {
+		return fmt.Sprint(master.Do("PUBSUB", "NUMSUB", node.HelloChannel)) != "["+node.HelloChannel+" 0]"
+	})
+}
+
+func TestCheckTellsAUserWhoCannotSeeThatTheMasterIsReplaced(t *testing.T) {
+	t.Parallel()
+	requireRemedyHelps := func(t *testing.T, master *redistest.Server, rules string, connect func() redis.UniversalClient) {
+		setUser := func(rules string) {
+			command := []any{"ACL", "SETUSER"}
+			for word := range strings.FieldsSeq(strings.ReplaceAll(rules, "'", "")) {
+				command = append(command, word)
+			}
+			master.Do(command...)
+		}
+		setUser("app reset on >secret ~* &distlock:wake:* +@all " + rules)
+		findings := check(t, checkConfig, closedAfterCheck(t, connect()))
+		f := requireFindingOf(t, findings, distlock.Advice, oldMasterGoesOn)
+		require.Equal(t, finding.LimitedRecovery.ID, f.ID)
+		requireFindingOf(t, findings, distlock.Risky, oldMasterGoesOn)
+
+		_, line, _ := strings.Cut(f.Remedy, "ACL SETUSER ")
+		setUser(line)
+		require.NotContains(t, fmt.Sprint(check(t, checkConfig, closedAfterCheck(t, connect()))), oldMasterGoesOn)
+	}
+	t.Run("Sentinel", func(t *testing.T) {
+		t.Parallel()
+		d := startDeployment(t, "Sentinel", true)
+		awaitSentinel(d.masters[0])
+		for _, rules := range []string{"", "-psubscribe", "-pubsub"} {
+			requireRemedyHelps(t, d.masters[0], rules, func() redis.UniversalClient {
+				return redis.NewFailoverClient(&redis.FailoverOptions{
+					MasterName: redistest.MasterName, SentinelAddrs: d.sentinels.Addrs(), Username: "app", Password: "secret",
+				})
+			})
+		}
+	})
+	t.Run("Cluster", func(t *testing.T) {
+		t.Parallel()
+		cluster := redistest.StartCluster(t, 3, 1, slices.Concat(clusterArgs, []string{"--user", "app", "on", ">secret", "~*", "&*", "+@all"})...)
+		cluster.Replicate(cluster.Nodes[3], cluster.Nodes[0])
+		cluster.Nodes[0].AwaitReplicas(1)
+		requireRemedyHelps(t, cluster.Nodes[0], "-cluster +cluster|shards +cluster|slots", func() redis.UniversalClient {
+			return redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{cluster.Nodes[0].Addr()}, Username: "app", Password: "secret"})
+		})
+	})
 }

@@ -101,7 +101,7 @@ var printedRemedies = []struct {
 	{finding.NodeUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
 	{finding.FailoverLosesLocks, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
-	{finding.FailoverLosesLocks, "refuses WAIT", "Config.RenewEvery", faultyTogether(faultyReplicas(1, 0), faultyCommand("wait"))},
+	{finding.FailoverLosesLocks, "refuses WAIT", "accept the remaining risk", faultyTogether(faultyReplicas(1, 0), faultyCommand("wait"))},
 	{finding.PartlyConfirmed, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
 	{finding.TooFewReplicas, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
 	{finding.TooFewReplicas, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
