@@ -38,8 +38,9 @@ remedy. Give the --prefix, --ttl, --min-replicas and guard that your locks use.
 If it finds no problem, it prints "sound: nothing to change".
 A new --failover-guard delays the first locks. The trial lock starts that wait,
 so run check before you deploy the guard.
-The recovery restores some of the locks that a restart of Redis loses, but not
-all. So a server without persistence stays risky; its finding says what remains.
+The recovery restores most locks that a restart or a failover of Redis loses,
+but not all. So a server that can lose locks stays risky, and its finding says
+what remains.
 
 With --features it also uses each feature of the library for a moment, on keys
 of its own, and prints a table of what works. That does not change the exit

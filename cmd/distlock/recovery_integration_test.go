@@ -4,8 +4,11 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -130,4 +133,54 @@ func TestStatusSaysThatAFreeKeyIsOnAServerThatHasJustStarted(t *testing.T) {
 	require.NotContains(t, statusAt("1800000000"), "just started")
 	server.Do("SET", "job", "another")
 	require.NotContains(t, statusAt("1"), "just started")
+}
+
+// promoted returns a master that has been a replica, and has one of its own.
+func promoted(t *testing.T) *redistest.Server {
+	servers := redistest.StartN(t, 2)
+	servers[1].Follow(servers[0])
+	servers[1].Do("REPLICAOF", "NO", "ONE")
+	servers[0].Follow(servers[1])
+	servers[1].Do("FLUSHALL") // Follow leaves a key.
+	return servers[1]
+}
+
+func TestStatusSaysThatAFreeKeyIsOnAMasterThatWasJustPromoted(t *testing.T) {
+	t.Parallel()
+	server := promoted(t)
+	status := func() string {
+		code, stdout, stderr := inProcess("status", "--key", "app:job", "--node-timeout", "4s", "--node", server.Addr())
+		require.Zero(t, code, stderr)
+		return stdout
+	}
+	require.NotContains(t, status(), "just promoted", "nothing dates the promotion")
+	requireNoKeys(t, server)
+
+	const marker = "app:{0}:distlock:promotion"
+	inProcess("check", "--prefix", "app:", "--node-timeout", "4s", "--node", server.Addr())
+	id := strings.Fields(server.Do("GET", marker).(string))[1]
+	date := func(id string, age time.Duration) {
+		server.Do("SET", marker, fmt.Sprint("promotion ", id, " ", time.Now().Add(-age).UnixMilli()), "EX", 3600)
+	}
+	date(id, 0)
+	require.Regexp(t, `just promoted +\S+: noticed \d+s ago: `, status())
+	date(id, recentStart)
+	require.NotContains(t, status(), "just promoted")
+	date("0"+id, 0)
+	require.NotContains(t, status(), "just promoted", "the marker is that of an earlier master")
+	date(id, 0)
+	server.Do("SET", "app:job", "another")
+	require.NotContains(t, status(), "just promoted")
+}
+
+func TestTheRowOfTheRecoveryCoversAFailover(t *testing.T) {
+	t.Parallel()
+	server := promoted(t)
+	got := checkFeaturesOf(t, "--node", server.Addr())
+	got.requireResults(t, results{"recovery": "works"})
+	require.Contains(t, got.details["recovery"], "a restart or a failover")
+	require.Len(t, server.Do("KEYS", "*"), 1, "the trials share the marker of Check")
+
+	server.Do("ACL", "SETUSER", "default", "-time")
+	require.Equal(t, "limited", checkFeaturesOf(t, "--node", server.Addr(), "--no-fencing").results["recovery"])
 }

@@ -74,7 +74,7 @@ func runFlags() []cli.Flag {
 			"give at least the longest --ttl (default: off)"),
 		connect.NoRecoveryFlag(connect.Faults),
 		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the command "+
-			"sooner if Redis loses the lock (default: at most a third of --ttl)"),
+			"sooner if the lock is deleted (default: at most a third of --ttl)"),
 		duration(connect.Faults, "grace", 10*time.Second, "give the command `TIME` between SIGTERM and SIGKILL"),
 		&cli.IntFlag{
 			Category: sharing, Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},

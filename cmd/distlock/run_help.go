@@ -31,14 +31,16 @@ Outages:
   Keep --ttl at least three times --grace. Otherwise a command that is slow to
   stop can overlap with the next owner, both in an outage and after distlock
   itself has been killed.
-  If Redis loses the lock in a failover, another owner may start at once, and
-  this run learns of it only at its next renewal. --renew-every shortens that
+  If the lock is deleted or evicted, another owner may start at once, and this
+  run learns of it only at its next renewal. --renew-every shortens that
   overlap, but does not prevent it.
 
-Restarts:
-  A Redis that has just started grants no lock for about 2s, and a run waits
-  for that. A run that holds a lock puts it back within that pause, and its
-  command goes on. If it cannot reach Redis in time, another owner may start.
+Restarts and failovers:
+  Redis grants no lock for about 2s after its start, and for 4s after a
+  failover. A run waits for that. A run that holds a lock puts it back within
+  that pause, and its command goes on. If it cannot reach the new master in
+  time, another owner may start. An old master that keeps its clients stops
+  granting only behind Sentinel or in a Cluster.
   Nothing puts back the lock of --keep or the success of --once.
   --no-recovery turns all of that off, and a guard replaces it.
 

@@ -56,7 +56,8 @@ it has too many replicas for the guard. Give the --min-replicas and
 --failover-guard of your locks: without them, status cannot always tell whether
 a guard is still in use, and writes a "note" instead.
 "just started" says that a server without the key has run for less than 30s.
-A restart may have lost the key, so its holder may still be at work.
+"just promoted" says that it has become the master within that time. The
+restart or failover may have lost the key, so its holder may still be at work.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 
@@ -98,7 +99,7 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	r.Permits = <-permits
 	for i, o := range (<-found)[:len(r.Nodes)] {
 		if r.Locked || r.Nodes[i].State != "free" {
-			o.JustStarted = "" // The restart casts no doubt on the state.
+			o.JustStarted, o.JustPromoted = "", "" // Neither event casts doubt on the state.
 		}
 		r.Nodes[i].obstacles = o
 	}

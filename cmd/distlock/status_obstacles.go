@@ -31,7 +31,8 @@ type obstacles struct {
 	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
 	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
 
-	JustStarted string `json:"just_started,omitempty"` // the server may have lost the key in a restart
+	JustStarted  string `json:"just_started,omitempty"`  // the server may have lost the key in a restart
+	JustPromoted string `json:"just_promoted,omitempty"` // or in a failover
 }
 
 type guardReport struct {
@@ -72,6 +73,7 @@ func (o obstacles) writeText(w io.Writer, server string) {
 	line("warning", o.Warning)
 	line("note", o.Note)
 	line("just started", o.JustStarted)
+	line("just promoted", o.JustPromoted)
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
@@ -79,16 +81,17 @@ func readObstacles(
 	ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration, words wording.Glossary,
 ) []obstacles {
 	found := make([]obstacles, len(conn.Clients))
-	bad, started := make([]string, len(found)), make([]string, len(found))
+	bad, started, promoted := make([]string, len(found)), make([]string, len(found)), make([]string, len(found))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
 		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard, words) })
 		servers.Go(func() { bad[i] = badKey(ctx, client, t, words) })
 		servers.Go(func() { started[i] = justStarted(ctx, client, t) })
+		servers.Go(func() { promoted[i] = justPromoted(ctx, client, t) })
 	}
 	servers.Wait()
 	for i := range found {
-		found[i].BadKey, found[i].JustStarted = bad[i], started[i]
+		found[i].BadKey, found[i].JustStarted, found[i].JustPromoted = bad[i], started[i], promoted[i]
 	}
 	return found
 }
@@ -169,12 +172,17 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 
 // readInfo returns a section of INFO of the master that has the key, or "" if that does not come in time.
 func readInfo(ctx context.Context, client connect.Client, t *connect.Target, section string) string {
-	info := make(chan string, 1)
-	go func() { info <- client.Info(ctx, t.Key, section).Val() }() // ends with the client at the latest
+	return inTime(t, func() string { return client.Info(ctx, t.Key, section).Val() })
+}
+
+// inTime returns the result of read, or "" if that takes longer than other requests may.
+func inTime(t *connect.Target, read func() string) string {
+	result := make(chan string, 1)
+	go func() { result <- read() }() // ends with the client at the latest
 	select {
-	case text := <-info:
+	case text := <-result:
 		return text
-	case <-time.After(cmp.Or(retry.TimeoutsOnHungNode*t.Config.NodeTimeout, 5*time.Second)): // as for other requests
+	case <-time.After(cmp.Or(retry.TimeoutsOnHungNode*t.Config.NodeTimeout, 5*time.Second)):
 		return ""
 	}
 }

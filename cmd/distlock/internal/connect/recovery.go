@@ -17,7 +17,7 @@ const NoRecoveryEnv = "DISTLOCK_NO_RECOVERY"
 func NoRecoveryFlag(category string) cli.Flag {
 	return &cli.BoolFlag{
 		Category: category, Name: "no-recovery", Sources: cli.NewValueSourceChain(envSource(NoRecoveryEnv)),
-		Usage: "lock without the recovery from a restart of Redis: a new server does not pause, " +
+		Usage: "lock without the recovery from a restart or a failover of Redis: a new master does not pause, " +
 			"and no lost lock is restored [$" + NoRecoveryEnv + "]",
 	}
 }

@@ -48,7 +48,7 @@ func ServerFlags() []cli.Flag {
 		&cli.IntFlag{
 			Category: Faults, Name: "min-replicas", DefaultText: "0",
 			Usage: "a lock counts only when `N` replicas have it; " +
-				"for a safe failover, set N to the number of replicas, or add a failover guard",
+				"to rule out two owners in a failover, set N to the number of replicas, or add a failover guard",
 		},
 	})
 }

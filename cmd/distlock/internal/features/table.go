@@ -9,7 +9,7 @@ import (
 
 // beyondReach are the last rows of the table.
 var beyondReach = []Row{
-	{Name: "failover", Result: NotTried, Detail: "check cannot cause one: see the findings, and try one on a staging server"},
+	{Name: "failover", Result: NotTried, Detail: "check cannot cause one: see the row recovery and the findings, and try one on a staging server"},
 	{Name: "restart", Result: NotTried, Detail: "check cannot cause one: see the row recovery, and the findings"},
 }
 
