@@ -22,12 +22,14 @@ const (
 	current = "current"
 	release = "54f91633"
 	format1 = "ac75b9d"
-	format2 = "83829cb" // adds owners and Once
-	format3 = "cb0c885" // adds permits and readers
-	format4 = "20d5a66" // adds the marker of the failover guard
+	format2 = "83829cb"  // adds owners and Once
+	format3 = "cb0c885"  // adds permits and readers
+	format4 = "20d5a66"  // adds the marker of the failover guard
+	format5 = "a79a7669" // adds the marker of a promotion
 )
 
 var (
+	// Format 5 is left out, because its processes pause on each new server. It has a test of its own.
 	formats     = []string{format1, format2, format3, format4}
 	allEarlier  = append(slices.Clip(formats), release)
 	lastRelease = []string{release}
@@ -52,7 +54,7 @@ const root = "../../../.."
 // buildWorkers builds the worker of each version, once for all tests.
 var buildWorkers = sync.OnceValue(func() error {
 	err := run(root, "go", "build", "-tags=integration", "-o", workerPath(current), "./internal/test/released/rolling/worker")
-	for _, commit := range allEarlier {
+	for _, commit := range append(slices.Clip(allEarlier), format5) {
 		err = errors.Join(err, buildEarlier(commit))
 	}
 	return err

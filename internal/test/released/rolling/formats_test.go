@@ -53,6 +53,7 @@ func TestWhatEachFormatLeavesInRedisIsRead(t *testing.T) {
 		}
 	}
 	t.Run(format4+" with a failover guard", testStoredMarker)
+	t.Run(format5+" on a promoted master", testStoredPromotion)
 }
 
 // storeLocks leaves a lock, a fencing counter and a tombstone.

@@ -12,7 +12,7 @@ import (
 	"github.com/lilith/distlock"
 )
 
-func init() { kindOption, answerFormat3 = parseKind, answerAboutPermitOrMove }
+func init() { kindOption, answerFormat3 = parseKind, answerSinceFormat3 }
 
 func parseKind(kind string) distlock.Option {
 	if kind == "shared" {
@@ -22,10 +22,17 @@ func parseKind(kind string) distlock.Option {
 	return distlock.WithPermits(n)
 }
 
-func answerAboutPermitOrMove(locker *distlock.Locker, held map[string]*distlock.Handle, request []string) (string, error) {
+func answerSinceFormat3(locker *distlock.Locker, held map[string]*distlock.Handle, request []string) (string, error) {
 	switch op, key := request[0], request[1]; op {
 	case "permit":
 		return strconv.Itoa(held[key].Permit()), nil
+	case "list":
+		entries, err := locker.List(context.Background(), key)
+		var keys []string
+		for _, e := range entries {
+			keys = append(keys, e.Key)
+		}
+		return strings.Join(keys, " "), err
 	case "detach":
 		info, err := held[key].Detach()
 		if err != nil {

@@ -12,6 +12,7 @@
 //	inspect KEY                   ok FENCING-TOKEN TOKEN, or ok free
 //	once KEY PERIOD               ok skipped, or running   the next line is "succeed" or an error
 //	permit KEY                    ok NUMBER
+//	list PREFIX                   ok KEY...
 //	detach KEY                    ok INFO                  INFO is JSON
 //	resume KEY INFO               ok FENCING-TOKEN TOKEN
 //
