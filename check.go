@@ -59,6 +59,7 @@ func (f Finding) String() string {
 // when locks with this Config resume. Check does not store the length of its guard, so other
 // processes do not wait for that. If another process has stored a guard that delays locks for longer
 // than this Config would, the finding is [Risky], and its remedy says how to shorten that guard.
+// Without a guard, the trial lock leaves the recovery's marker key on a master that has been promoted.
 //
 // If no server answers, Check fails with [ErrUnavailable].
 func (l *Locker) Check(ctx context.Context) ([]Finding, error) {

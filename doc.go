@@ -56,13 +56,13 @@
 //   - Clocks do not jump, and drift by less than [Config].DriftFactor.
 //   - The clocks of a master and its replicas agree, and so do those of a Cluster.
 //
-// Without those settings, a holder still keeps its lock through a restart if it reaches the new
-// server within two seconds. New locks pause for that time: see [Config].NoRecovery. A failover, or
-// a restart while the holder is cut off, can give a lock two owners.
+// Without those settings, a holder still keeps its lock if it reaches the new master within two
+// seconds of a restart, or four seconds of a failover. New locks pause for that time: see
+// [Config].NoRecovery. A holder that is cut off for longer can work beside the next owner.
 //
 // Work must stop when its context ends; [Config].Grace gives it time for that. No lease can stop a process
 // that is paused until after its lease and then writes. A database that checks [Handle.FencingToken]
-// rejects that write. If a failover loses a key, [Config].RenewEvery shortens the time with two owners.
+// rejects that write. If a key is deleted, [Config].RenewEvery shortens the time with two owners.
 //
 // Locks are not reentrant, except in Do with [WithReentry]. Waiters are served in FIFO order within
 // a Locker, except in overload and with [Config].NoPipelining. Between processes the order is

@@ -4,11 +4,11 @@
 // Use package redlock if the lock has to survive the loss of a node. Both return the same Locker, so
 // a program moves from one to the other by changing one line.
 //
-// If Redis restarts without its data, new locks pause for two seconds, and holders put their keys
-// back meanwhile. docs/restarts.md says what that does not cover.
+// New locks pause for two seconds after a restart of Redis, and for four seconds after a failover.
+// Holders put their keys back meanwhile. docs/restarts.md says what that does not cover.
 //
-// Limits: a failover to a replica that has not received the lock can make two owners. So can a
-// restart without persistence, as when the holder is cut off for longer than the pause. Persistence
+// Limits: a failover or a restart without persistence can still make two owners, as when the holder is
+// cut off for longer than the pause, or stays with the old master of a managed service. Persistence
 // covers restarts, and so does Config.RestartGuard on a master without replicas. Config.MinReplicas
 // with Config.FailoverGuard covers both on a master with replicas. A resource that checks fencing
 // tokens is safe from both, as long as the server's clock does not go back.

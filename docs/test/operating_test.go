@@ -4,8 +4,10 @@ package docs_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +41,8 @@ func TestTheACLRuleIsSufficient(t *testing.T) {
 	})
 }
 
-func testPermissions(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
+// aclRule returns the command of operating.md.
+func aclRule(t *testing.T) []any {
 	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, manual("operating.md")))
 	require.NotEmpty(t, line)
 	words := strings.Fields(strings.NewReplacer("```", "", "'", "", "\\\n", "").Replace(line)) // as a shell does
@@ -48,8 +51,12 @@ func testPermissions(t *testing.T, servers []*redistest.Server, newClient func()
 	for i, word := range words {
 		command[i] = word
 	}
+	return command
+}
+
+func testPermissions(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
 	for _, server := range servers {
-		server.Do(command...)
+		server.Do(aclRule(t)...)
 		server.ForgetRequests() // the PING that waited for the server
 	}
 	locker := func() *distlock.Locker {
@@ -91,10 +98,44 @@ func testPermissions(t *testing.T, servers []*redistest.Server, newClient func()
 	entries, err := one.List(t.Context(), "")
 	require.NoError(t, err)
 	require.Len(t, entries, 1)
+	requireNothingDenied(t, servers...)
+}
+
+func requireNothingDenied(t *testing.T, servers ...*redistest.Server) {
 	for _, server := range servers {
 		for _, entry := range server.Do("ACL", "LOG").([]any) {
 			denied := fmt.Sprint(entry.(map[any]any)["object"])
 			require.True(t, strings.HasPrefix(denied, "client"), "%s is denied, but the library needs it", denied)
 		}
 	}
+}
+
+func TestTheACLRuleLetsALockerHearTheSentinelsOfAPromotedMaster(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2)
+	master := servers[0]
+	master.Follow(servers[1])
+	master.Do("REPLICAOF", "NO", "ONE")
+	servers[1].Follow(master)
+	redistest.StartSentinels(t, 1, master, time.Hour)
+	variants := [][]any{aclRule(t)}
+	if master.Try("ACL", "SETUSER", "other", "(+get)") == nil { // Redis 6 has no selectors.
+		const selector = "(+psubscribe &__sentinel__:hello)"
+		require.Contains(t, read(t, manual("operating.md")), selector)
+		rule := slices.DeleteFunc(aclRule(t), func(word any) bool { return word == "+psubscribe" || word == "&__sentinel__:hello" })
+		variants = append(variants, append(rule, selector))
+	}
+	for _, rule := range variants {
+		master.Do("ACL", "DELUSER", "app")
+		master.Do(rule...)
+		client := redis.NewClient(&redis.Options{Addr: master.Addr(), Username: "app", Password: "secret"})
+		locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", TTL: time.Hour, NodeTimeout: 10 * time.Second})
+		require.NoError(t, err)
+		held, err := locker.WaitForLock(t.Context(), "job", time.Minute)
+		require.NoError(t, err)
+		master.Await(func() bool { return master.Do("PUBSUB", "NUMPAT") == int64(1) })
+		require.NoError(t, errors.Join(held.Release(t.Context()), locker.Close(), client.Close()))
+	}
+	require.Equal(t, int64(1), master.Do("EXISTS", "myapp:{0}:distlock:promotion"))
+	requireNothingDenied(t, master)
 }

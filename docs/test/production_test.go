@@ -1,19 +1,13 @@
 package docs_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -54,37 +48,8 @@ func newWithOneReplica(
 		SentinelPassword: sentinelPassword,
 		ReadTimeout:      time.Second, // keep it short: a hung Sentinel can stop locks for four such timeouts
 	})
-	locker, err := single.New(client, configWithOneReplica())
+	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:"})
 	return locker, client, err
-}
-
-func configWithOneReplica() distlock.Config {
-	cfg := distlock.Config{
-		KeyPrefix:  "myapp:",
-		Grace:      5 * time.Second, // the time that your work needs to stop
-		RenewEvery: 250 * time.Millisecond,
-	}
-	return cfg
-}
-
-func TestAnExportWithOneReplicaStopsSoonAndHasASmallerFenceThanTheNext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var server memory.Server
-		locker, err := server.Locker(configWithOneReplica())
-		require.NoError(t, err)
-		began := time.Now()
-		err = locker.Do(t.Context(), "export", func(first context.Context) error {
-			server.Delete("myapp:export")
-			<-first.Done()
-			return locker.Do(t.Context(), "export", func(second context.Context) error {
-				require.Less(t, distlock.FromContext(first).FencingToken(), distlock.FromContext(second).FencingToken())
-				return errors.ErrUnsupported
-			})
-		})
-		require.ErrorIs(t, err, distlock.ErrLost)
-		require.ErrorIs(t, err, errors.ErrUnsupported, "the second export has not run")
-		require.Less(t, time.Since(began), time.Second)
-	})
 }
 
 func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.UniversalClient, error) {

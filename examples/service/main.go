@@ -81,7 +81,7 @@ func start(w work) int {
 
 // run returns when ctx has ended and all work has stopped.
 func run(ctx context.Context, w work) (err error) {
-	// No default is safe: with localhost each machine has its own Redis, and with 0 a failover loses locks.
+	// No default is safe: with localhost each machine has its own Redis, and with 0 a failover can lose locks.
 	if *servers == "" || *replicas < 0 {
 		return errors.New("give -redis and -replicas, with the same values on each machine")
 	}
