@@ -161,7 +161,8 @@ func (s Standing) Trust(now clock.Instant) Trust {
 		return Trusted
 	}
 	named := s.sentinels.master()
-	isNamed := slices.Contains(s.missing, named) && now.Sub(s.keptUp[named]) >= moveTime
+	leftAt := max(s.keptUp[named], s.missed.since.Add(-WatchInterval)) // An idle Locker has not looked for long.
+	isNamed := slices.Contains(s.missing, named) && now.Sub(leftAt) >= moveTime
 	isCutOff := s.sentinels.areSilent() || s.outvoted.isConfirmed
 	switch {
 	case s.missed.isConfirmed && (isNamed || isCutOff):
