@@ -71,15 +71,29 @@ type hook func(ctx context.Context, cmd redis.Cmder) error
 func (hook) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 // ProcessHook implements redis.Hook. go-redis sends HELLO on each new connection. Its error makes
-// go-redis use RESP2.
+// go-redis use RESP2. go-redis calls ProcessHook anew for the redis.Conn of each login.
 func (h hook) ProcessHook(redis.ProcessHook) redis.ProcessHook {
+	var opened time.Time
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		if cmd.Name() == "hello" {
+			opened = time.Now()
 			cmd.SetErr(Error("ERR unknown command 'hello'"))
 			return cmd.Err()
 		}
+		if !opened.IsZero() {
+			ctx = context.WithValue(ctx, openedKey{}, opened)
+		}
 		return h(ctx, cmd)
 	}
+}
+
+type openedKey struct{}
+
+// OpenedAt takes the context that a [Client] has passed with a command. If the command is on a connection outside the
+// pool, as the questions of the watch are, it returns when that was opened.
+func OpenedAt(ctx context.Context) (opened time.Time, isOutsideThePool bool) {
+	opened, isOutsideThePool = ctx.Value(openedKey{}).(time.Time)
+	return opened, isOutsideThePool
 }
 
 // ProcessPipelineHook implements redis.Hook. It handles the commands of a pipeline concurrently.

@@ -12,9 +12,8 @@ type Node struct {
 	// number of receivers.
 	Published func(channel, message string) (receivers int)
 
-	// Replicas is how many replicas INFO reports.
-	Replicas int
-	Unlisted int // further connections that INFO counts as replicas, but gives no line
+	Unlisted  int // connections that INFO counts as replicas, but gives no line; see also SetReplicas
+	Sentinels int // subscribers of HelloChannel
 
 	// Loaded is how many keys INFO reports as loaded at the start. Restart sets it.
 	Loaded int
@@ -23,8 +22,9 @@ type Node struct {
 	saved *keyspace // by Snapshot
 
 	runID   string
-	replID  string
 	started int64 // in s since the epoch, by the node's clock
+
+	replication replication
 
 	cached  map[string]*program // the script cache, by SHA-1
 	down    bool

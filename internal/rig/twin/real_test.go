@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -280,4 +281,59 @@ func TestAWireSendsTheBytesOfRedis(t *testing.T) {
 	require.True(t, w.Hears("e"))
 	require.False(t, w.Hears("a"))
 	requireSame(twin.Message("e", "message"))
+
+	_, err = conn.Write([]byte("psubscribe p\r\n"))
+	require.NoError(t, err)
+	requireSame(w.Carry([]string{"psubscribe", "p"}))
+	require.EqualValues(t, 1, server.Do("publish", "p", "message"))
+	requireSame(twin.PatternMessage("p", "message"))
+}
+
+func TestANodeShowsItsReplicationAsRedisDoes(t *testing.T) {
+	master, replica := redistest.Start(t), redistest.Start(t)
+	node := twin.New("run", 0)
+	// requireSame compares the lines that the twin has. Their values may differ in ids and in positive numbers.
+	id, varying := regexp.MustCompile(`:0*[1-9a-f][0-9a-f]{30,}$`), regexp.MustCompile(`(port=|offset[=:])[1-9]\d*|(lag=)\d+`)
+	requireSame := func(s *redistest.Server, n *twin.Node) (ofRedis, ofTwin string) {
+		t.Helper()
+		shape := func(info string) (lines []string) {
+			for line := range strings.FieldsSeq(info) {
+				lines = append(lines, varying.ReplaceAllString(id.ReplaceAllString(line, ":id"), "${1}${2}N"))
+			}
+			return lines
+		}
+		info, err := n.Do(0, []any{"info", "replication"})
+		require.NoError(t, err)
+		ofRedis, ofTwin = s.Do("INFO", "replication").(string), info.(string)
+		require.Subset(t, shape(ofRedis), shape(ofTwin))
+		return ofRedis, ofTwin
+	}
+	requireSame(master, node)
+
+	replica.Follow(master)
+	_, err := node.Do(0, []any{"set", "replicated", ""})
+	require.NoError(t, err)
+	node.SetReplicas(twin.Replica{IP: "127.0.0.1", Port: 1, Offset: node.Offset()})
+	oldRedis, oldTwin := requireSame(master, node)
+
+	replica.Do("REPLICAOF", "NO", "ONE")
+	newRedis, newTwin := requireSame(replica, node.Successor())
+	require.Equal(t, infoField(oldRedis, "master_replid"), infoField(newRedis, "master_replid2"))
+	require.Equal(t, infoField(oldTwin, "master_replid"), infoField(newTwin, "master_replid2"))
+
+	master.Await(func() bool { return master.Reports("replication", "connected_slaves:0") })
+	node.SetReplicas()
+	requireSame(master, node)
+
+	// A subscriber of the pattern is no Sentinel.
+	client := master.Client()
+	for _, sub := range []*redis.PubSub{client.Subscribe(t.Context(), twin.HelloChannel), client.PSubscribe(t.Context(), twin.HelloChannel)} {
+		t.Cleanup(func() { _ = sub.Close() })
+		_, err := sub.Receive(t.Context())
+		require.NoError(t, err)
+	}
+	node.Sentinels = 1
+	count, err := node.Do(0, []any{"PUBSUB", "NUMSUB", twin.HelloChannel})
+	require.NoError(t, err)
+	require.Equal(t, master.Do("PUBSUB", "NUMSUB", twin.HelloChannel), count)
 }

@@ -27,7 +27,7 @@ type Wire struct {
 	err      error         // returned by Read after incoming
 	changed  chan struct{} // capacity 1; wakes Read
 
-	channels []string // in order; used by Carry and Hears, not guarded by mu
+	channels, patterns []string // in order; used by Carry and Hears, not guarded by mu
 }
 
 // NewWire returns an open wire.

@@ -59,6 +59,7 @@ type call struct {
 	answeredTime time.Duration // of those that were answered without an error, within longestRequest
 	metAnError   bool          // a node has answered with one
 	metAnOwner   bool
+	wasRefused   bool // a node has told its process of another owner
 	hadCompany   bool // of other calls of its process
 
 	workErr      error
@@ -120,6 +121,7 @@ func (c *call) work(ctx context.Context, work job, handles ...*distlock.Handle) 
 		c.workErr, c.endedInLease = err, !slices.ContainsFunc(handles, func(h *distlock.Handle) bool { return !h.IsHeld() })
 		w.checkLeaseOutlasts(c)
 		w.checkLeaseOutlastsRestarts(c, handles)
+		w.checkLeaseOutlastsFailovers(c.endedInLease)
 	})
 	return err
 }
@@ -135,6 +137,7 @@ func (c *call) serve() {
 	w.apply(func() {
 		if c.served == forever {
 			w.checkBound(c)
+			w.checkNoNeedlessPause(c)
 			c.served = w.now()
 		}
 	})

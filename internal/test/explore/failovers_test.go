@@ -15,21 +15,27 @@ import (
 )
 
 // This file has a master with two replicas, of which one confirms each write. node.replicas has that one. The other
-// one lags, so its data is one of the node's snapshots.
+// one lags, so its data is one of the node's snapshots. The programs of promotions_test.go meet the same failovers, but no
+// replica confirms their writes.
 
 var failovers = []*fault{
 	{"lagging-replica-promoted", failoverFaults, mayFailOver, func(s step) { s.node.promote(s.node.beforeLastGrant, 0, 0) }},
-	{"old-master-goes-on-serving", failoverFaults, mayFailOver, func(s step) { s.node.promote(s.node.beforeLastGrant, 0, forever) }},
+	{"old-master-goes-on-serving", failoverFaults, mayFailOver, func(s step) { s.node.promote(s.node.lagging(), 0, forever) }},
 	{"replica-comes-over-late", failoverFaults, mayFailOver, func(s step) {
 		s.node.promote(s.node.current(), ttl+time.Second, ttl+3*time.Second)
 	}},
 	{"failover-and-back", failoverFaults, mayFailOver, func(s step) { s.node.server.Promote(); s.node.forget(s.node.beforeLastGrant) }},
-	{"flush", failoverFaults, mayRestart, func(s step) { s.node.forget(nil) }},
+	{"flush", failoverFaults, mayFlush, func(s step) { s.node.forget(nil) }},
 }
 
 // mayFailOver reports whether the last failover is complete. Otherwise the next one could return to a master that
 // has not copied its successor's data, which the guarantee excludes.
-func mayFailOver(s step) bool { return mayRestart(s) && s.w.now() >= s.node.aloneUntil }
+func mayFailOver(s step) bool {
+	return mayRestart(s) && s.w.now() >= s.node.aloneUntil && (s.w.program.replicas == 0 || s.node.isSettled())
+}
+
+// mayFlush is false for the programs with promotions, because only the guard covers a flush.
+func mayFlush(s step) bool { return mayRestart(s) && s.w.program.replicas == 0 }
 
 // promote makes a replica with the given entries the master. The other replica stays with the old master for
 // comesOver, and the first process for serves.
@@ -38,12 +44,18 @@ func (n *node) promote(entries []entry, comesOver, serves time.Duration) {
 	old.server, old.replicas, old.released = n.server.Clone(), slices.Clone(n.replicas), maps.Clone(n.released)
 	old.aloneFrom, old.servesUntil = now+comesOver, now+serves
 	n.former, n.aloneUntil = &old, now+comesOver
-	n.replace(nil, time.Hour) // It is another process.
+	n.server = old.server.Successor()
+	n.server.Published = n.publish
+	old.handOverConnections(serves)
 	n.forget(entries)
 }
 
 // forget leaves the master and its replicas with only the given entries.
 func (n *node) forget(entries []entry) {
+	if n.w.program.replicas > 0 {
+		n.beginPromotion(entries)
+		return
+	}
 	if guard := n.w.program.cfg.FailoverGuard; guard > 0 {
 		n.guardBegins = max(n.w.now(), n.aloneUntil)
 		n.excludedUntil = n.guardBegins + onFastClock(guard)
@@ -75,7 +87,7 @@ func (n *node) connectedReplicas() int {
 	if n.w.now() < n.aloneUntil || n.w.now() >= n.aloneFrom {
 		return 0
 	}
-	return len(n.replicas)
+	return max(len(n.replicas), n.w.program.replicas)
 }
 
 var failsOver = distlock.Config{MinReplicas: 1, FailoverGuard: ttl}
@@ -129,11 +141,16 @@ func startsTheGuard(w *world) *process {
 
 func TestEachFailoverGivesTwoOwnersWithoutTheGuard(t *testing.T) {
 	control := *failoverPrograms[0]
-	control.cfg.FailoverGuard = 0
-	plans := control.try(t, nil).longerPlans()
-	for _, f := range failovers {
+	control.cfg.FailoverGuard, control.cfg.NoRecovery = 0, true
+	control.requireTwoOwners(t, failovers)
+}
+
+// requireTwoOwners requires that each of the faults alone gives a lock two owners at some step.
+func (p *program) requireTwoOwners(t *testing.T, each []*fault) {
+	plans := p.try(t, nil).longerPlans()
+	for _, f := range each {
 		require.True(t, slices.ContainsFunc(plans, func(faults plan) bool {
-			w := &world{program: &control, plan: faults}
+			w := &world{program: p, plan: faults}
 			if faults[0].fault == f {
 				synctest.Test(t, func(*testing.T) { w.run() })
 			}

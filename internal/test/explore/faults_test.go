@@ -33,6 +33,7 @@ const (
 	slotFaults
 	outageFaults
 	failoverFaults
+	promotionFaults // see program.has
 )
 
 const (
@@ -83,6 +84,7 @@ var faults = slices.Concat([]*fault{
 	}},
 	{"failover-to-replica-0", 0, hasReplicas, func(s step) { s.node.failOver(0) }},
 	{"failover-to-replica-1", 0, hasReplicas, func(s step) { s.node.failOver(1) }},
+	staleConnection,
 	{"slot-begins-or-ends-to-move", slotFaults, isRequest, func(s step) { s.node.slotMoves = !s.node.slotMoves }},
 
 	// Time.
@@ -93,7 +95,7 @@ var faults = slices.Concat([]*fault{
 			n.setClock(0)
 		}
 	}},
-}, outages, failovers, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
+}, outages, failovers, furtherFailovers, absences, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
 
 // wrongClocks returns the faults that set a node's or the clients' clock wrong. Only one clock is ever wrong,
 // and that of a lone node does not go back once it has granted a lock.
@@ -187,9 +189,11 @@ func (w *world) takeStep(s step) {
 	if isRequest(s) && s.request.script == "watch" && !s.node.reboot.isFirstQuestion(s.request.process) {
 		return
 	}
+	// A program with promotions gets the faults of every program only after a failover, because others have them before.
+	hasCommonFaults := !w.hasOutages() && (w.program.replicas == 0 || len(w.reboots) > 0)
 	var fitting []*fault
 	for _, f := range faults {
-		if w.program.has(f.family) && (f.family != 0 || !w.hasOutages()) && f.fits(s) {
+		if w.program.has(f.family) && (f.family != 0 || hasCommonFaults) && f.fits(s) {
 			fitting = append(fitting, f)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,8 @@ type request struct {
 	isUnwanted bool     // it asks for a lock, and is written after its attempt has failed
 	answered   chan struct{}
 
+	opened time.Duration // of its connection if that is outside the pool, and otherwise forever
+
 	// A fault sets these.
 	delay   time.Duration // until it runs; forever if it is lost
 	breaks  time.Duration // if not 0, its connection breaks after that time
@@ -53,7 +56,19 @@ type request struct {
 }
 
 func (r *request) String() string {
-	return fmt.Sprintf("%s %s of process %d on node %d", r.script, r.keys[0], r.process.index, r.node.index)
+	text := fmt.Sprintf("%s %s of process %d on node %d", r.script, r.keys[0], r.process.index, r.node.index)
+	if r.node != r.process.w.nodes[r.node.index] {
+		text += ", the old master"
+	}
+	return text
+}
+
+// A briefAnswer prints an answer on one line. Of INFO replication it keeps the replicas, and it shortens ids.
+type briefAnswer struct{ value any }
+
+func (a briefAnswer) String() string {
+	needless := regexp.MustCompile(`\b([0-9a-f]{6})[0-9a-f]{34}\b|(# Replication|role:.*|connected_slaves:.*|master_repl.*|repl_.*)?\r\n|ip=.*online,`)
+	return needless.ReplaceAllString(fmt.Sprint(a.value), "$1")
 }
 
 func (r *request) link() *link { return &r.process.links[r.node.index] }
@@ -82,8 +97,16 @@ var sources sync.Map
 
 // newClient returns the client of p for n.
 func (w *world) newClient(p *process, n *node) redis.UniversalClient {
-	handle := func(_ context.Context, cmd redis.Cmder) error {
-		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{})}
+	handle := func(ctx context.Context, cmd redis.Cmder) error {
+		r := &request{process: p, node: n, cmd: cmd, script: cmd.Name(), answered: make(chan struct{}), opened: forever}
+		if opened, isOutsideThePool := twin.OpenedAt(ctx); isOutsideThePool {
+			r.opened = opened.Sub(w.began)
+		}
+		if r.script == "client" {
+			list := ""
+			w.apply(func() { list = n.reachedBy(p, forever).listClients() })
+			return twin.Answer(cmd, list, nil)
+		}
 		time.Sleep(time.Duration(w.outage.connects.Load()) - w.now()) // go-redis reads the arguments only then
 		if r.script != "wait" && !r.readScript() {
 			w.post(func() { w.hasLoadedScripts = true })
@@ -106,10 +129,10 @@ func (w *world) newClient(p *process, n *node) redis.UniversalClient {
 		}
 	}
 	subscribe := func(context.Context) (net.Conn, error) {
-		var wire *twin.Wire
-		wire = twin.NewWire(func(words []string) { w.post(func() { wire.Deliver(wire.Carry(words)) }) }, nil, nil)
-		w.post(func() { n.wires = append(n.wires, wire) })
-		return wire, nil
+		s := &subscription{process: p, node: n, opened: w.now()}
+		s.Wire = twin.NewWire(func(words []string) { w.post(func() { s.carry(words) }) }, func() { s.isClosed.Store(true) }, nil)
+		w.post(func() { n.wires = append(n.wires, s.Wire) })
+		return s.Wire, nil
 	}
 	client := twin.Client(fmt.Sprint("node", n.index), handle, subscribe)
 	if w.program.faults&slotFaults != 0 {
@@ -283,9 +306,7 @@ func (r *request) answer(value any, err error) {
 // execute runs r on its node, notes what the node has seen, and checks the rules.
 func (w *world) execute(r *request) (value any, err error) {
 	master := r.node
-	if old := master.former; old != nil && r.process.index == 0 && w.now() < old.servesUntil {
-		r.node = old
-	}
+	r.node = master.reachedBy(r.process, r.opened)
 	n := r.node
 	if r.wait != nil {
 		r.wait.confirmed = min(r.wait.confirmed, n.connectedReplicas())
@@ -312,12 +333,14 @@ func (w *world) execute(r *request) (value any, err error) {
 	}
 	before := n.current()
 	value, err = n.do(args...)
-	w.logf("%v, ARGV %.12s: %v", r, r.argv, cmp.Or[any](err, value))
+	w.logf("%v, ARGV %.12s: %v", r, r.argv, briefAnswer{cmp.Or[any](err, value)})
 
+	n.noteReport(r, value)
 	if r.script == "watch" {
 		return value, err
 	}
 	w.checkRecovery(r, before, value)
+	w.noteWhatDelaysCalls(r, value)
 	n.beforeLastRequest = before
 	for _, e := range newLocks(before, n.stored) {
 		t := w.token(e.value)
@@ -341,7 +364,11 @@ func (w *world) execute(r *request) (value any, err error) {
 			n.replicas[i] = n.stored
 		}
 	}
-	if n != master {
+	switch {
+	case n == master:
+	case w.program.replicas > 0:
+		master.oweUnconfirmed(r)
+	default:
 		master.owe(n.replicas[0])
 	}
 	if err == nil {

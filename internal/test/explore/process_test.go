@@ -36,6 +36,7 @@ type process struct {
 	lockedAt sync.Map        // when each token was acquired
 	failed   sync.Map        // the tokens of attempts that have ended without a lease
 	cfg      distlock.Config
+	started  time.Duration
 
 	ctx               context.Context // of its calls
 	cancelCtx         context.CancelFunc
@@ -74,7 +75,7 @@ func (w *world) processWith(cfg distlock.Config, reaches ...int) *process {
 			}
 		},
 	}
-	p.cfg = cfg
+	p.cfg, p.started = cfg, w.now()
 	var err error
 	switch {
 	case offset != 0:

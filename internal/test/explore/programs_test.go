@@ -22,16 +22,23 @@ type program struct {
 	faults   family // besides those of every program, or with outageFaults instead of them; see has
 	play     func(*world)
 
+	replicas  int // of each node, if its Config waits for none: see promotions_test.go
+	sentinels int
+
 	pausesOnly    bool // its requests are too many to be steps
 	hasNoDelays   bool // its Config sets none, so calls that wait for a time rely on notifications
 	hidesReplicas bool // INFO always counts two replicas, and lists none
 }
 
-// has reports whether p has the faults of f. Each program with the recovery has restarts, unless its faults are outages.
+// has reports whether p has the faults of f. Each program with the recovery has restarts, unless its faults are outages
+// or failovers.
 func (p *program) has(f family) bool {
 	all := p.faults
 	if p.recovers() && all&(outageFaults|failoverFaults) == 0 {
 		all |= restartFaults
+	}
+	if p.replicas > 0 && all&failoverFaults != 0 {
+		all |= promotionFaults
 	}
 	return f&^all == 0
 }
@@ -243,7 +250,7 @@ var programs = slices.Concat([]*program{
 		w.apply(func() { w.nodes[1].slotMoves = true })
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil)
 	}},
-}, recoveryPrograms, outagePrograms, failoverPrograms)
+}, recoveryPrograms, outagePrograms, failoverPrograms, promotionPrograms)
 
 // missesTheGrant keeps the first request of p from a node, and returns p.
 func missesTheGrant(p *process, node int) *process {

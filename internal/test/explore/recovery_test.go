@@ -13,23 +13,34 @@ import (
 )
 
 // This file is the part of the specification for a restart without a guard, and has the programs that begin with one.
+// It holds for a promotion too, with the differences in promotions_test.go.
 
 const (
 	pause = 2 * time.Second
 
-	// A holder reaches a node in time if its requests to that node lose at most maxDelay during the pause. One that fails
-	// counts as half a second more, because it is repeated only then.
-	maxDelay     = time.Second
-	failureDelay = 500 * ms
-	promptAnswer = 10 * ms
+	// A holder reaches a node in time if what its requests to that node lose during the pause leaves it timeToRestore. One that
+	// fails counts as half a second more, because it is repeated only then.
+	timeToRestore = time.Second
+	failureDelay  = 500 * ms
+	promptAnswer  = 10 * ms
 )
 
-// A reboot is a restart of a node in a program that has the recovery.
+// A reboot is a restart or a promotion of a node in a program that has the recovery.
 type reboot struct {
 	node   *node
-	at     time.Duration              // when the node answered again
+	at     time.Duration // when the node answered again
+	pause  time.Duration
 	loaded []entry                    // from its snapshot
 	delays map[*process]time.Duration // see noteDelay
+
+	former  *node         // the old master, or nil
+	movesAt time.Duration // until then, the first process stays with the old master
+	dated   time.Duration // when a process first asked for the marker of the promotion, or forever
+	markers []string      // the names under which they have
+
+	// At the end of the pause, the entries of node.taken from the index lost on no longer count for a process that it covers.
+	lost   int
+	covers func(*process) bool
 
 	isRepeated bool // the node has restarted during the pause of its previous restart
 	looksOld   bool // the node's clock has jumped forward since
@@ -42,26 +53,32 @@ func (p *program) recovers() bool {
 	return p.cfg.RestartGuard == 0 && p.cfg.FailoverGuard == 0 && !p.cfg.NoRecovery
 }
 
-// beginPause notes that n has just restarted. lost are the indexes of its entries in n.taken.
+// beginPause notes that n has just restarted or been promoted. Its entries in n.taken begin at the index lost.
 //
 // Rule 1 for a restart: a holder that reaches the node in time has its key back when the pause ends, or has stopped. So
 // from then on, what the restart has taken no longer counts for it.
-func (n *node) beginPause(lost int) {
+func (n *node) beginPause(lost int, pause time.Duration) {
 	w := n.w
 	b := &reboot{
-		node: n, at: w.now(), loaded: n.stored,
+		node: n, at: w.now(), pause: pause, loaded: n.stored, movesAt: w.now(), dated: forever,
 		delays: make(map[*process]time.Duration), confirmed: make(map[string]bool),
 	}
-	b.isRepeated = n.reboot != nil && b.at < n.reboot.at+pause
+	b.isRepeated = n.reboot != nil && b.at < n.reboot.at+n.reboot.pause
+	if n.former != nil {
+		b.former, b.movesAt = n.former, max(b.at, n.former.servesUntil)
+	}
+	b.lost, b.covers = lost, b.protects
+	if earlier := n.reboot; b.isRepeated && w.program.replicas > 0 { // This pause settles what the earlier one has left open.
+		b.lost, b.covers = earlier.lost, func(p *process) bool { return b.protects(p) && earlier.covers(p) }
+	}
 	n.reboot, w.reboots = b, append(w.reboots, b)
 	for _, r := range w.delayed {
 		b.noteDelay(r)
 	}
-	taken := len(n.taken)
 	w.after(onFastClock(pause), func() {
-		for i := lost; i < taken && n.reboot == b; i++ {
+		for i := b.lost; i < len(n.taken) && n.reboot == b; i++ {
 			e := &n.taken[i]
-			if h := w.holderOf(e.value); h != nil && b.isReachedBy(h.process) && !b.isBlockedBySnapshot(h) && !w.mayOverlap {
+			if h := w.holderOf(e.value); h != nil && b.covers(h.process) && !b.isBlockedBySnapshot(h) && !w.mayOverlap {
 				e.end = min(e.end, w.now())
 			}
 		}
@@ -108,13 +125,18 @@ func (w *world) noteDelay(r *request, took time.Duration, hasFailed bool) {
 }
 
 func (b *reboot) noteDelay(d delay) {
-	if lost := min(d.until, b.at+pause) - max(d.from, b.at); lost > 0 && d.request.node.index == b.node.index {
+	if lost := min(d.until, b.at+b.pause) - max(d.from, b.at); lost > 0 && d.request.node.index == b.node.index {
 		b.delays[d.request.process] += lost
 	}
 }
 
 // isReachedBy reports whether p reaches the node in time. A node that restarts again has a new pause.
-func (b *reboot) isReachedBy(p *process) bool { return b.delays[p] <= maxDelay }
+func (b *reboot) isReachedBy(p *process) bool {
+	return b.leftAt(p)-b.at+b.delays[p] <= b.pause-timeToRestore
+}
+
+// protects reports whether the leases of p keep one owner.
+func (b *reboot) protects(p *process) bool { return b.isReachedBy(p) || b.isWarned(p) }
 
 // isBlockedBySnapshot reports whether the snapshot has an earlier lease that the holder may not replace. It replaces only a
 // writer's, whose token has the mark of a fenced grant and whose counter shows that it is earlier.
@@ -134,18 +156,21 @@ func (b *reboot) isBlockedBySnapshot(h *holder) bool {
 
 // mayOverlapAfterRestart is the condition of rule 1 without a guard. Another owner may work beside h only if a node has
 // restarted since the acquisition of h began, and h has not reached it in time. On a quorum, even that is no excuse unless
-// a majority of the nodes has restarted within a TTL.
+// a majority of the nodes has restarted within a TTL, or h stays with an old master beyond the pause of its successor.
 func (w *world) mayOverlapAfterRestart(h *holder) bool {
 	t := w.token(h.Token())
 	var restarted nodeSet
-	isLate := false
+	isLate, hasOldMaster := false, false
 	for _, b := range w.reboots {
 		if b.at >= t.asked-ttl { // Such a node is no older than one that has just restarted.
 			restarted |= 1 << b.node.index
 		}
-		isLate = isLate || b.at >= t.asked && (!b.isReachedBy(h.process) || b.isBlockedBySnapshot(h) && len(w.nodes) > 1)
+		if b.leftAt(h.process) >= t.asked {
+			isLate = isLate || !b.protects(h.process) || b.isBlockedBySnapshot(h) && len(w.nodes) > 1
+			hasOldMaster = hasOldMaster || b.leftAt(h.process) > b.at+b.pause && !b.protects(h.process)
+		}
 	}
-	return isLate && w.isMajority(restarted)
+	return isLate && w.isMajority(restarted) || hasOldMaster
 }
 
 // mayLoseLeases is the condition of rule 7 without a guard: a restart costs no lease, and makes no call report a loss, unless
@@ -158,8 +183,9 @@ func (w *world) mayLoseLeases() bool {
 	isPartial := func(h *holder) bool { return bits.OnesCount8(uint8(w.token(h.Token()).grantedOn)) < len(w.nodes) }
 	needsMajority := len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner) || slices.ContainsFunc(w.holders, isPartial)
 	mayLose := len(w.nodes) > 1 && needsMajority || w.program.has(slotFaults)
-	return w.hasLostOtherKeys || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
-		return mayLose || b.isRepeated || len(b.delays) > 0 || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
+	return w.hasLostOtherKeys || w.looksCutOff() || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
+		isMissed := len(b.delays) > 0 || !b.isReachedBy(w.processes[0])
+		return mayLose || b.isRepeated || isMissed || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
 	})
 }
 
@@ -195,14 +221,14 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 		isGrant := r.script != "restore" && !w.isMajority(w.token(e.value).setOn) && !strings.HasSuffix(e.value, completed)
 		isOwner := func(other entry) bool { return other.key == e.key && w.holderOf(other.value) != nil }
 		// A holder whose acquisition was slow cannot tell which process has granted it.
-		isNew := b != nil && w.token(e.value).asked > b.at+pause && len(b.delays) == 0
+		isNew := b != nil && w.token(e.value).asked > max(b.at+b.pause, b.leftAt(r.process)) && len(b.delays) == 0
 		switch {
 		case r.script == "restore" && (b == nil || isNew || b.confirmed[e.value]):
 			w.violate("rule 8: %v has restored a key that no restart has taken", r)
-		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner):
+		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner) && !b.hasTwoMarkers():
 			w.violate("rule 8: %v has restored a key after another owner", r)
 		case b == nil || !isGrant:
-		case w.now() < b.at+onFastClock(pause) && !b.looksOld:
+		case w.now() < b.at+onFastClock(b.pause) && !b.looksOld:
 			w.violate("rule 2: %v has got a key from a node in its pause", r)
 		case !e.isMember:
 			b.writers = append(b.writers, e)
@@ -251,6 +277,9 @@ func isCutOff(p *process, d time.Duration) {
 func holds(p *process, l lock, d time.Duration) {
 	h := p.acquire(l)
 	time.Sleep(d)
+	if h != nil {
+		p.w.apply(func() { p.w.checkLeaseOutlastsFailovers(h.IsHeld()) })
+	}
 	_ = h.Release(background)
 }
 

@@ -83,6 +83,10 @@ func (w *world) longerPlans() (plans []plan) {
 	return plans
 }
 
+func programNamed(name string) *program {
+	return programs[slices.IndexFunc(programs, func(p *program) bool { return p.name == name })]
+}
+
 func forEachProgram(t *testing.T, test func(*testing.T, *program)) {
 	for _, p := range programs {
 		t.Run(p.name, func(t *testing.T) { test(t, p) })
@@ -128,8 +132,7 @@ func TestKnownPairs(t *testing.T) {
 		"outage-once":         "0:shutdown-after-the-reply,6:short-loading",
 	} {
 		t.Run(name, func(t *testing.T) {
-			i := slices.IndexFunc(programs, func(p *program) bool { return p.name == name })
-			programs[i].try(t, parsePlan(t, text))
+			programNamed(name).try(t, parsePlan(t, text))
 		})
 	}
 }

@@ -45,6 +45,7 @@ type world struct {
 	delayed          []delay
 	hasLostCounters  bool
 	outage           outage
+	afterFailover    func() // a part of the program that begins with its first promotion, or nil
 
 	// What the rules look at.
 	holders []*holder
