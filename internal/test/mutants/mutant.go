@@ -28,5 +28,8 @@ const (
 )
 
 func catalogue() []Mutant {
-	return slices.Concat(inScripts, inLocker, inStores, inFailoverGuard, inRecovery, forExplorer, forService, forTransport, forWaiting)
+	return slices.Concat(
+		inScripts, inLocker, inStores, inFailoverGuard, inRecovery, inPromotion, onOldMaster,
+		forExplorer, forService, forTransport, forWaiting,
+	)
 }

@@ -100,7 +100,7 @@ var inLocker = []Mutant{
 	},
 	{
 		Name: "extension-from-the-answer", Breaks: "I7",
-		File: "internal/lease/extension.go", Old: "l.term = t\n", New: "l.term = NewTerm(t.TTL, l.margin)\n",
+		File: "internal/lease/extension.go", Old: "\t\t\tl.term = t\n", New: "l.term = NewTerm(t.TTL, l.margin)\n",
 		Test: explorer + "extend",
 	},
 	{

@@ -23,7 +23,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "any-stamp-holds", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/stamp.lua", Old: "saved ~= stamp + 0", New: "stamp == '1'",
+		File: "internal/scripts/lib/stamp.lua", Old: "saved == stamp + 0", New: "stamp ~= '1'",
 		Test: explorer + "restart-of-readers",
 	},
 	{
@@ -142,7 +142,7 @@ var inRecovery = []Mutant{
 	// What must not come back.
 	{
 		Name: "any-epoch-restores", Breaks: "rule 8",
-		File: restoreScript, Old: "epoch[1] == ARGV[7] and ", New: "",
+		File: restoreScript, Old: "mayRestore = isNamed and age < ARGV[8] + 0 and ", New: "mayRestore = ",
 		Test: explorer + "restart-and-deletion",
 	},
 	{
@@ -162,7 +162,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "restores-late-without-fencing", Breaks: "rule 8",
-		File: restoreScript, Old: "epoch[2] < ARGV[8] + 0 and ", New: "",
+		File: restoreScript, Old: "age < ARGV[8] + 0 and ", New: "",
 		Test: explorer + "restart-without-fencing",
 	},
 	{
@@ -204,7 +204,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "discounted-waiters-spin", Breaks: "rule 9",
-		File: "internal/quorum/recovery.go", Old: "!r.IsPaused && errors", New: "false && errors",
+		File: "internal/quorum/recovery.go", Old: "!r.IsPaused && health", New: "false && health",
 		Test: timeouts + "TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted",
 	},
 }

@@ -1,0 +1,271 @@
+package main
+
+const (
+	dateScript     = "internal/scripts/date.lua"
+	decidersScript = "internal/scripts/lib/deciders.lua"
+	promotionRules = "internal/recovery/promotion.go"
+	standingRules  = "internal/recovery/standing.go"
+	sentinelRules  = "internal/recovery/sentinels.go"
+
+	recoveryTable = "./internal/recovery "
+	markerTable   = "./internal/scripts TestTheMarkerDatesAPromotion/redis"
+	decidersTable = "./internal/scripts TestAReportTellsOfThoseWhoCouldReplaceTheMaster/redis"
+)
+
+// inPromotion has a bug for each safeguard of the recovery on a promoted master.
+var inPromotion = []Mutant{
+	// The pause.
+	{
+		Name: "promotion-goes-unnoticed", Breaks: "rule 1",
+		File: "internal/scripts/lib/promotion.lua", Old: "return isPromoted and", New: "return false and",
+		Test: explorer + "promotion",
+	},
+	{
+		Name: "first-replica-counts-as-promotion", Breaks: "rule 7",
+		File: "internal/scripts/lib/promotion.lua", Old: "'^0*[1-9a-f]'", New: "'^%w'",
+		Test: explorer + "promotion-of-a-first-replica",
+	},
+	{
+		Name: "replica-counts-as-promoted", Breaks: "rule 7",
+		File: "internal/scripts/lib/promotion.lua", Old: "'^master'", New: "'^%a'",
+		Test: markerTable,
+	},
+	{
+		Name: "promoted-master-is-old-enough", Breaks: "rule 2",
+		File: "internal/scripts/lib/epoch.lua", Old: "if isServed or promotion then", New: "if isServed then",
+		Test: explorer + "promotion-of-readers",
+	},
+	{
+		Name: "failback-does-not-pause", Breaks: "rule 2",
+		File: "internal/scripts/lib/epoch.lua", Old: "(promotion or run)", New: "run",
+		Test: explorer + "promotion-and-hand-over",
+	},
+	{
+		Name: "replica-has-the-stamp-of-its-master", Breaks: "rule 2",
+		File: historyRules, Old: "h.lacksLastSave || h.isReplicated", New: "h.lacksLastSave",
+		Test: explorer + "promotion-and-hand-over",
+	},
+	{
+		Name: "first-replica-goes-unnoticed", Breaks: "rule 2",
+		File: "internal/node/epoch.go", Old: "s.history.NeedsRefresh(q.made)", New: "false",
+		Test: explorer + "promotion-of-a-first-replica",
+	},
+	{
+		Name: "promotion-pauses-as-briefly-as-a-restart", Breaks: "rule 2",
+		File: promotionRules, Old: "now.Add(PromotionPause)", New: "now.Add(Pause)",
+		Test: explorer + "promotion",
+	},
+	{
+		Name: "promotion-without-a-date-serves", Breaks: "rule 2",
+		File: "internal/recovery/epoch.go", Old: "e.NeedsDate() || ", New: "",
+		Test: explorer + "promotion-long-ago",
+	},
+	{
+		Name: "time-without-the-master-counts-as-pause", Breaks: "rule 1",
+		File: promotionRules, Old: "if e.isFirst {", New: "if true {",
+		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
+	},
+	{
+		Name: "promoted-node-completes-a-majority", Breaks: "rule 1",
+		File: quorumRules, Old: "return e != nil &&", New: `return e != nil && e.Promotion == "" &&`,
+		Test: explorer + "promotion-in-a-quorum",
+	},
+
+	// The marker.
+	{
+		Name: "each-new-process-pauses", Breaks: "rule 7",
+		File: dateScript, Old: "if id == ARGV[1] and", New: "if false and",
+		Test: explorer + "promotion-long-ago",
+	},
+	{
+		Name: "marker-of-an-earlier-promotion-counts", Breaks: "rule 2",
+		File: dateScript, Old: "if id == ARGV[1] and", New: "if id and",
+		Test: explorer + "promotion-long-ago",
+	},
+	{
+		Name: "failed-request-counts-as-refused-marker", Breaks: "rule 2",
+		File: "internal/node/date.go", Old: `return m, "", err` + "\n", New: `return recovery.Marker{IsRefused: true}, "", nil` + "\n",
+		Test: explorer + "promotion-and-deletion",
+	},
+	{
+		Name: "marker-goes-to-any-server", Breaks: "rule 1",
+		File: dateScript, Old: "readPromotion(info) ~= ARGV[1]", New: "not readPromotion(info)",
+		Test: markerTable,
+	},
+	{
+		Name: "marker-replaces-other-data", Breaks: "rule 2",
+		File: dateScript, Old: "return 'foreign'", New: "",
+		Test: markerTable,
+	},
+	{
+		Name: "date-from-the-future-counts", Breaks: "rule 7",
+		File: dateScript, Old: " and since + 0 <= now", New: "",
+		Test: markerTable,
+	},
+	{
+		Name: "marker-never-expires", Breaks: "rule 8",
+		File: dateScript, Old: ", 'PX', LIFE_MS)", New: ")",
+		Test: markerTable,
+	},
+
+	// The restoration.
+	{
+		Name: "old-master-confirms-for-its-successor", Breaks: "rule 1",
+		File: "internal/recovery/epoch.go", Old: "return e.Seen.Add(changeOver)", New: "return e.Started",
+		Test: explorer + "promotion-before-an-extension",
+	},
+	{
+		Name: "old-master-answers-the-restoration", Breaks: "rule 1",
+		File: "internal/node/restore.go", Old: "seen.replicationID == r.lostIn.Predecessor", New: "false",
+		Test: explorer + "promotion-before-an-extension",
+	},
+	{
+		Name: "watch-stays-with-the-old-master", Breaks: "rule 1",
+		File: "internal/node/watch.go", Old: "seen.epoch != nil && mayDiffer", New: "false && mayDiffer",
+		Test: explorer + "promotion-without-renewal",
+	},
+	{
+		Name: "promotion-is-as-old-as-its-process", Breaks: "rule 7",
+		File: restoreScript, Old: "isPromoted and isNamed and micros() / 1000 - ARGV[11] or ", New: "",
+		Test: explorer + "promotion-of-permits",
+	},
+	{
+		Name: "restoration-ignores-the-date", Breaks: "rule 5",
+		File: "internal/node/date.go", Old: "cmp.Or(dated, reply.Epoch)", New: "cmp.Or(reply.Epoch, dated)",
+		Test: explorer + "promotion-and-once",
+	},
+	{
+		Name: "promoted-master-restores-its-own-grant", Breaks: "rule 8",
+		File: leaseRules, Old: " && !slices.Contains(c.grantors, e.Promotion)", New: "",
+		Test: explorer + "promotion-and-deletion",
+	},
+	{
+		Name: "promoted-master-restores-late-without-fencing", Breaks: "rule 8",
+		File: leaseRules, Old: "return PromotionPause", New: "return counterLife",
+		Test: explorer + "promotion-without-the-holder",
+	},
+}
+
+// onOldMaster has a bug for each safeguard against a master that keeps its clients, and for each one against a wrong verdict.
+var onOldMaster = []Mutant{
+	// What follows from the verdict.
+	{
+		Name: "replaced-master-grants", Breaks: "rule 1",
+		File: "internal/node/exchange.go", Old: "withhold(reply)", New: "reply",
+		Test: explorer + "sentinels-and-callers",
+	},
+	{
+		Name: "replaced-master-extends", Breaks: "rule 1",
+		File: "internal/node/standing.go", Old: "reply.Outcome, reply.Err = backend.Unreachable, errReplaced", New: "",
+		Test: explorer + "sentinels-and-a-long-lease",
+	},
+	{
+		Name: "lease-does-not-fall-back", Breaks: "rule 1",
+		File: "replaced.go", Old: "replaced == nil ||", New: "true ||",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "lease-falls-back-to-a-term-that-is-not-copied", Breaks: "rule 1",
+		File: "replaced.go", Old: " && t.nextBy.Before(copiedBefore)", New: "",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "replica-need-not-acknowledge", Breaks: "rule 1",
+		File: standingRules, Old: "replica.Offset >= s.mark", New: "true",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "replica-that-has-left-need-not-acknowledge", Breaks: "rule 1",
+		File: standingRules, Old: "max(len(keptUp), 1)", New: "max(len(r.Replicas), 1)",
+		Test: recoveryTable + "TestWritesCountAsCopiedOnceEachReplicaHasThem",
+	},
+	{
+		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
+		File: "recovery.go", Old: "r.copies = nil", New: "",
+		Test: explorer + "sentinels-after-a-promotion",
+	},
+
+	// The evidence.
+	{
+		Name: "silent-sentinels-are-no-evidence", Breaks: "rule 1",
+		File: standingRules, Old: "s.sentinels.areSilent() || ", New: "",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "named-successor-is-no-evidence", Breaks: "rule 1",
+		File: standingRules, Old: "slices.Contains(s.missing, named)", New: "false",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "silent-cluster-is-no-evidence", Breaks: "rule 1",
+		File: standingRules, Old: " || s.outvoted.isConfirmed", New: "",
+		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
+		Name: "late-replica-is-not-missed", Breaks: "rule 1",
+		File: "internal/node/report.go", Old: "lateAfter = 2", New: "lateAfter = 60",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "partition-looks-like-fewer-sentinels", Breaks: "rule 1",
+		File: sentinelRules, Old: "!s.MissesReplica() && t.pongs", New: "t.pongs",
+		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
+		Name: "new-process-has-no-doubt", Breaks: "rule 1",
+		File: standingRules, Old: "s.doubtEnd = now.Add(doubtTime)", New: "",
+		Test: explorer + "sentinels-and-a-rare-caller",
+	},
+
+	// A wrong verdict.
+	{
+		Name: "missing-replica-is-enough", Breaks: "rule 7",
+		File: standingRules, Old: "s.sentinels.areSilent() ||", New: "s.HasSentinels() ||",
+		Test: explorer + "sentinels-and-outages",
+	},
+	{
+		Name: "silent-sentinels-are-enough", Breaks: "rule 7",
+		File: standingRules, Old: "if len(s.missing) == 0 {", New: "if s.sentinels.areSilent() {\nreturn Replaced\n} else if len(s.missing) == 0 {",
+		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
+		Name: "new-subscription-counts-as-silence", Breaks: "rule 7",
+		File: sentinelRules, Old: "return s.pongs >= silentPings && ", New: "return ",
+		Test: explorer + "sentinels",
+	},
+	{
+		Name: "stall-is-evidence", Breaks: "rule 7",
+		File: standingRules, Old: "asked.Sub(f.since) >= confirmTime", New: "true",
+		Test: recoveryTable + "TestWhatAMasterShowsRightAfterAStallIsNoEvidence",
+	},
+	{
+		Name: "holder-has-no-time-to-move", Breaks: "rule 7",
+		File: standingRules, Old: ">= moveTime", New: ">= 0",
+		Test: explorer + "sentinels-and-a-rare-caller",
+	},
+	{
+		Name: "evidence-outlasts-its-master", Breaks: "rule 7",
+		File: standingRules, Old: "case s.id != r.ID,", New: `case s.id == "",`,
+		Test: recoveryTable + "TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster",
+	},
+	{
+		Name: "hung-replica-delays-new-processes", Breaks: "rule 7",
+		File: "internal/node/standing.go", Old: "WithWitnesses(count)", New: "WithWitnesses(0 * count)",
+		Test: explorer + "sentinels-and-callers",
+	},
+	{
+		Name: "slow-masters-count-as-silent", Breaks: "rule 7",
+		File: decidersScript, Old: " and now - ping > SILENCE_MS", New: "",
+		Test: decidersTable,
+	},
+	{
+		Name: "half-of-a-cluster-outvotes", Breaks: "rule 7",
+		File: decidersScript, Old: "2 * silent > masters", New: "2 * silent >= masters",
+		Test: decidersTable,
+	},
+	{
+		Name: "master-without-slots-votes", Breaks: "rule 7",
+		File: decidersScript, Old: " %a+ %d')", New: "')",
+		Test: decidersTable,
+	},
+}
