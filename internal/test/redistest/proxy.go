@@ -3,10 +3,12 @@ package redistest
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"maps"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,6 +32,8 @@ type Proxy struct {
 	mu    sync.Mutex
 	fault fault
 	conns map[net.Conn]bool // those to clients and to the server; true after DropOpen
+
+	severed atomic.Pointer[func(greeting string) bool] // see Sever
 }
 
 type fault struct {
@@ -134,9 +138,10 @@ func (p *Proxy) serve(client net.Conn) {
 	p.mu.Lock()
 	p.conns[client], p.conns[server] = false, false
 	p.mu.Unlock()
+	requests, replies := p.severable(client, server)
 	tcp.Join(client, server,
-		func() { p.carry(server, client, false, established) },
-		func() { p.carry(client, server, true, time.Time{}) })
+		func() { p.carry(server, requests, false, established) },
+		func() { p.carry(client, replies, true, time.Time{}) })
 	p.mu.Lock()
 	delete(p.conns, client)
 	delete(p.conns, server)
@@ -144,7 +149,7 @@ func (p *Proxy) serve(client net.Conn) {
 }
 
 // carry copies from one side to the other until either ends. No data leaves before notBefore.
-func (p *Proxy) carry(to, from net.Conn, replies bool, notBefore time.Time) {
+func (p *Proxy) carry(to net.Conn, from io.Reader, replies bool, notBefore time.Time) {
 	if p.latency == 0 {
 		tcp.Copy(from, func(data []byte) error { return p.write(to, data, replies) })
 		return

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,9 +21,15 @@ type Sentinels []*Server
 // replaces a master that has been silent for downAfter.
 func StartSentinels(tb testing.TB, n int, master *Server, downAfter time.Duration) Sentinels {
 	tb.Helper()
-	config := fmt.Appendf(nil, "sentinel monitor %[1]s 127.0.0.1 %[2]d %[3]d\n"+
+	return StartSentinelsAt(tb, n, master.Addr(), downAfter)
+}
+
+// StartSentinelsAt is [StartSentinels] for a master that they reach at addr, such as that of a [Proxy].
+func StartSentinelsAt(tb testing.TB, n int, addr string, downAfter time.Duration) Sentinels {
+	tb.Helper()
+	config := fmt.Appendf(nil, "sentinel monitor %[1]s %[2]s %[3]d\n"+
 		"sentinel down-after-milliseconds %[1]s %[4]d\nsentinel failover-timeout %[1]s 2000\n",
-		MasterName, master.process.Port(), n/2+1, downAfter.Milliseconds())
+		MasterName, strings.Replace(addr, ":", " ", 1), n/2+1, downAfter.Milliseconds())
 	sentinels := make(Sentinels, n)
 	for i := range sentinels {
 		file := filepath.Join(tb.TempDir(), "sentinel.conf")
@@ -35,6 +42,13 @@ func StartSentinels(tb testing.TB, n int, master *Server, downAfter time.Duratio
 		s.Await(func() bool { return s.Reports("sentinel", fmt.Sprint("sentinels=", n)) })
 	}
 	return sentinels
+}
+
+// KeepUsualPace makes the Sentinels ask and publish as rarely as they do in production. They start faster, to save time.
+func (g Sentinels) KeepUsualPace() {
+	for _, s := range g {
+		_ = s.Try("SENTINEL", "DEBUG", "info-period", 10000, "publish-period", 2000)
+	}
 }
 
 // Addrs returns host:port of each Sentinel.

@@ -3,6 +3,7 @@
 package situations_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,6 +38,9 @@ type trialSite struct {
 	t       *testing.T
 	servers []*redistest.Server // all but the Sentinels
 	cfg     distlock.Config
+
+	downAfter time.Duration     // of the Sentinels, in an event; 0 means 3 s
+	announced map[string]string // the relays by which the Sentinels know servers, by the address of each server
 
 	// What the first process was told that it has.
 	keys   int
@@ -194,7 +198,7 @@ func (s *trialSite) promoteAfter(fault func()) {
 		return false
 	})
 	s.masters[0], s.replicas[0] = heir, old
-	s.awaitSentinels("address=" + heir.Addr())
+	s.awaitSentinels("address=" + cmp.Or(s.announced[heir.Addr()], heir.Addr()))
 }
 
 func (s *trialSite) requestFailover() error {
@@ -213,7 +217,7 @@ func (s *trialSite) allowFailover() (forbid func()) {
 	downAfter := func(d time.Duration) {
 		s.sentinels[0].Do("SENTINEL", "SET", redistest.MasterName, "quorum", 1, "down-after-milliseconds", d.Milliseconds())
 	}
-	downAfter(3 * time.Second)
+	downAfter(cmp.Or(s.downAfter, 3*time.Second))
 	return func() { downAfter(never) }
 }
 
