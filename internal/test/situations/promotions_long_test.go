@@ -57,6 +57,7 @@ func failback(waitsForGrants bool) failoverEvent {
 			f.awaitGrants()
 		}
 		f.rejoin()
+		time.Sleep(1500 * time.Millisecond) // A process cannot miss a replica that it has never seen.
 		plannedFailover.happen(f)
 	}}
 }
