@@ -19,7 +19,8 @@ import (
 
 const failoverGuard = 9 * time.Second
 
-// A guardTrial has two loads on one site with two replicas and no persistence. They differ only in the guard.
+// A guardTrial has two loads on one site with two replicas and no persistence. The control has neither the guard
+// nor the recovery.
 type guardTrial struct {
 	*trialSite
 	guarded, control *load
@@ -159,7 +160,7 @@ type load struct {
 
 func (g *guardTrial) startLoad(prefix string, guard time.Duration) *load {
 	l := &load{ctx: g.t.Context()}
-	l.cfg = distlock.Config{KeyPrefix: trialPrefix + prefix, TTL: failoverGuard, MinReplicas: 1, FailoverGuard: guard}
+	l.cfg = distlock.Config{KeyPrefix: trialPrefix + prefix, TTL: failoverGuard, MinReplicas: 1, FailoverGuard: guard, NoRecovery: guard == 0}
 	l.first, l.second = newLocker(g.t, l.cfg, g.connect()...), newLocker(g.t, l.cfg, g.connect()...)
 	g.t.Cleanup(l.running.Wait)
 	for _, process := range []*distlock.Locker{l.first, l.second} {

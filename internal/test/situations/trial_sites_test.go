@@ -107,10 +107,11 @@ func (s *trialSite) connect() []redis.UniversalClient {
 	return s.clients(s.t, clientOptions{ReadTimeout: time.Second, DialTimeout: 5 * time.Second})
 }
 
-// process returns a Locker that knows nothing of earlier ones.
+// process returns a Locker that knows nothing of earlier ones. The first process restores no key, like a holder that is
+// cut off during the pause, because the remedies are for what the recovery leaves.
 func (s *trialSite) process(owner string, clients ...redis.UniversalClient) *distlock.Locker {
 	cfg := s.cfg
-	cfg.Owner = owner
+	cfg.Owner, cfg.NoRecovery = owner, owner == "first"
 	return newLocker(s.t, cfg, clients...)
 }
 
