@@ -68,7 +68,7 @@ func (n *Node) readMarker(key string, e *recovery.Epoch, run func(scripts.Eval) 
 }
 
 // markerNames yields groups of names for the marker on the server of key. The names of a group differ only in their tag, so
-// a user may touch all of them or none. The first group has the KeyPrefix. The next ones add the parts of key up to a colon,
+// a user may touch all of them or none. The first group has the KeyPrefix. The next ones add the parts of key up to a separator,
 // because permissions tend to end there. The last one is beside key.
 func (n *Node) markerNames(key string) iter.Seq[iter.Seq[string]] {
 	const maxPrefixes = 4
@@ -79,11 +79,11 @@ func (n *Node) markerNames(key string) iter.Seq[iter.Seq[string]] {
 				return
 			}
 			rest, hasPrefix := strings.CutPrefix(strings.TrimPrefix(key, "{"), prefix) // The key of a permit has braces.
-			part, _, hasColon := strings.Cut(rest, ":")
-			if !hasPrefix || !hasColon {
+			end := strings.IndexAny(rest, ":/.-_|#")
+			if !hasPrefix || end < 0 {
 				break
 			}
-			prefix += part + ":"
+			prefix += rest[:end+1]
 		}
 		yield(func(yield func(string) bool) { yield(scripts.PromotionKeyBeside(key)) })
 	}

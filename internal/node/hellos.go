@@ -113,17 +113,25 @@ func parseHello(text string) (recovery.Hello, bool) {
 	return recovery.Hello{Sentinel: f[2] + " " + f[4], Master: f[5] + ":" + f[6], ConfigEpoch: wholeNumber(f[7])}, true
 }
 
-// activeSentinel matches the connection on which a Sentinel pings each second, if it has just done so.
-var activeSentinel = regexp.MustCompile(` name=sentinel-\w+-cmd age=\d+ idle=[01] `)
+// sentinelClient matches the connection on which a Sentinel pings its master each second.
+var sentinelClient = regexp.MustCompile(` name=sentinel-(\w+)-cmd age=\d+ idle=(\d+) `)
 
-// countActiveSentinels returns how many Sentinels reach the master of key, or 0 if that does not tell.
-func (n *Node) countActiveSentinels(ctx context.Context, key string) int {
+// countSentinels returns how many Sentinels have just reached the master of key, and how many are connected to it. Both are
+// 0 if it does not tell.
+func (n *Node) countSentinels(ctx context.Context, key string) (active, listed int) {
 	var client transport.Commander = n.client
 	if server, _ := n.client.ServerOf(key); server != nil {
 		client = server
 	}
 	ctx = context.WithoutCancel(ctx)
 	list := redis.NewStringCmd(ctx, "client", "list", "type", "normal")
-	_ = client.Process(ctx, list) // Without an answer, the hellos decide.
-	return len(activeSentinel.FindAllStringIndex(list.Val(), -1))
+	_ = client.Process(ctx, list)
+	isActive := make(map[string]bool) // A Sentinel that has restarted may have left a dead connection.
+	for _, m := range sentinelClient.FindAllStringSubmatch(list.Val(), -1) {
+		if wholeNumber(m[2]) < lateAfter && !isActive[m[1]] {
+			active++
+		}
+		isActive[m[1]] = isActive[m[1]] || wholeNumber(m[2]) < lateAfter
+	}
+	return active, len(isActive)
 }

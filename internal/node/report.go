@@ -54,7 +54,6 @@ func parseReplication(info string) (r recovery.Replication) {
 			r.Offset = wholeNumber(value)
 		default:
 			if m := onlineReplica.FindStringSubmatch(value); m != nil {
-				const lateAfter = 2 // s, as in lib/deciders.lua
 				r.Replicas = append(r.Replicas, recovery.Replica{
 					Addr: m[1] + ":" + m[2], Offset: wholeNumber(m[3]), IsLate: wholeNumber(m[4]) >= lateAfter,
 				})
@@ -63,6 +62,9 @@ func parseReplication(info string) (r recovery.Replication) {
 	}
 	return r
 }
+
+// lateAfter is the age in whole seconds from which a sign of life that is due each second is missing. lib/deciders.lua has it too.
+const lateAfter = 2
 
 // onlineReplica matches the line of a replica that has its master's data. A tool that takes a backup has the port 0.
 var onlineReplica = regexp.MustCompile(`^ip=([^,]*),port=([1-9]\d*),state=online,offset=(\d+),lag=(\d+)`)

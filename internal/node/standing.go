@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
 	"fmt"
-	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/backend"
@@ -21,10 +24,8 @@ type master struct {
 
 	isBlind     bool // the server has refused a command that the verdict needs, so there is none
 	isListening bool
-	listenAfter clock.Instant // a subscription has failed shortly before
-
-	doubtEnd   clock.Instant // of the doubt for which askClients is
-	askClients func()        // runs once, and all its callers wait for that
+	listenAfter clock.Instant      // a subscription has failed shortly before
+	witness     singleflight.Group // needs no mutex
 }
 
 // question returns what the scripts for s ask about those who could replace the master, or "". On a quorum, one master
@@ -49,6 +50,9 @@ func (n *Node) noteLook(s *serverEpochs, q inquiry, r recovery.Replication, refu
 	}
 	if q.isAside && !m.standing.IsOf(r) {
 		return
+	}
+	if !m.standing.IsOf(r) {
+		m.listenAfter = 0
 	}
 	m.standing = m.standing.WithLook(r, q.made, now)
 	if !m.isListening && !m.isBlind && !now.Before(m.listenAfter) && m.standing.NeedsHellos(now) {
@@ -75,38 +79,35 @@ func (n *Node) standing(key string) recovery.Standing {
 
 // errDoubted and errReplaced match health.ErrReplaced.
 var (
-	errDoubted = fmt.Errorf("%w: a replica is late, and its Sentinels or the other masters of its Cluster have not been heard yet",
+	errDoubted = fmt.Errorf("%w: it misses a replica, and its Sentinels or the other masters of its Cluster do not vouch for it",
 		health.ErrReplaced)
 	errReplaced = fmt.Errorf("%w: it misses a replica, and its Sentinels name another master, or most of them or of its Cluster's "+
 		"masters do not reach it; if there is no other master, bring back the replica or those servers, or restart this process",
 		health.ErrReplaced)
 )
 
-// needsWitness reports whether the Sentinels could still vouch for the grant in reply.
-func (r *Reply) needsWitness() bool {
+// isDoubtedGrant reports whether r is a grant that seekWitness may yet save.
+func (r *Reply) isDoubtedGrant() bool {
 	return r.trust == recovery.Doubted && r.Outcome == backend.Granted
 }
 
-// seekWitness spares a new process the wait for hellos, if the master's list of clients shows that enough Sentinels reach it.
-func (n *Node) seekWitness(x *Exchange, reply Reply) Reply {
-	key := x.call.inquiry.key
+// seekWitness returns the trust in the master of key, after its list of clients has shown which Sentinels reach it. Their
+// hellos would take seconds.
+func (n *Node) seekWitness(ctx context.Context, key string) recovery.Trust {
 	s := n.lockEpochs(key)
 	m := &s.master
-	if end := m.standing.DoubtEnd(); m.askClients == nil || end != m.doubtEnd {
-		m.doubtEnd, m.askClients = end, sync.OnceFunc(func() {
-			count := n.countActiveSentinels(x.ctx, key)
+	needsWitness := m.standing.NeedsWitness()
+	n.epochs.mu.Unlock()
+	if needsWitness {
+		_, _, _ = m.witness.Do("", func() (any, error) {
+			active, listed := n.countSentinels(ctx, key)
 			n.epochs.mu.Lock()
 			defer n.epochs.mu.Unlock()
-			m.standing = m.standing.WithWitnesses(count)
+			m.standing = m.standing.WithWitnesses(active, listed)
+			return active, nil
 		})
 	}
-	ask, hasSentinels := m.askClients, m.standing.HasSentinels()
-	n.epochs.mu.Unlock()
-	if hasSentinels {
-		ask()
-	}
-	reply.trust = n.standing(key).Trust(clock.Now())
-	return reply
+	return n.standing(key).Trust(clock.Now())
 }
 
 // withhold turns a grant of a master that is not trusted into a short pause, so that the caller asks again. By then the doubt
@@ -123,10 +124,25 @@ func withhold(reply Reply) Reply {
 	return reply
 }
 
-// finish does not let a master that has been replaced extend a lease.
-func (e *extend) finish(x *Exchange, reply Reply) Reply {
-	if reply.Outcome == backend.Granted && x.node.standing(e.base.Key()).Trust(clock.Now()) == recovery.Replaced {
-		reply.Outcome, reply.Err = backend.Unreachable, errReplaced
+// isReplaced reports whether the master of key is presumed replaced.
+func (n *Node) isReplaced(key string) bool {
+	return n.standing(key).Trust(clock.Now()) == recovery.Replaced
+}
+
+// unlessReplaced returns reply, with which the master of key has extended a lease of ttl, or a failure if that does not count.
+// Such a reply does not tell which master has sent it, and the client may have moved to the successor. So it looks once more.
+func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Reply {
+	n := x.node
+	if reply.Outcome != backend.Granted || !n.isReplaced(key) {
+		return reply
+	}
+	q := newInquiry(key, recovery.Memory(ttl)).withReport()
+	question, _ := q.addTo(n, scripts.Watch.EvalOn(key))
+	if answer, err := x.run(question); err == nil {
+		q.cut(n, answer)
+	}
+	if n.isReplaced(key) {
+		return Reply{Err: errReplaced}
 	}
 	return reply
 }

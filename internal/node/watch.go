@@ -20,6 +20,10 @@ func (n *Node) Watch(req *backend.WatchRequest) {
 				req.OnEpoch(i, e)
 			}
 		}
+		// A call may have found a new master first. The question would take round trips of its pause.
+		if e := n.History(req.Leases[leases[0]].Key).Current(); e != nil && e.Promotion != "" && clock.Now().Before(e.PauseEnd) {
+			report(e)
+		}
 		turn := n.beginQuestion(s)
 		if turn != recovery.Ask {
 			n.seekSuccessor(s, req.Memory, req.Leases[leases[0]], report)

@@ -81,7 +81,8 @@ func (e *Epoch) ID() string {
 
 // isOf reports whether r comes from e. The signs of a promotion go when the backlog expires, which ends no epoch.
 func (e *Epoch) isOf(r Report) bool {
-	return e.RunID == r.RunID && (r.Promotion == "" || e.Promotion == r.Promotion)
+	hasLostSigns := r.Promotion == "" && !e.NeedsDate() // Without them, it could never be dated.
+	return e.RunID == r.RunID && (e.Promotion == r.Promotion || hasLostSigns)
 }
 
 // isPausing reports whether e grants no lock at now.

@@ -52,6 +52,10 @@ func TestAFailbackIsANewEpochButTheEndOfTheBacklogIsNone(t *testing.T) {
 	h, first := recovery.History{}.WithReport(report("run", time.Hour), policy, at(0), at(0))
 	h, back := h.WithReport(promoted("run", "id"), policy, at(10), at(10))
 	require.NotEqual(t, first.ID(), back.ID())
+	_, undated := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
+	require.False(t, undated.NeedsDate(), "no marker can be written any more")
+
+	h, back = h.WithMarker(back, recovery.Marker{Since: 1}, policy, at(10))
 	_, later := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
 	require.Same(t, back, later)
 }

@@ -32,8 +32,9 @@ type Hello struct {
 type sentinels struct {
 	subscribed int // by the master's count at the latest look, which includes dead connections and other subscribers
 	expected   int
-	isCounted  bool          // expected comes from their hellos
-	completeAt clock.Instant // when that many were last heard
+	isCounted  bool // expected comes from their hellos
+
+	completeAt, subscribedAt clock.Instant // when that many were last heard, and last subscribed
 
 	pongs int              // on the present subscription
 	heard map[string]heard // those that are not silent
@@ -44,18 +45,22 @@ type heard struct {
 	pongs int // when it came
 }
 
-func (s sentinels) withCount(subscribed int) sentinels {
+func (s sentinels) withCount(subscribed int, missesReplica bool, now clock.Instant) sentinels {
 	s.subscribed = subscribed
 	if !s.isCounted {
 		s.expected = max(s.expected, subscribed)
+	}
+	// A Locker that does not listen must also forget the Sentinels that are gone.
+	if subscribed >= s.expected || !missesReplica && now.Sub(s.subscribedAt) > forgetTime {
+		s.expected, s.subscribedAt = min(s.expected, subscribed), now
 	}
 	return s
 }
 
 func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
 
-// canBlock reports whether so many Sentinels leave too few others for a failover.
-func (s sentinels) canBlock(count int) bool { return count > 0 && 2*count >= s.expected }
+// canBlock reports whether some of so many Sentinels leave too few others for a failover.
+func canBlock(some, all int) bool { return 2*some >= all }
 
 // master returns the address in the newest configuration, or "".
 func (s sentinels) master() string {
@@ -68,21 +73,22 @@ func (s sentinels) master() string {
 	return newest.Master
 }
 
-// WithWitnesses returns s after the master has shown otherwise that so many Sentinels reach it.
-func (s Standing) WithWitnesses(count int) Standing {
-	if s.sentinels.canBlock(count) {
-		s.doubtEnd = 0
-	}
+// NeedsWitness reports whether the master is Doubted until WithWitnesses shows that its Sentinels reach it.
+func (s Standing) NeedsWitness() bool {
+	return s.needsWitness && !canBlock(len(s.sentinels.heard), s.sentinels.expected)
+}
+
+// WithWitnesses returns s after the master has listed its Sentinels, of which some are active. If it has listed none, there
+// is no evidence against it.
+func (s Standing) WithWitnesses(active, listed int) Standing {
+	s.needsWitness = s.needsWitness && !canBlock(active, listed)
 	return s
 }
 
-// HasSentinels reports whether the master has Sentinels, or has had some lately.
-func (s Standing) HasSentinels() bool { return s.sentinels.subscribed > 0 || s.sentinels.expected > 0 }
-
 // NeedsHellos reports whether the Locker should be subscribed at now. A process that takes a short lock now and then need not be.
 func (s Standing) NeedsHellos(now clock.Instant) bool {
-	isInUse := now.Sub(s.latest) < listenTime && (s.latest.Sub(s.busySince) >= confirmTime || s.MissesReplica())
-	return s.HasSentinels() && isInUse
+	isInUse := now.Sub(s.latest) < listenTime && s.latest.Sub(s.busySince) >= confirmTime
+	return isInUse && max(s.sentinels.subscribed, s.sentinels.expected) > 0
 }
 
 // WithHello returns s after a hello.
@@ -115,6 +121,5 @@ func (s Standing) WithoutHellos(now clock.Instant) Standing {
 	if s.Trust(now) != Replaced {
 		s.sentinels.pongs, s.sentinels.heard = 0, nil
 	}
-	s.doubtEnd = 0 // Our own deafness must not stop locks.
 	return s
 }

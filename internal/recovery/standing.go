@@ -28,9 +28,6 @@ const (
 	// forgetTime is how long a replica or a Sentinel that is gone counts as missing, unless the master is Replaced.
 	forgetTime = time.Minute
 
-	// doubtTime is enough for a new Locker to find out that most Sentinels are silent.
-	doubtTime = (silentPings + 1) * PingInterval
-
 	// settleTime is how long a planned failover may take to move the clients.
 	settleTime = 10 * time.Second
 )
@@ -41,7 +38,7 @@ type Trust uint8
 // The kinds of trust.
 const (
 	Trusted  Trust = iota
-	Doubted        // a replica was late when the Locker began to look, and it does not know yet why; no lock is granted
+	Doubted        // there are signs, but no verdict yet; no lock is granted
 	Replaced       // no lease is extended either, and each falls back to the term that the replicas have
 )
 
@@ -56,7 +53,7 @@ type Standing struct {
 	keptUp           map[string]clock.Instant
 	missing          []string // the replicas in keptUp that were gone or late at the latest look
 	missed, outvoted fact
-	doubtEnd         clock.Instant
+	needsWitness     bool // the Locker was not looking when a replica went, so it has not listened to the Sentinels either
 	sentinels        sentinels
 
 	// The replicas have each write that was confirmed before copiedBefore. That moves to markedAt once they have reached mark.
@@ -118,14 +115,8 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 	s = s.withReplicas(r, isReplaced)
 	s.missed = s.missed.after(len(s.missing) > 0, asked, now)
 	s.outvoted = s.outvoted.after(r.IsOutvoted, asked, now)
-	s.sentinels = s.sentinels.withCount(r.Sentinels)
-
-	switch isLate := slices.ContainsFunc(r.Replicas, func(r Replica) bool { return r.IsLate }); {
-	case !isLate, r.Sentinels == 0 && !r.IsOutvoted:
-		s.doubtEnd = 0
-	case followsGap:
-		s.doubtEnd = now.Add(doubtTime)
-	}
+	s.sentinels = s.sentinels.withCount(r.Sentinels, s.MissesReplica(), now)
+	s.needsWitness = s.MissesReplica() && r.Sentinels > 0 && (s.needsWitness || followsGap)
 	return s
 }
 
@@ -161,20 +152,17 @@ func (s Standing) Trust(now clock.Instant) Trust {
 		return Trusted
 	}
 	named := s.sentinels.master()
+	isNamed := slices.Contains(s.missing, named)
 	leftAt := max(s.keptUp[named], s.missed.since.Add(-WatchInterval)) // An idle Locker has not looked for long.
-	isNamed := slices.Contains(s.missing, named) && now.Sub(leftAt) >= moveTime
 	isCutOff := s.sentinels.areSilent() || s.outvoted.isConfirmed
 	switch {
-	case s.missed.isConfirmed && (isNamed || isCutOff):
+	case isNamed && now.Sub(leftAt) >= moveTime, isCutOff && s.missed.isConfirmed:
 		return Replaced
-	case now.Before(s.doubtEnd) && !s.sentinels.canBlock(len(s.sentinels.heard)):
+	case isNamed, s.outvoted.since != 0, s.NeedsWitness():
 		return Doubted
 	}
 	return Trusted
 }
-
-// DoubtEnd tells one doubt from the next.
-func (s Standing) DoubtEnd() clock.Instant { return s.doubtEnd }
 
 // CopiedBefore returns a time such that each replica has all writes that were confirmed earlier.
 func (s Standing) CopiedBefore() clock.Instant { return s.copiedBefore }

@@ -125,7 +125,7 @@ func TestHoldersGetTimeToReachASuccessorThatIsNamed(t *testing.T) {
 	s.run(4)
 	s.loseReplica()
 	s.named = "replica"
-	require.Equal(t, recovery.Trusted, s.run(2.5))
+	require.Equal(t, recovery.Doubted, s.run(2.5), "no new locks, but the leases go on")
 }
 
 func TestWhatAMasterShowsRightAfterAStallIsNoEvidence(t *testing.T) {
@@ -136,40 +136,58 @@ func TestWhatAMasterShowsRightAfterAStallIsNoEvidence(t *testing.T) {
 	for i := range 5 {
 		s.Standing = s.WithLook(stalled, asked.Add(time.Duration(i)*time.Second), asked.Add(5*time.Second))
 	}
-	require.Equal(t, recovery.Trusted, s.Trust(asked.Add(5*time.Second)))
+	require.NotEqual(t, recovery.Replaced, s.Trust(asked.Add(5*time.Second)))
 }
 
-func TestANewLockerDoubtsAMasterWithALateReplicaUntilItKnowsWhy(t *testing.T) {
-	begin := func() *site {
-		s := newSite()
-		s.delayReplica()
+func TestALockerThatHasNotSeenAReplicaGoDoubtsItsMasterUntilItKnowsWhy(t *testing.T) {
+	isNew := func(s *site) { s.delayReplica() }
+	wasIdle := func(s *site) {
 		s.speak = 0
-		require.Equal(t, recovery.Doubted, s.run(0.5))
-		return s
-	}
-	s := begin()
-	require.Equal(t, recovery.Doubted, s.WithWitnesses(1).Trust(s.now))
-	require.Equal(t, recovery.Trusted, s.WithWitnesses(2).Trust(s.now))
-	require.Equal(t, recovery.Trusted, s.WithoutHellos(s.now).Trust(s.now))
-	for s.Trust(s.now) == recovery.Doubted {
 		s.run(0.5)
+		s.loseReplica()
+		s.now = s.now.Add(20 * time.Second)
 	}
-	require.Equal(t, recovery.Replaced, s.Trust(s.now))
+	for _, event := range []func(*site){isNew, wasIdle} {
+		begin := func() *site {
+			s := newSite()
+			event(s)
+			s.speak = 0
+			require.Equal(t, recovery.Doubted, s.run(0.5))
+			return s
+		}
+		s := begin()
+		require.Equal(t, recovery.Doubted, s.WithWitnesses(1, 3).Trust(s.now))
+		require.Equal(t, recovery.Trusted, s.WithWitnesses(2, 3).Trust(s.now))
+		require.Equal(t, recovery.Trusted, s.WithWitnesses(1, 2).Trust(s.now), "the other one cannot fail over alone")
+		require.Equal(t, recovery.Trusted, s.WithWitnesses(0, 0).Trust(s.now), "the master does not list its clients")
+		require.Equal(t, recovery.Replaced, s.run(3.5))
 
-	s = begin()
-	s.speak = 2
-	s.run(2)
-	require.Equal(t, recovery.Trusted, s.run(10))
+		s = begin()
+		s.speak = 2
+		s.run(2)
+		require.Equal(t, recovery.Trusted, s.run(10))
 
-	s = begin()
-	s.isDeaf = true
-	s.run(4)
-	require.Equal(t, recovery.Trusted, s.run(10))
+		s = begin()
+		s.isDeaf = true
+		s.run(10)
+		require.Equal(t, recovery.Doubted, s.Trust(s.now), "a Sentinel client cannot subscribe without its Sentinels")
+	}
 
-	s = newSite()
+	s := newSite()
 	s.delayReplica()
 	s.master.Sentinels, s.speak = 0, 0
 	require.Equal(t, recovery.Trusted, s.run(10), "nobody could replace it")
+}
+
+func TestALockerThatDoesNotListenForgetsSentinelsToo(t *testing.T) {
+	s := newSite()
+	s.isDeaf = true
+	s.run(1)
+	s.master.Sentinels, s.speak = 0, 0
+	s.run(70)
+	s.loseReplica()
+	s.isDeaf = false
+	require.Equal(t, recovery.Trusted, s.run(10))
 }
 
 func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
