@@ -138,7 +138,7 @@ func (h *Handle) isRestored(ctx context.Context, d backend.Decision) bool {
 	}
 }
 
-// restore puts the key of a held lease back where a restart has taken it. The lease keeps its term.
+// restore puts the key of a held lease back where a new epoch lacks it. The lease keeps its term.
 func (h *Handle) restore(ctx context.Context) backend.Decision {
 	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
 	defer cancel(nil)
@@ -153,8 +153,8 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 	return h.l.store.Restore(leaseCtx, req).Decision
 }
 
-// forgiveDenial reports whether d denies end, the request that ends the lease, only because a restart has taken the key. With
-// ToComplete it puts the key back, so that the caller can repeat end.
+// forgiveDenial reports whether d denies end, the request that ends the lease, only because a restart or a failover has
+// taken the key. With ToComplete it puts the key back, so that the caller can repeat end.
 func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
 	left := h.leaseLeft(maxTTL)
 	if d.Verdict != backend.Denied || !h.l.recovers || errors.Is(h.lease.Err(), ErrLost) || left <= 0 {

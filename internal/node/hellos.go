@@ -25,45 +25,52 @@ func (n *Node) listen(s *serverEpochs, key, id string) {
 	const retryDelay = 2 * time.Second
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go func() {
-		select {
-		case <-n.cleanup.closing:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	err := n.receiveHellos(ctx, key, func(change func(recovery.Standing) recovery.Standing) bool {
+	maxIdle := recovery.ListenTime
+	select {
+	case <-n.cleanup.closing: // A renewed lease outlasts Close, and its watch keeps the subscription.
+		maxIdle = 2 * recovery.WatchInterval
+	default:
+		go func() {
+			select {
+			case <-n.cleanup.closing:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	}
+	err := n.receiveHellos(ctx, key, func(hello *recovery.Hello) bool {
 		n.epochs.mu.Lock()
 		defer n.epochs.mu.Unlock()
-		m := &s.master
-		if m.standing.ID() != id || !m.standing.NeedsHellos(clock.Now()) {
+		a, now := &s.audit, clock.Now()
+		switch {
+		case a.standing.ID() != id || !a.standing.NeedsHellos(maxIdle, now):
 			return false
+		case hello != nil:
+			a.standing = a.standing.WithHello(*hello)
+		case !s.watch.IsOverdue(now): // A pause of writes holds up scripts and hellos, but not pings.
+			a.standing = a.standing.WithPong(now)
 		}
-		m.standing = change(m.standing)
 		return true
 	})
 
 	n.epochs.mu.Lock()
 	defer n.epochs.mu.Unlock()
-	m, now := &s.master, clock.Now()
-	m.isListening = false
-	if m.standing.ID() == id {
-		m.standing = m.standing.WithoutHellos(now)
+	a, now := &s.audit, clock.Now()
+	a.isListening = false
+	if a.standing.ID() == id {
+		a.standing = a.standing.WithoutHellos(now)
 	}
-	if err != nil {
-		m.listenAfter = now.Add(retryDelay)
+	if err != nil && ctx.Err() == nil {
+		a.listenAfter = now.Add(retryDelay)
 	}
 	if n.isPermanent(err) && !isLoginError(err) {
 		n.blind(s, err.Error(), true)
 	}
 }
 
-// receiveHellos subscribes, and passes each hello and each answer to a ping to note, until that returns false.
-func (n *Node) receiveHellos(ctx context.Context, key string, note func(func(recovery.Standing) recovery.Standing) bool) error {
+// receiveHellos subscribes, and calls note with each hello, and with nil for each answer to a ping, until that returns false.
+func (n *Node) receiveHellos(ctx context.Context, key string, note func(*recovery.Hello) bool) error {
 	const deadAfter = 5 * time.Second // without the answer to a ping
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
 	sub, err := n.client.PubSub(ctx, key)
 	if err != nil {
 		return err
@@ -87,10 +94,10 @@ func (n *Node) receiveHellos(ctx context.Context, key string, note func(func(rec
 		case *redis.Subscription:
 			isAnswered = true
 		case *redis.Pong:
-			isAnswered, goesOn = true, note(func(s recovery.Standing) recovery.Standing { return s.WithPong(clock.Now()) })
+			isAnswered, goesOn = true, note(nil)
 		case *redis.Message:
 			if hello, is := parseHello(received.Payload); is {
-				goesOn = note(func(s recovery.Standing) recovery.Standing { return s.WithHello(hello) })
+				goesOn = note(&hello)
 			}
 		}
 		if isAnswered && clock.Since(pingedAt) >= recovery.PingInterval {

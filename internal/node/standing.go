@@ -18,8 +18,8 @@ import (
 
 // This file withholds the grants and extensions of a master that may have been replaced. Package recovery has the verdict.
 
-// A master is what a Locker knows about the master behind one server. The mutex of epochs guards it.
-type master struct {
+// An audit finds out whether the master behind one server has been replaced. The mutex of epochs guards it.
+type audit struct {
 	standing recovery.Standing
 
 	isBlind     bool // the server has refused a command that the verdict needs, so there is none
@@ -28,15 +28,15 @@ type master struct {
 	witness     singleflight.Group // needs no mutex
 }
 
-// question returns what the scripts for s ask about those who could replace the master, or "". On a quorum, one master
+// decidersToAsk returns what the scripts for s ask about those who could replace the master, or "". On a quorum, one master
 // cannot grant a lock.
-func (n *Node) question(s *serverEpochs) string {
+func (n *Node) decidersToAsk(s *serverEpochs) string {
 	switch {
-	case n.inQuorum, s.master.isBlind:
+	case n.inQuorum, s.audit.isBlind:
 		return ""
 	case n.client.Kind != transport.Cluster || n.client.Settings.UsesSentinels:
 		return scripts.AskSentinels
-	case s.master.standing.MissesReplica():
+	case s.audit.standing.MissesReplica():
 		return scripts.AskMasters
 	}
 	return scripts.AskMastersIfLate
@@ -44,27 +44,27 @@ func (n *Node) question(s *serverEpochs) string {
 
 // noteLook adds the answer to q to the standing of s. refusal is the error of the question, or "". The caller holds the mutex.
 func (n *Node) noteLook(s *serverEpochs, q inquiry, r recovery.Replication, refusal string) {
-	m, now := &s.master, clock.Now()
+	a, now := &s.audit, clock.Now()
 	if refusal != "" {
 		n.blind(s, refusal, n.client.Kind == transport.Cluster || n.client.Settings.UsesSentinels)
 	}
-	if q.isAside && !m.standing.IsOf(r) {
+	if q.isAside && !a.standing.IsOf(r) {
 		return
 	}
-	if !m.standing.IsOf(r) {
-		m.listenAfter = 0
+	if !a.standing.IsOf(r) {
+		a.listenAfter = 0
 	}
-	m.standing = m.standing.WithLook(r, q.made, now)
-	if !m.isListening && !m.isBlind && !now.Before(m.listenAfter) && m.standing.NeedsHellos(now) {
-		m.isListening = true
-		go n.listen(s, q.key, m.standing.ID())
+	a.standing = a.standing.WithLook(r, q.made, now)
+	if !a.isListening && !a.isBlind && !now.Before(a.listenAfter) && a.standing.NeedsHellos(recovery.ListenTime, now) {
+		a.isListening = true
+		go n.listen(s, q.key, a.standing.ID())
 	}
 }
 
 // blind ends the verdicts on the masters of s. Only a user who has Sentinels or a Cluster loses anything by that, and is
 // warned. The caller holds the mutex.
 func (n *Node) blind(s *serverEpochs, refusal string, warns bool) {
-	s.master.isBlind, s.master.standing, s.usual = true, recovery.Standing{}, formattedTerms{}
+	s.audit.isBlind, s.audit.standing, s.usual = true, recovery.Standing{}, formattedTerms{}
 	if warns && s.warning == nil {
 		s.warning = deployment.NoVerdict(refusal)
 	}
@@ -74,10 +74,10 @@ func (n *Node) blind(s *serverEpochs, refusal string, warns bool) {
 func (n *Node) standing(key string) recovery.Standing {
 	s := n.lockEpochs(key)
 	defer n.epochs.mu.Unlock()
-	return s.master.standing
+	return s.audit.standing
 }
 
-// errDoubted and errReplaced match health.ErrReplaced.
+// These are the errors of a master that is Doubted or Replaced. Users see both as ErrUnavailable.
 var (
 	errDoubted = fmt.Errorf("%w: it misses a replica, and its Sentinels or the other masters of its Cluster do not vouch for it",
 		health.ErrReplaced)
@@ -95,15 +95,15 @@ func (r *Reply) isDoubtedGrant() bool {
 // hellos would take seconds.
 func (n *Node) seekWitness(ctx context.Context, key string) recovery.Trust {
 	s := n.lockEpochs(key)
-	m := &s.master
-	needsWitness := m.standing.NeedsWitness()
+	a := &s.audit
+	needsWitness := a.standing.NeedsWitness()
 	n.epochs.mu.Unlock()
 	if needsWitness {
-		_, _, _ = m.witness.Do("", func() (any, error) {
+		_, _, _ = a.witness.Do("", func() (any, error) {
 			active, listed := n.countSentinels(ctx, key)
 			n.epochs.mu.Lock()
 			defer n.epochs.mu.Unlock()
-			m.standing = m.standing.WithWitnesses(active, listed)
+			a.standing = a.standing.WithWitnesses(active, listed)
 			return active, nil
 		})
 	}
@@ -137,8 +137,7 @@ func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Re
 		return reply
 	}
 	q := newInquiry(key, recovery.Memory(ttl)).withReport()
-	question, _ := q.addTo(n, scripts.Watch.EvalOn(key))
-	if answer, err := x.run(question); err == nil {
+	if answer, err := x.run(q.watchScript(n)); err == nil {
 		q.cut(n, answer)
 	}
 	if n.isReplaced(key) {

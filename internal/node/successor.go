@@ -6,7 +6,6 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
-	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -34,19 +33,28 @@ func (n *Node) seekSuccessor(s *serverEpochs, memory time.Duration, l backend.Wa
 		if len(replicas) == 0 {
 			n.client.ReloadSlots()
 		}
-		for _, replica := range replicas {
-			q := newInquiry(l.Key, memory).withReport()
-			q.isAside = true
-			question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
-			// With the key, a replica would fail with MOVED each time.
-			if answer, err := transport.Run(l.Values, replica, question.WithoutKeys()); err == nil && answer != "replica" {
-				s.successor.Store(&successor{replica, clock.Now()})
-				n.client.ReloadSlots()
-				n.noteAnswer(l.Values, replica, q, answer, report)
-				return
+		for _, replica := range replicas { // One of them may hang with its master.
+			if _, isAsked := s.askedReplicas.LoadOrStore(replica, nil); !isAsked {
+				go func() {
+					defer s.askedReplicas.Delete(replica)
+					n.askReplica(s, replica, memory, l, report)
+				}()
 			}
 		}
 	}()
+}
+
+func (n *Node) askReplica(
+	s *serverEpochs, replica transport.Server, memory time.Duration, l backend.Watched, report func(*recovery.Epoch),
+) {
+	q := newInquiry(l.Key, memory).withReport()
+	q.isAside = true
+	// With the key, a replica would fail with MOVED each time.
+	if answer, err := transport.Run(l.Values, replica, q.watchScript(n).WithoutKeys()); err == nil && answer != "replica" {
+		s.successor.Store(&successor{replica, clock.Now()})
+		n.client.ReloadSlots()
+		n.noteAnswer(l.Values, replica, q, answer, report)
+	}
 }
 
 // successorOf returns the server that has just been found in the place of the master of key, or nil.

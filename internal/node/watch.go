@@ -86,8 +86,7 @@ func (n *Node) beginQuestion(s *serverEpochs) (turn recovery.Turn) {
 func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watched, turn recovery.Turn, report func(*recovery.Epoch)) {
 	q := newInquiry(l.Key, memory)
 	q.isAside = true
-	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
-	answer, err := s.aside.Run(l.Values, n.client, question, turn == recovery.AskBeside)
+	answer, err := s.aside.Run(l.Values, n.client, q.watchScript(n), turn == recovery.AskBeside)
 	if answer == "replica" { // The address may lead to its successor by now.
 		s.aside.Close()
 		return
@@ -109,14 +108,19 @@ func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watc
 	}
 }
 
+// watchScript returns watch.lua with the terms of q.
+func (q inquiry) watchScript(n *Node) scripts.Eval {
+	e, _ := q.addTo(n, scripts.Watch.EvalOn(q.key))
+	return e
+}
+
 // askPool is like askForEpoch, on the connections that the locks use. It returns the epoch, or nil.
 func (n *Node) askPool(l backend.Watched, memory time.Duration, report func(*recovery.Epoch)) *recovery.Epoch {
 	if n.standing(l.Key).MayBeFailingOver(clock.Now()) {
 		n.client.FindMaster(l.Values)
 	}
 	q := newInquiry(l.Key, memory).withReport()
-	question, _ := q.addTo(n, scripts.Watch.EvalOn(l.Key))
-	answer, err := transport.Run(l.Values, n.client, question)
+	answer, err := transport.Run(l.Values, n.client, q.watchScript(n))
 	if err != nil || answer == "replica" {
 		return nil
 	}
@@ -142,7 +146,7 @@ func (n *Node) noteLookWhileDown(q inquiry, answer any) {
 	if fields, _ := answer.([]any); len(fields) == 3 {
 		s := n.lockEpochs(q.key)
 		defer n.epochs.mu.Unlock()
-		report, refusal := parseReport(fields[1], n.question(s))
+		report, refusal := parseReport(fields[1], n.decidersToAsk(s))
 		n.noteLook(s, q, report.Replication, refusal)
 	}
 }

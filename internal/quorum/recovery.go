@@ -65,7 +65,7 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 func (e *election) grantors() (promotions []string) {
 	for i := range e.replies {
 		promotion := e.replies[i].Promotion
-		if e.memory > 0 && isMissing(e.replies[i]) { // The lease does not depend on this node.
+		if e.memory > 0 && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
 			promotion = e.nodes[i].History(e.key).PromotionOf(clock.Now())
 		}
 		if promotion != "" {

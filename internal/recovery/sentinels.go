@@ -18,8 +18,8 @@ const (
 	// silentPings make a Sentinel silent. They take at least 3 s.
 	silentPings = 7
 
-	// listenTime is how long a subscription lasts after the latest look.
-	listenTime = 10 * time.Second
+	// ListenTime is how long a subscription lasts after the latest look.
+	ListenTime = 10 * time.Second
 )
 
 // A Hello is what a Sentinel has published.
@@ -59,6 +59,9 @@ func (s sentinels) withCount(subscribed int, missesReplica bool, now clock.Insta
 
 func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
 
+// haveLeft reports whether most of them have closed their connections.
+func (s sentinels) haveLeft() bool { return !canBlock(s.subscribed, s.expected) }
+
 // canBlock reports whether some of so many Sentinels leave too few others for a failover.
 func canBlock(some, all int) bool { return 2*some >= all }
 
@@ -85,9 +88,10 @@ func (s Standing) WithWitnesses(active, listed int) Standing {
 	return s
 }
 
-// NeedsHellos reports whether the Locker should be subscribed at now. A process that takes a short lock now and then need not be.
-func (s Standing) NeedsHellos(now clock.Instant) bool {
-	isInUse := now.Sub(s.latest) < listenTime && s.latest.Sub(s.busySince) >= confirmTime
+// NeedsHellos reports whether the Locker should be subscribed at now, for up to maxIdle after the latest look.
+// A process that takes a short lock now and then need not be.
+func (s Standing) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
+	isInUse := now.Sub(s.latest) < maxIdle && s.latest.Sub(s.busySince) >= confirmTime
 	return isInUse && max(s.sentinels.subscribed, s.sentinels.expected) > 0
 }
 
@@ -116,7 +120,7 @@ func (s Standing) WithPong(now clock.Instant) Standing {
 }
 
 // WithoutHellos returns s after the end of its subscription. The next one may have missed some, so silence counts anew. But
-// only hellos, or the return of the replica, can end a verdict.
+// that does not end a verdict.
 func (s Standing) WithoutHellos(now clock.Instant) Standing {
 	if s.Trust(now) != Replaced {
 		s.sentinels.pongs, s.sentinels.heard = 0, nil

@@ -48,7 +48,7 @@ type Standing struct {
 	id               string        // of the Replication; all evidence belongs to it
 	former           string        // that of the master whose replica this one was, if the Locker has seen it leave
 	first, latest    clock.Instant // when those looks came
-	busySince        clock.Instant // no two looks have been more than listenTime apart since then
+	busySince        clock.Instant // no two looks have been more than ListenTime apart since then
 	asked            clock.Instant // when the latest one was asked for
 	keptUp           map[string]clock.Instant
 	missing          []string // the replicas in keptUp that were gone or late at the latest look
@@ -108,7 +108,7 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 		s, isReplaced = Standing{id: r.ID, first: now}, false
 	}
 	followsGap := s.latest == 0 || asked.Sub(s.latest) > moveTime
-	if s.latest == 0 || asked.Sub(s.latest) > listenTime {
+	if s.latest == 0 || asked.Sub(s.latest) > ListenTime {
 		s.busySince = now
 	}
 	s.asked, s.latest = asked, now
@@ -158,7 +158,7 @@ func (s Standing) Trust(now clock.Instant) Trust {
 	switch {
 	case isNamed && now.Sub(leftAt) >= moveTime, isCutOff && s.missed.isConfirmed:
 		return Replaced
-	case isNamed, s.outvoted.since != 0, s.NeedsWitness():
+	case isNamed, isCutOff, s.outvoted.since != 0, s.sentinels.haveLeft(), s.NeedsWitness():
 		return Doubted
 	}
 	return Trusted

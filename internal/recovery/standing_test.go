@@ -179,6 +179,15 @@ func TestALockerThatHasNotSeenAReplicaGoDoubtsItsMasterUntilItKnowsWhy(t *testin
 	require.Equal(t, recovery.Trusted, s.run(10), "nobody could replace it")
 }
 
+func TestAMasterThatHasLostItsReplicaAndItsSentinelsIsDoubtedAtOnce(t *testing.T) {
+	s := newSite()
+	s.isDeaf = true
+	s.run(0.5)
+	s.loseReplica()
+	s.master.Sentinels = 1
+	require.Equal(t, recovery.Doubted, s.run(0.5))
+}
+
 func TestALockerThatDoesNotListenForgetsSentinelsToo(t *testing.T) {
 	s := newSite()
 	s.isDeaf = true
@@ -211,11 +220,11 @@ func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
 func TestOnlyALockerInUseListensToTheSentinels(t *testing.T) {
 	s := newSite()
 	s.run(0.5)
-	require.False(t, s.NeedsHellos(s.now))
+	require.False(t, s.NeedsHellos(recovery.ListenTime, s.now))
 	s.run(0.5)
-	require.True(t, s.NeedsHellos(s.now))
+	require.True(t, s.NeedsHellos(recovery.ListenTime, s.now))
 	s.now = s.now.Add(20 * time.Second)
-	require.False(t, s.NeedsHellos(s.now))
+	require.False(t, s.NeedsHellos(recovery.ListenTime, s.now))
 	s.run(0.5)
-	require.False(t, s.NeedsHellos(s.now))
+	require.False(t, s.NeedsHellos(recovery.ListenTime, s.now))
 }

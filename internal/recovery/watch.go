@@ -48,6 +48,11 @@ func (w Watch) Next(now clock.Instant) (Watch, Turn) {
 	return w, turn
 }
 
+// IsOverdue reports whether a question has been under way for long at now.
+func (w Watch) IsOverdue(now clock.Instant) bool {
+	return w.underWay > 1 || w.underWay == 1 && now.Sub(w.askedAt) >= WatchInterval/2
+}
+
 // End returns w after the end of a question.
 func (w Watch) End() Watch {
 	w.underWay--

@@ -30,7 +30,8 @@ local function readDeciders(terms, info)
   end
   local SILENCE_MS = 3000
   local masters, silent, now = 0, 0, time[1] * 1000 + time[2] / 1000
-  for ping in string.gmatch(nodes, 'master%S* %- (%d+) %d+ %d+ %a+ %d') do -- Only a master with slots has a vote.
+  -- A line is 'ID ADDRESS FLAGS - PING PONG EPOCH LINK SLOTS'. Only a master with slots has a vote.
+  for ping in string.gmatch(nodes, 'master%S* %- (%d+) %d+ %d+ %a+ %d') do
     masters = masters + 1
     silent = silent + (ping ~= '0' and now - ping > SILENCE_MS and 1 or 0)
   end
