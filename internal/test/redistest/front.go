@@ -13,6 +13,9 @@ import (
 	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
+// maxInFlight is how many requests of a connection a Front passes on before it waits for a reply.
+const maxInFlight = 1000
+
 // A Front is the one address of a service whose master can change.
 type Front struct {
 	addr string
@@ -75,26 +78,35 @@ func (f *Front) forward(client net.Conn, requests *bufio.Scanner, hello, request
 	}
 	defer server.Close()
 	replies := resp.NewScanner(server)
-	ask := func(request []string) bool {
-		_, err := io.WriteString(server, resp.Array(request...))
-		return err == nil && replies.Scan()
-	}
-	if hello != nil && !ask(hello) {
-		return nil
-	}
-	for ; request != nil && moved.Err() == nil; request = nextRequest(requests) {
-		if !ask(request) {
-			return nil
-		}
-		if _, err := client.Write(replies.Bytes()); err != nil {
-			return nil
-		}
-		if strings.HasSuffix(request[0], "subscribe") {
-			stop := context.AfterFunc(moved, func() { _ = server.Close() })
-			tcp.Join(client, server, func() { copyValues(server, requests) }, func() { copyValues(client, replies) })
-			stop()
+	if hello != nil {
+		if _, err := io.WriteString(server, resp.Array(hello...)); err != nil || !replies.Scan() {
 			return nil
 		}
 	}
-	return request
+
+	sent, drained := make(chan struct{}, maxInFlight), make(chan struct{})
+	go func() {
+		defer close(drained)
+		for range sent {
+			if !replies.Scan() {
+				_ = client.Close()
+			} else if _, err := client.Write(replies.Bytes()); err != nil {
+				_ = server.Close()
+			}
+		}
+	}()
+	subscribes := func() bool { return request != nil && strings.HasSuffix(request[0], "subscribe") }
+	for ; request != nil && moved.Err() == nil && !subscribes(); request = nextRequest(requests) {
+		_, _ = io.WriteString(server, resp.Array(request...)) // After an error, the reply is missing too.
+		sent <- struct{}{}
+	}
+	close(sent)
+	<-drained
+	if !subscribes() || moved.Err() != nil {
+		return request
+	}
+	_, _ = io.WriteString(server, resp.Array(request...))
+	defer context.AfterFunc(moved, func() { _ = server.Close() })()
+	tcp.Join(client, server, func() { copyValues(server, requests) }, func() { copyValues(client, replies) })
+	return nil
 }
