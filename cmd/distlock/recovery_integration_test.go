@@ -14,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -183,4 +184,23 @@ func TestTheRowOfTheRecoveryCoversAFailover(t *testing.T) {
 
 	server.Do("ACL", "SETUSER", "default", "-time")
 	require.Equal(t, "limited", checkFeaturesOf(t, "--node", server.Addr(), "--no-fencing").results["recovery"])
+}
+
+func TestStatusFindsTheMarkerOfAPromotionOnTheMasterOfTheKey(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 2, 1, "--repl-diskless-sync-delay", "0")
+	old, master := cluster.Nodes[1], cluster.Nodes[2] // They have only the last slot.
+	cluster.Replicate(master, old)
+	master.Await(func() bool { return master.Reports("replication", "master_link_status:up") })
+	master.Do("CLUSTER", "FAILOVER", "TAKEOVER")
+	old.Await(func() bool { return old.Reports("replication", "role:slave") })
+	cluster.AwaitFailover(master)
+	key := scripts.SlotKeys()[16383]
+	flags := []string{"--cluster", master.Addr(), "--key", key, "--node-timeout", "4s"}
+	runUnderLock(t, flags, "true").endsWith(0)
+	marker := master.Do("KEYS", "*:distlock:promotion").([]any)[0]
+	id := strings.Fields(master.Do("GET", marker).(string))[1]
+	master.Do("SET", marker, fmt.Sprint("promotion ", id, " ", time.Now().UnixMilli()), "EX", 3600) // The machine may be slow.
+	_, stdout, stderr := inProcess(args("status", flags)...)
+	require.Contains(t, stdout, "just promoted", stderr)
 }

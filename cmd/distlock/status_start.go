@@ -8,8 +8,12 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // recentStart is the time after a start or a promotion in which status says that a server may have lost the key. It is the
@@ -50,9 +54,13 @@ func justPromoted(ctx context.Context, client connect.Client, t *connect.Target)
 		return ""
 	}
 	return inTime(t, func() string {
+		n := node.New([]*transport.Client{client.Transport()}, distlock.Config{})[0]
+		defer n.Close()
+		n.Do(ctx, node.Inspect(&backend.InspectRequest{Limits: t.Limits(), Key: t.Key})) // Only a request loads a Cluster's slots.
 		age := time.Duration(-1)
 		for _, prefix := range slices.Compact([]string{"", t.GuardPrefix}) {
-			if ms, err := client.Eval(ctx, fmt.Sprintf(markerAge, id[1]), markerBeside(client, prefix, t.Key)).Int64(); err == nil {
+			marker := markerBeside(n.Client(), prefix, t.Key)
+			if ms, err := client.Eval(ctx, fmt.Sprintf(markerAge, id[1]), marker).Int64(); err == nil {
 				age = max(age, time.Duration(ms)*time.Millisecond)
 			}
 		}
@@ -65,12 +73,12 @@ func justPromoted(ctx context.Context, client connect.Client, t *connect.Target)
 }
 
 // markerBeside returns the first name with prefix that the marker of a promotion can have on the server of key.
-func markerBeside(client connect.Client, prefix, key string) string {
+func markerBeside(client *transport.Client, prefix, key string) string {
 	const maxTags = 4096 // as in package node
-	server, _ := client.Transport().ServerOf(key)
+	server, _ := client.ServerOf(key)
 	for tag := range maxTags {
 		name := scripts.PromotionKey(prefix, tag)
-		if other, _ := client.Transport().ServerOf(name); other == server {
+		if other, _ := client.ServerOf(name); other == server {
 			return name
 		}
 	}
