@@ -12,6 +12,11 @@
 // is 8, and .. prints a large number without an exponent. A script that depends on either fails the
 // differential test with redis-server.
 //
+// # Replication
+//
+// A node is always a master, and copies nothing. The caller sets what it shows of its replicas and
+// Sentinels, and makes a failover with [Node.Successor].
+//
 // # Clocks
 //
 // The time of a call is the node's reading of its wall clock. The caller simulates an offset, a

@@ -3,7 +3,8 @@
 // Each program in programs_test.go runs real Lockers, their transport and their scripts on virtual time,
 // with nodes of package twin. A step of a run is a request to one node, or a pause between two
 // processes. A plan gives some steps a fault from faults_test.go. outages_test.go has further programs,
-// with faults that end. The search tries every plan, the shorter ones first, and checks the rules of
+// with faults that end. recovery_test.go, promotions_test.go and failovers_test.go have those for restarts
+// and failovers. The search tries every plan, the shorter ones first, and checks the rules of
 // rules_test.go and service_test.go after each event. It draws nothing at random.
 //
 //	go test ./internal/test/explore                                      # every single fault

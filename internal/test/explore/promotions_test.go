@@ -39,12 +39,16 @@ var staleConnection = &fault{"request-reaches-the-old-master", promotionFaults, 
 	s.w.noteDelay(s.request, ms, true)
 }}
 
+// hasJustMoved is true while the first process has time to make up for such a request. After that, it is true only for an
+// acquisition of a process that has seen the replica leave and take over, and so must shun the old master.
 func hasJustMoved(s step) bool {
 	old, now := s.node.former, s.w.now()
-	if old == nil || !decides(s) || s.request.process.index > 0 {
+	if old == nil || !decides(s) || s.request.process.index > 0 || now < old.servesUntil || now >= old.keepsUntil {
 		return false
 	}
-	return old.servesUntil <= now && now < min(old.keepsUntil, old.replacedAt+promotionPause-timeToRestore)
+	knowsBoth := old.hasShownReplica && old.showedItMissing < old.servesUntil && s.node.hasShownReplica &&
+		s.node.reboot.at == old.replacedAt
+	return now < old.replacedAt+promotionPause-timeToRestore || knowsBoth && s.request.newToken() != ""
 }
 
 // absences are the faults that must cost nothing, unless both a replica and the Sentinels are away.
@@ -114,15 +118,20 @@ func (b *reboot) leftAt(p *process) time.Duration {
 	return b.at
 }
 
-// isWarned is rule 1 for a process that stays with the old master. After the pause, it relies on nothing that the new master
-// lacks, provided that the old one has Sentinels, has once shown it the replica, and answers it without a delay. If the replica
-// has left, and is not just late, the process must also have seen that within a second. One that has a lease does.
+// isWarned is rule 1 for a process that stays with an old master that has Sentinels. After the pause, it relies on nothing that the
+// new master lacks, provided that the old one has once shown it the replica, answers it without a delay, and one of these holds:
+//
+//   - The Sentinels are cut off too.
+//   - The replica has left, and the process has seen that within a second. One that has a lease does.
+//   - The replica has been late since before its promotion, and the process has seen that as soon.
 func (b *reboot) isWarned(p *process) bool {
 	if b.node.w.program.sentinels == 0 || b.leftAt(p) == b.at {
 		return false
 	}
-	isInTime := b.former.goneFrom == forever || b.former.showedItGone <= b.at+time.Second
-	return b.former.hasShownReplica && isInTime && b.delays[p] == 0
+	old := b.former
+	isCutOff, wasMissing := old.silentFrom < forever, old.missingFrom() <= old.replacedAt
+	hasEvidence := isCutOff || wasMissing && old.showedItMissing <= old.replacedAt+time.Second
+	return old.hasShownReplica && b.delays[p] == 0 && hasEvidence
 }
 
 // hasTwoMarkers reports whether a process was refused the marker of the others. Each marker then dates the promotion anew, so
@@ -269,6 +278,13 @@ var promotionPrograms = []*program{
 
 	// These begin with a failover, and get the other faults too.
 	{name: "promotion-before-an-extension", nodes: 1, replicas: 1, faults: failoverFaults, play: extendsOnTheOldMaster},
+	{name: "promotion-and-a-stale-connection", nodes: 1, replicas: 1, faults: failoverFaults, play: func(w *world) {
+		p := w.process()
+		failsOverAfter(w, 100*ms, 0, clientsMove)
+		holds(p, j, 2600*ms)
+		time.Sleep(4500 * ms)
+		p.do(k, briefly, tries)
+	}},
 	{name: "promotion-long-ago", nodes: 1, replicas: 1, faults: failoverFaults, play: func(w *world) {
 		w.apply(func() { w.nodes[0].promote(nil, 0, 0) })
 		time.Sleep(time.Minute)
@@ -333,10 +349,10 @@ func leadsThroughAFailover(w *world) {
 	w.process().do(k, outlastsAFailover)
 }
 
-// extendsOnTheOldMaster has a holder that gets a longer term from a master which has just been replaced.
+// extendsOnTheOldMaster has a holder that gets its lock, and then a longer term, from a master which has just been replaced.
 func extendsOnTheOldMaster(w *world) {
+	w.apply(func() { w.nodes[0].promote(nil, 0, clientsMove) })
 	h := w.process().acquire(k)
-	failsOverAfter(w, 100*ms, 0, clientsMove)
 	w.start(150*ms, func() { w.process().do(j, briefly, withDeadline(100*ms)) }) // It dates the promotion.
 	time.Sleep(1900 * ms)
 	_ = h.Extend(background, 2*ttl)

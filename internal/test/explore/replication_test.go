@@ -30,7 +30,7 @@ type replication struct {
 
 	// Of its reports to the first process:
 	hasShownReplica bool          // one over its pool has listed the first replica
-	showedItGone    time.Duration // when one first has not
+	showedItMissing time.Duration // when one has first shown it gone or late
 
 	// From these times on, the first replica acknowledges nothing, it has no connection, and no Sentinel reaches the master.
 	hangsFrom, goneFrom, silentFrom time.Duration
@@ -49,7 +49,7 @@ type ack struct {
 }
 
 func newReplication() replication {
-	return replication{hangsFrom: forever, goneFrom: forever, silentFrom: forever, replacedAt: forever, showedItGone: forever}
+	return replication{hangsFrom: forever, goneFrom: forever, silentFrom: forever, replacedAt: forever, showedItMissing: forever}
 }
 
 // readAcks takes in the reports that are due. It runs before each command, so the node still has the data of that time. A master
@@ -79,14 +79,20 @@ func (n *node) listedReplicas() (listed []twin.Replica) {
 // noteReport is called with each answer of n.
 func (n *node) noteReport(r *request, value any) {
 	fields, _ := value.([]any)
-	switch isReport := len(fields) == 3 && fields[0] == "epoch"; {
-	case !isReport, r.process.index > 0:
-	case n.w.now() >= n.goneFrom:
-		n.showedItGone = min(n.showedItGone, n.w.now())
-	case n.connectedReplicas() > 0 && r.opened == forever:
+	if isReport := len(fields) == 3 && fields[0] == "epoch"; !isReport || r.process.index > 0 {
+		return
+	}
+	now := n.w.now()
+	if now < n.goneFrom && n.connectedReplicas() > 0 && r.opened == forever {
 		n.hasShownReplica = true
 	}
+	if now >= n.missingFrom() {
+		n.showedItMissing = min(n.showedItMissing, now)
+	}
 }
+
+// missingFrom returns from when the first replica is certainly gone or late.
+func (n *node) missingFrom() time.Duration { return min(n.goneFrom, n.hangsFrom+2*ackInterval) }
 
 // lagging returns the data of a replica that lags, for a failover that the old master outlives. A verdict on that master relies
 // on what the replica has acknowledged, so with Sentinels the replica has just that.
@@ -136,9 +142,12 @@ func (n *node) reachedBy(p *process, opened time.Duration) *node {
 }
 
 // listClients returns the answer to CLIENT LIST.
-func (n *node) listClients() string {
-	idle := max(n.w.now()-n.silentFrom, 0) / time.Second
-	return strings.Repeat(fmt.Sprintf("id=7 name=sentinel-1f-cmd age=60 idle=%d flags=N\n", idle), n.w.program.sentinels)
+func (n *node) listClients() (list string) {
+	idle := int(max(n.w.now()-n.silentFrom, 0) / time.Second)
+	for i := range n.w.program.sentinels {
+		list += fmt.Sprintf("id=%d name=sentinel-%08x-cmd age=60 idle=%d flags=N\n", i, i, idle)
+	}
+	return list
 }
 
 // A subscription is a connection outside the pool. Only one for hellos suffers the faults of its link.

@@ -107,6 +107,16 @@ var inPromotion = []Mutant{
 		File: dateScript, Old: ", 'PX', LIFE_MS)", New: ")",
 		Test: markerTable,
 	},
+	{
+		Name: "refused-marker-pauses-each-process", Breaks: "rule 7",
+		File: promotionRules, Old: "if !m.IsRefused {", New: "if true {",
+		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
+	},
+	{
+		Name: "marker-has-only-one-name", Breaks: "rule 7",
+		File: "internal/node/date.go", Old: "const maxPrefixes = 4", New: "const maxPrefixes = 1",
+		Test: situations + "TestOnlyTheFirstProcessPausesAfterAPromotion", Needs: "an ACL",
+	},
 
 	// The restoration.
 	{
@@ -116,8 +126,8 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "old-master-answers-the-restoration", Breaks: "rule 1",
-		File: "internal/node/restore.go", Old: "seen.replicationID == r.lostIn.Predecessor", New: "false",
-		Test: explorer + "promotion-before-an-extension",
+		File: "internal/node/restore.go", Old: "r.lostIn.HasReplaced(seen.replicationID)", New: "false",
+		Test: pairs + "promotion-without-renewal",
 	},
 	{
 		Name: "watch-stays-with-the-old-master", Breaks: "rule 1",
@@ -156,7 +166,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "replaced-master-extends", Breaks: "rule 1",
-		File: "internal/node/standing.go", Old: "reply.Outcome, reply.Err = backend.Unreachable, errReplaced", New: "",
+		File: "internal/node/standing.go", Old: "return Reply{Err: errReplaced}", New: "",
 		Test: explorer + "sentinels-and-a-long-lease",
 	},
 	{
@@ -184,6 +194,21 @@ var onOldMaster = []Mutant{
 		File: "recovery.go", Old: "r.copies = nil", New: "",
 		Test: explorer + "sentinels-after-a-promotion",
 	},
+	{
+		Name: "old-master-is-not-shunned", Breaks: "rule 1",
+		File: standingRules, Old: ", former: s.id}", New: "}",
+		Test: explorer + "promotion-and-a-stale-connection",
+	},
+	{
+		Name: "old-master-is-shunned-for-ever", Breaks: "rule 7",
+		File: standingRules, Old: " && now.Sub(s.latest) < settleTime", New: "",
+		Test: recoveryTable + "TestAMasterWhoseReplicaHasTakenOverIsShunnedWhileThatAnswers",
+	},
+	{
+		Name: "master-grants-while-its-holders-move", Breaks: "rule 1",
+		File: standingRules, Old: "case isNamed, ", New: "case ",
+		Test: recoveryTable + "TestHoldersGetTimeToReachASuccessorThatIsNamed",
+	},
 
 	// The evidence.
 	{
@@ -203,7 +228,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "late-replica-is-not-missed", Breaks: "rule 1",
-		File: "internal/node/report.go", Old: "lateAfter = 2", New: "lateAfter = 60",
+		File: "internal/node/report.go", Old: "wholeNumber(m[4]) >= lateAfter", New: "false",
 		Test: explorer + "sentinels",
 	},
 	{
@@ -213,14 +238,14 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "new-process-has-no-doubt", Breaks: "rule 1",
-		File: standingRules, Old: "s.doubtEnd = now.Add(doubtTime)", New: "",
+		File: standingRules, Old: "(s.needsWitness || followsGap)", New: "s.needsWitness && followsGap",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 
 	// A wrong verdict.
 	{
 		Name: "missing-replica-is-enough", Breaks: "rule 7",
-		File: standingRules, Old: "s.sentinels.areSilent() ||", New: "s.HasSentinels() ||",
+		File: standingRules, Old: "s.sentinels.areSilent() ||", New: "s.sentinels.expected > 0 ||",
 		Test: explorer + "sentinels-and-outages",
 	},
 	{
@@ -244,13 +269,18 @@ var onOldMaster = []Mutant{
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 	{
+		Name: "idle-holder-has-no-time-to-move", Breaks: "rule 7",
+		File: standingRules, Old: "max(s.keptUp[named], s.missed.since.Add(-WatchInterval))", New: "s.keptUp[named]",
+		Test: explorer + "sentinels-and-a-rare-caller",
+	},
+	{
 		Name: "evidence-outlasts-its-master", Breaks: "rule 7",
 		File: standingRules, Old: "case s.id != r.ID,", New: `case s.id == "",`,
 		Test: recoveryTable + "TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster",
 	},
 	{
 		Name: "hung-replica-delays-new-processes", Breaks: "rule 7",
-		File: "internal/node/standing.go", Old: "WithWitnesses(count)", New: "WithWitnesses(0 * count)",
+		File: "internal/node/standing.go", Old: "WithWitnesses(active, listed)", New: "WithWitnesses(0, listed)",
 		Test: explorer + "sentinels-and-callers",
 	},
 	{
