@@ -111,7 +111,8 @@ func (s Standing) WithPong(now clock.Instant) Standing {
 	t.heard = maps.Clone(t.heard)
 	maps.DeleteFunc(t.heard, func(_ string, h heard) bool { return t.pongs-h.pongs >= silentPings })
 	// The number falls only while no replica is missing, or a partition would soon look like a smaller deployment.
-	mayFall := !s.MissesReplica() && t.pongs >= silentPings && (!t.isCounted || now.Sub(t.completeAt) > forgetTime)
+	hasReplicas := !s.MissesReplica() && now.Sub(s.latest) < refreshInterval // An idle Locker cannot tell.
+	mayFall := hasReplicas && t.pongs >= silentPings && (!t.isCounted || now.Sub(t.completeAt) > forgetTime)
 	// A Sentinel that is replaced may be heard beside its successor for a moment, but only one of them is subscribed.
 	if count := min(len(t.heard), t.subscribed); count >= t.expected || mayFall {
 		t.expected, t.isCounted, t.completeAt = count, true, now

@@ -128,9 +128,10 @@ func TestPairsOfFaults(t *testing.T) {
 // survives. TestPairsOfFaults then prints the new plan when it runs with the bug.
 func TestKnownPairs(t *testing.T) {
 	for name, text := range map[string]string{
-		"counters-just-ahead":       "0:breaks-and-runs-soon,3:key-deleted-and-late",
-		"promotion-without-renewal": "0:old-master-serves-for-a-while,7:request-reaches-the-old-master",
-		"outage-once":               "0:shutdown-after-the-reply,6:short-loading",
+		"counters-just-ahead":         "0:breaks-and-runs-soon,3:key-deleted-and-late",
+		"promotion-without-renewal":   "0:old-master-serves-for-a-while,7:request-reaches-the-old-master",
+		"sentinels-and-a-rare-caller": "0:lagging-replica-promoted,4:old-master-is-cut-off",
+		"outage-once":                 "0:shutdown-after-the-reply,6:short-loading",
 	} {
 		t.Run(name, func(t *testing.T) {
 			programNamed(name).try(t, parsePlan(t, text))

@@ -233,8 +233,13 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "partition-looks-like-fewer-sentinels", Breaks: "rule 1",
-		File: sentinelRules, Old: "!s.MissesReplica() && t.pongs", New: "t.pongs",
+		File: sentinelRules, Old: "!s.MissesReplica() && now", New: "now",
 		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
+		Name: "idle-process-forgets-its-sentinels", Breaks: "rule 1",
+		File: sentinelRules, Old: " && now.Sub(s.latest) < refreshInterval", New: "",
+		Test: pairs + "sentinels-and-a-rare-caller",
 	},
 	{
 		Name: "new-process-has-no-doubt", Breaks: "rule 1",
