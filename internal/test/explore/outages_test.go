@@ -15,6 +15,7 @@ type outage struct {
 	since, until time.Duration // both are 0 if there has been none
 
 	pausedUntil  time.Duration // requests wait in the nodes' sockets
+	deafUntil    time.Duration // so do the pings of a subscription to the hellos
 	connects     atomic.Int64  // until this time, new requests wait for a connection
 	resetsUntil  time.Duration // connections break, and no request runs
 	refusesUntil time.Duration
@@ -34,6 +35,14 @@ func (w *world) beginOutage(d time.Duration) time.Duration {
 }
 
 func pauses(d time.Duration) func(step) {
+	return func(s step) {
+		pausesWrites(d)(s)
+		s.w.outage.deafUntil = max(s.w.outage.deafUntil, s.w.now()+d)
+	}
+}
+
+// pausesWrites holds up scripts and hellos, as CLIENT PAUSE WRITE does.
+func pausesWrites(d time.Duration) func(step) {
 	return func(s step) { s.w.outage.pausedUntil = max(s.w.outage.pausedUntil, s.w.beginOutage(d)) }
 }
 
@@ -70,6 +79,7 @@ var outages = []*fault{
 	{"short-pause", outageFaults, beginsOutage, pauses(time.Second)},
 	{"long-pause", outageFaults, beginsOutage, pauses(longOutage)},
 	{"pause-beyond-the-lease", outageFaults, beginsOutage, pauses(5 * time.Second)},
+	{"long-pause-of-writes", outageFaults, withSentinels(beginsOutage), pausesWrites(longOutage)},
 	{"long-hang", outageFaults, beginsOutage, hangs(longOutage)},
 	{"short-loading", outageFaults, beginsOutage, refuses(shortOutage, twin.Loading.Text)},
 	{"long-loading", outageFaults, beginsOutage, refuses(longOutage, twin.Loading.Text)},

@@ -134,6 +134,12 @@ func (b *reboot) isWarned(p *process) bool {
 	return old.hasShownReplica && b.delays[p] == 0 && hasEvidence
 }
 
+// leavesNoTimeToMove reports whether the old master has missed the replica since before its promotion. A process that is still
+// there cannot tell for how long the pause has been running.
+func (b *reboot) leavesNoTimeToMove() bool {
+	return b.node.w.program.sentinels > 0 && b.movesAt > b.at && b.former.hangsFrom < b.former.replacedAt
+}
+
 // hasTwoMarkers reports whether a process was refused the marker of the others. Each marker then dates the promotion anew, so
 // a holder without fencing cannot tell that the pause is over.
 func (b *reboot) hasTwoMarkers() bool {
@@ -336,6 +342,13 @@ var promotionPrograms = []*program{
 		h := w.process().acquire(k, withTTL(2*ttl))
 		time.Sleep(10 * time.Second)
 		_ = h.Release(background)
+	}},
+	{name: "sentinels-after-close", nodes: 1, replicas: 1, sentinels: 3, faults: failoverFaults, play: func(w *world) {
+		p := w.process()
+		p.do(k, func(ctx context.Context) error {
+			_ = p.Close()
+			return works(ttl)(ctx)
+		})
 	}},
 	{name: "sentinels-and-outages", nodes: 1, replicas: 1, sentinels: 3, faults: outageFaults, play: func(w *world) {
 		w.apply(func() { w.nodes[0].hangsFrom = time.Second })

@@ -184,7 +184,7 @@ func (w *world) mayLoseLeases() bool {
 	needsMajority := len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner) || slices.ContainsFunc(w.holders, isPartial)
 	mayLose := len(w.nodes) > 1 && needsMajority || w.program.has(slotFaults)
 	return w.hasLostOtherKeys || w.looksCutOff() || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
-		isMissed := len(b.delays) > 0 || !b.isReachedBy(w.processes[0])
+		isMissed := len(b.delays) > 0 || !b.isReachedBy(w.processes[0]) || b.leavesNoTimeToMove()
 		return mayLose || b.isRepeated || isMissed || slices.ContainsFunc(w.holders, b.isBlockedBySnapshot)
 	})
 }

@@ -136,7 +136,7 @@ func (n *node) reachedBy(p *process, opened time.Duration) *node {
 		isWithOld = opened <= old.replacedAt && now < old.keepsUntil
 	}
 	if isWithOld {
-		return old
+		return old.reachedBy(p, opened) // The connection may be older than two failovers.
 	}
 	return n
 }
@@ -173,14 +173,14 @@ func (s *subscription) carry(words []string) {
 	if s.master == "" {
 		s.Deliver(reply)
 	} else {
-		s.send(reply, 0)
+		s.send(reply, 0, s.node.w.outage.deafUntil)
 	}
 }
 
 // send delivers text as soon as the link and the master allow. If that is not at once, it takes the further time after.
-func (s *subscription) send(text string, after time.Duration) {
+func (s *subscription) send(text string, after, pausedUntil time.Duration) {
 	w, l := s.node.w, s.process.links[s.node.index]
-	switch wait := max(l.stalledUntil, l.heldUntil, w.outage.pausedUntil) - w.now(); {
+	switch wait := max(l.stalledUntil, l.heldUntil, pausedUntil) - w.now(); {
 	case w.now() < l.downUntil, s.node.reachedBy(s.process, s.opened).server.RunID() != s.master:
 		s.Break(io.EOF)
 	case wait > 0:
@@ -204,7 +204,7 @@ func (s *subscription) awaitHellos() {
 			}
 			for i := 0; i < w.program.sentinels && w.now() < n.silentFrom; i++ {
 				hello := fmt.Sprintf("10.0.1.%d,26379,sentinel%d,%d,main,%s,%d,%d", i, i, epoch, named, port, epoch)
-				s.send(twin.PatternMessage(twin.HelloChannel, hello), 2*ms)
+				s.send(twin.PatternMessage(twin.HelloChannel, hello), 2*ms, w.outage.pausedUntil)
 			}
 			s.awaitHellos()
 		})

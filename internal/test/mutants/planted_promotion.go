@@ -246,8 +246,18 @@ var onOldMaster = []Mutant{
 		File: standingRules, Old: "(s.needsWitness || followsGap)", New: "s.needsWitness && followsGap",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
+	{
+		Name: "close-ends-the-verdicts", Breaks: "rule 1",
+		File: "internal/node/hellos.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "cancel()",
+		Test: explorer + "sentinels-after-close",
+	},
 
 	// A wrong verdict.
+	{
+		Name: "pause-of-writes-counts-as-silence", Breaks: "rule 7",
+		File: "internal/node/hellos.go", Old: "!s.watch.IsOverdue(now)", New: "true",
+		Test: explorer + "sentinels-and-outages",
+	},
 	{
 		Name: "missing-replica-is-enough", Breaks: "rule 7",
 		File: standingRules, Old: "s.sentinels.areSilent() ||", New: "s.sentinels.expected > 0 ||",
