@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // A contest is a program during a failover. Its holder leads, and takes new leases of each kind. Its rivals
@@ -119,11 +120,12 @@ func contestKey(i int64) string { return fmt.Sprint("job:", i) }
 func hasReader(i int64) bool    { return i%10 == 3 }
 func hasPermits(i int64) bool   { return i%10 == 6 }
 
-// startTaking asks for a hundred keys in the first two seconds, and then for five a second.
+// startTaking asks for a hundred keys in the first two seconds, and then for five a second. The gate has fewer, because
+// a busy machine must restore them within the pause.
 func (c *contest) startTaking() {
 	c.every(20*time.Millisecond, func() {
 		i := c.keys.Add(1)
-		if i > 100 {
+		if i > tier.Size[int64](10, 100) {
 			defer time.Sleep(180 * time.Millisecond)
 		}
 		opts, halves := []distlock.Option{distlock.WithWait(0)}, []int{2}

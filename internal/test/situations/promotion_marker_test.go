@@ -33,7 +33,7 @@ func pausesForAPromotion(t *testing.T, client redis.UniversalClient, prefix, key
 			hasPaused.Store(true)
 		}
 	}}}, client)
-	require.NoError(t, lockOnce(l, key))
+	require.NoError(t, mustLock(t, l, key).Release(background))
 	return hasPaused.Load()
 }
 
