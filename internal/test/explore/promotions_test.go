@@ -346,6 +346,7 @@ var promotionPrograms = []*program{
 	{name: "sentinels-after-close", nodes: 1, replicas: 1, sentinels: 3, faults: failoverFaults, play: func(w *world) {
 		p := w.process()
 		p.do(k, func(ctx context.Context) error {
+			w.apply(func() { p.closed = w.now() })
 			_ = p.Close()
 			return works(ttl)(ctx)
 		})

@@ -29,8 +29,9 @@ type replication struct {
 	subscription *subscription // of the first process to the hellos, or nil
 
 	// Of its reports to the first process:
-	hasShownReplica bool          // one over its pool has listed the first replica
-	showedItMissing time.Duration // when one has first shown it gone or late
+	hasShownReplica bool // one over its pool has listed the first replica
+	firstReport     time.Duration
+	showedItMissing time.Duration // when a later one has first shown it gone or late
 
 	// From these times on, the first replica acknowledges nothing, it has no connection, and no Sentinel reaches the master.
 	hangsFrom, goneFrom, silentFrom time.Duration
@@ -49,7 +50,9 @@ type ack struct {
 }
 
 func newReplication() replication {
-	return replication{hangsFrom: forever, goneFrom: forever, silentFrom: forever, replacedAt: forever, showedItMissing: forever}
+	return replication{
+		hangsFrom: forever, goneFrom: forever, silentFrom: forever, replacedAt: forever, firstReport: forever, showedItMissing: forever,
+	}
 }
 
 // readAcks takes in the reports that are due. It runs before each command, so the node still has the data of that time. A master
@@ -86,7 +89,8 @@ func (n *node) noteReport(r *request, value any) {
 	if now < n.goneFrom && n.connectedReplicas() > 0 && r.opened == forever {
 		n.hasShownReplica = true
 	}
-	if now >= n.missingFrom() {
+	n.firstReport = min(n.firstReport, now)
+	if isInUse := now-n.firstReport >= 250*ms; isInUse && now >= n.missingFrom() {
 		n.showedItMissing = min(n.showedItMissing, now)
 	}
 }
@@ -164,7 +168,7 @@ func (s *subscription) carry(words []string) {
 	reply := s.Carry(words)
 	if strings.EqualFold(words[0], "psubscribe") {
 		n := s.node.reachedBy(s.process, s.opened)
-		if s.process.index == 0 {
+		if s.process.index == 0 && n.hasShownReplica {
 			n.subscription = s
 		}
 		s.master = n.server.RunID()
