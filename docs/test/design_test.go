@@ -87,7 +87,7 @@ func TestTheReviewAccountsForEachFileOfTheLibrary(t *testing.T) {
 func TestEachPlantedBugThatBreaksSafetyIsInThePath(t *testing.T) {
 	planted, err := filepath.Glob(root + "internal/test/mutants/planted_*.go")
 	require.NoError(t, err)
-	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\bI(?:1|7|10|15)\b.*\n\s*File: "([^"]+)"`)
+	tables, unsafe := reviewTables(t), regexp.MustCompile(`Breaks: "[^"]*\b(?:I1|I7|I10|I15|rule 1)\b.*\n\s*File: "([^"]+)"`)
 	for _, list := range planted {
 		bugs := unsafe.FindAllStringSubmatch(read(t, list), -1)
 		isOfService := slices.Contains([]string{"planted_service.go", "planted_transport.go", "planted_waiting.go"}, filepath.Base(list))
