@@ -207,4 +207,3 @@ func TestAUserWhoLacksAPermissionOfTheRecoveryGetsLocks(t *testing.T) {
 		})
 	}
 }
-

@@ -41,7 +41,7 @@ func (f failoverTrial) begin() {
 // replace calls promote, and starts a newcomer on the first replica as soon as that is a master. No client of the
 // Sentinels could be as quick.
 func (f failoverTrial) replace(promote func()) {
-	t, heir, challenged := f.match.t, f.replicas[0], make(chan struct{})
+	t, heir, challenged := f.t, f.replicas[0], make(chan struct{})
 	client := heir.Client()
 	var newcomers []redis.UniversalClient
 	for range 2 {
@@ -84,7 +84,7 @@ func (e failoverEvent) try(f failoverTrial) {
 	if e.isPlanned {
 		f.requireLeader()
 	}
-	require.True(f.match.t, inControl > 0 || !e.losesLeases, "the control shows no second owner")
+	require.True(f.t, inControl > 0 || !e.losesLeases, "the control shows no second owner")
 }
 
 // plannedFailover is SENTINEL FAILOVER or CLUSTER FAILOVER FORCE.
