@@ -60,7 +60,7 @@ func (n *Node) listen(s *serverEpochs, key, id string) {
 	if a.standing.ID() == id {
 		a.standing = a.standing.WithoutHellos(now)
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && a.standing.ID() == id { // The failure says nothing about a successor.
 		a.listenAfter = now.Add(retryDelay)
 	}
 	if n.isPermanent(err) && !isLoginError(err) {

@@ -217,11 +217,11 @@ func ticks(w *world, steps int, interval time.Duration) {
 	})
 }
 
-// failsOverAfter promotes an empty replica of a node after a time. It does not wait.
-func failsOverAfter(w *world, after time.Duration, node int, serves time.Duration) {
+// failsOverAfter promotes an empty replica of the first node after a time. It does not wait.
+func failsOverAfter(w *world, after, serves time.Duration) {
 	w.start(after, func() {
 		w.apply(func() {
-			if n := w.nodes[node]; n.isSettled() && w.now() >= n.aloneUntil {
+			if n := w.nodes[0]; n.isSettled() && w.now() >= n.aloneUntil {
 				n.promote(nil, 0, serves)
 			}
 		})
@@ -286,7 +286,7 @@ var promotionPrograms = []*program{
 	{name: "promotion-before-an-extension", nodes: 1, replicas: 1, faults: failoverFaults, play: extendsOnTheOldMaster},
 	{name: "promotion-and-a-stale-connection", nodes: 1, replicas: 1, faults: failoverFaults, play: func(w *world) {
 		p := w.process()
-		failsOverAfter(w, 100*ms, 0, clientsMove)
+		failsOverAfter(w, 100*ms, clientsMove)
 		holds(p, j, 2600*ms)
 		time.Sleep(4500 * ms)
 		p.do(k, briefly, tries)
@@ -300,7 +300,7 @@ var promotionPrograms = []*program{
 	{name: "promotion-and-deletion", nodes: 1, replicas: 1, faults: failoverFaults, play: isDeletedAfterAPromotion},
 	{name: "promotion-without-the-holder", nodes: 1, replicas: 1, cfg: unfenced, faults: failoverFaults, play: func(w *world) {
 		a := w.process()
-		failsOverAfter(w, 100*ms, 0, 0)
+		failsOverAfter(w, 100*ms, 0)
 		w.start(101*ms, func() {
 			isCutOff(a, 4300*ms)
 			w.process().do(k, briefly, tries)
@@ -337,7 +337,7 @@ var promotionPrograms = []*program{
 		_ = h.Release(background)
 	}},
 	{name: "sentinels-after-a-promotion", nodes: 1, replicas: 1, sentinels: 3, faults: failoverFaults, play: func(w *world) {
-		failsOverAfter(w, 2100*ms, 0, 0) // The replica of the old master has had the key, but that of the new one will not get it.
+		failsOverAfter(w, 2100*ms, 0) // The replica of the old master has had the key, but that of the new one will not get it.
 		w.start(2700*ms, func() { w.pause(0) })
 		h := w.process().acquire(k, withTTL(2*ttl))
 		time.Sleep(10 * time.Second)
@@ -381,7 +381,7 @@ func extendsOnTheOldMaster(w *world) {
 func isDeletedAfterAPromotion(w *world) {
 	p, n := w.process(), w.nodes[0]
 	restored := p.acquire(j)
-	failsOverAfter(w, 0, 0, 0)
+	failsOverAfter(w, 0, 0)
 	time.Sleep(100 * ms)
 	p.do(k, func(ctx context.Context) error {
 		w.apply(func() {

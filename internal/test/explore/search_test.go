@@ -131,6 +131,7 @@ func TestKnownPairs(t *testing.T) {
 		"counters-just-ahead":         "0:breaks-and-runs-soon,3:key-deleted-and-late",
 		"promotion-without-renewal":   "0:old-master-serves-for-a-while,7:request-reaches-the-old-master",
 		"sentinels-and-a-rare-caller": "0:lagging-replica-promoted,4:old-master-is-cut-off",
+		"sentinels-after-close":       "1:lagging-replica-promoted,4:replica-comes-over-late",
 		"outage-once":                 "0:shutdown-after-the-reply,6:short-loading",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -251,6 +251,11 @@ var onOldMaster = []Mutant{
 		File: "internal/node/hellos.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "cancel()",
 		Test: explorer + "sentinels-after-close",
 	},
+	{
+		Name: "crash-delays-the-hellos-of-the-successor", Breaks: "rule 1",
+		File: "internal/node/hellos.go", Old: "ctx.Err() == nil && a.standing.ID() == id", New: "ctx.Err() == nil",
+		Test: pairs + "sentinels-after-close",
+	},
 
 	// A wrong verdict.
 	{
