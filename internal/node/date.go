@@ -3,7 +3,10 @@ package node
 import (
 	"cmp"
 	"errors"
+	"io"
 	"iter"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // This file finds the marker of a promotion. It must be on the master of the lock, under a name that the user may touch. All
@@ -18,8 +22,8 @@ import (
 
 var errOtherMaster = errors.New("a failover is under way: the request has reached another master than the one before")
 
-// date returns e, the promoted master that has answered q, with the date of its marker. run runs a script.
-func (n *Node) date(q inquiry, e *recovery.Epoch, run func(scripts.Eval) (any, error)) (*recovery.Epoch, error) {
+// date returns e, the promoted master that has answered q, with the date of its marker.
+func (n *Node) date(q inquiry, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
 	marker, refusal, err := n.readMarker(q.key, e, run)
 	if err != nil {
 		return nil, err
@@ -36,7 +40,7 @@ func (n *Node) date(q inquiry, e *recovery.Epoch, run func(scripts.Eval) (any, e
 
 // readMarker reads or writes the first marker that works. If it returns one that IsRefused, refusal has the last reason. An
 // error is transient.
-func (n *Node) readMarker(key string, e *recovery.Epoch, run func(scripts.Eval) (any, error)) (m recovery.Marker, refusal string, err error) {
+func (n *Node) readMarker(key string, e *recovery.Epoch, run runner) (m recovery.Marker, refusal string, err error) {
 	var last error // why the latest name has not worked, unless it was refused
 	for names := range n.markerNames(key) {
 		for name := range names {
@@ -45,6 +49,7 @@ func (n *Node) readMarker(key string, e *recovery.Epoch, run func(scripts.Eval) 
 			since, isDated := at[int64](fields, 0)
 			age, _ := at[int64](fields, 1)
 			other, isElsewhere := at[string](fields, 1)
+			last = nil
 			switch {
 			case isDated:
 				return recovery.Marker{Since: since, Age: time.Duration(age) * time.Millisecond}, "", nil
@@ -57,10 +62,11 @@ func (n *Node) readMarker(key string, e *recovery.Epoch, run func(scripts.Eval) 
 				refusal = "the key " + name + " has other data"
 			case n.isPermanent(err) && !isLoginError(err):
 				refusal = err.Error()
-			default:
+			case transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF):
 				return m, "", err
+			default: // A hook of the program may refuse this name.
+				last = err
 			}
-			last = nil
 			break
 		}
 	}
@@ -90,20 +96,32 @@ func (n *Node) markerNames(key string) iter.Seq[iter.Seq[string]] {
 }
 
 // tagged yields the names with prefix that may be on the server of key. A proxy or a hook may spread them over servers
-// without the client's knowledge.
+// without the client's knowledge. While a Cluster moves the slot, key may be on any other master, so their first names follow.
 func (n *Node) tagged(prefix, key string) iter.Seq[string] {
-	const maxTags, maxNames = 4096, 32 // enough for a Cluster of several hundred masters, and for a proxy with ten shards
-	server, _ := n.client.ServerOf(key)
+	const maxTags = 4096 // enough for a Cluster of several hundred masters
+	maxNames := 32       // enough for a proxy with ten shards
+	own, _ := n.client.ServerOf(key)
+	isKnown := n.client.IsSharded() && own != nil && !n.client.RenamesKeys.Load()
+	if isKnown {
+		maxNames = 2 // The slot of the first one may be moving.
+	}
 	return func(yield func(string) bool) {
-		for tag, names := 0, 0; tag < maxTags && names < maxNames; tag++ {
-			name := scripts.PromotionKey(prefix, tag)
-			if other, _ := n.client.ServerOf(name); other != server && !n.client.RenamesKeys.Load() {
-				continue
+		var others []string
+		names := make(map[transport.Server]int)
+		for tag := 0; tag < maxTags && (isKnown || tag < maxNames); tag++ {
+			name, server := scripts.PromotionKey(prefix, tag), own
+			if isKnown {
+				server, _ = n.client.ServerOf(name)
 			}
-			if names++; !yield(name) {
+			names[server]++
+			switch {
+			case server != own && names[server] == 1:
+				others = append(others, name)
+			case server == own && names[server] <= maxNames && !yield(name):
 				return
 			}
 		}
+		slices.Values(others)(yield)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -126,15 +127,11 @@ var sentinelClient = regexp.MustCompile(` name=sentinel-(\w+)-cmd age=\d+ idle=(
 // countSentinels returns how many Sentinels have just reached the master of key, and how many are connected to it. Both are
 // 0 if it does not tell.
 func (n *Node) countSentinels(ctx context.Context, key string) (active, listed int) {
-	var client transport.Commander = n.client
-	if server, _ := n.client.ServerOf(key); server != nil {
-		client = server
-	}
-	ctx = context.WithoutCancel(ctx)
-	list := redis.NewStringCmd(ctx, "client", "list", "type", "normal")
-	_ = client.Process(ctx, list)
+	server, _ := n.client.ServerOf(key)
+	answer, _ := n.query(ctx, scripts.Eval{}, &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}})
+	list, _ := answer.(string)
 	isActive := make(map[string]bool) // A Sentinel that has restarted may have left a dead connection.
-	for _, m := range sentinelClient.FindAllStringSubmatch(list.Val(), -1) {
+	for _, m := range sentinelClient.FindAllStringSubmatch(list, -1) {
 		if wholeNumber(m[2]) < lateAfter && !isActive[m[1]] {
 			active++
 		}

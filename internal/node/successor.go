@@ -6,6 +6,7 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -49,11 +50,12 @@ func (n *Node) askReplica(
 ) {
 	q := newInquiry(l.Key, memory).withReport()
 	q.isAside = true
+	run := func(e scripts.Eval) (any, error) { return transport.Run(l.Values, replica, e) }
 	// With the key, a replica would fail with MOVED each time.
-	if answer, err := transport.Run(l.Values, replica, q.watchScript(n).WithoutKeys()); err == nil && answer != "replica" {
+	if answer, err := run(q.watchScript(n).WithoutKeys()); err == nil && answer != "replica" {
 		s.successor.Store(&successor{replica, clock.Now()})
 		n.client.ReloadSlots()
-		n.noteAnswer(l.Values, replica, q, answer, report)
+		n.noteAnswer(run, q, answer, report)
 	}
 }
 

@@ -1,14 +1,12 @@
 package node
 
 import (
-	"context"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
-	"github.com/lilith/distlock/internal/transport"
 )
 
 // Watch asks each server that has one of the leases of req for its epoch. It does not wait.
@@ -96,7 +94,7 @@ func (n *Node) askForEpoch(s *serverEpochs, memory time.Duration, l backend.Watc
 		n.noteLookWhileDown(q, answer)
 		return
 	}
-	seen := n.noteAnswer(l.Values, n.client, q, answer, report)
+	seen := n.noteAnswer(n.runner(l.Values), q, answer, report)
 	mayDiffer := !seen.isOfStanding || n.standing(l.Key).MayHaveSuccessor(clock.Now())
 	if seen.epoch != nil && mayDiffer && s.isAskingPool.CompareAndSwap(false, true) {
 		go func() { // The pool may need a connection that it cannot get, and the watch must go on.
@@ -120,19 +118,19 @@ func (n *Node) askPool(l backend.Watched, memory time.Duration, report func(*rec
 		n.client.FindMaster(l.Values)
 	}
 	q := newInquiry(l.Key, memory).withReport()
-	answer, err := transport.Run(l.Values, n.client, q.watchScript(n))
+	answer, err := n.runner(l.Values)(q.watchScript(n))
 	if err != nil || answer == "replica" {
 		return nil
 	}
-	return n.noteAnswer(l.Values, n.client, q, answer, report).epoch
+	return n.noteAnswer(n.runner(l.Values), q, answer, report).epoch
 }
 
-// noteAnswer records an answer of watch.lua, and reports its epoch if that is known. master is for the marker.
-func (n *Node) noteAnswer(ctx context.Context, master transport.Commander, q inquiry, answer any, report func(*recovery.Epoch)) sighting {
+// noteAnswer records an answer of watch.lua, and reports its epoch if that is known. run is for the marker.
+func (n *Node) noteAnswer(run runner, q inquiry, answer any, report func(*recovery.Epoch)) sighting {
 	_, seen := q.cut(n, answer)
 	epoch := seen.epoch
 	if epoch.NeedsDate() {
-		epoch, _ = n.date(q, epoch, func(e scripts.Eval) (any, error) { return transport.Run(ctx, master, e) })
+		epoch, _ = n.date(q, epoch, run)
 	}
 	if epoch != nil {
 		report(epoch)

@@ -42,7 +42,9 @@ type History struct {
 	stamp         Stamp // of the current one
 	lacksLastSave bool
 	isReplicated  bool
-	refreshed     clock.Instant // when the latest Report came, or was asked for
+	replicationID string
+	refreshed     clock.Instant // when the latest Report came, or a refresh was sent
+	isUnsure      bool          // that refresh has followed an idle time
 }
 
 // State returns the state of h at now.
@@ -107,8 +109,11 @@ type Terms struct {
 // Terms returns the Terms for a request that is sent at now.
 func (h History) Terms(p Policy, now clock.Instant) Terms {
 	t := Terms{Stamp: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
-	if h.State(now) != Serving {
+	switch {
+	case h.State(now) != Serving, h.isUnsure && h.isReplicated:
 		t.Stamp = h.noStamp()
+	case h.isUnsure && h.replicationID != "":
+		t.Stamp = Stamp{Value: h.replicationID, IsReplicationID: true}
 	}
 	for i, e := range h.epochs {
 		if e.isPausing(now) {
@@ -133,20 +138,23 @@ func (h History) TermsForReport(p Policy, now clock.Instant) Terms {
 
 func (h History) noStamp() Stamp { return Stamp{IsReplicationID: h.lacksLastSave} }
 
-// refreshInterval is how often a Locker in use wants a Report, although the Stamp holds. The server may have got its first
-// replica, which can have the same LASTSAVE. That cannot copy the data and replace its master in so short a time.
+// refreshInterval is how often a Locker in use checks more than the Stamp. A master with replicas must show how they are. Any other
+// may have got its first one, which can have the same LASTSAVE. That cannot copy the data and take over in so short a time.
 const refreshInterval = time.Second
 
-// NeedsRefresh reports whether the request that is made at now must get a Report.
+// NeedsRefresh reports whether the request that is made at now must have the TermsForRefresh.
 func (h History) NeedsRefresh(now clock.Instant) bool { return now.Sub(h.refreshed) >= refreshInterval }
 
-// WithRefresh returns h after such a request. The others keep the Stamp meanwhile, or a server that is slow would get dearer
+// TermsForRefresh are those for a Report, unless the server is alone. Its first replica changes its replication ID, so that is enough.
+func (h History) TermsForRefresh(p Policy, now clock.Instant) Terms {
+	h.isUnsure = true
+	return h.Terms(p, now)
+}
+
+// WithRefresh returns h after such a request. The others keep the usual Stamp meanwhile, or a server that is slow would get dearer
 // requests. But they do not after an idle time, in which anything may have happened.
 func (h History) WithRefresh(now clock.Instant) History {
-	if now.Sub(h.refreshed) >= 2*refreshInterval {
-		h.stamp = h.noStamp()
-	}
-	h.refreshed = now
+	h.refreshed, h.isUnsure = now, now.Sub(h.refreshed) >= 2*refreshInterval
 	return h
 }
 
@@ -176,7 +184,7 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 		h.epochs, h.since = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
 	}
 	h.lacksLastSave, h.isReplicated, h.refreshed = h.lacksLastSave || r.LacksLastSave, r.Replication.IsActive, now
-	h.stamp = Stamp{Value: r.LastSave}
+	h.stamp, h.replicationID, h.isUnsure = Stamp{Value: r.LastSave}, r.Replication.ID, false
 	if h.lacksLastSave || h.isReplicated {
 		h.stamp = Stamp{Value: r.Replication.ID, IsReplicationID: true}
 	}

@@ -70,13 +70,20 @@ func TestWithReplicationTheStampIsTheReplicationID(t *testing.T) {
 	require.Equal(t, recovery.Stamp{Value: "stamp of run"}, learn(h, r, at(1)).Terms(policy, at(1)).Stamp)
 }
 
-func TestOneRequestASecondGetsAReportAndAllDoAfterAnIdleTime(t *testing.T) {
-	h := learn(recovery.History{}, report("run", time.Hour), at(0))
-	require.False(t, h.NeedsRefresh(at(0.999)))
-	require.True(t, h.NeedsRefresh(at(1)))
-	require.False(t, h.WithRefresh(at(1)).NeedsRefresh(at(1.5)))
-	require.NotEmpty(t, h.WithRefresh(at(1)).Terms(policy, at(1)).Stamp.Value)
-	require.Empty(t, h.WithRefresh(at(2)).Terms(policy, at(2)).Stamp.Value)
+func TestOneRequestASecondChecksMoreThanTheStampAndAllDoAfterAnIdleTime(t *testing.T) {
+	for isReplicated, want := range map[bool]string{false: "id", true: ""} {
+		r := report("run", time.Hour)
+		r.Replication = recovery.Replication{ID: "id", IsActive: isReplicated}
+		h := learn(recovery.History{}, r, at(0))
+		usual := h.Terms(policy, at(0)).Stamp
+		require.False(t, h.NeedsRefresh(at(0.999)))
+		require.True(t, h.NeedsRefresh(at(1)))
+		require.Equal(t, want, h.TermsForRefresh(policy, at(1)).Stamp.Value)
+		require.False(t, h.WithRefresh(at(1)).NeedsRefresh(at(1.5)))
+		require.Equal(t, usual, h.WithRefresh(at(1)).Terms(policy, at(1)).Stamp)
+		require.Equal(t, want, h.WithRefresh(at(2)).Terms(policy, at(2)).Stamp.Value)
+		require.Equal(t, usual, h.WithRefresh(at(2)).WithRefresh(at(3)).Terms(policy, at(3)).Stamp)
+	}
 }
 
 func TestAnAnswerWithoutAReportMayBeOfTheMasterBefore(t *testing.T) {

@@ -14,7 +14,6 @@ const (
 	NoRecovery    Term = "Config.NoRecovery"
 	NodeTimeout   Term = "Config.NodeTimeout"
 	Owner         Term = "Config.Owner"
-	RenewEvery    Term = "Config.RenewEvery"
 	RestartGuard  Term = "Config.RestartGuard"
 	TTL           Term = "Config.TTL"
 )

@@ -91,7 +91,7 @@ func Remedy(kind deployment.Kind, event deployment.Event, v deployment.Values) s
 
 var bothNames = wording.Glossary{
 	wording.RestartGuard: "RestartGuard (--restart-guard)", wording.MinReplicas: "MinReplicas (--min-replicas)",
-	wording.RenewEvery: "RenewEvery (run --renew-every)", wording.FailoverGuard: "FailoverGuard (--failover-guard)",
+	wording.FailoverGuard: "FailoverGuard (--failover-guard)",
 }
 
 // UseFencing is the remedy for harm that no lease can prevent.

@@ -25,7 +25,6 @@ func Glossary() wording.Glossary {
 		wording.NodeTimeout:   "--node-timeout",
 		wording.Once:          "--once",
 		wording.Owner:         "--owner",
-		wording.RenewEvery:    "run --renew-every",
 		wording.RestartGuard:  "--restart-guard",
 		wording.TTL:           "--ttl",
 
