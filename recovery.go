@@ -66,7 +66,7 @@ type restoration struct {
 	confirmation recovery.Confirmation
 	underWay     int           // of those that the watch has begun
 	beganAt      clock.Instant // of the latest one
-	copies       *copiedTerms  // nil unless the watch has found replicas
+	terms        termLog       // empty unless the watch has found replicas
 }
 
 // init is called with the term of the acquisition.
@@ -180,7 +180,7 @@ func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest 
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if r.confirmation.MayBeLostIn(e) {
-				r.copies = nil // The replicas of e have yet to get the key.
+				r.terms = nil // The replicas of e have yet to get the key.
 			}
 			r.confirmation = r.confirmation.WithAnswer(e, asked, now)
 		},

@@ -1,6 +1,8 @@
 package distlock
 
 import (
+	"slices"
+
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
 )
@@ -8,20 +10,35 @@ import (
 // This file ends the leases of a master that has been replaced, in time for its successor. That has only what the old master had
 // copied to it, so a lease may rely on no later term.
 
-// copiedTerms has the latest term of a lease that the replicas have acknowledged, and the one that they are getting.
-type copiedTerms struct {
-	copied, next lease.Term
-	nextBy       clock.Instant // next was confirmed by then; 0 if there is none
+// A termLog has the latest term of a lease that any successor has, and the later ones, oldest first.
+type termLog []loggedTerm
+
+type loggedTerm struct {
+	lease.Term
+	by clock.Instant // it was confirmed by then
 }
 
-// advance records that the lease has the term current, and that the replicas have what was confirmed before copiedBefore.
-func (t *copiedTerms) advance(current lease.Term, copiedBefore clock.Instant) {
-	if t.nextBy != 0 && t.nextBy.Before(copiedBefore) {
-		t.copied, t.nextBy = t.next, 0
+// maxLoggedTerms covers the seconds between a promotion and its verdict, even if the term changes at each turn of the watch.
+const maxLoggedTerms = 16
+
+// advance adds current, the term of the lease, and returns the latest term that was confirmed before copiedBefore. That is
+// the zero value if there is none.
+func (t *termLog) advance(current lease.Term, copiedBefore clock.Instant) (copied lease.Term) {
+	log := *t
+	if len(log) == 0 || log[len(log)-1].Term != current {
+		log = append(log, loggedTerm{current, clock.Now()})
 	}
-	if t.nextBy == 0 && current != t.copied {
-		t.next, t.nextBy = current, clock.Now()
+	for len(log) > 1 && log[1].by.Before(copiedBefore) {
+		log = log[1:]
 	}
+	if len(log) > maxLoggedTerms {
+		log = slices.Delete(log, 1, 2)
+	}
+	*t = log
+	if log[0].by.Before(copiedBefore) {
+		copied = log[0].Term
+	}
+	return copied
 }
 
 // noteStanding is called at each turn of the watch: see backend.WatchRequest.
@@ -29,11 +46,7 @@ func (h *Handle) noteStanding(copiedBefore clock.Instant, replaced error) {
 	term, _ := h.lease.Term()
 	r := &h.restoration
 	r.mu.Lock()
-	if r.copies == nil {
-		r.copies = new(copiedTerms)
-	}
-	r.copies.advance(term, copiedBefore)
-	copied := r.copies.copied
+	copied := r.terms.advance(term, copiedBefore)
 	r.mu.Unlock()
 	if replaced == nil || !copied.End.Before(term.End) {
 		return

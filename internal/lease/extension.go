@@ -115,6 +115,11 @@ func (l *Lease) FallBack(t Term, cause error) (justLost bool) {
 		l.term.End = min(l.term.End, now) // The holder has relied on the lease until now.
 	} else {
 		l.term = t
+		r := &l.renewal
+		r.last = min(r.last, t.Start)
+		if r.next != never {
+			r.next = min(r.next, r.last.Add(l.renewalInterval()))
+		}
 		l.startTimerLocked()
 	}
 	return l.expireLocked()

@@ -97,3 +97,36 @@ func TestARepairCoversTheNewTermAndThePresentOne(t *testing.T) {
 		require.Less(t, margin.Validity(repairTTL-ms), validity-time.Second)
 	})
 }
+
+func TestALeaseThatFallsBackEndsWithTheEarlierTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hold()
+		first, _ := h.Term()
+		_, err := h.extend(time.Hour, 0, lease.Confirmed)
+		require.NoError(t, err)
+		done := h.Done()
+		time.Sleep(validity - 100*ms)
+		require.False(t, h.FallBack(first, errUnanswered))
+		<-done
+		require.LessOrEqual(t, h.age(), validity)
+		require.Same(t, errUnanswered, h.Err())
+
+		require.True(t, hold().FallBack(lease.Term{}, errUnanswered), "without any term")
+	})
+}
+
+func TestALeaseThatFallsBackIsRenewedBeforeTheEarlierTermEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := hold()
+		first, _ := h.Term()
+		h.StartRenewal(func(time.Duration) bool {
+			_, err := h.extend(ttl, 0, lease.Confirmed)
+			return err == nil
+		}, first.Start.Add(2*ttl), time.Second)
+		time.Sleep(ttl * 3 / 4)
+		h.FallBack(first, errUnanswered)
+		time.Sleep(ttl / 2)
+		require.NoError(t, h.Err())
+		<-h.Done()
+	})
+}

@@ -40,7 +40,7 @@ type Report struct {
 	LastSave      string // "" unless it can serve as a Stamp
 	LacksLastSave bool   // it never will
 
-	// The server tells these only if the request has not named its RunID, and it has no Promotion.
+	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
 	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
 	HasLog        bool // it has an append-only file
 }

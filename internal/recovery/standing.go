@@ -45,18 +45,23 @@ const (
 // A Standing is what a Locker has found out about one master. A look is an answer with its Replication. The zero value is
 // for a server without replication. A Standing never changes: its methods return a new one.
 type Standing struct {
-	id               string        // of the Replication; all evidence belongs to it
-	former           string        // that of the master whose replica this one was, if the Locker has seen it leave
-	first, latest    clock.Instant // when those looks came
-	busySince        clock.Instant // no two looks have been more than ListenTime apart since then
-	asked            clock.Instant // when the latest one was asked for
-	keptUp           map[string]clock.Instant
-	missing          []string // the replicas in keptUp that were gone or late at the latest look
+	id               string              // of the Replication; all evidence belongs to it
+	former           string              // that of the master whose replica this one was, if the Locker has seen it leave
+	first, latest    clock.Instant       // when those looks came
+	busySince        clock.Instant       // no two looks have been more than ListenTime apart since then
+	asked            clock.Instant       // when the latest one was asked for
+	replicas         map[string]progress // by address
+	missing          []string            // those that were gone or late at the latest look
 	missed, outvoted fact
 	needsWitness     bool // the Locker was not looking when a replica went, so it has not listened to the Sentinels either
 	sentinels        sentinels
+}
 
-	// The replicas have each write that was confirmed before copiedBefore. That moves to markedAt once they have reached mark.
+// A progress is what the looks have shown of one replica.
+type progress struct {
+	keptUp clock.Instant // when it was last in order, or else first listed
+
+	// It has each write that was confirmed before copiedBefore. That moves to markedAt once its offset has reached mark.
 	copiedBefore, markedAt clock.Instant
 	mark                   int64
 }
@@ -122,27 +127,25 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 
 // withReplicas returns s with the replicas of its latest look.
 func (s Standing) withReplicas(r Replication, isReplaced bool) Standing {
-	keptUp := make(map[string]clock.Instant, len(r.Replicas))
-	maps.Copy(keptUp, s.keptUp)
-	maps.DeleteFunc(keptUp, func(_ string, at clock.Instant) bool { return s.latest.Sub(at) > forgetTime && !isReplaced })
+	all := make(map[string]progress, len(r.Replicas))
+	maps.Copy(all, s.replicas)
+	maps.DeleteFunc(all, func(_ string, p progress) bool { return s.latest.Sub(p.keptUp) > forgetTime && !isReplaced })
 	var present []string
-	haveMark := 0
 	for _, replica := range r.Replicas {
-		if _, isKnown := keptUp[replica.Addr]; !replica.IsLate || !isKnown {
-			keptUp[replica.Addr] = s.latest
+		p, isKnown := all[replica.Addr]
+		if !replica.IsLate || !isKnown {
+			p.keptUp = s.latest
 		}
 		if !replica.IsLate {
 			present = append(present, replica.Addr)
 		}
-		if replica.Offset >= s.mark {
-			haveMark++
+		if replica.Offset >= p.mark {
+			p.copiedBefore, p.mark, p.markedAt = p.markedAt, r.Offset, s.asked
 		}
+		all[replica.Addr] = p
 	}
-	s.keptUp = keptUp
-	s.missing = slices.DeleteFunc(slices.Collect(maps.Keys(keptUp)), func(addr string) bool { return slices.Contains(present, addr) })
-	if haveMark >= max(len(keptUp), 1) {
-		s.copiedBefore, s.mark, s.markedAt = s.markedAt, r.Offset, s.asked
-	}
+	s.replicas = all
+	s.missing = slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(addr string) bool { return slices.Contains(present, addr) })
 	return s
 }
 
@@ -153,7 +156,7 @@ func (s Standing) Trust(now clock.Instant) Trust {
 	}
 	named := s.sentinels.master()
 	isNamed := slices.Contains(s.missing, named)
-	leftAt := max(s.keptUp[named], s.missed.since.Add(-WatchInterval)) // An idle Locker has not looked for long.
+	leftAt := max(s.replicas[named].keptUp, s.missed.since.Add(-WatchInterval)) // An idle Locker has not looked for long.
 	isCutOff := s.sentinels.areSilent() || s.outvoted.isConfirmed
 	switch {
 	case isNamed && now.Sub(leftAt) >= moveTime, isCutOff && s.missed.isConfirmed:
@@ -164,8 +167,21 @@ func (s Standing) Trust(now clock.Instant) Trust {
 	return Trusted
 }
 
-// CopiedBefore returns a time such that each replica has all writes that were confirmed earlier.
-func (s Standing) CopiedBefore() clock.Instant { return s.copiedBefore }
+// CopiedBefore returns a time such that a successor has all writes that were confirmed earlier. Unless the Sentinels name one,
+// that may be any replica.
+func (s Standing) CopiedBefore() clock.Instant {
+	if named := s.sentinels.master(); slices.Contains(s.missing, named) {
+		return s.replicas[named].copiedBefore
+	}
+	var times []clock.Instant
+	for _, p := range s.replicas {
+		times = append(times, p.copiedBefore)
+	}
+	if len(times) == 0 {
+		return 0
+	}
+	return slices.Min(times)
+}
 
 // MissesReplica reports whether a replica was gone or late at the latest look.
 func (s Standing) MissesReplica() bool { return len(s.missing) > 0 }
@@ -176,7 +192,7 @@ func (s Standing) MayBeFailingOver(now clock.Instant) bool {
 	if s.MissesReplica() {
 		return now.Sub(s.missed.since) < settleTime
 	}
-	return s.id != "" && len(s.keptUp) == 0 && now.Sub(s.first) < settleTime
+	return s.id != "" && len(s.replicas) == 0 && now.Sub(s.first) < settleTime
 }
 
 // MayHaveSuccessor reports whether the client's other connections may lead to another master by now.

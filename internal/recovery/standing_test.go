@@ -212,9 +212,15 @@ func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
 	s.run(2)
 	require.Equal(t, marked, s.CopiedBefore())
 
-	s.master.Replicas = []recovery.Replica{{Addr: "a", Offset: 200}, {Addr: "new", Offset: 200}}
-	s.run(2)
+	s.master.Replicas = []recovery.Replica{{Addr: "a", Offset: 200}}
+	s.run(20)
 	require.Equal(t, marked, s.CopiedBefore(), "the one that has left may be the successor")
+
+	acknowledged := s.now.Add(-recovery.WatchInterval)
+	s.loseReplica()
+	s.named = "a"
+	s.run(2)
+	require.Equal(t, acknowledged, s.CopiedBefore(), "not if the Sentinels name the other")
 }
 
 func TestOnlyALockerInUseListensToTheSentinels(t *testing.T) {

@@ -176,22 +176,22 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "lease-falls-back-to-a-term-that-is-not-copied", Breaks: "rule 1",
-		File: "replaced.go", Old: " && t.nextBy.Before(copiedBefore)", New: "",
+		File: "replaced.go", Old: "r.terms.advance(term, copiedBefore)", New: "r.terms.advance(term, copiedBefore+clock.Now())",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "replica-need-not-acknowledge", Breaks: "rule 1",
-		File: standingRules, Old: "replica.Offset >= s.mark", New: "true",
+		File: standingRules, Old: "replica.Offset >= p.mark", New: "true",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "replica-that-has-left-need-not-acknowledge", Breaks: "rule 1",
-		File: standingRules, Old: "max(len(keptUp), 1)", New: "max(len(r.Replicas), 1)",
+		File: standingRules, Old: "slices.Min(times)", New: "slices.Max(times)",
 		Test: recoveryTable + "TestWritesCountAsCopiedOnceEachReplicaHasThem",
 	},
 	{
 		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.copies = nil", New: "",
+		File: "recovery.go", Old: "r.terms = nil", New: "",
 		Test: explorer + "sentinels-after-a-promotion",
 	},
 	{
@@ -290,7 +290,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "idle-holder-has-no-time-to-move", Breaks: "rule 7",
-		File: standingRules, Old: "max(s.keptUp[named], s.missed.since.Add(-WatchInterval))", New: "s.keptUp[named]",
+		File: standingRules, Old: "max(s.replicas[named].keptUp, s.missed.since.Add(-WatchInterval))", New: "s.replicas[named].keptUp",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 	{
