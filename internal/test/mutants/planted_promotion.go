@@ -218,7 +218,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "named-successor-is-no-evidence", Breaks: "rule 1",
-		File: standingRules, Old: "slices.Contains(s.missing, named)", New: "false",
+		File: standingRules, Old: "isNamed := slices.Contains(s.missing, named)", New: "isNamed := false",
 		Test: explorer + "sentinels",
 	},
 	{
