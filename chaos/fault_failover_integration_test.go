@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/single"
 )
 
@@ -92,4 +93,23 @@ func TestTheScenarioFailoverFindsARecoveryThatIsMissing(t *testing.T) {
 	s := failoverOutcome(t, o)
 	require.Equal(t, report.Broken, s.Outcome, "%+v", s)
 	require.Contains(t, s.Result, "granted during the pause")
+}
+
+func TestAFailoverOfARealServerPromotesAReplicaWithTheDataAtTheLastRemember(t *testing.T) {
+	t.Parallel()
+	tier.RequireRedis(t)
+	requireFailoverToTheLastRemember(t, chaos.Processes(t, 1))
+}
+
+// onEachCluster calls test for one embedded node, and for one real server.
+func onEachCluster(t *testing.T, test func(*testing.T, *chaos.Cluster)) {
+	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
+		test(t, chaos.Embedded(t, 1))
+	})
+	t.Run("processes", func(t *testing.T) {
+		t.Parallel()
+		tier.RequireRedis(t)
+		test(t, chaos.Processes(t, 1))
+	})
 }

@@ -8,47 +8,35 @@ import (
 
 	"github.com/lilith/distlock/chaos"
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/test/tier"
 )
 
 const neverPromoted = `master_replid2:0+\r`
 
 func TestAFailoverPromotesAReplicaWithTheDataAtTheLastRemember(t *testing.T) {
 	t.Parallel()
-	onEachCluster(t, func(t *testing.T, cluster *chaos.Cluster) {
-		b, client := bench{cluster, chaos.NewRecorder(), t}, cluster.Dial()[0]
-		failOver := func() []string {
-			heal := b.inject(chaos.Failover{})
-			require.Error(t, client.Ping(t.Context()).Err())
-			require.NoError(t, heal())
-			info := client.Info(t.Context(), "replication").Val()
-			require.Contains(t, info, "role:master")
-			require.NotRegexp(t, neverPromoted, info)
-			return client.Keys(t.Context(), "*").Val()
-		}
-		require.Regexp(t, neverPromoted, client.Info(t.Context(), "replication").Val())
-		require.NoError(t, client.Set(t.Context(), "lost", 1, 0).Err())
-		require.Empty(t, failOver())
-
-		require.NoError(t, client.Set(t.Context(), "replicated", 1, 0).Err())
-		b.inject(chaos.Remember{})
-		require.NoError(t, client.Set(t.Context(), "lost", 1, 0).Err())
-		require.Equal(t, []string{"replicated"}, failOver())
-		require.Equal(t, "failover of node 0", b.History().Injections[1].Fault)
-	})
+	requireFailoverToTheLastRemember(t, chaos.Embedded(t, 1))
 }
 
-// onEachCluster calls test for one embedded node, and for one real server.
-func onEachCluster(t *testing.T, test func(*testing.T, *chaos.Cluster)) {
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
-		test(t, chaos.Embedded(t, 1))
-	})
-	t.Run("processes", func(t *testing.T) {
-		t.Parallel()
-		tier.RequireRedis(t)
-		test(t, chaos.Processes(t, 1))
-	})
+func requireFailoverToTheLastRemember(t *testing.T, cluster *chaos.Cluster) {
+	b, client := bench{cluster, chaos.NewRecorder(), t}, cluster.Dial()[0]
+	failOver := func() []string {
+		heal := b.inject(chaos.Failover{})
+		require.Error(t, client.Ping(t.Context()).Err())
+		require.NoError(t, heal())
+		info := client.Info(t.Context(), "replication").Val()
+		require.Contains(t, info, "role:master")
+		require.NotRegexp(t, neverPromoted, info)
+		return client.Keys(t.Context(), "*").Val()
+	}
+	require.Regexp(t, neverPromoted, client.Info(t.Context(), "replication").Val())
+	require.NoError(t, client.Set(t.Context(), "lost", 1, 0).Err())
+	require.Empty(t, failOver())
+
+	require.NoError(t, client.Set(t.Context(), "replicated", 1, 0).Err())
+	b.inject(chaos.Remember{})
+	require.NoError(t, client.Set(t.Context(), "lost", 1, 0).Err())
+	require.Equal(t, []string{"replicated"}, failOver())
+	require.Equal(t, "failover of node 0", b.History().Injections[1].Fault)
 }
 
 func TestAFailoverThatTheClusterHealsIsRecordedAsACrash(t *testing.T) {
