@@ -53,7 +53,7 @@ func (n *Node) readMarker(key string, e *recovery.Epoch, run runner) (m recovery
 			switch {
 			case isDated:
 				return recovery.Marker{Since: since, Age: time.Duration(age) * time.Millisecond}, "", nil
-			case isElsewhere && other == e.Predecessor:
+			case isElsewhere && other == e.Predecessor && n.hasKnown(key, other):
 				return m, "", errOtherMaster
 			case isElsewhere: // It may be another shard.
 				last = errOtherMaster
@@ -71,6 +71,13 @@ func (n *Node) readMarker(key string, e *recovery.Epoch, run runner) (m recovery
 		}
 	}
 	return recovery.Marker{IsRefused: true}, refusal, last
+}
+
+// hasKnown reports whether the master of key has just been the one with the replication ID id. Otherwise that may be another
+// shard, of which this one began as a copy.
+func (n *Node) hasKnown(key, id string) bool {
+	s := n.standing(key)
+	return s.ID() == id || s.Former(clock.Now()) == id
 }
 
 // markerNames yields groups of names for the marker on the server of key. The names of a group differ only in their tag, so

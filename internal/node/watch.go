@@ -48,8 +48,9 @@ func (n *Node) reportStanding(req *backend.WatchRequest, leases []int) {
 	if standing.Trust(clock.Now()) == recovery.Replaced {
 		replaced = errReplaced
 	}
+	copiedBefore := standing.CopiedBefore()
 	for _, i := range leases {
-		req.OnStanding(i, standing.CopiedBefore(), replaced)
+		req.OnStanding(i, copiedBefore, replaced)
 	}
 }
 

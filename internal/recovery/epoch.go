@@ -43,6 +43,7 @@ type Report struct {
 	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
 	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
 	HasLog        bool // it has an append-only file
+	OmitsData     bool // it has not told them
 }
 
 // A Stamp is a value that each new epoch changes, and that costs the server much less than a Report. While the server has the
@@ -59,6 +60,8 @@ type Stamp struct {
 type Epoch struct {
 	RunID  string
 	HasLog bool
+
+	mayHaveLog bool // the server was too old to be asked, for the TTL of the first request
 
 	Started  clock.Instant // at most AgeError too early; for a promotion, when any process first saw it
 	Seen     clock.Instant // when its first Report came

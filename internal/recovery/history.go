@@ -95,7 +95,9 @@ type Policy struct {
 
 // minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
 // for a day. Few servers need so long to load their data.
-func (p Policy) minAge() time.Duration { return min(p.Memory, 10*time.Minute) }
+func (p Policy) minAge() time.Duration { return min(p.Memory, maxMinAge) }
+
+const maxMinAge = 10 * time.Minute // OLD_MS in lib/epoch.lua
 
 // Terms tell the script of a request whether it may grant a lock. It may if any one of them holds. The ages do not
 // admit a promoted master.
@@ -109,14 +111,15 @@ type Terms struct {
 // Terms returns the Terms for a request that is sent at now.
 func (h History) Terms(p Policy, now clock.Instant) Terms {
 	t := Terms{Stamp: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
+	needsLog := func(e *Epoch) bool { return e.mayHaveLog && t.MinAge == maxMinAge } // Its age admits the request anyway.
 	switch {
-	case h.State(now) != Serving, h.isUnsure && h.isReplicated:
+	case h.State(now) != Serving, needsLog(h.Current()), h.isUnsure && h.isReplicated:
 		t.Stamp = h.noStamp()
 	case h.isUnsure && h.replicationID != "":
 		t.Stamp = Stamp{Value: h.replicationID, IsReplicationID: true}
 	}
 	for i, e := range h.epochs {
-		if e.isPausing(now) {
+		if e.isPausing(now) || needsLog(e) {
 			continue
 		}
 		if i == 0 || now.Sub(e.Started) < t.MinAge+AgeError { // Any other is old enough.
@@ -179,6 +182,13 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 	} else if e = h.epochs[i]; i > 0 && asked.Before(h.epochs[0].Seen) {
 		return h, e // This may be a late answer of a process that has ended since.
 	}
+	if e.mayHaveLog && !r.OmitsData {
+		told := *e
+		told.HasLog, told.mayHaveLog = r.HasLog, false
+		h.epochs = slices.Clone(h.epochs)
+		h.epochs[slices.Index(h.epochs, e)] = &told
+		e = &told
+	}
 	if e != h.Current() {
 		others := slices.DeleteFunc(slices.Clone(h.epochs), func(other *Epoch) bool { return other == e })
 		h.epochs, h.since = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
@@ -204,7 +214,10 @@ func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
 	if !r.HasLoadedKeys {
 		minAge = h.minAgeIfEmpty(p)
 	}
-	return &Epoch{RunID: r.RunID, HasLog: r.HasLog, Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge))}
+	return &Epoch{
+		RunID: r.RunID, HasLog: r.HasLog, mayHaveLog: r.OmitsData && r.Age >= maxMinAge,
+		Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge)),
+	}
 }
 
 // WithOutage returns h after a request that has failed, because the server was unreachable or was loading its data.

@@ -112,3 +112,17 @@ func TestTheStatesOfAHistory(t *testing.T) {
 	require.Equal(t, recovery.Missed, h.WithOutage().State(at(0)))
 	require.Equal(t, recovery.Unsupported, learn(h.WithoutSupport(), report("a", 0), at(0)).State(at(0)))
 }
+
+func TestALongTTLAsksAnOldServerForItsAppendOnlyFile(t *testing.T) {
+	r, long := report("old", 20*time.Minute), recovery.Policy{Memory: recovery.Memory(time.Hour)}
+	r.OmitsData = true
+	h := learn(recovery.History{}, r, at(0))
+	require.NotEmpty(t, h.Terms(policy, at(0)).Stamp.Value)
+	require.Empty(t, h.Terms(long, at(0)).Stamp.Value)
+	require.Empty(t, h.Terms(long, at(0)).Served)
+
+	r.OmitsData, r.HasLog = false, true
+	h = learn(h, r, at(1))
+	require.True(t, h.Current().HasLog)
+	require.NotEmpty(t, h.Terms(long, at(1)).Stamp.Value)
+}

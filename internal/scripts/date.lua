@@ -13,6 +13,8 @@ local LIFE_MS = '3024000000' -- 35 days, so that a monthly job keeps the marker
 
 local info = redis.call('INFO', 'replication')
 if readPromotion(info) ~= ARGV[1] then
+  --#include lib/master.lua
+  requireMaster(KEYS[1])
   return {'elsewhere', infoField(info, 'master_replid:', '^%w+') or ''}
 end
 local value = redis.call('GET', KEYS[1])

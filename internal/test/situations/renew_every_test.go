@@ -58,14 +58,14 @@ func TestFrequentRenewalsFindAKeyThatTheServerHasLost(t *testing.T) {
 	})
 }
 
-func TestFrequentRenewalsFindALockThatAFailoverHasLost(t *testing.T) {
+func TestWithoutTheRecoveryFrequentRenewalsFindALockThatAFailoverHasLost(t *testing.T) {
 	cases := []string{"Sentinel planned", "Sentinel SIGKILL", "Cluster planned", "Cluster SIGKILL"}
 	inParallel(t, cases, func(t *testing.T, name string) {
 		topology, cause, _ := strings.Cut(name, " ")
 		p := startReplicaPair(t, topology)
 		t.Cleanup(func() { p.logOnFailure(t) })
 		p.replica.CutReplication(p.master)
-		h := watch(t, newLocker(t, distlock.Config{}, p.connect()))
+		h := watch(t, newLocker(t, distlock.Config{NoRecovery: true}, p.connect()))
 		switch {
 		case cause == "SIGKILL":
 			p.master.Kill()
