@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	logging.Disable()                   // go-redis logs each broken connection
-	_ = flag.Set("test.parallel", "18") // the tests mostly wait, also for the pause of each new server
+	_ = flag.Set("test.parallel", "22") // the tests mostly wait, also for the pause of each new server
 	// go-redis leaves this goroutine behind for each client of a server that announces its maintenance.
 	redistest.VerifyNoLeaks(m, goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/maintnotifications.(*CircuitBreakerManager).cleanupLoop"))
 }
