@@ -191,7 +191,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.terms = nil", New: "",
+		File: "recovery.go", Old: "r.terms = nil", New: "for i := range r.terms { r.terms[i].by = -1 }",
 		Test: explorer + "sentinels-after-a-promotion",
 	},
 	{
