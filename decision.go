@@ -85,3 +85,18 @@ func lackOpenClients(votes []backend.Vote) bool {
 	}
 	return closed > 0 && 2*closed >= len(votes)
 }
+
+// mayHaveHalf reports whether some nodes have refused for the given reason, and whether that may hold for at least half
+// of all nodes, if those that have failed count too. No other caller can then get a majority.
+func mayHaveHalf(votes []backend.Vote, isReason func(backend.Vote) bool) bool {
+	refused, failed := 0, 0
+	for _, v := range votes {
+		switch {
+		case v.Outcome == backend.Refused && isReason(v):
+			refused++
+		case v.Outcome == backend.Unreachable && !errors.Is(v.Err, health.ErrNotAwaited):
+			failed++
+		}
+	}
+	return refused > 0 && 2*(refused+failed) >= len(votes)
+}

@@ -33,6 +33,11 @@ func failureOf(res *backend.AcquireResult) failure {
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
 func (f *failure) isRefusal() bool { return f.cause.IsHeld() || f.cause == retry.Split }
 
+// metData reports whether data without an expiry is in the way, which no owner will ever release.
+func (f *failure) metData() bool {
+	return f.isRefusal() && mayHaveHalf(f.votes, func(v backend.Vote) bool { return errors.Is(v.Err, health.ErrNeverExpires) })
+}
+
 // sentinel returns the error of the package that f matches, or nil.
 func (f *failure) sentinel() error {
 	switch {
@@ -113,7 +118,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	}
 	err := a.errorOf(&a.failure, ended)
 	err.byCaller = a.isRefusedByCaller()
-	err.undecided = !err.byCaller && a.isUndecided(&a.failure)
+	err.undecided = !err.byCaller && !err.isData && a.isUndecided(&a.failure)
 	return err
 }
 
@@ -127,6 +132,7 @@ func (a *acquisition) errorOf(f *failure, ended []error) *AcquisitionError {
 	}
 	err.detail, err.Votes = f.detail, votesOf(f.votes)
 	err.completed, err.owner = f.cause == retry.Completed, owner.Name(f.owner)
+	err.isData = f.metData()
 	if !f.isCutShort(a.ctx) {
 		err.verdict = f.sentinel()
 	}

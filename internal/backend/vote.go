@@ -24,6 +24,7 @@ type Vote struct {
 	Outcome   Outcome
 	Latency   time.Duration // from the request to the answer, or until the node was given up
 	Owner     string        // if Refused: the Config.Owner of the current owner, not its token; "" if unknown
+	Value     string        // if Refused: what the key has, as in AcquireResult.Owner; "" also for a key of another type
 	Remaining time.Duration // if Refused: the rest of that owner's lease; 0 if there is none, or the key never expires
 	Err       error         // of the node or of the network, if any
 	Warning   error         // not nil if locks on this node are less safe than the Config promises

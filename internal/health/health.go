@@ -52,6 +52,9 @@ var (
 // ErrUndecided says that the servers are split among callers, none of which is known to have got the lock.
 var ErrUndecided = errors.New("the vote stayed split, and no caller is known to have got the lock")
 
+// ErrNeverExpires says that the key of a lock has no expiry. It is a program's data, and no owner is at work.
+var ErrNeverExpires = errors.New("the key never expires, so another program has set it")
+
 // ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
 var ErrNotAwaited = errors.New("its answer was not needed, because the other nodes decided")
 

@@ -130,7 +130,7 @@ func agreed() backend.Decision {
 func (k *key) denied() backend.Decision {
 	vote := backend.Vote{Node: node, Outcome: backend.Refused}
 	if k.lease != nil {
-		vote.Owner, vote.Remaining = owner.Name(k.lease.value), k.remaining()
+		vote.Owner, vote.Value, vote.Remaining = owner.Name(k.lease.value), k.lease.value, k.lease.until.Sub(clock.Now())
 	}
 	return backend.Decision{Verdict: backend.Denied, Votes: []backend.Vote{vote}}
 }

@@ -45,6 +45,8 @@ var cases = []struct {
 	{"tokens rise and holders never overlap", tokensRise},
 	{"Do renews beyond the TTL", doRenews},
 	{"a plain SET NX excludes and is excluded", plainSetNX},
+	{"data without an expiry is no skip", dataIsNoSkip},
+	{"data on a minority hides no owner", dataOnAMinorityHidesNoOwner},
 	{"Once runs a job once in a period", onceRunsOnce},
 	{"Once runs it again after the period", onceAgainAfterThePeriod},
 	{"waiting callers of Once return after a success", waitingCallersReturnAfterASuccess},
