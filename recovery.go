@@ -156,12 +156,12 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 // forgiveDenial reports whether d denies end, the request that ends the lease, only because a restart or a failover has
 // taken the key. With ToComplete it puts the key back, so that the caller can repeat end.
 func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
-	left := h.leaseLeft(maxTTL)
+	left := h.leaseLeft(maxTTL) + h.grace // The work has ended, so only the key's expiry counts.
 	if d.Verdict != backend.Denied || !h.l.recovers || errors.Is(h.lease.Err(), ErrLost) || left <= 0 {
 		return false
 	}
 	req := h.restoreRequest(purpose)
-	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left+h.grace), end.Limits, end.OnVote
+	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left), end.Limits, end.OnVote
 	req.Patience, req.Denial = min(end.Patience, recovery.Pause), d.Votes
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }

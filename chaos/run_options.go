@@ -284,8 +284,8 @@ func (o *Options) kinds() []Kind {
 // many operations fit into a short run.
 func (o *Options) lockerConfig() (distlock.Config, error) {
 	c := o.Config
-	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), nil
-	c.Grace, c.RenewEvery = 0, 0
+	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), new(distlock.Trace)
+	c.Grace, c.RenewEvery = distlock.NoGrace, 0
 	if _, err := c.Validate(); err != nil {
 		return c, err
 	}

@@ -105,7 +105,7 @@ func TestFrequentRenewalsLogTheOutagesThatTheUsualOnesMeet(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
-			h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond))
+			h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond), distlock.WithGrace(0))
 			require.NoError(t, err)
 			time.Sleep(2 * time.Second)
 			for range 20 {

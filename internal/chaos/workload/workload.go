@@ -65,7 +65,7 @@ type Workload struct {
 
 // New returns a workload whose Locker is made by newLocker.
 func New(config Config, env Env, newLocker func(distlock.Config) (*distlock.Locker, error)) (*Workload, error) {
-	config.Locker.Grace = 0 // The history must know each grace, so only drawGrace sets one.
+	config.Locker.Grace = distlock.NoGrace // The history must know each grace, so only drawGrace sets one.
 	cfg := config.Locker
 	cfg.Trace = &distlock.Trace{
 		Attempt: onAttempt, Acquired: onAcquired, Extended: onExtended, Ended: onEnded, Released: onReleased,

@@ -90,7 +90,7 @@ func TestTheIntervalOfTheConfigIsOnlyForLeasesThatAreRenewed(t *testing.T) {
 		"WithAutoExtend":   {[]distlock.Option{distlock.WithAutoExtend()}, 100},
 		"WithMaxHold":      {[]distlock.Option{distlock.WithMaxHold(time.Second + every/2)}, 4},
 		"another interval": {[]distlock.Option{distlock.WithRenewEvery(time.Second)}, 25},
-		"an interval of 0": {[]distlock.Option{distlock.WithRenewEvery(0)}, 2},
+		"an interval of 0": {[]distlock.Option{distlock.WithRenewEvery(0)}, 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{RenewEvery: every})

@@ -61,7 +61,7 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 		{distlock.Config{Owner: "web\n7"}, []string{"Config.Owner", `"web\n7"`}},
 		{distlock.Config{Owner: "web\xff"}, []string{"Config.Owner", `"web\xff"`, "UTF-8"}},
 		{distlock.Config{Owner: strings.Repeat("w", 256)}, []string{"Config.Owner", "256", "255", "shorten"}},
-		{distlock.Config{Grace: -1}, []string{"Config.Grace", "from 0 to 15s"}},
+		{distlock.Config{Grace: -time.Second}, []string{"Config.Grace", "from 0 to 15s"}},
 		{distlock.Config{Grace: time.Second + 1, TTL: 2 * time.Second}, []string{"Config.Grace", "from 0 to 1s", "lengthen the TTL"}},
 		{distlock.Config{Grace: 15 * time.Second, DriftFactor: 0.5}, []string{"Config.Grace", "leaves nothing", "Config.DriftFactor"}},
 		{distlock.Config{RenewEvery: 250}, []string{"Config.RenewEvery", "250ns", "at least 10ms"}},

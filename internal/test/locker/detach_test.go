@@ -77,7 +77,7 @@ func TestAResumedLeaseCountsFromTheRequestAndIsRenewed(t *testing.T) {
 		h, err := l.Resume(background, info, distlock.WithAutoExtend())
 		require.NoError(t, err)
 		want := info
-		want.ValidUntil, want.Extensions = info.ValidUntil.Add(time.Second), 1
+		want.ValidUntil, want.Extensions = info.ValidUntil.Add(time.Second-defaultGrace), 1
 		require.Equal(t, want, h.Info())
 		time.Sleep(time.Hour)
 		require.NoError(t, h.Release(background))

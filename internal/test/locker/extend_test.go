@@ -109,10 +109,10 @@ func TestARenewedLeaseIsHeldUntilItsRelease(t *testing.T) {
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Hour + time.Second)
 		require.True(t, h.IsHeld())
-		require.Equal(t, 360, h.Info().Extensions, "every third of the TTL")
+		require.Equal(t, 432, h.Info().Extensions, "every third of the TTL without its grace")
 		require.NoError(t, h.Release(context.Background()))
 		time.Sleep(time.Hour)
-		require.Len(t, store.requests("extend"), 360, "none after the release")
+		require.Len(t, store.requests("extend"), 432, "none after the release")
 	})
 }
 
@@ -184,7 +184,7 @@ func TestARejectedRenewalDoesNotSpin(t *testing.T) {
 
 func TestARetriedRenewalKeepsTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
+		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Second)
 		store.setVerdict("extend", backend.Unanswered)
@@ -213,7 +213,7 @@ func TestADeletedKeyIsNoticedByTheNextRenewal(t *testing.T) {
 
 func TestARenewalMissedDuringASuspendIsMadeAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
+		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Second)
 		clock.SimulateSuspend(25 * time.Second)
@@ -270,7 +270,7 @@ func TestMaxHoldAppliesToDo(t *testing.T) {
 
 func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
+		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		for n := 1; n <= 50; n++ {
 			time.Sleep(9500 * time.Millisecond)
@@ -287,7 +287,7 @@ func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
 
 func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
+		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		store.setVerdict("extend", backend.Unanswered)
 		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())
 		require.NoError(t, err)

@@ -10,10 +10,12 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/memory"
 )
 
 const (
-	grace = 10 * time.Second
+	grace        = 10 * time.Second
+	defaultGrace = 5 * time.Second // of a renewed lease with the default TTL
 
 	// graceLease is what the default TTL of 30 s leaves after the grace and the allowance for drift.
 	graceLease = 20*time.Second - 302*time.Millisecond
@@ -145,7 +147,7 @@ func TestAGraceOutOfBoundsSendsNothing(t *testing.T) {
 		cfg  distlock.Config
 		opts []distlock.Option
 	}{
-		"negative":              {opts: []distlock.Option{distlock.WithGrace(-1)}},
+		"negative":              {opts: []distlock.Option{distlock.WithGrace(-time.Second)}},
 		"above half of the TTL": {opts: []distlock.Option{distlock.WithGrace(15*time.Second + 1)}},
 		"before a short TTL":    {opts: []distlock.Option{distlock.WithGrace(time.Second), distlock.WithTTL(time.Second)}},
 		"with a high drift":     {distlock.Config{DriftFactor: 0.7}, []distlock.Option{distlock.WithGrace(grace)}},
@@ -166,4 +168,87 @@ func TestAGraceOutOfBoundsSendsNothing(t *testing.T) {
 		}
 		require.Empty(t, store.calls)
 	}
+}
+
+// graceOf returns the grace that a Locker with cfg gives to the lease of Acquire.
+func graceOf(t *testing.T, cfg distlock.Config, opts ...distlock.Option) (given time.Duration) {
+	t.Helper()
+	cfg.Trace = &distlock.Trace{Acquired: func(e distlock.Event) { given = e.Grace }}
+	cfg, err := cfg.Validate() // The result must behave like the original.
+	require.NoError(t, err)
+	l, _ := newLocker(t, cfg)
+	require.NoError(t, acquire(t, l, opts...).Release(background))
+	return given
+}
+
+func TestOnlyARenewedLeaseHasAGraceByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var empty distlock.Config
+		renewed := distlock.WithAutoExtend()
+		require.Zero(t, graceOf(t, empty))
+		require.Equal(t, defaultGrace, graceOf(t, empty, renewed))
+		require.Equal(t, defaultGrace, graceOf(t, empty, distlock.WithMaxHold(time.Hour)))
+		require.Equal(t, defaultGrace, graceOf(t, empty, renewed, distlock.WithTTL(time.Hour)))
+		require.Equal(t, time.Second, graceOf(t, empty, renewed, distlock.WithTTL(6*time.Second)))
+		require.Equal(t, 999*time.Millisecond, graceOf(t, distlock.Config{DriftFactor: 0.9}, renewed))
+
+		require.Zero(t, graceOf(t, distlock.Config{Grace: distlock.NoGrace}, renewed))
+		require.Zero(t, graceOf(t, distlock.Config{Grace: distlock.NoGrace}, renewed, distlock.WithTTL(time.Second)))
+		require.Zero(t, graceOf(t, empty, renewed, distlock.WithGrace(0)))
+		require.Zero(t, graceOf(t, empty, renewed, distlock.WithGrace(distlock.NoGrace)))
+		require.Equal(t, grace, graceOf(t, distlock.Config{Grace: distlock.NoGrace}, distlock.WithGrace(grace)))
+	})
+}
+
+func TestWithAnEmptyConfigWorkOutlasts15SecondsAndHasFiveToStop(t *testing.T) {
+	for name, run := range recipes {
+		synctest.Test(t, func(t *testing.T) {
+			var server memory.Server
+			l, err := server.Locker(distlock.Config{})
+			require.NoError(t, err)
+			next, err := server.Locker(forever)
+			require.NoError(t, err)
+			err = run(background, l, func(ctx context.Context) error {
+				for before := 50 * time.Millisecond; before < 8*time.Second; before += time.Second {
+					require.NoError(t, distlock.FromContext(ctx).Err(), name)
+					time.Sleep(time.Minute)
+					renewal := distlock.FromContext(ctx).ValidUntil().Add(-16365 * time.Millisecond) // the next one
+					time.Sleep(time.Until(renewal.Add(25*time.Second/3 - before)))
+					server.SetDown(true)
+					time.Sleep(15 * time.Second)
+					server.SetDown(false)
+				}
+				time.Sleep(time.Minute)
+				require.NoError(t, ctx.Err(), name)
+
+				server.SetDown(true)
+				<-ctx.Done()
+				told := time.Now()
+				server.SetDown(false)
+				_, err := next.Acquire(background, "k")
+				require.NoError(t, err)
+				require.GreaterOrEqual(t, time.Since(told), defaultGrace, name)
+				return context.Cause(ctx)
+			})
+			require.ErrorIs(t, err, distlock.ErrLost, name)
+		})
+	}
+}
+
+func TestASuccessIsRecordedDuringTheGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		l, err := server.Locker(distlock.Config{})
+		require.NoError(t, err)
+		_, err = l.Once(background, "k", time.Hour, func(context.Context) error {
+			server.SetDown(true)
+			time.AfterFunc(26*time.Second, func() { server.SetDown(false) })
+			return nil
+		})
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		ran, err := l.Once(background, "k", time.Hour, succeed)
+		require.NoError(t, err)
+		require.False(t, ran)
+	})
 }

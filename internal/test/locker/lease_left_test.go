@@ -52,11 +52,11 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 			got = append(got, fact)
 		}
 		require.Equal(t, []told{
-			{"inspect", 30 * time.Second, false},
-			{"extend", 20 * time.Second, true},
-			{"extend", 29 * time.Second, false},
+			{"inspect", 25 * time.Second, false},
+			{"extend", 16 * time.Second, true},
+			{"extend", 22 * time.Second, false},
 			{"extend", 30 * time.Second, false}, // of the nested call
-			{"complete", 28 * time.Second, false},
+			{"complete", 28 * time.Second, false}, // with the grace
 			{"extend", 30 * time.Second, false}, // of Resume
 		}, got)
 	})

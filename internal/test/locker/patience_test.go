@@ -44,7 +44,7 @@ func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
 
 func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{})
+		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(15 * time.Second)
 		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].Patience)

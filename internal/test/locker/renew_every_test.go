@@ -21,7 +21,7 @@ var often = distlock.WithRenewEvery(every)
 
 func TestALostKeyIsNoticedWithinTheIntervalAlsoAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, store := newLocker(t, distlock.Config{RetryDelay: time.Second})
+		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace, RetryDelay: time.Second})
 		h := acquire(t, l, often)
 		time.Sleep(time.Second + time.Millisecond)
 		require.Len(t, store.requests("extend"), 4)
@@ -45,8 +45,8 @@ func TestAnIntervalOnlyAddsRenewals(t *testing.T) {
 		opts     []distlock.Option
 		renewals int // in a minute
 	}{
-		"0":                     {[]distlock.Option{distlock.WithRenewEvery(0)}, 6},
-		"longer than the TTL":   {[]distlock.Option{distlock.WithRenewEvery(time.Hour)}, 6},
+		"0":                     {[]distlock.Option{distlock.WithRenewEvery(0)}, 7},
+		"longer than the TTL":   {[]distlock.Option{distlock.WithRenewEvery(time.Hour)}, 7},
 		"before WithAutoExtend": {[]distlock.Option{often, distlock.WithAutoExtend()}, 240},
 		"before WithMaxHold":    {[]distlock.Option{often, limit}, 4},
 		"after WithMaxHold":     {[]distlock.Option{limit, often}, 4},
@@ -120,7 +120,7 @@ func TestTheRenewalsThatAreNotEarlyAreAsFewAsWithoutTheOption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		began, usual := time.Now(), make(map[string][]float64)
-		l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{Extended: func(e distlock.Event) {
+		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace, Trace: &distlock.Trace{Extended: func(e distlock.Event) {
 			mu.Lock()
 			defer mu.Unlock()
 			if !e.Early {

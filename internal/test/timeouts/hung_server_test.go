@@ -94,7 +94,7 @@ func TestACallWaitsForAHungServerAsLongAsItsClient(t *testing.T) {
 func TestACallWaitsForAHungServerAtMostHalfOfTheTTL(t *testing.T) {
 	const ttl = 20 * time.Second
 	forEachCall(t, func(t *testing.T, servers []*redistest.Server, name string) {
-		p := hang(t, servers, len(servers), distlock.Config{TTL: ttl}, time.Minute)
+		p := hang(t, servers, len(servers), distlock.Config{TTL: ttl, Grace: distlock.NoGrace}, time.Minute)
 		p.requireUnavailable(t, calls[name], time.Until(p.held.ValidUntil())/2, ttl/2+lastTry(name))
 	})
 }
