@@ -86,17 +86,22 @@ func lackOpenClients(votes []backend.Vote) bool {
 	return closed > 0 && 2*closed >= len(votes)
 }
 
-// mayHaveHalf reports whether some nodes have refused for the given reason, and whether that may hold for at least half
-// of all nodes, if those that have failed count too. No other caller can then get a majority.
+// mayHaveHalf reports whether at least half of the nodes refuse for the given reason, so that no caller can get a majority.
+// If no node has refused for another reason, those that have not voted count too.
 func mayHaveHalf(votes []backend.Vote, isReason func(backend.Vote) bool) bool {
-	refused, failed := 0, 0
+	matching, others, unknown := 0, 0, 0
 	for _, v := range votes {
 		switch {
 		case v.Outcome == backend.Refused && isReason(v):
-			refused++
-		case v.Outcome == backend.Unreachable && !errors.Is(v.Err, health.ErrNotAwaited):
-			failed++
+			matching++
+		case v.Outcome == backend.Refused:
+			others++
+		case v.Outcome != backend.Granted:
+			unknown++
 		}
 	}
-	return refused > 0 && 2*(refused+failed) >= len(votes)
+	if matching > 0 && others == 0 {
+		matching += unknown
+	}
+	return matching > 0 && 2*matching >= len(votes)
 }

@@ -20,6 +20,7 @@ type failure struct {
 	votes  []backend.Vote // nil if no request has shown the failure
 	owner  string         // the value of the key on a majority, if that is known
 	detail string         // what the votes do not show
+	asked  clock.Instant  // the start of the attempt that has the votes
 
 	hasOwner bool   // of a split vote: the call that met it has found another owner all the same
 	proof    *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
@@ -36,6 +37,15 @@ func (f *failure) isRefusal() bool { return f.cause.IsHeld() || f.cause == retry
 // metData reports whether data without an expiry is in the way, which no owner will ever release.
 func (f *failure) metData() bool {
 	return f.isRefusal() && mayHaveHalf(f.votes, func(v backend.Vote) bool { return errors.Is(v.Err, health.ErrNeverExpires) })
+}
+
+// metForeignKey reports whether another program's lock or data is in the way.
+func (f *failure) metForeignKey() bool {
+	isForeign := func(v backend.Vote) bool {
+		isForeignLock := v.Remaining > 0 && owner.IsForeign(v.Value)
+		return isForeignLock || errors.Is(v.Err, health.ErrNeverExpires)
+	}
+	return f.isRefusal() && f.cause != retry.Completed && mayHaveHalf(f.votes, isForeign)
 }
 
 // sentinel returns the error of the package that f matches, or nil.
@@ -58,6 +68,7 @@ func (f *failure) isCutShort(ctx context.Context) bool {
 
 // recordFailure notes that the current attempt has failed because of f. res is its result.
 func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
+	f.asked = a.current.term.Start
 	if a.ctx.Err() != nil { // The attempt was cut short. It says nothing about the lock, and an earlier one makes a better error.
 		if a.failure.cause == retry.None {
 			a.failure = f
@@ -82,7 +93,9 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 	}
 	a.history.Record(failed, a.limit.NodeTimeout)
 	if a.stage == inQueue {
-		a.waiter.Fail(queue.Failure[failure]{Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, Result: a.failure})
+		a.waiter.Fail(queue.Failure[failure]{
+			Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, IsForeign: f.metForeignKey(), Result: a.failure,
+		})
 	}
 }
 
@@ -113,11 +126,17 @@ func (a *acquisition) finalError() *AcquisitionError {
 		}
 	case cause == retry.Closed:
 		ended = append(ended, errClientClosed)
-	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.stop.Stops(cause):
+	case ended == nil && a.limit.Retries > 0 && a.limit.IsWaitOver() && !a.isStopped():
 		ended = []error{cmp.Or(a.WaitOver, context.DeadlineExceeded)}
 	}
 	err := a.errorOf(&a.failure, ended)
 	err.byCaller = a.isRefusedByCaller()
+	switch {
+	case err.completed:
+		err.ending = endOfRecord(&a.failure)
+	case a.stop.OnCompleted && a.failure.metForeignKey() && !err.isData:
+		err.detail = "that is another library's lock, whose owner records no success, so Once does not wait for it"
+	}
 	err.undecided = !err.byCaller && !err.isData && a.isUndecided(&a.failure)
 	return err
 }

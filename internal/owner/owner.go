@@ -24,18 +24,22 @@ func IsPlain(name string) bool {
 	})
 }
 
-// notifyMark is the second group of a UUID whose holder notifies waiters of its release. Nothing else
-// tells a token from the plain UUID of another library. It is a hint, on which no safety depends.
-const notifyMark = "-d15c-"
+// The second group of a token's UUID says whether its holder notifies waiters of its release. Nothing else
+// tells a token from the plain UUID of another library. The marks are hints, on which no exclusion depends.
+const (
+	notifyMark = "-d15c-"
+	silentMark = "-d15b-"
+)
 
-// NewID returns the UUID of a new token. With the mark of a holder that notifies, 106 bits are random.
+// NewID returns the UUID of a new token. Beside its mark, 106 bits are random.
 func NewID(notifies bool) uuid.UUID {
 	id := uuid.New()
 	if id == MarkFenced(id) { // by chance
 		id[7]++
 	}
+	id[4], id[5] = 0xd1, 0x5b
 	if notifies {
-		id[4], id[5] = 0xd1, 0x5c
+		id[5] = 0x5c
 	}
 	return id
 }
@@ -113,6 +117,17 @@ func IsLease(value string) bool { return !IsCompleted(value) && OfValue(value) !
 func IsValue(value string) bool {
 	token := strings.TrimSuffix(value, completed)
 	return len(token) == idLength && uuid.Validate(token) == nil || Name(value) != ""
+}
+
+// IsForeign reports whether value, which a Store has reported as the owner of a key, is another program's. That includes
+// "", which stands for a key of another type, and a UUID that has neither a name nor a mark.
+func IsForeign(value string) bool {
+	switch {
+	case value == Readers, value == WaitingWriter, value == Waiters, IsCompleted(value), Name(value) != "":
+		return false
+	}
+	hasMark := strings.Contains(value, notifyMark) || strings.Contains(value, silentMark)
+	return !hasMark || !IsValue(value)
 }
 
 // Name returns the name in the value of a key, or "" if it has none. The key may be another

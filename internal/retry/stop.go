@@ -9,7 +9,7 @@ import (
 // A StopRule says which failures end a call before its retries are used up. The zero value stops
 // at the first permanent error.
 type StopRule struct {
-	OnCompleted bool        // another owner's success ends the call
+	OnCompleted bool        // another owner's success ends the call, and so does an owner that would record none
 	Rejections  *Rejections // if not nil, permanent errors end the call only when they are final
 }
 
@@ -20,9 +20,16 @@ func (r StopRule) Note(c Cause) {
 	}
 }
 
-// Stops reports whether the call ends after an attempt that failed because of c.
-func (r StopRule) Stops(c Cause) bool {
-	return c == Closed || c == Rejected && (r.Rejections == nil || r.Rejections.AreFinal()) || c == Completed && r.OnCompleted
+// Stops reports whether the call ends after an attempt that failed because of c. isForeign means that another
+// program has the key.
+func (r StopRule) Stops(c Cause, isForeign bool) bool {
+	switch {
+	case c == Closed:
+		return true
+	case c == Rejected:
+		return r.Rejections == nil || r.Rejections.AreFinal()
+	}
+	return r.OnCompleted && (c == Completed || isForeign)
 }
 
 // RejectionLimit is how long a call outlasts permanent errors from nodes that accepted it before.

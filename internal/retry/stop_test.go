@@ -13,15 +13,16 @@ import (
 func TestOnlyARejectionOrAnAwaitedSuccessStopsACall(t *testing.T) {
 	for cause := retry.None; cause <= retry.Rejected; cause++ {
 		rejected := cause == retry.Rejected
-		require.Equal(t, rejected, retry.StopRule{}.Stops(cause), cause)
-		require.Equal(t, rejected || cause == retry.Completed, retry.StopRule{OnCompleted: true}.Stops(cause), cause)
+		require.Equal(t, rejected, retry.StopRule{}.Stops(cause, true), cause)
+		require.Equal(t, rejected || cause == retry.Completed, retry.StopRule{OnCompleted: true}.Stops(cause, false), cause)
 	}
+	require.True(t, retry.StopRule{OnCompleted: true}.Stops(retry.Held, true), "another library's owner records no success")
 }
 
 // rejectUntilStopped notes a rejection every second, and returns after how long r stops the call.
 func rejectUntilStopped(r retry.StopRule) time.Duration {
 	for began := time.Now(); ; time.Sleep(time.Second) {
-		if r.Note(retry.Rejected); r.Stops(retry.Rejected) {
+		if r.Note(retry.Rejected); r.Stops(retry.Rejected, false) {
 			return time.Since(began)
 		}
 	}

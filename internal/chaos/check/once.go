@@ -59,12 +59,15 @@ func (c *checker) granted(run *history.Op) time.Duration {
 func (c *checker) periodEnd(run *history.Op) time.Duration { return c.granted(run) + run.Period }
 
 // earliestPeriodEnd returns a time before which a run's period has certainly not ended on a node with a
-// sound clock. It counts from the run's request, so it needs no slack.
-func (c *checker) earliestPeriodEnd(run *history.Op) time.Duration {
+// sound clock. It counts from the run's request, so it needs no slack. If call has waited for the end of
+// the previous period, the run's period counts from that end, which is at most the margin of Once earlier.
+func (c *checker) earliestPeriodEnd(run, call *history.Op) time.Duration {
+	began, clockError := c.granted(run), c.clockError(run.Period)
 	if l := c.leases[run.Token]; l != nil {
-		return l.called + run.Period - drift(run.Period)
+		began, clockError = l.called, drift(run.Period)
 	}
-	return c.periodEnd(run) - c.clockError(run.Period)
+	waited := min(max(began-call.Start, 0), run.Period/10, 5*time.Second)
+	return began - waited + run.Period - clockError
 }
 
 // drift returns how much a node's clock may gain on a client's within d.
@@ -94,7 +97,7 @@ func (c *checker) checkRuns(j *job) {
 		call := j.call[r.Token]
 		switch {
 		case last == nil:
-		case r.Start < c.earliestPeriodEnd(kept):
+		case r.Start < c.earliestPeriodEnd(kept, j.call[kept.Token]):
 			if !excused(kept, r) {
 				c.violated(invariant.OneSuccess, j.key, r.Start, []*history.Op{kept, r},
 					"%s ran %s at %v; the completion record of %s at %v lasts until %v",

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // mustNotRun returns work that fails the test.
@@ -55,4 +56,61 @@ func dataOnAMinorityHidesNoOwner(t *testing.T, f fixture) {
 	_, err = f.locker(t, distlock.Config{}).TryDo(background, "k", mustNotRun(t))
 	require.NoError(t, err)
 	require.NoError(t, h.Release(background))
+}
+
+func onceDoesNotWaitForAnotherLibrary(t *testing.T, f fixture) {
+	ctx, cancel := context.WithTimeout(background, 20*time.Second)
+	defer cancel()
+	for _, value := range []string{"q83vEjRWeJCrze8SNFZ4kA==", "1", "", "0b0e4c52-7d1a-4fe7-9c1e-3f6a8b2d5e70"} {
+		key := "job:" + value
+		f.setOnMajority(t, key, value, time.Hour)
+		for _, cfg := range []distlock.Config{{}, {NoWakeups: true}} {
+			ran, err := f.locker(t, cfg).Once(ctx, key, time.Hour, mustNotRun(t))
+			require.False(t, ran)
+			require.ErrorIs(t, err, distlock.ErrHeld, value)
+			require.NotErrorIs(t, err, context.DeadlineExceeded, value)
+			require.ErrorContains(t, err, "another library's lock")
+		}
+	}
+	if f.server != nil {
+		return // Its keys are strings that expire.
+	}
+	f.setOnMajority(t, "data", "1", 0)
+	for _, c := range f.clients { // as Redisson locks
+		require.NoError(t, c.HSet(background, "hash", "thread", 1).Err())
+		require.NoError(t, c.Expire(background, "hash", time.Hour).Err())
+	}
+	for _, key := range []string{"data", "hash"} {
+		_, err := f.locker(t, distlock.Config{}).Once(ctx, key, time.Hour, mustNotRun(t))
+		require.ErrorIs(t, err, distlock.ErrHeld, key)
+		require.NotErrorIs(t, err, context.DeadlineExceeded, key)
+	}
+}
+
+func onceBehindAWaiterDoesNotWaitForAnotherLibrary(t *testing.T, f fixture) {
+	ctx, cancel := context.WithTimeout(background, 20*time.Second)
+	defer cancel()
+	f.setOnMajority(t, "k", "of another library", time.Hour)
+	l, ended := f.locker(t, distlock.Config{}), make(chan error)
+	go func() {
+		redistest.MarkCaller(l)
+		ended <- l.Do(ctx, "k", mustNotRun(t), distlock.WithWait(time.Hour))
+	}()
+	requireWaiters(t, l, 1)
+	_, err := l.Once(ctx, "k", time.Hour, mustNotRun(t))
+	require.ErrorContains(t, err, "another library's lock")
+	require.NoError(t, ctx.Err())
+	cancel()
+	require.ErrorIs(t, <-ended, context.Canceled, "other calls go on waiting")
+}
+
+// Such a token has neither a name, nor the marks of notifications and of fencing.
+func onceWaitsForThePlainestToken(t *testing.T, f fixture) {
+	h, err := f.locker(t, distlock.Config{NoWakeups: true, NoFencing: true}).Acquire(background, "k")
+	require.NoError(t, err)
+	f.requireEverywhere(t, "k", h.Token())
+	release := func(distlock.Event) { _ = h.Release(background) }
+	ran, err := f.locker(t, distlock.Config{Trace: &distlock.Trace{Waiting: release}}).Once(background, "k", time.Hour, succeed)
+	require.NoError(t, err)
+	require.True(t, ran)
 }
