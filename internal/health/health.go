@@ -55,6 +55,9 @@ var ErrUndecided = errors.New("the vote stayed split, and no caller is known to 
 // ErrNeverExpires says that the key of a lock has no expiry. It is a program's data, and no owner is at work.
 var ErrNeverExpires = errors.New("the key never expires, so another program has set it")
 
+// ErrEvicts is a warning about a server that has evicted keys, and whose policy lets it do so again.
+var ErrEvicts = errors.New("the server evicts keys")
+
 // ErrNotAwaited stands for the answer of a node that was not needed. It says nothing about that node.
 var ErrNotAwaited = errors.New("its answer was not needed, because the other nodes decided")
 

@@ -30,7 +30,8 @@ if owner ~= token then
   if owner == completed then
     return 1
   end
-  return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0
+  --#include lib/eviction.lua
+  return withEviction(owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0)
 end
 
 if keep == '0' then

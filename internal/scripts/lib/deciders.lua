@@ -15,7 +15,7 @@ local function readDeciders(terms, info)
     return redis.pcall(...)
   end
 
-  local question = string.match(terms, ' ask%-(%S+)$')
+  local question = string.match(terms, ' ask%-(%S+)')
   if question == 'sentinels' then
     local answer = ask('PUBSUB', 'NUMSUB', '__sentinel__:hello')
     return answer.err or answer[2] or 0
