@@ -19,7 +19,7 @@ var errUnconfirmed = errors.New("gocronlock: the lock may be the leftover of a f
 type claim struct {
 	locker  *distlock.Locker
 	key     string
-	renewal distlock.Option
+	options []distlock.Option
 
 	// trustOwner accepts any owner with a majority, without the wait for confirmation.
 	trustOwner bool
@@ -33,7 +33,7 @@ type claim struct {
 // attempt sets c.handle, or fails. Its errors are meant for retry.
 func (c *claim) attempt(ctx context.Context) (err error) {
 	c.attempts++
-	c.handle, err = c.locker.TryAcquire(ctx, c.key, c.renewal)
+	c.handle, err = c.locker.TryAcquire(ctx, c.key, c.options...)
 	if errors.Is(err, distlock.ErrHeld) && !errors.Is(err, distlock.ErrCompleted) {
 		return c.checkOwner(ctx, err)
 	}

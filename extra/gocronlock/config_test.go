@@ -47,7 +47,7 @@ func TestARunThatRenewsOftenReportsItsLossSoon(t *testing.T) {
 	})
 }
 
-func TestTheZeroConfigKeepsTheIntervalAndTheGraceOfTheLocker(t *testing.T) {
+func TestTheZeroConfigKeepsTheIntervalOfTheLockerAndOnlyAnElectorItsGrace(t *testing.T) {
 	for name, start := range map[string]func(*testing.T, *distlock.Locker) (end func()){
 		"a run": func(t *testing.T, l *distlock.Locker) func() {
 			run := lock(t, gocronlock.New(l, time.Hour))
@@ -69,7 +69,7 @@ func TestTheZeroConfigKeepsTheIntervalAndTheGraceOfTheLocker(t *testing.T) {
 			synctest.Wait()
 			server.Delete("job")
 			deleted := time.Now()
-			require.Equal(t, 5*time.Second, (<-lost).Grace, name)
+			require.Equal(t, map[string]time.Duration{"an elector": 5 * time.Second}[name], (<-lost).Grace, name)
 			require.Equal(t, time.Second, time.Since(deleted), name)
 		})
 	}

@@ -4,7 +4,7 @@
 //
 //	locker, err := single.New(client, distlock.Config{})
 //	// …
-//	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(gocronlock.New(locker, 30*time.Minute)))
+//	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(gocronlock.New(locker, time.Hour)))
 //	// …
 //	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), gocron.NewTask(report), gocron.WithName("report"))
 //
@@ -12,18 +12,17 @@
 // "main.main.func1", which may refer to a different job after the program changes.
 //
 // With [NewElector], one instance runs all jobs until that instance stops. A [Config] has options for both. The
-// Locker's own Grace and RenewEvery apply too.
+// Locker's own RenewEvery applies too. Its grace applies only to the elector, which starts no job in that time: gocron
+// cannot stop a job that is running.
 //
 // # The period
 //
 // After a run, no instance runs the job again until the period ends. The period starts when gocron
-// asks for the lock. The right length depends on the schedules of the instances:
+// asks for the lock. Choose the interval of the job.
 //
-//   - With gocron.CronJob, or with the same gocron.WithStartDateTime on all instances, the
-//     schedules are the same. Choose half of the interval.
-//   - With gocron.DurationJob, alone or with gocron.WithStartImmediately, each schedule counts from
-//     the start of its instance. Choose a little less than the interval, such as 55 minutes for an
-//     hour. Otherwise the job runs more often.
+// With gocron.CronJob, an instance whose tick is more than five seconds late, or more than a tenth of the
+// period, makes the others skip the next run if it wins the lock. If that can happen, or if the intervals
+// vary, as with daylight saving time, choose half of the interval.
 //
 // If gocron limits the number of concurrent jobs, a job asks for the lock when its turn comes. The
 // period must be longer than that wait, or the job can run twice. The period plus the wait must be
@@ -40,7 +39,7 @@
 // [distlock.Locker.Once] in its task:
 //
 //	task := gocron.NewTask(func(ctx context.Context) error {
-//		_, err := locker.Once(ctx, "report", 30*time.Minute, report)
+//		_, err := locker.Once(ctx, "report", time.Hour, report)
 //		return err
 //	})
 //	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), task,
@@ -57,7 +56,7 @@
 //   - Jobs that are due between two leaders are skipped. The gap is a few round trips after
 //     [Elector.Close], and up to Config.TTL after a crash, even if the instance restarts at once.
 //     During an outage of Redis, the leader runs jobs until its lease ends, which takes at least
-//     about two thirds of Config.TTL, after Config.Grace is subtracted.
+//     about two thirds of Config.TTL, after the grace is subtracted: 16 s by default.
 //   - A job can run twice if the leader runs it and stops while the same run is still pending on
 //     the next leader. A run can be pending because that instance's clock is behind, or because the
 //     job waits for its turn or for the instance's first election.

@@ -51,7 +51,7 @@ func (cfg Config) NewElector(l *distlock.Locker, key string) *Elector {
 		defer close(e.ended)
 		// Unlike Lead, a claim reports that another instance has won. A follower must not wait for
 		// confirmation: if it took over meanwhile, it would repeat the jobs that were waiting.
-		c := claim{locker: l, key: key, renewal: renewal, trustOwner: true}
+		c := claim{locker: l, key: key, options: []distlock.Option{renewal}, trustOwner: true}
 		// The claim outlasts the timeout, because Lead does not report why it is still waiting.
 		err := retry(ctx, func() error {
 			err := c.attempt(ctx)

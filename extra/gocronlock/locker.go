@@ -2,6 +2,7 @@ package gocronlock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 // its instance dies, another one runs the job at its next tick after the lease has expired, which takes up to
 // Config.TTL. A run that takes longer than period leaves the job free for the next tick.
 //
+// The period may equal the interval of the job. A tick in the last tenth of a period, and in its last five seconds,
+// waits for the end instead of being skipped. The next period then counts from that end.
+//
 // While too few nodes answer, a run is delayed for up to period, and then skipped. The same holds
 // while the nodes reject requests, as during the rotation of a password, but for a minute at most.
 // gocron.AfterLockError reports the cause; [distlock.Locker.Check] finds a wrong password at once.
@@ -25,8 +29,8 @@ import (
 // running. The instance then waits up to about Config.TTL to find out, before it runs or skips the
 // job.
 //
-// The completion record of a run lasts at least ten seconds, or for period if that is shorter, so
-// that other instances that waited too learn of it.
+// The completion record of a delayed run lasts at least ten seconds, or for period if that is shorter,
+// so that other instances that waited too learn of it.
 //
 // New panics if period is not positive, because gocron would skip every run and report nothing.
 func New(l *distlock.Locker, period time.Duration) gocron.Locker { return Config{}.New(l, period) }
@@ -55,7 +59,30 @@ func (l *locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, l.period)
 	defer cancel()
-	c := claim{locker: l.locker, key: key, renewal: l.renewal}
+	for start := asked; ; { // of the period
+		sent := time.Now()
+		h, err := l.acquire(ctx, key)
+		if err == nil {
+			return &run{h, l.restOfPeriod(start)}, nil
+		}
+		rest := restOfRecord(err)
+		if rest == 0 || time.Since(asked)+rest > l.margin() {
+			return nil, err
+		}
+		// Each of the two milliseconds makes up for a rounding: Complete rounds up, and Redis rounds down.
+		start = sent.Add(rest - time.Millisecond)
+		select {
+		case <-time.After(rest + time.Millisecond):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+// acquire gets the lock, unless another instance runs the job or has run it.
+func (l *locker) acquire(ctx context.Context, key string) (*distlock.Handle, error) {
+	// gocron cannot tell a job to stop, so a grace would only end the renewals sooner in an outage.
+	c := claim{locker: l.locker, key: key, options: []distlock.Option{l.renewal, distlock.WithGrace(0)}}
 	err := retry(ctx, func() error {
 		select {
 		case l.inFlight <- struct{}{}:
@@ -65,10 +92,33 @@ func (l *locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 			return fmt.Errorf("gocronlock: waiting for a turn to lock %q: %w", key, ctx.Err())
 		}
 	})
-	if err != nil {
-		return nil, err
+	return c.handle, err
+}
+
+// margin returns by how much a tick may come before the end of a period. It is that of [distlock.Locker.Once].
+func (l *locker) margin() time.Duration { return min(l.period/10, 5*time.Second) }
+
+// restOfRecord returns when the first node drops the completion record that has caused err, or 0 if err has another cause.
+func restOfRecord(err error) (rest time.Duration) {
+	failed, is := errors.AsType[*distlock.AcquisitionError](err)
+	if !is || !errors.Is(err, distlock.ErrCompleted) {
+		return 0
 	}
-	return &run{c.handle, max(l.period-time.Since(asked), min(l.period, minPeriod))}, nil
+	for _, v := range failed.Votes {
+		if v.Remaining > 0 && (rest == 0 || v.Remaining < rest) {
+			rest = v.Remaining
+		}
+	}
+	return rest
+}
+
+// restOfPeriod returns for how long a run that begins now counts, if its period has begun at start.
+func (l *locker) restOfPeriod(start time.Time) time.Duration {
+	delay := time.Since(start)
+	if delay <= l.margin() {
+		return l.period - delay
+	}
+	return max(l.period-delay, min(l.period, minPeriod))
 }
 
 // minPeriod is longer than instances that waited for the nodes differ in noticing that these answer again.

@@ -2,11 +2,14 @@ package gocronlock_test
 
 import (
 	"context"
+	"math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
@@ -223,5 +226,47 @@ func TestThreeSchedulers(t *testing.T) {
 		for _, s := range schedulers[1:] {
 			require.NoError(t, s.Shutdown())
 		}
+	})
+}
+
+func TestAJobWhosePeriodEqualsItsIntervalRunsOnceInEachTick(t *testing.T) {
+	const ticks, jitter = 10_000, 100 * time.Millisecond
+	for _, period := range []time.Duration{2 * time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			var server memstore.Server
+			var instances sync.WaitGroup
+			start, runs := time.Now(), make([]int, ticks)
+			for range 3 {
+				l := newLocker(t, &server, period)
+				instances.Go(func() {
+					for tick := range ticks {
+						time.Sleep(time.Until(start.Add(time.Duration(tick)*period + rand.N(jitter))))
+						if run, err := l.Lock(background, "job"); err == nil {
+							runs[tick]++
+							time.Sleep(rand.N(jitter))
+							assert.NoError(t, run.Unlock(background))
+						}
+					}
+				})
+			}
+			instances.Wait()
+			for tick, n := range runs {
+				require.Equal(t, 1, n, "period %v, tick %d", period, tick)
+			}
+		})
+	}
+}
+
+func TestAJobThatIsDueEachSecondRunsOnceInEachPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memstore.Server
+		l, runs := newLocker(t, &server, time.Minute), 0
+		for end := time.Now().Add(100*time.Minute - 10*time.Second); time.Now().Before(end); time.Sleep(time.Second) {
+			if run, err := l.Lock(background, "job"); err == nil {
+				runs++
+				require.NoError(t, run.Unlock(background))
+			}
+		}
+		require.Equal(t, 100, runs)
 	})
 }
