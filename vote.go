@@ -65,6 +65,9 @@ func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed)
 // isOverloaded reports whether the node keeps answering, but the request has not got its turn in time.
 func isOverloaded(v Vote) bool { return errors.Is(v.Err, health.ErrOverloaded) }
 
+// showsEviction reports whether the node has told that it evicts keys.
+func showsEviction(v Vote) bool { return errors.Is(v.Warning, health.ErrEvicts) }
+
 // voteOf returns v as users see it.
 func voteOf(v backend.Vote) Vote {
 	outcomes := [...]Outcome{

@@ -31,12 +31,12 @@ groups:
           summary: Redis rejects requests, as for a wrong password or a missing permission.
 
       - alert: DistlockLocksAtRisk
-        # A process that gets or renews locks repeats its warning every five minutes.
+        # A process that gets or renews locks repeats a warning about replicas every five minutes.
         expr: |
           increase(distlock_lock_warnings_total[10m]) > 0
           or (distlock_lock_warnings_total > 0 unless last_over_time(distlock_lock_warnings_total[1d] offset 10m))
         labels:
           severity: warning
         annotations:
-          summary: The master and MinReplicas replicas are no majority, so a failover can give a lock two owners.
-          description: Raise MinReplicas in every process, or remove the extra replicas. The log has the numbers.
+          summary: Redis evicts keys, or a master has too many replicas for MinReplicas, so a lock can get two owners.
+          description: Run distlock check with the settings of your program. It names the cause and the remedy.

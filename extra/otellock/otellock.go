@@ -195,8 +195,8 @@ func (r *recorder) extended(e distlock.Event) {
 	}
 }
 
-// warned counts the warnings about the failover guard. That about a server without the recovery from a restart comes once
-// in each process, so it would set off the alert on this counter at each deployment.
+// warned counts the warnings about the failover guard and about evictions. That about a server without the recovery comes
+// once in each process, so it would set off the alert on this counter at each deployment.
 func (r *recorder) warned(e distlock.Event) {
 	if !errors.Is(e.Err, errors.ErrUnsupported) {
 		r.warnings.Add(e.Context, 1, r.attributes(e))

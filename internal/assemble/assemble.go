@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/logs"
 )
 
 // A Store is a [backend.Store] with the one method whose types are public, and which that package therefore cannot declare.
@@ -21,13 +22,19 @@ type Store = interface {
 // Package distlock has set the variables, because it is initialized before this package. If one of the types changes,
 // every test that makes a Locker panics at its start.
 var (
-	newLocker  = backend.NewLocker.(func(Store, distlock.Config) (*distlock.Locker, error))
+	newLocker  = backend.NewLocker.(func(Store, distlock.Config, *distlock.Trace, *distlock.Trace) (*distlock.Locker, error))
 	publicVote = backend.PublicVote.(func(backend.Vote) distlock.Vote)
 	patience   = backend.ConfigPatience.(func(*distlock.Config, time.Duration) time.Duration)
 )
 
 // Locker returns a Locker that uses store, which must have been made with the same cfg.
-func Locker(store Store, cfg distlock.Config) (*distlock.Locker, error) { return newLocker(store, cfg) }
+func Locker(store Store, cfg distlock.Config) (*distlock.Locker, error) {
+	if cfg.Trace != nil {
+		return newLocker(store, cfg, cfg.Trace, cfg.Trace)
+	}
+	usual, unattended := logs.Default()
+	return newLocker(store, cfg, usual, unattended)
+}
 
 // Vote returns v as users see it.
 func Vote(v backend.Vote) distlock.Vote { return publicVote(v) }

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -20,6 +21,7 @@ import (
 func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1) // goroutines then run in the same order each time, with rare exceptions
 	debug.SetGCPercent(1600)
+	slog.SetDefault(slog.New(slog.DiscardHandler)) // The default logs would bury the report of a failure.
 	goleak.VerifyTestMain(m)
 }
 

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"log/slog"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -13,6 +14,7 @@ import (
 
 func TestMain(m *testing.M) {
 	logging.Disable()
+	slog.SetDefault(slog.New(slog.DiscardHandler))
 	goleak.VerifyTestMain(m)
 }
 

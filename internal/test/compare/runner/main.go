@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"os"
 	"os/exec"
 	"regexp"
@@ -135,6 +136,7 @@ func report(s compare.Situation, findings []compare.Finding) string {
 // one synctest bubble, because go-redis pools timers across clients.
 func serve(t *testing.T) {
 	logging.Disable()
+	slog.SetDefault(slog.New(slog.DiscardHandler))
 	synctest.Test(t, func(*testing.T) {
 		for input := bufio.NewReader(os.Stdin); ; {
 			var name string

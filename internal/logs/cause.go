@@ -1,4 +1,4 @@
-package sloglock
+package logs
 
 import (
 	"errors"

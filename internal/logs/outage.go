@@ -1,4 +1,4 @@
-package sloglock
+package logs
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	reminderInterval = 30 * time.Second
+	// recentFailure is for how long a failure shows that an outage goes on.
+	recentFailure = 30 * time.Second
 
 	// settleTime must pass without a failure before an outage ends. In overload, or with one master of a Cluster
 	// down, successes and failures alternate. It is longer than the default backoff of a waiter.
@@ -29,6 +30,7 @@ const (
 //	                            └─────── failure ───────┘
 type outageLog struct {
 	writer
+	reminderInterval time.Duration
 
 	mu      sync.Mutex
 	current *outage       // or nil
@@ -54,22 +56,22 @@ type outage struct {
 func (l *outageLog) isFailing() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	hasRecentFailure := l.current != nil && clock.Since(l.current.failedAt) < reminderInterval
+	hasRecentFailure := l.current != nil && clock.Since(l.current.failedAt) < recentFailure
 	return hasRecentFailure || l.earlyFails
 }
 
-func (l *outageLog) attempted(e distlock.Event) {
+func (l *outageLog) attempted(e distlock.Event, quiet time.Duration) {
 	switch {
 	case e.Err == nil:
 		l.noteSuccess(grant, e.Key)
 	case errors.Is(e.Err, distlock.ErrHeld):
 		l.noteSuccess(refusal, e.Key)
 	default:
-		l.noteFailure(e)
+		l.noteFailure(e, quiet)
 	}
 }
 
-func (l *outageLog) extended(e distlock.Event) {
+func (l *outageLog) extended(e distlock.Event, quiet time.Duration) {
 	switch {
 	case e.Err == nil:
 		l.noteSuccess(renewal, e.Key)
@@ -78,14 +80,15 @@ func (l *outageLog) extended(e distlock.Event) {
 		defer l.mu.Unlock()
 		l.earlyFails = true
 	default:
-		l.noteFailure(e)
+		l.noteFailure(e, quiet)
 	}
 }
 
-// noteFailure does nothing unless Redis has caused the error of e.
-func (l *outageLog) noteFailure(e distlock.Event) {
+// noteFailure does nothing unless Redis has caused the error of e. It writes no record during the first
+// quiet of an outage.
+func (l *outageLog) noteFailure(e distlock.Event, quiet time.Duration) {
 	if isOfRedis(e.Err) {
-		l.write(e.Context, l.addFailure(e, causeOf(e.Err)))
+		l.write(e.Context, l.addFailure(e, causeOf(e.Err), quiet))
 	}
 }
 
@@ -93,7 +96,7 @@ func isOfRedis(err error) bool {
 	return errors.Is(err, distlock.ErrUnavailable) || errors.Is(err, distlock.ErrRejected)
 }
 
-func (l *outageLog) addFailure(e distlock.Event, c cause) *record {
+func (l *outageLog) addFailure(e distlock.Event, c cause, quiet time.Duration) *record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := clock.Now()
@@ -106,13 +109,15 @@ func (l *outageLog) addFailure(e distlock.Event, c cause) *record {
 	}
 	o.failures++
 	o.settling, o.latest, o.failedAt, o.elapsed = nil, failure{c, e.Key}, now, e.Elapsed
-	if o.logged[c] && now.Sub(o.loggedAt) < reminderInterval {
+	isRepeated := o.logged[c] && now.Sub(o.loggedAt) < l.reminderInterval
+	if isRepeated || now.Sub(o.began) < quiet {
 		return nil
 	}
+	isFirst := !o.isLogged()
 	o.loggedAt, o.logged[c] = now, true
 	o.logged[tooSlow] = true // Calls that wait behind a failing one are no news.
 	attrs := []slog.Attr{slog.String("cause", c.String()), slog.String("key", keyOf(e)), errorAttr(e.Err)}
-	if o.failures == 1 {
+	if isFirst {
 		return newRecord(slog.LevelWarn, "locks are failing", attrs...)
 	}
 	return newRecord(slog.LevelWarn, "locks are still failing", append(attrs, o.totals()...)...)
@@ -128,7 +133,7 @@ func (l *outageLog) noteSuccess(s success, key string) {
 		return
 	}
 	now, failures := clock.Now(), o.failures
-	wait := settleTime + min(o.elapsed, reminderInterval) // The next failure would take as long as the latest.
+	wait := settleTime + min(o.elapsed, recentFailure) // The next failure would take as long as the latest.
 	o.settling = time.AfterFunc(max(wait, l.nextEnd.Sub(now)), func() {
 		l.write(context.Background(), l.end(o, failures))
 	})
@@ -141,9 +146,15 @@ func (l *outageLog) end(o *outage, failures int) *record {
 	if o.failures != failures {
 		return nil
 	}
-	l.current, l.nextEnd = nil, clock.Now().Add(endInterval)
+	l.current = nil
+	if !o.isLogged() {
+		return nil
+	}
+	l.nextEnd = clock.Now().Add(endInterval)
 	return newRecord(slog.LevelInfo, "locks work again", o.totals()...)
 }
+
+func (o *outage) isLogged() bool { return o.logged != [causes]bool{} }
 
 func (o *outage) totals() []slog.Attr {
 	return []slog.Attr{durationAttr(o.failedAt.Sub(o.began)), slog.Int("failures", o.failures)}

@@ -1,4 +1,4 @@
-package sloglock
+package logs
 
 import (
 	"context"
@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	singleLosses = 5                // of a series get a record each
-	seriesGap    = 30 * time.Second // without a loss ends a series
-	sumInterval  = 15 * time.Second
-	keysInASum   = 10
+	seriesGap   = 30 * time.Second // without a loss ends a series
+	sumInterval = 15 * time.Second
+	keysInASum  = 10
 )
 
 // A lossLog logs lost leases. One outage can end thousands of them, so it sums up all but the first of a series.
 type lossLog struct {
 	writer
+	singles int // so many losses of a series get a record each
 
 	mu       sync.Mutex
 	inSeries int
@@ -41,7 +41,8 @@ func (l *lossLog) add(e distlock.Event) *record {
 	if clock.Since(l.lostAt) >= seriesGap {
 		l.inSeries = 0
 	}
-	if l.lostAt = clock.Now(); l.inSeries < singleLosses {
+	l.lostAt = clock.Now()
+	if l.inSeries < l.singles {
 		l.inSeries++
 		return newRecord(slog.LevelError, "lease lost", slog.String("key", keyOf(e)), slog.Int64("fencing_token", e.FencingToken), errorAttr(e.Err))
 	}
