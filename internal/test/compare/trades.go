@@ -26,7 +26,7 @@ type Trade struct {
 // tradesAgainst is the release that the trades refer to. A new release begins without trades.
 const tradesAgainst = "54f91633"
 
-// trades has at most ten entries, each with a bound that can fail. One that loses leases or calls also stands in
+// trades has at most eleven entries, each with a bound that can fail. One that loses leases or calls also stands in
 // "Weak spots" of design/costs.md.
 var trades = []Trade{
 	{
@@ -72,6 +72,10 @@ var trades = []Trade{
 	{
 		Situations: restartsInAQuorum, Figures: []Figure{Successes, Failures, Requests}, Factor: 7, Amount: 300,
 		Reason: "the pause on a quorum: calls use their retries and fail, and each attempt is rolled back",
+	},
+	{
+		Situations: "/18s/.*/default-grace$", Figures: []Figure{LostLeases}, Factor: 1, Amount: 20,
+		Reason: "the grace: a renewed lease ends 5 s earlier, so it outlasts an outage of 16 s instead of 19 s",
 	},
 }
 

@@ -1,7 +1,6 @@
 package play
 
 import (
-	"log/slog"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -14,7 +13,6 @@ import (
 
 func TestMain(m *testing.M) {
 	logging.Disable()
-	slog.SetDefault(slog.New(slog.DiscardHandler))
 	goleak.VerifyTestMain(m)
 }
 

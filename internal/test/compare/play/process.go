@@ -36,6 +36,7 @@ type setting struct {
 	distlock.Config
 	readTimeout  time.Duration
 	grace        time.Duration
+	keepsGrace   bool // calls pass no WithGrace, so they have the default of the library
 	idle         int  // connections in each of the client's two pools
 	maxConns     int  // MaxActiveConns, without a pool for pipelines
 	extraLockers int  // on the same clients
@@ -57,6 +58,7 @@ var settings = map[string]setting{
 	"no-pipelining":    {Config: distlock.Config{NoPipelining: true}},
 	"short-ttl":        {Config: distlock.Config{TTL: 6 * time.Second}},
 	"grace":            {grace: 10 * time.Second},
+	"default-grace":    {keepsGrace: true},
 	"two-lockers":      {extraLockers: 1},
 }
 

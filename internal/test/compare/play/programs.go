@@ -61,6 +61,9 @@ func (w *world) every(interval time.Duration, f func(i int)) {
 }
 
 func (w *world) options(more ...distlock.Option) []distlock.Option {
+	if w.setting.keepsGrace {
+		return more
+	}
 	return append(more, distlock.WithGrace(w.setting.grace))
 }
 
@@ -319,7 +322,7 @@ func leasesOfManyLengths(w *world) {
 	time.Sleep(time.Until(w.begins.Add(-400 * ms)))
 	for i, spare := range steps(40*ms, 4*time.Second, 10) {
 		p, ttl := w.newProcess(), time.Until(w.ends)*101/100+spare
-		w.running.Go(func() { _ = p.work(background, ownKey(i), ttl+time.Second, distlock.WithTTL(ttl)) })
+		w.running.Go(func() { _ = p.work(background, ownKey(i), ttl+time.Second, distlock.WithTTL(ttl), distlock.WithGrace(0)) })
 	}
 }
 

@@ -24,8 +24,9 @@ var Space = compare.Space{
 var onlyAimed = compare.Space{
 	compare.Program:    slices.Sorted(maps.Keys(mixtures)),
 	compare.Trouble:    append(slices.Sorted(maps.Keys(jumps)), lateReplica, forgotten, moving, reboot),
+	compare.Length:     {"18s"},
 	compare.Deployment: {"one-far"},
-	compare.Setting:    {"full-pools", "long-timeouts"},
+	compare.Setting:    {"full-pools", "long-timeouts", "default-grace"},
 }
 
 // Aimed are the situations that belong to each sample, because chance would rarely or never choose them.
@@ -49,6 +50,17 @@ var Aimed = parseAll(
 	"refreshes/loading/3s/minority/regions/defaults",
 	"tenants/none/3s/all/regions/defaults",
 	"skips/refused/3s/minority/three/defaults",
+
+	"leader/none/3s/all/one/default-grace",
+	"leader/hang/8s/all/one/default-grace",
+	"leader/refused/18s/majority/three/default-grace",
+	"leases/hang/18s/all/one/default-grace", // Only a lease without a grace outlasts that.
+	"leader/hang/33s/all/one/default-grace",
+	"leases/none/3s/all/three/default-grace",
+	"leases/loading/8s/all/one/default-grace",
+	"leases/restart/8s/all/one/default-grace",
+	"once/hang/18s/all/one/default-grace",
+	"once/refused/33s/majority/three/default-grace",
 )
 
 func parseAll(names ...string) []compare.Situation {

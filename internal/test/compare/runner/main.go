@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"log/slog"
 	"os"
 	"os/exec"
 	"regexp"
@@ -136,7 +135,6 @@ func report(s compare.Situation, findings []compare.Finding) string {
 // one synctest bubble, because go-redis pools timers across clients.
 func serve(t *testing.T) {
 	logging.Disable()
-	slog.SetDefault(slog.New(slog.DiscardHandler))
 	synctest.Test(t, func(*testing.T) {
 		for input := bufio.NewReader(os.Stdin); ; {
 			var name string
