@@ -57,14 +57,14 @@ func holderCutOff(s *stage) {
 		lineUp(holder, rival, withLead, "lead", 0),
 		lineUp(holder, rival, withOnce(time.Hour), "once", 0),
 		lineUp(holder, rival, withDoAll, "group", 0),
-		lineUp(holder, rival, withDo, "grace", s.ttl/4),
+		lineUp(holder, rival, withDo, "grace", min(s.ttl/6, 5*time.Second)), // as by default
 	}
 	s.sleep(s.ttl / 2) // until after a renewal
 	checkSignals := holder.watchSignals()
 	holder.trouble(proxy.Faults{DropRequests: true, DropReplies: true})
 	fault := time.Now()
 	s.step("all traffic of holder is dropped")
-	margin := s.ttl
+	var margin time.Duration
 	for _, x := range all {
 		x.first.awaitLoss(fault)
 		x.next.takesOver(x.first.h, x.grace)
@@ -76,11 +76,13 @@ func holderCutOff(s *stage) {
 		if x.first.awaitReturn() == nil {
 			s.violated(invariant.TimelySignal, "the call on %q returned no error although its lease was lost", x.first.key)
 		}
-		margin = min(margin, ahead)
+		if x.grace > 0 {
+			margin = ahead
+		}
 	}
 	checkSignals()
 	s.conclude(report.Passed, fmt.Sprintf("the holder was told to stop %v before the next one started", phrase.Duration(margin)),
-		"if work needs longer to stop, set Config.Grace")
+		"that is the default grace at this TTL; if work needs longer to stop, set Config.Grace")
 }
 
 // signalLead is how long before its end a lease may be over for its holder: see Handle.Done.
