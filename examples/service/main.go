@@ -85,12 +85,18 @@ func run(ctx context.Context, w work) (err error) {
 	if *servers == "" || *replicas < 0 {
 		return errors.New("give -redis and -replicas, with the same values on each machine")
 	}
+	addresses := strings.Split(*servers, ",")
+	for _, address := range addresses {
+		if host, _, _ := net.SplitHostPort(address); host == "" { // go-redis would take this machine
+			return fmt.Errorf("-redis has %q, which is not host:port: look for a variable that is not set", address)
+		}
+	}
 	host, err := os.Hostname()
 	if err != nil {
 		return err
 	}
 	client := redis.NewUniversalClient(&redis.UniversalOptions{
-		Addrs:            strings.Split(*servers, ","),
+		Addrs:            addresses,
 		MasterName:       *master,
 		Username:         os.Getenv("REDIS_USERNAME"),
 		Password:         os.Getenv("REDIS_PASSWORD"),
@@ -106,7 +112,6 @@ func run(ctx context.Context, w work) (err error) {
 		KeyPrefix:     *prefix,
 		Owner:         cmp.Or(os.Getenv("POD_NAME"), fmt.Sprintf("%s/%d", host, os.Getpid())),
 		TTL:           *ttl,
-		Grace:         *ttl / 3, // for work to stop, if this machine is cut off from Redis
 		RenewEvery:    *renewEvery,
 		MinReplicas:   *replicas,
 		FailoverGuard: *guard,
@@ -122,7 +127,7 @@ func run(ctx context.Context, w work) (err error) {
 		return err
 	}
 
-	s := &service{work: w, locker: locker, log: slog.Default(), probes: &probes{locker: locker, grace: cfg.Grace}}
+	s := &service{work: w, locker: locker, log: slog.Default(), probes: &probes{locker: locker, grace: 5 * time.Second}}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.check(ctx); return nil })
 	group.Go(func() error { s.everyNight(ctx); return nil })

@@ -13,7 +13,7 @@ import (
 // probes tells Kubernetes and Prometheus about a process that is a candidate for the lock "dispatcher".
 type probes struct {
 	locker   *distlock.Locker
-	grace    time.Duration        // that of the Config
+	grace    time.Duration        // at least that of the leader's lease
 	hasRedis atomic.Bool          // a trial lock has worked
 	term     atomic.Pointer[term] // nil in a standby
 }

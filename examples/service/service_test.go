@@ -51,6 +51,14 @@ func (s *service) post(order string) int {
 	return answer.Code
 }
 
+func TestAnAddressWithoutAHostIsRefused(t *testing.T) {
+	defer func(s string, n int) { *servers, *replicas = s, n }(*servers, *replicas)
+	for _, list := range []string{":", ","} {
+		*servers, *replicas = list, 0
+		require.ErrorContains(t, run(t.Context(), work{}), "look for a variable that is not set")
+	}
+}
+
 func TestAnOrderIsShippedByOneRequestAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
