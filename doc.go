@@ -40,8 +40,8 @@
 //
 // # Logs and metrics
 //
-// The library logs nothing by default. Set [Config].Trace to
-// [github.com/lilith/distlock/sloglock.New](logger) to log lost leases and outages with log/slog.
+// The library logs with [log/slog.Default] what no call returns, such as an outage during Lead. Set
+// [Config].Trace to [github.com/lilith/distlock/sloglock.New](logger) to log each lost lease and outage.
 // Module extra/otellock records OpenTelemetry metrics and spans. The manual has Prometheus alert
 // rules, troubleshooting and a table of terms: https://github.com/lilith/distlock/tree/main/docs.
 //
@@ -60,7 +60,7 @@
 // seconds of a restart, or four seconds of a failover. New locks pause for that time: see
 // [Config].NoRecovery. A holder that is cut off for longer can work beside the next owner.
 //
-// Work must stop when its context ends; [Config].Grace gives it time for that. No lease can stop a process
+// Work must stop when its context ends; it has 5 s for that, or [Config].Grace. No lease can stop a process
 // that is paused until after its lease and then writes. A database that checks [Handle.FencingToken]
 // rejects that write. If a key is deleted, [Config].RenewEvery shortens the time with two owners.
 //

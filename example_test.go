@@ -155,8 +155,8 @@ func ExampleLocker_Once() {
 
 	for range 3 {
 		locker, _ := server.Locker(distlock.Config{}) // or single.New, or redlock.New
-		// The period is half of the time between two runs. The wait ends even if Redis stays down.
-		ran, err := locker.Once(context.Background(), "report", 12*time.Hour, report, distlock.WithWait(time.Hour))
+		// The period is the time between two runs. The wait ends even if Redis stays down.
+		ran, err := locker.Once(context.Background(), "report", 24*time.Hour, report, distlock.WithWait(time.Hour))
 		fmt.Println(ran, err)
 	}
 	// Output:
@@ -181,7 +181,7 @@ func ExampleLocker_Lead() {
 				<-ctx.Done() // work until the shutdown, or until the lease is lost
 				fmt.Println("stepping down")
 				return nil
-			}, distlock.WithGrace(10*time.Second)) // the time to stop if Redis is cut off
+			})
 			if ctx.Err() == nil {
 				fmt.Println(err)
 			}

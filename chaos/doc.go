@@ -17,7 +17,7 @@
 //	err = locker.Do(ctx, "export", func(ctx context.Context) error {
 //		defer recorder.Section(name, "export")()
 //		return export(ctx)
-//	}, distlock.WithGrace(200*time.Millisecond))
+//	})
 //
 //	// When all have stopped:
 //	chaos.Verify(t, recorder)

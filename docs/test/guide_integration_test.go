@@ -5,7 +5,6 @@ package docs_test
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/http"
 	"os/signal"
 	"sync"
@@ -19,15 +18,12 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
-	"github.com/lilith/distlock/sloglock"
 )
 
 func runUntilAShutdown(addr string, server *http.Server, report, dispatch func(context.Context) error) error {
 	client := redis.NewClient(&redis.Options{Addr: addr}) // the same Redis on each machine
 	locker, err := single.New(client, distlock.Config{
-		KeyPrefix: "myapp:",                     // the lock "report" is the key "myapp:report" in Redis
-		Grace:     5 * time.Second,              // the time that your work needs to stop
-		Trace:     sloglock.New(slog.Default()), // logs lost leases and outages
+		KeyPrefix: "myapp:", // the lock "report" is the key "myapp:report" in Redis
 	})
 	if err != nil {
 		return err

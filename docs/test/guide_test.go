@@ -157,7 +157,7 @@ func TestALeaderStopsWithinTenSecondsOfLosingItsKeyAndLeadsAgain(t *testing.T) {
 }
 
 func TestTheConfigOfTheGuideOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
-	requireOutageAndGrace(t, distlock.Config{Grace: 5 * time.Second}, 16*time.Second, 5300*time.Millisecond,
+	requireOutageAndGrace(t, distlock.Config{}, 16*time.Second, 5300*time.Millisecond,
 		func(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 			return locker.Do(ctx, "import", work)
 		})

@@ -59,16 +59,12 @@ func TestBackgroundWorkGivesWayAfterItsStep(t *testing.T) {
 }
 
 func afterAChange(ctx context.Context, locker *distlock.Locker, rebuild func(context.Context) error) error {
-	pending, err := locker.TryAcquire(ctx, "site:pending", distlock.WithAutoExtend())
-	if errors.Is(err, distlock.ErrHeld) {
-		return nil // the pending run will see this change
-	} else if err != nil {
-		return err
-	}
-	defer pending.Release(ctx)
-	return locker.Do(ctx, "site", func(ctx context.Context) error {
-		return errors.Join(pending.Release(ctx), rebuild(ctx))
-	}, distlock.WithWait(time.Hour))
+	_, err := locker.TryDo(ctx, "site:pending", func(pending context.Context) error {
+		return locker.Do(ctx, "site", func(ctx context.Context) error {
+			return errors.Join(distlock.FromContext(pending).Release(ctx), rebuild(ctx))
+		}, distlock.WithWait(time.Hour))
+	})
+	return err // nil after a skip, because the pending run will see this change
 }
 
 func TestTheLastChangeOfABurstIsBuiltWithFewRuns(t *testing.T) {
@@ -116,18 +112,16 @@ func TestWithoutRedisARestartRepeatsAJobAndFencingTokensGoOnRising(t *testing.T)
 	})
 }
 
-// enqueue fails with ErrHeld if the job is queued or running already.
-func enqueue(ctx context.Context, locker *distlock.Locker, id string, push func(context.Context, distlock.Info) error) error {
-	handle, err := locker.TryAcquire(ctx, "job:"+id, distlock.WithTTL(time.Hour)) // longer than a job waits in the queue
-	if err != nil {
+// enqueue returns false and nil if the job is queued or running already.
+func enqueue(ctx context.Context, locker *distlock.Locker, id string, push func(context.Context, distlock.Info) error) (bool, error) {
+	return locker.TryDo(ctx, "job:"+id, func(ctx context.Context) error {
+		handle := distlock.FromContext(ctx)
+		if err := push(ctx, handle.Info()); err != nil {
+			return err
+		}
+		_, err := handle.Detach() // so that TryDo leaves the key
 		return err
-	}
-	defer handle.Release(ctx) // does nothing after Detach
-	if err := push(ctx, handle.Info()); err != nil {
-		return err
-	}
-	_, err = handle.Detach()
-	return err
+	}, distlock.WithTTL(time.Hour)) // longer than a job waits in the queue
 }
 
 // freeJobs releases the locks of the jobs for which isGone is true. Such a job must be neither queued nor running.
@@ -155,26 +149,29 @@ func TestAJobIsQueuedAgainOnlyOnceItIsDoneOrFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
 		ctx, queue := t.Context(), map[string][]byte{}
-		add := func(id string) error {
-			return enqueue(ctx, lockerOn(t, &server), id, func(_ context.Context, info distlock.Info) (err error) {
+		add := func(id string) bool {
+			isQueued, err := enqueue(ctx, lockerOn(t, &server), id, func(_ context.Context, info distlock.Info) (err error) {
 				queue[id], err = json.Marshal(info)
 				return err
 			})
+			require.NoError(t, err)
+			return isQueued
 		}
 		errQueue := errors.New("the queue is down")
-		require.ErrorIs(t, enqueue(ctx, lockerOn(t, &server), "a", func(context.Context, distlock.Info) error { return errQueue }), errQueue)
-		require.NoError(t, add("a"))
-		require.NoError(t, add("b"))
+		_, err := enqueue(ctx, lockerOn(t, &server), "a", func(context.Context, distlock.Info) error { return errQueue })
+		require.ErrorIs(t, err, errQueue)
+		require.True(t, add("a"))
+		require.True(t, add("b"))
 		time.Sleep(50 * time.Minute)
-		require.ErrorIs(t, add("a"), distlock.ErrHeld)
+		require.False(t, add("a"))
 		require.NoError(t, resume(ctx, lockerOn(t, &server), queue["a"], func(context.Context) error {
-			require.ErrorIs(t, add("a"), distlock.ErrHeld)
+			require.False(t, add("a"))
 			return nil
 		}))
-		require.NoError(t, add("a"))
+		require.True(t, add("a"))
 
 		require.NoError(t, freeJobs(ctx, lockerOn(t, &server), func(e distlock.Entry) bool { return e.Key == "job:b" }))
-		require.ErrorIs(t, add("a"), distlock.ErrHeld)
-		require.NoError(t, add("b"))
+		require.False(t, add("a"))
+		require.True(t, add("b"))
 	})
 }

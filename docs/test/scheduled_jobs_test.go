@@ -15,7 +15,7 @@ import (
 )
 
 func schedulerOf(locker *distlock.Locker, report func()) (gocron.Scheduler, error) {
-	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(gocronlock.New(locker, 30*time.Minute)))
+	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(gocronlock.New(locker, time.Hour)))
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func TestExportsNeverOverlap(t *testing.T) {
 				_ = locker.Do(ctx, "export", func(held context.Context) error {
 					defer recorder.Section(name, "export")()
 					return export(held)
-				}, distlock.WithGrace(200*time.Millisecond))
+				})
 			}
 		})
 	}
