@@ -47,7 +47,7 @@ func TestChaosUsageErrorsNameTheOption(t *testing.T) {
 		"no fencing in simulation": {[]string{"--simulate", "--no-fencing"}, "--no-fencing cannot"},
 		"a simulated recovery":     {[]string{"--simulate", "--no-recovery"}, "--no-recovery cannot"},
 		"Sentinels without a name": {[]string{"--sentinel", "redis://" + addr}, "master_name"},
-		"an empty Cluster":         {[]string{"--cluster", ""}, "--node is missing"},
+		"an empty Cluster":         {[]string{"--cluster", ""}, "--cluster: it is empty"},
 		"a password, own nodes":    {[]string{"--password-file", "f"}, "--node"},
 		"an invalid URL":           {[]string{"--node", "cache"}, "--node: it is not host:port"},
 		"an unreachable server":    {[]string{"--node", "redis://" + addr}, addr},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/cmd/distlock/internal/chaoscmd"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/internal/test/redistest"
@@ -59,16 +60,56 @@ func TestEveryFormOfAListNamesTheSameServers(t *testing.T) {
 	nodes := startNodes(t, 3)
 	want := []string{nodes[0].Addr(), nodes[1].Addr(), nodes[2].Addr()}
 	fill := strings.NewReplacer("A", want[0], "B", want[1], "C", want[2])
-	for list, warns := range map[string]bool{
-		"A,B,C": false, "A B  C": false, "redis://A, valkey://B,C": false, "A\r\nredis://B\r\nC\r\n": false,
-		`"redis://A redis://B redis://C"`: false, `"redis://A", 'redis://B' "C"`: false,
-		"redis://A,,redis://B,redis://C": true, ",A,B,C": true, `"A,B,C,"`: true, `"A","","B","C"`: true,
+	for _, list := range []string{
+		"A,B,C", "A B  C", "redis://A, valkey://B,C", "A\r\nredis://B\r\nC\r\n",
+		`"redis://A redis://B redis://C"`, `"redis://A", 'redis://B' "C"`,
 	} {
 		t.Setenv(connect.NodesEnv, fill.Replace(list))
 		addrs, stderr := nodesOf(t)
 		require.Equal(t, want, addrs, "%q", list)
-		require.Equal(t, warns, strings.Contains(stderr, "comma without an address, and names 3 servers"), "%q: %s", list, stderr)
+		require.Empty(t, stderr)
 	}
+}
+
+func TestAnAddressThatLacksAVariableIsRefused(t *testing.T) {
+	node := startNodes(t, 1)[0]
+	fill := strings.NewReplacer("A", node.Addr(), "B", redistest.ClosedAddr(t), "P", node.Port())
+	t.Setenv(connect.NodesEnv, node.Addr()) // An empty flag must not fall back to it.
+	for _, c := range []struct{ flag, value, missing string }{
+		{"node", "A,,", "host"},
+		{"node", ",A,B", "host"},
+		{"node", "redis://A,,redis://B", "host"},
+		{"node", `"A,B,"`, "host"},
+		{"node", `"A","","B"`, "host"},
+		{"node", "A,:P,B", "host"},
+		{"node", "", "host"},
+		{"node", ":P", "host"},
+		{"node", "redis://:P", "host"},
+		{"node", "redis://:secret@:P/1", "host"},
+		{"node", "redis://A?db=", "database"},
+		{"cluster", "", "host"},
+		{"cluster", "redis://:P", "host"},
+		{"cluster", "redis://A?addr=:P", "host"},
+		{"cluster", "redis://A?addr=", "host"},
+		{"sentinel", "", "host"},
+		{"sentinel", "redis://:P?master_name=main", "host"},
+		{"sentinel", "redis://A?master_name=main&addr=:P", "host"},
+	} {
+		for command, want := range map[string]int{
+			"run --key k -- distlock-has-no-such-program": exit.Usage, "status --key k": exit.Usage, "list": exit.Usage,
+			"release --key k --token t": exit.Usage, "check": exit.Usage, "chaos --report= --scenario once": chaoscmd.ExitNoRun,
+		} {
+			words := strings.Fields(command)
+			code, _, stderr := inProcess(args(words[0], "--"+c.flag, fill.Replace(c.value), words[1:])...)
+			require.Equal(t, want, code, "%s with %v: %s", command, c, stderr)
+			require.Regexp(t, c.missing+" is missing.*: look for a variable that is not set", stderr, "%s with %v", command, c)
+		}
+	}
+	t.Setenv(connect.NodesEnv, node.Addr()+",,")
+	code, _, stderr := inProcess("status", "--key", "k")
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, stderr, connect.NodesEnv)
+	require.Zero(t, node.TotalConnectionCount())
 }
 
 func TestAListIsNotTakenForOneAddress(t *testing.T) {
@@ -83,13 +124,10 @@ func TestAListIsNotTakenForOneAddress(t *testing.T) {
 
 func TestALikelyMistakeWorksWithAWarning(t *testing.T) {
 	addr := startNodes(t, 1)[0].Addr()
-	_, port, _ := strings.Cut(addr, ":")
 	for warning, flags := range map[string][]string{
-		"--node: the host is missing": {"--node", "redis://:" + port},
-		"a password needs a colon":    {"--node", "redis://app@" + addr},
-		"ignored without a password":  {"--node", "redis://app:@" + addr},
-		"--cluster is given 2 times":  {"--cluster", redistest.ClosedAddr(t), "--cluster", addr},
-		"--cluster is empty":          {"--node", addr, "--cluster", ""},
+		"a password needs a colon":   {"--node", "redis://app@" + addr},
+		"ignored without a password": {"--node", "redis://app:@" + addr},
+		"--cluster is given 2 times": {"--cluster", redistest.ClosedAddr(t), "--cluster", addr},
 	} {
 		_, stderr := nodesOf(t, flags...)
 		require.Contains(t, stderr, warning)

@@ -36,9 +36,6 @@ func ForChaos(ctx context.Context, cmd *cli.Command) (d Deployment, err error) {
 		if from, err = findSource(cmd); err != nil {
 			return d, err
 		}
-		if !cmd.Bool("nodes-from-env") && from.name != from.kind.flag { // the variable may name the servers of production
-			return d, fmt.Errorf("the flag for the servers %w", input.ErrEmpty)
-		}
 	}
 	if addresses, _ := from.addresses(); len(addresses) == 1 && from.kind == nodes {
 		if _, options, _ := strings.Cut(addresses[0], "?"); strings.Contains(options, "master_name=") {

@@ -49,17 +49,18 @@ func findSource(cmd *cli.Command) (source, error) {
 		if n := cmd.Count(name); n > 1 {
 			warn(cmd, "%s is given %d times, and only the last one counts: %s", k.flag, n, k.several)
 		}
-		if cmd.String(name) != "" {
+		if cmd.IsSet(name) {
+			if cmd.String(name) == "" {
+				return source{}, fmt.Errorf("%s: %w", k.flag, errNoAddress)
+			}
 			flags = append(flags, source{k, k.flag, []string{cmd.String(name)}})
-		} else if cmd.IsSet(name) {
-			warn(cmd, "%s %v", k.flag, input.ErrEmpty)
 		}
 	}
 	for _, k := range []kind{nodes, cluster, sentinels} {
 		if value, set := os.LookupEnv(k.env); input.Bare(value) != "" {
 			variables = append(variables, source{k, k.env, []string{value}})
 		} else if set {
-			empty += "; " + k.env + " is set, but empty"
+			empty += "; " + k.env + " is set, but empty, so it names no host"
 		}
 	}
 	switch {
@@ -90,6 +91,9 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		return s, err
 	}
 	addresses, incomplete := from.addresses()
+	if incomplete { // A majority of the remaining servers need not overlap with the majorities of other machines.
+		return s, fmt.Errorf("%s has a comma without an address, so %w", s.name, errNoHost)
+	}
 	if err := checkCount(len(addresses)); err != nil {
 		return s, fmt.Errorf("%s: %w", s.name, err)
 	}
@@ -104,13 +108,9 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 	if s.tls != nil && !slices.ContainsFunc(s.urls, func(u *url.URL) bool { return u.Scheme == "rediss" }) {
 		return s, errors.New("--cacert and --cert need a server with TLS: begin its URL with rediss://")
 	}
-	if incomplete {
-		warn(cmd, "%s has a comma without an address, and names %s: look for a variable that is not set",
-			s.name, output.Count(len(s.urls), "server", "servers"))
-	}
 	for i, u := range s.urls {
-		for _, doubt := range doubts(u) {
-			warn(cmd, "%s: %s", s.place(i), doubt)
+		if passwordWithPlus.MatchString(u.RawQuery) {
+			warn(cmd, "%s: a + in password= stands for a space: encode a plus sign as %%2B, and a space as %%20", s.place(i))
 		}
 		addPassword(s.kind, u, s.password)
 		if hasLoneUser(u) {

@@ -19,6 +19,15 @@ const encode = "percent-encode all characters of a password but letters and digi
 
 var errStrayPassword = errors.New("a password seems to have a character that means something else in a URL: " + encode)
 
+// These errors are about what an unset variable leaves of an address. go-redis would fill in localhost, port 6379 or
+// database 0, so this machine could lock in another place than the others.
+var (
+	errNoHost     = errors.New("the host is missing: look for a variable that is not set")
+	errNoPort     = errors.New("the port is missing after the colon: look for a variable that is not set")
+	errNoDatabase = errors.New("the number of the database is missing after db=: look for a variable that is not set")
+	errNoAddress  = fmt.Errorf("it is empty, so %w", errNoHost)
+)
+
 // parseURL returns an address as a URL that go-redis understands as it was meant. Without a scheme,
 // it uses TLS if secure is set.
 func parseURL(k kind, address string, secure bool) (*url.URL, error) {
@@ -67,18 +76,18 @@ func whyNoURL(k kind, raw string) error {
 	}
 	switch {
 	case raw == "":
-		return fmt.Errorf("it %w", input.ErrEmpty)
+		return errNoAddress
 	case variable.MatchString(server):
 		return errors.New("it has the name of a variable instead of its value: cron and environment files expand none")
 	case strings.ContainsAny(server, input.QuotationMarks) || strings.IndexAny(raw, input.QuotationMarks) == 0:
 		return errors.New("it has a quotation mark: remove it")
+	case strings.HasPrefix(raw, ":") && server == raw, strings.Contains(server, ",:"):
+		return errNoHost
 	case strings.ContainsAny(server, ",;"):
 		return fmt.Errorf("an address names one server; %s", k.several)
 	case strings.ContainsFunc(server, func(r rune) bool { return input.IsBlank(r) || unicode.IsControl(r) }):
 		return errors.New("it has a space, a line end or an invisible character inside: " +
 			"remove it, and any comment after the address")
-	case strings.HasPrefix(raw, ":") && server == raw:
-		return errors.New("the host is missing: look for a variable that is not set")
 	case strings.Trim(raw, "0123456789") == "": // with a scheme, the number would be a host
 		return errors.New("it is only a number, but an address is host:port or a URL")
 	case !hasScheme(raw):
@@ -105,6 +114,10 @@ func checkServer(k kind, u *url.URL) error {
 		return errStrayPassword
 	case strings.ContainsAny(u.Host, `,;="'$`):
 		return whyNoURL(k, u.Host)
+	case u.Hostname() == "":
+		return errNoHost
+	case strings.HasSuffix(u.Host, ":"):
+		return errNoPort
 	case u.Port() != "" && (err != nil || port == 0):
 		return errors.New("the port must be from 1 to 65535")
 	}
@@ -127,6 +140,10 @@ func checkOptions(k kind, u *url.URL) error {
 			case name == "password":
 			case strings.Contains(value, "password="):
 				return errors.New("separate its options with &")
+			case name == "db" && value == "":
+				return errNoDatabase
+			case name == "addr" && (value == "" || value[0] == ':'):
+				return fmt.Errorf("in an option addr, %w", errNoHost)
 			case name == "addr" && !isHostPort(value):
 				return fmt.Errorf("addr must be one host:port; %s", k.several)
 			case isSize(name) && (n > maxSize || n < -maxSize):
@@ -156,20 +173,6 @@ func withoutValues(u *url.URL, err error) error {
 		}
 	}
 	return errStrayPassword
-}
-
-// doubts returns what is probably a mistake in a URL that works.
-func doubts(u *url.URL) (warnings []string) {
-	if u.Scheme != "unix" && u.Hostname() == "" {
-		warnings = append(warnings, "the host is missing, so this machine locks on its own Redis: "+
-			"look for a variable that is not set, or write localhost")
-	} else if strings.HasSuffix(u.Host, ":") {
-		warnings = append(warnings, "the port is missing after the colon, so it is 6379: look for a variable that is not set")
-	}
-	if passwordWithPlus.MatchString(u.RawQuery) {
-		warnings = append(warnings, "a + in password= stands for a space: encode a plus sign as %2B, and a space as %20")
-	}
-	return warnings
 }
 
 var passwordWithPlus = regexp.MustCompile(`(^|&)password=[^&]*\+`)
