@@ -10,8 +10,8 @@
 // Go programs can use the library, which can do all that this command does.
 //
 // Limits: a command may still run when the next holder starts if it or distlock is paused
-// for longer than the lease, if the key is deleted, or if it needs more than a third of --ttl
-// to end. A resource that must not be written then has to check DISTLOCK_FENCING_TOKEN.
+// for longer than the lease, if the key is deleted, or if --grace is set to more than a third of
+// --ttl. A resource that must not be written then has to check DISTLOCK_FENCING_TOKEN.
 package main
 
 import (

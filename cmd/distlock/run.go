@@ -173,9 +173,8 @@ func (j *job) acquire(ctx context.Context, locker *distlock.Locker, signals <-ch
 func (j *job) options(ctx context.Context) []distlock.Option {
 	return []distlock.Option{
 		distlock.WithRenewEvery(j.renewEvery),
-		// End a lease that cannot be renewed early enough for the command to stop before another owner starts. The limit
-		// leaves two thirds of the TTL for renewals.
-		distlock.WithGrace(min(j.grace, j.Config.TTL/3)),
+		// End a lease that cannot be renewed early enough for the command to stop before another owner starts.
+		distlock.WithGrace(min(j.grace, supervise.SafeGrace(j.Config.TTL))),
 		private.AsOption[distlock.Option](private.Call{
 			SkipsIfHeld:    true, // the exit code for a held key must mean another owner
 			HasOuterReader: j.shared && j.isNested(ctx),

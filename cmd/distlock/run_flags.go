@@ -19,6 +19,9 @@ import (
 // maxPermits is the limit of [distlock.WithPermits].
 const maxPermits = 1024
 
+// usualGrace is the default of --grace, unless --ttl is too short for it.
+const usualGrace = 10 * time.Second
+
 // distlockCodes are the codes below exit.CannotRun that distlock run may choose whatever its flags are.
 var distlockCodes = []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost}
 
@@ -75,7 +78,8 @@ func runFlags() []cli.Flag {
 		connect.NoRecoveryFlag(connect.Faults),
 		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the command "+
 			"sooner if the lock is deleted (default: at most a third of --ttl)"),
-		duration(connect.Faults, "grace", 10*time.Second, "give the command `TIME` between SIGTERM and SIGKILL"),
+		duration(connect.Faults, "grace", 0, "give the command `TIME` between SIGTERM and SIGKILL "+
+			"(default: "+usualGrace.String()+", at most a third of --ttl)"),
 		&cli.IntFlag{
 			Category: sharing, Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
 			Usage: "admit up to `N` runs at a time", DefaultText: "1",
@@ -124,7 +128,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		Target:      t,
 		wait:        cmd.Duration("wait"),
 		waitSet:     cmd.IsSet("wait"),
-		grace:       cmd.Duration("grace"),
+		grace:       graceOf(cmd),
 		renewEvery:  cmd.Duration("renew-every"),
 		timeout:     cmd.Duration("timeout"),
 		once:        cmd.Duration("once"),
@@ -196,6 +200,14 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 		return exit.Usagef("--held-code is %d, which is the exit code of --timeout: choose another one", j.heldCode)
 	}
 	return nil
+}
+
+// graceOf returns --grace, or else a time after which SIGKILL comes before another owner can start.
+func graceOf(cmd *cli.Command) time.Duration {
+	if cmd.IsSet("grace") {
+		return cmd.Duration("grace")
+	}
+	return min(usualGrace, supervise.SafeGrace(cmd.Duration("ttl")))
 }
 
 // ownerOf returns --owner, or else the host's name if that is a valid owner.

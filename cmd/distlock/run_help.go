@@ -25,12 +25,10 @@ Scheduled jobs:
 
 Outages:
   The lease is renewed while the command runs. If Redis is down for too long,
-  13s with the defaults, the command gets SIGTERM. It then has --grace, but at
-  most a third of --ttl, to stop before another owner can start. Raise --ttl to
-  outlast a longer outage.
-  Keep --ttl at least three times --grace. Otherwise a command that is slow to
-  stop can overlap with the next owner, both in an outage and after distlock
-  itself has been killed.
+  13s with the defaults, the command gets SIGTERM. It then has --grace to stop
+  before another owner can start. Raise --ttl to outlast a longer outage.
+  If you set a --grace above a third of --ttl, the command may still be
+  stopping when the next owner starts.
   If the lock is deleted or evicted, another owner may start at once, and this
   run learns of it only at its next renewal. --renew-every shortens that
   overlap, but does not prevent it.

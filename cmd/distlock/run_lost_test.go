@@ -19,9 +19,10 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// shortLease returns flags for a lease that is renewed at least once a second.
+// shortLease returns flags for a lease that is renewed at least once a second. The default grace of such a lease
+// would be too short for a command on a busy machine.
 func shortLease(nodes []*miniredis.Miniredis, more ...string) []string {
-	return args(flags(nodes), "--ttl", "3s", "--node-timeout", "1s", more)
+	return args(flags(nodes), "--ttl", "3s", "--node-timeout", "1s", "--grace", "10s", more)
 }
 
 // takeOver gives the key to another owner on a majority.

@@ -85,3 +85,18 @@ kill -STOP $$; touch "$0"; wait; sleep 5; echo outlasted; kill -STOP $$`
 	require.Equal(t, []string{"quiet", "outlasted"}, stdout)
 	require.Contains(t, stderr, "stopped for 3s")
 }
+
+func TestTheDefaultGraceIsAtMostAThirdOfTheTTL(t *testing.T) {
+	t.Parallel()
+	for ttl, grace := range map[string]string{"10s": "3.333s", "1h": "10s"} {
+		t.Run(ttl, func(t *testing.T) {
+			t.Parallel()
+			s := runUnderLock(t, args("--node", startNodes(t, 1)[0].Addr(), "--key", "job", "--ttl", ttl),
+				`trap '' TERM; echo held; exec sleep 1000`)
+			require.Equal(t, "held", s.line())
+			s.signalUntilTheEnd(syscall.SIGTERM)
+			_, stderr := s.endsWith(exit.Signal + 9)
+			require.Contains(t, stderr, "it has not ended within "+grace+"\n")
+		})
+	}
+}

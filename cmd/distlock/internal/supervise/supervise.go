@@ -30,6 +30,10 @@ type Supervisor struct {
 	LongerTTL string // lines that follow the advice to raise --ttl, each after a line end
 }
 
+// SafeGrace returns the longest time that a command can have between the end of its lease and the expiry of its key.
+// It leaves two thirds of the TTL for renewals.
+func SafeGrace(ttl time.Duration) time.Duration { return (ttl / 3).Truncate(time.Millisecond) }
+
 // Command returns a command with the standard streams of distlock, or an error with an exit code if
 // the program is not found.
 func Command(args []string) (*exec.Cmd, error) {

@@ -155,9 +155,9 @@ func (w *watch) onLost(handle *distlock.Handle) {
 	why := output.Error(handle.Err())
 	if HasExpired(handle) {
 		why += "\nto outlast a longer outage or pause, raise --ttl"
-		if ttl := handle.Info().TTL; w.Grace > ttl/3 {
+		if ttl := handle.Info().TTL; w.Grace > SafeGrace(ttl) {
 			why += fmt.Sprintf("\nanother owner may start %v after the end of the lease, before --grace is over: "+
-				"for all of it, set --ttl %v", (ttl / 3).Round(time.Millisecond), 3*w.Grace)
+				"for all of it, set --ttl %v", SafeGrace(ttl), 3*w.Grace)
 		}
 		why += w.LongerTTL
 	}
