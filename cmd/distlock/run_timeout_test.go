@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -107,4 +108,34 @@ func TestTimeoutUsageErrors(t *testing.T) {
 	lockAsOther(t, nodes...)
 	code, _, _ := inProcess(args("run", flags(nodes), "--held-code", "124", "--", "true")...)
 	require.Equal(t, 124, code, "the code is free without --timeout")
+}
+
+func TestTheLockIsHeldForProcessesThatOutliveACommandWhichWasCutOff(t *testing.T) {
+	t.Parallel()
+	for code, waits := range map[int]bool{
+		124: true, 129: true, 137: true, 143: true, 162: true, 192: true,
+		0: false, 1: false, 125: false, 128: false, 193: false, 255: false,
+	} {
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			t.Parallel()
+			nodes := startNodes(t, 1)
+			// The step ends with the test's end of stdin. The outer shell prints the exit code of distlock.
+			script := fmt.Sprintf(`exec 3<&0; (read wait <&3; echo step) & exit %d`, code)
+			s := startSession(t, "sh", args("-c", `"$@" 2>&1; echo exit $?`, "sh", binary, "run", flags(nodes), "--grace", "0",
+				"--", "sh", "-c", script)...)
+			want := []string{fmt.Sprint("exit ", code), "step"}
+			if waits {
+				require.Contains(t, s.line(), "still waiting for processes of the command")
+				require.Contains(t, s.line(), "the lock is held until they have ended")
+				want = []string{want[1], want[0]}
+			} else {
+				require.Equal(t, want[0], s.line())
+				want = want[1:]
+			}
+			require.Equal(t, !waits, isFree(nodes))
+			require.NoError(t, s.stdin.Close())
+			stdout, _ := s.endsWith(0)
+			require.Equal(t, want, stdout)
+		})
+	}
 }

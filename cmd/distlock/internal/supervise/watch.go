@@ -22,7 +22,7 @@ type phase int
 
 const (
 	running phase = iota
-	exiting       // a signal ended the command, or it ended soon after one
+	exiting       // the command was cut off, or it ended soon after a signal
 	ending        // the processes got a signal to end
 	forced        // they got a second one, and are killed after the grace period
 	killed
@@ -48,7 +48,7 @@ type watch struct {
 	forbidden        bool               // reportForbidden has written its message
 }
 
-// untilEnd waits until the command has ended. If a signal ended it, untilEnd also waits for the
+// untilEnd waits until the command has ended. If it was cut off, untilEnd also waits for the
 // processes that it started. If the lease is lost, it ends the command and returns true.
 func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 	done, exited := handle.Done(), w.process.exited
@@ -181,7 +181,8 @@ func (w *watch) onExit() {
 		w.awaitSignals()
 	}
 	endSignal := w.process.endSignal
-	if w.phase != running || endSignal == nil && time.Since(w.lastSignal) > recently {
+	hasFinished := endSignal == nil && !reportsCutOff(w.process.code) && time.Since(w.lastSignal) > recently
+	if w.phase != running || hasFinished {
 		return
 	}
 	w.phase = exiting
@@ -189,6 +190,14 @@ func (w *watch) onExit() {
 	if endSignal != nil && !fromTerminal(endSignal) {
 		w.process.terminate()
 	}
+}
+
+// reportsCutOff reports whether code is the one with which timeout(1) or a shell says that a signal has ended its
+// child. The processes of that child may still be at work. They get no signal from distlock, because timeout has
+// sent them one, and a second one could interrupt their clean-up.
+func reportsCutOff(code int) bool {
+	const lastSignal = 64 // SIGRTMAX. Higher codes, such as the 255 of ssh, are ordinary failures.
+	return code == exit.TimedOut || code > exit.Signal && code <= exit.Signal+lastSignal
 }
 
 // signalDelay is how long a signal may take to arrive here, if the command got it too and ended at once.
