@@ -200,7 +200,7 @@ func (j *job) acquireError(err error) error {
 
 // hold runs the command until it ends or the lease is lost.
 func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended error) {
-	j.command.Env = append(os.Environ(), leasesEnv+"="+leasesWith(handle))
+	j.command.Env = append(j.environment(), leasesEnv+"="+leasesWith(handle))
 	s := supervise.Supervisor{
 		Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say, NoFencing: j.Config.NoFencing,
 		LongerTTL: j.longerTTLNote(),
@@ -208,6 +208,17 @@ func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended err
 	defer j.probes.NoteStart(handle)()
 	j.lossReported, ended = s.Run(j.command, handle)
 	return j.replaceHeldCode(ended)
+}
+
+// environment returns the variables that the command inherits. Programs print their environment in crash reports and
+// logs, so only a command that is distlock itself gets the passwords of Redis.
+func (j *job) environment() []string {
+	self, _ := os.Executable()
+	own, _ := os.Stat(self)
+	if program, _ := os.Stat(j.command.Path); os.SameFile(own, program) { // false if either is unknown
+		return os.Environ()
+	}
+	return connect.WithoutSecrets(os.Environ())
 }
 
 // release releases the lock and returns the result of distlock.

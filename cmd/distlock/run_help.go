@@ -63,7 +63,9 @@ Signals:
     - that exit comes more than 5s after Ctrl-C, or
     - the script is for bash, and the run has a pipe or a redirection.` + supervise.Limits + `
 
-The command gets the environment of distlock, and:
+The command gets the environment of distlock, but without DISTLOCK_PASSWORD and
+the passwords in distlock's URLs. If a script calls distlock again, give that
+call --password-file. The command also gets:
   DISTLOCK_KEY            the key
   DISTLOCK_TOKEN          the token of this lease
   DISTLOCK_FENCING_TOKEN  a number above that of every earlier owner, with which

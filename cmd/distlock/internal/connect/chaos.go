@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net/url"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -84,19 +82,4 @@ func isInCluster(ctx context.Context, client redis.UniversalClient) bool {
 	case <-time.After(time.Second):
 		return false
 	}
-}
-
-func withoutPasswords(u url.URL) string {
-	if name := u.User.Username(); name != "" {
-		u.User = url.User(name)
-	} else {
-		u.User = nil
-	}
-	options := strings.Split(u.RawQuery, "&")
-	u.RawQuery = strings.Join(slices.DeleteFunc(options, func(option string) bool {
-		name, _, _ := strings.Cut(option, "=")
-		name, _ = url.QueryUnescape(name) // checkOptions has parsed it
-		return name == "password"
-	}), "&")
-	return u.String()
 }

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -114,8 +115,8 @@ func readServers(cmd *cli.Command, from source) (s servers, err error) {
 		}
 		addPassword(s.kind, u, s.password)
 		if hasLoneUser(u) {
-			warn(cmd, "%s: the name before @ is ignored without a password; "+
-				"look for a variable that is not set, or write redis://:password@host: a password needs a colon", s.place(i))
+			warn(cmd, "%s: the name before @ is ignored without a password; %s", s.place(i), cmp.Or(output.InnerLogin(),
+				"look for a variable that is not set, or write redis://:password@host: a password needs a colon"))
 			u.User = nil // it may be a password, and advice about permissions names the user
 		}
 	}

@@ -35,6 +35,9 @@ func parseURL(k kind, address string, secure bool) (*url.URL, error) {
 	host, _, _ := strings.Cut(raw, "?")
 	host, _, _ = strings.Cut(host, "/")
 	switch {
+	case raw == withheld:
+		return nil, errors.New("an outer distlock run has withheld its value, which is malformed and may have a password: " +
+			"correct it where it is set")
 	case hasURLAsPort(raw):
 		return nil, errors.New("its port is a URL, which Kubernetes puts into REDIS_PORT for a Service named redis: " +
 			"use REDIS_SERVICE_PORT, or write the number")

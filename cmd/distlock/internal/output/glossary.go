@@ -1,6 +1,7 @@
 package output
 
 import (
+	"os"
 	"slices"
 
 	"github.com/urfave/cli/v3"
@@ -15,7 +16,7 @@ import (
 func Glossary() wording.Glossary {
 	const password = "the password in the URL, --password-file or DISTLOCK_PASSWORD, " +
 		"where spaces, line ends and quotation marks count"
-	return wording.Glossary{
+	g := wording.Glossary{
 		wording.FailoverGuard: "--failover-guard",
 		wording.GuardPrefix:   "--guard-prefix",
 		wording.KeyPrefix:     "--key",
@@ -66,6 +67,21 @@ func Glossary() wording.Glossary {
 		wording.DisableTLS:        "use redis:// instead of rediss://",
 		wording.OmitTLS:           "use redis:// instead of rediss://",
 	}
+	if advice := InnerLogin(); advice != "" {
+		g[wording.SetLogin], g[wording.SetMastersLogin] = advice, advice
+		g[wording.SentinelOptions] += " (" + advice + ")"
+	}
+	return g
+}
+
+// InnerLogin returns the advice for a missing password if this process belongs to the command of a run, and otherwise "".
+// The usual advice would mislead, because the operator may have set the variables that it names.
+func InnerLogin() string {
+	if os.Getenv("DISTLOCK_TOKEN") == "" {
+		return ""
+	}
+	return "distlock run does not pass its passwords on to its command, so give this call --password-file FILE, " +
+		"or set the variable with the password again in your script"
 }
 
 // GlossaryOf returns the [Glossary] for a subcommand that has only some of the flags of distlock run. It names the
