@@ -50,7 +50,7 @@ type job struct {
 	conn        *connect.Conn
 	sawLongKey  atomic.Bool  // a server had the key for clearly longer than --once
 	outer       []outerLease // those that may still be held
-	nestedErr   error        // why this run cannot get the lock inside an outer run, or nil
+	gaveUp      error        // why a hook has ended the wait, or nil
 	releaseErr  error        // of the latest release, which Once does not return
 	stopWaiting context.CancelFunc
 }
@@ -104,10 +104,17 @@ func (j *job) keepLock(ctx context.Context, handle *distlock.Handle, ended error
 	return ended
 }
 
-// refused sets the exit code --held-code if another owner holds the key, unless that is an outer run.
+// giveUp ends the wait for the lock, and makes err the result of distlock. It is for the hooks of Trace.Attempt.
+func (j *job) giveUp(err error) {
+	j.gaveUp = err
+	j.stopWaiting()
+}
+
+// refused returns the result of a run that has not started its command. If another owner holds the key, its exit code is
+// --held-code.
 func (j *job) refused(err error) error {
-	if j.nestedErr != nil {
-		return j.nestedErr
+	if j.gaveUp != nil {
+		return j.gaveUp
 	}
 	var e *exit.Error
 	if !errors.As(err, &e) || e.Code != exit.Held {

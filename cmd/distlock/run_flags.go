@@ -70,7 +70,7 @@ func runFlags() []cli.Flag {
 		duration(common, "once", 0, "skip the command if it has succeeded within `PERIOD` on any machine; "+
 			"give half of the time between two runs"),
 		duration(common, "wait", 0, "wait up to `TIME` for the lock, or for a Redis that is down "+
-			"(default: no wait; with --once no limit)"),
+			"(default: no wait; with --once, no limit but that for an outage)"),
 		duration(common, "timeout", 0, "end the command once it has run for `TIME`"),
 		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
 		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+

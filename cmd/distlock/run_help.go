@@ -18,9 +18,9 @@ Scheduled jobs:
   If it fails or its machine dies, one of them runs it. If it succeeds, they
   exit with 0. A command that exits with 0 counts as completed, even if a
   signal made it exit.
-  Set --timeout, or a job that hangs blocks all later runs. Set a --wait that
-  is longer than --timeout and ends before the next run. Otherwise runs pile up
-  while Redis is down, and cron sends no mail.
+  Set --timeout, or a job that hangs blocks all later runs. Without --wait, a
+  run waits for as long as another one works. In an outage of Redis it exits
+  with 69 after two periods, but not before 30s.
   A skipped run says so only on a terminal. For a log, give --verbose.
 
 Outages:

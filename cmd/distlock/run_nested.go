@@ -88,7 +88,7 @@ func (j *job) isNested(ctx context.Context) bool {
 }
 
 // refuseNested is a hook for Trace.Attempt. If the lock was refused to a run inside a run of the same
-// key, it sets j.nestedErr and ends the wait.
+// key, it ends the wait.
 func (j *job) refuseNested(e distlock.Event) {
 	if !errors.Is(e.Err, distlock.ErrHeld) || !j.isNested(e.Context) {
 		return
@@ -97,7 +97,6 @@ func (j *job) refuseNested(e distlock.Event) {
 	if j.permits > 1 {
 		held = "holds a permit, and no other is free"
 	}
-	j.nestedErr = exit.Usagef("the command was not run: this run is nested in another distlock run of the key %s, which %s\n"+
-		"use another --key, or remove one of the two runs", output.Quote(j.Key), held)
-	j.stopWaiting()
+	j.giveUp(exit.Usagef("the command was not run: this run is nested in another distlock run of the key %s, which %s\n"+
+		"use another --key, or remove one of the two runs", output.Quote(j.Key), held))
 }

@@ -151,3 +151,20 @@ func TestVerboseAndQuietDoNotGoTogether(t *testing.T) {
 	require.Equal(t, exit.Usage, code)
 	require.Contains(t, stderr, "--quiet and --verbose do not go together")
 }
+
+func TestOnceWithoutAWaitGivesUpInALongOutage(t *testing.T) {
+	t.Parallel()
+	full, hung := redistest.Start(t, "--maxmemory", "1"), redistest.Start(t)
+	hung.Do("CLIENT", "PAUSE", "600000")
+	runs := make(map[string]*session)
+	for _, addr := range []string{full.Addr(), hung.Addr(), redistest.ClosedAddr(t)} {
+		runs[addr] = runUnderLock(t, args("--node", addr, "--key", "job", "--once", "1s", "--ttl", "1h", "--held-code", "0"), "echo ran")
+	}
+	for addr, s := range runs {
+		stdout, stderr := s.endsWith(exit.Unavailable)
+		require.Empty(t, stdout)
+		_, last, found := strings.Cut(stderr, "giving up after an outage of 30s")
+		require.True(t, found, stderr)
+		require.Contains(t, last, addr)
+	}
+}

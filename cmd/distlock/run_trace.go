@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -16,8 +17,8 @@ func (j *job) trace() *distlock.Trace {
 		if isInOwnGuard(latest) {
 			text += j.sharedGuardNote()
 		}
-		if j.once > 0 && !j.waitSet {
-			text += "\nthis wait has no limit; --wait TIME sets one"
+		if limit := j.outageLimit(); limit > 0 {
+			text += fmt.Sprintf("\nthis run gives up if an outage lasts for %v; --wait TIME sets another limit", limit)
 		}
 		j.say(text)
 	})
@@ -25,6 +26,9 @@ func (j *job) trace() *distlock.Trace {
 	inspect := func(ctx context.Context, key string) (distlock.Status, error) { return j.conn.Inspect(ctx, key) }
 	if (j.wait > 0 || j.once > 0) && j.explains() {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)
+	}
+	if limit := j.outageLimit(); limit > 0 {
+		hooks = append(hooks, j.limitOutage(limit))
 	}
 	if j.once > 0 && !j.quiet {
 		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say))
