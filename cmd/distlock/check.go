@@ -48,8 +48,8 @@ code. Standard output then names no address, user or key, so you can share it:
 it has the ids of the problems, and their texts follow on standard error.
 
 Each problem ends with its id in brackets. If you have decided to live with a
-risk, give its id to --accept. The finding is still printed, but --strict fails
-only for the others. No unsafe finding can be accepted.
+risk, give its id to --accept. The finding is still printed, but it no longer
+affects the exit code. No unsafe finding can be accepted.
 
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
@@ -61,10 +61,11 @@ Severities:
           something is slow, or could not be verified
 
 Exit codes:
-  0   nothing is unsafe; without --strict, there may be a risk or an outage
+  0   nothing is unsafe; without --strict, there may be a risk
   1   something is unsafe; with --strict, also a risk that is not accepted
   64  usage: a flag is missing or wrong
-  69  unavailable: no server answered`,
+  69  unavailable: no server answered, or the trial lock failed (on a quorum:
+      on too many nodes). The pause of a guard or of the recovery is no failure`,
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of your keys, for the trial lock"},
@@ -117,7 +118,21 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if slices.ContainsFunc(findings, func(f distlock.Finding) bool { return f.Severity <= failsFrom && !accepted[f.ID] }) {
 		return &exit.Error{Code: exit.False}
 	}
+	if slices.ContainsFunc(findings, func(f distlock.Finding) bool { return stopsLocks(f, t.IsQuorum()) && !accepted[f.ID] }) {
+		return &exit.Error{Code: exit.Unavailable}
+	}
 	return nil
+}
+
+// stopsLocks reports whether f is a risky finding about a trial lock that has failed. On a quorum, only the failure of a
+// majority counts. A pause is no failure: the trial lock bypasses it, in order to find what else is wrong.
+func stopsLocks(f distlock.Finding, isQuorum bool) bool {
+	switch f.ID {
+	case finding.ServerUnreachable.ID, finding.ServerFails.ID, finding.NoConfirmation.ID, finding.LockVanishes.ID:
+		return !isQuorum
+	default:
+		return f.ID == finding.NoMajority.ID
+	}
 }
 
 // readCheckedConfig completes t.Config from the flags.

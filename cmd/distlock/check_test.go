@@ -62,6 +62,40 @@ func TestCheckExitsWith0ForARiskAnd69WithoutAServer(t *testing.T) {
 	require.Contains(t, stderr, "(no server listens there: check the address and that Redis is running)")
 }
 
+func TestCheckExitsWith69IfItsTrialLockFails(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 3)
+	requireCode := func(want int, options ...string) {
+		t.Helper()
+		for _, format := range []string{"", "--json", "--features"} {
+			code, stdout, stderr := inProcess(args("check", "--node-timeout", "5s", options, strings.Fields(format))...)
+			require.Equal(t, want, code, "%q %s: %s%s", options, format, stdout, stderr)
+		}
+	}
+	one, quorum := servers[0].Addr(), servers[0].Addr()+","+servers[1].Addr()+","+servers[2].Addr()
+	requireCode(0, "--node", one, "--restart-guard", "1h")
+
+	servers[0].Do("CONFIG", "SET", "min-replicas-to-write", "1")
+	requireCode(exit.Unavailable, "--node", one)
+	requireCode(exit.False, "--node", one, "--strict")
+	requireCode(0, "--node", one, "--accept", "server-fails")
+	requireCode(0, "--node", quorum)
+
+	servers[1].Do("CONFIG", "SET", "maxmemory", "1")
+	requireCode(exit.Unavailable, "--node", servers[1].Addr())
+	requireCode(exit.Unavailable, "--node", servers[1].Addr(), "--restart-guard", "1h")
+	requireCode(exit.Unavailable, "--node", quorum)
+}
+
+func TestCheckExitsWith69IfAShardIsDown(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartCluster(t, 2, 0)
+	cluster.Nodes[1].Kill()
+	code, stdout, stderr := inProcess("check", "--node-timeout", "5s", "--cluster", cluster.Nodes[0].Addr())
+	require.Equal(t, exit.Unavailable, code, "%s%s", stdout, stderr)
+	require.Contains(t, stdout, "[server-unreachable]")
+}
+
 func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
 	server := redistest.Start(t, "--maxmemory", "1gb")
 	redistest.Start(t).Follow(server)

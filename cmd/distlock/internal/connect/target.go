@@ -77,6 +77,9 @@ type Target struct {
 	servers
 }
 
+// IsQuorum reports whether the servers are several independent nodes.
+func (t *Target) IsQuorum() bool { return len(t.urls) > 1 }
+
 // Deployment names the kind of the servers, without their addresses.
 func (t *Target) Deployment() string {
 	switch {
@@ -84,7 +87,7 @@ func (t *Target) Deployment() string {
 		return "a Cluster"
 	case t.kind == sentinels:
 		return "a master behind Sentinel"
-	case len(t.urls) > 1:
+	case t.IsQuorum():
 		return fmt.Sprintf("a quorum of %d nodes", len(t.urls))
 	}
 	return "one node"
