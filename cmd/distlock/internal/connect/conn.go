@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -93,6 +94,7 @@ func ForDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Clos
 		client := redis.NewClient(&redis.Options{Addr: addr, DialerRetries: 1})
 		clients, c.Clients = append(clients, client), append(c.Clients, goRedisClient{client})
 	}
+	cfg.Trace = cmp.Or(cfg.Trace, &distlock.Trace{}) // Without one, the library would log the demo's outages.
 	c.Locker, err = redlock.New(clients, cfg)
 	return c.Locker, c, err
 }

@@ -111,6 +111,7 @@ func Parse(cmd *cli.Command) (*Target, error) {
 
 func parse(cmd *cli.Command) (*Target, error) {
 	t := &Target{Key: cmd.String("key")}
+	t.Config.Trace = &distlock.Trace{} // Without one, the library would write logs between the command's own messages.
 	t.Config.NodeTimeout, t.Config.MinReplicas = cmd.Duration("node-timeout"), cmd.Int("min-replicas")
 	switch {
 	case cmd.Args().Present():
