@@ -21,6 +21,7 @@ import (
 func (j *job) adviceFor(err error) (lines string) {
 	switch {
 	case errors.Is(err, distlock.ErrCompleted): // A wait would only repeat the job.
+	case errors.Is(err, health.ErrNeverExpires): // No wait would end, and the votes have the remedy.
 	case errors.Is(err, distlock.ErrHeld):
 		if j.wait == 0 && j.once == 0 && !j.keep {
 			lines += "\nto wait for the lock, use --wait TIME"

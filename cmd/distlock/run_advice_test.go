@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -127,4 +128,29 @@ func TestAdviceToRaiseTheTTLConsidersKeep(t *testing.T) {
 	nodes[0].Close()
 	_, stderr := s.endsWith(exit.Lost)
 	require.Regexp(t, "(?s)raise --ttl.*also keeps the lock for longer", stderr)
+}
+
+func TestDataWithoutAnExpiryIsNotAHeldKey(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{1, 3} {
+		servers := redistest.StartN(t, n)
+		options := args("--key", "job", "--node-timeout", "10s", "--quiet", "--held-code", "0")
+		for _, s := range servers {
+			options = append(options, "--node", s.Addr())
+		}
+		for _, data := range [][]any{
+			{"SET", "job", `{"name":"Ada"}`}, {"SET", "job", "22a0bd00-415c-4bd1-a50e-989b2375f64d"}, {"HSET", "job", "name", "Ada"},
+		} {
+			for _, s := range servers {
+				s.Do("DEL", "job")
+				s.Do(data...)
+			}
+			for _, mode := range []string{"", "--wait 100ms", "--once 1h", "--once 1h --wait 1h", "--keep", "--shared"} {
+				stdout, stderr := runUnderLock(t, args(options, strings.Fields(mode)), "echo ran").endsWith(exit.Unavailable)
+				require.Empty(t, stdout)
+				require.Contains(t, stderr, "use another --key", "%v with %s", data, mode)
+				require.NotContains(t, stderr, "use --wait")
+			}
+		}
+	}
 }

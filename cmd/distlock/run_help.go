@@ -76,8 +76,9 @@ call --password-file. The command also gets:
 
 Exit codes: the command's own, or
   64     usage: a flag is missing or wrong, or an outer run holds the key
-  69     unavailable: too few servers answered, they rejected the request, or
-         runs that started together split them so that none got the lock
+  69     unavailable: too few servers answered, they rejected the request, the
+         key has data that never expires, or runs that started together split
+         the servers so that none got the lock
   70     internal error
   75     held: another owner has the key; --held-code changes it
   79     lost: the lease was lost while the command ran

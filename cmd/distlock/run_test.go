@@ -114,6 +114,7 @@ func TestAVoteThatStaysSplitIsNotReportedAsHeld(t *testing.T) {
 		n.Server().SetPreHook(func(_ *server.Peer, command string, _ ...string) bool {
 			if strings.HasPrefix(command, "EVAL") {
 				_ = n.Set("job", uuid.NewString())
+				n.SetTTL("job", time.Hour)
 			}
 			return false
 		})

@@ -150,7 +150,7 @@ func TestMessagesQuoteTheUsersTextAsItIs(t *testing.T) {
 	require.NoError(t, nodes[0].Set(text, "no lock"))
 	run := []string{"run", "--node", "redis://" + nodes[0].Addr(), "--node-timeout", "10s", "--key", text}
 	code, _, stderr := inProcess(args(run, "--", "go")...)
-	require.Equal(t, exit.Held, code, stderr)
+	require.Equal(t, exit.Unavailable, code, stderr)
 	require.Contains(t, stderr, `acquire "`+text+`"`)
 	require.Contains(t, stderr, "use another --key")
 	_, _, stderr = inProcess(args(run, "--owner", text, "--", "go")...)

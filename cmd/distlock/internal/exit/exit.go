@@ -17,7 +17,7 @@ import (
 const (
 	False       = 1   // demo: a claim was false; check: unsafe, or risky with --strict; run: see --held-code
 	Usage       = 64  // EX_USAGE
-	Unavailable = 69  // EX_UNAVAILABLE: too few nodes answered, they rejected the request, or their vote stayed split
+	Unavailable = 69  // EX_UNAVAILABLE: the nodes grant no lock, and not because another owner has it
 	Internal    = 70  // EX_SOFTWARE
 	Held        = 75  // EX_TEMPFAIL: try again later
 	Lost        = 79  // the first code after those of sysexits
@@ -56,7 +56,8 @@ func FromLock(err error) error {
 		code = Usage
 	case errors.Is(err, distlock.ErrLost):
 		code = Lost
-	case errors.Is(err, distlock.ErrHeld) && !errors.Is(err, health.ErrUndecided):
+	case errors.Is(err, health.ErrUndecided), errors.Is(err, health.ErrNeverExpires): // No owner is doing the work.
+	case errors.Is(err, distlock.ErrHeld):
 		code = Held
 	}
 	return &Error{code, output.Error(err)}
