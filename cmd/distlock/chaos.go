@@ -37,9 +37,10 @@ Random faults:
 ` + help.Wrap("  ", strings.Join(rowNames(), " ")) + `
 
 Exit codes:
-  0  nothing was violated; the run may be inconclusive, or ask for a setting
+  0  nothing was violated; the report may still ask for a setting
   1  something was violated: the report has the command that repeats it
-  2  it could not run, no lock was acquired, or a server setting is unsafe`,
+  2  it could not run, or it is inconclusive: it has tested too little, as on
+     a busy machine, or a server setting is unsafe`,
 		Flags:  chaoscmd.Flags(),
 		Action: chaoscmd.Run,
 		OnUsageError: func(ctx context.Context, cmd *cli.Command, err error, sub bool) error {

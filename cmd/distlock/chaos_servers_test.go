@@ -25,13 +25,13 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 	t.Setenv(connect.PasswordEnv, "s3cret")
 	brief := []string{"--ttl", "200ms", "--restart-guard", "0", "--duration", "1ms", "--clients", "1"}
 
-	code, stdout, stderr, _ := chaosProcess(t, append(brief, "--nodes", "1", "--plain", "--no-scenarios")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	code, stdout, stderr, dir := chaosProcess(t, append(brief, "--nodes", "1", "--plain", "--no-scenarios")...)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	require.Zero(t, server.TotalConnectionCount())
 	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Faults were injected for less than two TTLs")
 
-	code, stdout, stderr, _ = chaosProcess(t, append(brief, "--nodes-from-env")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	code, stdout, stderr, dir = chaosProcess(t, append(brief, "--nodes-from-env")...)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Keys do not expire on "+server.Addr())
 	require.Contains(t, stdout, "servers: 1 node ("+server.Addr()+")")
 	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --restart-guard 0s\n")
@@ -90,7 +90,7 @@ func TestChaosRunsWithoutFencingOnAServerThatRefusesTime(t *testing.T) {
 	require.Contains(t, stderr, "set --no-fencing")
 
 	code, stdout, stderr, dir := chaosProcess(t, append(brief, "--no-fencing")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	requireKnownFlags(t, "chaos", stdout)
 	report := readReport(t, dir)
 	require.Contains(t, report.Command, " --no-fencing")
@@ -109,6 +109,6 @@ func TestChaosSaysWhichFlagTurnsItsGuardOff(t *testing.T) {
 	_, _, stderr, _ = chaosProcess(t, append(brief, "--restart-guard", "1s")...)
 	require.Contains(t, stderr, "leave the guard out, and pass --restart-guard 0 to this run")
 
-	code, stdout, stderr, _ = chaosProcess(t, append(brief, "--restart-guard", "0")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	code, stdout, stderr, dir := chaosProcess(t, append(brief, "--restart-guard", "0")...)
+	requireNoViolation(t, code, dir, stdout+stderr)
 }

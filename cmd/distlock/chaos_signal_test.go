@@ -21,7 +21,7 @@ func TestAnInterruptedChaosRunWritesAReport(t *testing.T) {
 		line = s.line()
 	}
 	s.signal(syscall.SIGINT)
-	stdout, _ := s.endsWith(0)
+	stdout, _ := s.endsWith(chaoscmd.ExitNoRun)
 	require.Contains(t, strings.Join(stdout, "\n"), "Inconclusive: The run ended early")
 	require.NotEmpty(t, readReport(t, dir).Stopped)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -36,6 +37,28 @@ func chaosProcess(t *testing.T, args ...string) (code int, stdout, stderr, dir s
 	return cmd.ProcessState.ExitCode(), out.String(), err.String(), dir
 }
 
+// requireNoViolation requires the exit code that goes with the conclusion of the report in dir. A short run is
+// inconclusive, and on a busy machine any run can be.
+func requireNoViolation(t *testing.T, code int, dir, output string) {
+	t.Helper()
+	require.FileExists(t, filepath.Join(dir, "distlock-chaos.json"), output)
+	result := readReport(t, dir)
+	require.True(t, result.OK(), output)
+	require.Empty(t, result.Stopped, output)
+	require.False(t, slices.ContainsFunc(result.Findings, report.Finding.Unsafe), output)
+	if result.OnlyScenarios {
+		wasTried := func(s report.Scenario) bool { return s.Outcome != report.NotRun || s.Derailed }
+		require.True(t, slices.ContainsFunc(result.Scenarios, wasTried), output)
+	} else {
+		require.Positive(t, result.Counts["acquired"], output)
+	}
+	if result.Conclusion() == report.Inconclusive {
+		require.Equal(t, chaoscmd.ExitNoRun, code, output)
+	} else {
+		require.Zero(t, code, output)
+	}
+}
+
 // readReport returns the JSON report that a run left in dir.
 func readReport(t *testing.T, dir string) *report.Report {
 	t.Helper()
@@ -50,7 +73,7 @@ func readReport(t *testing.T, dir string) *report.Report {
 func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t, "--seed", "5", "--duration", "3s", "--nodes", "3", "--clients", "4")
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	require.Contains(t, stdout, "distlock chaos --seed 5 --duration 3s")
 	result := readReport(t, dir)
 	require.True(t, result.OK())
@@ -70,7 +93,7 @@ func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t,
 		"--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m", "--no-recovery")
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	require.Contains(t, stdout, "\nUnsafe with these settings: ")
 	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --ttl 1m0s")
 	require.Regexp(t, `(?s)--restart-guard\s+0s\s+--no-recovery\n.*settings: .*NoRecovery`, stdout)
@@ -97,11 +120,18 @@ func TestAScenarioThatCannotRunIsAnError(t *testing.T) {
 	require.Contains(t, stdout, "Inconclusive: The scenario minority-down was not run")
 }
 
+func TestAnInconclusiveRunExitsWith2(t *testing.T) {
+	t.Parallel()
+	code, stdout, stderr, dir := chaosProcess(t, "--duration", "1s", "--nodes", "1", "--clients", "1", "--no-scenarios")
+	require.Equal(t, report.Inconclusive, readReport(t, dir).Conclusion())
+	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
+}
+
 func TestChaosInjectsOnlyTheNamedFaults(t *testing.T) {
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t,
 		"--seed", "6", "--duration", "2s", "--nodes", "3", "--faults", "slow,reply-lost", "--no-scenarios")
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	requireNoViolation(t, code, dir, stdout+stderr)
 	require.NotEmpty(t, readReport(t, dir).History.Injections)
 	for _, in := range readReport(t, dir).History.Injections {
 		require.Contains(t, []history.Row{history.SlowNode, history.ReplyLost}, in.Row)
@@ -113,7 +143,7 @@ func TestASimulatedSeedIsReproducible(t *testing.T) {
 	t.Parallel()
 	history := func(seed int) string {
 		code, stdout, stderr, dir := chaosProcess(t, "--simulate", "--seed", strconv.Itoa(seed), "--seeds", "1")
-		require.Zero(t, code, "%s%s", stdout, stderr)
+		requireNoViolation(t, code, dir, stdout+stderr)
 		text, err := json.Marshal(readReport(t, dir).History)
 		require.NoError(t, err)
 		return string(text)
@@ -174,7 +204,7 @@ func TestChaosTestsTheMasterOfSentinelsAndOfACluster(t *testing.T) {
 		{"--node", seed, "--cluster", "A Cluster: UNSAFE in a restart"},
 	} {
 		code, stdout, stderr, dir := chaosProcess(t, c.flag, c.url, "--scenario", "permits,failover", "--ttl", "2s")
-		require.Zero(t, code, "%s%s", stdout, stderr)
+		requireNoViolation(t, code, dir, stdout+stderr)
 		require.Contains(t, strings.Join(strings.Fields(stdout), " "), c.says)
 		require.NotContains(t, stdout, "node 1:", "a finding names its server")
 		result := readReport(t, dir)

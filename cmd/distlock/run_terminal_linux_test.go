@@ -135,7 +135,7 @@ func TestChaosProgressOnATerminal(t *testing.T) {
 	for _, phase := range []string{"starting", "faults", "settling", "done"} {
 		require.Contains(t, live, "\r"+phase)
 	}
-	require.NoError(t, term.cmd.Wait())
+	require.EqualError(t, term.cmd.Wait(), "exit status 2")
 }
 
 func TestAWaitOnATerminalNamesTheHolder(t *testing.T) {

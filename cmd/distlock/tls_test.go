@@ -103,12 +103,12 @@ func TestEverySubcommandWorksWithMutualTLSAndAPasswordFile(t *testing.T) {
 		require.Zero(t, code, stderr)
 	}
 
-	code, stdout, stderr := asProcess(t, args("chaos", "--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
-		"--duration", "300ms", "--ttl", "4s", "--node-timeout", "2s", "--restart-guard", "0", "--no-scenarios", "--report", "")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
-	code, stdout, stderr = asProcess(t, args("chaos", "--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
-		"--scenario", "clock-jump", "--ttl", "1m", "--node-timeout", "5s", "--restart-guard", "0", "--report", "")...)
-	require.Zero(t, code, "%s%s", stdout, stderr)
+	code, stdout, stderr, dir := chaosProcess(t, args("--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
+		"--duration", "300ms", "--ttl", "4s", "--node-timeout", "2s", "--restart-guard", "0", "--no-scenarios")...)
+	requireNoViolation(t, code, dir, stdout+stderr)
+	code, stdout, stderr, dir = chaosProcess(t, args("--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
+		"--scenario", "clock-jump", "--ttl", "1m", "--node-timeout", "5s", "--restart-guard", "0")...)
+	requireNoViolation(t, code, dir, stdout+stderr)
 }
 
 func TestAnAddressWithoutASchemeUsesTLSIfAnotherOneDoes(t *testing.T) {

@@ -128,7 +128,12 @@ for arg; do # tests and tools of this repository: their packages must exist
 	esac
 done`,
 	"distlock": `case "$*" in
-chaos*) exec "$0.real" "$@" --duration 300ms ` + tier.Size("--no-scenarios", "") + ` ;; # the gate has a run with scenarios
+chaos*) # The gate has a run with scenarios. This one is too short for a verdict, so it exits with 2, but has no error.
+	exec 3>&1
+	error=$("$0.real" "$@" --duration 300ms ` + tier.Size("--no-scenarios", "") + ` 2>&1 >&3) && code=0 || code=$?
+	if [ $code = 2 ] && [ -z "$error" ]; then exit 0; fi
+	echo "$error" >&2
+	exit $code ;;
 esac
 exec "$0.real" "$@"`,
 	"redis-server": `exec timeout --foreground 600 "$REAL_SERVER" "$@" # also if the test is killed`,

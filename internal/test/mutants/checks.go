@@ -167,16 +167,17 @@ func (p *prover) runChaos(t trial) (findings, error) {
 	args := strings.Fields(fmt.Sprintf("chaos --seed %d %s %s", t.seed, options, t.options))
 	output, exit := execute(t.bug, p.command, append(args, "--report", filepath.Join(dir, "report.html"))...)
 	var report struct {
-		Stopped   string
-		Verdict   history.Verdict
-		Unchecked map[string]string
+		Conclusion string
+		Stopped    string
+		Verdict    history.Verdict
+		Unchecked  map[string]string
 	}
 	data, err := os.ReadFile(filepath.Join(dir, "report.json"))
 	if err == nil {
 		err = json.Unmarshal(data, &report)
 	}
-	if exit == 2 && t.options == aimed && report.Stopped == "" {
-		exit = 0 // On a busy machine, the scenario is inconclusive because it gets too little done.
+	if exit == 2 && report.Conclusion == "inconclusive" && report.Stopped == "" {
+		exit = 0 // A trial is short, and on a busy machine it gets too little done for a verdict.
 	}
 	if err != nil || exit != min(len(report.Verdict.Violations), 1) {
 		err = errors.Join(err, fmt.Errorf("%v with the bug %q exited with %d:\n%s", args, t.bug, exit, output))

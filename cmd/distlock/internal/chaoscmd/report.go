@@ -35,6 +35,9 @@ func finish(cmd *cli.Command, result *report.Report) error {
 	if slices.ContainsFunc(result.Findings, report.Finding.Unsafe) {
 		return NoRun(errors.New("a setting of the servers is unsafe: correct it, and repeat the run"))
 	}
+	if result.Conclusion() == report.Inconclusive {
+		return &exit.Error{Code: ExitNoRun} // the report has said why
+	}
 	return nil
 }
 
