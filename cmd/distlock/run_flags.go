@@ -68,9 +68,9 @@ func runFlags() []cli.Flag {
 	}
 	return []cli.Flag{
 		duration(common, "once", 0, "skip the command if it has succeeded within `PERIOD` on any machine; "+
-			"give half of the time between two runs"),
+			"give the time between two runs, or half of it if a run may start late"),
 		duration(common, "wait", 0, "wait up to `TIME` for the lock, or for a Redis that is down "+
-			"(default: no wait; with --once, no limit but that for an outage)"),
+			"(default: no wait; for --once, see Scheduled jobs)"),
 		duration(common, "timeout", 0, "end the command once it has run for `TIME`"),
 		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
 		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+
@@ -176,7 +176,7 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 		return exit.Usagef("--renew-every is %v: it must be at least %v; leave it out for the usual interval",
 			j.renewEvery, lease.MinInterval)
 	case cmd.IsSet("once") && j.once <= 0:
-		return exit.Usagef("--once is %v: it must be positive; give half of the time between two runs", j.once)
+		return exit.Usagef("--once is %v: it must be positive; give the time between two runs, or half of it", j.once)
 	case cmd.IsSet("timeout") && j.timeout <= 0:
 		return exit.Usagef("--timeout is %v: it must be positive; leave it out for no limit\n%s", j.timeout, timeoutIsNoWait)
 	case j.keep && j.once > 0:

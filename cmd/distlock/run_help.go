@@ -4,7 +4,7 @@ import "github.com/lilith/distlock/cmd/distlock/internal/supervise"
 
 const runUsage = `Example: several machines start a nightly job, and one of them runs it.
   distlock run --node redis.example.com:6379 --key nightly-report \
-      --once 12h --wait 1h --timeout 30m -- /usr/local/bin/report --full
+      --once 12h --timeout 30m -- /usr/local/bin/report --full
 
 Usage:
   distlock run --node URL --key KEY [options] -- COMMAND [ARG ...]`
@@ -18,9 +18,14 @@ Scheduled jobs:
   If it fails or its machine dies, one of them runs it. If it succeeds, they
   exit with 0. A command that exits with 0 counts as completed, even if a
   signal made it exit.
+  A run that comes just before the period ends (in its last tenth, and its last
+  5s) waits for that end, so the period may equal the schedule. But a run that
+  starts later than that, as after an outage, then makes the next one skip the
+  job. Half of the time between two runs leaves room for such a delay.
   Set --timeout, or a job that hangs blocks all later runs. Without --wait, a
   run waits for as long as another one works. In an outage of Redis it exits
-  with 69 after two periods, but not before 30s.
+  with 69 after two periods, but not before 30s. If another library has locked
+  the key, the run exits with 75 at once, because that owner records no success.
   A skipped run says so only on a terminal. For a log, give --verbose.
 
 Outages:
