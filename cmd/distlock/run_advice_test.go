@@ -139,7 +139,9 @@ func TestDataWithoutAnExpiryIsNotAHeldKey(t *testing.T) {
 			options = append(options, "--node", s.Addr())
 		}
 		for _, data := range [][]any{
-			{"SET", "job", `{"name":"Ada"}`}, {"SET", "job", "22a0bd00-415c-4bd1-a50e-989b2375f64d"}, {"HSET", "job", "name", "Ada"},
+			{"SET", "job", `{"name":"Ada"}`},
+			{"SET", "job", "22a0bd00-415c-4bd1-a50e-989b2375f64d"},
+			{"HSET", "job", "name", "Ada"},
 		} {
 			for _, s := range servers {
 				s.Do("DEL", "job")

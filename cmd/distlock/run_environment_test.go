@@ -64,7 +64,8 @@ func TestAScriptThatCallsDistlockIsToldHowToGiveThePassword(t *testing.T) {
 			"check --node-timeout 10s":                             exit.False,
 		} {
 			stdout, _ := script(call).endsWith(code)
-			require.Regexp(t, "distlock run does not pass .* --password-file", strings.Join(stdout, " "), "%s: %s", variables, call)
+			output := strings.Join(stdout, " ")
+			require.Regexp(t, "distlock run does not pass .* --password-file", output, "%s: %s", variables, call)
 		}
 		stdout, _ := script(`status --key job --node-timeout 10s --password-file "$1"`).endsWith(0)
 		require.Regexp(t, `state +held`, strings.Join(stdout, "\n"), variables)

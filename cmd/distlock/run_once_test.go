@@ -158,7 +158,8 @@ func TestOnceWithoutAWaitGivesUpInALongOutage(t *testing.T) {
 	hung.Do("CLIENT", "PAUSE", "600000")
 	runs := make(map[string]*session)
 	for _, addr := range []string{full.Addr(), hung.Addr(), redistest.ClosedAddr(t)} {
-		runs[addr] = runUnderLock(t, args("--node", addr, "--key", "job", "--once", "1s", "--ttl", "1h", "--held-code", "0"), "echo ran")
+		options := args("--node", addr, "--key", "job", "--once", "1s", "--ttl", "1h", "--held-code", "0")
+		runs[addr] = runUnderLock(t, options, "echo ran")
 	}
 	for addr, s := range runs {
 		stdout, stderr := s.endsWith(exit.Unavailable)
