@@ -41,6 +41,8 @@ type Client struct {
 
 	// RenamesKeys is set once a hook of a sharded client has renamed a key. The server of a key is not known then.
 	RenamesKeys atomic.Bool
+
+	hooks hookWatch
 }
 
 // A Commander sends commands through a go-redis client and its hooks.

@@ -13,9 +13,11 @@ import (
 // A command is one copy of a request, or a probe in its place.
 type command struct {
 	*redis.Cmd
+	flight     *flight
 	request    *Request
 	withSource bool // EVAL instead of EVALSHA
 	isProbe    bool
+	isWithheld bool // the hooks may have given it the keys of another caller: see hooks.go
 }
 
 // NoRetry implements redis.Cmder. A copy that go-redis sent on its own would not be reported to the
@@ -32,7 +34,13 @@ const (
 // again when it writes the command. The others stay in their places, because hooks rely on these.
 func (c *command) Args() []any {
 	args := c.Cmd.Args()
-	if c.request != nil && !c.isProbe && !c.request.Receiver.IsWanted() {
+	if c.request == nil || c.isProbe {
+		return args
+	}
+	if c.request.Direct == nil {
+		c.checkKeys(args)
+	}
+	if c.isWithheld || !c.request.Receiver.IsWanted() {
 		args[0], args[1] = "eval", nothing
 	}
 	return args
@@ -81,7 +89,7 @@ func detach(ctx context.Context) context.Context {
 
 // send returns when each command has its value or error. It reports true if a hook has hidden the write mark.
 func (f *flight) send(commands []command) (isMarkHidden bool) {
-	l, ctx := f.lane, detach(f.requests[0].Context)
+	l, ctx := f.lane, f.context()
 	for i := range commands {
 		commands[i].prepare(ctx)
 	}
@@ -110,7 +118,21 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 	if c.Kind == Ring && !l.direct {
 		l.voidMisrouted(commands, lackedShards || c.lacksShards())
 	}
+	if !l.direct && !f.isProbe && commands[0].request == f.requests[0] {
+		commands[0].checkKeys(commands[0].Cmd.Args()) // A hook may have sent a copy of the renamed command.
+		c.hooks.noteValues(f.requests[0].Context, commands[0].Err() == nil || IsAnswer(commands[0].Err()))
+	}
 	return *last != any(&f.mark)
+}
+
+// context returns the context that the hooks get for f.
+func (f *flight) context() context.Context {
+	s, ctx := f.lane.sender, detach(f.requests[0].Context)
+	if s.options.NoPipelining { // Nothing is shared, so there is nothing to learn.
+		return ctx
+	}
+	f.ctx = watchedContext{ctx, &s.client.hooks}
+	return &f.ctx
 }
 
 // ErrRenamedKey is the error of a request whose shard is not known: see voidMisrouted.

@@ -59,9 +59,14 @@ func (l *lane) enqueue(r *Request) {
 	}
 	l.countInBatch(r, 1)
 	l.capTimeouts(r)
+	l.insert(r)
+	l.dispatch()
+}
+
+// insert puts r into the queue by its rank.
+func (l *lane) insert(r *Request) {
 	place := sort.Search(len(l.queue), func(i int) bool { return l.queue[i].rank() > r.rank() })
 	l.queue, l.demoted = slices.Insert(l.queue, place, r), min(l.demoted, place)
-	l.dispatch()
 }
 
 // renewalsEndingBy returns how many queued renewals have a lease that ends by then. They are the first in the queue.

@@ -119,13 +119,19 @@ func TestReentryIsForTheKeyThatTheHookMakesOfTheContext(t *testing.T) {
 	})
 }
 
+func TestNoPipeliningGivesHooksEachCallersContext(t *testing.T) { requireEachCallersTenant(t, true) }
+
+func TestAHookThatNamesKeysByTheContextNeedsNoSetting(t *testing.T) {
+	requireEachCallersTenant(t, false)
+}
+
 // AutoPipeliners are left out because they merge the requests of several callers themselves.
-func TestNoPipeliningGivesHooksEachCallersContext(t *testing.T) {
+func requireEachCallersTenant(t *testing.T, noPipelining bool) {
 	type tenantKey struct{}
 	onKinds(t, slices.Concat(topologies, []string{"plain+value"}), func(t *testing.T, d *deployment) {
 		hook := &prefixHook{prefix: func(ctx context.Context) string { return fmt.Sprint(ctx.Value(tenantKey{})) }}
 		cfg := patientConfig()
-		cfg.NoPipelining = true
+		cfg.NoPipelining = noPipelining
 		l := d.locker(t, cfg, clientOptions{Dialer: d.atDistance(t, 4*time.Millisecond)}, hook)
 		const tenants = 20
 		var calls errgroup.Group
