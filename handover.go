@@ -30,17 +30,19 @@ const (
 func (h *Handle) keptFor() time.Duration { return h.kept + clock.Since(h.granted) }
 
 // successor returns the waiting call to which h must hand its lock over, with the attempt for that call.
-// It returns nil if there is none.
-func (h *Handle) successor() (*acquisition, *handOver) {
-	// With MinReplicas a grant waits for replicas, and a release must not. With NoPipelining each
-	// request needs the context of its own caller. A hand-over may be sent twice, and the release of
-	// another library's token must not.
-	if h.l.cfg.MinReplicas > 0 || h.l.cfg.NoPipelining || h.resumed && !owner.IsValue(h.token) || h.handOvers >= maxHandOvers {
+// It returns nil if there is none. ctx is that of the release.
+func (h *Handle) successor(ctx context.Context) (*acquisition, *handOver) {
+	// With MinReplicas a grant waits for replicas, and a release must not. A hand-over may be sent
+	// twice, and the release of another library's token must not.
+	if h.l.cfg.MinReplicas > 0 || h.resumed && !owner.IsValue(h.token) || h.handOvers >= maxHandOvers {
 		return nil, nil
 	}
 	// The queue only proposes a call. Check that the call wants this key and may hold this permit.
 	next, ok := h.l.queues.Head(h.redisKey)
 	if !ok || next.redisKey != h.redisKey || next.mode.Shared || h.permit >= next.mode.Permits || h.keptFor() >= maxKept {
+		return nil, nil
+	}
+	if !h.l.sameKeys(ctx, next.ctx) { // The hooks of the client see only ctx.
 		return nil, nil
 	}
 	ho := &handOver{attempt: attempt{permit: h.permit, handOvers: h.handOvers + 1, kept: h.keptFor()}}

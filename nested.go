@@ -33,9 +33,9 @@ import (
 //
 // An exclusive call cannot re-enter a shared lease. A call can re-enter a permit only if it could
 // have acquired that permit itself. All goroutines that have the context count as one caller, and
-// do not exclude each other. With Config.NoPipelining the inner call costs one request, because a
-// hook of the client may give the key another name for its context. That request may fail with
-// [ErrUnavailable].
+// do not exclude each other. If a hook of the client may give the key another name for the inner
+// context, and always with Config.NoPipelining, the inner call costs one request. That request may
+// fail with [ErrUnavailable].
 func WithReentry() Option {
 	return func(o *acquireOptions) { o.given |= withReentry }
 }
@@ -63,12 +63,12 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 	return nil, nil
 }
 
-// findFor returns Agreed if the key of h is the same in Redis for a call with ctx. With NoPipelining
-// a hook of the client may rename keys by the values of the context, so findFor asks the nodes. An
-// extension by the shortest time changes nothing, and finds the token in every kind of lock. It waits as
-// for a lease of the given length, and has no patience if that is 0.
+// findFor returns Agreed if the key of h is the same in Redis for a call with ctx. If a hook of
+// the client may rename keys by the values of the context, findFor asks the nodes. An extension by
+// the shortest time changes nothing, and finds the token in every kind of lock. It waits as for a
+// lease of the given length, and has no patience if that is 0.
 func (h *Handle) findFor(ctx context.Context, length time.Duration) backend.Decision {
-	if !h.l.cfg.NoPipelining {
+	if h.l.sameKeys(h.ctx, ctx) {
 		return backend.Decision{Verdict: backend.Agreed}
 	}
 	limits := backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), Patience: h.l.cfg.patience(length), PatientWhile: h.l.open}

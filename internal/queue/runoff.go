@@ -13,7 +13,8 @@ import (
 
 // A Runoff is the series of attempts with which one caller settles a split vote.
 type Runoff[R any] struct {
-	done chan struct{}
+	done   chan struct{}
+	caller context.Context // nil if no Table knows the Runoff
 
 	// The lock was found held, or the vote stayed split, at observedAt or later; 0 means neither. Read it once done is closed.
 	observedAt clock.Instant
@@ -43,8 +44,9 @@ func (r *Runoff[R]) Await(ctx context.Context, called clock.Instant, atMost time
 
 // BeginRunoff makes the caller the one that tries again for key. It returns nil if another caller is. Otherwise
 // the caller must call end, which is like [Runoff.End].
-func (t *Table[C, R]) BeginRunoff(key string) (end func(observedAt clock.Instant, result R)) {
+func (t *Table[C, R]) BeginRunoff(ctx context.Context, key string) (end func(observedAt clock.Instant, result R)) {
 	r := NewRunoff[R]()
+	r.caller = ctx
 	if _, isTaken := t.runoffs.LoadOrStore(key, r); isTaken {
 		return nil
 	}
@@ -58,7 +60,7 @@ func (t *Table[C, R]) BeginRunoff(key string) (end func(observedAt clock.Instant
 func (t *Table[C, R]) AwaitRunoff(
 	ctx context.Context, key string, called clock.Instant, atMost time.Duration,
 ) (result R, held bool) {
-	if found, ok := t.runoffs.Load(key); ok {
+	if found, ok := t.runoffs.Load(key); ok && t.sameKeys(found.(*Runoff[R]).caller, ctx) {
 		return found.(*Runoff[R]).Await(ctx, called, atMost)
 	}
 	return result, false

@@ -1,6 +1,7 @@
 package queue_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -51,7 +52,7 @@ func TestAReleaseEndsTheSleepOfTheHeadAndIsNotMissedDuringAnAttempt(t *testing.T
 
 func TestOnlyTheFourOldestOfSeparateCallersAreWoken(t *testing.T) {
 	withTable(t, func(_ *testing.T, tb *table) {
-		tb.Separate = true
+		tb.SameKeys = func(_, _ context.Context) bool { return false }
 		var callers []*caller
 		for range 6 {
 			c := tb.join("")
