@@ -25,6 +25,11 @@ var forTenants = []Mutant{
 		Test: inTimeouts + "TestOnceDoesNotSkipAJobThatAnotherTenantHasDone",
 	},
 	{
+		Name: "grant-holds-up-another-tenant", Breaks: "rule 6, its own bound",
+		File: "internal/queue/outcome.go", Old: "if w.state == Attempt {", New: "if false {",
+		Test: inTimeouts + "TestTenantsWithOneKeyDoNotWaitForEachOther",
+	},
+	{
 		Name: "tenants-take-the-whole-pool", Breaks: "rule 9, no more load",
 		File: "internal/transport/pool.go", Old: "if l.sender.client.KeysVary() {", New: "if false {",
 		Test: inTimeouts + "TestTenantsLeaveTheProgramAThirdOfThePoolInAStall",

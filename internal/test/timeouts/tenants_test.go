@@ -44,6 +44,7 @@ type prefixHook struct {
 }
 
 func (h *prefixHook) rename(ctx context.Context, cmds ...redis.Cmder) {
+	time.Sleep(time.Microsecond) // Callers that come a nanosecond after the first one find a Locker that knows nothing yet.
 	h.calls.Add(1)
 	for _, cmd := range cmds {
 		if args := cmd.Args(); strings.HasPrefix(cmd.Name(), "eval") {
@@ -198,9 +199,14 @@ func TestTenantsWithOneKeyDoNotWaitForEachOther(t *testing.T) {
 
 func TestOnceDoesNotSkipAJobThatAnotherTenantHasDone(t *testing.T) {
 	onTenants(t, func(t *testing.T, _ []*redistest.Server, open func() *distlock.Locker, a, b string) {
-		require.NoError(t, second(open().Once(of(a), "job", time.Hour, idle)))
+		running, err := open().Acquire(of(a), "job")
+		require.NoError(t, err)
 		l, ran := open(), make([]bool, 2)
-		together(t, 2, func(i int) (err error) {
+		together(t, 3, func(i int) (err error) {
+			if i == 2 {
+				time.Sleep(time.Second)
+				return running.Complete(of(a), time.Hour)
+			}
 			time.Sleep(time.Duration(i)) // The second caller joins the queue before the first has its answer.
 			ran[i], err = l.Once(of([]string{a, b}[i]), "job", time.Hour, idle)
 			return err
