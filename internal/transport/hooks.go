@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,12 +56,10 @@ func (in *input) valueIn(ctx context.Context) any {
 	return detach(ctx).Value(in.key) // That hides the value by which package context finds a cancellation.
 }
 
-// equal is == without its panic. A map or a slice equals nothing.
+// equal is == without its panic. A map or a slice equals nothing. Asking package reflect first would take several times as long.
 func equal(a, b any) bool {
-	if a == nil {
-		return b == nil
-	}
-	return reflect.ValueOf(a).Comparable() && a == b
+	defer func() { _ = recover() }()
+	return a == b
 }
 
 // keysVary reports whether the hooks rename keys, and have read different values for different callers.
@@ -81,8 +78,10 @@ func (n *naming) sameKeys(a, b context.Context) bool {
 			continue
 		}
 		x, y := in.valueIn(a), in.valueIn(b)
-		areHarmless := !n.renames && in.has(x) && in.has(y)
-		if !areHarmless && !equal(x, y) {
+		if equal(x, y) {
+			continue
+		}
+		if areHarmless := !n.renames && in.has(x) && in.has(y); !areHarmless {
 			return false
 		}
 	}
