@@ -89,7 +89,10 @@ func (n *naming) sameKeys(a, b context.Context) bool {
 }
 
 func (n *naming) needsInput(key any) bool {
-	return n == nil || len(n.inputs) < maxInputs && !slices.ContainsFunc(n.inputs, func(in input) bool { return equal(in.key, key) })
+	if n == nil {
+		return true
+	}
+	return len(n.inputs) < maxInputs && !slices.ContainsFunc(n.inputs, func(in input) bool { return equal(in.key, key) })
 }
 
 // A hookWatch learns the naming of one client. Its methods are safe for concurrent use, and lock only if they have news.

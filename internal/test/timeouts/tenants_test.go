@@ -272,7 +272,8 @@ func TestATenantDoesNotTakeTheResultOfAnotherTenantsRunoff(t *testing.T) {
 
 func TestCallersOfOneTenantDoNotMakeTheirValueHarmless(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
-		l := lockerBehind(t, &prefixHook{prefix: func(ctx context.Context) string { return *ctx.Value(tenantKey{}).(*string) }}, servers)
+		ofSession := func(ctx context.Context) string { return *ctx.Value(tenantKey{}).(*string) }
+		l := lockerBehind(t, &prefixHook{prefix: ofSession}, servers)
 		session := func(tenant string) context.Context { return context.WithValue(background, tenantKey{}, &tenant) }
 		together(t, 100, func(i int) error { return l.Do(session("a:"), fmt.Sprint("earlier:", i), idle) })
 		want := make([]string, 40)
