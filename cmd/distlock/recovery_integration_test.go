@@ -100,6 +100,19 @@ func TestOnlyARunThatExplainsItselfWarnsOfAServerWithoutTheRecovery(t *testing.T
 	require.Empty(t, stderr)
 }
 
+func TestARunWarnsOfEvictionsUnlessItIsQuiet(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t, "--maxmemory-policy", "volatile-lru")
+	server.Do("SET", "page", "of a cache", "EX", 3600)
+	server.Do("CONFIG", "SET", "maxmemory", 1)
+	server.Await(func() bool { return server.Do("DBSIZE") == int64(0) })
+	server.Do("CONFIG", "SET", "maxmemory", "1gb")
+	_, stderr := runUnderLock(t, jobOn(server), "true").endsWith(0)
+	require.Regexp(t, `^distlock: warning: .*evicted keys.*volatile-lru.*noeviction.*\n$`, stderr)
+	_, stderr = runUnderLock(t, args(jobOn(server), "--quiet"), "true").endsWith(0)
+	require.Empty(t, stderr)
+}
+
 func TestTheRowOfTheRecoverySaysWhatTheServersLack(t *testing.T) {
 	t.Parallel()
 	usual := redistest.StartN(t, 2)

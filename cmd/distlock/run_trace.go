@@ -7,6 +7,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/health"
 )
 
 // trace returns the hooks that observe the wait for the lock, and its release. They run after j.conn is set, and
@@ -50,9 +51,11 @@ func (j *job) trace() *distlock.Trace {
 }
 
 // warn is the hook for Trace.Warning. A server that cannot support the recovery is no news, and each run is a new process
-// that finds it again. Under cron, that warning would be a mail for each run.
+// that finds it again. Under cron, that warning would be a mail for each run. So would that about evictions, which
+// is worth it unless the operator has accepted that risk with --quiet.
 func (j *job) warn(e distlock.Event) {
-	if j.explains() || !errors.Is(e.Err, errors.ErrUnsupported) {
+	isNoNews := errors.Is(e.Err, errors.ErrUnsupported) || j.quiet && errors.Is(e.Err, health.ErrEvicts)
+	if j.explains() || !isNoNews {
 		j.say("warning: " + e.Vote.Server + ": " + output.Error(e.Err))
 	}
 }
