@@ -55,9 +55,9 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 			{"inspect", 25 * time.Second, false},
 			{"extend", 16 * time.Second, true},
 			{"extend", 22 * time.Second, false},
-			{"extend", 30 * time.Second, false}, // of the nested call
+			{"extend", 30 * time.Second, false},   // of the nested call
 			{"complete", 28 * time.Second, false}, // with the grace
-			{"extend", 30 * time.Second, false}, // of Resume
+			{"extend", 30 * time.Second, false},   // of Resume
 		}, got)
 	})
 }

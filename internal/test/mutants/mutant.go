@@ -30,6 +30,6 @@ const (
 func catalogue() []Mutant {
 	return slices.Concat(
 		inScripts, inLocker, inStores, inFailoverGuard, inRecovery, inPromotion, onOldMaster,
-		forExplorer, forService, forTransport, forWaiting, forTenants,
+		inDefaults, forExplorer, forService, forTransport, forWaiting, forTenants,
 	)
 }

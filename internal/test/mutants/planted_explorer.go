@@ -19,7 +19,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "extend-for-another-owner", Breaks: "I5, I6",
-		File: "internal/scripts/extend.lua", Old: "owner ~= ARGV[1] or ", New: "",
+		File: "internal/scripts/extend.lua", Old: "if owner ~= ARGV[1] then", New: "if not owner then",
 		Test: explorer + "extend",
 	},
 	{
@@ -58,12 +58,12 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "handle-forgets-its-permit", Breaks: "I15",
-		File: "attempt.go", Old: "permit:     a.current.permit,", New: "",
+		File: "attempt.go", Old: "permit:      a.current.permit,", New: "",
 		Test: explorer + "permits-quorum",
 	},
 	{
 		Name: "lost-reader-is-extended", Breaks: "I15",
-		File: "internal/scripts/extend_share.lua", Old: "  return 0\n", New: "  return 1\n",
+		File: "internal/scripts/extend_share.lua", Old: "withEviction(0)", New: "1",
 		Test: explorer + "readers-quorum",
 	},
 	{
@@ -83,7 +83,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "period-counts-from-the-success", Breaks: "I14",
-		File: "release.go", Old: "period-clock.Since(h.granted)", New: "period",
+		File: "period.go", Old: "period-clock.Since(h.periodStart)", New: "period",
 		Test: explorer + "complete",
 	},
 	{

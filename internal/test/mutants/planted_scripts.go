@@ -71,7 +71,7 @@ var inScripts = []Mutant{
 	},
 	{
 		Name: "extend-confirms-a-lost-lock", Breaks: "I6",
-		File: "internal/scripts/extend.lua", Old: "return 0", New: "return 1",
+		File: "internal/scripts/extend.lua", Old: "owner} or 0)", New: "owner} or 1)",
 		Test: explorer + "resume",
 	},
 	{

@@ -322,7 +322,9 @@ func leasesOfManyLengths(w *world) {
 	time.Sleep(time.Until(w.begins.Add(-400 * ms)))
 	for i, spare := range steps(40*ms, 4*time.Second, 10) {
 		p, ttl := w.newProcess(), time.Until(w.ends)*101/100+spare
-		w.running.Go(func() { _ = p.work(background, ownKey(i), ttl+time.Second, distlock.WithTTL(ttl), distlock.WithGrace(0)) })
+		w.running.Go(func() {
+			_ = p.work(background, ownKey(i), ttl+time.Second, distlock.WithTTL(ttl), distlock.WithGrace(0))
+		})
 	}
 }
 
