@@ -44,7 +44,11 @@ type prefixHook struct {
 }
 
 func (h *prefixHook) rename(ctx context.Context, cmds ...redis.Cmder) {
-	time.Sleep(time.Microsecond) // Callers that come a nanosecond after the first one find a Locker that knows nothing yet.
+	// Callers that come a nanosecond after the first one must find a Locker that knows nothing yet. A login must not sleep:
+	// go-redis may hold a mutex, and virtual time stands still while Close waits for that.
+	if strings.HasPrefix(cmds[0].Name(), "eval") {
+		time.Sleep(time.Microsecond)
+	}
 	h.calls.Add(1)
 	for _, cmd := range cmds {
 		if args := cmd.Args(); strings.HasPrefix(cmd.Name(), "eval") {
