@@ -2,11 +2,13 @@ package distlock
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 // This file lets a period of Once equal the time between two runs. The record of a run then outlasts the next call by
@@ -21,24 +23,27 @@ const (
 
 // A periodEnd says when the record of a success expires. The zero value means that this is unknown.
 type periodEnd struct {
-	earliest clock.Instant // counted from the request, on the node that is first
-	latest   clock.Instant // counted from the answer, on the node that is last
+	earliest clock.Instant // counted from the request
+	latest   clock.Instant // counted from the answer
 	margin   time.Duration // by which a call may come before earliest, or a grant after it
 }
 
-// endOfRecord returns the end of the record that has just caused f.
-func endOfRecord(f *failure) (end periodEnd) {
-	now := clock.Now()
+// endOfRecord returns when the record that has just caused f stops keeping a majority from granting the lock. A node
+// that has stored the record late keeps it longer, and must not delay the job.
+func endOfRecord(f *failure) periodEnd {
+	var rests []time.Duration
 	for _, v := range f.votes {
-		if v.Outcome != backend.Refused || v.Value != f.owner || v.Remaining == 0 {
-			continue
+		if v.Outcome == backend.Refused && v.Value == f.owner && v.Remaining > 0 {
+			rests = append(rests, v.Remaining)
 		}
-		if first := f.asked.Add(v.Remaining); end.earliest == 0 || first.Before(end.earliest) {
-			end.earliest = first
-		}
-		end.latest = max(end.latest, now.Add(v.Remaining+time.Millisecond)) // Redis rounds down.
 	}
-	return end
+	mustExpire := len(rests) - (len(f.votes) - majority.Of(len(f.votes)))
+	if len(rests) == 0 || mustExpire < 1 {
+		return periodEnd{}
+	}
+	slices.Sort(rests)
+	rest := rests[mustExpire-1]
+	return periodEnd{earliest: f.asked.Add(rest), latest: clock.Now().Add(rest + time.Millisecond)} // Redis rounds down.
 }
 
 // within returns e with the margin of a period.

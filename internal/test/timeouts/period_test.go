@@ -67,3 +67,21 @@ func TestACallerThatAsksAllTheTimeGainsNoRunFromItsRoundTrips(t *testing.T) {
 		require.Equal(t, periods, runs)
 	})
 }
+
+func TestANodeThatKeepsARecordLongerDelaysNoRun(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		const period = time.Minute
+		servers := redistest.StartN(t, 3)
+		l, start := newLocker(t, distlock.Config{}, redistest.Clients(servers)...), time.Now()
+		for tick := range 3 {
+			due := start.Add(time.Duration(tick) * period)
+			time.Sleep(time.Until(due.Add(-time.Second)))
+			ran, err := l.Once(background, "job", period, func(context.Context) error { return nil })
+			require.NoError(t, err)
+			require.True(t, ran, "tick %d", tick)
+			require.Less(t, time.Since(due), time.Second, "tick %d", tick)
+			time.Sleep(time.Second)
+			servers[tick].Do("PEXPIRE", "job", 70_000) // as if it had stalled
+		}
+	})
+}
