@@ -275,13 +275,14 @@ type run struct {
 	token                        string
 	period                       time.Duration
 	called, locked, began, ended time.Duration
+	isOfOnce                     bool // and not of a call of Complete
 	hasSucceeded                 bool // the job has returned nil
 	isReported                   bool // so has Once
 }
 
 func (p *process) once(l lock, period time.Duration, work job, opts ...option) {
 	w := p.w
-	r := &run{period: period, called: w.now(), ended: forever}
+	r := &run{period: period, called: w.now(), ended: forever, isOfOnce: true}
 	c, end := p.call(p.ctx, unlimited, opts, l)
 	ran, err := p.Once(c.ctx, l.name, period, c.job(func(ctx context.Context) error {
 		token := distlock.FromContext(ctx).Token()

@@ -152,7 +152,7 @@ func (w *world) checkOneSuccess() {
 		if !s.isReported {
 			continue
 		}
-		periodEnd := s.locked + onFastClock(s.period)
+		periodEnd := w.periodStart(s) + onFastClock(s.period)
 		isSuccess := func(e entry) bool { return e.isLock() && e.value == s.token+completed }
 		if kept := w.majorityKeeps(isSuccess); w.now() < periodEnd && kept < periodEnd {
 			w.violate("rule 4: the success of %s counts until %v, but is kept only until %v", s.token, periodEnd, kept)
@@ -165,13 +165,30 @@ func (w *world) checkOneSuccess() {
 	}
 }
 
+// periodStart returns the earliest start of the period of s. That is its grant, unless its call has waited for the end of
+// an earlier period, which may be up to the margin of Once before the grant.
+func (w *world) periodStart(s *run) time.Duration {
+	margin := min(s.period/10, 5*time.Second)
+	for _, earlier := range w.runs {
+		if s.isOfOnce && earlier.hasSucceeded && earlier.began < s.began && s.called <= w.countsUntil(earlier) {
+			return max(s.called, s.locked-margin) - ms // Redis rounds down.
+		}
+	}
+	return s.locked
+}
+
+// countsUntil returns the latest end of the period of a success.
+func (w *world) countsUntil(s *run) time.Duration {
+	return s.locked + s.period + (w.tokens[s.token].recorded - s.ended) + 2*ms
+}
+
 // Rule 4, no run skipped: a call skips the job only for a success that counted at some moment of that call,
 // or that came too shortly before it to tell. A success counts for longer by the time that it took to record.
 func (w *world) checkSkip(c *call) {
 	doubt := c.requestTime + time.Duration(drift*float64(w.now()-c.began)) + 2*ms // both ends are rounded
 	for _, s := range w.runs {
 		recorded := w.tokens[s.token].recorded
-		if s.hasSucceeded && (c.began <= s.locked+s.period+(recorded-s.ended)+2*ms || c.began <= recorded+doubt) {
+		if s.hasSucceeded && (c.began <= w.countsUntil(s) || c.began <= recorded+doubt) {
 			return
 		}
 	}
