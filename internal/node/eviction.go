@@ -9,8 +9,8 @@ import (
 )
 
 // This file finds out whether a server evicts keys, without a request of its own: see lib/eviction.lua. A script
-// that misses the key of its lease always looks. An acquisition looks now and then, because an evicted record of
-// Once costs no lease.
+// that misses the key of its lease always looks. An attempt with the recovery looks now and then, because an evicted
+// record of Once costs no lease.
 
 // evictionInterval is the least time between two acquisitions that look.
 const evictionInterval = 10 * time.Second
@@ -25,9 +25,6 @@ func (w *evictionWatch) claimLook(now clock.Instant) bool {
 	due := w.due.Load()
 	return !now.Before(clock.Instant(due)) && w.due.CompareAndSwap(due, int64(now.Add(evictionInterval)))
 }
-
-// lookAgain lets the next acquisition look. Only a grant does, so one that has met the pause of a server has not.
-func (w *evictionWatch) lookAgain() { w.due.Store(0) }
 
 // cutEviction removes the wrapper {'evicts', policy, answer}, and returns the warning that it stands for, or nil.
 func cutEviction(wrapped any) (answer any, warning error) {

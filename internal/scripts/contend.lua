@@ -33,7 +33,10 @@ if mode == 'yield' and redis.call('EXISTS', KEYS[1]) == 0 then
 end
 
 local answer = acquire({unpack(KEYS, 1, #KEYS - 1)}, {unpack(ARGV, 1, #ARGV - 5)})
-local bare = type(answer) == 'table' and answer[1] == 'epoch' and answer[3] or answer
+local bare = answer
+while type(bare) == 'table' and (bare[1] == 'epoch' or bare[1] == 'evicts') do
+  bare = bare[3]
+end
 if type(bare) == 'table' and bare[1] == 'refused' and string.sub(bare[3], -10) ~= '/completed' and joins() then
   bare[4] = 'queued'
 end

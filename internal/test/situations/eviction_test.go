@@ -81,6 +81,17 @@ func TestAHealthyLockFindsEvictionsWithoutAFurtherRequest(t *testing.T) {
 	require.EqualValues(t, 20, votes.Load())
 }
 
+func TestAnAttemptThatIsRefusedFindsEvictions(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t)
+	evictAll([]*redistest.Server{s})
+	s.Do("SET", "k", "of another library", "EX", 3600)
+	var warnings atomic.Int32
+	l := newLocker(t, distlock.Config{NodeTimeout: testTimeout, Trace: countEvictions(&warnings)}, s.Client())
+	require.ErrorIs(t, lockOnce(l, "k"), distlock.ErrHeld)
+	require.EqualValues(t, 1, warnings.Load())
+}
+
 func TestNoEvictionIsNamedUnlessTheServerHasEvictedAndMayAgain(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*redistest.Server){
