@@ -199,7 +199,7 @@ func TestVerifyTellsTheStoryOfAnOverlapThatCheckExcuses(t *testing.T) {
 		s.do("b", 8*time.Second)
 		s.Injection(history.Injection{Fault: "too late to matter", Start: s.Now()})()
 		require.Equal(t, `chaos: sections of "k" overlap at 2s:
-  "a" worked from 1s to 6s, but lost its lease at 4.333s: stop when the context ends
+  "a" worked from 1s to 6s, but lost its lease at 3.778s: stop when the context ends
   "b" worked from 2s to 10s, under a lease
   fault from 2s to 2s: FLUSHALL on node 0, which breaks an assumption of the lock (node lost data)
 recorded 2 leases, 2 sections and 3 faults in 10s`, failureOf(t, chaos.Verify, s.Recorder))

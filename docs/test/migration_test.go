@@ -155,7 +155,7 @@ func TestTheDifferencesAreAsThePageSays(t *testing.T) {
 	})
 }
 
-func TestBesideAnOldProcessTryDoSkipsAJobThatOnceRepeats(t *testing.T) {
+func TestBesideAnOldProcessTryDoSkipsAJobAndOnceFails(t *testing.T) {
 	servers, _ := redistest.Minis(t, 1)
 	locker, old, err := newSingle(servers[0].Addr(), "")
 	require.NoError(t, err)
@@ -169,7 +169,10 @@ func TestBesideAnOldProcessTryDoSkipsAJobThatOnceRepeats(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, ran)
 
-	time.AfterFunc(100*time.Millisecond, func() { servers[0].Del("myapp:job") }) // the old process has done the job
+	_, err = locker.Once(ctx, "job", time.Hour, work)
+	require.ErrorIs(t, err, distlock.ErrHeld)
+
+	servers[0].Del("myapp:job") // the old process has done the job
 	ran, err = locker.Once(ctx, "job", time.Hour, func(context.Context) error {
 		require.ErrorIs(t, setNX(), redis.Nil)
 		return nil

@@ -59,7 +59,7 @@ func TestALeaderThatRenewsOftenOutlastsAnOutageButNotItsKey(t *testing.T) {
 		require.ErrorIs(t, locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
 			defer resign()
 			server.SetDown(true)
-			time.Sleep(25 * time.Second)
+			time.Sleep(20 * time.Second) // The grace takes 5 s of the lease.
 			server.SetDown(false)
 			time.Sleep(time.Minute)
 			require.NoError(t, ctx.Err())

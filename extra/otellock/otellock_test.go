@@ -400,7 +400,7 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 
 func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t, distlock.Config{})
+		r := newFixture(t, distlock.Config{Grace: distlock.NoGrace})
 		h, err := r.Acquire(background, "leader", distlock.WithRenewEvery(250*time.Millisecond))
 		require.NoError(t, err)
 		outage := func(d time.Duration) {
