@@ -65,6 +65,6 @@
 // rejects that write. If a key is deleted, [Config].RenewEvery shortens the time with two owners.
 //
 // Locks are not reentrant, except in Do with [WithReentry]. Waiters are served in FIFO order within
-// a Locker, except in overload and with [Config].NoPipelining. Between processes the order is
-// approximate.
+// a Locker, except in overload, with [Config].NoPipelining, and behind a hook that names keys by the
+// context. Between processes the order is approximate.
 package distlock

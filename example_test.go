@@ -155,8 +155,8 @@ func ExampleLocker_Once() {
 
 	for range 3 {
 		locker, _ := server.Locker(distlock.Config{}) // or single.New, or redlock.New
-		// The period is the time between two runs. The wait ends even if Redis stays down.
-		ran, err := locker.Once(context.Background(), "report", 24*time.Hour, report, distlock.WithWait(time.Hour))
+		// Half of the time between two runs also allows for a run that starts late, as after a failed one.
+		ran, err := locker.Once(context.Background(), "report", 12*time.Hour, report)
 		fmt.Println(ran, err)
 	}
 	// Output:

@@ -135,7 +135,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	case err.completed:
 		err.ending = endOfRecord(&a.failure)
 	case a.stop.OnCompleted && a.failure.metForeignKey() && !err.isData:
-		err.detail = "that is another library's lock, whose owner records no success, so the job would run again after a wait"
+		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
 	}
 	err.undecided = !err.byCaller && !err.isData && a.isUndecided(&a.failure)
 	return err

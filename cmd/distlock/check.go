@@ -83,7 +83,7 @@ Exit codes:
 			connect.NoFencingFlag(""),
 			&cli.BoolFlag{Name: "features", Usage: "also try each feature, and print a table of what works"},
 			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky, as a deployment pipeline should"},
-			&cli.StringSliceFlag{Name: "accept", Usage: "let the risky findings with this `ID` pass --strict; repeat it for several"},
+			&cli.StringSliceFlag{Name: "accept", Usage: "do not fail for the risky findings with this `ID`; repeat it for several"},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,

@@ -19,9 +19,10 @@ Scheduled jobs:
   exit with 0. A command that exits with 0 counts as completed, even if a
   signal made it exit.
   A run that comes just before the period ends (in its last tenth, and its last
-  5s) waits for that end, so the period may equal the schedule. But a run that
-  starts later than that, as after an outage, then makes the next one skip the
-  job. Half of the time between two runs leaves room for such a delay.
+  5s) waits for that end, unless --wait is shorter. So the period may equal the
+  schedule. But a run that starts later than that, as after a failed run or an
+  outage, then makes the next one skip the job. Half of the time between two
+  runs leaves room for such a delay.
   Set --timeout, or a job that hangs blocks all later runs. Without --wait, a
   run waits for as long as another one works. In an outage of Redis it exits
   with 69 after two periods, but not before 30s. If another library has locked

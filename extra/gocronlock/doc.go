@@ -26,7 +26,7 @@
 //
 // If gocron limits the number of concurrent jobs, a job asks for the lock when its turn comes. The
 // period must be longer than that wait, or the job can run twice. The period plus the wait must be
-// shorter than the interval, or the next run is skipped.
+// shorter than the interval, or the next run is skipped. So choose half of the interval then.
 //
 // For jobs with very different intervals, use a locker for each, with
 // gocron.WithDistributedJobLocker.
@@ -39,14 +39,15 @@
 // [distlock.Locker.Once] in its task:
 //
 //	task := gocron.NewTask(func(ctx context.Context) error {
-//		_, err := locker.Once(ctx, "report", time.Hour, report)
+//		_, err := locker.Once(ctx, "report", 30*time.Minute, report)
 //		return err
 //	})
 //	_, err = scheduler.NewJob(gocron.CronJob("0 * * * *", false), task,
 //		gocron.WithDisabledDistributedJobLocker(true))
 //
-// This needs a scheduler without an elector. The context that Once gives to report ends when the
-// lease is lost, and carries the fencing token; gocron's own context does neither.
+// The period is half of the interval, because that of Once counts from the start of the run, which is
+// late after a failure. This needs a scheduler without an elector. The context that Once gives to
+// report ends when the lease is lost, and carries the fencing token; gocron's own context does neither.
 //
 // # Limits of the elector
 //
