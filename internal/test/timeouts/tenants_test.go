@@ -348,4 +348,20 @@ func TestCallsShareTheirPipelinesAndQueuesUnlessTheContextNamesTheKeys(t *testin
 	}
 }
 
+func TestTheFirstWaitersBehindAHookThatLogsARequestIDStayInAFewQueues(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		const n = 300
+		hook := &prefixHook{prefix: func(ctx context.Context) string { _ = ctx.Value(traceKey{}); return "" }}
+		l := lockerBehind(t, hook, redistest.StartN(t, 1))
+		together(t, n, func(i int) error {
+			time.Sleep(time.Duration(i) * 20 * time.Microsecond) // Some join before the first answer, and some after it.
+			return second(l.Once(context.WithValue(background, traceKey{}, i), "fill", time.Minute, func(context.Context) error {
+				time.Sleep(time.Second)
+				return nil
+			}))
+		})
+		require.Less(t, hook.scripts.Load(), int64(n/2))
+	})
+}
+
 func idle(context.Context) error { return nil }
