@@ -14,9 +14,17 @@ import (
 	"github.com/lilith/distlock/internal/health"
 )
 
+// A pace bounds the number of records.
+type pace struct {
+	reminderInterval time.Duration // while an outage goes on
+	endInterval      time.Duration // the least time between the ends of two outages, for a server that flaps
+	singleLosses     int           // so many losses of a series get a record each
+}
+
 // All returns the hooks of sloglock.New.
 func All(log *slog.Logger) *distlock.Trace {
-	return newLogs(writer{log}, 30*time.Second, 5).hooks(0)
+	l := newLogs(writer{log}, pace{reminderInterval: 30 * time.Second, endInterval: 20 * time.Second, singleLosses: 5})
+	return l.hooks(0)
 }
 
 // quietOutage is how long a program without a Trace is left to the errors of its calls. A longer outage is logged all
@@ -26,7 +34,7 @@ const quietOutage = 10 * time.Second
 // Default returns the hooks of a Locker without a Trace. unattended is for the attempts and losses that no call returns,
 // and usual for all other events. Nobody has asked for these records, so they are fewer than those of [All].
 func Default() (usual, unattended *distlock.Trace) {
-	l := newLogs(writer{}, 5*time.Minute, 1)
+	l := newLogs(writer{}, pace{reminderInterval: 5 * time.Minute, endInterval: 5 * time.Minute, singleLosses: 1})
 	usual = l.hooks(quietOutage)
 	usual.Lost, usual.Released = nil, func(e distlock.Event) { l.outages.noteFailure(e, quietOutage) }
 	return usual, l.hooks(0)
@@ -41,10 +49,10 @@ type logs struct {
 	data    *dataLog
 }
 
-func newLogs(w writer, reminderInterval time.Duration, singleLosses int) *logs {
-	outages := &outageLog{writer: w, reminderInterval: reminderInterval}
+func newLogs(w writer, p pace) *logs {
+	outages := &outageLog{writer: w, pace: p}
 	return &logs{
-		writer: w, outages: outages, losses: &lossLog{writer: w, singles: singleLosses}, data: &dataLog{writer: w},
+		writer: w, outages: outages, losses: &lossLog{writer: w, pace: p}, data: &dataLog{writer: w},
 		nodes: &nodeLog{writer: w, inOutage: outages.isFailing, nodes: make(map[string]*failingNode)},
 	}
 }

@@ -19,7 +19,7 @@ const (
 // A lossLog logs lost leases. One outage can end thousands of them, so it sums up all but the first of a series.
 type lossLog struct {
 	writer
-	singles int // so many losses of a series get a record each
+	pace
 
 	mu       sync.Mutex
 	inSeries int
@@ -42,7 +42,7 @@ func (l *lossLog) add(e distlock.Event) *record {
 		l.inSeries = 0
 	}
 	l.lostAt = clock.Now()
-	if l.inSeries < l.singles {
+	if l.inSeries < l.singleLosses {
 		l.inSeries++
 		return newRecord(slog.LevelError, "lease lost", slog.String("key", keyOf(e)), slog.Int64("fencing_token", e.FencingToken), errorAttr(e.Err))
 	}

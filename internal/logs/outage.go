@@ -18,9 +18,6 @@ const (
 	// settleTime must pass without a failure before an outage ends. In overload, or with one master of a Cluster
 	// down, successes and failures alternate. It is longer than the default backoff of a waiter.
 	settleTime = 3 * time.Second
-
-	// endInterval is the least time between the ends of two outages. It bounds the records of a server that flaps.
-	endInterval = 20 * time.Second
 )
 
 // An outageLog logs when requests begin to fail, that they still do, and when they succeed again.
@@ -30,7 +27,7 @@ const (
 //	                            └─────── failure ───────┘
 type outageLog struct {
 	writer
-	reminderInterval time.Duration
+	pace
 
 	mu      sync.Mutex
 	current *outage       // or nil
@@ -150,7 +147,7 @@ func (l *outageLog) end(o *outage, failures int) *record {
 	if !o.isLogged() {
 		return nil
 	}
-	l.nextEnd = clock.Now().Add(endInterval)
+	l.nextEnd = clock.Now().Add(l.endInterval)
 	return newRecord(slog.LevelInfo, "locks work again", o.totals()...)
 }
 

@@ -71,6 +71,18 @@ func TestWithoutATraceAnOutageHasAFewRecordsAndAllElseHasNone(t *testing.T) {
 	})
 }
 
+func TestWithoutATraceAServerThatFlapsHasAFewRecords(t *testing.T) {
+	withLog(t, distlock.Config{}, func(t *testing.T, l *distlock.Locker, server *memory.Server, log *logtest.Log) {
+		for range 30 {
+			server.SetDown(true)
+			time.AfterFunc(time.Second, func() { server.SetDown(false) })
+			require.NoError(t, second(l.Once(background, "k", time.Second, succeed)))
+			time.Sleep(19 * time.Second)
+		}
+		require.InDelta(t, 5, len(log.Messages()), 2, "in ten minutes")
+	})
+}
+
 func TestAnEmptyTraceIsSilent(t *testing.T) {
 	withLog(t, distlock.Config{Trace: &distlock.Trace{}}, func(t *testing.T, l *distlock.Locker, server *memory.Server, log *logtest.Log) {
 		defer keepBusy(l)()
