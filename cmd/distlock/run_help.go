@@ -4,7 +4,7 @@ import "github.com/lilith/distlock/cmd/distlock/internal/supervise"
 
 const runUsage = `Example: several machines start a nightly job, and one of them runs it.
   distlock run --node redis.example.com:6379 --key nightly-report \
-      --once 12h --timeout 30m -- /usr/local/bin/report --full
+      --once 12h --wait 1h --timeout 30m -- /usr/local/bin/report --full
 
 Usage:
   distlock run --node URL --key KEY [options] -- COMMAND [ARG ...]`
