@@ -23,10 +23,10 @@ func (r StopRule) Note(c Cause) {
 // Stops reports whether the call ends after an attempt that failed because of c. isForeign means that another
 // program has the key.
 func (r StopRule) Stops(c Cause, isForeign bool) bool {
-	switch {
-	case c == Closed:
+	switch c {
+	case Closed:
 		return true
-	case c == Rejected:
+	case Rejected:
 		return r.Rejections == nil || r.Rejections.AreFinal()
 	}
 	return r.OnCompleted && (c == Completed || isForeign)
