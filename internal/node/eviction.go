@@ -13,7 +13,7 @@ import (
 // record of Once costs no lease.
 
 // evictionInterval is the least time between two acquisitions that look.
-const evictionInterval = 10 * time.Second
+const evictionInterval = time.Minute
 
 // An evictionWatch chooses the acquisitions that look.
 type evictionWatch struct {
