@@ -56,6 +56,7 @@ func openGuarded(masters []*redis.Client, replicated bool) (acquireFunc, error) 
 
 // openDistlock passes every to WithRenewEvery, for which 0 means the usual interval.
 func openDistlock(masters []*redis.Client, cfg distlock.Config, every time.Duration, fenced bool) (acquireFunc, error) {
+	cfg.Trace = new(distlock.Trace) // Each fault would be logged beside the table.
 	locker, err := newLocker(masters, cfg)
 	if err != nil {
 		return nil, err
