@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -49,7 +50,7 @@ func (c *claim) checkOwner(ctx context.Context, refusal error) error {
 		return fmt.Errorf("gocronlock: cannot find out which instance has the lock: %w", err)
 	case !status.Locked: // instances that start together can split the votes of a quorum
 		return fmt.Errorf("%w: no instance has a majority", distlock.ErrUnavailable)
-	case c.trustOwner, status.Completed, c.attempts == 1 && refusedOutright(refusal):
+	case c.trustOwner, status.Completed, !mayBeLeftover(status.Token), c.attempts == 1 && refusedOutright(refusal):
 		return refusal
 	case status.Token != c.token:
 		c.token = status.Token
@@ -58,6 +59,12 @@ func (c *claim) checkOwner(ctx context.Context, refusal error) error {
 		return refusal
 	}
 	return fmt.Errorf("%w: %w", errUnconfirmed, refusal)
+}
+
+// mayBeLeftover reports whether token has a mark of distlock: see design/format.md. Another library's owner records no
+// run, so a wait for it would repeat the job.
+func mayBeLeftover(token string) bool {
+	return strings.Contains(token, "-d15c-") || strings.Contains(token, "-d15b-")
 }
 
 // refusedOutright reports whether a majority refused the only attempt of a call, so that no

@@ -270,3 +270,15 @@ func TestAJobThatIsDueEachSecondRunsOnceInEachPeriod(t *testing.T) {
 		require.Equal(t, 100, runs)
 	})
 }
+
+func TestAfterAnOutageARunDoesNotWaitForAnotherLibrary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memstore.Server
+		foreign := backend.AcquireRequest{Key: "job", Token: "of another library", TTL: 10 * time.Second}
+		require.Equal(t, backend.Agreed, server.Store().Acquire(background, foreign).Verdict)
+		server.SetDown(true)
+		time.AfterFunc(time.Second, func() { server.SetDown(false) })
+		_, err := newLocker(t, &server, time.Hour).Lock(background, "job")
+		require.ErrorIs(t, err, distlock.ErrHeld)
+	})
+}
