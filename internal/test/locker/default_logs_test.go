@@ -84,7 +84,8 @@ func TestWithoutATraceAServerThatFlapsHasAFewRecords(t *testing.T) {
 }
 
 func TestAnEmptyTraceIsSilent(t *testing.T) {
-	withLog(t, distlock.Config{Trace: &distlock.Trace{}}, func(t *testing.T, l *distlock.Locker, server *memory.Server, log *logtest.Log) {
+	cfg := distlock.Config{Trace: &distlock.Trace{}}
+	withLog(t, cfg, func(t *testing.T, l *distlock.Locker, server *memory.Server, log *logtest.Log) {
 		defer keepBusy(l)()
 		time.Sleep(time.Second / 2)
 		server.SetDown(true)

@@ -58,7 +58,8 @@ func TestACallerThatAsksAllTheTimeGainsNoRunFromItsRoundTrips(t *testing.T) {
 	periods := tier.Size(5, 1_000)
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		l, runs := distantLocker(t, servers, 20300*time.Microsecond), 0
-		for end := time.Now().Add(time.Duration(periods)*period - 10*time.Second); time.Now().Before(end); time.Sleep(4 * time.Second) {
+		end := time.Now().Add(time.Duration(periods)*period - 10*time.Second)
+		for ; time.Now().Before(end); time.Sleep(4 * time.Second) {
 			require.NoError(t, second(l.Once(background, "job", period, func(context.Context) error {
 				runs++
 				return nil
