@@ -364,4 +364,62 @@ func TestTheFirstWaitersBehindAHookThatLogsARequestIDStayInAFewQueues(t *testing
 	})
 }
 
+func TestALateTenantWithLittleTimeDoesNotWaitBehindAnother(t *testing.T) {
+	onTenants(t, func(t *testing.T, _ []*redistest.Server, open func() *distlock.Locker, a, b string) {
+		l := open()
+		h, err := l.Acquire(of(a), "k")
+		require.NoError(t, err)
+		together(t, 2, func(i int) error {
+			if i == 0 {
+				return l.Do(of(a), "k", idle, distlock.WithWait(time.Minute))
+			}
+			defer h.Release(of(a))
+			time.Sleep(1100 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(of(b), 20*time.Millisecond)
+			defer cancel()
+			return l.Do(ctx, "k", idle, distlock.WithWait(time.Second))
+		})
+	})
+}
+
+// A refusingHook fails the scripts of callers without a tenant.
+type refusingHook struct{ redistest.IdleHook }
+
+var errNoTenant = errors.New("no such tenant")
+
+func (refusingHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if !strings.HasPrefix(cmds[0].Name(), "eval") || tenantOf(ctx) != "" {
+			return next(ctx, cmds)
+		}
+		for _, cmd := range cmds {
+			cmd.SetErr(errNoTenant)
+		}
+		return errNoTenant
+	}
+}
+
+func (h refusingHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	alone := h.ProcessPipelineHook(func(ctx context.Context, cmds []redis.Cmder) error { return next(ctx, cmds[0]) })
+	return func(ctx context.Context, cmd redis.Cmder) error { return alone(ctx, []redis.Cmder{cmd}) }
+}
+
+func TestATenantDoesNotWaitBehindACallerThatTheHookRefuses(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		client := redistest.Start(t).Client()
+		client.AddHook(&prefixHook{prefix: tenantOf})
+		client.AddHook(refusingHook{})
+		l := newLocker(t, distlock.Config{}, client)
+		together(t, 2, func(i int) error {
+			time.Sleep(time.Duration(i)) // The caller without a tenant becomes the head.
+			ctx, cancel := context.WithTimeout(of([]string{"", "b:"}[i]), []time.Duration{time.Minute, 5 * time.Second}[i])
+			defer cancel()
+			if _, err := l.Once(ctx, "k", time.Hour, idle); i == 1 {
+				return err
+			}
+			return nil
+		})
+	})
+}
+
 func idle(context.Context) error { return nil }
