@@ -131,7 +131,10 @@ func (l *outageLog) noteSuccess(s success, key string) {
 	}
 	now, failures := clock.Now(), o.failures
 	wait := settleTime + min(o.elapsed, recentFailure) // The next failure would take as long as the latest.
-	o.settling = time.AfterFunc(max(wait, l.nextEnd.Sub(now)), func() {
+	if o.isLogged() {
+		wait = max(wait, l.nextEnd.Sub(now))
+	}
+	o.settling = time.AfterFunc(wait, func() {
 		l.write(context.Background(), l.end(o, failures))
 	})
 }

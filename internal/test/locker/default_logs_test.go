@@ -111,8 +111,8 @@ func TestAnOutageIsLoggedAtOnceOnlyIfNoCallReturnsIt(t *testing.T) {
 
 func TestALongOutageIsLoggedEvenIfTheCallsReturnIt(t *testing.T) {
 	withLog(t, distlock.Config{}, func(t *testing.T, l *distlock.Locker, server *memory.Server, log *logtest.Log) {
-		for _, outage := range []time.Duration{9 * time.Second, 11 * time.Second} {
-			require.Empty(t, log.Messages())
+		for i, outage := range []time.Duration{9 * time.Second, 11 * time.Second, time.Second, time.Second} {
+			require.Equal(t, i < 2, len(log.Messages()) == 0)
 			server.SetDown(true)
 			for began := time.Now(); time.Since(began) < outage; {
 				require.ErrorIs(t, second(l.TryAcquire(background, "k")), distlock.ErrUnavailable)
