@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
@@ -39,13 +40,14 @@ func (f *failure) metData() bool {
 	return f.isRefusal() && mayHaveHalf(f.votes, func(v backend.Vote) bool { return errors.Is(v.Err, health.ErrNeverExpires) })
 }
 
-// metForeignKey reports whether another program's lock or data is in the way.
+// metForeignKey reports whether another program's data is in the way, or one lock of another library. Several such
+// locks that split the vote are rivals, of which none has won.
 func (f *failure) metForeignKey() bool {
-	isForeign := func(v backend.Vote) bool {
-		isForeignLock := v.Remaining > 0 && owner.IsForeign(v.Value)
-		return isForeignLock || errors.Is(v.Err, health.ErrNeverExpires)
+	isForeignLock := func(lock backend.Vote) bool {
+		hasItsValue := func(v backend.Vote) bool { return v.Value == lock.Value && v.Remaining > 0 }
+		return lock.Remaining > 0 && owner.IsForeign(lock.Value) && mayHaveHalf(f.votes, hasItsValue)
 	}
-	return f.isRefusal() && f.cause != retry.Completed && mayHaveHalf(f.votes, isForeign)
+	return f.isRefusal() && f.cause != retry.Completed && (f.metData() || slices.ContainsFunc(f.votes, isForeignLock))
 }
 
 // sentinel returns the error of the package that f matches, or nil.
@@ -137,7 +139,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	case a.stop.OnCompleted && a.failure.metForeignKey() && !err.isData:
 		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
 	}
-	err.undecided = !err.byCaller && !err.isData && a.isUndecided(&a.failure)
+	err.undecided = !err.byCaller && !err.isData && !a.isStopped() && a.isUndecided(&a.failure)
 	return err
 }
 

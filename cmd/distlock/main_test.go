@@ -86,6 +86,15 @@ func lockAsOther(t *testing.T, nodes ...*miniredis.Miniredis) {
 	}
 }
 
+// lockAsOtherRun is like lockAsOther, with a token of this library, for which --once waits.
+func lockAsOtherRun(t *testing.T, nodes ...*miniredis.Miniredis) {
+	t.Helper()
+	for _, n := range nodes {
+		require.NoError(t, n.Set("job", "22a0bd00-d15b-4bd1-a50e-989b2375f64d"))
+		n.SetTTL("job", time.Hour)
+	}
+}
+
 // isFree reports whether the key is on none of the nodes.
 func isFree(nodes []*miniredis.Miniredis) bool {
 	for _, n := range nodes {

@@ -97,7 +97,7 @@ func TestCtrlCDuringTheWaitEndsTheScript(t *testing.T) {
 			t.Run(shell+option, func(t *testing.T) {
 				t.Parallel()
 				nodes := startNodes(t, 1)
-				lockAsOther(t, nodes...)
+				lockAsOtherRun(t, nodes...)
 				term := loopOnTerminal(t, shell, args(flags(nodes), option, "1h"), `$RUN -- true`, "")
 				term.until(func(line string) bool { return strings.Contains(line, "waiting for job") })
 				term.types("\x03")

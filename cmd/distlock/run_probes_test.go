@@ -37,7 +37,7 @@ func TestARunAnswersProbesWhileItWaitsAndWhileItHasTheLock(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			nodes, addr := startNodes(t, 1), redistest.ClosedAddr(t)
-			lockAsOther(t, nodes...)
+			lockAsOtherRun(t, nodes...)
 			s := runUnderLock(t, args(flags(nodes), "--wait", "3650d", "--listen", addr, mode), `echo held; exec sleep 3600`)
 			awaitProbe(t, addr, "/readyz", "")
 			awaitProbe(t, addr, "/livez", "")
