@@ -90,7 +90,7 @@ func repliesLate(s *stage) {
 	ran, err := a.Once(s.ctx, "job", time.Minute, func(context.Context) error {
 		a.trouble(late)
 		return nil
-	}, append(short, distlock.WithWait(s.patience()))...)
+	}, distlock.WithTTL(half), distlock.WithGrace(0), distlock.WithWait(s.patience())) // A record may still come in a grace.
 	switch {
 	case !ran:
 		s.miss("the job did not start")
