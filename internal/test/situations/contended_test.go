@@ -28,6 +28,7 @@ func TestAContendedLockTakesThreeRequests(t *testing.T) {
 	var granted, retries atomic.Int64
 	cfg := patientConfig()
 	cfg.MaxRetries, cfg.RetryDelay, cfg.MaxRetryDelay = distlock.RetryForever, 0, 0
+	cfg.NoRecovery = true // The requests of the pause and the watch grow with the time, and not with the locks.
 	cfg.Trace = &distlock.Trace{Acquired: func(e distlock.Event) { retries.Add(int64(max(e.Attempt-2, 0))) }}
 	observer := server.Client()
 	var all sync.WaitGroup

@@ -22,6 +22,8 @@ func evictAll(servers []*redistest.Server) {
 		s.Do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
 		s.Do("CONFIG", "SET", "maxmemory", 1)
 		s.Await(func() bool { return !strings.Contains(s.Do("INFO", "keyspace").(string), "db0") })
+	}
+	for _, s := range servers { // Only now, or a renewal would repair one node while the next still has the key.
 		s.Do("CONFIG", "SET", "maxmemory", "1gb")
 	}
 }
