@@ -121,7 +121,7 @@ func TestAStopSignalEndsTheWaitWithoutATerminal(t *testing.T) {
 			t.Run(sig.String()+option, func(t *testing.T) {
 				t.Parallel()
 				nodes := startNodes(t, 1)
-				lockAsOther(t, nodes...)
+				lockAsOtherRun(t, nodes...)
 				s := runUnderLock(t, args(flags(nodes), option, "1h"), "echo ran")
 				require.Eventually(t, func() bool { return nodes[0].CommandCount() > 0 }, testTimeout, time.Millisecond)
 				s.signal(sig)
