@@ -21,8 +21,10 @@ func FormCluster(ctx context.Context, servers []*Server, owner func(slot int) in
 		slots[owner(slot)] = append(slots[owner(slot)], strconv.Itoa(slot))
 	}
 	for i, s := range servers {
-		var err error
-		if len(slots[i]) > 0 { // ADDSLOTSRANGE needs Redis 7
+		// Masters with equal epochs settle that only later. If one has become the other's replica by then, CLUSTER FAILOVER
+		// TAKEOVER may keep the epoch, and the old master may win the slots back.
+		_, err := s.ask(StartTimeout, "cluster", "set-config-epoch", strconv.Itoa(i+1))
+		if err == nil && len(slots[i]) > 0 { // ADDSLOTSRANGE needs Redis 7
 			_, err = s.ask(StartTimeout, append([]string{"cluster", "addslots"}, slots[i]...)...)
 		}
 		if err == nil && i > 0 {
