@@ -160,6 +160,35 @@ func TestTryDoOutlastsRivalsThatWaitForAHungMaster(t *testing.T) {
 	})
 }
 
+// Both nodes that answer refuse, for rivals that are gone a moment later.
+func TestTryDoDoesNotWaitForAMasterThatIsKnownToHang(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		const roundTrip = 100 * time.Millisecond
+		r := newFixture(t, 3)
+		clients := redistest.Clients(r.servers)
+		for i, s := range r.servers[:2] {
+			clients[i] = redistest.NewLink(t, s.Addr(), roundTrip).Client()
+		}
+		l := newLocker(t, clients, distlock.Config{})
+		r.warmUp(l)
+		r.freeze(2)
+		for i := range 20 {
+			require.NoError(t, l.Do(background, fmt.Sprint("first:", i), noWork))
+		}
+		for i := range 20 {
+			key := fmt.Sprint("job:", i)
+			for rival, s := range r.servers[:2] {
+				s.Do("SET", key, rival, "PX", roundTrip.Milliseconds())
+			}
+			ctx, cancel := context.WithTimeout(background, 5*roundTrip)
+			ran, err := l.TryDo(ctx, key, noWork)
+			cancel()
+			require.NoError(t, err)
+			require.True(t, ran)
+		}
+	})
+}
+
 // The owners have the smallest majority, and one of its nodes fails.
 func TestTryDoSkipsForOwnersBesideAFailedMaster(t *testing.T) {
 	permits, shared := []distlock.Option{distlock.WithPermits(2)}, []distlock.Option{distlock.WithShared()}
