@@ -2,9 +2,12 @@ package transport
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -115,7 +118,7 @@ func (w *hookWatch) update(change func(*naming)) {
 
 // noteRead records that a hook has read the context value with that key.
 func (w *hookWatch) noteRead(key any) {
-	if !w.known.Load().needsInput(key) {
+	if isOfGoRedis(key) || !w.known.Load().needsInput(key) {
 		return
 	}
 	w.update(func(n *naming) {
@@ -124,6 +127,14 @@ func (w *hookWatch) noteRead(key any) {
 		}
 	})
 }
+
+// isOfGoRedis reports whether key is one that go-redis itself reads for each command. It names no key of Redis, and a client
+// without hooks must not pay for comparing its values.
+func isOfGoRedis(key any) bool {
+	return key != nil && reflect.TypeOf(key).PkgPath() == goRedisPath
+}
+
+var goRedisPath = reflect.TypeFor[redis.Cmd]().PkgPath()
 
 // noteRenamed records that a hook has renamed a key.
 func (w *hookWatch) noteRenamed() {
