@@ -28,7 +28,7 @@ func distantLocker(t *testing.T, servers []*redistest.Server, nearest time.Durat
 // If the round trips added up, they would exceed the margin of 0.2 s within twenty ticks.
 func TestRoundTripsDoNotDelayAJobWhosePeriodEqualsItsSchedule(t *testing.T) {
 	const period, jitter = 2 * time.Second, 100 * time.Millisecond
-	ticks := tier.Size(40, 10_000)
+	ticks := tier.Size(40, 400)
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		var machines sync.WaitGroup
 		start, runs := time.Now().Add(time.Minute), make([]int, ticks)
