@@ -21,7 +21,7 @@ var forTransport = []Mutant{
 	},
 	{
 		Name: "early-renewals-add-up-in-an-outage", Breaks: "rule 9, no more load",
-		File: "internal/transport/early.go", Old: "endsEarly(l.queue) && now < l.earlyLeaveAt()", New: "false",
+		File: "internal/transport/early.go", Old: "now < l.earlyLeaveAt()", New: "false",
 		Test: inPlay + "TestEarlyRenewalsCauseFewFailuresInARestartHoweverManyLeasesThereAre",
 	},
 	{
