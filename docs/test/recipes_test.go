@@ -113,6 +113,9 @@ func sentinelAddresses(addrs []string) []string {
 	}
 }
 
+// withTwoReplicas has the flags for the settings that the page gives to a managed service with two replicas.
+const withTwoReplicas = " --min-replicas 1 --failover-guard 30s"
+
 // managed stands for a service without persistence: a master with TLS, a user and two replicas.
 func managed(t *testing.T, _ []string) installation {
 	authority, err := certs.NewAuthority("docs")
@@ -159,7 +162,7 @@ func recipe(t *testing.T, heading string) (settings, commands []string) {
 func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 	t.Parallel()
 	tier.RequireRedis(t)
-	const others = 2 // the job for one replica, and the first step on a managed service, which have tests of their own
+	const others = 1 // the job for one replica, which has a test of its own
 	require.Equal(t, len(installations)+others, strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
 	for heading, install := range installations {
 		t.Run(heading, func(t *testing.T) {
@@ -168,7 +171,7 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 			site := install(t, append([]string{"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"}, settings...))
 			sh := newShell(t, site.addresses)
 			if site.isManaged {
-				commands = commands[1:]
+				commands[0] = strings.TrimSpace(commands[0]) + withTwoReplicas
 			}
 			var findings []distlock.Finding
 			var output string
@@ -207,7 +210,7 @@ func TestTheThreeStepsOnAManagedServiceEndAsTheirTablesSay(t *testing.T) {
 	require.Regexp(t, `(?s)\| lock +\| works .*\| guard +\| not-tried .*\[failover-loses-locks\]`,
 		sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+patiently))
 	require.Regexp(t, `\| replicas +\| works .*\n\| guard +\| works `,
-		sh.run(t, t.TempDir(), strings.TrimSpace(commands[1])+patiently))
+		sh.run(t, t.TempDir(), strings.TrimSpace(commands[0])+withTwoReplicas+patiently))
 
 	for _, c := range []struct {
 		event          func()
@@ -217,7 +220,7 @@ func TestTheThreeStepsOnAManagedServiceEndAsTheirTablesSay(t *testing.T) {
 		{func() { site.guarded.Do("DEL", "myapp:drill") }, "sleep 600", "(?s)the key is gone.*status 79"},
 		{site.guarded.Kill, "sleep 600", "(?s)could not be extended.*status 79"},
 	} {
-		script := fmt.Sprintf("export WORK='%s'; %s && echo status 0 || echo status $?", c.work, strings.TrimSpace(commands[2]))
+		script := fmt.Sprintf("export WORK='%s'; %s && echo status 0 || echo status $?", c.work, strings.TrimSpace(commands[1]))
 		cmd, log := sh.start(t, t.TempDir(), script)
 		require.Eventually(t, func() bool { return strings.Contains(read(t, log), "held\n") }, 3*time.Minute, 10*time.Millisecond)
 		c.event()

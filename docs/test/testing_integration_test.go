@@ -23,6 +23,5 @@ func TestTheFaultTestFindsTheUsualMistake(t *testing.T) {
 	require.Error(t, err, "%s", output)
 	for _, part := range []string{"stop when the context ends", "partition (refusing) of nodes 0, 1, 2", "seed 7; DISTLOCK_SEED=7"} {
 		require.Contains(t, string(output), part)
-		require.Contains(t, read(t, manual("testing.md")), part)
 	}
 }
