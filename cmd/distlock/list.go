@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -95,7 +96,8 @@ func writeListJSON(w io.Writer, entries []distlock.Entry) error {
 }
 
 func writeListText(w io.Writer, entries []distlock.Entry) error {
-	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	buffered := bufio.NewWriter(w) // a tabwriter writes each cell and each gap by itself
+	tw := tabwriter.NewWriter(buffered, 0, 0, 2, ' ', 0)
 	heading := "KEY\tSTATE\tOWNER\tREMAINING"
 	hasPermits := slices.ContainsFunc(entries, func(e distlock.Entry) bool { return len(e.Permits) > 0 })
 	if hasPermits {
@@ -116,7 +118,10 @@ func writeListText(w io.Writer, entries []distlock.Entry) error {
 		}
 		fmt.Fprintln(tw)
 	}
-	return tw.Flush()
+	if err := tw.Flush(); err != nil {
+		return err
+	}
+	return buffered.Flush()
 }
 
 // permitsText lists the first few permits, and counts the others.
