@@ -122,7 +122,28 @@ func descendants(all []task, root, skip func(task) bool) []task {
 // tree returns the processes that the command started, without the watchdog.
 func (p *process) tree(skip func(task) bool) []task {
 	own, watchdog := os.Getpid(), p.watchdog.pid()
+	if hasNoChildBut(watchdog) { // as after most commands; tasks reads a file for each process of the machine
+		return nil
+	}
 	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+}
+
+// hasNoChildBut reports whether distlock has no child, not even a zombie, other than pid. It returns false if the
+// kernel does not list children. Like tasks, it can miss a process whose parent ends meanwhile.
+func hasNoChildBut(pid int) bool {
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil || !hasProc() {
+		return false
+	}
+	for _, thread := range threads {
+		children, err := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
+		list := strings.TrimSpace(string(children))
+		hasOther := list != "" && list != strconv.Itoa(pid)
+		if err != nil || hasOther {
+			return false
+		}
+	}
+	return true
 }
 
 // none is a predicate that is never true.
