@@ -86,12 +86,12 @@ func killDuring(
 	for i, url := range cluster.URLs() {
 		o, err := redis.ParseURL(url)
 		require.NoError(t, err)
-		_, err = cluster.Nodes()[i].Do(t.Context(), "script", "load", script.Source)
+		_, err = cluster.Nodes()[i].Do(t.Context(), "script", "load", script.Source())
 		require.NoError(t, err)
 		var isStruck atomic.Bool
 		o.Addr = redistest.NewFilter(t, o.Addr, func(request []string, forward func([]string) string) string {
 			reply := forward(request)
-			if slices.Contains(request, script.SHA) && !isStruck.Swap(true) {
+			if slices.Contains(request, script.SHA()) && !isStruck.Swap(true) {
 				if i < victims {
 					heal, err := chaos.Inject(t.Context(), chaos.Crash{Node: i}, cluster, recorder)
 					if err != nil {

@@ -103,7 +103,7 @@ func (c *handOvers) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 func (c *handOvers) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		if args := cmd.Args(); len(args) > 1 && args[1] == scripts.HandOver.SHA {
+		if args := cmd.Args(); len(args) > 1 && args[1] == scripts.HandOver.SHA() {
 			c.number.Add(1)
 		}
 		return next(ctx, cmd)

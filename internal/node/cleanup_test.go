@@ -33,7 +33,7 @@ func TestAnAbandonedLockIsReleasedOnceAFrozenServerGoesOn(t *testing.T) {
 		server := redistest.Start(t)
 		n := newNode(t, server.Client())
 		requireGranted(t, n.Do(background, inspect(request(""))))
-		server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
+		server.Do("SCRIPT", "LOAD", scripts.Acquire.Source())
 		server.Freeze()
 		require.Equal(t, backend.Unreachable, n.Do(background, node.Acquire(shortRequest("mine"))).Outcome)
 		for i := range 200 {

@@ -62,7 +62,7 @@ func TestAReleaseCancelledAfterNOSCRIPTIsRetried(t *testing.T) {
 		client := server.Client()
 		var cancel atomic.Pointer[context.CancelFunc]
 		client.AddHook(hook{after: func(cmd redis.Cmder, err error) {
-			if redis.HasErrorPrefix(err, "NOSCRIPT") && fmt.Sprint(cmd.Args()[1]) == scripts.Release.SHA {
+			if redis.HasErrorPrefix(err, "NOSCRIPT") && fmt.Sprint(cmd.Args()[1]) == scripts.Release.SHA() {
 				(*cancel.Load())()
 			}
 		}})

@@ -145,7 +145,7 @@ func TestACopyThatOutlivesTheTombstoneIsCleanedUp(t *testing.T) {
 
 func testLateCopy(t *testing.T, end func(*backend.AcquireRequest) *node.Call) {
 	server := redistest.Start(t)
-	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
+	server.Do("SCRIPT", "LOAD", scripts.Acquire.Source())
 	var held atomic.Bool
 	proceed := make(chan struct{})
 	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
@@ -194,7 +194,7 @@ func TestAnAcquisitionWhoseSecondScriptFailsMayHaveSetTheKey(t *testing.T) {
 			switch {
 			case !redistest.IsScript(request):
 				return "-ERR unknown command\r\n"
-			case request[1] == scripts.Raise.SHA:
+			case request[1] == scripts.Raise.SHA():
 				return "-OOM command not allowed\r\n"
 			case request[2] != "1":
 				return "-TRYAGAIN Multiple keys request during rehashing of slot\r\n"

@@ -110,7 +110,7 @@ func TestAGrantThatIsGivenUpBeforeItsConfirmationHasSetTheKey(t *testing.T) {
 			switch {
 			case !redistest.IsScript(request) && request[0] != "wait":
 				return "-ERR unknown command\r\n"
-			case request[1] != scripts.Acquire.SHA:
+			case request[1] != scripts.Acquire.SHA():
 				<-t.Context().Done()
 			}
 			granted.Add(1)

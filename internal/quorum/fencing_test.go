@@ -61,7 +61,7 @@ func TestDifferentCountersNeedASecondRoundTrip(t *testing.T) {
 			l = r.locker(generous)
 			for i, s := range r.servers {
 				s.Do("set", "{k}:fence", fmt.Sprint(high+int64(i)), "px", 600000)
-				s.Do("script", "load", scripts.Accept.Source)
+				s.Do("script", "load", scripts.Accept.Source())
 			}
 			before := 0
 			for i := range r.servers {

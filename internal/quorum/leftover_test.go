@@ -129,7 +129,7 @@ func (n *faultyNode) isStruck(request []string, fault networkFault) bool {
 	if script == nil || n.run.healed.Err() != nil || !redistest.IsScript(request) {
 		return false
 	}
-	if request[1] != script.SHA {
+	if request[1] != script.SHA() {
 		return fault.spreads && n.strikes.Load() > 0
 	}
 	return n.strikes.Add(1) == 1 || !fault.firstOnly
@@ -139,7 +139,7 @@ func (n *faultyNode) isStruck(request []string, fault networkFault) bool {
 func (r *faultyRun) strike(script *scripts.Script) {
 	for _, n := range r.faulty {
 		for _, s := range []*scripts.Script{script, scripts.Acquire, scripts.Release, scripts.Unshare} {
-			require.NoError(r.t, n.do("script", "load", s.Source))
+			require.NoError(r.t, n.do("script", "load", s.Source()))
 		}
 	}
 	r.script.Store(script)

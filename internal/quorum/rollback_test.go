@@ -23,14 +23,14 @@ func refuseWithOneLate(t *testing.T, r *fixture) (l *distlock.Locker, answer fun
 	defer noteGrant()
 	var clients []redis.UniversalClient
 	for i, s := range r.servers {
-		s.Do("SCRIPT", "LOAD", scripts.Acquire.Source)
+		s.Do("SCRIPT", "LOAD", scripts.Acquire.Source())
 		if i < 2 {
 			s.Do("SET", "k", "another", "PX", time.Hour.Milliseconds())
 		}
 		addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
 			reply := forward(request)
 			switch {
-			case request[0] != "evalsha" || request[1] != scripts.Acquire.SHA:
+			case request[0] != "evalsha" || request[1] != scripts.Acquire.SHA():
 			case i < 2:
 				<-granted.Done() // or the rollback could overtake the third request
 			default:

@@ -101,7 +101,7 @@ func (n *scriptedNode) next(args []any) answer {
 	all := []*scripts.Script{
 		scripts.Acquire, scripts.Accept, scripts.Share, scripts.Extend, scripts.Release, scripts.Unshare, scripts.Complete, scripts.HandOver,
 	}
-	script := all[slices.IndexFunc(all, func(s *scripts.Script) bool { return s.SHA == words[1] })]
+	script := all[slices.IndexFunc(all, func(s *scripts.Script) bool { return s.SHA() == words[1] })]
 	entry := script.Name + " " + strings.TrimPrefix(words[scripts.FirstKey+args[2].(int)], someID+"/")
 	if slices.Contains(words, scripts.BuryAlways) {
 		entry += " buries"

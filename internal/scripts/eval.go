@@ -66,9 +66,9 @@ const FirstKey = 3
 // Command returns the words of EVALSHA, or those of EVAL if withSource is set.
 func (e Eval) Command(withSource bool) []any {
 	if withSource {
-		return slices.Concat([]any{"eval", e.script.Source, e.keys}, e.words)
+		return slices.Concat([]any{"eval", e.script.Source(), e.keys}, e.words)
 	}
-	return slices.Concat([]any{"evalsha", e.script.shaWord, e.keys}, e.words)
+	return slices.Concat([]any{"evalsha", e.script.shaWord(), e.keys}, e.words)
 }
 
 func appendWords(words []any, texts []string) []any {

@@ -36,7 +36,7 @@ local function fake(real)
 end
 local redis = {call = fake(redis.call), pcall = fake(redis.pcall), acl_check_cmd = function() return not answers.forbidden end}
 `
-	answer, err := r.request(append([]any{"EVAL", r.prelude + fake + script.Source, 1, key}, args...))
+	answer, err := r.request(append([]any{"EVAL", r.prelude + fake + script.Source(), 1, key}, args...))
 	require.NoError(r, err)
 	return answer
 }

@@ -89,12 +89,12 @@ func (r *runner) do(args ...any) any {
 }
 
 // eval returns the reply of a call, or its error.
-func (r *runner) eval(c call) any { return r.send("EVAL", r.prelude+c.script.Source, c) }
+func (r *runner) eval(c call) any { return r.send("EVAL", r.prelude+c.script.Source(), c) }
 
 func (r *runner) evalSHA(c call) any {
-	sha := c.script.SHA
+	sha := c.script.SHA()
 	if r.prelude != "" {
-		sha = redis.NewScript(r.prelude + c.script.Source).Hash()
+		sha = redis.NewScript(r.prelude + c.script.Source()).Hash()
 	}
 	return r.send("EVALSHA", sha, c)
 }

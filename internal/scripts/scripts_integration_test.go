@@ -32,7 +32,7 @@ func TestAProcessIsQueuedByItsOwnClockUnlessThatIsWrong(t *testing.T) {
 	// Redis's time is replaced, so that the test needs no quick machine.
 	const now, waited = 1_800_000_000_000_000, 5_000_000
 	source := "local real = redis; local redis = {pcall = real.pcall, call = function(command, ...) " +
-		"if command == 'TIME' then return {'1800000000', '0'} end return real.call(command, ...) end}\n" + scripts.Enqueue.Source
+		"if command == 'TIME' then return {'1800000000', '0'} end return real.call(command, ...) end}\n" + scripts.Enqueue.Source()
 	for skew, used := range map[int64]int64{0: 0, -20_000: -20_000, 20_000: 20_000, -20_001: 0, 3_600_000_000: 0} {
 		err := client.Eval(t.Context(), source, []string{lock, queue}, caller, waited, 60_000, scripts.TryIfFree, now-waited+skew).Err()
 		require.NoError(t, err)
@@ -198,7 +198,7 @@ func TestRedisRejectsExponents(t *testing.T) {
 	r := &runner{T: t, server: server{client: redistest.Start(t).Client(), prelude: exponents}}
 	setFor := func(ms string) call {
 		source := "return redis.call('SET', KEYS[1], 893700000, 'PX', " + ms + ")"
-		return call{script: &scripts.Script{Source: source}, keys: []string{lock}}
+		return call{script: scripts.WithSource(source), keys: []string{lock}}
 	}
 	r.expect(failed("ERR value is not an integer"), setFor("900000000"))
 	r.expect("OK", setFor("90000000"))
@@ -213,7 +213,7 @@ func TestAnErrorIsNoFreeLock(t *testing.T) {
 	defer limited.Close()
 	redisServer.Do(set(lock, other, long)...)
 	for _, c := range []call{acquire(own, short, 0), extend(own, short), accept(own, 9), release(own, scripts.BuryIfMissing), inspect} {
-		err := limited.Eval(context.Background(), c.script.Source, c.keys, c.args...).Err()
+		err := limited.Eval(context.Background(), c.script.Source(), c.keys, c.args...).Err()
 		require.Error(t, err, c.script.Name)
 	}
 	require.Equal(t, other, redisServer.Do("GET", lock))

@@ -185,7 +185,7 @@ func refused(ttl time.Duration, token string) []any { return []any{"refused", wi
 
 func TestServersAnswerNOSCRIPTForAnUnknownScript(t *testing.T) {
 	onEachServer(t, func(t *testing.T, s server) {
-		err := s.client.EvalSha(context.Background(), scripts.Inspect.SHA, []string{lock, fence}).Err()
+		err := s.client.EvalSha(context.Background(), scripts.Inspect.SHA(), []string{lock, fence}).Err()
 		require.True(t, redis.HasErrorPrefix(err, "NOSCRIPT"), "%v", err)
 	})
 }

@@ -42,8 +42,8 @@ var plainCommands = commands{
 }
 
 var (
-	acquireScript = redis.NewScript(scripts.Acquire.Source)
-	releaseScript = redis.NewScript(scripts.Release.Source)
+	acquireScript = redis.NewScript(scripts.Acquire.Source())
+	releaseScript = redis.NewScript(scripts.Release.Source())
 )
 
 // scriptCommands call the library's scripts as the library does with NoRecovery, with fencing tokens.

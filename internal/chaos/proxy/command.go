@@ -26,7 +26,7 @@ func IsHandshake(name string) bool {
 // IsWatch reports whether a request only asks whether the server has restarted. A Locker with leases sends one twice a
 // second. No call waits for it, so it must not use up a fault that hits a number of requests.
 func IsWatch(request []string) bool {
-	return len(request) > 1 && (request[1] == scripts.Watch.SHA || request[1] == scripts.Watch.Source)
+	return len(request) > 1 && (request[1] == scripts.Watch.SHA() || request[1] == scripts.Watch.Source())
 }
 
 // isOneWay reports whether the server may send data without a request, or no reply, after a

@@ -59,7 +59,9 @@ func TestAPlayIsRepeatedIfTheHolderIsNotToldOfItsLoss(t *testing.T) {
 }
 
 // is reports whether the argument of EVAL or EVALSHA stands for a script.
-func is(word string, script *scripts.Script) bool { return word == script.SHA || word == script.Source }
+func is(word string, script *scripts.Script) bool {
+	return word == script.SHA() || word == script.Source()
+}
 
 // withGate returns a Setup in which the actors' requests to the only node pass gate.
 func withGate(t *testing.T, setup scenario.Setup, gate func(request []string) proxy.Fate) scenario.Setup {

@@ -188,7 +188,7 @@ func TestTheWatchForRestartsDoesNotUseUpALostReply(t *testing.T) {
 	n := chaos.Embedded(t, 1).Nodes()[0]
 	trouble(t, n, chaos.Trouble{LoseReplies: 1})
 	client := client(t, n)
-	require.NoError(t, client.Eval(t.Context(), scripts.Watch.Source, []string{"k"}, "1 0 0").Err())
+	require.NoError(t, client.Eval(t.Context(), scripts.Watch.Source(), []string{"k"}, "1 0 0").Err())
 	require.Error(t, client.Incr(t.Context(), "k").Err())
 }
 

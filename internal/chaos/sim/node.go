@@ -121,7 +121,7 @@ func (d *node) receive(r *request) {
 // execute executes a request and sends the reply.
 func (d *node) execute(r *request) {
 	value, err := d.server.do(d.clock(), r.args)
-	if r.args[1] == scripts.HandOver.SHA {
+	if r.args[1] == scripts.HandOver.SHA() {
 		d.net.handOvers++
 	}
 	_, _, t := d.state()
@@ -129,7 +129,7 @@ func (d *node) execute(r *request) {
 		return
 	}
 	a := reply{value, err}
-	isWatch := r.args[1] == scripts.Watch.SHA || r.args[1] == scripts.Watch.Source // see proxy.IsWatch
+	isWatch := r.args[1] == scripts.Watch.SHA() || r.args[1] == scripts.Watch.Source() // see proxy.IsWatch
 	if hasCount := t.LoseReplies > 0 || t.CutReplies > 0; hasCount && !isWatch {
 		d.mu.Lock()
 		if t.LoseReplies > 0 {

@@ -138,13 +138,13 @@ func TestOlderMemoryWithoutASnapshotIsEmpty(t *testing.T) {
 
 func TestARestartStartsANewProcess(t *testing.T) {
 	n := newNodeTest(t)
-	n.want(scripts.Inspect.SHA, start, "script", "load", scripts.Inspect.Source)
+	n.want(scripts.Inspect.SHA(), start, "script", "load", scripts.Inspect.Source())
 	first := n.RunID()
 	n.Restart(start+time.Hour, twin.Kept)
 	require.Len(t, n.RunID(), 40)
 	require.NotEqual(t, first, n.RunID())
 	require.EqualValues(t, 0, n.Uptime(start+time.Hour))
-	_, err := n.Do(start, []any{"evalsha", scripts.Inspect.SHA, 2, "k", "f"})
+	_, err := n.Do(start, []any{"evalsha", scripts.Inspect.SHA(), 2, "k", "f"})
 	require.True(t, redis.HasErrorPrefix(err, "NOSCRIPT"), "%v", err)
 
 	again := twin.New(first, start)

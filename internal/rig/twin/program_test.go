@@ -34,12 +34,12 @@ func plain(words ...any) step { return step{args: words} }
 
 // eval is a step that sends a script's source.
 func eval(s *scripts.Script, keys int, words ...any) step {
-	return step{args: append([]any{"EVAL", s.Source, keys}, words...)}
+	return step{args: append([]any{"EVAL", s.Source(), keys}, words...)}
 }
 
 // evalSHA is a step that sends a script's hash.
 func evalSHA(s *scripts.Script, keys int, words ...any) step {
-	return step{args: append([]any{"evalsha", s.SHA, keys}, words...)}
+	return step{args: append([]any{"evalsha", s.SHA(), keys}, words...)}
 }
 
 // A generator makes a program from any bytes, as a fuzzer needs it.
@@ -295,16 +295,16 @@ func (g *generator) plain(lock, token string) step {
 	case 11:
 		return plain("script", "flush")
 	case 12:
-		return plain("script", "load", pick(g, scripts.Acquire, scripts.Extend).Source)
+		return plain("script", "load", pick(g, scripts.Acquire, scripts.Extend).Source())
 	case 13:
-		return plain("script", "exists", scripts.Acquire.SHA, scripts.Release.SHA, "f00")
+		return plain("script", "exists", scripts.Acquire.SHA(), scripts.Release.SHA(), "f00")
 	case 14:
 		return plain("pttl", key)
 	case 15:
 		return plain("FLUSHALL")
 	case 16:
 		if g.isRedis { // miniredis looks for the script before it checks the number of keys
-			return plain("evalsha", scripts.Inspect.SHA, pick[any](g, 7, -1, "x", 3))
+			return plain("evalsha", scripts.Inspect.SHA(), pick[any](g, 7, -1, "x", 3))
 		}
 		return plain("get", "none")
 	case 17, 18:

@@ -146,7 +146,7 @@ func TestACancelledCheckRemovesItsKeys(t *testing.T) {
 	defer cancel()
 	returned, acquired := make(chan struct{}), make(chan struct{}, 100)
 	addr := redistest.NewFilter(t, server.Addr(), func(args []string, forward func([]string) string) string {
-		if slices.Contains(args, scripts.Acquire.Source) {
+		if slices.Contains(args, scripts.Acquire.Source()) {
 			cancel()
 			<-returned
 			defer func() { acquired <- struct{}{} }()

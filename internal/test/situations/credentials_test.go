@@ -71,7 +71,7 @@ func TestOnceOutlivesRefusedLoginsBetweenItsRequests(t *testing.T) {
 		dial := d.via(func(master string) string {
 			var inspections atomic.Int64
 			return redistest.NewFilter(t, master, func(request []string, forward func([]string) string) string {
-				if slices.Contains(request, scripts.Inspect.SHA) && inspections.Add(1) <= 3 {
+				if slices.Contains(request, scripts.Inspect.SHA()) && inspections.Add(1) <= 3 {
 					return "-WRONGPASS invalid username-password pair\r\n"
 				}
 				return forward(request)

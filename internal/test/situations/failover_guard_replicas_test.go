@@ -52,7 +52,9 @@ func TestReplicasThatInfoDoesNotListStartTheFailoverGuardOnlyIfTheyConfirm(t *te
 func TestTheReplicasOfAnotherMasterDoNotStartTheFailoverGuard(t *testing.T) {
 	t.Parallel()
 	former, successor := redistest.Start(t), redistest.Start(t)
-	start := func(on *redistest.Server, id any) any { return on.Do("EVAL", scripts.StartGuard.Source, 1, marker, id) }
+	start := func(on *redistest.Server, id any) any {
+		return on.Do("EVAL", scripts.StartGuard.Source(), 1, marker, id)
+	}
 	successor.Do("SET", marker, "none 1 3600000")
 	require.EqualValues(t, 0, start(successor, start(former, scripts.None)))
 	require.Equal(t, "none 1 3600000", successor.Do("GET", marker))

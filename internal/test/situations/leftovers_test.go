@@ -139,7 +139,7 @@ func testLateRequest(t *testing.T, cfg distlock.Config) {
 	var requests atomic.Int64
 	arrive := make(chan struct{})
 	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
-		if slices.Contains(request, scripts.Acquire.SHA) {
+		if slices.Contains(request, scripts.Acquire.SHA()) {
 			if requests.Add(1) > 1 {
 				return "" // a copy is lost
 			}
@@ -165,7 +165,7 @@ func TestANodeThatMissesASuccessDoesNotKeepTheLock(t *testing.T) {
 	servers := redistest.StartN(t, 3)
 	clients := redistest.Clients(servers)
 	addr := redistest.NewFilter(t, servers[2].Addr(), func(request []string, forward func([]string) string) string {
-		if slices.Contains(request, scripts.Complete.SHA) {
+		if slices.Contains(request, scripts.Complete.SHA()) {
 			return "-LOADING the dataset\r\n"
 		}
 		return forward(request)

@@ -204,8 +204,8 @@ func TestASuccessSurvivesAFailedStepWhileItsSlotMoves(t *testing.T) {
 	cluster := redistest.StartCluster(t, 1, 1)
 	admin := cluster.Client(t)
 	for _, n := range cluster.Nodes {
-		n.Do("SCRIPT", "LOAD", scripts.Complete.Source)
-		n.Do("SCRIPT", "LOAD", scripts.Success.Source)
+		n.Do("SCRIPT", "LOAD", scripts.Complete.Source())
+		n.Do("SCRIPT", "LOAD", scripts.Success.Source())
 	}
 	for _, period := range []time.Duration{time.Millisecond, 10 * time.Minute} {
 		for _, fault := range []failedStep{{1, false}, {1, true}, {2, false}, {2, true}, {3, false}, {3, true}} {
