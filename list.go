@@ -45,7 +45,7 @@ const maxInspections = 128
 // or if its key moves to another server, in a failover or with its slot. List uses SCAN on every
 // master, so its time grows with the number of all keys there. [Config].NodeTimeout bounds each
 // request, and only ctx bounds the call. A hung minority delays it once, by up to four node
-// timeouts. List inspects 128 keys at a time, so that renewals get through. Trace.Vote reports each
+// timeouts. List reads 128 keys at a time, so that renewals get through. Trace.Vote reports each
 // node's scan, but not the inspections.
 //
 // List fails with an [OperationError] unless a majority of the nodes was searched completely, and if
@@ -78,12 +78,23 @@ func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationEr
 	defer stop(nil)
 	defer context.AfterFunc(l.open, func() { stop(ErrClosed) })()
 
-	res := l.store.List(ctx, backend.ListRequest{Limits: l.limits(), Prefix: l.cfg.KeyPrefix + prefix, OnVote: onVote})
+	var candidates []*candidate
+	res := l.store.List(ctx, backend.ListRequest{
+		Limits: l.limits(), Prefix: l.cfg.KeyPrefix + prefix, OnVote: onVote,
+		OnInspected: func(name string, res backend.InspectResult) {
+			candidates = l.appendCandidate(candidates, name, prefix, statusOf(&res))
+		},
+	})
 	if res.Verdict != backend.Agreed {
 		return nil, l.failed(ctx, "list", prefix, res.Decision)
 	}
-	candidates := l.candidates(res.Keys, prefix)
-	if err := l.inspectAll(ctx, candidates); err != nil {
+	slices.Sort(res.Keys) // Each node of a quorum has returned the same keys.
+	for _, name := range slices.Compact(res.Keys) {
+		candidates = l.appendCandidate(candidates, name, prefix, Status{})
+	}
+	candidates = sortDistinct(candidates)
+	unknown := slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return c.Locked })
+	if err := l.inspectAll(ctx, unknown); err != nil {
 		if failed, ok := errors.AsType[*OperationError](err); ok && (ctx.Err() == nil || failed.verdict != nil) {
 			failed.Op, failed.Key, failed.inspected = "list", prefix, failed.Key
 			return nil, failed
@@ -101,22 +112,23 @@ type candidate struct {
 	Status
 }
 
-// candidates returns a candidate without a Status for each distinct name that could belong to a lock
-// with the prefix. They are sorted by key and permit.
-func (l *Locker) candidates(names []string, prefix string) (all []candidate) {
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		key, permit, ok := scripts.LockOf(name, l.cfg.KeyPrefix+prefix)
-		if ok && key != l.cfg.KeyPrefix && !scripts.IsCompanion(key, len(l.cfg.KeyPrefix)) {
-			all = append(all, candidate{stored: name, key: key[len(l.cfg.KeyPrefix):], permit: permit})
-		}
+// appendCandidate appends a candidate for name to all, if name could belong to a lock with the prefix.
+func (l *Locker) appendCandidate(all []*candidate, name, prefix string, status Status) []*candidate {
+	key, permit, ok := scripts.LockOf(name, l.cfg.KeyPrefix+prefix)
+	if !ok || key == l.cfg.KeyPrefix || scripts.IsCompanion(key, len(l.cfg.KeyPrefix)) {
+		return all
 	}
-	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.key, b.key), a.permit-b.permit) })
-	return all
+	return append(all, &candidate{stored: name, key: key[len(l.cfg.KeyPrefix):], permit: permit, Status: status})
+}
+
+// sortDistinct sorts candidates by key and permit, and removes duplicates.
+func sortDistinct(candidates []*candidate) []*candidate {
+	slices.SortFunc(candidates, func(a, b *candidate) int { return cmp.Or(strings.Compare(a.key, b.key), a.permit-b.permit) })
+	return slices.CompactFunc(candidates, func(a, b *candidate) bool { return a.stored == b.stored })
 }
 
 // entriesOf returns an Entry for each key of which a candidate is held.
-func entriesOf(candidates []candidate) []Entry {
+func entriesOf(candidates []*candidate) []Entry {
 	entries := make([]Entry, 0, len(candidates))
 	for _, c := range candidates {
 		switch last := len(entries) - 1; {
@@ -136,7 +148,7 @@ func entriesOf(candidates []candidate) []Entry {
 }
 
 // inspectAll fills in the Status of each candidate. It stops at the first error.
-func (l *Locker) inspectAll(ctx context.Context, candidates []candidate) error {
+func (l *Locker) inspectAll(ctx context.Context, candidates []*candidate) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var workers sync.WaitGroup
@@ -145,7 +157,7 @@ func (l *Locker) inspectAll(ctx context.Context, candidates []candidate) error {
 	for range min(maxInspections, len(candidates)) {
 		workers.Go(func() {
 			for i := taken.Add(1) - 1; i < int64(len(candidates)); i = taken.Add(1) - 1 {
-				if err := l.inspectCandidate(ctx, &candidates[i]); err != nil {
+				if err := l.inspectCandidate(ctx, candidates[i]); err != nil {
 					first.CompareAndSwap(nil, &err) // first, or the errors that cancel causes could win
 					cancel()
 					return

@@ -45,6 +45,10 @@ type ListRequest struct {
 	OnVote func(Vote) // not called for the nodes that are still searching when the verdict is certain
 
 	Prefix string // with Config.KeyPrefix
+
+	// OnInspected, if not nil, may get a key in place of ListResult.Keys, if the search has shown what Inspect would
+	// return for it. That result is Agreed and Held. The calls do not overlap, and end before List returns.
+	OnInspected func(key string, res InspectResult)
 }
 
 // A ListResult is Agreed if a majority has searched all of its keys, which a node shows by the vote Granted. It is never
@@ -52,8 +56,8 @@ type ListRequest struct {
 type ListResult struct {
 	Decision
 
-	// Keys, if Agreed, has the key of each lock and permit that is held throughout the call, in any order. It may also
-	// have duplicates, locks that are not held, and the keys that are stored beside a lock, such as its fencing
-	// counter. It has no data for which Inspect fails.
+	// Keys, if Agreed, has the key of each lock and permit that is held throughout the call, in any order, unless
+	// OnInspected got it. It may also have duplicates, locks that are not held, and the keys that are stored beside a
+	// lock, such as its fencing counter. It has no data for which Inspect fails.
 	Keys []string
 }

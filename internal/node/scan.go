@@ -24,9 +24,12 @@ const (
 // Scan returns the keys that begin with req.Prefix, and those of their permits, if they have the form of
 // a lock. It searches all masters of the node. A key may come more than once. The reply is Granted if
 // the keys are complete; otherwise there are none.
-func (n *Node) Scan(ctx context.Context, req *backend.ListRequest) ([]string, Reply) {
+//
+// If inspected is not nil, Scan also reads the state of each lock that has one owner, as far as that takes no
+// further request. It calls inspected with the key and the reply that [Inspect] would get, and does not return that key.
+func (n *Node) Scan(ctx context.Context, req *backend.ListRequest, inspected func(string, Reply)) ([]string, Reply) {
 	began := time.Now()
-	s := scan{node: n, prefix: req.Prefix, limits: limitsOf(req.Limits)}
+	s := scan{node: n, prefix: req.Prefix, limits: limitsOf(req.Limits), inspected: inspected}
 	reply := s.run(ctx)
 	reply.Latency = time.Since(began)
 	if reply.Outcome != backend.Granted {
@@ -41,6 +44,8 @@ type scan struct {
 	prefix string
 	limits limits
 
+	inspected func(string, Reply) // nil if the scan does not read the state of locks
+
 	outer string   // what the client's hooks put before each key
 	found []string // as the Locker names them
 }
@@ -52,7 +57,7 @@ func (s *scan) run(ctx context.Context) Reply {
 			"(give a go-redis client, or a struct that embeds one)", n.client.Type))
 	}
 	// Hooks rename the keys of scripts, so a script shows what to scan for.
-	trial := n.Do(ctx, &Call{op: recognize{s.prefix}, limits: s.limits})
+	trial := n.Do(ctx, &Call{op: recognize{key: s.prefix}, limits: s.limits})
 	if trial.Outcome != backend.Granted {
 		return trial
 	}
@@ -119,13 +124,18 @@ func (s *scan) ownNames(stored []string) (keys []string) {
 // because the keys are in different slots, also behind the proxy of a hosted service.
 func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 	replies := doAll(ctx, len(keys), nil, func(i int, answer func(Reply)) *Exchange {
-		return s.node.Start(ctx, &Call{op: recognize{keys[i]}, limits: s.limits}, answer)
+		return s.node.Start(ctx, &Call{op: recognize{keys[i], s.inspected != nil}, limits: s.limits}, answer)
 	})
 	for i, reply := range replies {
-		if reply.Outcome != backend.Granted {
+		switch {
+		case reply.Outcome == backend.Refused:
+			s.inspected(keys[i], reply)
+		case reply.Rejected && s.inspected != nil: // The user may lack the permission for the companions of other data.
+			s.inspected = nil
+			return s.keepLocks(ctx, keys[i:])
+		case reply.Outcome != backend.Granted:
 			return reply
-		}
-		if reply.Held {
+		case reply.Held:
 			s.found = append(s.found, keys[i])
 		}
 	}
@@ -133,12 +143,27 @@ func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 }
 
 // recognize asks whether a key has the form of a lock. The reply is Granted, and Held if it has.
-type recognize struct{ key string }
+// If the state of the lock comes with the answer, the reply is that of [Inspect]: Refused and Held.
+type recognize struct {
+	key       string
+	withState bool
+}
 
-func (r recognize) eval(*Node) scripts.Eval { return scripts.Recognize.EvalOn(r.key, scripts.None) }
+func (r recognize) eval(*Node) scripts.Eval {
+	if r.withState {
+		return scripts.Recognize.Eval([]string{r.key, scripts.FenceKey(r.key), scripts.SuccessKey(r.key)}, scripts.None)
+	}
+	return scripts.Recognize.EvalOn(r.key, scripts.None)
+}
 
-func (recognize) parse(_ *Node, answer any) Reply {
+// split leaves out the state.
+func (recognize) split(x *Exchange, e scripts.Eval) (any, error) { return x.run(e.OnFirstKey()) }
+
+func (r recognize) parse(n *Node, answer any) Reply {
 	fields, _ := answer.([]any)
+	if _, hasOwner := at[string](fields, 0); hasOwner && r.withState {
+		return new(inspect).parse(n, answer)
+	}
 	isLock, hasVerdict := at[int64](fields, 0)
 	stored, hasName := at[string](fields, 1)
 	if !hasVerdict || !hasName {

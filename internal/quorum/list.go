@@ -18,10 +18,15 @@ func (s *Store) List(ctx context.Context, req backend.ListRequest) backend.ListR
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	var inspected func(string, node.Reply)
+	// The scans of several nodes reach a key at different times, so they cannot show that a majority holds it.
+	if len(s.nodes) == 1 && req.OnInspected != nil {
+		inspected = func(key string, reply node.Reply) { req.OnInspected(key, heldOnOnlyNode(s.nodes[0], reply)) }
+	}
 	scans := make(chan scanned, len(s.nodes)) // so that the scans end if a hook panics
 	for i, n := range s.nodes {
 		go func() {
-			keys, reply := n.Scan(ctx, &req)
+			keys, reply := n.Scan(ctx, &req, inspected)
 			scans <- scanned{i, keys, reply}
 		}()
 	}
@@ -46,4 +51,13 @@ func (s *Store) List(ctx context.Context, req backend.ListRequest) backend.ListR
 		}
 	}
 	return res
+}
+
+// heldOnOnlyNode returns the result of Inspect if n is the only node, and its reply names one owner.
+func heldOnOnlyNode(n *node.Node, reply node.Reply) backend.InspectResult {
+	return backend.InspectResult{
+		Decision:  backend.Decision{Verdict: backend.Agreed, Votes: []backend.Vote{n.Vote(reply)}},
+		Succeeded: reply.Succeeded,
+		Held:      true, Owner: reply.Owner, FencingToken: reply.Counter, Remaining: reply.Remaining,
+	}
 }

@@ -37,6 +37,7 @@ var everyCall = map[string]call{
 	"rehearse":                   {scripts.Rehearse, own, []string{lock}, []any{own, short}},
 	"inspect":                    inspect,
 	"recognize":                  recognize,
+	"recognize with the state":   recognizeWithState,
 	"raise":                      raise(-50, short),
 	"claim":                      claim(5000),
 	"record a success":           recordSuccess(own),

@@ -1,10 +1,11 @@
--- recognize: tell whether a key has the form of a lock, without returning its value.
+-- recognize: tell whether a key has the form of a lock, without returning other data.
 --
--- KEYS  1 any key
+-- KEYS  1 any key   2 its fencing counter   3 its record of the last success; 2 and 3 may be left out
 -- ARGV  none that is read
 --
 -- Returns {1 or 0, the key's name as it has reached the server}. A lock expires, and is a string
--- with a token or a sorted set of readers. A large string is not read.
+-- with a token or a sorted set of readers. A large string is not read. If all three keys are given and
+-- the lock is a string, the answer is that of inspect.lua instead.
 
 --#include lib/holder.lua
 --#include lib/token.lua
@@ -31,10 +32,8 @@ local function hasLease(key)
   return members and isLease(members[1])
 end
 
+-- isLock tells whether a key that expires is a lock. If the lock is a string, its value follows.
 local function isLock(key)
-  if redis.call('PTTL', key) < 0 then
-    return false
-  end
   -- TYPE and STRLEN are optional permissions. TYPE avoids errors, which Redis counts even if they are
   -- caught, and STRLEN saves work.
   local kind = redis.pcall('TYPE', key).ok
@@ -50,9 +49,20 @@ local function isLock(key)
   local value = read('GET', key)
   if value then
     local token = string.gsub(value, '/completed$', '')
-    return isToken(token)
+    return isToken(token), value
   end
   return hasLease(key)
 end
 
-return {isLock(KEYS[1]) and 1 or 0, KEYS[1]}
+local left = redis.call('PTTL', KEYS[1])
+if left < 0 then
+  return {0, KEYS[1]}
+end
+local found, owner = isLock(KEYS[1])
+if not (found and owner and KEYS[3]) then
+  return {found and 1 or 0, KEYS[1]}
+end
+--#include lib/success.lua
+local _, since = readSuccess(KEYS[3])
+local counter = tonumber(redis.pcall('GET', KEYS[2])) or 0
+return {owner, left, counter, since}

@@ -7,13 +7,24 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-var recognize = call{script: scripts.Recognize, keys: []string{lock}}
+var (
+	recognize          = call{script: scripts.Recognize, keys: []string{lock}}
+	recognizeWithState = call{script: scripts.Recognize, keys: []string{lock, fence, success}}
+)
 
 func recognizeScenarios() (all []scenario) {
 	add := func(name string, isLock int, stays content, given ...command) {
 		all = append(all, scenario{
 			name: "recognize: " + name, given: given, call: recognize,
 			want: outcome{reply: []any{isLock, lock}, lock: stays},
+		})
+		reply := []any{isLock, lock}
+		if isLock == 1 && stays.kind == "" {
+			reply = []any{stays.value, within(short), 0, -1}
+		}
+		all = append(all, scenario{
+			name: "recognize with the state: " + name, given: given, call: recognizeWithState,
+			want: outcome{reply: reply, lock: stays},
 		})
 	}
 	addText := func(name string, isLock int, value string) {
@@ -33,5 +44,13 @@ func recognizeScenarios() (all []scenario) {
 	add("a missing key is no lock", 0, content{})
 	add("a token without an expiry is no lock", 0, text(other, noExpiry), command{"SET", lock, other})
 	add("a list is no lock", 0, list(long), setList(lock, long)...)
-	return all
+	return append(all, scenario{
+		name:  "recognize with the state: the counter and the time since the last success",
+		given: []command{set(lock, own, short), set(fence, 1767225600123457, long), set(success, other, successTTL-short)},
+		call:  recognizeWithState,
+		want: outcome{
+			reply: []any{own, within(short), 1767225600123457, after(short)},
+			lock:  text(own, short), fence: text(1767225600123457, long), success: text(other, successTTL-short),
+		},
+	})
 }

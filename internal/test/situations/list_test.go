@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -59,6 +60,60 @@ func TestListWorksOnEachKindOfClient(t *testing.T) {
 			requireJobs(t, d.locker(t, cfg, clientOptions{}), want)
 		}
 	})
+}
+
+func TestListShowsWhatInspectShows(t *testing.T) {
+	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		l := newLocker(t, patientConfig(), redistest.Clients(servers)...)
+		mustLock(t, l, "job:held")
+		mustLock(t, l, "job:shared", distlock.WithShared())
+		require.NoError(t, second(l.Once(background, "job:completed", time.Hour, noWork)))
+		timeless := func(s distlock.Status) distlock.Status {
+			s.Remaining, s.SinceSuccess = min(s.Remaining, 1), min(s.SinceSuccess, 1)
+			if len(s.Votes) > 1 { // The slowest node of a quorum may lag behind, and with it the fencing token.
+				s.Votes, s.FencingToken = nil, 0
+			} else {
+				s.Votes[0].Latency, s.Votes[0].Remaining = 0, min(s.Votes[0].Remaining, 1)
+			}
+			return s
+		}
+		entries, err := l.List(background, "job:")
+		require.NoError(t, err)
+		require.Len(t, entries, 3)
+		for _, e := range entries {
+			want, err := l.Inspect(background, e.Key)
+			require.NoError(t, err)
+			require.Equal(t, timeless(want), timeless(e.Status), e.Key)
+		}
+	})
+}
+
+func TestListReadsEachLockOfASingleNodeOnce(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	fillWithLocks(10, server)
+	var inspections atomic.Int64
+	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+		if slices.Contains(request, scripts.Inspect.SHA()) || slices.Contains(request, scripts.Inspect.Source()) {
+			inspections.Add(1)
+		}
+		return forward(request)
+	})
+	keys, err := listJobs(background, newLocker(t, patientConfig(), redistest.NewClient(t, addr)))
+	require.NoError(t, err)
+	require.Len(t, keys, 10)
+	require.Zero(t, inspections.Load())
+}
+
+func TestListNeedsNoPermissionForTheCompanionsOfOtherData(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	server.Do("ACL", "SETUSER", "app", "on", ">secret", "~job:*", "~{job:*", "&*", "+@all")
+	server.Do("SET", "job:a}b", "data", "EX", 3600) // The names of its companions begin with another hash tag.
+	client := redis.NewClient(&redis.Options{Addr: server.Addr(), Username: "app", Password: "secret"})
+	t.Cleanup(func() { _ = client.Close() })
+	l := newLocker(t, patientConfig(), client)
+	requireJobs(t, l, lockJobs(t, l, 10))
 }
 
 // An opaqueClient embeds two clients, so the library does not know which one gets the commands.
