@@ -2,9 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net"
 	"net/url"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
 
 	"github.com/urfave/cli/v3"
 
@@ -42,13 +47,23 @@ func (j *job) parseProbes(cmd *cli.Command) error {
 	switch {
 	case j.listen == "":
 		return exit.Usagef("--liveness-url needs --listen, at which Kubernetes asks distlock")
-	case err != nil || target.Scheme != "http" || target.Hostname() == "":
-		return exit.Usagef("--liveness-url must begin with http:// and a host, as in http://localhost:8080/healthz")
-	case cmp.Or(target.Port(), "80") == port: // /livez could ask itself without end
+	case err != nil || !slices.Contains([]string{"http", "https"}, target.Scheme) || target.Hostname() == "":
+		return exit.Usagef("--liveness-url must begin with http:// or https:// and a host, as in http://localhost:8080/healthz")
+	}
+	switch targetPort := portNumber(cmp.Or(target.Port(), target.Scheme)); targetPort {
+	case 0:
+		return exit.Usagef("--liveness-url must have a port from 1 to 65535, as in http://localhost:8080/healthz")
+	case portNumber(port): // /livez could ask itself without end
 		return exit.Usagef("--listen and --liveness-url have the same port: give --listen one that the command does not use")
 	}
 	j.probes.LivenessURL = target
 	return nil
+}
+
+// portNumber reads a port or the name of a service as [net.Listen] does. It returns 0 if that is not valid.
+func portNumber(port string) int {
+	number, _ := net.LookupPort("tcp", port)
+	return number
 }
 
 // serveProbes answers at --listen, if that is given, until stop is called.
@@ -64,4 +79,42 @@ func (j *job) serveProbes() (stop func(), err error) {
 		return nil, exit.Usagef("--listen is %q: %v; choose a free port of this machine", j.listen, err)
 	}
 	return j.probes.Serve(listener), nil
+}
+
+// forceAfterFailedProbe relays signals until stop is called. If the command fails its probe when the
+// first SIGTERM arrives, that signal is relayed twice, which ends the command within --grace. A hung
+// command would otherwise last until the kubelet's SIGKILL, after which nobody releases the lock.
+//
+// The probe is judged before the command gets the signal, because a healthy command may close its
+// port as soon as it begins to shut down.
+func (j *job) forceAfterFailedProbe(signals <-chan os.Signal) (_ <-chan os.Signal, stop func()) {
+	if j.probes.LivenessURL == nil {
+		return signals, func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	relayed := make(chan os.Signal, cap(signals))
+	send := func(sig os.Signal) {
+		select {
+		case relayed <- sig:
+		case <-ctx.Done():
+		}
+	}
+	var relay sync.WaitGroup
+	relay.Go(func() {
+		for hadSIGTERM := false; ; {
+			select {
+			case <-ctx.Done():
+				return
+			case sig := <-signals:
+				isFirst := sig == syscall.SIGTERM && !hadSIGTERM
+				hadSIGTERM = hadSIGTERM || isFirst
+				if isFirst && j.probes.HasFailed(ctx) && ctx.Err() == nil {
+					j.say("the command fails its liveness probe, so this SIGTERM counts twice")
+					send(sig)
+				}
+				send(sig)
+			}
+		}
+	})
+	return relayed, func() { cancel(); relay.Wait() }
 }

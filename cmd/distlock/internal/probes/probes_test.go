@@ -19,12 +19,20 @@ import (
 
 // serve returns a function that asks h for a path.
 func serve(t *testing.T, h *probes.Handler) (get func(path string) (status int, body string)) {
+	return getter(t, listen(t, h))
+}
+
+func listen(t *testing.T, h *probes.Handler) (addr string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(h.Serve(listener))
+	return listener.Addr().String()
+}
+
+func getter(t *testing.T, addr string) (get func(path string) (status int, body string)) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	return func(path string) (int, string) {
-		answer, err := client.Get("http://" + listener.Addr().String() + path)
+		answer, err := client.Get("http://" + addr + path)
 		require.NoError(t, err)
 		defer answer.Body.Close()
 		body, err := io.ReadAll(answer.Body)
@@ -68,7 +76,7 @@ func TestOnlyACommandThatHasTheLockIsAskedWhetherItIsAlive(t *testing.T) {
 	var own atomic.Int64
 	own.Store(http.StatusInternalServerError)
 	command := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, "/secret", int(own.Load()))
+		http.Error(w, r.URL.Path, int(own.Load()))
 	}))
 	defer command.Close()
 	target, err := url.Parse(command.URL + "/secret")
@@ -79,7 +87,7 @@ func TestOnlyACommandThatHasTheLockIsAskedWhetherItIsAlive(t *testing.T) {
 
 	lease, lose := acquire(t)
 	defer h.NoteStart(lease)()
-	for answer, want := range map[int]int{200: 200, 204: 200, 302: 200, 400: 503, 404: 503, 500: 503} {
+	for answer, want := range map[int]int{200: 200, 204: 200, 304: 200, 400: 503, 404: 503, 500: 503} {
 		own.Store(int64(answer))
 		code, text := get("/livez")
 		require.Equal(t, want, code, "the command answers with %d", answer)
