@@ -11,58 +11,64 @@ import (
 // The port needs no login. These limits keep its clients from taking the descriptors and the memory
 // that the lock and the command need.
 const (
-	maxConnections = 64      // with a request, and as many without one
-	maxHeaderBytes = 2 << 10 // net/http allows 4 KiB more
+	maxConnections  = 64      // apart from those of waiting probes
+	maxWaiting      = 64      // probes that wait for the command
+	maxHeaderBytes  = 1 << 10 // net/http allows 4 KiB more
+	maxHeaderFields = 64      // of a waiting probe; a field takes far more memory than its bytes
 )
 
-// connections limits the connections of a server by closing the oldest. If it refused the newest,
-// idle clients could lock the kubelet out. Connections with a request are counted apart, so that
-// idle clients cannot displace a probe that is waiting for the command.
-type connections struct {
-	mu           sync.Mutex
-	idle, active []net.Conn                      // the oldest first
-	cancel       map[net.Conn]context.CancelFunc // ends the request of an open connection
+// A queue admits each newcomer, and displaces its oldest member if it is full. If it refused the
+// newcomer, idle clients could lock the kubelet out.
+type queue struct {
+	limit int
+
+	mu      sync.Mutex
+	members []*func() // each function displaces its member
 }
 
-// newContext is a hook for [http.Server].ConnContext. The server itself would not end the request
-// of a closed connection while a body is unread, and that request would go on asking the command.
-func (c *connections) newContext(ctx context.Context, conn net.Conn) context.Context {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	ctx, c.cancel[conn] = context.WithCancel(ctx)
-	return ctx
-}
-
-// noteState is a hook for [http.Server].ConnState.
-func (c *connections) noteState(conn net.Conn, state http.ConnState) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.cancel[conn] == nil { // displaced already
-		return
+func (q *queue) enter(displace func()) (leave func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.members) == q.limit {
+		(*q.members[0])()
+		q.members = slices.Delete(q.members, 0, 1)
 	}
-	isConn := func(other net.Conn) bool { return other == conn }
-	c.idle, c.active = slices.DeleteFunc(c.idle, isConn), slices.DeleteFunc(c.active, isConn)
-	switch state {
-	case http.StateNew, http.StateIdle:
-		c.idle = c.add(c.idle, conn)
-	case http.StateActive:
-		c.active = c.add(c.active, conn)
-	default:
-		c.close(conn)
+	q.members = append(q.members, &displace)
+	return func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.members = slices.DeleteFunc(q.members, func(member *func()) bool { return member == &displace })
 	}
 }
 
-// add appends conn to queue, and closes the oldest connection if the queue was full.
-func (c *connections) add(queue []net.Conn, conn net.Conn) []net.Conn {
-	if len(queue) == maxConnections {
-		c.close(queue[0])
-		queue = slices.Delete(queue, 0, 1)
+// leaveKey is the key of the function that takes a request's connection out of its queue.
+type leaveKey struct{}
+
+// limitConnections makes server close each connection once maxConnections newer ones have arrived.
+func limitConnections(server *http.Server) {
+	connections := &queue{limit: maxConnections}
+	server.MaxHeaderBytes = maxHeaderBytes
+	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
+		return context.WithValue(ctx, leaveKey{}, connections.enter(func() { _ = conn.Close() }))
 	}
-	return append(queue, conn)
 }
 
-func (c *connections) close(conn net.Conn) {
-	_ = conn.Close()
-	c.cancel[conn]()
-	delete(c.cancel, conn)
+// limitWaiting gives the requests of a slow handler a queue of their own, so that idle clients cannot
+// displace a probe while it waits for the command. The server must have [limitConnections].
+func limitWaiting(slow http.Handler) http.Handler {
+	waiting := &queue{limit: maxWaiting}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close") // After the answer, no queue would limit the connection.
+		if r.ContentLength != 0 || len(r.Header) > maxHeaderFields {
+			http.Error(w, "a probe has no body and few headers", http.StatusBadRequest)
+			return
+		}
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		defer waiting.enter(cancel)()
+		if leaveConnections, ok := ctx.Value(leaveKey{}).(func()); ok {
+			leaveConnections()
+		}
+		slow.ServeHTTP(w, r.WithContext(ctx))
+	})
 }

@@ -1,6 +1,8 @@
 package probes_test
 
 import (
+	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -45,13 +47,25 @@ func TestIdleClientsDisplaceEachOtherButNoProbe(t *testing.T) {
 	require.Contains(t, string(text), "200 OK")
 }
 
+func TestAProbeWithABodyOrManyHeadersIsRefused(t *testing.T) {
+	addr, many := listen(t, new(probes.Handler)), new(strings.Builder)
+	for i := range 100 {
+		fmt.Fprintf(many, "H%d: x\r\n", i)
+	}
+	for _, headers := range []string{"Content-Length: 9\r\n", "Transfer-Encoding: chunked\r\n", many.String()} {
+		line, err := bufio.NewReader(send(t, addr, "GET /livez HTTP/1.1\r\nHost: run\r\n"+headers+"\r\n")).ReadString('\n')
+		require.NoError(t, err)
+		require.Contains(t, line, "400 Bad Request")
+	}
+}
+
 func TestLargeHeadersAreRefused(t *testing.T) {
 	get := serve(t, new(probes.Handler))
 	require.Equal(t, http.StatusOK, status(get("/livez?"+strings.Repeat("x", 4<<10))))
 	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, status(get("/livez?"+strings.Repeat("x", 8<<10))))
 }
 
-// net/http ends neither the request of a client with an unread body, nor the handshake of a request that has ended.
+// net/http ends no TLS handshake when its request ends.
 func TestOnlyALimitedNumberOfRequestsWaitForAHungCommand(t *testing.T) {
 	for _, scheme := range []string{"http://", "https://"} {
 		command, err := net.Listen("tcp", "127.0.0.1:0")
@@ -60,7 +74,7 @@ func TestOnlyALimitedNumberOfRequestsWaitForAHungCommand(t *testing.T) {
 		addr := listen(t, leading(t, scheme+command.Addr().String()))
 		var closed atomic.Int64
 		for range 70 {
-			send(t, addr, "GET /livez HTTP/1.1\r\nHost: run\r\nContent-Length: 9\r\n\r\n")
+			send(t, addr, "GET /livez HTTP/1.1\r\nHost: run\r\n\r\n")
 			conn, err := command.Accept()
 			require.NoError(t, err)
 			go func() { _, _ = io.Copy(io.Discard, conn); _ = conn.Close(); closed.Add(1) }()
