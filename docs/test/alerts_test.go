@@ -76,11 +76,10 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 	}
 }
 
-func TestTheAlertOfKubernetesFiresOnlyIfNobodyLeadsForLong(t *testing.T) {
+func TestTheAlertsOfKubernetesFireOnlyIfThereIsNotOneLeaderForLong(t *testing.T) {
 	all := blocks(t, manual("kubernetes.md"))
 	rules := filepath.Join(t.TempDir(), "rules.yml")
-	require.NoError(t, os.WriteFile(rules, []byte("groups:\n- name: leaders\n  rules:\n  "+
-		strings.ReplaceAll(all[len(all)-1].text, "\n", "\n  ")), 0o600))
+	require.NoError(t, os.WriteFile(rules, []byte(all[len(all)-1].text), 0o600))
 	const series = `distlock_lock_count{distlock_lock_key="dispatcher"}`
 	hooks, mux := keyedHooks(t)
 	locker, err := memory.New(distlock.Config{KeyPrefix: "myapp:", Trace: hooks})
@@ -92,6 +91,8 @@ func TestTheAlertOfKubernetesFiresOnlyIfNobodyLeadsForLong(t *testing.T) {
 	for name, c := range map[string]struct{ first, second, fires string }{ // a sample every 15 s
 		"a hand-over":            {"1x20 0x90", "0x20 1x90", ""},
 		"a crash and a guard":    {"1x20 stale", "0x24 1x90", ""},
+		"a short overlap":        {"1x20 0x90", "0x19 1x90", ""},
+		"an old master":          {"1x40 0x70", "0x20 1x90", "TwoLeaders"},
 		"only standbys":          {"1x20 0x90", "0x40 1x70", "NoLeader"},
 		"no pod that is scraped": {"1x20 stale", "0x20 stale _x20 1x70", "NoLeader"},
 	} {

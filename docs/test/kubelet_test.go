@@ -31,8 +31,9 @@ type podSpec struct {
 	Containers  []struct {
 		Command []string
 		Env     []struct {
-			Name string
-			From struct {
+			Name  string
+			Value string
+			From  struct {
 				Field struct {
 					Path string `yaml:"fieldPath"`
 				} `yaml:"fieldRef"`
@@ -41,7 +42,12 @@ type podSpec struct {
 		}
 		Readiness probeSpec `yaml:"readinessProbe"`
 		Liveness  probeSpec `yaml:"livenessProbe"`
+		Mounts    []struct {
+			Path string `yaml:"mountPath"`
+		} `yaml:"volumeMounts"`
 	}
+
+	hasRealPace bool // the liveness probe has the period of the manifest, and the timeout of a kubelet
 }
 
 type probeSpec struct {
@@ -91,6 +97,7 @@ type podState struct {
 }
 
 // startPod runs the command of spec, whose programs are in bin. Its environment has nothing else, not even a shell.
+// dir also stands for the mounted secret.
 func startPod(t *testing.T, name string, spec podSpec, bin, dir, redisAddr string) *pod {
 	p := &pod{
 		t: t, name: name, spec: spec, addrs: map[int]string{8080: redistest.ClosedAddr(t), 8081: redistest.ClosedAddr(t)},
@@ -99,9 +106,11 @@ func startPod(t *testing.T, name string, spec podSpec, bin, dir, redisAddr strin
 	p.env = []string{"PATH=" + bin, "TEST_DIR=" + dir, "TEST_POD=" + name, "TEST_ADDR=" + p.addrs[8080]}
 	replaced := []string{
 		"redis.example.com:6379", redisAddr, "localhost:8080", p.addrs[8080], ":8080", p.addrs[8080], ":8081", p.addrs[8081],
+		spec.Containers[0].Mounts[0].Path, dir,
 	}
 	for _, v := range spec.Containers[0].Env {
 		value := map[string]string{"metadata.name": name, "password": podPassword}[v.From.Field.Path+v.From.Secret.Key]
+		value = cmp.Or(v.Value, value)
 		require.NotEmpty(t, value, v.Name)
 		p.env, replaced = append(p.env, v.Name+"="+value), append(replaced, "$("+v.Name+")", value)
 	}
@@ -147,7 +156,8 @@ func (p *pod) runContainer() (restart bool) {
 		}
 	}
 	liveness := p.spec.Containers[0].Liveness
-	for wasAlive := time.Now(); ; {
+	hasReachedThreshold := p.prober()
+	for {
 		select {
 		case grace := <-p.deleted:
 			terminate(grace)
@@ -157,13 +167,35 @@ func (p *pod) runContainer() (restart bool) {
 			return true
 		case <-time.After(probeInterval):
 		}
-		if p.probe() {
-			wasAlive = time.Now()
-		} else if time.Since(wasAlive) > liveness.tolerance() {
+		if hasReachedThreshold() {
 			p.update(func(s *podState) { s.evicted++ })
 			terminate(time.Duration(cmp.Or(liveness.Termination, p.spec.Termination)) * time.Second)
 			return true
 		}
+	}
+}
+
+// prober returns a function that asks the probes if they are due, and reports whether the process is to be restarted.
+func (p *pod) prober() func() bool {
+	liveness, wasAlive := p.spec.Containers[0].Liveness, time.Now()
+	if !p.spec.hasRealPace {
+		return func() bool {
+			if p.probe() {
+				wasAlive = time.Now()
+			}
+			return time.Since(wasAlive) > liveness.tolerance()
+		}
+	}
+	failures, due := 0, time.Now()
+	return func() bool {
+		if time.Now().Before(due) {
+			return false
+		}
+		due, failures = due.Add(time.Duration(cmp.Or(liveness.Period, 10))*time.Second), failures+1
+		if p.probe() {
+			failures = 0
+		}
+		return failures == cmp.Or(liveness.Threshold, 3)
 	}
 }
 
@@ -191,7 +223,11 @@ var kubeletClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: t
 
 // get returns the status 0 if there is no answer.
 func (p *pod) get(port int, path string) (status int, body string) {
-	answer, err := kubeletClient.Get("http://" + p.addrs[port] + path)
+	client := *kubeletClient
+	if p.spec.hasRealPace {
+		client.Timeout = time.Second
+	}
+	answer, err := client.Get("http://" + p.addrs[port] + path)
 	if err != nil {
 		return 0, ""
 	}

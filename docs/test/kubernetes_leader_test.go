@@ -5,7 +5,6 @@ package docs_test
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
 )
 
@@ -29,6 +27,7 @@ const podPassword = "secret"
 type leaderRecipe struct {
 	manifest, key string
 	isRun         bool // of distlock run
+	hasRealPace   bool // see podSpec
 	bin           string
 }
 
@@ -37,12 +36,10 @@ const shortGrace = 3 * time.Second
 
 func TestTheLeadersOfKubernetes(t *testing.T) {
 	t.Parallel()
-	tier.RequireRedis(t)
-	bin, manifests := buildImages(t), yamlBlocks(t, "kubernetes.md")
-	service := leaderRecipe{manifest: manifests[0], key: "myapp:dispatcher", bin: bin}
-	run := leaderRecipe{manifest: manifests[1], key: "myapp:worker", bin: bin, isRun: true}
-	plays := map[string]func(*testing.T){
-		"a stuck service fails its liveness probe":  service.playStuckService,
+	service, run := leaderRecipes(t)
+	playAll(t, map[string]func(*testing.T){
+		"the check passes":                          service.playCheck,
+		"a stuck service exits":                     service.playStuckService,
 		"a stuck program is killed":                 run.playStuckProgram,
 		"an unhealthy program fails its own probe":  run.playUnhealthyProgram,
 		"a rolling update of the service completes": service.playRollingUpdate,
@@ -51,8 +48,18 @@ func TestTheLeadersOfKubernetes(t *testing.T) {
 		"a run on a replica is not ready":           run.playWrongServer,
 		"an outage fails no probe of the service":   service.playOutage,
 		"an outage fails no probe of distlock run":  run.playOutage,
-	}
-	// The plays mostly wait, so they do not take the few slots of t.Parallel.
+	})
+}
+
+func leaderRecipes(t *testing.T) (service, run leaderRecipe) {
+	tier.RequireRedis(t)
+	bin, manifests := buildImages(t), yamlBlocks(t, "kubernetes.md")
+	return leaderRecipe{manifest: manifests[0], key: "myapp:dispatcher", bin: bin},
+		leaderRecipe{manifest: manifests[1], key: "myapp:worker", bin: bin, isRun: true}
+}
+
+// playAll does not take the few slots of t.Parallel, because the plays mostly wait.
+func playAll(t *testing.T, plays map[string]func(*testing.T)) {
 	var playing sync.WaitGroup
 	for name, play := range plays {
 		playing.Go(func() { t.Run(name, play) })
@@ -92,14 +99,15 @@ func buildImages(t *testing.T) string {
 type leaders struct {
 	leaderRecipe
 	t      *testing.T
-	redis  *redistest.Server
+	redis  *managedServer
 	client *redis.Client
 	dir    string
 	spec   podSpec
 	pods   []*pod
 }
 
-// apply starts the pods with the given TTL, and returns when all are ready and one leads.
+// apply starts the pods with the given TTL, or with that of the manifest if it is 0.
+// It returns when all are ready and one leads.
 func (r leaderRecipe) apply(t *testing.T, ttl time.Duration) *leaders {
 	var manifest struct {
 		Spec struct {
@@ -108,13 +116,15 @@ func (r leaderRecipe) apply(t *testing.T, ttl time.Duration) *leaders {
 		}
 	}
 	require.NoError(t, yaml.Unmarshal([]byte(r.manifest), &manifest))
-	d := &leaders{leaderRecipe: r, t: t, redis: redistest.Start(t), dir: t.TempDir(), spec: manifest.Spec.Template.Spec}
-	d.redis.Configure("requirepass", podPassword)
-	d.client = redistest.Connect(t, &redis.Options{Addr: d.redis.Addr(), Password: podPassword})
+	d := &leaders{leaderRecipe: r, t: t, dir: t.TempDir(), spec: manifest.Spec.Template.Spec}
+	d.redis, d.spec.hasRealPace = startManagedServer(t, d.dir), r.hasRealPace
+	d.client = d.redis.Client()
 	command := &d.spec.Containers[0].Command
-	if r.isRun {
-		*command = slices.Insert(*command, 2, fmt.Sprint("--ttl=", ttl), fmt.Sprint("--grace=", ttl/3))
-	} else {
+	switch {
+	case ttl == 0:
+	case r.isRun:
+		*command = slices.Insert(*command, slices.Index(*command, "--"), fmt.Sprint("--ttl=", ttl), fmt.Sprint("--grace=", ttl/3))
+	default:
 		*command = append(*command, fmt.Sprint("-ttl=", ttl))
 	}
 	d.touch("journal")
@@ -127,7 +137,7 @@ func (r leaderRecipe) apply(t *testing.T, ttl time.Duration) *leaders {
 }
 
 func (d *leaders) addPod() *pod {
-	p := startPod(d.t, fmt.Sprint("pod-", len(d.pods)), d.spec, d.bin, d.dir, d.redis.Addr())
+	p := startPod(d.t, fmt.Sprint("pod-", len(d.pods)), d.spec, d.bin, d.dir, d.redis.tlsAddr)
 	d.pods = append(d.pods, p)
 	return p
 }
@@ -232,13 +242,10 @@ func (r leaderRecipe) playOutage(t *testing.T) {
 
 // playWrongServer gives a new pod the address of a replica, as of a service's endpoint for readers. It could never lead.
 func (r leaderRecipe) playWrongServer(t *testing.T) {
-	d, replica := r.apply(t, time.Hour), redistest.Start(t)
-	replica.Do("CONFIG", "SET", "masterauth", podPassword)
-	host, port, err := net.SplitHostPort(d.redis.Addr())
-	require.NoError(t, err)
-	replica.Do("REPLICAOF", host, port)
-	replica.Configure("requirepass", podPassword)
-	p := startPod(t, "newcomer", d.spec, d.bin, d.dir, replica.Addr())
+	d := r.apply(t, time.Hour)
+	replica := startManagedServer(t, d.dir)
+	replica.Follow(d.redis.Server)
+	p := startPod(t, "newcomer", d.spec, d.bin, d.dir, replica.tlsAddr)
 	d.await("the pod is alive", p.probe)
 	for range 10 {
 		time.Sleep(probeInterval)
@@ -270,9 +277,7 @@ func (r leaderRecipe) disturb(t *testing.T, fault string, losesKey bool) podStat
 }
 
 func (r leaderRecipe) playStuckService(t *testing.T) {
-	s := r.disturb(t, "stuck", true)
-	require.Equal(t, 1, s.evicted)
-	require.Equal(t, 1, s.killed)
+	require.Equal(t, []int{1}, r.disturb(t, "stuck", true).exits)
 }
 
 // playStuckProgram needs no kubelet, because distlock run kills the program as its probe begins to fail.

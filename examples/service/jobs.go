@@ -38,10 +38,10 @@ func (s *service) everyNight(ctx context.Context) {
 // campaign dispatches whenever this process is the leader, until ctx ends.
 func (s *service) campaign(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := s.locker.Lead(ctx, "dispatcher", s.probes.watch(func(ctx context.Context) error {
+		err := s.locker.Lead(ctx, "dispatcher", s.probes.watch(func(ctx context.Context, progress func()) error {
 			s.log.Info("leading", "fencing_token", distlock.FromContext(ctx).FencingToken())
 			defer func() { s.log.Info("stepped down", "cause", context.Cause(ctx)) }()
-			return s.dispatch(ctx)
+			return s.dispatch(ctx, progress)
 		}))
 		if err != nil && ctx.Err() == nil {
 			s.log.Error("leader failed", "error", err)

@@ -1,6 +1,6 @@
 // Command service is an example to copy: a service that runs on several machines and shares locks on Redis.
 //
-//	go run ./examples/service -redis 127.0.0.1:6379 -replicas 0 -listen 127.0.0.1:8080
+//	go run ./examples/service -redis 127.0.0.1:6379 -listen 127.0.0.1:8080
 //
 // Each order is shipped by one request at a time, one machine writes the nightly report, and one leads. After
 // SIGTERM or Ctrl-C the service finishes its requests, and leaves no lock behind. For Kubernetes, it answers
@@ -12,6 +12,8 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
@@ -37,12 +39,13 @@ var (
 	listen   = flag.String("listen", "127.0.0.1:8080", "the `address` for HTTP")
 	servers  = flag.String("redis", "", "the `addresses`, with commas between: one Redis, the Sentinels, or servers of a Cluster")
 	master   = flag.String("master", "", "the `name` of the master, if -redis names Sentinels")
-	replicas = flag.Int("replicas", -1, "the `number` of replicas that confirm each lock: all, or 1 of 2 with -failover-guard; required")
+	caFile   = flag.String("cacert", "", "use TLS, and trust the CA certificates in this `file`")
+	replicas = flag.Int("replicas", 0, "the `number` of replicas that confirm each lock: none, all, or 1 of 2 with -failover-guard")
 	guard    = flag.Duration("failover-guard", 0, "for how long a new master grants no lock; at least -ttl")
 	prefix   = flag.String("prefix", "myapp:", "the `start` of all keys; on a Cluster, -failover-guard needs one such as {myapp}:")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
 
-	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms with one replica")
+	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms to notice a deleted key sooner")
 )
 
 // A service has what the handler and the jobs share.
@@ -57,7 +60,7 @@ type service struct {
 type work struct {
 	ship     func(ctx context.Context, order uint64) error
 	report   func(ctx context.Context) error
-	dispatch func(ctx context.Context) error
+	dispatch func(ctx context.Context, progress func()) error
 }
 
 func main() { os.Exit(start(work{ship: ship, report: report, dispatch: dispatch})) }
@@ -81,28 +84,14 @@ func start(w work) int {
 
 // run returns when ctx has ended and all work has stopped.
 func run(ctx context.Context, w work) (err error) {
-	// No default is safe: with localhost each machine has its own Redis, and with 0 a failover can lose locks.
-	if *servers == "" || *replicas < 0 {
-		return errors.New("give -redis and -replicas, with the same values on each machine")
-	}
-	addresses := strings.Split(*servers, ",")
-	for _, address := range addresses {
-		if host, _, _ := net.SplitHostPort(address); host == "" { // go-redis would take this machine
-			return fmt.Errorf("-redis has %q, which is not host:port: look for a variable that is not set", address)
-		}
-	}
 	host, err := os.Hostname()
 	if err != nil {
 		return err
 	}
-	client := redis.NewUniversalClient(&redis.UniversalOptions{
-		Addrs:            addresses,
-		MasterName:       *master,
-		Username:         os.Getenv("REDIS_USERNAME"),
-		Password:         os.Getenv("REDIS_PASSWORD"),
-		SentinelPassword: os.Getenv("SENTINEL_PASSWORD"),
-		ReadTimeout:      time.Second, // how long a hung server delays a request
-	})
+	client, err := newClient()
+	if err != nil {
+		return err
+	}
 	defer client.Close()
 	lockLog := slog.Default()
 	if *master != "" {
@@ -127,13 +116,45 @@ func run(ctx context.Context, w work) (err error) {
 		return err
 	}
 
-	s := &service{work: w, locker: locker, log: slog.Default(), probes: &probes{locker: locker, grace: 5 * time.Second}}
+	p := &probes{locker: locker, patience: 10 * time.Second, grace: 5 * time.Second}
+	s := &service{work: w, locker: locker, log: slog.Default(), probes: p}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.check(ctx); return nil })
 	group.Go(func() error { s.everyNight(ctx); return nil })
 	group.Go(func() error { s.campaign(ctx); return nil })
 	group.Go(func() error { return s.serve(ctx, listener) })
 	return group.Wait()
+}
+
+// newClient returns a client for the Redis that the flags name.
+func newClient() (redis.UniversalClient, error) {
+	if *servers == "" { // No default is safe: with localhost, each machine has its own Redis.
+		return nil, errors.New("give -redis, with the same value on each machine")
+	}
+	options := &redis.UniversalOptions{
+		Addrs:            strings.Split(*servers, ","),
+		MasterName:       *master,
+		Username:         os.Getenv("REDIS_USERNAME"),
+		Password:         os.Getenv("REDIS_PASSWORD"),
+		SentinelPassword: os.Getenv("SENTINEL_PASSWORD"),
+		ReadTimeout:      time.Second, // how long a hung server delays a request
+	}
+	for _, address := range options.Addrs {
+		if host, _, _ := net.SplitHostPort(address); host == "" { // go-redis would take this machine
+			return nil, fmt.Errorf("-redis has %q, which is not host:port: look for a variable that is not set", address)
+		}
+	}
+	if *caFile != "" {
+		ca, err := os.ReadFile(*caFile)
+		if err != nil {
+			return nil, err
+		}
+		options.TLSConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		if !options.TLSConfig.RootCAs.AppendCertsFromPEM(ca) {
+			return nil, fmt.Errorf("-cacert is %q, which has no certificate in PEM format", *caFile)
+		}
+	}
+	return redis.NewUniversalClient(options), nil
 }
 
 // check logs the settings that could lose a lock. It does not stop the service, because a finding may be

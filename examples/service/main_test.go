@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	os.Exit(start(work{
 		ship:     func(ctx context.Context, _ uint64) error { slog.Info("shipping"); return sleep(ctx, time.Second) },
 		report:   func(context.Context) error { return nil },
-		dispatch: func(ctx context.Context) error { <-ctx.Done(); return nil },
+		dispatch: func(ctx context.Context, _ func()) error { <-ctx.Done(); return nil },
 	}))
 }
 

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -13,27 +15,45 @@ import (
 // probes tells Kubernetes and Prometheus about a process that is a candidate for the lock "dispatcher".
 type probes struct {
 	locker   *distlock.Locker
+	patience time.Duration        // the longest time between two reports of progress
 	grace    time.Duration        // at least that of the leader's lease
 	hasRedis atomic.Bool          // a trial lock has worked
 	term     atomic.Pointer[term] // nil in a standby
 }
 
 type term struct {
-	lease   *distlock.Handle
-	isStuck atomic.Bool // the lease has ended, and the grace is over
+	lease *distlock.Handle
+	due   atomic.Pointer[time.Time] // of the next report
 }
 
+func (t *term) isStuck() bool { return time.Now().After(*t.due.Load()) }
+
 // watch returns the function to give to Lead.
-func (p *probes) watch(work func(context.Context) error) func(context.Context) error {
+func (p *probes) watch(work func(ctx context.Context, progress func()) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		t := &term{lease: distlock.FromContext(ctx)}
-		go func() {
-			<-t.lease.Done()
-			time.AfterFunc(p.grace, func() { t.isStuck.Store(true) })
-		}()
+		t.due.Store(new(time.Now().Add(p.patience)))
 		p.term.Store(t)
 		defer p.term.Store(nil)
-		return work(ctx)
+		context.AfterFunc(ctx, func() { time.AfterFunc(p.grace, func() { p.exitIfStuck(t) }) })
+		return work(ctx, func() {
+			if t.lease.IsHeld() { // work that ignores a lost lease counts as stuck
+				t.due.Store(new(time.Now().Add(p.patience)))
+			}
+		})
+	}
+}
+
+// exitIfStuck spares the standbys the wait for the TTL. Only an exit can stop a stuck goroutine.
+func (p *probes) exitIfStuck(t *term) {
+	for ; p.term.Load() == t; time.Sleep(time.Second) {
+		if t.isStuck() {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			err := t.lease.Release(ctx)
+			cancel()
+			slog.Error("the leader's work is stuck", "released", err == nil)
+			os.Exit(1)
+		}
 	}
 }
 
@@ -49,8 +69,8 @@ func (p *probes) register(mux *http.ServeMux) {
 		p.hasRedis.Store(true)
 	})
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
-		if t := p.term.Load(); t != nil && t.isStuck.Load() {
-			http.Error(w, "the work ignores its lost lease", http.StatusServiceUnavailable)
+		if t := p.term.Load(); t != nil && t.isStuck() {
+			http.Error(w, "the work makes no progress", http.StatusServiceUnavailable)
 		}
 	})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {

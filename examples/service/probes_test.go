@@ -23,8 +23,10 @@ func (s *service) get(path string) *httptest.ResponseRecorder {
 // candidate returns a service that campaigns until the test ends. Its work needs timeToStop after its context has ended.
 func candidate(t *testing.T, server *memory.Server, timeToStop time.Duration) *service {
 	s := newService(t, server, distlock.Config{Grace: grace, RenewEvery: time.Second})
-	s.dispatch = func(ctx context.Context) error {
-		<-ctx.Done()
+	s.dispatch = func(ctx context.Context, progress func()) error {
+		for sleep(ctx, time.Second) == nil {
+			progress()
+		}
 		return sleep(t.Context(), timeToStop)
 	}
 	go s.campaign(t.Context())
@@ -80,18 +82,63 @@ func TestTheTrialLockOfAnotherProcessMakesNoProcessReady(t *testing.T) {
 	})
 }
 
-func TestALeaderIsNotAliveWhileItsWorkOutlastsTheGrace(t *testing.T) {
+func TestALeaderIsAliveOnlyWhileItsWorkReportsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t, new(memory.Server), distlock.Config{})
+		s.dispatch = func(ctx context.Context, progress func()) error {
+			for sleep(ctx, time.Minute) == nil {
+				progress()
+			}
+			return nil
+		}
+		go s.campaign(t.Context())
+		for range 2 {
+			time.Sleep(patience - time.Second)
+			require.Equal(t, http.StatusOK, s.get("/livez").Code)
+			time.Sleep(2 * time.Second)
+			require.Equal(t, http.StatusServiceUnavailable, s.get("/livez").Code)
+			time.Sleep(time.Minute - patience - time.Second)
+		}
+	})
+}
+
+// The process would exit a moment later. The tests of the manual play that with processes.
+func TestProgressWithoutTheLeaseDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
-		s := candidate(t, &server, time.Minute)
+		s := newService(t, &server, distlock.Config{RenewEvery: time.Second})
+		s.probes.grace = time.Hour
+		s.dispatch = func(_ context.Context, progress func()) error {
+			for sleep(t.Context(), time.Second) == nil {
+				progress()
+			}
+			return nil
+		}
+		go s.campaign(t.Context())
+		time.Sleep(time.Minute)
 		server.Delete("dispatcher")
-		time.Sleep(grace) // The renewal has noticed after a second.
+		time.Sleep(patience - 2*time.Second)
 		require.Equal(t, follows, s.get("/metrics").Body.String())
 		require.Equal(t, http.StatusOK, s.get("/livez").Code)
-		time.Sleep(2 * time.Second)
+		time.Sleep(4 * time.Second)
 		require.Equal(t, http.StatusServiceUnavailable, s.get("/livez").Code)
-		time.Sleep(time.Minute) // The work has returned, and the process leads again.
-		require.Equal(t, http.StatusOK, s.get("/livez").Code)
-		require.Equal(t, leads, s.get("/metrics").Body.String())
+	})
+}
+
+func TestWorkThatReportsProgressMayOutlastTheGraceAtAShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t, new(memory.Server), distlock.Config{})
+		ctx, shutDown := context.WithCancel(t.Context())
+		s.dispatch = func(ctx context.Context, progress func()) error {
+			shutDown()
+			for range 10 {
+				time.Sleep(patience / 2)
+				progress()
+			}
+			require.True(t, distlock.FromContext(ctx).IsHeld())
+			return nil
+		}
+		s.campaign(ctx)
+		time.Sleep(time.Second) // until exitIfStuck has returned
 	})
 }

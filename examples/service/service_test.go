@@ -21,14 +21,15 @@ import (
 
 // The tests in this file run on virtual time, where a night takes no time. A memory.Server stands for Redis.
 
-const grace = 10 * time.Second
+const grace, patience = 10 * time.Second, 15 * time.Second
 
 // newService returns one machine's service, without any work.
 func newService(t *testing.T, server *memory.Server, cfg distlock.Config) *service {
 	t.Helper()
 	locker, err := server.Locker(cfg)
 	require.NoError(t, err)
-	return &service{locker: locker, log: slog.New(slog.DiscardHandler), probes: &probes{locker: locker, grace: cfg.Grace}}
+	p := &probes{locker: locker, patience: patience, grace: grace}
+	return &service{locker: locker, log: slog.New(slog.DiscardHandler), probes: p}
 }
 
 // onThreeMachines runs job for the given time in three services.
@@ -125,7 +126,11 @@ func TestAllWorkHasTimeToStopBeforeItsKeyExpires(t *testing.T) {
 			leases = append(leases, time.Until(distlock.FromContext(ctx).ValidUntil()))
 			return ctx.Err()
 		}
-		s.work = work{func(ctx context.Context, _ uint64) error { return measure(ctx) }, measure, measure}
+		s.work = work{
+			ship:     func(ctx context.Context, _ uint64) error { return measure(ctx) },
+			report:   measure,
+			dispatch: func(ctx context.Context, _ func()) error { return measure(ctx) },
+		}
 		s.post("42")
 		s.everyNight(ctx)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
@@ -202,7 +207,7 @@ func TestAnotherCandidateLeadsAfterAFailure(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var leaders []*service // guarded by the lock
 			onThreeMachines(t, distlock.Config{NoWakeups: polls}, 20*time.Minute, func(ctx context.Context, s *service) {
-				s.dispatch = func(ctx context.Context) error {
+				s.dispatch = func(ctx context.Context, _ func()) error {
 					leaders = append(leaders, s)
 					return errors.Join(sleep(ctx, time.Minute), errors.New("disk full"))
 				}

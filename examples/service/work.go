@@ -23,8 +23,11 @@ func report(ctx context.Context) error {
 	return sleep(ctx, time.Second)
 }
 
-// dispatch is the work of the leader, which goes on until its context ends.
-func dispatch(ctx context.Context) error {
-	<-ctx.Done()
+// dispatch is the work of the leader, which goes on until its context ends. It must call progress
+// at least every ten seconds, also if it has nothing to do, or Kubernetes restarts the process.
+func dispatch(ctx context.Context, progress func()) error {
+	for sleep(ctx, time.Second) == nil {
+		progress() // after each batch
+	}
 	return nil
 }

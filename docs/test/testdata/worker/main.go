@@ -14,12 +14,13 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	http.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		hangIfTold()
 		if hasFault("unhealthy") {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})
 	go func() { log.Fatal(http.ListenAndServe(os.Getenv("TEST_ADDR"), nil)) }()
-	if err := dispatch(ctx); err != nil {
+	if err := dispatch(ctx, func() {}); err != nil {
 		log.Print(err)
 	}
 }

@@ -13,12 +13,16 @@ import (
 func ship(context.Context, uint64) error { return nil }
 func report(context.Context) error       { return nil }
 
-// dispatch needs some time to stop, and does not stop while its pod has the fault "stuck".
-func dispatch(ctx context.Context) error {
+// dispatch needs some time to stop, and does not stop while its pod has the fault "stuck". The fault "hung"
+// stands for a deadlock.
+func dispatch(ctx context.Context, progress func()) error {
 	if err := record("begin"); err != nil {
 		return err
 	}
-	<-ctx.Done()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		hangIfTold()
+		progress()
+	}
 	for time.Sleep(200 * time.Millisecond); hasFault("stuck"); {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -34,6 +38,12 @@ func record(event string) error {
 	defer journal.Close()
 	_, err = fmt.Fprintln(journal, event, os.Getenv("TEST_POD"))
 	return err
+}
+
+func hangIfTold() {
+	for hasFault("hung") {
+		time.Sleep(time.Hour)
+	}
 }
 
 func hasFault(name string) bool {
