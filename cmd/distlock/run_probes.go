@@ -2,14 +2,10 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net"
 	"net/url"
-	"os"
 	"slices"
-	"sync"
-	"syscall"
 
 	"github.com/urfave/cli/v3"
 
@@ -79,42 +75,4 @@ func (j *job) serveProbes() (stop func(), err error) {
 		return nil, exit.Usagef("--listen is %q: %v; choose a free port of this machine", j.listen, err)
 	}
 	return j.probes.Serve(listener), nil
-}
-
-// forceAfterFailedProbe relays signals until stop is called. If the command fails its probe when the
-// first SIGTERM arrives, that signal is relayed twice, which ends the command within --grace. A hung
-// command would otherwise last until the kubelet's SIGKILL, after which nobody releases the lock.
-//
-// The probe is judged before the command gets the signal, because a healthy command may close its
-// port as soon as it begins to shut down.
-func (j *job) forceAfterFailedProbe(signals <-chan os.Signal) (_ <-chan os.Signal, stop func()) {
-	if j.probes.LivenessURL == nil {
-		return signals, func() {}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	relayed := make(chan os.Signal, cap(signals))
-	send := func(sig os.Signal) {
-		select {
-		case relayed <- sig:
-		case <-ctx.Done():
-		}
-	}
-	var relay sync.WaitGroup
-	relay.Go(func() {
-		for hadSIGTERM := false; ; {
-			select {
-			case <-ctx.Done():
-				return
-			case sig := <-signals:
-				isFirst := sig == syscall.SIGTERM && !hadSIGTERM
-				hadSIGTERM = hadSIGTERM || isFirst
-				if isFirst && j.probes.HasFailed(ctx) && ctx.Err() == nil {
-					j.say("the command fails its liveness probe, so this SIGTERM counts twice")
-					send(sig)
-				}
-				send(sig)
-			}
-		}
-	})
-	return relayed, func() { cancel(); relay.Wait() }
 }

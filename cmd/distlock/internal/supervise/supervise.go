@@ -28,6 +28,9 @@ type Supervisor struct {
 
 	NoFencing bool   // the command gets no fencing token, not even that of an outer run
 	LongerTTL string // lines that follow the advice to raise --ttl, each after a line end
+
+	// HasFailed reports whether the command fails its liveness probe. It may block for a second.
+	HasFailed func() bool
 }
 
 // SafeGrace returns the longest time that a command can have between the end of its lease and the expiry of its key.

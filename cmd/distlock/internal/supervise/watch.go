@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/lilith/distlock"
@@ -65,7 +66,7 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 	for {
 		select {
 		case sig := <-w.Signals:
-			w.forward(sig, false)
+			w.onSignal(sig)
 		case sig := <-w.process.direct:
 			w.onReport(sig)
 		case sig := <-w.process.stopped:
@@ -116,6 +117,17 @@ func (w *watch) watchdogEnded() <-chan struct{} {
 		return nil
 	}
 	return w.process.watchdogEnded()
+}
+
+// onSignal handles a signal to distlock. A hung command would ignore SIGTERM until the kubelet's
+// SIGKILL, after which nobody releases the lock. The probe is judged before the command gets the
+// signal, because a healthy command may close its port as soon as it begins to shut down.
+func (w *watch) onSignal(sig os.Signal) {
+	if sig == syscall.SIGTERM && w.phase == running && w.HasFailed() {
+		w.terminate("ending the command: it fails its liveness probe")
+		return
+	}
+	w.forward(sig, false)
 }
 
 // onReport handles a signal that the command's group has got from the terminal. It may be a copy
