@@ -147,7 +147,7 @@ func obstaclesOf(
 			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
 	}
 	if hasGuard || t.Config.MinReplicas > 0 {
-		o.addReplicas(readInfo(ctx, client, t, "replication"), t.Config.MinReplicas, hasGuard, ifGuarded)
+		o.addReplicas(readInfo(ctx, client, t), t.Config.MinReplicas, hasGuard, ifGuarded)
 	}
 	return o
 }
@@ -170,9 +170,9 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 	}
 }
 
-// readInfo returns a section of INFO of the master that has the key, or "" if that does not come in time.
-func readInfo(ctx context.Context, client connect.Client, t *connect.Target, section string) string {
-	return inTime(t, func() string { return client.Info(ctx, t.Key, section).Val() })
+// readInfo returns the INFO of the master that has the key, or "" if that does not come in time.
+func readInfo(ctx context.Context, client connect.Client, t *connect.Target, section ...string) string {
+	return inTime(t, func() string { return client.Info(ctx, t.Key, section...).Val() })
 }
 
 // inTime returns the result of read, or "" if that takes longer than other requests may.

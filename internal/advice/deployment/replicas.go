@@ -23,18 +23,24 @@ type Replicas struct {
 	Working int // of those online: they would confirm a write
 
 	Addrs []string // of those online, as far as INFO has them
+
+	// HasPlaceholder means that the numbers may be too high, because a service lists its placeholder also without a replica.
+	HasPlaceholder bool
 }
 
 var (
 	replicaCount = regexp.MustCompile(`(?m)^connected_slaves:(\d+)`)
 	replicaLine  = regexp.MustCompile(`(?m)^slave\d+:(.*?)\r?$`)
+
+	// otherLag matches the servers whose lag counts writes or bytes, and so does not show that a replica hangs.
+	otherLag = regexp.MustCompile(`(?m)^(kvrocks|dragonfly|garnet)_version:`)
 )
 
 // maxLag is the lag in seconds above which a replica is taken to hang. A replica reports to its master once a second.
 // One that hangs stays connected for a minute.
 const maxLag = 2
 
-// ParseReplicas returns the replicas in an answer to INFO.
+// ParseReplicas returns the replicas in an answer to INFO. Working needs the section "server" too, which names the product.
 func ParseReplicas(info string) Replicas {
 	count := replicaCount.FindStringSubmatch(info)
 	if count == nil {
@@ -51,7 +57,9 @@ func ParseReplicas(info string) Replicas {
 			fields[name] = value
 		}
 		lag, _ := strconv.Atoi(fields["lag"])
-		isTool := fields["port"] == "0" && fields["offset"] == "0" && fields["ip"] != "0.0.0.0" // It has acknowledged no write.
+		isPlaceholder := fields["ip"] == "0.0.0.0" && fields["port"] == "0"
+		isTool := fields["port"] == "0" && fields["offset"] == "0" && !isPlaceholder // It has acknowledged no write.
+		r.HasPlaceholder = r.HasPlaceholder || isPlaceholder
 		switch {
 		case isTool, fields["type"] == "rdb-channel":
 			r.Connected, r.Online, r.Working = r.Connected-1, r.Online-1, r.Working-1
@@ -59,7 +67,7 @@ func ParseReplicas(info string) Replicas {
 		case fields["state"] != "online" && fields["state"] != "":
 			r.Online, r.Working = r.Online-1, r.Working-1
 			continue
-		case lag > maxLag:
+		case lag > maxLag && !otherLag.MatchString(info):
 			r.Working--
 		}
 		if fields["ip"] != "" && fields["port"] != "" && fields["port"] != "0" {
