@@ -142,7 +142,8 @@ func votesOfViolations(votes []history.Vote, violations []history.Violation) (ke
 func (o *Options) newReport(cfg distlock.Config, checked *serverCheck, stopped string) *report.Report {
 	return &report.Report{
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped,
-		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas, RestartLoses: checked.restartLoses,
+		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas,
+		RestartLoses: checked.restartLoses, SupportsGuard: checked.supportsGuard,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: o.Config.MinReplicas, KeyPrefix: o.KeyPrefix,
 		UsersTTL: o.given.ttl, RunsGuard: o.hasServers() && !o.given.guard && o.Config.FailoverGuard == 0, Doubts: checked.doubts(),
 		FailoverGuard: o.Config.FailoverGuard, Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,

@@ -33,6 +33,7 @@ type serverCheck struct {
 	topology      string   // as in a report
 	replicas      int      // the most that a master has
 	restartLoses  string   // as in a report
+	supportsGuard bool     // as in a report
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 	timeless      []string // servers whose keys do not expire, as on a mock
 	noReaders     bool     // a server forbids a command that only shared leases need
@@ -74,7 +75,7 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	if c.replicas = examined.Replicas; examined.RestartLoses == table.Locks || !examined.MayLoseMore {
 		c.restartLoses = examined.RestartLoses.String()
 	}
-	c.findings = forReport(examined.Findings)
+	c.findings, c.supportsGuard = forReport(examined.Findings), examined.SupportsGuard
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		guard.explainVotes(err)
 		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(err, words))

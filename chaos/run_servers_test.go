@@ -227,12 +227,18 @@ func TestOnlyADestructiveRunFlushesTheScriptsOfOthers(t *testing.T) {
 
 func TestTheAdviceForAGuardNamesTheUsersTTLOrTheLibrarysDefault(t *testing.T) {
 	t.Parallel()
+	master := redistest.Start(t, "--repl-diskless-sync-delay", "0")
+	for _, replica := range redistest.StartN(t, 2) {
+		replica.Follow(master)
+	}
+	master.AwaitReplicas(2)
 	for ttl, want := range map[time.Duration]string{0: "at least 30s", 2 * time.Second: "at least 2s"} {
-		o := chaos.Options{URLs: []string{"redis://" + redistest.Start(t).Addr()}, TTL: ttl, Guard: -1}
+		o := chaos.Options{URLs: []string{"redis://" + master.Addr()}, TTL: ttl, Guard: -1}
 		o.Scenarios = []string{"failover"} // which is not played on existing servers
 		result, err := chaos.Run(t.Context(), o)
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(result.Findings), want)
+		require.True(t, result.SupportsGuard)
 	}
 }
 

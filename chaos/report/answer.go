@@ -116,7 +116,7 @@ func (r *Report) answer() answer {
 			remedy += ", and each master needs that many"
 		}
 		if r.Replicas == 1 {
-			remedy += phrase.WithOneReplica(r.limitHarm(), r.advises(deployment.UseTwoReplicas))
+			remedy += phrase.WithOneReplica(r.limitHarm(), r.SupportsGuard)
 		}
 		a.addFailover(r, remedy)
 	}
@@ -281,12 +281,9 @@ func (r *Report) againstRestart(kind deployment.Kind) string {
 	return phrase.AgainstRestart(kind, 0)
 }
 
-// offersGuard reports whether Check has tried a guard on the servers, and has advised it.
-func (r *Report) offersGuard() bool { return r.advises("for locks but not for") }
-
-// advises reports whether a remedy of Check contains text.
-func (r *Report) advises(text string) bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Remedy, text) })
+// offersGuard reports whether a guard works on the servers, and is of use there. With one replica, it is only against restarts.
+func (r *Report) offersGuard() bool {
+	return r.SupportsGuard && (r.Replicas > 1 || r.RestartLoses == deployment.Locks.String())
 }
 
 func (a *answer) hasFailoverGuard() bool { return a.has&deployment.FailoverGuard != 0 }

@@ -58,6 +58,9 @@ type Report struct {
 	// Once, or "locks" too. It is "" if the persistence of a server is not known, or if only a replica lacks it.
 	RestartLoses string `json:"restartLoses,omitempty"`
 
+	// SupportsGuard means that the run lacks the guard that suits the existing servers, and that it would work there.
+	SupportsGuard bool `json:"supportsGuard,omitempty"`
+
 	// NeededLeases is the least Counts["leases during faults"] of a conclusive run. That count has the leases that
 	// were granted between the start of the first random fault and the end of the last. Counts["acquired"] also has
 	// those before and after.

@@ -48,8 +48,8 @@ code. Standard output then names no address, user or key, so you can share it:
 it has the ids of the problems, and their texts follow on standard error.
 
 Each problem ends with its id in brackets. If you have decided to live with a
-risk, give its id to --accept. The finding is still printed, but it no longer
-affects the exit code. No unsafe finding can be accepted.
+risk, give its id to --accept. The finding is still printed, without its remedy,
+but it no longer affects the exit code. No unsafe finding can be accepted.
 
 Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
@@ -98,7 +98,7 @@ func check(ctx context.Context, cmd *cli.Command) error {
 	if cmd.IsSet("prefix") && cmd.IsSet("key") {
 		return exit.Usagef("give only --prefix, for the locks of a program, or only --key, for those of distlock run")
 	}
-	accepted, err := acceptedRisks(cmd.StringSlice("accept"))
+	accepted, err := acceptedRisks(cmd.StringSlice("accept"), cmd.Root().ErrWriter)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func readCheckedConfig(cmd *cli.Command, t *connect.Target) {
 func checkSettings(
 	ctx context.Context, cmd *cli.Command, t *connect.Target, accepted map[string]bool,
 ) ([]distlock.Finding, error) {
-	findings, err := findProblems(ctx, t)
+	findings, err := findProblems(ctx, t, nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -165,13 +165,14 @@ func checkSettings(
 	return findings, writeFindings(cmd.Root().Writer, findings, accepted)
 }
 
-func findProblems(ctx context.Context, t *connect.Target) ([]distlock.Finding, error) {
+// findProblems runs Check. onProgress may be nil.
+func findProblems(ctx context.Context, t *connect.Target, onProgress func()) ([]distlock.Finding, error) {
 	conn, err := t.Open()
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	findings, err := conn.Check(ctx, checkGlossary())
+	findings, err := conn.Check(ctx, checkGlossary(), onProgress)
 	return findings, exit.FromLock(err)
 }
 
@@ -181,8 +182,8 @@ func checkGlossary() wording.Glossary {
 	return words
 }
 
-// acceptedRisks returns the set of those values of --accept that name a risky kind of finding.
-func acceptedRisks(ids []string) (map[string]bool, error) {
+// acceptedRisks returns the set of those values of --accept that name a risky kind of finding. It warns of the others.
+func acceptedRisks(ids []string, stderr io.Writer) (map[string]bool, error) {
 	kinds, accepted := finding.Kinds(), make(map[string]bool)
 	for _, id := range ids {
 		id = input.Bare(id)
@@ -190,7 +191,14 @@ func acceptedRisks(ids []string) (map[string]bool, error) {
 		if i < 0 {
 			return nil, unknownID(id)
 		}
-		accepted[id] = kinds[i].Severity == distlock.Risky
+		switch kinds[i].Severity {
+		case distlock.Unsafe:
+			output.Message(stderr, "warning: --accept "+id+" has no effect: that finding is unsafe, and only a risky one can be accepted")
+		case distlock.Advice:
+			output.Message(stderr, "warning: --accept "+id+" has no effect: that finding is advice, which never fails the check")
+		default:
+			accepted[id] = true
+		}
 	}
 	return accepted, nil
 }
@@ -216,7 +224,7 @@ func writeFindings(w io.Writer, findings []distlock.Finding, accepted map[string
 			problem = f.Server + ": " + problem
 		}
 		if accepted[f.ID] {
-			problem += " (accepted)"
+			problem, f.Remedy = problem+" (accepted)", ""
 		}
 		label := fmt.Sprintf("%-8s", f.Severity)
 		lines := []string{label + problem}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -234,5 +235,36 @@ func TestAnInterruptedCheckOfFeaturesDeletesItsKeys(t *testing.T) {
 			require.Equal(t, "distlock: terminated before all features were tried\n", stderr)
 		}
 		require.Empty(t, server.Do("KEYS", "*"), moment)
+	}
+}
+
+func TestACheckOfFeaturesEndsAtASignalAlthoughTheServerHangs(t *testing.T) {
+	t.Parallel()
+	// The server hangs from the first script that names this text.
+	for _, moment := range []string{":check:", ":lock", ":lead"} {
+		t.Run(moment, func(t *testing.T) {
+			t.Parallel()
+			server := redistest.Start(t)
+			hung := make(chan struct{})
+			hang := sync.OnceFunc(func() { server.Freeze(); close(hung) })
+			addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+				if request[0] == "evalsha" && strings.Contains(strings.Join(request, " "), moment) {
+					hang()
+				}
+				return forward(request)
+			})
+			defer server.Thaw()
+			s := startSession(t, binary, "check", "--features", "--node", "redis://"+addr+"?read_timeout=1h")
+			select {
+			case <-hung:
+			case <-time.After(testTimeout):
+				require.Fail(t, "no request has named "+moment)
+			}
+			s.signal(syscall.SIGTERM)
+			began := time.Now()
+			stderr := s.wait()
+			t.Log(time.Since(began), stderr)
+			require.Equal(t, exit.Signal+int(syscall.SIGTERM), s.cmd.ProcessState.ExitCode(), stderr)
+		})
 	}
 }

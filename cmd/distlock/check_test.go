@@ -36,7 +36,7 @@ func TestCheckExitsWith1ForAnUnsafeServer(t *testing.T) {
 	require.Contains(t, stdout, "unsafe  "+server.Addr()+": maxmemory-policy is allkeys-lru")
 	require.Contains(t, stdout, "\n        set maxmemory-policy to noeviction.\n        Make that change ")
 	require.NotContains(t, stdout, "service", "this server lets its settings be changed")
-	require.Contains(t, stdout, "\n        Or, for locks but not for --once, set --restart-guard to", "a remedy names the flag")
+	require.Contains(t, stdout, "completion records of --once", "a finding names the flag")
 
 	code, stdout, _ = inProcess(append(flags, "--json", "--restart-guard", "30s")...)
 	require.Equal(t, exit.False, code)
@@ -101,14 +101,14 @@ func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
 	redistest.Start(t).Follow(server)
 	check := func(more string) (int, string) {
 		code, stdout, stderr := inProcess(strings.Fields("check --strict --node-timeout 5s --node " + server.Addr() + " " + more)...)
-		require.Empty(t, stderr)
+		require.Equal(t, strings.Contains(more, "eviction"), stderr != "", stderr)
 		return code, stdout
 	}
 	const both = "--accept no-persistence --accept failover-loses-locks"
 	code, stdout := check("--accept no-persistence")
 	require.Equal(t, exit.False, code)
 	require.Regexp(t, `(?m)^risky .* \[no-persistence\] \(accepted\)$`, stdout)
-	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*\n.*fencing tokens.* --accept failover-loses-locks`, stdout)
+	require.Regexp(t, `(?m)^risky .* \[failover-loses-locks\]\n.*fencing tokens.* --accept failover-loses-locks`, stdout)
 	code, stdout = check(both)
 	require.Zero(t, code, stdout)
 
@@ -122,6 +122,15 @@ func TestCheckAcceptsOnlyTheRisksThatItIsGiven(t *testing.T) {
 	var findings []finding
 	require.NoError(t, json.Unmarshal([]byte(stdout), &findings), stdout)
 	require.Equal(t, []finding{{"eviction", false}, {"no-persistence", true}, {"failover-loses-locks", true}}, findings)
+}
+
+func TestCheckSaysThatOnlyARiskCanBeAccepted(t *testing.T) {
+	addr := redistest.Start(t).Addr()
+	for id, reason := range map[string]string{"eviction": "unsafe", "fsync-unknown": "advice"} {
+		code, _, stderr := inProcess("check", "--node-timeout", "5s", "--node", addr, "--accept", id)
+		require.Zero(t, code)
+		require.Contains(t, stderr, "--accept "+id+" has no effect: that finding is "+reason)
+	}
 }
 
 func TestCheckAcceptsTheFailureOfANodeButNotThatOfAMajority(t *testing.T) {
@@ -181,8 +190,8 @@ func TestCheckGivesOneRemedyForOneFaultInTermsOfTheCommand(t *testing.T) {
 		{"--node redis://" + sentinel, "use --sentinel"},
 		{"--sentinel redis://" + sentinel + "?master_name=typo", "no such master: compare the client's master_name"},
 		{"--node redis://app:secret@" + addr, "^if the user is restricted to a prefix, give it as --prefix"},
-		{"--prefix app: --node redis://app:secret@" + addr, "^accept polling"},
-		{"--key app: --node redis://app:secret@" + addr, "^accept polling"},
+		{"--prefix app: --node redis://app:secret@" + addr, "ACL SETUSER app"},
+		{"--key app: --node redis://app:secret@" + addr, "ACL SETUSER app"},
 		{"--min-replicas 1 --node redis://" + replica, "address of its master"},
 	} {
 		t.Run(c.remedy, func(t *testing.T) {

@@ -244,7 +244,7 @@ func TestTheJobForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
 		}
 		require.Regexp(t, want, output)
 	}
-	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\n( .*\n)+passed\n$`)
+	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\npassed\n$`)
 	require.NoError(t, locker.Do(t.Context(), "export", work))
 
 	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+

@@ -144,7 +144,7 @@ func (r Row) Loses(has Protections) Loss {
 type Values struct{ Guard, Replicas string }
 
 // Remedy returns what to set against the event, for a deployment that has the given settings. What suffices
-// comes first. Without a value for the restart guard, it does not offer one. [OrFailoverGuard] may follow.
+// comes first. Without a value for the restart guard, it does not offer one.
 func (r Row) Remedy(has Protections, v Values) wording.Message {
 	where := map[Kind]string{Replicated: ", also on the replicas", Cluster: " on all servers"}[r.Kind]
 	persist := SetPersistence + where
@@ -158,23 +158,7 @@ func (r Row) Remedy(has Protections, v Values) wording.Message {
 	case r.ForLocks != Guard || has&Guard != 0 || v.Guard == "":
 		return wording.Messagef("%s", persist)
 	}
-	return wording.Messagef("%s; or, %s", persist, SetRestartGuard(v.Guard))
-}
-
-// SetRestartGuard returns the alternative to persistence on a master without replicas. guard is the value to name.
-func SetRestartGuard(guard string) wording.Message {
-	return wording.Messagef("for locks but not for %s, set %s to %s", wording.Once, wording.RestartGuard, guard)
-}
-
-// OrFailoverGuard returns the alternative that follows a remedy for a master with so many replicas. guard is the
-// value to name. lacksTag means that the keys of a Cluster are not yet in one slot.
-func OrFailoverGuard(replicas int, guard string, lacksTag bool) wording.Message {
-	const text = ". Or, for locks but not for %s, set %s to %d and %s to %s"
-	args := []any{wording.Once, wording.MinReplicas, ForMajority(replicas), wording.FailoverGuard, guard}
-	if lacksTag {
-		return wording.Messagef(text+", with a hash tag in %s", append(args, wording.KeyPrefix)...)
-	}
-	return wording.Messagef(text, args...)
+	return wording.Messagef("%s; or, for locks but not for %s, set %s to %s", persist, wording.Once, wording.RestartGuard, v.Guard)
 }
 
 // SetPersistence begins the remedy against a restart. A server that gets appendonly only from its file starts empty.
@@ -197,15 +181,12 @@ func LimitHarm(hasFencing bool) string {
 func WithOneReplica(g wording.Glossary, limitHarm string, hasGuard bool) string {
 	both := "use a quorum"
 	if hasGuard {
-		both = g.Sprintf("%s and %s", UseTwoReplicas, wording.FailoverGuard)
+		both = g.Sprintf("use two replicas and %s", wording.FailoverGuard)
 	}
 	return g.Sprintf(". To keep locks available instead, %s, "+
 		"and accept the remaining risk with distlock check --accept %s. To be both safe and available, %s",
 		limitHarm, finding.FailoverLosesLocks.ID, both)
 }
-
-// UseTwoReplicas is the part of WithOneReplica from which a report of chaos learns that Check has offered a guard.
-const UseTwoReplicas = "use two replicas"
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.
 const InTheFile = "Make that change in the server's configuration file or flags too"

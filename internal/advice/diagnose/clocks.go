@@ -108,9 +108,9 @@ func (v *visit) compareReplicas(replicas []replica) {
 		}
 	}
 	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
-	if unread != nil && v.locked {
-		advice := "if the replica is up, let this client log in to the replicas and run INFO and TIME. " +
-			"Or make sure that NTP synchronizes their clocks, and that they have persistence and noeviction"
+	// But a service keeps its replicas out of reach, and looks after their clocks and settings itself.
+	if unread != nil && v.locked && !v.settings.isManaged() {
+		advice := "if you run the replicas yourself, make sure that they have NTP and the settings of their master"
 		if v.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"
 		}

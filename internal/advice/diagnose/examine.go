@@ -40,6 +40,7 @@ type examination struct {
 	cfg      distlock.Config
 	words    wording.Glossary
 	dialer   transport.Dialer // Options.SentinelDialer
+	progress func()           // Options.OnProgress
 	timeout  time.Duration
 	inQuorum bool
 
@@ -54,6 +55,9 @@ type Options struct {
 
 	// SentinelDialer reaches the replicas behind a Sentinel client, whose own dialer go-redis hides. Nil means the default.
 	SentinelDialer transport.Dialer
+
+	// OnProgress, if not nil, is called after each request of a trial lock, from several goroutines.
+	OnProgress func()
 }
 
 // A Report is the result of [Examine].
@@ -64,7 +68,8 @@ type Report struct {
 	// Guarded has a finding for each server whose failover guard refuses locks. That is no fault of the settings.
 	Guarded []distlock.Finding
 
-	Replicas int // the most that a master has
+	Replicas      int  // the most that a master has
+	SupportsGuard bool // the Config lacks the guard that suits a master, and that guard would work there
 
 	// RestartLoses is the most that the restart of a master is known to lose. MayLoseMore means that the
 	// persistence of a server could not be read, or that a replica has none.
@@ -81,7 +86,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{
-			node: n, client: n.Client(), cfg: cfg, words: o.Words, dialer: o.SentinelDialer,
+			node: n, client: n.Client(), cfg: cfg, words: o.Words, dialer: o.SentinelDialer, progress: o.OnProgress,
 			timeout: timeout, inQuorum: len(nodes) > 1,
 		}
 	}

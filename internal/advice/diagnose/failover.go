@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"errors"
-	"fmt"
 	"strconv"
 
 	"github.com/lilith/distlock"
@@ -11,7 +10,6 @@ import (
 	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
-	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -23,26 +21,11 @@ func (s *settings) mayAdviseFailoverGuard() bool {
 		s.client.Kind != transport.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.timeErr) && !isRefusal(s.waitErr)
 }
 
-// orFailoverGuard returns the alternative to a remedy against a restart or a failover, or "".
-func (s *settings) orFailoverGuard() string {
-	if !s.mayAdviseFailoverGuard() {
-		return ""
-	}
-	lacksTag := s.client.IsSharded() && scripts.HashTag(s.cfg.KeyPrefix) == s.cfg.KeyPrefix
-	return deployment.OrFailoverGuard(s.connected(), s.longestTTL(), lacksTag).In(s.words)
-}
-
-// longestTTL returns the value that a remedy names for a guard.
-func (s *settings) longestTTL() string {
-	return fmt.Sprintf("the longest TTL that any process uses, at least %v", s.cfg.TTL)
-}
-
 // checkGuardedFailover is checkReplicas for a master with a failover guard, of whose replicas only some confirm.
 // state says how many.
 func (s *settings) checkGuardedFailover(state string) *distlock.Finding {
 	if loss := s.loses(deployment.Failover); loss == deployment.Successes {
-		return finding.FailoverRepeatsJobs.New(state+"a failover may lose "+s.describe(loss),
-			"make such jobs idempotent, or "+s.remedy(deployment.Failover)+deployment.ThenLocksStop)
+		return finding.FailoverRepeatsJobs.New(state+"a failover may lose "+s.describe(loss), "make such jobs idempotent")
 	}
 	return finding.GuardWithoutMajority.New(
 		s.words.Sprintf("%sthat is no majority, so in spite of %s, a failover may lose %s",
@@ -57,8 +40,8 @@ func (s *settings) checkSpareReplica() *distlock.Finding {
 	if s.cfg.FailoverGuard == 0 || !s.replicas.IsKnown || working != wanted || s.checkRole() != nil {
 		return nil
 	}
-	advice := s.words.Sprintf("%s. With a further replica, a failover may repeat a job of %s. If you accept that: %s add one",
-		deployment.BringBack, wording.Once, deployment.AfterStoppingMissing)
+	advice := s.words.Sprintf("add a replica of the current master; a failover may then repeat a job of %s. %s",
+		wording.Once, stopLostServer)
 	if s.connected() > working {
 		advice = "wait for the replica that synchronizes, or repair the one that hangs (see INFO replication)"
 	}

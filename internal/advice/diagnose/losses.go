@@ -8,12 +8,11 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/finding"
-	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file finds what a server would lose in an eviction, a restart or a failover, by [deployment.Table].
+// This file finds what a server would lose in an eviction or a restart, by [deployment.Table].
 
 // inTheFile follows a remedy that changes a server's settings.
 const inTheFile = ". " + deployment.InTheFile
@@ -26,15 +25,9 @@ func (s *settings) limitHarm() string {
 	return deployment.LimitHarm(!s.cfg.NoFencing && !s.refusesFencing)
 }
 
-// orElsewhere returns the way out for the user of a managed service.
-func (s *settings) orElsewhere() string { return ". If " + deployment.Elsewhere(s.limitHarm()) }
-
-// orElsewhereOnAService is orElsewhere, or "" if the server shows no sign of a managed service.
-func (s *settings) orElsewhereOnAService() string {
-	if s.hidesConfig || s.info["aof_enabled"] == "" || s.info["run_id"] == "" || isRefusal(s.guardErr) {
-		return s.orElsewhere()
-	}
-	return ""
+// accept returns the remedy for a risk that the recovery narrows, and that this user cannot end at a reasonable price.
+func (s *settings) accept(kind finding.Kind) string {
+	return s.limitHarm() + ", and accept the remaining risk with distlock check --accept " + kind.ID
 }
 
 func (s *settings) connected() int { return s.replicas.Connected }
@@ -78,7 +71,10 @@ func (s *settings) remedy(e deployment.Event) string {
 }
 
 func (s *settings) againstEviction() string {
-	return s.remedy(deployment.Eviction) + inTheFile + s.orElsewhereOnAService()
+	if s.isManaged() || s.deniesConfig {
+		return s.remedy(deployment.Eviction) + "; a service that does not offer that setting is unfit for locks"
+	}
+	return s.remedy(deployment.Eviction) + inTheFile
 }
 
 // describe returns what is lost, as the object of a sentence.
@@ -136,8 +132,7 @@ func (s *settings) checkPersistence() *distlock.Finding {
 	case loss == deployment.Nothing || s.info["aof_enabled"] == "": // checkHidden reports the second
 		return nil
 	case s.fsyncErr != nil:
-		return unreadable(finding.FsyncUnknown, "the setting appendfsync", "CONFIG GET", s.fsyncErr,
-			allow("config|get", s.fsyncErr)+", or "+byHand)
+		return unreadable(finding.FsyncUnknown, "the setting appendfsync", "CONFIG GET", s.fsyncErr, byHand)
 	case !s.isVolatile():
 		return finding.FsyncUnknown.New("the setting appendfsync cannot be read: CONFIG GET hides it", byHand)
 	}
@@ -149,7 +144,7 @@ func (s *settings) checkPersistence() *distlock.Finding {
 		effect = ": a crash loses the latest "
 	}
 	setting := volatility(s.info, s.fsync)
-	return kind.New(setting+effect+s.describe(loss)+remains, s.againstRestart(setting))
+	return kind.New(setting+effect+s.describe(loss)+remains, s.againstRestart(kind, setting))
 }
 
 // kindOfVolatility tells the settings of a volatile server apart, because they lose very different amounts.
@@ -177,19 +172,29 @@ func (s *settings) losesAsMuchAs(r replica) bool {
 	return own == its || own == finding.NoPersistence
 }
 
-// againstRestart returns the remedy for a server with the given result of volatility.
-func (s *settings) againstRestart(setting string) string {
-	if strings.HasSuffix(setting, "always"+exceptInRewrites) {
-		return "set no-appendfsync-on-rewrite to no" + inTheFile + s.orElsewhereOnAService()
+// againstRestart returns the remedy of a finding about a server with the given result of volatility.
+func (s *settings) againstRestart(kind finding.Kind, setting string) string {
+	change, withConfig := "set appendonly to yes and appendfsync to always", s.remedy(deployment.Restart)+inTheFile
+	switch {
+	case strings.HasSuffix(setting, "always"+exceptInRewrites):
+		change = "set no-appendfsync-on-rewrite to no"
+		withConfig = change + inTheFile
+	case setting == noAppendOnly:
+		withConfig += afterTheRewrite
 	}
-	remedy := s.remedy(deployment.Restart) + inTheFile
-	if setting == noAppendOnly {
-		remedy += afterTheRewrite
+	// A master with a replica and a restricted user is most likely a service too, and few services write each lock to disk.
+	isFixed := s.isManaged() || s.deniesConfig && s.connected() > 0
+	switch {
+	case !isFixed && !s.deniesConfig:
+		return withConfig
+	case kind == finding.ReplicaPersistence:
+		return change + " in the settings of that replica"
+	case !isFixed:
+		return "have the server's administrator " + change + " while it runs" + inTheFile + afterTheRewrite
+	case kind == finding.RestartRepeatsJobs:
+		return "make such jobs idempotent"
 	}
-	if s.mayAdviseGuard() {
-		remedy += s.words.Sprintf(". Or, %s", deployment.SetRestartGuard(s.longestTTL()))
-	}
-	return remedy + s.orFailoverGuard() + s.orElsewhereOnAService()
+	return s.accept(kind)
 }
 
 // checkAsMasters looks for replicas that would lose locks once they are promoted. If their master has the same
@@ -211,10 +216,11 @@ func (v *visit) checkAsMasters(replicas []replica) {
 		}
 		switch setting := volatility(r.info, r.fsync); {
 		case setting != "" && !s.losesAsMuchAs(r): // it takes two events
-			v.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart), s.againstRestart(setting))
+			v.report(finding.ReplicaPersistence, problem(r, setting, deployment.Restart),
+				s.againstRestart(finding.ReplicaPersistence, setting))
 		case r.fsync == "" && s.fsync == "always":
 			v.report(finding.ReplicaFsyncUnknown, "the setting appendfsync cannot be read on its replica "+r.addr,
-				"grant +config|get there, or make sure that it is set to always")
+				"make sure that it is set to always there")
 		}
 	}
 }
@@ -226,6 +232,7 @@ func (r *Report) addLosses(v *visit) {
 	if s.info == nil {
 		return
 	}
+	r.SupportsGuard = r.SupportsGuard || s.isVolatile() && s.mayAdviseGuard() || s.mayAdviseFailoverGuard()
 	if r.Replicas = max(r.Replicas, s.server().Replicas); s.isVolatile() || s.checkGuard() != nil {
 		r.RestartLoses = max(r.RestartLoses, s.loses(deployment.Restart))
 	}
@@ -249,71 +256,5 @@ func (s *settings) checkGuard() *distlock.Finding {
 	}
 	return finding.NoRunID.New(
 		s.words.Sprintf("it has no run_id of its own, so %s cannot notice a restart", wording.RestartGuard),
-		s.words.Sprintf("%s, and make sure that the server keeps its data in a restart", wording.LeaveGuardOut)+s.orElsewhere())
-}
-
-const againstMissingReplicas = "wait if a failover is under way; otherwise " + deployment.BringBack + ". If that fails: " +
-	deployment.AfterStoppingMissing + " connect more replicas"
-
-func (s *settings) lacksReplicas() bool {
-	return s.replicas.IsKnown && s.connected() < s.cfg.MinReplicas
-}
-
-// orStayAvailable returns the alternative to confirming each lock on all replicas, or "".
-func (s *settings) orStayAvailable() string {
-	if s.connected() > 1 {
-		return s.orFailoverGuard()
-	}
-	return deployment.WithOneReplica(s.words, s.limitHarm(), s.mayAdviseFailoverGuard()) // Locks would stop with the guard too.
-}
-
-// checkReplicas looks for a master that loses locks in a failover, or has too few replicas to grant any.
-func (s *settings) checkReplicas() *distlock.Finding {
-	connected, wanted := s.connected(), s.cfg.MinReplicas
-	state := s.words.Sprintf("its number of replicas is %d, and %s is %d: ", connected, wording.MinReplicas, wanted)
-	forgets := s.words.Sprintf("a failover loses locks and completion records of %s that were not replicated yet", wording.Once)
-	advice := s.remedy(deployment.Failover)
-	switch {
-	case s.client.Kind == transport.Unknown: // it is refused with MinReplicas
-		advice = useKnownClient + "; then " + advice
-	case connected > wanted && (s.client.IsSharded() || s.inQuorum):
-		advice += " (each master needs that many replicas, or it grants no locks)"
-	}
-	switch {
-	case s.waitErr == nil:
-	case remedy.IsPermissionError(s.waitErr):
-		advice = "grant +wait for the command WAIT, and " + advice
-	case !isRefusal(s.waitErr):
-		advice += " if the server has the command WAIT"
-	case wanted > 0: // the attempt to lock has shown it
-		return nil
-	default:
-		return finding.FailoverLosesLocks.New(
-			s.words.Sprintf("%s, and the server refuses WAIT, which %s needs: %v", forgets, wording.MinReplicas, s.waitErr)+
-				s.whatRemainsOfFailovers(),
-			"enable WAIT and check again"+s.orElsewhere()+s.orStayAvailable())
-	}
-	confirmAll := advice + deployment.ThenLocksStop + s.orStayAvailable()
-	switch {
-	case s.checkRole() != nil || !s.replicas.IsKnown: // only the replicas of a master count
-		return nil
-	case s.lacksReplicas() && s.cfg.FailoverGuard > 0:
-		return finding.TooFewReplicas.New(state+"no lock is granted", againstMissingReplicas)
-	case s.lacksReplicas():
-		return finding.TooFewReplicas.New(state+"no lock is granted",
-			againstMissingReplicas+", or "+advice+" and accept that a failover may lose locks")
-	case s.loses(deployment.Failover) == deployment.Nothing:
-		return nil
-	case s.cfg.FailoverGuard > 0:
-		return s.checkGuardedFailover(state)
-	case connected == 0:
-		return finding.ReplicaDisconnected.New(state+"a replica that is not connected may be promoted, and "+forgets,
-			deployment.BringBack+", and check again")
-	case wanted == 0:
-		return finding.FailoverLosesLocks.New(state+forgets+s.whatRemainsOfFailovers(), confirmAll)
-	}
-	return finding.PartlyConfirmed.New(
-		s.words.Sprintf("%sa failover may promote a replica that lacks a lock or a completion record of %s", state, wording.Once)+
-			s.whatRemainsOfFailovers(),
-		confirmAll)
+		s.words.Sprintf("%s, and make sure that the server keeps its data in a restart", wording.LeaveGuardOut))
 }

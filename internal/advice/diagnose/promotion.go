@@ -94,7 +94,10 @@ func (v *visit) reportFailoverSupport(ctx context.Context) {
 	default:
 		return
 	}
-	advice := "let the server and its proxies accept " + commands + v.settings.orElsewhere()
+	advice := "let the server and its proxies accept " + commands
+	if v.settings.isManaged() {
+		advice = v.settings.limitHarm()
+	}
 	if remedy.IsPermissionError(err) {
 		g := v.newGrant(ctx, err)
 		g.Keys, g.Channels, g.Sentinels = false, f.hasSentinels, f.hasSentinels
@@ -122,5 +125,5 @@ func (s *settings) whatRemainsOfFailovers() string {
 	if s.inQuorum || s.failover.showsDeciders {
 		return remains
 	}
-	return remains + ". Locks can see neither Sentinels nor a Cluster of three masters here, so an old master " + goesOnGranting
+	return remains + ". Here, an old master " + goesOnGranting
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -26,20 +27,37 @@ func (r replica) follows(master *settings) bool {
 	return r.err == nil && r.info["role"] != "master" && r.info["master_replid"] == master.info["master_replid"]
 }
 
+// reachLimit returns how long a replica may take for its first answer. That is less than a master gets, because the
+// address that a replica announces is often private, and nothing answers there.
+func (e *examination) reachLimit() time.Duration {
+	const roundTrips = 10 // for a connection, TLS, the login and INFO
+	var slowest time.Duration
+	for _, v := range e.visits {
+		slowest = max(slowest, v.settings.roundTrip)
+	}
+	return (max(time.Second, e.cfg.NodeTimeout) + roundTrips*slowest).Round(100 * time.Millisecond)
+}
+
 func (e *examination) readReplica(ctx context.Context, client transport.Server) replica {
-	addr := client.Addr()
-	r, err := call(ctx, e.caller(addr), func(ctx context.Context) (r replica, err error) {
-		send := func(cmd redis.Cmder) error { return client.Process(ctx, cmd) }
+	addr, limit := client.Addr(), e.reachLimit()
+	reaching, cancel := context.WithTimeoutCause(ctx, limit, &transport.TimeoutError{Missing: transport.NoAnswer, Limit: limit})
+	defer cancel()
+	info, err := call(reaching, e.caller(addr), func(ctx context.Context) (string, error) {
 		info := redis.NewStringCmd(ctx, "info")
-		if err := send(info); err != nil {
-			return r, err
-		}
-		r.info = parseInfo(info.Val())
-		if r.clock, err = readClock(ctx, send); err == nil && r.info["aof_enabled"] == "1" {
-			r.fsync, _ = readFsync(ctx, send) // checkAsMasters reports that it is not known
-		}
-		return r, err
+		err := client.Process(ctx, info)
+		return info.Val(), err
 	})
+	var r replica
+	if err == nil {
+		r, err = call(ctx, e.caller(addr), func(ctx context.Context) (r replica, err error) {
+			send := func(cmd redis.Cmder) error { return client.Process(ctx, cmd) }
+			r.info = parseInfo(info)
+			if r.clock, err = readClock(ctx, send); err == nil && r.info["aof_enabled"] == "1" {
+				r.fsync, _ = readFsync(ctx, send) // checkAsMasters reports that it is not known
+			}
+			return r, err
+		})
+	}
 	if r.addr = addr; err != nil {
 		r.err = fmt.Errorf("%s: %w", addr, err)
 	}

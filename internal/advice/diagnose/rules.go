@@ -34,7 +34,7 @@ func (s *settings) findings() (findings []*distlock.Finding) {
 	for _, f := range []*distlock.Finding{
 		s.checkRole(), s.checkCluster(), s.checkVersion(), s.checkService(), s.checkEviction(), s.checkMemory(),
 		s.checkPersistence(), s.checkGuard(), s.checkReplicas(), s.checkSpareReplica(), s.checkHidden(),
-		s.checkClock(), s.checkRoundTrip(), s.checkReadLocks(),
+		s.checkClock(), s.checkRoundTrip(), s.checkReadLocks(), s.checkWait(),
 	} {
 		if f != nil {
 			findings = append(findings, f)
@@ -74,21 +74,23 @@ func unreadable(kind finding.Kind, what, command string, err error, remedy strin
 	return kind.New(problem, remedy)
 }
 
-// allow returns the advice that makes a server accept a command, which it has refused with err.
-func allow(command string, err error) string {
-	if remedy.IsRefusedCommand(err) {
-		name, _, _ := strings.Cut(command, "|")
-		return "enable " + strings.ToUpper(name) + " (see rename-command)"
+// grantOr returns the advice to grant a command if err is a lack of that permission, and otherwise byHand.
+func grantOr(command string, err error, byHand string) string {
+	if remedy.IsPermissionError(err) {
+		return "grant +" + command
 	}
-	return "grant +" + command
+	return byHand
 }
 
 // checkHidden looks for fields of INFO without which other rules say nothing.
 func (s *settings) checkHidden() *distlock.Finding {
 	var fields, conditions []string
 	replicas := "%s is the number of its replicas"
-	if s.cfg.FailoverGuard > 0 {
+	switch {
+	case s.cfg.FailoverGuard > 0:
 		replicas = "%s is at least half of its replicas"
+	case s.cfg.MinReplicas == 0:
+		replicas = "the work tolerates a failover without %s"
 	}
 	for _, f := range []struct {
 		field, condition string
@@ -110,10 +112,10 @@ func (s *settings) checkHidden() *distlock.Finding {
 	for some := range slices.Chunk(conditions, 4) { // All of them would make a sentence of fifty words.
 		sentences = append(sentences, "make sure that "+listOf(some))
 	}
-	byHand := strings.Join(sentences, ". Likewise, ") + s.orElsewhere()
+	byHand := strings.Join(sentences, ". Likewise, ")
 	switch {
 	case s.infoErr != nil:
-		f := unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, allow("info", s.infoErr)+". Or "+byHand)
+		f := unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, grantOr("info", s.infoErr, byHand))
 		f.Problem += s.andNoRecovery()
 		return f
 	case len(fields) > 0:
@@ -165,7 +167,7 @@ func (s *settings) checkClock() *distlock.Finding {
 	const advice = "synchronize the clocks of both machines with NTP" + bySlewing
 	if s.clockErr != nil {
 		return unreadable(finding.ClockUnknown, "its clock and round trip", "TIME", s.clockErr,
-			allow("time", s.clockErr)+", or "+advice)
+			grantOr("time", s.clockErr, "make sure that NTP synchronizes the clocks of both machines"))
 	}
 	var local clock
 	if !s.differsFrom(local, clockMargin) {

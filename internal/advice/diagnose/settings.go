@@ -33,10 +33,11 @@ type settings struct {
 	fsync    string // the setting appendfsync, or "" if it is not known
 	fsyncErr error
 
-	hidesConfig bool // CONFIG GET is missing or hides settings, as on most managed services
+	hidesConfig  bool // CONFIG GET is missing or hides settings, as on most managed services
+	deniesConfig bool // this user lacks the permission for it
 
 	waitErr  error // of WAIT, which MinReplicas needs; only a master with replicas is asked
-	guardErr error // of INFO in a script, which the guards need; only tried if one may be advised
+	guardErr error // of INFO in a script, which the guards need; only tried if one may be of use
 	timeErr  error // of TIME in a script, which the failover guard needs; likewise
 
 	refusesFencing bool // the trial lock has failed because its script may not call TIME
@@ -60,7 +61,7 @@ func (v *visit) readSettings(ctx context.Context) settings {
 	}
 	if s.info["aof_enabled"] == "1" {
 		s.fsync, s.fsyncErr = readFsync(ctx, send)
-		s.hidesConfig = isHidden(s.fsync, s.fsyncErr)
+		s.noteConfig(s.fsync, s.fsyncErr)
 	}
 	if isAnswered(s.infoErr) && isAnswered(s.fsyncErr) {
 		s.clock, s.clockErr = readClock(ctx, send)
@@ -70,18 +71,28 @@ func (v *visit) readSettings(ctx context.Context) settings {
 		}
 		answers := isAnswered(s.clockErr) && isAnswered(s.waitErr) && isAnswered(s.guardErr) && isAnswered(s.timeErr)
 		if answers && s.info["aof_enabled"] == "0" {
-			s.hidesConfig = isHidden(readSetting(ctx, send, "appendonly"))
+			s.noteConfig(readSetting(ctx, send, "appendonly"))
 		}
 	}
 	return s
 }
 
-// isHidden reports whether the result of readSetting shows a server that tells the setting to no user.
-func isHidden(value string, err error) bool {
-	if err != nil {
-		return isRefusal(err) && !remedy.IsPermissionError(err)
+// noteConfig records what the result of readSetting shows about the command CONFIG.
+func (s *settings) noteConfig(value string, err error) {
+	switch {
+	case err == nil:
+		s.hidesConfig = value == ""
+	case remedy.IsPermissionError(err):
+		s.deniesConfig = true
+	default:
+		s.hidesConfig = isRefusal(err)
 	}
-	return value == ""
+}
+
+// isManaged reports whether the server shows a sign of a managed service, whose users can change only some settings.
+func (s *settings) isManaged() bool {
+	hidesInfo := s.infoErr == nil && (s.info["aof_enabled"] == "" || s.info["run_id"] == "")
+	return s.hidesConfig || hidesInfo || isRefusal(s.guardErr)
 }
 
 // exceptInRewrites follows the value of appendfsync if another setting suspends it.
@@ -110,7 +121,7 @@ func readFsync(ctx context.Context, send func(redis.Cmder) error) (string, error
 // tryRemedies tries the commands that advice would depend on. Managed services lack some of them.
 func (v *visit) tryRemedies(ctx context.Context, s *settings) {
 	if isAnswered(s.clockErr) && s.connected() > 0 && s.checkRole() == nil {
-		s.waitErr = v.send(ctx, v.server, redis.NewCmd(ctx, "wait", 0, 1)) // for no replica, so it returns at once
+		s.waitErr = v.send(ctx, v.server, redis.NewCmd(ctx, "wait", 1, 1)) // Kvrocks refuses to wait for 0 replicas.
 	}
 	lacksPersistence := s.info["aof_enabled"] != "" && s.fsync != "always"
 	if isAnswered(s.clockErr) && isAnswered(s.waitErr) && (s.mayAdviseGuard() && lacksPersistence || s.mayAdviseFailoverGuard()) {

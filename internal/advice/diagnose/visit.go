@@ -123,6 +123,9 @@ func (v *visit) reportLock(ctx context.Context, reply node.Reply) {
 		g.Channels = v.lacksChannels(ctx)
 		advice = v.grantRemedy(g)
 	}
+	if kind == finding.NoConfirmation {
+		advice = cmp.Or(v.settings.againstNoConfirmation(), advice)
+	}
 	v.failure = problem
 	v.report(kind, problem, advice)
 	if kind == finding.LockRejected && remedy.IsPermissionError(reply.Err) {

@@ -145,22 +145,18 @@ func (v *visit) reportWakeups(ctx context.Context) {
 	if err == nil {
 		return
 	}
-	advice := "enable PUBLISH, SUBSCRIBE and sorted sets on the server and its proxies"
-	if errors.Is(err, errUndelivered) {
-		advice = "use a server or a proxy that delivers the messages of scripts on any shard"
-	} else if command := remedy.RefusedCommand(err); command != "" {
+	advice, command := v.words.Sprintf("%s", wording.AcceptPolling), remedy.RefusedCommand(err)
+	switch {
+	case node.IsTransient(err):
+		advice = checkAgain
+	case strings.HasPrefix(command, "Z"):
+		advice = "let the server and its proxies accept " + command + ", which notifications need; shared leases fail without it"
+	case command != "" && !v.settings.isManaged():
 		advice = "let the server and its proxies accept " + command + ", which notifications need"
-		if strings.HasPrefix(command, "Z") {
-			advice += "; shared leases fail without it"
-		}
-	} else if remedy.IsPermissionError(err) {
+	case command == "" && remedy.IsPermissionError(err):
 		g := v.newGrant(ctx, err)
 		g.Keys, g.Channels = false, v.lacksChannels(ctx)
 		advice = v.grantRemedy(g)
-	}
-	advice = v.words.Sprintf("%s; or %s", wording.AcceptPolling, advice)
-	if node.IsTransient(err) {
-		advice = checkAgain
 	}
 	_, bare := remedy.Split(err)
 	v.report(finding.NoNotifications, "waiters poll instead of being notified: "+bare.Error(), advice)

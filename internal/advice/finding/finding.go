@@ -86,6 +86,7 @@ var (
 	NoList              = define(distlock.Advice, "no-list")
 	LimitedRecovery     = define(distlock.Advice, "limited-recovery")
 	ReadersOverwritten  = define(distlock.Advice, "readers-overwritten")
+	UnreliableWait      = define(distlock.Advice, "unreliable-wait")
 
 	SettingsUnknown     = define(distlock.Advice, "settings-unknown")
 	FsyncUnknown        = define(distlock.Advice, "fsync-unknown")

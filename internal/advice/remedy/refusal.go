@@ -66,7 +66,7 @@ var (
 	leaveGuardOut       = wording.Messagef("wait for the longest TTL; and only then %s", wording.LeaveGuardOut)
 )
 
-const persist = "turn on appendonly and appendfsync always, first with CONFIG SET"
+const persist = "turn on appendonly and appendfsync always while the server runs"
 
 // neededBy says what fails without a command, for those that have no remedy of their own.
 var neededBy = map[string]string{

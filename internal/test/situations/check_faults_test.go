@@ -58,11 +58,6 @@ func (s *checkedSite) distant() (mend func()) {
 	}
 }
 
-func (s *checkedSite) withoutPublish() (mend func()) {
-	faultyCommand("publish")(s)
-	return func() { s.cfg.NoWakeups = true }
-}
-
 func (s *checkedSite) wrongPassword() (mend func()) {
 	s.use(redis.NewClient(&redis.Options{Addr: s.server.Addr(), Username: "nobody", Password: "wrong"}))
 	return s.useServer

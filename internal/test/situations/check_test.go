@@ -218,6 +218,11 @@ func TestCheckNamesAReplicaThatLosesMoreThanItsMaster(t *testing.T) {
 
 func TestCheckSaysThatEachMasterNeedsTheReplicas(t *testing.T) {
 	t.Parallel()
-	findings := check(t, checkConfig, startDeployment(t, "Ring", true).clients(t, clientOptions{})...)
+	d := startDeployment(t, "Ring", true)
+	redistest.Start(t).Follow(d.masters[0])
+	d.masters[0].AwaitReplicas(2)
+	findings := slices.DeleteFunc(check(t, checkConfig, d.clients(t, clientOptions{})...), func(f distlock.Finding) bool {
+		return strings.Contains(f.Remedy, "--accept") // for a master with one replica
+	})
 	require.Contains(t, requireFindingOf(t, findings, distlock.Risky, "a failover").Remedy, "each master needs")
 }

@@ -226,11 +226,11 @@ func TestCheckKnowsTheConditionsOfTheFailoverGuard(t *testing.T) {
 	master, cfg := redistest.Start(t), guardedConfig()
 	findings := func() string { return findingsOf(t, cfg, master.Client()) }
 	master.StartBackup() // It changes none of the findings.
-	require.Regexp(t, "unsafe: .*replicas is 0.*first stop it.*the longest TTL.*connect more replicas", findings())
+	require.Regexp(t, "unsafe: .*replicas is 0.*connect more replicas.*first stop it.*the longest TTL", findings())
 
 	redistest.Start(t).Follow(master)
 	master.Await(func() bool { return strings.Contains(findings(), "no replica is to spare") })
-	require.Regexp(t, "advice: .*working replicas is 1.*first stop it.*the longest TTL.*add one", findings())
+	require.Regexp(t, "advice: .*working replicas is 1.*add a replica.*first stop it.*the longest TTL", findings())
 
 	redistest.Start(t).Follow(master)
 	master.AwaitReplicas(2)

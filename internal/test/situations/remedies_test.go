@@ -50,7 +50,7 @@ var printedRemedies = []struct {
 	{finding.NoFsync, "everysec, but", "appendfsync to always", faultyTogether(
 		faultySetting("appendfsync", "everysec", "always"), faultySetting("no-appendfsync-on-rewrite", "yes", "no"))},
 	{finding.NoFsyncInRewrites, "on-rewrite is yes", "on-rewrite to no", faultySetting("no-appendfsync-on-rewrite", "yes", "no")},
-	{finding.ReplicaFsyncUnknown, "read on its replica", "+config|get", (*checkedSite).secretiveReplica},
+	{finding.ReplicaFsyncUnknown, "read on its replica", "set to always", (*checkedSite).secretiveReplica},
 	{finding.MemoryNearlyFull, "of its maxmemory", "raise maxmemory", faultySetting("maxmemory", "1", "100mb")},
 	{finding.ServerFails, "NOREPLICAS", "lower min-replicas-to-write", faultySetting("min-replicas-to-write", "1", "0")},
 	{finding.ServerFails, "MISCONF", "cannot write to its disk", (*checkedSite).failedSnapshot},
@@ -71,9 +71,8 @@ var printedRemedies = []struct {
 	{finding.SettingsUnknown, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
 	{finding.SettingsUnknown, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},
 	{finding.FsyncUnknown, "CONFIG GET hides it", "always", faultyAnswer("config", resp.Array())},
-	{finding.ClockUnknown, "cannot be read: TIME", "enable TIME", faultyCommand("time")},
+	{finding.ClockUnknown, "cannot be read: TIME", "NTP", faultyCommand("time")},
 	{finding.NoNotifications, "waiters poll", "accept PUBLISH", faultyCommand("publish")},
-	{finding.NoNotifications, "waiters poll", "Config.NoWakeups", (*checkedSite).withoutPublish},
 	{finding.Eviction, "allkeys-lru", "noeviction", faultyTogether(
 		faultyInfo("maxmemory", ""), faultySetting("maxmemory-policy", "allkeys-lru", "noeviction"))},
 
@@ -88,7 +87,7 @@ var printedRemedies = []struct {
 	{finding.NoNotifications, "waiters poll", "+subscribe", faultyUser("-subscribe")},
 	{finding.NoNotifications, "waiters poll", "+ping", faultyUser("-ping")},
 	{finding.SettingsUnknown, "settings cannot be read", "grant +info", faultyUser("-info")},
-	{finding.FsyncUnknown, "appendfsync cannot be read", "grant +config|get", faultyUser("-config")},
+	{finding.FsyncUnknown, "appendfsync cannot be read", "set to always", faultyAnswer("config", "-NOPERM no 'config|get'\r\n")},
 	{finding.LockRejected, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
 	{finding.LockRejected, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
 	{finding.LockRejected, "DB index", "use a lower DB", (*checkedSite).missingDatabase},
@@ -100,13 +99,14 @@ var printedRemedies = []struct {
 	{finding.NodeFails, "NOREPLICAS", "min-replicas-to-write", besideSoundNodes(faultySetting("min-replicas-to-write", "1", "0"))},
 	{finding.NodeUnreachable, "127.0.0.1:", "maxclients", besideSoundNodes((*checkedSite).tooManyClients)},
 
-	{finding.FailoverLosesLocks, "a failover loses", "Config.MinReplicas to 1", faultyReplicas(1, 0)},
+	{finding.FailoverLosesLocks, "a failover loses", "--accept failover-loses-locks", faultyReplicas(1, 0)},
+	{finding.FailoverLosesLocks, "a failover loses", "MinReplicas to 1 and Config.FailoverGuard to", faultyReplicas(2, 0)},
 	{finding.FailoverLosesLocks, "refuses WAIT", "accept the remaining risk", faultyTogether(faultyReplicas(1, 0), faultyCommand("wait"))},
-	{finding.PartlyConfirmed, "a failover may promote", "Config.MinReplicas to 2", faultyReplicas(2, 1)},
+	{finding.PartlyConfirmed, "a failover may promote", "Config.FailoverGuard to", faultyReplicas(2, 1)},
 	{finding.TooFewReplicas, "no lock is granted", "Config.MinReplicas to 1", faultyReplicas(1, 2)},
 	{finding.TooFewReplicas, "no lock is granted", "wait if a failover", faultyReplicas(0, 1)},
 	{finding.FailoverLosesLocks, "a failover loses", "; then", faultyTogether(
-		faultyReplicas(1, 0), (*checkedSite).hiddenClient)},
+		faultyReplicas(2, 0), (*checkedSite).hiddenClient)},
 	{finding.NoConfirmation, "replicas confirmed", "repair the replicas", (*checkedSite).hungReplica},
 	{finding.LockRejected, "NOPERM", "+wait", faultyTogether(faultyReplicas(1, 1), faultyUser("-wait"))},
 	{finding.LockRejected, "'wait'", "WAIT: enable it", faultyTogether(faultyReplicas(1, 1), faultyCommand("wait"))},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
@@ -50,6 +51,33 @@ func TestCheckCountsTheReplicaForWhichAServiceListsAPlaceholder(t *testing.T) {
 	require.NotContains(t, ids, finding.FailoverLosesLocks.ID)
 	require.NotContains(t, ids, finding.TooFewReplicas.ID)
 	require.Contains(t, ids, finding.ReplicaUnknown.ID)
+}
+
+func TestCheckAdvisesNoConfirmationsOfReplicasThatMayNotExist(t *testing.T) {
+	t.Parallel()
+	const placeholder = ":ip=0.0.0.0,port=0,state=online,offset=0,lag=0"
+	server := redistest.Start(t, durable...)
+	for _, lines := range []string{"1\r\nslave0" + placeholder, "2\r\nslave0" + placeholder + "\r\nslave1" + placeholder} {
+		client := withInfo(t, server, "connected_slaves:0", "connected_slaves:"+lines)
+		f := requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "may not exist")
+		require.NotContains(t, f.Remedy, "MinReplicas")
+	}
+	client := withInfo(t, server, "connected_slaves:0", "connected_slaves:1\r\nslave0"+placeholder)
+	require.Regexp(t, `\[no-confirmation\].*replication is on`, findingsOf(t, replicatedConfig(time.Second), client))
+}
+
+func TestCheckKnowsThatKvrocksHasAnUnreliableWait(t *testing.T) {
+	t.Parallel()
+	master := startDeployment(t, "plain", true).masters[0]
+	redistest.Start(t).Follow(master)
+	master.AwaitReplicas(2)
+	asKvrocks := withInfo(t, master, `redis_git_sha1:\w+`, "kvrocks_version:2.14.0").(*redis.Client).Options().Addr
+	client := redistest.NewClient(t, refusing(t, asKvrocks, "ERR numreplicas should be a positive integer", func(r []string) bool {
+		return r[0] == "wait" && r[1] == "0"
+	}))
+	f := requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "unreliable on Kvrocks")
+	require.NotContains(t, f.Remedy, "MinReplicas")
+	require.Contains(t, idsOf(check(t, replicatedConfig(checkConfig.NodeTimeout), client)), finding.UnreliableWait.ID)
 }
 
 func TestCheckWarnsOfEachServiceThatTheManualWarnsOf(t *testing.T) {

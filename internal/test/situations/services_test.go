@@ -98,6 +98,9 @@ func TestMinReplicasIsAdvisedOnlyForAServerWithWait(t *testing.T) {
 	require.ErrorIs(t, err, distlock.ErrRejected)
 	require.ErrorContains(t, err, "needs the command WAIT")
 
+	redistest.Start(t).Follow(master)
+	master.AwaitReplicas(2)
+	require.NotContains(t, requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "refuses WAIT").Remedy, "MinReplicas")
 	master.Do("ACL", "SETUSER", "default", "-wait")
 	f = requireFindingOf(t, check(t, checkConfig, master.Client()), distlock.Risky, "a failover loses")
 	require.Contains(t, f.Remedy, "grant +wait")
@@ -128,21 +131,26 @@ func TestCheckHasAdviceForAServiceWhoseSettingsAreFixed(t *testing.T) {
 	noInfoInScripts := refusing(t, server.Addr(), "ERR command is not supported for scripts", func(request []string) bool {
 		return request[0] == "eval" && strings.HasPrefix(request[1], "redis.call('INFO'")
 	})
-	noPermission := refusing(t, server.Addr(), "NOPERM this user has no permissions to run the 'config|get' command", isCommand("config"))
-	for _, f := range slices.Concat(check(t, checkConfig, server.Client()), check(t, checkConfig, redistest.NewClient(t, noPermission))) {
-		require.NotContains(t, f.Remedy, "service", "the owner of this server can change its settings")
+	for _, f := range check(t, checkConfig, server.Client()) {
+		require.NotRegexp(t, "service|--accept", f.Remedy, "the owner of this server can change its settings")
 	}
+	noPermission := refusing(t, server.Addr(), "NOPERM no permissions to run the 'config|get' command", isCommand("config"))
+	f := requireFindingOf(t, check(t, checkConfig, redistest.NewClient(t, noPermission)), distlock.Risky, "appendonly is no")
+	require.Contains(t, f.Remedy, "administrator")
+	require.NotContains(t, f.Remedy, "CONFIG")
+
 	noConfig := refusing(t, server.Addr(), "ERR unknown command 'config'", isCommand("config"))
-	for _, f := range check(t, checkConfig, redistest.NewClient(t, noConfig)) {
-		require.Contains(t, f.Remedy, "another server")
-	}
-	for _, client := range []redis.UniversalClient{withoutRunID(t, server), redistest.NewClient(t, noInfoInScripts)} {
+	for _, client := range []redis.UniversalClient{
+		redistest.NewClient(t, noConfig), withoutRunID(t, server), redistest.NewClient(t, noInfoInScripts),
+	} {
 		findings := check(t, checkConfig, client)
-		require.Contains(t, requireFindingOf(t, findings, distlock.Unsafe, "volatile-lru").Remedy, "another server")
-		f := requireFindingOf(t, findings, distlock.Risky, "appendonly is no")
-		require.Contains(t, f.Remedy, "another server")
-		require.NotContains(t, f.Remedy, "RestartGuard")
+		require.Regexp(t, "noeviction; a service", requireFindingOf(t, findings, distlock.Unsafe, "volatile-lru").Remedy)
+		require.Contains(t, requireFindingOf(t, findings, distlock.Risky, "appendonly is no").Remedy, "--accept no-persistence")
 	}
+
+	noPublish := redistest.NewClient(t, refusing(t, noConfig, "ERR unknown command 'publish'", isCommand("publish")))
+	f = requireFindingOf(t, check(t, checkConfig, noPublish), distlock.Advice, "waiters poll")
+	require.Equal(t, "set Config.NoWakeups", f.Remedy)
 }
 
 func TestThePrintedACLCommandGrantsADeniedDatabase(t *testing.T) {

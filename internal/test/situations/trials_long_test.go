@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock"
 	table "github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -34,7 +34,7 @@ func TestEveryRemedyWithstandsItsEvent(t *testing.T) {
 				}
 				try("no remedy", table.Locks, func(*trialSite) {})
 				try("the first remedy", table.Nothing, func(s *trialSite) { s.followAdvice(false) })
-				// Check advises the failover guard against a failover only if there are two replicas.
+				// The failover guard is of use against a failover only if there are two replicas.
 				if row.ForLocks == table.Guard || row.ForLocks != 0 && l.topology != "plain" && (l.replicas > 1 || row.Event == table.Restart) {
 					try("the remedy for locks", table.Successes, func(s *trialSite) { s.followAdvice(true) })
 				}
@@ -92,8 +92,8 @@ func (s *trialSite) protections() table.Protections {
 	return has
 }
 
-// followAdvice applies the remedies for losses until Check has no finding. With onlyLocks it takes the
-// alternative for locks, and accepts the advice that remains: about the successes of Once, and about a lone replica.
+// followAdvice applies the remedies for losses until Check has no finding. With onlyLocks it sets a
+// guard instead, and accepts the advice that remains: about the successes of Once, and about a lone replica.
 func (s *trialSite) followAdvice(onlyLocks bool) {
 	if onlyLocks {
 		s.cfg.TTL = guardedTTL
@@ -123,33 +123,26 @@ func (s *trialSite) followAdvice(onlyLocks bool) {
 	}
 }
 
-var advisedSetting = regexp.MustCompile(`(?:set|and) ([\w.-]+) to (?:the longest TTL that any process uses, at least )?(\w+)`)
+var advisedSetting = regexp.MustCompile(`(?:set|and) ([\w-]+) to (\w+)`)
 
-// apply does what the text of a remedy says, and no more.
+// apply changes the servers as the text of a remedy says, and no more. Check has only one remedy for each finding, so the
+// strict settings of the Config come from the table.
 func (s *trialSite) apply(f distlock.Finding, onlyLocks bool) {
 	s.t.Log(f)
-	steps := wording.Steps(f.Remedy)
-	remedy := steps[0]
-	for _, step := range steps {
-		if onlyLocks && strings.HasPrefix(step, "Or, for locks but not for Once") {
-			remedy = step
-		}
-	}
-	for _, match := range advisedSetting.FindAllStringSubmatch(remedy, -1) {
-		var err error
-		switch name, value := match[1], match[2]; name {
-		case "Config.MinReplicas":
-			s.cfg.MinReplicas, err = strconv.Atoi(value)
-		case "Config.RestartGuard":
-			s.cfg.RestartGuard, err = time.ParseDuration(value)
-		case "Config.FailoverGuard":
-			s.cfg.FailoverGuard, err = time.ParseDuration(value)
-		default:
+	switch {
+	case onlyLocks && len(s.replicas) == 0:
+		s.cfg.RestartGuard = s.cfg.TTL
+	case onlyLocks:
+		s.cfg.MinReplicas, s.cfg.FailoverGuard = table.ForMajority(len(s.replicas)), s.cfg.TTL
+	case f.ID == finding.FailoverLosesLocks.ID:
+		s.cfg.MinReplicas = len(s.replicas)
+	default:
+		remedy := wording.Steps(f.Remedy)[0]
+		for _, match := range advisedSetting.FindAllStringSubmatch(remedy, -1) {
 			for _, server := range s.addressees(f.Node, remedy) {
-				server.Configure(name, value)
+				server.Configure(match[1], match[2])
 			}
 		}
-		require.NoError(s.t, err)
 	}
 }
 

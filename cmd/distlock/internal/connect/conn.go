@@ -105,9 +105,9 @@ func (t *Target) Limits() backend.Limits {
 	return backend.Limits{NodeTimeout: cfg.NodeTimeout, Patience: assemble.Patience(cfg)}
 }
 
-// Check is that of the Locker, in the given words.
-func (c *Conn) Check(ctx context.Context, words wording.Glossary) ([]distlock.Finding, error) {
-	c.store.CheckOptions.Words = words
+// Check is that of the Locker, in the given words. onProgress may be nil; see diagnose.Options.
+func (c *Conn) Check(ctx context.Context, words wording.Glossary, onProgress func()) ([]distlock.Finding, error) {
+	c.store.CheckOptions.Words, c.store.CheckOptions.OnProgress = words, onProgress
 	return c.Locker.Check(ctx)
 }
 

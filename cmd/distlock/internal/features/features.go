@@ -56,7 +56,7 @@ func Try(ctx context.Context, t *connect.Target, findings []distlock.Finding) (R
 		r.Servers = append(r.Servers, server.product())
 	}
 	r.Rows = s.tryAll(ctx)
-	if !s.close() {
+	if !s.close(ctx) {
 		r.Leftovers = s.plain.KeyPrefix
 	}
 	return r, nil

@@ -16,6 +16,9 @@ const (
 	// minLimit is the time after which a trial on a server nearby counts as hung.
 	minLimit = 5 * time.Second
 
+	// minGrace is the [Grace] without a longer node timeout.
+	minGrace = 750 * time.Millisecond
+
 	// loginsPerTrial is how much longer a trial may take on a distant server, in times of a login and one request.
 	// Those are two round trips at least, and no trial takes more than twenty.
 	loginsPerTrial = 15
@@ -118,13 +121,29 @@ func (s *session) run(ctx context.Context, name string, cfg distlock.Config, ste
 	return Row{Name: name, Result: v.result, Detail: v.detail}
 }
 
-// close deletes the keys of the trials, and closes the clients. It returns false if keys may be left.
-func (s *session) close() bool {
-	s.closing.Wait() // A Locker that cleans up after a failed call writes further keys.
-	ctx, cancel := context.WithTimeout(context.Background(), s.limit)
-	defer cancel()
+// Grace returns how long the command waits for an answer once a signal has asked it to stop.
+func Grace(t *connect.Target) time.Duration { return max(minGrace, t.Config.NodeTimeout) }
+
+// close deletes the keys of the trials, and closes the clients. It returns false if keys may be left. If ctx ends, a server
+// that hangs delays each of its two steps only briefly.
+func (s *session) close(ctx context.Context) bool {
 	defer s.disconnect()
-	return s.keys.deleteAll(ctx, slices.Concat(s.conns[0].Clients, s.conns[1].Clients))
+	closing, closed := s.newStep(ctx)
+	go func() { // ends with the Lockers, within two seconds
+		s.closing.Wait() // A Locker that cleans up after a failed call writes further keys.
+		closed()
+	}()
+	<-closing.Done()
+	deleting, cancel := s.newStep(ctx)
+	defer cancel()
+	return s.keys.deleteAll(deleting, slices.Concat(s.conns[0].Clients, s.conns[1].Clients))
+}
+
+// newStep returns the context for a step of close. It outlasts ctx by the grace, and by more on a distant server.
+func (s *session) newStep(ctx context.Context) (context.Context, context.CancelFunc) {
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.limit)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(Grace(s.target)+2*s.latency, cancel) })
+	return step, func() { stop(); cancel() }
 }
 
 // reachableClients returns the clients of the nodes that have answered before the trials, or all if none has. Otherwise
