@@ -162,7 +162,8 @@ func TestOnlyTheLeasesOfACallTravelInAContext(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, []string{"context.go"}, putters, "pass the fact in a field: see internal/backend")
+	const probes = "cmd/distlock/internal/probes/connections.go" // net/http has no other way from a connection to its handler
+	require.Equal(t, []string{"context.go", probes}, putters, "pass the fact in a field: see internal/backend")
 }
 
 func TestEachSituationOfTheTransportHasItsFunctionAndItsTest(t *testing.T) {
