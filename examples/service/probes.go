@@ -35,6 +35,10 @@ func (p *probes) watch(work func(ctx context.Context, progress func()) error) fu
 		t.due.Store(new(time.Now().Add(p.patience)))
 		p.term.Store(t)
 		defer p.term.Store(nil)
+		go func() {
+			<-t.lease.Done()
+			t.due.Store(new(time.Now().Add(p.grace)))
+		}()
 		context.AfterFunc(ctx, func() { time.AfterFunc(p.grace, func() { p.exitIfStuck(t) }) })
 		return work(ctx, func() {
 			if t.lease.IsHeld() { // work that ignores a lost lease counts as stuck
@@ -48,6 +52,7 @@ func (p *probes) watch(work func(ctx context.Context, progress func()) error) fu
 func (p *probes) exitIfStuck(t *term) {
 	for ; p.term.Load() == t; time.Sleep(time.Second) {
 		if t.isStuck() {
+			time.AfterFunc(2*time.Second, func() { os.Exit(1) }) // the log may be stuck too
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			err := t.lease.Release(ctx)
 			cancel()

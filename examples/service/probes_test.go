@@ -103,11 +103,11 @@ func TestALeaderIsAliveOnlyWhileItsWorkReportsProgress(t *testing.T) {
 }
 
 // The process would exit a moment later. The tests of the manual play that with processes.
-func TestProgressWithoutTheLeaseDoesNotCount(t *testing.T) {
+func TestAfterALostLeaseTheWorkGetsItsGraceWhateverItReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var server memory.Server
 		s := newService(t, &server, distlock.Config{RenewEvery: time.Second})
-		s.probes.grace = time.Hour
+		s.probes.grace = 3 * patience
 		s.dispatch = func(_ context.Context, progress func()) error {
 			for sleep(t.Context(), time.Second) == nil {
 				progress()
@@ -117,11 +117,10 @@ func TestProgressWithoutTheLeaseDoesNotCount(t *testing.T) {
 		go s.campaign(t.Context())
 		time.Sleep(time.Minute)
 		server.Delete("dispatcher")
-		time.Sleep(patience - 2*time.Second)
+		time.Sleep(s.probes.grace - time.Second)
 		require.Equal(t, follows, s.get("/metrics").Body.String())
 		require.Equal(t, http.StatusOK, s.get("/livez").Code)
-		time.Sleep(4 * time.Second)
-		require.Equal(t, http.StatusServiceUnavailable, s.get("/livez").Code)
+		require.LessOrEqual(t, time.Until(*s.probes.term.Load().due.Load()), 3*time.Second)
 	})
 }
 
