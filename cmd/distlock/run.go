@@ -208,9 +208,11 @@ func (j *job) acquireError(err error) error {
 // hold runs the command until it ends or the lease is lost.
 func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended error) {
 	j.command.Env = append(j.environment(), leasesEnv+"="+leasesWith(handle))
+	held, cancel := handle.Context(context.Background()) // A probe must not delay the grace after a lost lease.
+	defer cancel()
 	s := supervise.Supervisor{
 		Signals: signals, Grace: j.grace, TTL: j.Config.TTL, Timeout: j.timeout, Say: j.say, NoFencing: j.Config.NoFencing,
-		LongerTTL: j.longerTTLNote(), HasFailed: func() bool { return j.probes.HasFailed(context.Background()) },
+		LongerTTL: j.longerTTLNote(), HasFailed: func() bool { return j.probes.HasFailed(held) },
 	}
 	defer j.probes.NoteStart(handle)()
 	j.lossReported, ended = s.Run(j.command, handle)
