@@ -143,7 +143,7 @@ func (o *Options) newReport(cfg distlock.Config, checked *serverCheck, stopped s
 	return &report.Report{
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped,
 		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas,
-		RestartLoses: checked.restartLoses, SupportsGuard: checked.supportsGuard,
+		RestartLoses: checked.restartLoses, SupportsGuard: checked.supportsGuard, CannotConfirm: checked.cannotConfirm,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: o.Config.MinReplicas, KeyPrefix: o.KeyPrefix,
 		UsersTTL: o.given.ttl, RunsGuard: o.hasServers() && !o.given.guard && o.Config.FailoverGuard == 0, Doubts: checked.doubts(),
 		FailoverGuard: o.Config.FailoverGuard, Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,

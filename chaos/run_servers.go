@@ -34,6 +34,7 @@ type serverCheck struct {
 	replicas      int      // the most that a master has
 	restartLoses  string   // as in a report
 	supportsGuard bool     // as in a report
+	cannotConfirm bool     // as in a report
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 	timeless      []string // servers whose keys do not expire, as on a mock
 	noReaders     bool     // a server forbids a command that only shared leases need
@@ -75,7 +76,8 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	if c.replicas = examined.Replicas; examined.RestartLoses == table.Locks || !examined.MayLoseMore {
 		c.restartLoses = examined.RestartLoses.String()
 	}
-	c.findings, c.supportsGuard = forReport(examined.Findings), examined.SupportsGuard
+	c.findings = forReport(examined.Findings)
+	c.supportsGuard, c.cannotConfirm = examined.SupportsGuard, examined.CannotConfirm
 	if err := tryLock(ctx, clients, cfg); err != nil {
 		guard.explainVotes(err)
 		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(err, words))

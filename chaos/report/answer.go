@@ -107,6 +107,8 @@ func (r *Report) answer() answer {
 	switch a.failover = a.kind.Against(deployment.Failover).Loses(a.has); {
 	case a.failover == deployment.Successes:
 		a.ToDo = append(a.ToDo, failoverLosesSuccesses)
+	case a.failover == deployment.Locks && r.CannotConfirm:
+		a.addFailover(r, r.limitHarm())
 	case a.failover == deployment.Locks && server.HasFailoverGuard:
 		a.addFailover(r, fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
 			deployment.ForMajority(r.Replicas)))

@@ -61,6 +61,9 @@ type Report struct {
 	// SupportsGuard means that the run lacks the guard that suits the existing servers, and that it would work there.
 	SupportsGuard bool `json:"supportsGuard,omitempty"`
 
+	// CannotConfirm means that MinReplicas would refuse locks on the existing servers, so it is no remedy there.
+	CannotConfirm bool `json:"cannotConfirm,omitempty"`
+
 	// NeededLeases is the least Counts["leases during faults"] of a conclusive run. That count has the leases that
 	// were granted between the start of the first random fault and the end of the last. Counts["acquired"] also has
 	// those before and after.

@@ -292,6 +292,15 @@ func TestWithoutTheRecoveryARestartOrAFailoverLosesAllLocks(t *testing.T) {
 	require.Contains(t, verdictOf(t, r), "a failover loses locks and completion records")
 }
 
+func TestServersThatCannotConfirmALockAreNotAdvisedToSetMinReplicas(t *testing.T) {
+	r := defaultReport(report.Passed, report.Passed)
+	r.Layer, r.Replicas, r.Guard, r.Others = "servers", 1, 0, nil
+	require.Contains(t, verdictOf(t, r), "--min-replicas")
+	r.CannotConfirm = true
+	require.NotContains(t, verdictOf(t, r), "--min-replicas")
+	require.Contains(t, verdictOf(t, r), "Unsafe in a failover")
+}
+
 func TestEachRemedyIsSpelledOutOnce(t *testing.T) {
 	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
 	for where, text := range map[string]string{"below": textOf(t, r), "above": html.UnescapeString(pageOf(t, r))} {

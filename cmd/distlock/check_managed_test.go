@@ -60,8 +60,8 @@ func TestCheckOfAHealthyManagedPairIsShortAndAsksForNoRepair(t *testing.T) {
 		{true, "", "--min-replicas 1", "no-persistence", 0, 1},
 		{true, "--appendonly yes", "", "failover-loses-locks fsync-unknown", 0, 2},
 		{true, "--maxmemory 1gb --maxmemory-policy volatile-lru", "", "eviction no-persistence failover-loses-locks", exit.False, 3},
-		{false, "", "", "no-persistence failover-loses-locks replica-unknown", 0, 3},
-		{false, "--appendonly yes", "", "failover-loses-locks fsync-unknown replica-unknown", 0, 3},
+		{false, "", "", "no-persistence failover-loses-locks", 0, 2},
+		{false, "--appendonly yes", "", "failover-loses-locks fsync-unknown", 0, 2},
 	} {
 		t.Run(fmt.Sprint(c.lacksConfig, " ", c.settings, " ", c.flags), func(t *testing.T) {
 			t.Parallel()

@@ -109,7 +109,7 @@ func (v *visit) compareReplicas(replicas []replica) {
 	}
 	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
 	// But a service keeps its replicas out of reach, and looks after their clocks and settings itself.
-	if unread != nil && v.locked && !v.settings.isManaged() {
+	if unread != nil && v.locked && !v.settings.isLikelyManaged() {
 		advice := "if you run the replicas yourself, make sure that they have NTP and the settings of their master"
 		if v.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"

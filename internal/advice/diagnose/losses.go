@@ -182,8 +182,7 @@ func (s *settings) againstRestart(kind finding.Kind, setting string) string {
 	case setting == noAppendOnly:
 		withConfig += afterTheRewrite
 	}
-	// A master with a replica and a restricted user is most likely a service too, and few services write each lock to disk.
-	isFixed := s.isManaged() || s.deniesConfig && s.connected() > 0
+	isFixed := s.isLikelyManaged() // Few services write each lock to disk.
 	switch {
 	case !isFixed && !s.deniesConfig:
 		return withConfig
@@ -232,7 +231,10 @@ func (r *Report) addLosses(v *visit) {
 	if s.info == nil {
 		return
 	}
-	r.SupportsGuard = r.SupportsGuard || s.isVolatile() && s.mayAdviseGuard() || s.mayAdviseFailoverGuard()
+	canConfirm := s.doubtAboutReplicas() == ""
+	fitsRestartGuard, fitsFailoverGuard := s.isVolatile() && s.mayAdviseGuard(), canConfirm && s.mayAdviseFailoverGuard()
+	r.SupportsGuard = r.SupportsGuard || fitsRestartGuard || fitsFailoverGuard
+	r.CannotConfirm = r.CannotConfirm || !canConfirm
 	if r.Replicas = max(r.Replicas, s.server().Replicas); s.isVolatile() || s.checkGuard() != nil {
 		r.RestartLoses = max(r.RestartLoses, s.loses(deployment.Restart))
 	}

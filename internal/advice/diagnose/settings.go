@@ -95,6 +95,13 @@ func (s *settings) isManaged() bool {
 	return s.hidesConfig || hidesInfo || isRefusal(s.guardErr)
 }
 
+// isLikelyManaged is like isManaged, but also takes a master with a replica and a restricted user for a service, unless
+// the client finds it through Sentinels.
+func (s *settings) isLikelyManaged() bool {
+	isRestrictedPair := s.deniesConfig && s.connected() > 0 && !s.client.Settings.UsesSentinels
+	return s.isManaged() || isRestrictedPair
+}
+
 // exceptInRewrites follows the value of appendfsync if another setting suspends it.
 const exceptInRewrites = ", but no-appendfsync-on-rewrite is yes"
 
