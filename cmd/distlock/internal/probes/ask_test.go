@@ -65,3 +65,21 @@ func TestACommandHasFailedOnlyIfItFailsItsLatestProbeAndAnotherOne(t *testing.T)
 	isBroken.Store(true)
 	require.False(t, h.HasFailed(t.Context()), "the latest probe has passed")
 }
+
+func TestACommandWhoseProbeIsAlwaysSlowHasNotFailed(t *testing.T) {
+	var probes atomic.Int64
+	command := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if probes.Add(1) == 2 {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		time.Sleep(1200 * time.Millisecond)
+	}))
+	defer command.Close()
+	h := leading(t, command.URL)
+	get := serve(t, h)
+	get("/livez")
+	get("/livez")
+	require.False(t, h.HasFailed(t.Context()))
+	require.EqualValues(t, 3, probes.Load())
+}

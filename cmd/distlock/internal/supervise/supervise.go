@@ -29,7 +29,7 @@ type Supervisor struct {
 	NoFencing bool   // the command gets no fencing token, not even that of an outer run
 	LongerTTL string // lines that follow the advice to raise --ttl, each after a line end
 
-	// HasFailed reports whether the command fails its liveness probe. It may block for a second.
+	// HasFailed reports whether the command fails its liveness probe. It may block for as long as a probe takes.
 	HasFailed func() bool
 }
 
