@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -42,11 +43,11 @@ const maxInspections = 128
 // name and "/".
 //
 // The list is not a snapshot: a lock may be missing if it is acquired or released during the call,
-// or if its key moves to another server, in a failover or with its slot. List uses SCAN on every
-// master, so its time grows with the number of all keys there. [Config].NodeTimeout bounds each
-// request, and only ctx bounds the call. A hung minority delays it once, by up to four node
-// timeouts. List reads 128 keys at a time, so that renewals get through. Trace.Vote reports each
-// node's scan, but not the inspections.
+// or if its key moves to another server, in a failover or with its slot. An Entry may show an owner
+// that has left during the call. List uses SCAN on every master, so its time grows with the number
+// of all keys there. [Config].NodeTimeout bounds each request, and only ctx bounds the call. A hung
+// minority delays it once, by up to four node timeouts. List reads 128 keys at a time, so that
+// renewals get through. Trace.Vote reports each node's scan, but not the inspections.
 //
 // List fails with an [OperationError] unless a majority of the nodes was searched completely, and if
 // the nodes that answer cannot tell whether one of the keys is held. A Cluster or a Ring counts only if
@@ -93,8 +94,7 @@ func (l *Locker) list(ctx context.Context, prefix string) ([]Entry, *OperationEr
 		candidates = l.appendCandidate(candidates, name, prefix, Status{})
 	}
 	candidates = sortDistinct(candidates)
-	unknown := slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return c.Locked })
-	if err := l.inspectAll(ctx, unknown); err != nil {
+	if err := l.inspectAll(ctx, ageAll(candidates)); err != nil {
 		if failed, ok := errors.AsType[*OperationError](err); ok && (ctx.Err() == nil || failed.verdict != nil) {
 			failed.Op, failed.Key, failed.inspected = "list", prefix, failed.Key
 			return nil, failed
@@ -110,6 +110,21 @@ type candidate struct {
 	key    string // of the lock, without Config.KeyPrefix
 	permit int
 	Status
+	readAt clock.Instant // of a Status from the scan
+}
+
+// ageAll deducts the rest of the scan from the time that each candidate has left. It returns those that need an inspection,
+// because the scan has not read them, or because they have expired unless they were renewed.
+func ageAll(candidates []*candidate) (unknown []*candidate) {
+	now := clock.Now()
+	for _, c := range candidates {
+		c.Remaining -= now.Sub(c.readAt)
+		if c.Remaining <= 0 {
+			c.Status = Status{}
+			unknown = append(unknown, c)
+		}
+	}
+	return unknown
 }
 
 // appendCandidate appends a candidate for name to all, if name could belong to a lock with the prefix.
@@ -118,7 +133,7 @@ func (l *Locker) appendCandidate(all []*candidate, name, prefix string, status S
 	if !ok || key == l.cfg.KeyPrefix || scripts.IsCompanion(key, len(l.cfg.KeyPrefix)) {
 		return all
 	}
-	return append(all, &candidate{stored: name, key: key[len(l.cfg.KeyPrefix):], permit: permit, Status: status})
+	return append(all, &candidate{stored: name, key: key[len(l.cfg.KeyPrefix):], permit: permit, Status: status, readAt: clock.Now()})
 }
 
 // sortDistinct sorts candidates by key and permit, and removes duplicates.

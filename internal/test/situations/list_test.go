@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -103,6 +104,29 @@ func TestListReadsEachLockOfASingleNodeOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, keys, 10)
 	require.Zero(t, inspections.Load())
+}
+
+func TestListLeavesOutALockThatExpiresDuringTheScan(t *testing.T) {
+	t.Parallel()
+	const key, left = "job:1", 200 * time.Millisecond
+	server := redistest.Start(t)
+	fillWithLocks(1, server)
+	var scans atomic.Int64
+	addr := redistest.NewFilter(t, server.Addr(), func(request []string, forward func([]string) string) string {
+		switch {
+		case request[0] != "scan":
+			return forward(request)
+		case scans.Add(1) == 1:
+			server.Do("PEXPIRE", key, left.Milliseconds())
+			return "*2\r\n$1\r\n1\r\n" + resp.Array(key)
+		}
+		time.Sleep(left) // The second page takes the rest of the lease.
+		server.Do("DEL", key)
+		return "*2\r\n$1\r\n0\r\n" + resp.Array()
+	})
+	keys, err := listJobs(background, newLocker(t, patientConfig(), redistest.NewClient(t, addr)))
+	require.NoError(t, err)
+	require.Empty(t, keys)
 }
 
 func TestListNeedsNoPermissionForTheCompanionsOfOtherData(t *testing.T) {
