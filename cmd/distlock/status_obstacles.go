@@ -147,7 +147,7 @@ func obstaclesOf(
 			output.QuoteAlways(scripts.GuardKey(t.GuardPrefix, needed)), marker.Err)
 	}
 	if hasGuard || t.Config.MinReplicas > 0 {
-		o.addReplicas(readInfo(ctx, client, t), t.Config.MinReplicas, hasGuard, ifGuarded)
+		o.addReplicas(readInfo(ctx, client, t, "replication", "server"), t.Config.MinReplicas, hasGuard, ifGuarded)
 	}
 	return o
 }
@@ -170,9 +170,16 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 	}
 }
 
-// readInfo returns the INFO of the master that has the key, or "" if that does not come in time.
-func readInfo(ctx context.Context, client connect.Client, t *connect.Target, section ...string) string {
-	return inTime(t, func() string { return client.Info(ctx, t.Key, section...).Val() })
+// readInfo returns sections of INFO of the master that has the key, or "" if they do not come in time. Each has a request
+// of its own, because Redis 6 takes only one, and a user may be allowed only some.
+func readInfo(ctx context.Context, client connect.Client, t *connect.Target, sections ...string) string {
+	return inTime(t, func() string {
+		var info strings.Builder
+		for _, section := range sections {
+			info.WriteString(client.Info(ctx, t.Key, section).Val())
+		}
+		return info.String()
+	})
 }
 
 // inTime returns the result of read, or "" if that takes longer than other requests may.
