@@ -128,6 +128,7 @@ func isAnswered(err error) bool { return err == nil || transport.IsAnswer(err) }
 // send sends cmds through the same hooks and pool as a lock's requests, and returns the first error. After an error,
 // go-redis may still be using them.
 func (v *visit) send(ctx context.Context, to transport.Commander, cmds ...redis.Cmder) error {
+	defer v.progress()
 	_, err := call(ctx, v.caller(v.name), func(ctx context.Context) ([]redis.Cmder, error) {
 		if v.cfg.NoPipelining || v.client.Kind == transport.Unknown {
 			for _, cmd := range cmds {

@@ -100,16 +100,18 @@ func (e *examination) compareMasters(masters []*visit) {
 func (v *visit) compareReplicas(replicas []replica) {
 	var unread error
 	for _, r := range replicas {
-		if r.err != nil {
+		switch {
+		case r.err != nil && !transport.IsAnswer(r.err) && v.settings.isLikelyManaged():
+			// A service keeps its replicas out of reach, and looks after their clocks and settings itself.
+		case r.err != nil:
 			unread = cmp.Or(unread, r.err)
-		} else if r.differsFrom(v.settings.clock, v.skewMargin()) {
+		case r.differsFrom(v.settings.clock, v.skewMargin()):
 			v.report(finding.ReplicaClock, fmt.Sprintf("the clock of its replica %s is %s its own: locks may end that much "+
 				"too early after a failover", r.addr, r.relativeTo(v.settings.clock)), syncClocks)
 		}
 	}
 	// The replica matters without MinReplicas too: after a failover, fencing tokens follow its clock.
-	// But a service keeps its replicas out of reach, and looks after their clocks and settings itself.
-	if unread != nil && v.locked && !v.settings.isLikelyManaged() {
+	if unread != nil && v.locked {
 		advice := "if you run the replicas yourself, make sure that they have NTP and the settings of their master"
 		if v.settings.prioritiesMatter() {
 			advice += ", and a replica-priority from 1 to 100"

@@ -50,7 +50,7 @@ func (s *settings) checkReplicas() *distlock.Finding {
 
 func (s *settings) againstTooFewReplicas() string {
 	change := s.remedy(deployment.Failover)
-	if s.cfg.FailoverGuard > 0 { // It needs the confirmations.
+	if s.cfg.FailoverGuard > 0 || s.connected() == 0 { // A guard needs the confirmations, and 0 would protect nothing.
 		change = "connect more replicas"
 	}
 	return "wait if a failover is under way, or if a server is about to return as a replica of the current master; otherwise " +

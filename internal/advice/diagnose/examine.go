@@ -56,7 +56,7 @@ type Options struct {
 	// SentinelDialer reaches the replicas behind a Sentinel client, whose own dialer go-redis hides. Nil means the default.
 	SentinelDialer transport.Dialer
 
-	// OnProgress, if not nil, is called after each request of a trial lock, from several goroutines.
+	// OnProgress, if not nil, is called after each request of the check to a master, from several goroutines.
 	OnProgress func()
 }
 
@@ -84,6 +84,9 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
 	timeout := min(max(cfg.NodeTimeout, assemble.Patience(cfg), minTimeout), maxTimeout)
+	if o.OnProgress == nil {
+		o.OnProgress = func() {}
+	}
 	all := make([]*examination, len(nodes))
 	for i, n := range nodes {
 		all[i] = &examination{

@@ -54,9 +54,7 @@ func (v *visit) tryLock(ctx context.Context) node.Reply {
 // hold acquires the lock and makes the calls, the last of which must free it.
 func (v *visit) hold(ctx context.Context, calls ...func(*backend.AcquireRequest) *node.Call) node.Reply {
 	do := func(c *node.Call) node.Reply {
-		if v.progress != nil {
-			defer v.progress()
-		}
+		defer v.progress()
 		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
 	req := v.newLock(v.key)

@@ -27,12 +27,15 @@ func (r replica) follows(master *settings) bool {
 	return r.err == nil && r.info["role"] != "master" && r.info["master_replid"] == master.info["master_replid"]
 }
 
-// reachLimit returns how long a replica may take for its first answer. That is less than a master gets, because the
-// address that a replica announces is often private, and nothing answers there.
+// reachLimit returns how long a replica may take for its first answer. On a service, that is less than a master gets,
+// because the address that a replica announces is often private, and nothing answers there.
 func (e *examination) reachLimit() time.Duration {
 	const roundTrips = 10 // for a connection, TLS, the login and INFO
 	var slowest time.Duration
 	for _, v := range e.visits {
+		if v.answered && !v.settings.isLikelyManaged() {
+			return e.timeout
+		}
 		slowest = max(slowest, v.settings.roundTrip)
 	}
 	return (max(time.Second, e.cfg.NodeTimeout) + roundTrips*slowest).Round(100 * time.Millisecond)
