@@ -155,7 +155,9 @@ func (w *Window) Target() time.Duration {
 
 // WithoutBacklog returns how many requests may be in flight, at the latest answer's rate, so that the round trip stays near the
 // quickest. It is rounded up, or a small number could not grow.
-func (w *Window) WithoutBacklog() int { return int(quickestRoom.of(w.Quickest)/max(w.PerRequest, 1)) + 1 }
+func (w *Window) WithoutBacklog() int {
+	return int(quickestRoom.of(w.Quickest)/max(w.PerRequest, 1)) + 1
+}
 
 func (w *Window) likelyDistance() time.Duration { return max(w.Distance, w.Detour) }
 
