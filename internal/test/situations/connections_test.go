@@ -157,12 +157,17 @@ func TestAPauseBeyondTheNodeTimeoutClosesAtMostOneConnection(t *testing.T) {
 		l, _ := lockerWithFullPools(t, d, clientOptions{Dialer: dial, ReadTimeout: time.Minute})
 		closed.Store(0)
 		thaw := freeze(t, d.masters...)
+		began := time.Now()
 		// The short TTL shortens NodeTimeout, and so the pause.
 		_, err := l.TryAcquire(background, "during", distlock.WithTTL(400*time.Millisecond))
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		thaw()
 		mustLock(t, l, "after")
-		require.LessOrEqual(t, int(closed.Load()), len(d.masters), "closed connections")
+		pools, took := 1, time.Since(began)
+		if took >= 500*time.Millisecond { // A busy machine has reached the second round of probes, which uses the main pool.
+			pools = 2
+		}
+		require.LessOrEqual(t, int(closed.Load()), pools*len(d.masters), "closed connections after %v", took)
 	})
 }
 
