@@ -28,7 +28,8 @@ func TestALockOfAnotherLibraryIsWaitedFor(t *testing.T) {
 func TestARefusedCallerLearnsTheOwner(t *testing.T) {
 	t.Parallel()
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
-		cfg := distlock.Config{Owner: "web-7", NodeTimeout: 5 * time.Second}
+		// With the recovery, a node that has started later than the majority would still pause, and never get the key.
+		cfg := distlock.Config{Owner: "web-7", NodeTimeout: 5 * time.Second, NoRecovery: true}
 		h, err := newLocker(t, cfg, redistest.Clients(servers)...).Acquire(background, "job")
 		require.NoError(t, err)
 		for _, s := range servers { // a majority has granted it, the rest will
