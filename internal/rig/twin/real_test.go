@@ -311,6 +311,9 @@ func TestANodeShowsItsReplicationAsRedisDoes(t *testing.T) {
 	requireSame(master, node)
 
 	replica.Follow(master)
+	master.Do("SET", "replicated", "") // An earlier write may have gone with the snapshot, and left the offsets at 0.
+	master.Await(func() bool { return strings.Contains(master.Do("INFO", "replication").(string), "state=online") })
+	master.Await(func() bool { return !strings.Contains(master.Do("INFO", "replication").(string), "offset=0,") })
 	_, err := node.Do(0, []any{"set", "replicated", ""})
 	require.NoError(t, err)
 	node.SetReplicas(twin.Replica{IP: "127.0.0.1", Port: 1, Offset: node.Offset()})
