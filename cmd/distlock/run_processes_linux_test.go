@@ -67,6 +67,22 @@ func TestTheLockIsHeldUntilAllProcessesHaveEnded(t *testing.T) {
 	}
 }
 
+// Each process of the chain starts the next one and ends, so it is gone before a search of /proc has reached it.
+func TestTheLockIsHeldUntilAChainOfShortProcessesHasEnded(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]string{"in the command's group": "", "in a session of its own": "setsid"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const chain = `link() { if [ $1 = 0 ]; then : >"$OUT"; else link $(($1 - 1)) & fi; }; link 300`
+			out := t.TempDir() + "/out"
+			s := startSession(t, "env", args("OUT="+out, "CHAIN="+chain, binary, "run", flags(startNodes(t, 1)), "--",
+				"sh", "-c", start+` sh -c "$CHAIN" >/dev/null 2>&1 & exit 143`)...)
+			s.endsWith(143)
+			require.FileExists(t, out, "distlock has ended before the chain")
+		})
+	}
+}
+
 func TestASecondSignalKillsAllProcessesAfterTheGrace(t *testing.T) {
 	t.Parallel()
 	for name, command := range workers {

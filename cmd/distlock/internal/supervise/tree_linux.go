@@ -122,28 +122,29 @@ func descendants(all []task, root, skip func(task) bool) []task {
 // tree returns the processes that the command started, without the watchdog.
 func (p *process) tree(skip func(task) bool) []task {
 	own, watchdog := os.Getpid(), p.watchdog.pid()
-	if hasNoChildBut(watchdog) { // as after most commands; tasks reads a file for each process of the machine
-		return nil
+	if has, isKnown := hasChildBut(watchdog); isKnown && !has {
+		return nil // as after most commands; tasks reads a file for each process of the machine
 	}
 	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
 }
 
-// hasNoChildBut reports whether distlock has no child, not even a zombie, other than pid. It returns false if the
-// kernel does not list children. Like tasks, it can miss a process whose parent ends meanwhile.
-func hasNoChildBut(pid int) bool {
+// hasChildBut reports whether distlock has a child other than pid, even a zombie. That is not known if the kernel
+// does not list children.
+func hasChildBut(pid int) (has, isKnown bool) {
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil || !hasProc() {
-		return false
+		return false, false
 	}
 	for _, thread := range threads {
 		children, err := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
-		list := strings.TrimSpace(string(children))
-		hasOther := list != "" && list != strconv.Itoa(pid)
-		if err != nil || hasOther {
-			return false
+		if err != nil {
+			return false, false
+		}
+		if list := strings.TrimSpace(string(children)); list != "" && list != strconv.Itoa(pid) {
+			return true, true
 		}
 	}
-	return true
+	return false, true
 }
 
 // none is a predicate that is never true.
@@ -192,13 +193,19 @@ func (p *process) forbidden() int {
 }
 
 // hasProcesses reports whether a process that the command started remains. A zombie counts until
-// distlock has waited for it, because the first process of a container may not do so. It looks twice before it
-// says no, as find does.
+// distlock has waited for it, because the first process of a container may not do so.
+//
+// The kernel hands the children of a process to distlock in the step in which that process ends. So
+// distlock has a child for as long as it has any descendant. A search of all tasks is only the second
+// choice, because it misses processes that start a successor and end before the search reaches them.
 func (p *process) hasProcesses() bool {
 	if !hasProc() {
 		return syscall.Kill(-p.group, 0) == nil
 	}
-	for range 2 {
+	if has, isKnown := hasChildBut(p.watchdog.pid()); isKnown {
+		return has
+	}
+	for range 2 { // as in find
 		if len(p.tree(none)) > 0 {
 			return true
 		}
