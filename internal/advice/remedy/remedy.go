@@ -149,6 +149,10 @@ var (
 	waitCommand  = regexp.MustCompile(`\bwait\b`)
 )
 
+// ifWithoutTLS comes last in a remedy: a port without TLS looks like a server that hangs, and during an outage
+// nobody should begin by turning TLS off.
+const ifWithoutTLS = "If the server does not use TLS on this port, %s"
+
 // connectionRemedy returns the remedy for an error that is no answer of a server.
 func connectionRemedy(err error, c *transport.Client) Remedy {
 	var missing transport.Missing
@@ -170,10 +174,10 @@ func connectionRemedy(err error, c *transport.Client) Remedy {
 		return advice.WithRole(Role{InQuorum: c.Kind == transport.Ring, HasReplicas: c.Kind == transport.Cluster})
 	case !c.Settings.UsesTLS:
 	case err.Error() == context.DeadlineExceeded.Error(): // the whole error of a handshake that outlasts the dial
-		return say("the TLS handshake timed out: if the server does not use TLS on this port, %s. "+
-			"Otherwise check whether it hangs, or raise the client's %s", wording.OmitTLS, wording.DialTimeout)
+		return say("the TLS handshake timed out: check whether the server hangs, or raise the client's %s. "+ifWithoutTLS,
+			wording.DialTimeout, wording.OmitTLS)
 	case missing == transport.NoConnection:
-		return say("if the server does not use TLS on this port, %s. Otherwise %s", wording.OmitTLS, advice.Message)
+		return say("%s. "+ifWithoutTLS, advice.Message, wording.OmitTLS)
 	case advice.String() == closed.String():
 		return closedWithTLS
 	}

@@ -1,6 +1,7 @@
 package remedy_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -116,5 +117,12 @@ func TestOnlyAServerAmongOthersGetsTheConditionsOfARestart(t *testing.T) {
 			client.Kind = transport.Cluster
 			require.Regexp(t, "only as a replica.*longest TTL", remedy.For(err, client, "job").String())
 		}
+	}
+}
+
+func TestTurningTLSOffIsTheLastRemedyForAServerThatHangs(t *testing.T) {
+	client := &transport.Client{Kind: transport.Plain, Settings: transport.Settings{UsesTLS: true}}
+	for _, err := range []error{context.DeadlineExceeded, &transport.TimeoutError{Missing: transport.NoConnection}} {
+		require.Regexp(t, `check .*\. If the server does not use TLS.*leave out TLSConfig$`, remedy.For(err, client, "job").String())
 	}
 }
