@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -81,6 +82,22 @@ func TestTheLockIsHeldUntilAChainOfShortProcessesHasEnded(t *testing.T) {
 			require.FileExists(t, out, "distlock has ended before the chain")
 		})
 	}
+}
+
+// With the mount option hidepid, /proc does not show a process such as ssh-agent even to its own user.
+func TestASignalReachesAnOrphanThatProcHides(t *testing.T) {
+	t.Parallel()
+	if err := exec.Command("unshare", "-Urm", "true").Run(); err != nil {
+		t.Skipf("needs unshare: %v", err)
+	}
+	const script = `(setsid sh -c 'mount -t tmpfs none /proc/$$ && echo $$ && exec sleep 200' &); sleep 1000`
+	nodes := startNodes(t, 1)
+	s := startSession(t, "unshare", args("-Urm", binary, "run", flags(nodes), "--", "sh", "-c", script)...)
+	hidden := atoi(t, s.line())
+	s.signal(syscall.SIGTERM)
+	s.endsWith(exit.Signal + int(syscall.SIGTERM))
+	require.ErrorIs(t, syscall.Kill(hidden, 0), syscall.ESRCH)
+	require.True(t, isFree(nodes))
 }
 
 func TestASecondSignalKillsAllProcessesAfterTheGrace(t *testing.T) {

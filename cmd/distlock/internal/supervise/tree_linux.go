@@ -121,30 +121,46 @@ func descendants(all []task, root, skip func(task) bool) []task {
 
 // tree returns the processes that the command started, without the watchdog.
 func (p *process) tree(skip func(task) bool) []task {
-	own, watchdog := os.Getpid(), p.watchdog.pid()
-	if has, isKnown := hasChildBut(watchdog); isKnown && !has {
+	if children, isKnown := p.children(); isKnown && len(children) == 0 {
 		return nil // as after most commands; tasks reads a file for each process of the machine
 	}
-	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+	own, watchdog, all := os.Getpid(), p.watchdog.pid(), tasks()
+	// The search misses a child that is newer than it, or that the mount option hidepid hides.
+	missed, _ := p.children()
+	for i, t := range all {
+		if missed[t.pid] {
+			all[i].parent = own // its parent may have ended during the search
+			delete(missed, t.pid)
+		}
+	}
+	for pid := range missed {
+		if group, err := syscall.Getpgid(pid); err == nil {
+			all = append(all, task{pid: pid, parent: own, group: group, name: "unknown"})
+		}
+	}
+	return descendants(all, func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
 }
 
-// hasChildBut reports whether distlock has a child other than pid, even a zombie. That is not known if the kernel
-// does not list children.
-func hasChildBut(pid int) (has, isKnown bool) {
+// children returns the IDs of distlock's children, with zombies but without the watchdog. They are
+// not known if the kernel does not list children.
+func (p *process) children() (ids map[int]bool, isKnown bool) {
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil || !hasProc() {
-		return false, false
+		return nil, false
 	}
+	ids = make(map[int]bool)
 	for _, thread := range threads {
-		children, err := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
+		list, err := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
 		if err != nil {
-			return false, false
+			return nil, false
 		}
-		if list := strings.TrimSpace(string(children)); list != "" && list != strconv.Itoa(pid) {
-			return true, true
+		for field := range strings.FieldsSeq(string(list)) {
+			if pid, err := strconv.Atoi(field); err == nil && pid != p.watchdog.pid() {
+				ids[pid] = true
+			}
 		}
 	}
-	return false, true
+	return ids, true
 }
 
 // none is a predicate that is never true.
@@ -202,8 +218,8 @@ func (p *process) hasProcesses() bool {
 	if !hasProc() {
 		return syscall.Kill(-p.group, 0) == nil
 	}
-	if has, isKnown := hasChildBut(p.watchdog.pid()); isKnown {
-		return has
+	if children, isKnown := p.children(); isKnown {
+		return len(children) > 0
 	}
 	for range 2 { // as in find
 		if len(p.tree(none)) > 0 {
