@@ -52,10 +52,10 @@ Probes:
   With --listen, a run that waits is alive, and it is ready once Redis has
   accepted a request for the lock. An outage of Redis fails neither probe.
   /livez fails if the command outlives its lost lease by --grace, or if
-  --liveness-url does not answer with a status from 200 to 399. While it
-  does not, SIGTERM ends the command within --grace. In /metrics,
-  distlock_lock_count is 1 while the command has the lock, and otherwise 0. The
-  port needs no login.
+  --liveness-url does not answer with a status from 200 to 399. If SIGTERM
+  arrives then, distlock repeats the probe. Unless that passes within 3s, it
+  ends the command within --grace. In /metrics, distlock_lock_count is 1 while
+  the command has the lock, and otherwise 0. The port needs no login.
 
 Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
