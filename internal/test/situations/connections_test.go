@@ -158,8 +158,10 @@ func TestAPauseBeyondTheNodeTimeoutClosesAtMostOneConnection(t *testing.T) {
 		closed.Store(0)
 		thaw := freeze(t, d.masters...)
 		began := time.Now()
-		// The short TTL shortens NodeTimeout, and so the pause.
-		_, err := l.TryAcquire(background, "during", distlock.WithTTL(400*time.Millisecond))
+		// The short TTL shortens NodeTimeout to 200 ms. The call ends between the first round of probes and the second.
+		ctx, cancel := context.WithTimeout(background, 450*time.Millisecond)
+		defer cancel()
+		_, err := l.TryAcquire(ctx, "during", distlock.WithTTL(400*time.Millisecond))
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		thaw()
 		mustLock(t, l, "after")
