@@ -3,6 +3,7 @@ package supervise
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -124,21 +125,29 @@ func (p *process) tree(skip func(task) bool) []task {
 	if children, isKnown := p.children(); isKnown && len(children) == 0 {
 		return nil // as after most commands; tasks reads a file for each process of the machine
 	}
-	own, watchdog, all := os.Getpid(), p.watchdog.pid(), tasks()
-	// The search misses a child that is newer than it, or that the mount option hidepid hides.
-	missed, _ := p.children()
-	for i, t := range all {
-		if missed[t.pid] {
-			all[i].parent = own // its parent may have ended during the search
-			delete(missed, t.pid)
-		}
+	own, watchdog := os.Getpid(), p.watchdog.pid()
+	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+}
+
+// withChildren adds the children that a search has missed, because they are newer than it or because
+// the mount option hidepid hides them. Only their IDs and groups are known.
+func withChildren(found []task, children map[int]bool) []task {
+	missed := maps.Clone(children)
+	for _, t := range found {
+		delete(missed, t.pid)
 	}
 	for pid := range missed {
 		if group, err := syscall.Getpgid(pid); err == nil {
-			all = append(all, task{pid: pid, parent: own, group: group, name: "unknown"})
+			found = append(found, task{pid: pid, group: group, name: "unknown"})
 		}
 	}
-	return descendants(all, func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+	return found
+}
+
+// awaited returns the processes that keep distlock from ending.
+func (p *process) awaited() []task {
+	children, _ := p.children()
+	return withChildren(p.tree(none), children)
 }
 
 // children returns the IDs of distlock's children, with zombies but without the watchdog. They are
@@ -184,15 +193,18 @@ func (p *process) find(sig syscall.Signal) (members, others []int) {
 	if sig == syscall.SIGKILL {
 		skip = none
 	}
-	for range 2 {
-		for _, t := range p.tree(skip) {
-			switch {
-			case slices.Contains(others, t.pid) || slices.Contains(members, t.pid):
-			case t.group == p.group:
-				members = append(members, t.pid)
-			default:
-				others = append(others, t.pid)
-			}
+	children, _ := p.children() // before the search, during which the command may start its clean-up
+	found := append(p.tree(skip), p.tree(skip)...)
+	if sig == syscall.SIGKILL {
+		children, _ = p.children() // at the last moment, to catch up with a chain of short processes
+	}
+	for _, t := range withChildren(found, children) {
+		switch {
+		case slices.Contains(others, t.pid) || slices.Contains(members, t.pid):
+		case t.group == p.group:
+			members = append(members, t.pid)
+		default:
+			others = append(others, t.pid)
 		}
 	}
 	return members, others
@@ -200,7 +212,7 @@ func (p *process) find(sig syscall.Signal) (members, others []int) {
 
 // forbidden returns the ID of a process of the command that distlock may not signal, or 0.
 func (p *process) forbidden() int {
-	for _, t := range p.tree(none) {
+	for _, t := range p.awaited() {
 		if errors.Is(syscall.Kill(t.pid, 0), syscall.EPERM) {
 			return t.pid
 		}
@@ -234,7 +246,7 @@ func (p *process) remaining() (names []string) {
 	if !hasProc() {
 		return p.remainingGroup()
 	}
-	for _, t := range p.tree(none) {
+	for _, t := range p.awaited() {
 		if !t.ended {
 			names = append(names, fmt.Sprintf("%d (%s)", t.pid, output.Quote(t.name)))
 		}
