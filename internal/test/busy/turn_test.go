@@ -14,8 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/rig/child"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/single"
 )
 
 // A disturbance recurs for as long as a program runs.
@@ -41,6 +43,16 @@ const (
 	turnTimeout = 2 * time.Minute
 )
 
+// outlastPause waits until a new server grants locks, and leaves it without scripts. A cold start is
+// that of the program. The other programs wait for the server in their warm-up.
+func outlastPause(t *testing.T, server *redistest.Server) {
+	locker, err := single.New(server.Client(), distlock.Config{})
+	require.NoError(t, err)
+	require.NoError(t, locker.Do(t.Context(), "pause", func(context.Context) error { return nil }))
+	require.NoError(t, locker.Close())
+	server.Do("SCRIPT", "FLUSH")
+}
+
 // runTurn runs the program of s with one of the locks, in a child process and on new servers.
 // Each call has the given deadline.
 func runTurn(t *testing.T, s situation, side side, deadline time.Duration) result {
@@ -49,6 +61,9 @@ func runTurn(t *testing.T, s situation, side side, deadline time.Duration) resul
 	for i, server := range servers {
 		defer server.Kill()
 		addrs[i] = server.Addr()
+		if s.program.isCold && side == librarySide {
+			outlastPause(t, server)
+		}
 		if s.program.cost > 0 {
 			addrs[i] = startSlowRelay(t, addrs[i], s.program.cost)
 		}
