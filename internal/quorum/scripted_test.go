@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -132,7 +131,7 @@ func withScripted(t *testing.T, answers [][]answer, test func(*testing.T, *quoru
 		nodes[i] = &scriptedNode{answers: answers[i]}
 		clients[i] = clientWithHook(t, nodes[i])
 	}
-	synctest.Test(t, func(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
 		defer time.Sleep(3 * hour)
 		test(t, quorum.New(transport.OfAll(clients...), distlock.Config{}))
 	})

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,7 +21,8 @@ type Stepped = run
 func RunStepped(t *testing.T, c Config, test func(*testing.T, *Stepped)) {
 	runMu.Lock()
 	defer runMu.Unlock()
-	pool.grow(c.Nodes, 2*c.Clients) // Each client may be replaced once.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in Run
+	pool.grow(c.Nodes, 2*c.Clients)                 // Each client may be replaced once.
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{config: c, tokens: newSource(c.Seed), keys: c.keys(), closed: make(chan struct{})}
 		r.net = newNetwork(rand.New(rand.NewPCG(c.Seed, 0)), 0)

@@ -85,6 +85,9 @@ func (pausedStore) Traits() backend.Traits {
 func (s pausedStore) await(ctx context.Context, limits backend.Limits, onVote func(backend.Vote)) (d backend.Decision, ok bool) {
 	limit := max(limits.NodeTimeout*5/4, min(limits.Patience, 5*time.Second)-limits.Waited)
 	needed := max(time.Until(s.until), s.slowness)
+	if needed == 0 {
+		return d, true
+	}
 	select {
 	case <-time.After(min(limit, needed)):
 		if needed <= limit {

@@ -23,8 +23,10 @@ import (
 // time must be: package testing starts parallel tests after all others have ended.
 func Virtual(t *testing.T, test func(*testing.T)) {
 	t.Helper()
+	// The timers of a bubble share one context of the race detector, which crashes if two threads fire
+	// timers at once (go.dev/issue/78156). The detector needs no second thread to find a race.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	if !tier.Race { // One thread and fewer collections halve the processor time.
-		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 		defer debug.SetGCPercent(debug.SetGCPercent(800))
 	}
 	emptyPools()
