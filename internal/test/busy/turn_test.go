@@ -14,10 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/rig/child"
 	"github.com/lilith/distlock/internal/test/redistest"
-	"github.com/lilith/distlock/single"
 )
 
 // A disturbance recurs for as long as a program runs.
@@ -43,14 +42,14 @@ const (
 	turnTimeout = 2 * time.Minute
 )
 
-// outlastPause waits until a new server grants locks, and leaves it without scripts. A cold start is
-// that of the program. The other programs wait for the server in their warm-up.
-func outlastPause(t *testing.T, server *redistest.Server) {
-	locker, err := single.New(server.Client(), distlock.Config{})
-	require.NoError(t, err)
-	require.NoError(t, locker.Do(t.Context(), "pause", func(context.Context) error { return nil }))
-	require.NoError(t, locker.Close())
-	server.Do("SCRIPT", "FLUSH")
+// outlastPause waits until a new server grants locks to every new Locker. One that has been waiting gets its lock up to a
+// second sooner. A cold start is that of the program. The other programs wait for the server in their warm-up.
+func outlastPause(server *redistest.Server) {
+	client := server.Client()
+	server.Await(func() bool {
+		uptime, _ := time.ParseDuration(client.InfoMap(context.Background(), "server").Item("Server", "uptime_in_seconds") + "s")
+		return uptime >= recovery.Pause+recovery.AgeError
+	})
 }
 
 // runTurn runs the program of s with one of the locks, in a child process and on new servers.
@@ -62,7 +61,7 @@ func runTurn(t *testing.T, s situation, side side, deadline time.Duration) resul
 		defer server.Kill()
 		addrs[i] = server.Addr()
 		if s.program.isCold && side == librarySide {
-			outlastPause(t, server)
+			outlastPause(server)
 		}
 		if s.program.cost > 0 {
 			addrs[i] = startSlowRelay(t, addrs[i], s.program.cost)
