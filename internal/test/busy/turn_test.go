@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/rig/child"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
@@ -42,16 +41,6 @@ const (
 	turnTimeout = 2 * time.Minute
 )
 
-// outlastPause waits until a new server grants locks to every new Locker. One that has been waiting gets its lock up to a
-// second sooner. A cold start is that of the program. The other programs wait for the server in their warm-up.
-func outlastPause(server *redistest.Server) {
-	client := server.Client()
-	server.Await(func() bool {
-		uptime, _ := time.ParseDuration(client.InfoMap(context.Background(), "server").Item("Server", "uptime_in_seconds") + "s")
-		return uptime >= recovery.Pause+recovery.AgeError
-	})
-}
-
 // runTurn runs the program of s with one of the locks, in a child process and on new servers.
 // Each call has the given deadline.
 func runTurn(t *testing.T, s situation, side side, deadline time.Duration) result {
@@ -61,7 +50,7 @@ func runTurn(t *testing.T, s situation, side side, deadline time.Duration) resul
 		defer server.Kill()
 		addrs[i] = server.Addr()
 		if s.program.isCold && side == librarySide {
-			outlastPause(server)
+			server.OutlastPause() // The other programs wait for it in their warm-up.
 		}
 		if s.program.cost > 0 {
 			addrs[i] = startSlowRelay(t, addrs[i], s.program.cost)

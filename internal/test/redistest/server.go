@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/rig/redisserver"
 	"github.com/lilith/distlock/internal/test/memnet"
 	"github.com/lilith/distlock/internal/test/tier"
@@ -118,6 +119,17 @@ func (s *Server) Try(args ...any) error {
 	c := newClient(&redis.Options{Addr: s.Addr()})
 	defer c.Close()
 	return c.Do(context.Background(), args...).Err()
+}
+
+// OutlastPause waits until a new server grants locks to every new Locker. One that has been waiting gets its lock up to a
+// second sooner, so a first lock does not show that.
+func (s *Server) OutlastPause() {
+	s.tb.Helper()
+	client := s.Client()
+	s.Await(func() bool {
+		uptime, _ := time.ParseDuration(client.InfoMap(s.tb.Context(), "server").Item("Server", "uptime_in_seconds") + "s")
+		return uptime >= recovery.Pause+recovery.AgeError
+	})
 }
 
 // Await waits until the condition holds.

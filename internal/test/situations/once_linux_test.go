@@ -29,7 +29,9 @@ func TestAJobOfSeveralMachinesRunsOnceEachTime(t *testing.T) {
 	for name, part := range map[string]time.Duration{"a short job": 0, "a long job": 2} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			node := "redis://" + redistest.Start(t).Addr()
+			server := redistest.Start(t)
+			server.OutlastPause() // or the first round would be late
+			node := "redis://" + server.Addr()
 			for interval := 2 * time.Second; ; interval *= 2 {
 				takes := time.Duration(0)
 				if part > 0 {
