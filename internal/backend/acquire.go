@@ -64,6 +64,7 @@ type AcquireResult struct {
 	FencingToken int64 // if Agreed; 0 if the request had no FencingHint
 
 	Grantors []string // if Agreed: the promoted masters that have the lock, for its recovery.Confirmation
+	Grant    Grant    // if Agreed on a quorum, and otherwise nil
 
 	// The other fields explain any other verdict.
 	Obstacle

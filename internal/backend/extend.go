@@ -52,4 +52,8 @@ type ExtendRequest struct {
 
 // An ExtendResult is Agreed if a majority has extended the lease, and Denied if so many nodes have lost it that no
 // majority can have it.
-type ExtendResult struct{ Decision }
+type ExtendResult struct {
+	Decision
+
+	Grant Grant // as in AcquireResult; only for a request with Resume
+}

@@ -40,6 +40,13 @@ func (l *Lease) BeginExtension(ttl time.Duration) (t Term, repairTTL time.Durati
 	return t, repairTTL, nil
 }
 
+// KeyTTL returns the TTL with which a key that is set now covers the rest of the lease and its grace.
+func (l *Lease) KeyTTL() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.margin.ttlFor(max(l.term.End.Sub(clock.Now()), 0))
+}
+
 // FinishExtension records that the request of BeginExtension has returned.
 func (l *Lease) FinishExtension() {
 	l.mu.Lock()

@@ -31,9 +31,20 @@ type Repair struct {
 // acquisition, because a node that has lost data may have forgotten a later holder. The pause of the recovery
 // does not, because it is the time in which keys come back.
 func (n *Node) Repair(ctx context.Context, r *Repair) {
-	if !n.maySetAgain(r.Value, r.IsWanted) {
-		return
+	if n.maySetAgain(r.Value, r.IsWanted) {
+		n.Start(ctx, r.call(), func(Reply) {}) // if it fails, the next extension repeats it
 	}
+}
+
+// AwaitRepair is like Repair, but waits for the reply, as Do does.
+func (n *Node) AwaitRepair(ctx context.Context, r *Repair) Reply {
+	if !n.maySetAgain(r.Value, r.IsWanted) {
+		return Reply{Outcome: backend.Refused, Absent: true} // as the tombstone of its release would
+	}
+	return n.Do(ctx, r.call())
+}
+
+func (r *Repair) call() *Call {
 	hint := -r.FencingToken // A negative hint restores the lease's own fencing token, instead of raising the counter.
 	if r.FencingToken >= maxCounter {
 		hint = 0 // Resume was given a wrong token. As a counter, it would make the node reject all later owners.
@@ -43,8 +54,8 @@ func (n *Node) Repair(ctx context.Context, r *Repair) {
 		Shared: r.Shared, Overtake: true,
 	})
 	a.call.isAutomatic = r.IsAutomatic
-	a.call.patience = 0                   // nobody waits for it
-	n.Start(ctx, &a.call, func(Reply) {}) // if it fails, the next extension repeats it
+	a.call.patience = 0 // no caller waits for it
+	return &a.call
 }
 
 // RepairIfPaused gives the lock of req, which a majority has granted, to the node of x if that answers with its pause. A lease that

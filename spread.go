@@ -1,0 +1,39 @@
+package distlock
+
+import (
+	"context"
+	"time"
+
+	"github.com/lilith/distlock/internal/backend"
+)
+
+// spread has the Store give the key of h to the nodes of a quorum that lack it. grant may be nil.
+func (h *Handle) spread(grant backend.Grant) {
+	if grant != nil {
+		grant.Spread(h.token, holder{h})
+	}
+}
+
+// A holder is a Handle as a [backend.Holder]. Its requests change neither the term nor the count of extensions, and call no
+// hook unless they find the lease lost.
+type holder struct{ h *Handle }
+
+// IsHeld implements [backend.Holder].
+func (o holder) IsHeld() bool { return o.h.lease.IsHeld() }
+
+// Confirmation implements [backend.Holder]. Like an early renewal, the request lets all others go first.
+func (o holder) Confirmation() (context.Context, backend.ExtendRequest) {
+	req := o.h.extendRequest(time.Millisecond, o.h.lease.KeyTTL())
+	req.IsAutomatic, req.IsEarly = true, true
+	return o.h.background(), req
+}
+
+// OnDenied implements [backend.Holder].
+func (o holder) OnDenied(d backend.Decision) {
+	go func() { // A restoration takes time, and hooks may block.
+		h, ctx := o.h, o.h.background()
+		if h.lease.IsHeld() && !h.isRestored(ctx, d) {
+			h.lose(ctx, h.invalid("extend", ErrLost, votesOf(d.Votes)))
+		}
+	}()
+}
