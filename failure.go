@@ -23,13 +23,18 @@ type failure struct {
 	detail string         // what the votes do not show
 	asked  clock.Instant  // the start of the attempt that has the votes
 
-	hasOwner bool   // of a split vote: the call that met it has found another owner all the same
-	proof    *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
+	// These are for a split vote.
+	isWithheld bool   // see backend.Obstacle
+	hasOwner   bool   // the call that met it skips for an owner, and has found one all the same
+	lacksOwner bool   // it has outlasted the tiebreak, and the call that met it has seen no sign of an owner
+	proof      *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
 func failureOf(res *backend.AcquireResult) failure {
-	return failure{cause: causeOfAttempt(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner)}
+	return failure{
+		cause: causeOfAttempt(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner), isWithheld: res.IsWithheld,
+	}
 }
 
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
@@ -57,7 +62,7 @@ func (f *failure) sentinel() error {
 		return nil
 	case f.cause == retry.Rejected:
 		return ErrRejected
-	case f.isRefusal():
+	case f.isRefusal() && !f.isWithheld:
 		return ErrHeld
 	}
 	return ErrUnavailable
@@ -87,13 +92,12 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 		InGuard:      isUnanswered && backend.AnyFailedWith(res.Votes, health.ErrFailoverGuard),
 		SilentHolder: res.SilentHolder, MetReaders: res.MetReaders, Unrequested: a.current.handOvers > 0,
 	}
-	if a.SkipsIfHeld {
-		a.seekOwner(&f, &failed, res.Suspects)
-	}
+	mayHaveOwner := a.seekOwner(&f, &failed, res.Suspects)
+	a.history.Record(failed, a.limit.NodeTimeout)
+	f.lacksOwner = f.cause == retry.Split && !mayHaveOwner && !a.history.IsInTiebreak()
 	if !isShortRepeat {
 		a.failure = f
 	}
-	a.history.Record(failed, a.limit.NodeTimeout)
 	if a.stage == inQueue {
 		a.waiter.Fail(queue.Failure[failure]{
 			Cause: f.cause, Start: failed.Start, TimedOut: failed.TimedOut, IsForeign: f.metForeignKey(), Result: a.failure,
@@ -140,6 +144,9 @@ func (a *acquisition) finalError() *AcquisitionError {
 		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
 	}
 	err.undecided = !err.byCaller && !err.isData && !a.isStopped() && a.isUndecided(&a.failure)
+	if err.undecided && !a.SkipsIfHeld { // This caller would take ErrHeld for a sign that another owner does the work.
+		err.verdict = ErrUnavailable
+	}
 	return err
 }
 

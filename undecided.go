@@ -7,7 +7,7 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// This file tells an owner from rivals, for a call that skips its work if another owner has the key.
+// This file tells an owner from rivals, so that no call skips its work or reports ErrHeld while nobody has the lock.
 //
 // Both can split the vote. Rivals that start together each get a minority, and none has the lock. An owner shows on a
 // minority if the rest of its majority does not answer. But an owner's token stays, and a rival's ends with its attempt.
@@ -40,17 +40,32 @@ func (s *ownerSearch) noteSuspects(start clock.Instant, suspects [][]string) (st
 }
 
 // seekOwner completes the records of the current attempt with what it shows of an owner. suspects are those of its result.
-func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt, suspects [][]string) {
+// It reports whether the call has any sign of an owner, or cannot tell yet.
+//
+// Only a call that skips its work waits until that is certain. For any other call, a token that has stayed is enough.
+func (a *acquisition) seekOwner(f *failure, failed *retry.Attempt, suspects [][]string) (mayHaveOwner bool) {
 	if f.cause == retry.Held {
 		a.owners.noteOwner()
 	}
-	if !a.owners.hasFound {
-		failed.SeeksOwner, failed.StaysSince = true, a.owners.noteSuspects(failed.Start, suspects)
+	if a.owners.hasFound {
+		f.hasOwner = a.SkipsIfHeld
+		return true
 	}
-	f.hasOwner = a.owners.hasFound || failed.ShowsOwner(a.limit.NodeTimeout)
+	staysSince := a.owners.noteSuspects(failed.Start, suspects)
+	if a.SkipsIfHeld {
+		failed.SeeksOwner, failed.StaysSince = true, staysSince
+		f.hasOwner = failed.ShowsOwner(a.limit.NodeTimeout) && !f.isWithheld
+	}
+	return staysSince != 0 || a.history.Last.Cause != retry.Split
 }
 
-// isUndecided reports whether the call must not skip its work after f, because nothing but a split vote was in its way.
+// isUndecided reports whether nothing but a split vote was in the way of the call, so that f does not mean another owner.
 func (a *acquisition) isUndecided(f *failure) bool {
-	return a.SkipsIfHeld && f.cause == retry.Split && !f.hasOwner && !a.owners.hasFound
+	switch {
+	case f.cause != retry.Split, f.isWithheld, a.owners.hasFound:
+		return false
+	case a.SkipsIfHeld:
+		return !f.hasOwner
+	}
+	return f.lacksOwner
 }

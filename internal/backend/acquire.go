@@ -31,7 +31,7 @@ type AcquireRequest struct {
 	// Wake is the ReleaseRequest.Wake for undoing this attempt.
 	Wake bool
 
-	// SeeksOwner asks for Obstacle.Suspects. A failed attempt then waits briefly for the votes that could show an owner.
+	// SeeksOwner lets a failed attempt wait briefly for the votes that could confirm or clear Obstacle.Suspects.
 	SeeksOwner bool
 
 	// Permits is how many permits the lock has; 0 or 1 for a plain lock. With more, the Store undoes a failed attempt
@@ -91,9 +91,13 @@ type Obstacle struct {
 	// on a majority.
 	Split bool
 
-	// Suspects is set only if the vote is split and the request SeeksOwner. It has a list for each lock or permit without
-	// such an owner: the tokens that would have a majority if the nodes that have not voted were theirs.
+	// Suspects is set only if the vote is split. It has a list for each lock or permit without such an owner: the tokens
+	// that would have a majority if the nodes that have not voted were theirs.
 	Suspects [][]string
+
+	// IsWithheld means that the vote is split only because nodes that have restarted do not count yet. They have found the
+	// lock free, so nobody is known to have it.
+	IsWithheld bool
 }
 
 // A FreePermitsRequest asks which of the permits 0 to Permits-1 of a semaphore are free.
@@ -108,8 +112,6 @@ type FreePermitsRequest struct {
 	// as that is at least one. Seed then decides which permits it reads first, so that callers get different ones.
 	Enough int
 	Seed   string
-
-	SeeksOwner bool // as in AcquireRequest
 }
 
 // A FreePermitsResult is Agreed if at least one permit is free on a majority, and Denied if none is.

@@ -41,7 +41,7 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 		}
 		_, held := majorityOwner(votes)
 		res.Split = res.Split || !held
-		if req.SeeksOwner && !held {
+		if !held {
 			res.Suspects = append(res.Suspects, suspects(votes))
 		}
 		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {

@@ -85,9 +85,12 @@ func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64)
 }
 
 // voters returns the nodes with these replies to an attempt as package recovery sees them. It returns nil if no young node has
-// granted the lock, so that no grant is in doubt. Until wait has returned, this and the following methods need the mutex.
+// granted the lock or would have, so that no grant is in doubt. Until wait has returned, this and the following methods need the
+// mutex.
 func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
-	isYoungGrant := func(r node.Reply) bool { return r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now) }
+	isYoungGrant := func(r node.Reply) bool {
+		return r.IsPaused || r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now)
+	}
 	if !slices.ContainsFunc(replies, isYoungGrant) {
 		return nil
 	}
@@ -102,6 +105,8 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 			v.Answer = recovery.Granted
 		case r.Outcome == backend.Refused:
 			v.Answer = recovery.Refused
+		case r.IsPaused:
+			v.Answer = recovery.Paused
 		case isMissing(*r) && !n.Silent(e.key):
 			v.Answer = recovery.Awaited
 		}
@@ -162,6 +167,79 @@ func (e *election) endAfterPause() {
 	}
 }
 
+// hasPausedWithData reports whether r is of a node that recovery.Excused may choose.
+func hasPausedWithData(r node.Reply) bool { return r.IsPaused && r.Epoch.Loaded != recovery.Nothing }
+
+// mayExcuse reports whether nodes that have paused could still complete a majority without waiting.
+func (e *election) mayExcuse() bool {
+	if e.tally.got[abstained] == 0 || e.memory == 0 || len(e.nodes) == 1 {
+		return false
+	}
+	paused := countFunc(e.replies, hasPausedWithData)
+	return paused > 0 && e.tally.got[yes]+paused+e.tally.pending() >= majority.Of(len(e.nodes))
+}
+
+// excused returns the nodes that can complete a majority now, in spite of their pause.
+func (e *election) excused() []int {
+	if !e.mayExcuse() {
+		return nil
+	}
+	now := clock.Now()
+	return recovery.Excused(e.voters(e.replies, now), e.memory, now)
+}
+
+// askExcused repeats the request of an attempt to the nodes that are excused from their pause, if the attempt has failed without
+// them. It returns the election that has their new replies and the earlier ones of the other nodes, or else first.
+//
+// The first request cannot excuse a node, because it takes the other nodes' replies to know that no holder needs the pause. A
+// grant raises the fencing counter, so even one that is rolled back would keep a holder from restoring its key.
+func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, first *election) *election {
+	if first.verdict == backend.Agreed {
+		return first
+	}
+	excused := first.excused()
+	if len(excused) == 0 || ctx.Err() != nil {
+		return first
+	}
+	second := s.newElection(req.Key, nil, onLock) // The hook has had the votes of the first one.
+	second.memory, second.began = first.memory, first.began
+	copy(second.exchanges, first.exchanges)
+	for i, r := range first.replies {
+		if !slices.Contains(excused, i) {
+			second.add(i, r)
+		}
+	}
+	second.onVote = req.OnVote
+	again := *req
+	again.Waits, again.Yields, again.Waited = false, false, req.Waited+time.Since(first.began)
+	for _, i := range excused {
+		call := node.AcquireExcused(&again, first.replies[i].Epoch)
+		call.Wanted = second.isOpen
+		second.start(ctx, i, call)
+	}
+	second.wait(ctx)
+	for _, i := range excused { // A copy of the first request may have arrived, or may still do so.
+		r := &second.replies[i]
+		r.MaySet, r.HeldAlready = r.MaySet || first.replies[i].MaySet, false
+	}
+	return second
+}
+
+// isWithheld reports whether a majority has found the lock free, and the recovery keeps some of those nodes from counting.
+func isWithheld(replies []node.Reply) bool {
+	isFree := func(r node.Reply) bool { return r.Outcome == backend.Granted || r.IsPaused || isDiscounted(r) }
+	return countFunc(replies, isFree) >= majority.Of(len(replies))
+}
+
+func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
+	for _, r := range replies {
+		if matches(r) {
+			n++
+		}
+	}
+	return n
+}
+
 // isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.
 func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
 
@@ -186,10 +264,13 @@ func (e *election) discountRestarted() backend.Verdict {
 	now := clock.Now()
 	discounted := recovery.Discounted(e.voters(e.replies, now), e.memory, now)
 	for _, i := range discounted {
-		r := &e.replies[i]
+		r, condition := &e.replies[i], "all nodes grant"
+		if r.Epoch.Loaded == recovery.Snapshot {
+			condition = "no node refuses"
+		}
 		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.memory).Sub(now)
-		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if all nodes grant",
-			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond))
+		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if %s",
+			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond), condition)
 	}
 	switch {
 	case len(discounted) == 0:

@@ -95,6 +95,18 @@ func TestEachKindOfLeaseReachesANodeThatARivalHasFreed(t *testing.T) {
 	}
 }
 
+func TestALeaseReachesEachOfSeveralNodes(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, 5)
+		r.rival(3, 10*time.Millisecond, "k")
+		r.rival(4, 300*time.Millisecond, "k")
+		h, err := r.locker(unwatched).Acquire(background, "k")
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		require.Equal(t, []string{h.Token(), h.Token()}, []string{r.value(3), r.value(4)})
+	})
+}
+
 func TestALeaseReachesANodeThatHasMissedItsGrant(t *testing.T) {
 	for name, outage := range map[string]func(*fixture) (end func()){
 		"dead": func(r *fixture) func() {

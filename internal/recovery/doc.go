@@ -6,7 +6,7 @@
 //   - The pause (history.go, promotion.go). A new epoch grants no lock for two seconds, or for four after a promotion.
 //   - The watch (watch.go). A Locker with leases asks each server for its epoch twice a second.
 //   - The restoration (lease.go). A holder puts its key back if the epoch began after the lease was last confirmed.
-//   - The doubt (quorum.go). On a quorum, a node that has started later than another cannot complete a majority.
+//   - The doubt (quorum.go). On a quorum, a node that may have lost the lock cannot complete a majority.
 //   - The standing (standing.go, sentinels.go). A master that shows signs of having been replaced no longer counts.
 //
 // For example, process A holds a lock with a TTL of 30 s, which it has last renewed at 95 s. The server crashes at 100 s,

@@ -42,8 +42,30 @@ type Report struct {
 
 	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
 	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
+	LoadedAtOnce  bool // but no client has had to wait for that
 	HasLog        bool // it has an append-only file
+	HasLoadedLog  bool // and has found that file at its start
 	OmitsData     bool // it has not told them
+}
+
+// A Source is what a server has loaded at its start.
+type Source uint8
+
+// The sources.
+const (
+	Nothing  Source = iota // it has started empty, was promoted, or does not tell, as Redis 6 does not of a snapshot
+	Snapshot               // it lacks no lease after a clean shutdown, but may after a crash
+	Log                    // an append-only file, which lacks the last seconds at most
+)
+
+func (r Report) source() Source {
+	switch {
+	case r.HasLoadedLog:
+		return Log
+	case r.HasLoadedKeys:
+		return Snapshot
+	}
+	return Nothing
 }
 
 // A Stamp is a value that each new epoch changes, and that costs the server much less than a Report. While the server has the
@@ -60,6 +82,7 @@ type Stamp struct {
 type Epoch struct {
 	RunID  string
 	HasLog bool
+	Loaded Source
 
 	mayHaveLog bool // the server was too old to be asked, for the TTL of the first request
 

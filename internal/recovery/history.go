@@ -91,6 +91,11 @@ type Policy struct {
 
 	// Startup is how long the server refuses all requests after its start, although it has no data to load.
 	Startup time.Duration
+
+	// InQuorum lets the pause of a server that has loaded its keys at once count from its start, as that of an empty one does.
+	// Otherwise a rolling restart would make each new process pause. The script does not know this, and still answers with its
+	// pause until a request names the epoch.
+	InQuorum bool
 }
 
 // minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
@@ -184,7 +189,7 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 	}
 	if e.mayHaveLog && !r.OmitsData {
 		told := *e
-		told.HasLog, told.mayHaveLog = r.HasLog, false
+		told.HasLog, told.Loaded, told.mayHaveLog = r.HasLog, r.source(), false
 		h.epochs = slices.Clone(h.epochs)
 		h.epochs[slices.Index(h.epochs, e)] = &told
 		e = &told
@@ -211,11 +216,11 @@ func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
 			Promotion: r.Promotion, Predecessor: r.Replication.Predecessor, isFirst: !h.hasPast(),
 		}
 	}
-	if !r.HasLoadedKeys {
+	if isPrompt := p.InQuorum && r.LoadedAtOnce; !r.HasLoadedKeys || isPrompt {
 		minAge = h.minAgeIfEmpty(p)
 	}
 	return &Epoch{
-		RunID: r.RunID, HasLog: r.HasLog, mayHaveLog: r.OmitsData && r.Age >= maxMinAge,
+		RunID: r.RunID, HasLog: r.HasLog, Loaded: r.source(), mayHaveLog: r.OmitsData && r.Age >= maxMinAge,
 		Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge)),
 	}
 }

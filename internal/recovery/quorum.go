@@ -8,11 +8,19 @@ import (
 	"github.com/lilith/distlock/internal/majority"
 )
 
-// This file keeps a node that has restarted from completing a second majority, even if the holder does nothing.
+// This file decides which nodes of a quorum may complete a majority after a restart.
 //
-// For example, a lock is granted by the nodes A and B, while C is cut off. B then restarts without its data, and a second
-// caller is granted the lock by B and C. B has started later than C, so its grant counts only if A grants too. A refuses,
-// or does not answer, and the caller does not get the lock.
+// A node that has lost a lease must not complete a second majority, even if the holder does nothing. For example, the nodes A
+// and B grant a lock while C is cut off. B restarts without its data, and B and C then grant the lock to a second caller. The
+// grant of B is discounted, so that caller needs A too, which refuses.
+//
+// But a rolling restart makes all nodes young, and locks must go on while one of them is down. So a grant is discounted only
+// on evidence. For a node that has started within a TTL, and after another node:
+//
+//	it has loaded         beside a refusal   beside a silent node
+//	an append-only file   counts             counts
+//	a snapshot            is discounted      counts
+//	nothing               is discounted      is discounted, unless the quorum is new
 
 // An Answer is what a node has said to an attempt.
 type Answer uint8
@@ -21,6 +29,7 @@ type Answer uint8
 const (
 	NoVote  Answer = iota // it has failed or abstained, or is known to be silent
 	Awaited               // it may still answer
+	Paused                // it would have granted the lock, but for its pause
 	Granted
 	Refused
 )
@@ -36,56 +45,82 @@ func (e *Epoch) IsYoung(memory time.Duration, now clock.Instant) bool {
 	return e != nil && now.Sub(e.Started) < memory
 }
 
-// MustWait reports whether a majority of grants needs the answers that are still awaited. It does if too few of the grants
-// are beyond doubt. A node whose epoch is not known yet may turn out to be the oldest one.
-func MustWait(voters []Voter, memory time.Duration, now clock.Instant) bool {
-	oldest := oldestStart(voters, now)
-	if slices.ContainsFunc(voters, func(v Voter) bool { return v.Answer == Awaited && v.Epoch == nil }) {
-		oldest = now.Add(-memory - Pause)
-	}
-	return count(voters, Awaited) > 0 && !isMajorityWithout(doubted(voters, oldest, memory, now), voters)
-}
-
 // Discounted returns the indexes of the grants that must not count, if the others are then no majority. Otherwise it
 // returns none, and the lock is granted.
-func Discounted(voters []Voter, memory time.Duration, now clock.Instant) []int {
-	if count(voters, Granted) == len(voters) {
+func Discounted(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
+	granted, isRefused := count(voters, Granted), count(voters, Refused) > 0
+	if granted == len(voters) {
 		return nil // A node that still has an earlier lease would have refused.
 	}
-	indexes := doubted(voters, oldestStart(voters, now), memory, now)
-	// Nodes with an append-only file have rarely lost anything, so only a refusal counts against them. Otherwise a rolling
-	// restart of such nodes would stop all locks. But they do not vouch for a young node without one.
-	mayBeWiped := func(v Voter) bool { return v.Answer == Granted && v.Epoch.IsYoung(memory, now) && !v.Epoch.HasLog }
-	areTrusted := count(voters, Refused) == 0 && !slices.ContainsFunc(voters, mayBeWiped)
-	if areTrusted || isMajorityWithout(indexes, voters) {
+	for i, v := range voters {
+		isEvidence := func(other Voter) bool {
+			return other.Epoch != nil && v.Epoch.mayLackLeaseOf(other.Epoch, isRefused, memory)
+		}
+		if v.Answer == Granted && v.Epoch.IsYoung(memory, now) && slices.ContainsFunc(voters, isEvidence) {
+			indexes = append(indexes, i)
+		}
+	}
+	if granted-len(indexes) >= majority.Of(len(voters)) {
 		return nil
 	}
 	return indexes
 }
 
-// doubted returns the indexes of the nodes that have granted, are young, and have started later than the oldest one. Nodes
-// that have started together are a new deployment, or have all lost the lease.
-func doubted(voters []Voter, oldest clock.Instant, memory time.Duration, now clock.Instant) (indexes []int) {
+// launchTime is how long after each other the nodes of a new quorum may start, as the pods of a StatefulSet do.
+const launchTime = 30 * time.Second
+
+// mayLackLeaseOf reports whether another node of the quorum is evidence that the young epoch e has lost a lease. isRefused
+// means that some node has refused the attempt. The result does not depend on the time, so a quorum that has counted as new
+// does not stop granting when its oldest node comes of age.
+func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, memory time.Duration) bool {
+	lead := e.Started.Sub(other.Started)
+	switch {
+	case e.Loaded == Log:
+		return false
+	case isRefused && lead > sameStart: // Nodes that have started together are new, or have all lost the lease.
+		return true
+	case e.Loaded == Snapshot:
+		return false
+	case other.Loaded != Nothing:
+		// The other node has data, so the quorum is not new. But if it has restarted later, e may still be in its first run.
+		return lead >= -sameStart
+	}
+	return lead > sameStart && lead >= min(launchTime, memory-2*AgeError)
+}
+
+// MustWait reports whether a majority of grants needs the answers that are still awaited. It does if their refusals would
+// discount too many of the grants. A node whose epoch is not known yet may turn out to be the oldest one.
+func MustWait(voters []Voter, memory time.Duration, now clock.Instant) bool {
+	worst := slices.Clone(voters)
 	for i, v := range voters {
-		if v.Answer == Granted && v.Epoch.IsYoung(memory, now) && v.Epoch.Started.Sub(oldest) > sameStart {
-			indexes = append(indexes, i)
+		if v.Answer == Awaited {
+			worst[i].Answer = Refused
 		}
+		if v.Answer == Awaited && v.Epoch == nil {
+			worst[i].Epoch = &Epoch{Started: now.Add(-memory - Pause)}
+		}
+	}
+	return count(voters, Awaited) > 0 && Discounted(worst, memory, now) != nil
+}
+
+// Excused returns the indexes of the nodes that may grant the lock in spite of their pause, if they complete a majority that
+// counts. Otherwise it returns none, and the caller sits out the pause.
+//
+// The pause is for a lease that a whole majority has lost. But a lease spreads to all nodes, and a node that is past its pause
+// has had it all along, or has got it back. So if such a witness finds the lock free, the nodes that have loaded their data
+// need not wait. If all nodes restart together, there is no witness until the first pause is over.
+func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
+	excused, hasWitness := slices.Clone(voters), count(voters, Granted) > 0
+	for i, v := range voters {
+		if v.Answer == Paused && v.Epoch.Loaded != Nothing {
+			excused[i].Answer, indexes = Granted, append(indexes, i)
+			hasWitness = hasWitness || !v.Epoch.Seen.Before(v.Epoch.PauseEnd) // Only its script has paused: see Policy.InQuorum.
+		}
+	}
+	if !hasWitness || count(excused, Granted) < majority.Of(len(voters)) || Discounted(excused, memory, now) != nil {
+		return nil
 	}
 	return indexes
-}
-
-func oldestStart(voters []Voter, now clock.Instant) clock.Instant {
-	oldest := now
-	for _, v := range voters {
-		if v.Epoch != nil {
-			oldest = min(oldest, v.Epoch.Started)
-		}
-	}
-	return oldest
-}
-
-func isMajorityWithout(grants []int, voters []Voter) bool {
-	return count(voters, Granted)-len(grants) >= majority.Of(len(voters))
 }
 
 func count(voters []Voter, a Answer) (n int) {

@@ -11,13 +11,19 @@ import (
 
 // voters parses words such as "old:granted". It is now 100 s.
 func voters(text string) (all []recovery.Voter) {
+	epoch := func(started float64, loaded recovery.Source) *recovery.Epoch {
+		return &recovery.Epoch{Started: at(started), Loaded: loaded, Seen: at(100), PauseEnd: at(102)}
+	}
 	epochs := map[string]*recovery.Epoch{
-		"old": {Started: at(0)}, "new": {Started: at(90)}, "as-new": {Started: at(91)}, "newer": {Started: at(95)},
-		"logged": {Started: at(90), HasLog: true}, "logged-later": {Started: at(95), HasLog: true},
-		"matured": {Started: at(69)}, "unknown": nil,
+		"old": epoch(0, recovery.Nothing), "matured": epoch(69, recovery.Nothing), "unknown": nil,
+		"new": epoch(90, recovery.Nothing), "as-new": epoch(91, recovery.Nothing), "newer": epoch(95, recovery.Nothing),
+		"logged": epoch(90, recovery.Log), "logged-later": epoch(95, recovery.Log),
+		"saved": epoch(90, recovery.Snapshot), "saved-later": epoch(95, recovery.Snapshot),
+		"saved-and-rested": {Started: at(90), Loaded: recovery.Snapshot, Seen: at(100), PauseEnd: at(93)},
 	}
 	answers := map[string]recovery.Answer{
 		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Awaited, "down": recovery.NoVote,
+		"paused": recovery.Paused,
 	}
 	for word := range strings.FieldsSeq(text) {
 		epoch, answer, _ := strings.Cut(word, ":")
@@ -42,13 +48,39 @@ func TestWhichGrantsCount(t *testing.T) {
 		{"whose third node may be older", "new:granted as-new:granted unknown:awaited", nil, true},
 		{"and is", "new:granted as-new:granted old:refused", []int{0, 1}, false},
 		{"or is not", "new:granted as-new:granted new:awaited", nil, false},
-		{"a rolling restart", "new:granted newer:granted new:down", []int{1}, false},
-		{"one with append-only files", "old:granted logged:granted old:down", nil, false},
-		{"whose refusal counts", "old:granted logged:granted old:refused", []int{1}, false},
-		{"and which vouch for no other", "unknown:down new:granted logged-later:granted", []int{2}, false},
+		{"new nodes that start one after the other", "new:down newer:granted newer:granted", nil, false},
+		{"also when the first has come of age", "matured:down new:granted newer:granted", nil, false},
+		{"but not beside a refusal", "new:refused newer:granted newer:granted", []int{1, 2}, false},
+		{"a rolling restart with append-only files", "old:granted logged:granted old:down", nil, false},
+		{"in which a node has missed a release", "logged:refused logged-later:granted old:granted", nil, false},
+		{"and which needs no further answer", "logged:granted logged-later:granted unknown:awaited", nil, false},
+		{"a rolling restart with snapshots", "saved:granted saved-later:granted old:down", nil, false},
+		{"which may be too old", "old:granted saved:granted old:refused", []int{1}, false},
+		{"so a refusal is awaited", "old:granted saved:granted old:awaited", nil, true},
+		{"a rolling restart of a new quorum", "saved-later:granted unknown:down new:granted", nil, false},
+		{"a node with data shows that a quorum is not new", "unknown:down logged:granted newer:granted", []int{2}, false},
+		{"also if both have started together", "unknown:down saved:granted new:granted", []int{2}, false},
 		{"a TTL later", "old:granted matured:granted unknown:awaited", nil, false},
 	} {
 		require.Equal(t, c.discounted, recovery.Discounted(voters(c.voters), policy.Memory, at(100)), c.name)
 		require.Equal(t, c.mustWait, recovery.MustWait(voters(c.voters), policy.Memory, at(100)), c.name)
+	}
+}
+
+func TestWhichNodesNeedNoPause(t *testing.T) {
+	for _, c := range []struct {
+		name, voters string
+		excused      []int
+	}{
+		{"a node with data, beside a witness", "saved:paused old:down old:granted", []int{0}},
+		{"several of them", "saved:paused logged:paused old:down old:granted old:granted", []int{0, 1}},
+		{"no empty node", "new:paused new:down new:granted", nil},
+		{"none without a witness", "saved:paused logged:paused saved:paused", nil},
+		{"a witness whose pause was over at first sight", "saved-and-rested:paused saved-later:paused old:down", []int{0, 1}},
+		{"no snapshot beside a refusal", "saved:paused old:refused old:granted", nil},
+		{"but an append-only file", "logged:paused old:refused old:granted", []int{0}},
+		{"none that completes no majority", "saved:paused old:down old:down old:down old:granted", nil},
+	} {
+		require.Equal(t, c.excused, recovery.Excused(voters(c.voters), policy.Memory, at(100)), c.name)
 	}
 }

@@ -138,12 +138,12 @@ func (h *History) AdoptHang(since, called clock.Instant) {
 	}
 }
 
-// isInTiebreak reports whether the last attempt was a split vote that ended within the tiebreak.
-func (h *History) isInTiebreak() bool {
+// IsInTiebreak reports whether the last attempt was a split vote that ended within the tiebreak.
+func (h *History) IsInTiebreak() bool {
 	return h.Last.Cause == Split && h.Last.End.Before(h.splitUntil)
 }
 
 // lastUsedRetry reports whether the last attempt has used up a retry.
 func (h *History) lastUsedRetry() bool {
-	return h.Last.Cause != None && !h.Last.Unrequested && !h.isInTiebreak()
+	return h.Last.Cause != None && !h.Last.Unrequested && !h.IsInTiebreak()
 }

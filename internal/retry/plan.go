@@ -49,7 +49,7 @@ func (f *Facts) next() Plan {
 		return Plan{State: Cancelled}
 	case f.IsStopped:
 		return Plan{State: Stopped}
-	case hasHadLastTry && f.isInTiebreak():
+	case hasHadLastTry && f.IsInTiebreak():
 		return Plan{State: Runoff, Delay: f.splitPause()}
 	case hasHadLastTry:
 		return Plan{State: Exhausted}
@@ -121,7 +121,7 @@ func (f *Facts) kindOfPause() State {
 	getsNoNotification := f.Notifications == OfNoRelease || last.SilentHolder
 	awaitsRelease := last.Cause == Held || last.Cause == Yielded
 	switch {
-	case f.isInTiebreak():
+	case f.IsInTiebreak():
 		return SplitVote
 	case last.InGuard && last.Remaining > 0 && f.Retries == Unlimited:
 		return Guard

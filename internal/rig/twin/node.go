@@ -18,6 +18,10 @@ type Node struct {
 	// Loaded is how many keys INFO reports as loaded at the start. Restart sets it.
 	Loaded int
 
+	HasLog       bool // INFO reports an append-only file
+	HasLoadedLog bool // and that the node has found one at its start
+	LoadedAtOnce bool // INFO reports that no client has got LOADING; otherwise it does not tell
+
 	keys  keyspace
 	saved *keyspace // by Snapshot
 

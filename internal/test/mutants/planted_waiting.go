@@ -19,12 +19,12 @@ var forWaiting = []Mutant{
 	},
 	{
 		Name: "split-last-try-is-not-repeated", Breaks: "rule 7, progress",
-		File: "internal/retry/plan.go", Old: "case hasHadLastTry && f.isInTiebreak():", New: "case false:",
-		Test: locker + "TestAVoteThatStaysSplitIsHeldAfterANodeTimeout",
+		File: "internal/retry/plan.go", Old: "case hasHadLastTry && f.IsInTiebreak():", New: "case false:",
+		Test: locker + "TestAVoteThatStaysSplitFailsAfterANodeTimeout",
 	},
 	{
 		Name: "split-vote-has-the-backoff", Breaks: "rule 7, progress",
-		File: "internal/retry/plan.go", Old: "case f.isInTiebreak():", New: "case false:",
+		File: "internal/retry/plan.go", Old: "case f.IsInTiebreak():", New: "case false:",
 		Test: planTable + "a_split_vote_is_repeated_soon",
 	},
 	{
