@@ -33,6 +33,7 @@ const (
 	slotFaults
 	outageFaults
 	failoverFaults
+	nodeFaults
 	promotionFaults // see program.has
 )
 
@@ -95,7 +96,7 @@ var faults = slices.Concat([]*fault{
 			n.setClock(0)
 		}
 	}},
-}, outages, failovers, furtherFailovers, absences, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
+}, nodeFailures, outages, failovers, furtherFailovers, absences, wrongClocks(700*ms, -700*ms, veryLate, -veryLate, 20*time.Minute, -20*time.Minute))
 
 // wrongClocks returns the faults that set a node's or the clients' clock wrong. Only one clock is ever wrong,
 // and that of a lone node does not go back once it has granted a lock.

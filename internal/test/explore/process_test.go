@@ -86,7 +86,12 @@ func (w *world) processWith(cfg distlock.Config, reaches ...int) *process {
 		p.Locker, err = redlock.New(clients, cfg)
 	}
 	mustBeValid(err)
-	w.apply(func() { p.index, w.processes = len(w.processes), append(w.processes, p) })
+	w.apply(func() {
+		p.index, w.processes = len(w.processes), append(w.processes, p)
+		for i, n := range w.nodes {
+			p.links[i].downUntil = max(p.links[i].downUntil, n.downUntil)
+		}
+	})
 	return p
 }
 

@@ -25,6 +25,7 @@ type program struct {
 	replicas  int // of each node, if its Config waits for none: see promotions_test.go
 	sentinels int
 
+	keepsLog      bool // its nodes have append-only files, so what they load in a restart is no snapshot
 	pausesOnly    bool // its requests are too many to be steps
 	hasNoDelays   bool // its Config sets none, so calls that wait for a time rely on notifications
 	hidesReplicas bool // INFO always counts two replicas, and lists none
@@ -250,7 +251,7 @@ var programs = slices.Concat([]*program{
 		w.apply(func() { w.nodes[1].slotMoves = true })
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil)
 	}},
-}, recoveryPrograms, outagePrograms, failoverPrograms, promotionPrograms)
+}, recoveryPrograms, quorumPrograms, outagePrograms, failoverPrograms, promotionPrograms)
 
 // missesTheGrant keeps the first request of p from a node, and returns p.
 func missesTheGrant(p *process, node int) *process {

@@ -3,7 +3,7 @@ package explore
 import (
 	"context"
 	"errors"
-	"math/bits"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -154,10 +154,11 @@ func (b *reboot) isBlockedBySnapshot(h *holder) bool {
 	})
 }
 
-// mayOverlapAfterRestart is the condition of rule 1 without a guard. Another owner may work beside h only if a node has
-// restarted since the acquisition of h began, and h has not reached it in time. On a quorum, even that is no excuse unless
-// a majority of the nodes has restarted within a TTL, or h stays with an old master beyond the pause of its successor.
-func (w *world) mayOverlapAfterRestart(h *holder) bool {
+// mayOverlapAfterRestart is the condition of rule 1 without a guard. The later owner rival may work beside h only if a node
+// has restarted since the acquisition of h began, and h has not reached it in time. On a quorum, even that is no excuse unless
+// a majority of the nodes has restarted within a TTL, or h stays with an old master beyond the pause of its successor. A
+// quorum has one further excuse, whatever h does: see isLostToABareMajority.
+func (w *world) mayOverlapAfterRestart(h, rival *holder) bool {
 	t := w.token(h.Token())
 	var restarted nodeSet
 	isLate, hasOldMaster := false, false
@@ -170,7 +171,21 @@ func (w *world) mayOverlapAfterRestart(h *holder) bool {
 			hasOldMaster = hasOldMaster || b.leftAt(h.process) > b.at+b.pause && !b.protects(h.process)
 		}
 	}
-	return isLate && w.isMajority(restarted) || hasOldMaster
+	return isLate && w.isMajority(restarted) || hasOldMaster || w.isLostToABareMajority(t, w.token(rival.Token()), restarted)
+}
+
+// isLostToABareMajority is what a quorum gives up so that locks work in a rolling restart. The token rival may get a majority
+// beside the lease of t if all of this holds:
+//
+//   - The lease has not reached every node.
+//   - A node that had the lease has lost it in a restart, although it has loaded data.
+//   - That data is an append-only file, or no other node has refused rival, or a majority of the nodes has restarted.
+func (w *world) isLostToABareMajority(t, rival *token, restarted nodeSet) bool {
+	hasLostIt := func(b *reboot) bool {
+		return b.at >= t.asked && len(b.loaded) > 0 && t.setOn&rival.setOn&(1<<b.node.index) != 0
+	}
+	isTrusted := w.program.keepsLog || rival.refusedOn == 0 || w.isMajority(restarted)
+	return w.isBare(t) && slices.ContainsFunc(w.reboots, hasLostIt) && isTrusted
 }
 
 // mayLoseLeases is the condition of rule 7 without a guard: a restart costs no lease, and makes no call report a loss, unless
@@ -180,7 +195,7 @@ func (w *world) mayLoseLeases() bool {
 	// On a quorum, a completion needs a majority that takes the key back. So does a release that meets an earlier owner, or a
 	// node that has never had the key.
 	hasOwner := func(b *reboot) bool { return slices.ContainsFunc(b.loaded, entry.isLock) }
-	isPartial := func(h *holder) bool { return bits.OnesCount8(uint8(w.token(h.Token()).grantedOn)) < len(w.nodes) }
+	isPartial := func(h *holder) bool { return w.isBare(w.token(h.Token())) }
 	needsMajority := len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner) || slices.ContainsFunc(w.holders, isPartial)
 	mayLose := len(w.nodes) > 1 && needsMajority || w.program.has(slotFaults)
 	return w.hasLostOtherKeys || w.looksCutOff() || slices.ContainsFunc(w.reboots, func(b *reboot) bool {
@@ -208,10 +223,30 @@ func (w *world) replacesEarlierOwner(r *request, e entry) bool {
 	return isEarlier && asked <= r.node.reboot.at
 }
 
-// Rule 2 for a restart: the node grants nothing in its pause. Rule 8 for a restart: it takes back only a lease from before
-// the end of that pause which it has not confirmed since, and none after which it has had another writer.
+// isPausing reports whether the pause of b, which may be nil, is still running.
+func (b *reboot) isPausing() bool {
+	return b != nil && b.node.w.now() < b.at+onFastClock(b.pause) && !b.looksOld
+}
+
+// noteVote notes what the answer to an attempt shows of the lock.
+func (w *world) noteVote(r *request, before []entry, value any) {
+	if r.newToken() == "" || len(w.nodes) == 1 {
+		return
+	}
+	t, isPaused := w.token(r.newToken()), strings.Contains(fmt.Sprint(value), "paused")
+	t.hasWitness = t.hasWitness || !r.node.reboot.isPausing() && (isPaused || len(newLocks(before, r.node.stored)) > 0)
+	isDelayed := slices.ContainsFunc(w.delayed, func(d delay) bool { return d.request.link() == r.link() })
+	if strings.Contains(fmt.Sprint(value), "refused") && !isDelayed {
+		t.refusedOn |= 1 << r.node.index
+	}
+}
+
+// Rule 2 for a restart: the node grants nothing in its pause, unless it has loaded data and another node of its quorum is a
+// witness. Rule 8 for a restart: it takes back only a lease from before the end of that pause which it has not confirmed since,
+// and none after which it has had another writer.
 func (w *world) checkRecovery(r *request, before []entry, value any) {
 	b := r.node.reboot
+	w.noteVote(r, before, value)
 	for _, e := range newLocks(r.node.stored, before) { // those that are gone
 		if w.replacesEarlierOwner(r, e) { // That owner had lost its lease before, and learns it after the pause.
 			r.node.taken = append(r.node.taken, e)
@@ -228,7 +263,7 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner) && !b.hasTwoMarkers():
 			w.violate("rule 8: %v has restored a key after another owner", r)
 		case b == nil || !isGrant:
-		case w.now() < b.at+onFastClock(b.pause) && !b.looksOld:
+		case b.isPausing() && (len(b.loaded) == 0 || !w.token(e.value).hasWitness):
 			w.violate("rule 2: %v has got a key from a node in its pause", r)
 		case !e.isMember:
 			b.writers = append(b.writers, e)

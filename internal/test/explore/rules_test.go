@@ -40,7 +40,9 @@ func (w *world) checkOneOwner() (next time.Duration) {
 		conflicts := func(other *holder) bool {
 			return other.key == h.key && other.Token() != h.Token() && (!h.shared || !other.shared) && other.relies()
 		}
-		isExcused := func(other *holder) bool { return w.mayOverlapAfterRestart(h) || w.mayOverlapAfterRestart(other) }
+		isExcused := func(other *holder) bool {
+			return w.mayOverlapAfterRestart(h, other) || w.mayOverlapAfterRestart(other, h)
+		}
 		if !w.mayOverlap && slices.ContainsFunc(w.holders, func(other *holder) bool { return conflicts(other) && !isExcused(other) }) {
 			w.violate("rule 1: %s has two owners", h.key)
 		}

@@ -78,6 +78,8 @@ type token struct {
 	extensions                    [maxNodes][]time.Duration // when each was sent, by node
 	isOverdue                     bool                      // its latest renewal has met an outage
 	isDetached                    bool
+	hasWitness                    bool    // a node that was past its pause has found the lock free for it
+	refusedOn                     nodeSet // those whose refusal has reached its process without a delay
 }
 
 // A nodeSet has a bit for each node.

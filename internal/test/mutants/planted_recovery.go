@@ -4,7 +4,6 @@ const (
 	restoreScript = "internal/scripts/restore.lua"
 	historyRules  = "internal/recovery/history.go"
 	leaseRules    = "internal/recovery/lease.go"
-	quorumRules   = "internal/recovery/quorum.go"
 	timeouts      = "./internal/test/timeouts "
 )
 
@@ -174,37 +173,5 @@ var inRecovery = []Mutant{
 		Name: "restoration-replaces-a-later-owner", Breaks: "I5",
 		File: restoreScript, Old: "'%x%-4fe7%-%x+%-%x+$'", New: "'.'",
 		Test: situations + "TestALaterOwnerThatRaisesNoCounterIsNotReplacedAfterARestart",
-	},
-
-	// The quorum.
-	{
-		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
-		File: quorumRules, Old: "v.Epoch.Started.Sub(oldest) > sameStart", New: "oldest > now",
-		Test: explorer + "restart-of-a-minority",
-	},
-	{
-		Name: "oldest-node-is-not-awaited", Breaks: "I1, one owner",
-		File: quorumRules, Old: "v.Answer == Awaited && v.Epoch == nil", New: "false",
-		Test: explorer + "restart-beside-a-slow-elder",
-	},
-	{
-		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
-		File: "internal/node/epoch.go", Old: "if q.memory == 0 {\n\t\treturn e,", New: "if q.memory == 0 || n.inQuorum {\n\t\treturn e,",
-		Test: explorer + "restart-of-all",
-	},
-	{
-		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
-		File: "internal/quorum/lease.go", Old: "grant.memory = next.Memory", New: "",
-		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
-	},
-	{
-		Name: "paused-node-never-gets-the-key", Breaks: "rule 7",
-		File: "internal/quorum/acquire.go", Old: "grant.repairPaused(req, token)", New: "",
-		Test: timeouts + "TestANodeGetsTheLocksThatAreGrantedInItsPause",
-	},
-	{
-		Name: "discounted-waiters-spin", Breaks: "rule 9",
-		File: "internal/quorum/recovery.go", Old: "!r.IsPaused && health", New: "false && health",
-		Test: timeouts + "TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted",
 	},
 }

@@ -9,7 +9,7 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "second-reply-of-a-node-counts", Breaks: "I1, one owner", Needs: "a transport that delivers a reply twice",
-		File: "internal/quorum/election.go", Old: "e.hasReplied[i] = true", New: "e.hasReplied[i] = false",
+		File: "internal/quorum/election.go", Old: "e.hasGranted[i] = true,", New: "e.hasGranted[i] = false,",
 		Test: "./internal/quorum TestAnElectionCountsEachNodeOnce",
 	},
 	{

@@ -1,0 +1,163 @@
+package main
+
+const (
+	quorumRules = "internal/recovery/quorum.go"
+	spreading   = "internal/quorum/spread.go"
+)
+
+// inQuorum has a bug for each safeguard of design/quorum.md.
+var inQuorum = []Mutant{
+	// A lease spreads.
+	{
+		Name: "lease-does-not-spread", Breaks: "rule 7",
+		File: "attempt.go", Old: "h.spread(res.Grant)", New: "",
+		Test: explorer + "contested-vote",
+	},
+	{
+		Name: "lease-spreads-only-once", Breaks: "rule 7",
+		File: spreading, Old: "sp.reschedule(g.token, min(2*g.delay, maxSpreadDelay))", New: "sp.forget(g.token)",
+		Test: explorer + "contested-vote-of-a-job",
+	},
+	{
+		Name: "lease-spreads-to-one-node", Breaks: "rule 7",
+		File: spreading, Old: "\t\t\te.spreaders[i].add(g)\n", New: "\t\t\te.spreaders[i].add(g)\n\t\t\tbreak\n",
+		Test: "./internal/quorum TestALeaseReachesEachOfSeveralNodes",
+	},
+	{
+		Name: "reader-spreads-as-a-writer", Breaks: "rule 7",
+		File: "internal/quorum/lease.go", Old: "RestartGuard: req.RestartGuard, Shared: req.Shared,", New: "RestartGuard: req.RestartGuard,",
+		Test: explorer + "contested-vote-of-a-reader",
+	},
+	{
+		Name: "lease-spreads-without-a-majority", Breaks: "rule 8",
+		File: spreading, Old: "holder.OnDenied(confirmation.decision())", New: "n.Repair(ctx, repairOf(&req))",
+		Test: explorer + "contested-vote-and-deletion",
+	},
+	{
+		Name: "denied-lease-goes-on", Breaks: "rule 5",
+		File: "spread.go", Old: "h.lease.IsHeld() && !h.isRestored(ctx, d)", New: "false && !h.isRestored(ctx, d)",
+		Test: "./internal/quorum TestALockThatWasDeletedDoesNotSpreadAndItsHolderIsTold",
+	},
+	{
+		Name: "resumed-lease-does-not-spread", Breaks: "rule 7",
+		File: "internal/quorum/lease.go", Old: "res.Grant = e.asGrant()", New: "",
+		Test: "./internal/quorum TestEachKindOfLeaseReachesANodeThatARivalHasFreed",
+	},
+	{
+		Name: "late-grant-is-asked-again", Breaks: "rule 9",
+		File: spreading, Old: "\tif hasGranted {\n\t\tsp.forget(token)", New: "\tif false {\n\t\tsp.forget(token)",
+		Test: "./internal/quorum TestALockThatAllNodesGrantCostsNoFurtherRequest",
+	},
+	{
+		Name: "each-lease-asks-a-failing-node", Breaks: "rule 9",
+		File: spreading, Old: "delay, limit = maxSpreadDelay, 1", New: "",
+		Test: "./internal/quorum TestOneLeaseFindsOutForAllWhenAGuardIsOver",
+	},
+	{
+		Name: "ended-lease-goes-on-spreading", Breaks: "rule 9",
+		File: spreading, Old: "isClosed || !g.holder.IsHeld()", New: "isClosed",
+		Test: "./internal/quorum TestALeaseStopsSpreadingWhenItEndsOrItsLockerIsClosed",
+	},
+
+	// Nodes that have restarted.
+	{
+		Name: "old-snapshot-counts-beside-a-refusal", Breaks: "I1, one owner",
+		File: quorumRules, Old: "case isRefused && lead > sameStart:", New: "case false && isRefused:",
+		Test: explorer + "restart-beside-a-refusal",
+	},
+	{
+		Name: "lost-log-counts", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/epoch.lua", Old: "hasLog and infoField(info, 'aof_base_size:', '^[1-9]') and", New: "hasLog and",
+		Test: explorer + "restart-without-the-log",
+	},
+	{
+		Name: "node-with-data-shows-no-restart", Breaks: "I1, one owner",
+		File: quorumRules, Old: "return lead >= -sameStart", New: "return false",
+		Test: "./internal/recovery TestWhichGrantsCount",
+	},
+	{
+		Name: "log-is-discounted", Breaks: "rule 7",
+		File: quorumRules, Old: "case e.Loaded == Log:", New: "case false:",
+		Test: explorer + "restart-after-a-missed-release",
+	},
+	{
+		Name: "snapshot-is-discounted-beside-silence", Breaks: "rule 7",
+		File: quorumRules, Old: "case e.Loaded == Snapshot:", New: "case false:",
+		Test: explorer + "rolling-restart-with-snapshots",
+	},
+	{
+		Name: "empty-node-never-counts-again", Breaks: "rule 7",
+		File: quorumRules, Old: "now.Sub(e.Started) < memory", New: "now.Sub(e.Started) < 10*memory",
+		Test: explorer + "rolling-restart-without-data",
+	},
+	{
+		Name: "new-quorum-is-discounted", Breaks: "rule 7",
+		File: quorumRules, Old: "lead >= min(launchTime, memory-2*AgeError)", New: "true",
+		Test: "./internal/recovery TestWhichGrantsCount",
+	},
+	{
+		Name: "no-node-is-excused", Breaks: "rule 7",
+		File: "internal/quorum/recovery.go", Old: "if len(excused) == 0 || ctx.Err() != nil {", New: "if len(excused) >= 0 {",
+		Test: explorer + "rolling-restart-with-logs",
+	},
+	{
+		Name: "nodes-are-excused-without-a-witness", Breaks: "I1, one owner",
+		File: quorumRules, Old: "if !hasWitness ||", New: "if !hasWitness && false ||",
+		Test: explorer + "restart-of-all-from-snapshots",
+	},
+	{
+		Name: "each-new-process-pauses", Breaks: "rule 7",
+		File: historyRules, Old: "p.InQuorum && r.LoadedAtOnce", New: "false",
+		Test: explorer + "rolling-restart-with-snapshots",
+	},
+	{
+		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
+		File: "internal/scripts/lib/epoch.lua", Old: " and not infoField(errors, 'errorstat_LOADING', '')", New: "",
+		Test: situations + "TestAQuorumThatLoadsSlowlyGivesNoSecondOwner",
+	},
+	{
+		Name: "successor-hides-a-restart-from-the-release", Breaks: "rule 5",
+		File: "internal/quorum/lease.go", Old: "release.verdict != backend.Denied {", New: "true {",
+		Test: explorer + "turns-two-nodes",
+	},
+	{
+		Name: "discounted-grant-is-a-skip", Breaks: "rule 5",
+		File: "failure.go", Old: "f.isRefusal() && !f.isWithheld", New: "f.isRefusal()",
+		Test: "./internal/quorum TestADiscountedGrantIsNeitherASkipNorHeld",
+	},
+	{
+		Name: "split-vote-is-held", Breaks: "rule 5",
+		File: "undecided.go", Old: "return f.lacksOwner", New: "return false",
+		Test: "./internal/quorum TestAVoteThatNobodyHasWonIsNotHeld",
+	},
+	{
+		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
+		File: quorumRules, Old: "return lead > sameStart && lead >=", New: "return false && lead >=",
+		Test: explorer + "restart-of-a-minority",
+	},
+	{
+		Name: "oldest-node-is-not-awaited", Breaks: "I1, one owner",
+		File: quorumRules, Old: "now.Add(-memory - Pause)", New: "now",
+		Test: explorer + "restart-beside-a-slow-elder",
+	},
+	{
+		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
+		File: "internal/node/epoch.go", Old: "if q.memory == 0 {\n\t\treturn e,", New: "if q.memory == 0 || n.inQuorum {\n\t\treturn e,",
+		Test: explorer + "restart-of-all",
+	},
+	{
+		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
+		File: "internal/quorum/lease.go", Old: "grant.memory = next.Memory", New: "",
+		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
+	},
+	{
+		Name: "paused-node-never-gets-the-key", Breaks: "rule 7",
+		File: "internal/quorum/acquire.go", Old: "grant.repairPaused(req, token)", New: "",
+		Test: timeouts + "TestANodeGetsTheLocksThatAreGrantedInItsPause",
+	},
+	{
+		Name: "discounted-waiters-spin", Breaks: "rule 9",
+		File: "internal/quorum/recovery.go", Old: "!r.IsPaused && health", New: "false && health",
+		Test: timeouts + "TestWaitersDoNotWakeEachOtherWhileAGrantIsDiscounted",
+	},
+}
