@@ -61,6 +61,9 @@ func (f Finding) String() string {
 // than this Config would, the finding is [Risky], and its remedy says how to shorten that guard.
 // Without a guard, the trial lock leaves the recovery's marker key on a master that has been promoted.
 //
+// On a quorum, Check sits out the pause of a node that has just started, and counts the trial locks as a call
+// would. A [Risky] finding says if a restart keeps the nodes from granting locks, or would if another node stopped.
+//
 // If no server answers, Check fails with [ErrUnavailable].
 func (l *Locker) Check(ctx context.Context) ([]Finding, error) {
 	if err := l.check(ctx, "a key"); err != nil { // the Store chooses the key

@@ -42,6 +42,9 @@ The recovery restores most locks that a restart or a failover of Redis loses,
 but not all. So a server that can lose locks stays risky, and its finding says
 what remains.
 
+On a quorum of three or more nodes, check --strict exits with 0 only if any one
+node may be stopped now. In a rolling restart, repeat it before each node.
+
 With --features it also uses each feature of the library for a moment, on keys
 of its own, and prints a table of what works. That does not change the exit
 code. Standard output then names no address, user or key, so you can share it:
@@ -55,7 +58,8 @@ Severities:
   unsafe  two processes can hold one lock, or a setting prevents locking
   risky   one more event, such as a restart, can give a lock two owners; or a
           server grants no locks right now, because it is down, failing, or
-          within the longer guard of another process
+          within the longer guard of another process; or a node of a quorum
+          has restarted, and does not count yet
   advice  locks work, with a minor problem. Examples: a failover followed by a
           restart would lose locks; a restart would repeat a job of --once;
           something is slow, or could not be verified
@@ -65,7 +69,7 @@ Exit codes:
   1   something is unsafe; with --strict, also a risk that is not accepted
   64  usage: a flag is missing or wrong
   69  unavailable: no server answered, or the trial lock failed (on a quorum:
-      on too many nodes). The pause of a guard or of the recovery is no failure`,
+      no majority counts). The pause of a guard or of the recovery is no failure`,
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of your keys, for the trial lock"},
@@ -218,7 +222,7 @@ func writeFindings(w io.Writer, findings []distlock.Finding, accepted map[string
 		_, err := fmt.Fprintln(w, "sound: nothing to change")
 		return err
 	}
-	for _, f := range findings {
+	for _, f := range mergeServers(findings) {
 		problem := f.Problem + wording.Tag(f.ID)
 		if f.Node != "" {
 			problem = f.Server + ": " + problem
@@ -239,6 +243,21 @@ func writeFindings(w io.Writer, findings []distlock.Finding, accepted map[string
 		}
 	}
 	return nil
+}
+
+// mergeServers makes one finding of those that differ only in their server, as on a quorum whose nodes have the same settings.
+func mergeServers(findings []distlock.Finding) (merged []distlock.Finding) {
+	for _, f := range findings {
+		isSame := func(m distlock.Finding) bool {
+			return m.Node != "" && f.Node != "" && m.ID == f.ID && m.Problem == f.Problem && m.Remedy == f.Remedy
+		}
+		if i := slices.IndexFunc(merged, isSame); i >= 0 {
+			merged[i].Server += ", " + f.Server
+		} else {
+			merged = append(merged, f)
+		}
+	}
+	return merged
 }
 
 // A findingEntry is a finding in JSON. The names are stable.

@@ -124,6 +124,7 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 		return Report{}, errors.Join(unavailable(withAddresses(r.Findings, nodes)), context.Cause(ctx))
 	}
 	r.Findings = append(r.Findings, checkQuorum(limited, len(nodes), answered)...)
+	r.Findings = append(r.Findings, checkRestarts(limited, all)...)
 	r.Findings, r.Guarded = withAddresses(r.Findings, nodes), withAddresses(r.Guarded, nodes)
 	if r.Forbidden != nil {
 		r.Forbidden = &withAddresses([]distlock.Finding{*r.Forbidden}, nodes)[0]

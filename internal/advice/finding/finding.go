@@ -54,6 +54,7 @@ var (
 	ServerFails       = define(distlock.Risky, "server-fails")
 	NodeUnreachable   = define(distlock.Risky, "node-unreachable")
 	NodeFails         = define(distlock.Risky, "node-fails")
+	NodeRestarted     = define(distlock.Risky, "node-restarted")
 	NoMajority        = define(distlock.Risky, "no-majority")
 	NoConfirmation    = define(distlock.Risky, "no-confirmation")
 	LockVanishes      = define(distlock.Risky, "lock-vanishes")
