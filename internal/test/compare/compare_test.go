@@ -50,7 +50,27 @@ func TestATradeAllowsOnlyItsFiguresWithinItsBound(t *testing.T) {
 	before := figures{compare.Requests: 200, compare.Connections: 20}
 	require.Empty(t, judge(trades, before, figures{compare.Requests: 400}))
 	require.Len(t, judge(trades, before, figures{compare.Requests: 401, compare.Connections: 40}), 2)
-	require.Empty(t, compare.TradesFor("another commit", compare.Situation{"stream", "hang"}, true))
+}
+
+func TestATradeAppliesOnlyToItsSituations(t *testing.T) {
+	trades := compare.Trades{{Situations: "^stream/"}, {Situations: "/three/", AlsoWithoutTrouble: true}}
+	both := compare.Situation{"stream", "hang", "3s", "all", "three", "defaults"}
+	require.Equal(t, trades, trades.For(both, true))
+	require.Equal(t, trades[1:], trades.For(both, false))
+	require.Empty(t, trades.For(compare.Situation{"leader", "hang", "3s", "all", "one", "defaults"}, true))
+}
+
+func TestATradeReplacesOnlyTheLimitsOfItsSums(t *testing.T) {
+	limits := compare.Trades{{Sums: figures{compare.Requests: 1.5}}}.SumLimits()
+	holds := func(requests, connections float64) bool {
+		sums := compare.NewSums()
+		sums.Add(figures{compare.Requests: 100, compare.Connections: 100}, figures{compare.Requests: requests, compare.Connections: connections})
+		_, hold := sums.Report(limits)
+		return hold
+	}
+	require.True(t, holds(149, 100))
+	require.False(t, holds(151, 100))
+	require.False(t, holds(100, 149))
 }
 
 func TestChanceIsNotReportedButFrequentHarmIs(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"github.com/lilith/distlock/internal/test/compare"
 )
 
-// This file counts the questions of the watch for restarts. They are a figure of their own, because a trade on the number of
-// all requests would have to allow for each process and each second, and would then hide any other growth.
+// This file counts the questions of the watch for restarts. They are a figure of their own, because their number grows
+// with each process and each second. Among all requests, they would hide a growth in the requests that calls cause.
 
 // isQuestion reports whether a request is the script of the watch. That is the only one with one key and a single argument
 // of several words, which also recognizes it before the server has its source.

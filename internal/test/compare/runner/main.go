@@ -57,7 +57,7 @@ func main() {
 	worse, sums := judgeAll(situations, minRounds, known)
 	var traded compare.Figures
 	if !*noTrades {
-		traded = compare.SumLimitsFor(*commit)
+		traded = compare.TradesAgainst(*commit).SumLimits()
 	}
 	text, sumsHold := sums.Report(traded)
 	fmt.Printf("%s%d of %d situations are worse than at %.7s\n", text, worse, len(situations), *commit)
@@ -120,7 +120,7 @@ func limitsOf(s compare.Situation) (compare.Tolerances, []compare.Trade) {
 	if *noTrades {
 		return tolerances, nil
 	}
-	return tolerances, compare.TradesFor(*commit, s, hasTrouble)
+	return tolerances, compare.TradesAgainst(*commit).For(s, hasTrouble)
 }
 
 func report(s compare.Situation, findings []compare.Finding) string {
