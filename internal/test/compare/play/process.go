@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,12 +36,20 @@ var deployments = map[string][]time.Duration{
 type setting struct {
 	distlock.Config
 	readTimeout  time.Duration
-	grace        time.Duration
-	keepsGrace   bool // calls pass no WithGrace, so they have the default of the library
-	idle         int  // connections in each of the client's two pools
-	maxConns     int  // MaxActiveConns, without a pool for pipelines
-	extraLockers int  // on the same clients
-	firstPolls   bool // the first process has NoWakeups
+	grace        time.Duration // for WithGrace; without it, calls have the grace of the Config
+	idle         int           // connections in each of the client's two pools
+	maxConns     int           // MaxActiveConns, without a pool for pipelines
+	extraLockers int           // on the same clients
+	firstPolls   bool          // the first process has NoWakeups
+}
+
+// renewal returns the documented time between two renewals: a third of what the grace leaves of the TTL.
+func (s setting) renewal() time.Duration {
+	ttl := cmp.Or(s.TTL, 30*time.Second)
+	if s.Grace == distlock.NoGrace {
+		return ttl / 3
+	}
+	return (ttl - cmp.Or(s.grace, min(ttl/6, 5*time.Second))) / 3
 }
 
 var settings = map[string]setting{
@@ -56,9 +65,9 @@ var settings = map[string]setting{
 	"mixed-wakeups":    {firstPolls: true},
 	"slow-retries":     {Config: distlock.Config{RetryDelay: time.Second, MaxRetryDelay: 5 * time.Second}},
 	"no-pipelining":    {Config: distlock.Config{NoPipelining: true}},
-	"short-ttl":        {Config: distlock.Config{TTL: 6 * time.Second}},
+	"short-ttl":        {Config: distlock.Config{TTL: 7200 * ms}}, // The grace leaves a lease of 6 s.
 	"grace":            {grace: 10 * time.Second},
-	"default-grace":    {keepsGrace: true},
+	"no-grace":         {Config: distlock.Config{Grace: distlock.NoGrace}},
 	"two-lockers":      {extraLockers: 1},
 }
 

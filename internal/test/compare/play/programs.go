@@ -61,7 +61,7 @@ func (w *world) every(interval time.Duration, f func(i int)) {
 }
 
 func (w *world) options(more ...distlock.Option) []distlock.Option {
-	if w.setting.keepsGrace {
+	if w.setting.grace == 0 {
 		return more
 	}
 	return append(more, distlock.WithGrace(w.setting.grace))

@@ -26,7 +26,7 @@ var onlyAimed = compare.Space{
 	compare.Trouble:    append(slices.Sorted(maps.Keys(jumps)), lateReplica, forgotten, moving, reboot),
 	compare.Length:     {"18s"},
 	compare.Deployment: {"one-far"},
-	compare.Setting:    {"full-pools", "long-timeouts", "default-grace"},
+	compare.Setting:    {"full-pools", "long-timeouts", "no-grace"},
 }
 
 // Aimed are the situations that belong to each sample, because chance would rarely or never choose them.
@@ -51,16 +51,16 @@ var Aimed = parseAll(
 	"tenants/none/3s/all/regions/defaults",
 	"skips/refused/3s/minority/three/defaults",
 
-	"leader/none/3s/all/one/default-grace",
-	"leader/hang/8s/all/one/default-grace",
-	"leader/refused/18s/majority/three/default-grace",
-	"leases/hang/18s/all/one/default-grace", // Only a lease without a grace outlasts that.
-	"leader/hang/33s/all/one/default-grace",
-	"leases/none/3s/all/three/default-grace",
-	"leases/loading/8s/all/one/default-grace",
-	"leases/restart/8s/all/one/default-grace",
-	"once/hang/18s/all/one/default-grace",
-	"once/refused/33s/majority/three/default-grace",
+	"leader/none/3s/all/one/no-grace",
+	"leader/hang/8s/all/one/no-grace",
+	"leader/refused/18s/majority/three/no-grace",
+	"leases/hang/18s/all/one/no-grace", // Only a lease without a grace outlasts that.
+	"leader/hang/33s/all/one/no-grace",
+	"leases/none/3s/all/three/no-grace",
+	"leases/loading/8s/all/one/no-grace",
+	"leases/restart/8s/all/one/no-grace",
+	"once/hang/18s/all/one/no-grace",
+	"once/refused/33s/majority/three/no-grace",
 )
 
 func parseAll(names ...string) []compare.Situation {

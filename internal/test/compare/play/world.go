@@ -1,7 +1,6 @@
 package play
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -106,10 +105,7 @@ func newWorld(s compare.Situation, round int) *world {
 	}
 	// The trouble begins just before the second renewal of a lease from the start of the play. Its length
 	// varies, so that no build wins only because one of its retries falls on the end.
-	w.renewal = (cmp.Or(w.setting.TTL, 30*time.Second) - w.setting.grace) / 3
-	if w.setting.keepsGrace {
-		w.renewal = 25 * time.Second / 3
-	}
+	w.renewal = w.setting.renewal()
 	random := rand.New(w.random)
 	w.begins = time.Now().Add(2*w.renewal - time.Duration(random.Int64N(int64(400*ms))))
 	w.episodes = episodesOf(s[compare.Length], w.begins, 0.85+0.3*random.Float64())
