@@ -17,21 +17,20 @@ import (
 	"go.uber.org/goleak"
 )
 
-// The versions: the working tree, the last release, and the first commit of each stored format.
+// The versions: the working tree, the last release, and a commit of each stored format.
 const (
 	current = "current"
-	release = "54f91633"
+	release = "43241fbc"
 	format1 = "ac75b9d"
 	format2 = "83829cb"  // adds owners and Once
 	format3 = "cb0c885"  // adds permits and readers
 	format4 = "20d5a66"  // adds the marker of the failover guard
-	format5 = "a79a7669" // adds the marker of a promotion
+	format5 = "43241fbc" // adds the marker of a promotion
 )
 
 var (
-	// Format 5 is left out, because its processes pause on each new server. It has a test of its own.
-	formats     = []string{format1, format2, format3, format4}
-	allEarlier  = append(slices.Clip(formats), release)
+	formats     = []string{format1, format2, format3, format4, format5}
+	allEarlier  = slices.Compact(append(slices.Clone(formats), release)) // the release may be the last format's commit
 	lastRelease = []string{release}
 )
 
@@ -54,7 +53,7 @@ const root = "../../../.."
 // buildWorkers builds the worker of each version, once for all tests.
 var buildWorkers = sync.OnceValue(func() error {
 	err := run(root, "go", "build", "-tags=integration", "-o", workerPath(current), "./internal/test/released/rolling/worker")
-	for _, commit := range append(slices.Clip(allEarlier), format5) {
+	for _, commit := range allEarlier {
 		err = errors.Join(err, buildEarlier(commit))
 	}
 	return err

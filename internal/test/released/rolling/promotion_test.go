@@ -22,30 +22,34 @@ func startPromoted(t *testing.T) *servers {
 	return &servers{nodes: []*redistest.Server{master}}
 }
 
-func TestTheReleaseWorksBesideTheMarkerOfAPromotion(t *testing.T) {
+func TestBothVersionsShareTheMarkerOfAPromotion(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, buildWorkers())
 	const prefix, key = "{0}:", "{0}:job" // The marker has that prefix too.
-	s := startPromoted(t)
-	old, latest := s.start(t, release, often), s.start(t, current, often)
+	for _, order := range [][2]string{{release, current}, {current, release}} {
+		t.Run(order[0]+", then "+order[1], func(t *testing.T) {
+			t.Parallel()
+			s := startPromoted(t)
+			first, second := s.start(t, order[0], often), s.start(t, order[1], often)
 
-	first := old.acquire(key, time.Minute, 0) // The release knows no pause.
-	require.Nil(t, s.nodes[0].Do("GET", promotionMarker))
-	latest.requireAnswer("held", "acquire", key, time.Minute, 0)
-	old.requireAnswer("ok", "release", key)
+			held := first.acquire(key, time.Minute, 0)
+			written := s.nodes[0].Do("GET", promotionMarker)
+			require.Regexp(t, `^promotion [0-9a-f]{40} \d{13}$`, written)
+			second.requireAnswer("held", "acquire", key, time.Minute, 0)
+			first.requireAnswer("ok", "release", key)
 
-	second := latest.acquire(key, time.Minute, 0)
-	require.Greater(t, second.fence, first.fence)
-	written := s.nodes[0].Do("GET", promotionMarker)
-	require.Regexp(t, `^promotion [0-9a-f]{40} \d{13}$`, written)
-	old.requireAnswer("held", "acquire", key, time.Minute, 0)
-	for _, w := range []*worker{old, latest} {
-		w.requireAnswer("ok "+key, "list", prefix)
+			next := second.acquire(key, time.Minute, 0)
+			require.Greater(t, next.fence, held.fence)
+			first.requireAnswer("held", "acquire", key, time.Minute, 0)
+			for _, w := range []*worker{first, second} {
+				w.requireAnswer("ok "+key, "list", prefix)
+			}
+
+			second.requireAnswer("ok", "release", key)
+			require.Greater(t, first.acquire(key, time.Minute, 0).fence, next.fence)
+			require.Equal(t, written, s.nodes[0].Do("GET", promotionMarker), "the pause has started again")
+		})
 	}
-
-	latest.requireAnswer("ok", "release", key)
-	require.Greater(t, old.acquire(key, time.Minute, 0).fence, second.fence)
-	require.Equal(t, written, s.nodes[0].Do("GET", promotionMarker))
 }
 
 // testStoredPromotion tests what format 5 adds.
