@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -142,6 +144,9 @@ func TestChaosAcceptsReleasedFlags(t *testing.T) {
 		{"--miniredis"},
 		{"--months"},
 		{"--report", ""},
+		{"--scenario", "holder-paused,failover"},
+		{"--no-fencing"},
+		{"--no-recovery"},
 	} {
 		start(t, nil, join([]string{"chaos"}, flags, []string{"--help"})...).endsWith(0)
 	}
@@ -236,7 +241,7 @@ func TestChaosWritesReleasedFields(t *testing.T) {
 	require.NoError(t, json.Unmarshal(text, &report))
 	for _, name := range []string{
 		"layer", "seed", "seeds", "command", "version", "began", "nodes", "clients", "ttl", "guard", "verdict", "matrix",
-		"unreached", "counts", "latency", "history",
+		"unreached", "counts", "latency", "history", "conclusion",
 	} {
 		_, found := report[name]
 		require.True(t, found, name)
@@ -341,6 +346,9 @@ func TestPermitsReadersAndListKeepTheirFlagsAndFields(t *testing.T) {
 		"key": "", "state": "", "locked": true, "completed": true, "readers": 0.0, "owner": "", "token": "",
 		"fencing_token": 0.0, "remaining_ms": 0.0,
 	})
+	decode(&locks, "list", "--prefix", "pool")
+	require.Len(t, locks, 1)
+	requireFields(t, locks[0], map[string]any{"held_permits": []any{}})
 	var pool struct{ Permits []any }
 	decode(&pool, "status", "--key", "pool")
 	require.NotEmpty(t, pool.Permits)
@@ -442,4 +450,105 @@ func TestAcceptedFindingsAndFrequentRenewalsStay(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(out), &findings), out)
 	require.NotEmpty(t, findings)
 	require.Equal(t, []any{"no-persistence", true}, []any{findings[0]["id"], findings[0]["accepted"]})
+}
+
+func TestAFindingBehindSentinelKeepsItsServer(t *testing.T) {
+	config := filepath.Join(t.TempDir(), "sentinel.conf")
+	master := redistest.Start(t, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+strings.Replace(master.Addr(), ":", " ", 1)+" 1\n"), 0o600))
+	url := "redis://" + redistest.StartSentinel(t, config).Addr() + "?master_name=main"
+	var findings []struct{ Server string }
+	out := start(t, nil, "check", "--sentinel", url, "--node-timeout", "10s", "--json").endsWith(1)
+	require.NoError(t, json.Unmarshal([]byte(out), &findings), out)
+	require.NotEmpty(t, findings)
+	addr, _, _ := strings.Cut(findings[0].Server, " ")
+	require.Equal(t, master.Addr(), addr)
+}
+
+func TestTheTableOfFeaturesKeepsItsFlagAndFields(t *testing.T) {
+	check := []string{"check", "--node", redistest.Start(t).Addr(), "--node-timeout", "10s", "--features", "--json"}
+	var report map[string]any
+	out := start(t, nil, check...).endsWith(0)
+	require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+	requireFields(t, report, map[string]any{"servers": []any{}, "features": []any{}, "findings": []any{}})
+	results := make(map[any]any)
+	for _, feature := range report["features"].([]any) {
+		requireFields(t, feature, map[string]any{"name": "", "detail": "", "result": ""})
+		row := feature.(map[string]any)
+		require.Contains(t, []string{"works", "limited", "fails", "not-tried"}, row["result"])
+		results[row["name"]] = row["result"]
+	}
+	require.Equal(t, "works", results["recovery"])
+}
+
+func TestTheRecoveryKeepsItsFlagVariableAndFields(t *testing.T) {
+	start(t, nil, "check", "--no-recovery", "--help").endsWith(0)
+
+	master := redistest.Start(t) // The command has been built by now, so status finds a server that is still new.
+	lock := []string{"--node", master.Addr(), "--node-timeout", "10s", "--key", "job"}
+	run := func(env []string, flags ...string) {
+		start(t, env, join([]string{"run"}, lock, flags, []string{"--", "true"})...).endsWith(0)
+	}
+	status := func() map[string]any {
+		var report struct{ Nodes []map[string]any }
+		out := start(t, nil, join([]string{"status", "--json"}, lock)...).endsWith(0)
+		require.NoError(t, json.Unmarshal([]byte(out), &report), out)
+		require.Len(t, report.Nodes, 1)
+		return report.Nodes[0]
+	}
+	requireFields(t, status(), map[string]any{"just_started": ""})
+
+	// Only a run with the recovery leaves the marker of a promotion, from which status knows of it.
+	master.Follow(redistest.Start(t))
+	master.Do("REPLICAOF", "NO", "ONE")
+	run(nil, "--no-recovery")
+	run([]string{"DISTLOCK_NO_RECOVERY=1"})
+	require.NotContains(t, status(), "just_promoted")
+	run(nil)
+	requireFields(t, status(), map[string]any{"just_promoted": ""})
+}
+
+func TestRunKeepsItsProbes(t *testing.T) {
+	_, flags := startNodes(t, 1)
+	program := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(program.Close)
+	addr := redistest.ClosedAddr(t)
+	run := []string{"run", "--key", "job", "--node-timeout", "10s", "--listen", addr, "--liveness-url", program.URL}
+	p := start(t, nil, join(run, flags, []string{"--", "sh", "-c", "read line; exit 0"})...)
+	for path, text := range map[string]string{"/readyz": "", "/livez": "", "/metrics": "distlock_lock_count"} {
+		require.Eventually(t, func() bool {
+			response, err := program.Client().Get("http://" + addr + path)
+			if err != nil {
+				return false
+			}
+			defer response.Body.Close()
+			body, err := io.ReadAll(response.Body)
+			return err == nil && response.StatusCode == http.StatusOK && strings.Contains(string(body), text)
+		}, time.Minute, 10*time.Millisecond, path)
+	}
+	p.endsWith(0)
+}
+
+func TestScenariosKeepTheirNamesAndFields(t *testing.T) {
+	help := start(t, nil, "chaos", "--help").endsWith(0)
+	require.Subset(t, strings.Fields(strings.NewReplacer(",", " ", ".", " ").Replace(help)), []string{
+		"minority-down", "majority-down", "holder-killed", "holder-cut-off", "holder-paused", "restart-without-data", "failover",
+		"clock-jump", "client-clock", "replies-lost", "replies-late", "network-split", "key-deleted", "extension", "permits",
+		"readers", "once", "tokens", "lease-moved", "aimed-faults",
+	})
+
+	p := start(t, nil, "chaos", "--scenario", "tokens", "--nodes", "3", "--report", "r.html")
+	require.NoError(t, p.stdin.Close())
+	_ = p.cmd.Wait() // On a busy machine the run is inconclusive, and writes the same fields.
+	require.Contains(t, []int{0, 2}, p.cmd.ProcessState.ExitCode(), p.stderr.String())
+	text, err := os.ReadFile(filepath.Join(p.cmd.Dir, "r.json"))
+	require.NoError(t, err, p.stderr.String())
+	var report struct {
+		Conclusion string
+		Scenarios  []map[string]any
+	}
+	require.NoError(t, json.Unmarshal(text, &report))
+	require.Contains(t, []string{"safe", "inconclusive"}, report.Conclusion)
+	require.NotEmpty(t, report.Scenarios)
+	require.Contains(t, []string{"passed", "not-run"}, report.Scenarios[0]["outcome"])
 }
