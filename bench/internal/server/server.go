@@ -20,6 +20,10 @@ type Options struct {
 	// FsyncAlways makes the server write each change to disk before it replies.
 	FsyncAlways bool
 
+	// Snapshots gives the server the save points of the stock redis.conf, so that it keeps its data
+	// across a clean shutdown.
+	Snapshots bool
+
 	// Cluster starts the server in cluster mode, for FormCluster.
 	Cluster bool
 }
@@ -28,6 +32,9 @@ func (o Options) args() []string {
 	args := []string{"--maxclients", "20000", "--tcp-backlog", "4096", "--repl-diskless-sync", "no"}
 	if o.FsyncAlways {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
+	}
+	if o.Snapshots {
+		args = append(args, "--save", redisserver.StockSavePoints)
 	}
 	if o.Cluster {
 		args = append(args, "--cluster-enabled", "yes")
@@ -122,7 +129,13 @@ func (s *Server) Resume() error {
 // Kill kills the process. It does nothing if the process has ended.
 func (s *Server) Kill() { s.process.Kill() }
 
-// Restart starts a killed server again on its port. Only data on disk is kept.
+// ShutDown stops the server with SIGTERM, and waits for its end.
+func (s *Server) ShutDown() error { return s.process.ShutDown() }
+
+// AwaitPong waits until the server has loaded its data and answers PING.
+func (s *Server) AwaitPong() error { return s.process.AwaitPong() }
+
+// Restart starts a stopped server again on its port. Only data on disk is kept.
 func (s *Server) Restart() error {
 	err := s.process.Restart()
 	s.started = time.Now()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"syscall"
 )
 
 // A Process is a child process that has been started.
@@ -51,6 +52,9 @@ func (p *Process) HasEnded() bool {
 		return false
 	}
 }
+
+// Terminate sends SIGTERM, and does not wait for the process to end. It needs Unix.
+func (p *Process) Terminate() error { return p.process.Signal(syscall.SIGTERM) }
 
 // Kill ends the process and waits for Done. It returns nil if the process has already ended.
 func (p *Process) Kill() error {

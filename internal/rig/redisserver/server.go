@@ -25,6 +25,10 @@ const Program = "redis-server"
 // StartTimeout is how long a server may take to start.
 const StartTimeout = 30 * time.Second
 
+// StockSavePoints is the setting "save" of a server that runs with the stock redis.conf. With any
+// save point, a clean shutdown writes a snapshot.
+const StockSavePoints = "3600 1 300 100 60 10000"
+
 var errExited = errors.New("redis-server exited during its start")
 
 // Options configures a server. Unless Args say otherwise, it stores nothing on disk.
@@ -105,6 +109,20 @@ func (s *Server) AwaitAnswer() error {
 	return nil
 }
 
+// AwaitPong waits until the server answers PING with PONG, which it does once it has loaded its data.
+func (s *Server) AwaitPong() error {
+	ctx, cancel := context.WithTimeout(context.Background(), StartTimeout)
+	defer cancel()
+	err := AwaitReady(ctx, s.process.Load(), func() bool {
+		_, err := s.ask(time.Second, "PING")
+		return err == nil
+	})
+	if err != nil {
+		return fmt.Errorf("no PONG from %s: %w", s.Addr(), err)
+	}
+	return nil
+}
+
 // AwaitReady polls until a redis-server process is ready. It fails if the process or ctx ends first.
 func AwaitReady(ctx context.Context, process *child.Process, ready func() bool) error {
 	for !ready() {
@@ -160,6 +178,21 @@ func (s *Server) Suspend() error { return s.process.Load().Suspend() }
 
 // Resume continues the process after Suspend.
 func (s *Server) Resume() error { return s.process.Load().Resume() }
+
+// ShutDown stops the server with SIGTERM, as a service manager does, and waits for its end. The
+// server saves its data first if it is configured to. The port stays reserved. It needs Unix.
+func (s *Server) ShutDown() error {
+	process := s.process.Load()
+	if err := process.Terminate(); err != nil {
+		return fmt.Errorf("shutting down %s: %w", s.Addr(), err)
+	}
+	select {
+	case <-process.Done():
+		return nil
+	case <-time.After(StartTimeout):
+		return fmt.Errorf("%s still runs %v after SIGTERM", s.Addr(), StartTimeout)
+	}
+}
 
 // Kill kills the process, unless it has ended, and waits for its end. The port stays reserved.
 func (s *Server) Kill() { _ = s.process.Load().Kill() }

@@ -165,6 +165,18 @@ func (s *Server) Restart() {
 	require.NoError(s.tb, s.process.Restart(s.kept...))
 }
 
+// RestartCleanly stops the server with SIGTERM, calls whileDown, starts the server again, and returns
+// as soon as it answers PING. It needs Unix and a real server.
+func (s *Server) RestartCleanly(whileDown func()) {
+	s.tb.Helper()
+	process, isReal := s.process.(*redisserver.Server)
+	require.True(s.tb, isReal, "a server on virtual time has no clean shutdown")
+	require.NoError(s.tb, process.ShutDown())
+	whileDown()
+	s.Restart()
+	require.NoError(s.tb, process.AwaitPong())
+}
+
 // Clients returns a default client for each server.
 func Clients(servers []*Server) []redis.UniversalClient {
 	clients := make([]redis.UniversalClient, len(servers))
