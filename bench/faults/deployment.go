@@ -6,28 +6,36 @@ import (
 	"github.com/lilith/distlock/bench/internal/server"
 )
 
-// A deployment is an arrangement of servers. None of them stores anything on disk.
+// A deployment is an arrangement of servers. Only those of a stockQuorum store anything on disk.
 type deployment int
 
 const (
-	oneServer  deployment = iota
-	quorum                // three independent masters
-	replicated            // a master with two replicas, behind an address that follows the master
+	oneServer   deployment = iota
+	quorum                 // three independent masters
+	replicated             // a master with two replicas, behind an address that follows the master
+	stockQuorum            // three independent masters with the snapshots of the stock redis.conf, older than a TTL
 )
+
+func (d deployment) isQuorum() bool { return d == quorum || d == stockQuorum }
 
 // setUp starts the servers and both workers, and reports whether the trial goes on.
 func (t *trial) setUp(d deployment, c column) bool {
-	database := t.startServer()
-	t.servers = []*server.Server{t.startServer()}
+	database := t.startServer(server.Options{})
+	options := server.Options{Snapshots: d == stockQuorum}
+	t.servers = []*server.Server{t.startServer(options)}
 	if d != oneServer {
-		t.servers = append(t.servers, t.startServer(), t.startServer())
+		t.servers = append(t.servers, t.startServer(options), t.startServer(options))
 	}
 	if t.ctx.Err() != nil {
 		return false
 	}
 	// The warm-up needs only a majority, but no master may still be within its guard or its pause. Redis counts
 	// its uptime in whole seconds.
-	ready := time.Now().Add(max(c.guard+2*time.Second, server.PauseAge))
+	age := c.guard
+	if d == stockQuorum {
+		age = max(age, ttl)
+	}
+	ready := time.Now().Add(max(age+2*time.Second, server.PauseAge))
 	masters := t.servers
 	if d == replicated {
 		masters = t.servers[:1]
@@ -56,11 +64,11 @@ func (t *trial) warmUp(w *worker) {
 }
 
 // startServer returns nil if the trial has failed.
-func (t *trial) startServer() *server.Server {
+func (t *trial) startServer(o server.Options) *server.Server {
 	if t.ctx.Err() != nil {
 		return nil
 	}
-	s, err := server.Start(server.Options{})
+	s, err := server.Start(o)
 	t.check(err)
 	if err == nil {
 		t.cleanUp = append(t.cleanUp, s.Close)
@@ -81,6 +89,17 @@ func (t *trial) startLink(to *server.Server) *link {
 func (t *trial) restart(s *server.Server) {
 	s.Kill()
 	t.check(s.Restart())
+}
+
+// restartCleanly stops s with SIGTERM, starts it after the downtime, and returns when it answers PING.
+func (t *trial) restartCleanly(s *server.Server, downtime time.Duration) {
+	if t.ctx.Err() != nil || !t.check(s.ShutDown()) {
+		return
+	}
+	sleep(t.ctx, downtime)
+	if t.check(s.Restart()) {
+		t.check(s.AwaitPong())
+	}
 }
 
 // promote kills the master, and moves the other replica and the workers' address to the first replica.

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,12 +25,28 @@ var faults = []fault{
 	{"the reply to a release is lost", oneServer, releaseLost},
 	{"eight idle connections are dead", oneServer, deadConnections},
 	{"one of three masters hangs", quorum, minorityHangs},
+	{"one of three masters dies a second after a contested vote", stockQuorum, deathAfterContest},
+	{"a rolling restart of three masters, each back at once", stockQuorum, rollingRestart(0)},
+	{"a rolling restart of three masters, each down for 3 s", stockQuorum, rollingRestart(3 * time.Second)},
 	{"the key is deleted", oneServer, keyDeleted},
 	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
 	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
 	{"the only Redis restarts empty while the holder is cut off", oneServer, restartWithoutHolder},
 	{"a failover loses the last writes", replicated, failover},
+}
+
+// faultsNamed returns the faults whose names contain one of the texts, or all faults if there is no text.
+func faultsNamed(texts []string) ([]fault, error) {
+	for _, text := range texts {
+		if !slices.ContainsFunc(faults, func(f fault) bool { return strings.Contains(f.name, text) }) {
+			return nil, fmt.Errorf("no fault has %q in its name", text)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(faults), func(f fault) bool {
+		isNamed := slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(f.name, text) })
+		return len(texts) > 0 && !isNamed
+	}), nil
 }
 
 func longWork(t *trial) outcome {

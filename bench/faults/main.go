@@ -3,7 +3,11 @@
 //
 //	go -C bench run ./faults
 //
-// It takes about two minutes. README.md in this folder has the method.
+// It takes about two minutes. With arguments, it plays only the faults whose names contain one of them:
+//
+//	go -C bench run ./faults contested rolling
+//
+// README.md in this folder has the method.
 package main
 
 import (
@@ -22,26 +26,28 @@ import (
 func main() {
 	logging.Disable() // go-redis would log each connection that a fault breaks
 	serveIfWorker()
-	if len(os.Args) > 1 {
-		fmt.Fprintln(os.Stderr, "usage: go -C bench run ./faults\nIt takes no arguments, and prints the table of faults.")
+	rows, err := faultsNamed(os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "faults:", err)
+		fmt.Fprintln(os.Stderr, "usage: go -C bench run ./faults [TEXT...]\nIt prints the table of faults, or the rows whose names contain a TEXT.")
 		os.Exit(64) // EX_USAGE of sysexits(3)
 	}
-	if err := printTable(); err != nil {
+	if err := printTable(rows); err != nil {
 		fmt.Fprintln(os.Stderr, "faults:", err)
 		os.Exit(1)
 	}
 }
 
-func printTable() error {
+func printTable(rows []fault) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	version := server.Version()
 	if version == "" {
 		return server.ErrMissing
 	}
-	fmt.Fprintf(os.Stderr, "%d faults on Redis %s, with %s on %d cores: about two minutes\n",
-		len(faults), version, runtime.Version(), runtime.NumCPU())
-	t, err := measure(ctx, faults, columns)
+	fmt.Fprintf(os.Stderr, "%d faults on Redis %s, with %s on %d cores: up to about two minutes\n",
+		len(rows), version, runtime.Version(), runtime.NumCPU())
+	t, err := measure(ctx, rows, columns)
 	if err != nil {
 		return err
 	}

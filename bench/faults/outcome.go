@@ -18,7 +18,15 @@ type outcome struct {
 	falseError    bool          // a release has freed the lock, and yet failed
 	noLock        time.Duration // for which a lock that was free, or had no live holder, could not be had
 	toStop        time.Duration // from telling a holder to stop until the next owner began
+
+	// Only the rows on availability count calls and leases.
+	failedCalls, lostLeases share
 }
+
+// A share says how many of some calls or leases were harmed.
+type share struct{ harmed, of int }
+
+func (s share) String() string { return fmt.Sprintf("%d of %d", s.harmed, s.of) }
 
 // String returns the text of a cell. What breaks mutual exclusion is bold.
 func (o outcome) String() string {
@@ -35,6 +43,8 @@ func (o outcome) String() string {
 	add(o.falseError, "false error")
 	add(o.noLock >= noticeable, "blocked for "+seconds(o.noLock))
 	add(o.toStop > 0, "told to stop "+seconds(o.toStop)+" ahead")
+	add(o.failedCalls.of > 0, o.failedCalls.String()+" calls failed")
+	add(o.lostLeases.of > 0, o.lostLeases.String()+" leases lost")
 	add(len(seen) == 0, "no harm")
 	return strings.Join(seen, ", ")
 }

@@ -15,6 +15,8 @@ func TestACellHasEachHarmAndHidesNoOverlap(t *testing.T) {
 		"failed call, blocked for 30 s": {failedCall: true, noLock: 29600 * time.Millisecond},
 		"work cancelled":                {workCancelled: true},
 		"told to stop 0.3 s ahead":      {toStop: 310 * time.Millisecond},
+
+		"3 of 200 calls failed, 0 of 10 leases lost": {failedCalls: share{3, 200}, lostLeases: share{0, 10}},
 	} {
 		require.Equal(t, want, o.String())
 	}

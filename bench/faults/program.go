@@ -7,6 +7,8 @@ import (
 	"net/rpc"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -29,13 +31,15 @@ func serveIfWorker() {
 	os.Exit(0)
 }
 
-// A Program is a user's program with one lock at a time. The trial calls its methods one by one, by net/rpc,
-// which needs an argument for each. An error is one of the trial; what the library does is in the Reply.
+// A Program is a user's program with one lock at a time, apart from Hold and Serve. The trial calls its methods
+// one by one, by net/rpc, which needs an argument for each. An error is one of the trial; what the library does
+// is in the Reply.
 type Program struct {
 	clients  []*redis.Client // with go-redis's defaults
 	database *redis.Client
 	acquire  acquireFunc
 	lease    lease
+	kept     []lease // by Hold
 }
 
 // A Job tells a Program what to use.
@@ -54,8 +58,9 @@ type Request struct {
 
 // A Reply says whether a step has succeeded, and when it ended. All processes have the same clock.
 type Reply struct {
-	OK bool
-	At time.Time
+	OK    bool
+	At    time.Time
+	Count int // of lost leases or failed calls
 }
 
 // Open creates the clients.
@@ -78,20 +83,70 @@ func (p *Program) Lock(r Request, reply *Reply) error {
 	defer cancel()
 	var err error
 	p.lease, err = p.acquire(ctx, r.Key)
-	*reply = Reply{err == nil, time.Now()}
+	*reply = Reply{OK: err == nil, At: time.Now()}
 	return nil
 }
 
 // Work takes d, and stops at once if the lease's context ends.
 func (p *Program) Work(d time.Duration, reply *Reply) error { //nolint:unparam // net/rpc needs the error
 	sleep(p.lease.held, d)
-	*reply = Reply{p.lease.held.Err() == nil, time.Now()}
+	*reply = Reply{OK: p.lease.held.Err() == nil, At: time.Now()}
 	return nil
 }
 
 // Unlock releases the lease.
 func (p *Program) Unlock(_ bool, reply *Reply) error { //nolint:unparam // net/rpc needs the error
 	reply.OK = p.lease.release(context.Background()) == nil
+	return nil
+}
+
+// Hold takes the locks on all keys at the same time, and keeps them. It is a step before the fault, so a
+// failed call is an error.
+func (p *Program) Hold(keys []string, _ *Reply) error {
+	ctx, cancel := context.WithTimeout(context.Background(), longestWait)
+	defer cancel()
+	p.kept = make([]lease, len(keys))
+	var calls errgroup.Group
+	for i, key := range keys {
+		calls.Go(func() (err error) {
+			p.kept[i], err = p.acquire(ctx, key)
+			return err
+		})
+	}
+	return calls.Wait()
+}
+
+// CountLost counts the leases of Hold whose work has been told to stop.
+func (p *Program) CountLost(_ bool, reply *Reply) error { //nolint:unparam // net/rpc needs the error
+	for _, l := range p.kept {
+		if l.held.Err() != nil {
+			reply.Count++
+		}
+	}
+	return nil
+}
+
+// Serve makes n calls, each for a key of its own, and counts those that get no lock before their deadline.
+// The calls begin at a fixed rate, so a library that is slow to fail gets as many calls as any other.
+func (p *Program) Serve(n int, reply *Reply) error { //nolint:unparam // net/rpc needs the error
+	var calls sync.WaitGroup
+	var failed atomic.Int64
+	began := time.Now()
+	for i := range n {
+		time.Sleep(time.Until(began.Add(time.Duration(i) * callInterval)))
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), callDeadline)
+			defer cancel()
+			l, err := p.acquire(ctx, fmt.Sprint("request:", i))
+			if err != nil {
+				failed.Add(1)
+				return
+			}
+			_ = l.release(context.Background()) // The work is done, whatever the release reports.
+		})
+	}
+	calls.Wait()
+	reply.Count = int(failed.Load())
 	return nil
 }
 

@@ -31,7 +31,7 @@ func measure(ctx context.Context, faults []fault, columns []column) (*table, err
 	for i, f := range faults {
 		t.cells[i] = make([]string, len(columns))
 		for j, c := range columns {
-			if f.deployment == quorum && !c.hasQuorum {
+			if f.deployment.isQuorum() && !c.hasQuorum {
 				t.cells[i][j] = "not supported"
 				continue
 			}

@@ -21,6 +21,5 @@ func TestTheTableOfTheManualIsWhatTheLibrariesDo(t *testing.T) {
 	page, err := os.ReadFile("../../docs/comparison.md")
 	require.NoError(t, err)
 	printed := regexp.MustCompile(`(?m)^\| fault \|.*\n(\|.*\n)+`).Find(page)
-	times := regexp.MustCompile(`[0-9.]+ s\b`)
-	require.Equal(t, times.ReplaceAllString(string(printed), "N s"), times.ReplaceAllString(measured.String(), "N s"))
+	require.Equal(t, withoutNoise(string(printed)), withoutNoise(measured.String()))
 }

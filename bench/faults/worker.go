@@ -91,6 +91,12 @@ func (w *worker) work(d time.Duration) (stopped time.Time, lost bool) {
 
 func (w *worker) unlock() (released bool) { return w.call("Unlock", true).OK }
 
+func (w *worker) hold(keys []string) { w.call("Hold", keys) }
+
+func (w *worker) countLost() int { return w.call("CountLost", true).Count }
+
+func (w *worker) serve(calls int) (failed int) { return w.call("Serve", calls).Count }
+
 func (w *worker) claim() { w.call("Claim", true) }
 
 func (w *worker) write() (accepted bool) { return w.call("Write", true).OK }
