@@ -277,12 +277,16 @@ func (u *quorumUsers) startJob(key string) {
 	require.NoError(u.t, <-granted)
 }
 
-// every calls f at each interval until the users stop. It skips the ticks that pass while f runs.
+// hasStalled reports whether the machine has delayed this process for long enough to fail a call.
+func (u *quorumUsers) hasStalled() bool { return stall.Allowance(u.stalls.Worst()) > time.Second }
+
+// every calls f at each interval until the users stop. It skips the ticks that pass while f runs. It
+// also ends after a stall, because further calls would pile up and starve the rest of the test.
 func (u *quorumUsers) every(interval time.Duration, f func(i int)) {
 	u.wg.Go(func() {
 		ticks := time.NewTicker(interval)
 		defer ticks.Stop()
-		for i := 0; u.running.Err() == nil; i++ {
+		for i := 0; u.running.Err() == nil && !u.hasStalled(); i++ {
 			f(i)
 			<-ticks.C
 		}
@@ -404,7 +408,7 @@ func (u *quorumUsers) finish(percent int) {
 		&report, len(u.lost), u.overlaps, u.skips, u.stalls.Worst().Seconds())
 
 	assert.Zero(u.t, u.overlaps, "overlaps of two holders")
-	if stall.Allowance(u.stalls.Worst()) > time.Second {
+	if u.hasStalled() {
 		u.t.Skip("inconclusive: the machine is too busy for these counts to say anything about the library")
 	}
 	for _, c := range u.counts {
