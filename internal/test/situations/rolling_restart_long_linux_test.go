@@ -17,7 +17,7 @@ import (
 
 // mayStopArgs returns the command line that exits with 0 if and only if any one node may be stopped now.
 func mayStopArgs(nodes []string) []string {
-	return []string{"check", "--node", strings.Join(nodes, ","), "--accept", "no-persistence"}
+	return []string{"check", "--node", strings.Join(nodes, ","), "--strict", "--accept", "no-persistence"}
 }
 
 // awaitMayStop polls the command as an operator's script does, and returns how long that took.
