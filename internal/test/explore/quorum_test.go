@@ -198,6 +198,15 @@ var quorumPrograms = []*program{
 	{name: "rolling-restart-with-snapshots", nodes: 3, play: rollsWithData},
 	{name: "rolling-restart-without-data", nodes: 3, play: rollsWithoutData},
 	{name: "restart-after-a-missed-release", nodes: 3, keepsLog: true, play: missesARelease},
+	{name: "restart-beside-a-short-lease", nodes: 3, notifies: true, play: func(w *world) {
+		w.start(20*ms, func() {
+			restartsCleanly(w, 0, 0)
+			w.apply(func() { w.nodes[1].stopFor(time.Second) })
+			asksInARollingRestart(w)
+		})
+		w.process().do(k, func(context.Context) error { return nil }) // so that a snapshot has some key
+		missesTheGrant(w.process(), 0).do(j, works(50*ms))
+	}},
 
 	{name: "restart-without-the-log", nodes: 3, keepsLog: true, play: func(w *world) {
 		losesABareLease(w, func(*node) []entry { return nil })

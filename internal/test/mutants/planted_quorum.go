@@ -106,7 +106,7 @@ var inQuorum = []Mutant{
 		Test: explorer + "restart-of-all-from-snapshots",
 	},
 	{
-		Name: "each-new-process-pauses", Breaks: "rule 7",
+		Name: "rolling-restart-pauses-each-new-process", Breaks: "rule 7",
 		File: historyRules, Old: "p.InQuorum && r.LoadedAtOnce", New: "false",
 		Test: explorer + "rolling-restart-with-snapshots",
 	},
@@ -114,6 +114,11 @@ var inQuorum = []Mutant{
 		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
 		File: "internal/scripts/lib/epoch.lua", Old: " and not infoField(errors, 'errorstat_LOADING', '')", New: "",
 		Test: situations + "TestAQuorumThatLoadsSlowlyGivesNoSecondOwner",
+	},
+	{
+		Name: "waiter-sits-out-a-pause-instead-of-the-holder", Breaks: "rule 7",
+		File: "internal/quorum/acquire.go", Old: "&& grant.awaitsOnlyARelease()", New: "&& false",
+		Test: explorer + "restart-beside-a-short-lease",
 	},
 	{
 		Name: "successor-hides-a-restart-from-the-release", Breaks: "rule 5",

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/chaos/stall"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/rig/redisserver"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
@@ -100,6 +101,9 @@ func TestARollingRestartOfAQuorumFailsAtMostOnePercentOfTheCallsAndNoLease(t *te
 				u.restart(i, c.downtime)
 			}
 			time.Sleep(leadOut)
+			if c.downtime == 0 { // The nodes pause together, as they would after a power failure.
+				u.deadlines.excused = int(recovery.Pause / callInterval)
+			}
 			u.finish(1)
 		})
 	}
@@ -109,6 +113,7 @@ func TestARollingRestartOfAQuorumFailsAtMostOnePercentOfTheCallsAndNoLease(t *te
 type callCount struct {
 	kind          string
 	calls, failed int
+	excused       int           // so many failures are not judged
 	longest       time.Duration // until a call had its lock, or failed
 	firstErr      error
 }
@@ -124,8 +129,9 @@ type quorumUsers struct {
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
 
-	jobs   []*endingJob // one for each server
-	tryDos *callCount
+	jobs              []*endingJob // one for each server
+	deadlines, tryDos *callCount
+	allUpSince        atomic.Pointer[time.Time] // nil while a server is down
 
 	mu              sync.Mutex
 	counts          []*callCount
@@ -159,7 +165,8 @@ func startQuorumUsers(t *testing.T, servers []*redistest.Server, deadline time.D
 	u.callWithDeadline(deadline)
 	u.callFromNewProcesses()
 	u.callForBusyKey()
-	u.tryFreeKeys()
+	u.tryFreeKey()
+	u.tryKeysOfEndedJobs()
 	return u
 }
 
@@ -344,6 +351,7 @@ func (u *quorumUsers) do(c *callCount, l *distlock.Locker, key string, deadline 
 // begins the next one, because an outage would then count as only a few calls.
 func (u *quorumUsers) callWithDeadline(deadline time.Duration) {
 	c, l := u.newCount(fmt.Sprint("deadline of ", deadline)), u.locker()
+	u.deadlines = c
 	u.every(callInterval, func(i int) {
 		u.wg.Go(func() { u.do(c, l, fmt.Sprint("request:", i), deadline) })
 	})
@@ -370,24 +378,38 @@ func (u *quorumUsers) callForBusyKey() {
 	})
 }
 
-// tryFreeKeys calls TryDo for the keys of the jobs that have ended, and for one that only it uses. It
-// makes one call at a time, so nobody holds the key, and each skip is wrong.
-func (u *quorumUsers) tryFreeKeys() {
+// tryFreeKey calls TryDo for a key that only it uses. It makes one call at a time, so each skip is wrong.
+func (u *quorumUsers) tryFreeKey() {
 	u.tryDos = u.newCount("TryDo")
 	l := u.locker()
-	u.every(callInterval, func(i int) {
-		key := "free"
-		if n := i % (len(u.jobs) + 1); n < len(u.jobs) && u.jobs[n].released.Load() {
-			key = u.jobs[n].key
-		}
-		u.call(u.tryDos, key, testTimeout, func(ctx context.Context, work func(context.Context) error) error {
-			return second(l.TryDo(ctx, key, work))
+	u.every(callInterval, func(int) {
+		u.call(u.tryDos, "free", testTimeout, func(ctx context.Context, work func(context.Context) error) error {
+			return second(l.TryDo(ctx, "free", work))
 		})
+	})
+}
+
+// tryKeysOfEndedJobs counts the skips of TryDo for a key that one node has kept, while all nodes are up. Beside a node that is
+// down, nobody can tell such a key from a lease. The call may also fail, because a snapshot does not count beside a refusal.
+func (u *quorumUsers) tryKeysOfEndedJobs() {
+	const reconnectTime = 2 * time.Second
+	l := u.locker()
+	u.every(callInterval, func(i int) {
+		job, since := u.jobs[i%len(u.jobs)], u.allUpSince.Load()
+		if !job.released.Load() || since == nil || time.Since(*since) < reconnectTime {
+			return
+		}
+		ran, err := l.TryDo(u.running, job.key, func(context.Context) error { return nil })
+		if !ran && err == nil && u.allUpSince.Load() == since {
+			u.update(func() { u.skips++ })
+		}
 	})
 }
 
 // restart restarts server i, and returns as soon as it answers PING.
 func (u *quorumUsers) restart(i int, downtime time.Duration) {
+	u.allUpSince.Store(nil)
+	defer func() { u.allUpSince.Store(new(time.Now())) }()
 	u.servers[i].RestartCleanly(func() {
 		close(u.jobs[i].end)
 		time.Sleep(downtime)
@@ -414,7 +436,7 @@ func (u *quorumUsers) finish(percent int) {
 	for _, c := range u.counts {
 		// TryDo makes only one attempt, which the busy machine of the gate can fail.
 		isJudged := tier.Long || c != u.tryDos
-		isTooMany := isJudged && 100*c.failed > percent*c.calls
+		isTooMany := isJudged && 100*(c.failed-c.excused) > percent*c.calls
 		if isTooMany || c.failed == c.calls {
 			u.t.Errorf("%s: %d of %d calls failed, the first with: %v", c.kind, c.failed, c.calls, c.firstErr)
 		}
