@@ -69,7 +69,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	if owner.IsShared(token) {
 		what = "one reader of " + key
 	} else if deleted == 0 && verdictOf(votes) != backend.Unanswered { // it may be the token of another permit
-		for _, p := range heldPermits(ctx, conn, t) {
+		for _, p := range surveyPermits(ctx, conn, t).held {
 			if p.Token == token {
 				req.Key, req.PermitOf = scripts.PermitKey(t.Key, p.Permit), t.Key
 				what = fmt.Sprintf("permit %d of %s", p.Permit, key)

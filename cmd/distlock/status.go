@@ -50,6 +50,11 @@ It is left out for readers, completed jobs and leases without a fencing token.
 But if a run with --no-fencing follows one with a fencing token, status shows
 that earlier token and its age for some minutes.
 
+"disagreement" says that the servers have the keys of different holders, or of
+one without a majority. The column HOLDER then says whose key each server has.
+Repeat the command: a key that is left over expires, but that of a second holder
+is renewed. A server's state is "completed" if it has the record of a success.
+
 "no new locks" says that a master is within its failover guard, has too few
 replicas, or has other data in a key that the lock needs. "warning" says that
 it has too many replicas for the guard. Give the --min-replicas and
@@ -89,21 +94,23 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	}
 	defer conn.Close()
 	words := output.GlossaryOf(cmd)
-	permits := make(chan []permitReport, 1)
-	go func() { permits <- heldPermits(ctx, conn, t) }() // so that a server that hangs costs one timeout
+	permits := make(chan permitSurvey, 1)
+	go func() { permits <- surveyPermits(ctx, conn, t) }() // so that a server that hangs costs one timeout
 	found := make(chan []obstacles, 1)
 	go func() { found <- readObstacles(ctx, conn, t, guard, words) }()
-	st, inspectErr := conn.Inspect(ctx, t.Key)
+	st, votes, inspectErr := conn.InspectNodes(ctx, t.Key)
 	r := newReport(t.Key, st, inspectErr, words)
 	r.HeldMS = millis(heldFor(ctx, conn, t, st))
-	r.Permits = <-permits
+	survey := <-permits
+	r.Permits = survey.held
+	r.addHolders(votes, survey)
 	for i, o := range (<-found)[:len(r.Nodes)] {
 		if r.Locked || r.Nodes[i].State != "free" {
 			o.JustStarted, o.JustPromoted = "", "" // Neither event casts doubt on the state.
 		}
 		r.Nodes[i].obstacles = o
 	}
-	if r.State == "free" && len(r.Permits) == 0 && r.SinceSuccessMS == 0 {
+	if r.State == "free" && len(r.Permits) == 0 && r.SinceSuccessMS == 0 && r.Disagreement == "" {
 		warnOfPattern(cmd, "key")
 	}
 	write := r.writeText
@@ -137,6 +144,9 @@ type statusReport struct {
 	Permits []permitReport `json:"permits,omitempty"`
 	Nodes   []nodeReport   `json:"nodes"`
 	Error   string         `json:"error,omitempty"`
+
+	Disagreement string `json:"disagreement,omitempty"` // what it can mean that the servers differ about a holder
+	showsHolders bool   // the table of the servers has a column for their holders
 }
 
 // A lockReport is the part of a report that list has too.
@@ -176,12 +186,14 @@ func (r lockReport) forJSON() lockReport {
 
 type nodeReport struct {
 	Node        string  `json:"node"`
-	State       string  `json:"state"` // held, free, error or unreachable
+	State       string  `json:"state"` // held (also if Completed), free, error or unreachable
 	RemainingMS int64   `json:"remaining_ms"`
 	LatencyMS   float64 `json:"latency_ms"`
 	Error       string  `json:"error,omitempty"`
 
 	Server string `json:"server,omitempty"` // if Node is no address
+	nodeHolder
+	DisputedPermits []permitReport `json:"disputed_permits,omitempty"`
 	obstacles
 }
 
@@ -223,15 +235,12 @@ func newReport(key string, st distlock.Status, inspectErr error, words wording.G
 func (r *statusReport) writeJSON(w io.Writer) error {
 	valid := *r
 	valid.lockReport, valid.Error = r.forJSON(), output.Printable(r.Error)
-	valid.Permits = slices.Clone(r.Permits)
-	for i := range valid.Permits {
-		p := &valid.Permits[i]
-		p.Owner, p.Token = output.JSONString(p.Owner), output.JSONString(p.Token)
-	}
+	valid.Permits = permitsForJSON(r.Permits)
 	valid.Nodes = slices.Clone(r.Nodes)
 	for i := range valid.Nodes {
 		n := &valid.Nodes[i]
 		n.Node, n.Server, n.Error = output.JSONString(n.Node), output.JSONString(n.Server), output.Printable(n.Error)
+		n.Owner, n.Token, n.DisputedPermits = output.JSONString(n.Owner), output.JSONString(n.Token), permitsForJSON(n.DisputedPermits)
 	}
 	return writeJSON(w, valid)
 }
@@ -246,6 +255,9 @@ func (r *statusReport) writeText(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "key\t%s\n", output.Quote(r.Key))
 	fmt.Fprintf(tw, "state\t%s\n", r.State)
+	if r.Disagreement != "" {
+		fmt.Fprintf(tw, "disagreement\t%s\n", strings.ReplaceAll(r.Disagreement, ". ", ".\n\t"))
+	}
 	for _, n := range r.Nodes {
 		n.writeText(tw, n.name())
 	}
@@ -284,20 +296,38 @@ func (r *statusReport) writeText(w io.Writer) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(tw)
-	fmt.Fprintln(tw, "NODE\tSTATE\tREMAINING\tLATENCY")
-	for _, n := range r.Nodes {
-		remaining := "-"
-		if n.State == "held" {
-			remaining = lasting(n.RemainingMS)
-		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%.1fms", n.name(), n.State, remaining, n.LatencyMS)
-		if n.Error != "" {
-			fmt.Fprintf(tw, "\t%s", output.Printable(strings.ReplaceAll(n.Error, "\n", " ")))
-		}
-		fmt.Fprintln(tw)
+	r.writeNodes(tw)
+	if err := tw.Flush(); err != nil {
+		return err
 	}
+	r.writeDisputedPermits(tw)
 	return tw.Flush()
+}
+
+// writeNodes writes the table with a row for each server.
+func (r *statusReport) writeNodes(w io.Writer) {
+	heading := "\nNODE\tSTATE\tREMAINING\tLATENCY"
+	if r.showsHolders {
+		heading += "\tHOLDER"
+	}
+	fmt.Fprintln(w, heading)
+	for _, n := range r.Nodes {
+		state, remaining, holder := n.State, "-", "-"
+		if n.State == "held" {
+			remaining, holder = lasting(n.RemainingMS), n.text()
+		}
+		if n.Completed {
+			state = "completed"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%.1fms", n.name(), state, remaining, n.LatencyMS)
+		if r.showsHolders {
+			fmt.Fprintf(w, "\t%s", holder)
+		}
+		if n.Error != "" {
+			fmt.Fprintf(w, "\t%s", output.Printable(strings.ReplaceAll(n.Error, "\n", " ")))
+		}
+		fmt.Fprintln(w)
+	}
 }
 
 // millis rounds up, because 0 means that a key never expires.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
@@ -23,27 +24,63 @@ type permitReport struct {
 	RemainingMS int64  `json:"remaining_ms"`
 }
 
-// heldPermits returns the permits from 1 on that one owner holds on a majority of the servers. The
-// servers do not know how many permits a key has, so it reads all that the key can have.
-func heldPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) (held []permitReport) {
+// A permitSurvey has what the servers say about the permits from 1 on.
+type permitSurvey struct {
+	held         []permitReport         // by one owner on a majority of the servers
+	disputed     map[int][]permitReport // by the index of a server: what it has of the permits about which they disagree
+	disagreement disagreement           // the most serious one
+}
+
+// surveyPermits reads all permits that the key can have, because the servers do not know how many it has.
+func surveyPermits(ctx context.Context, conn *connect.Conn, t *connect.Target) permitSurvey {
 	count := min(maxPermits, maxPermitKeysSize/len(t.Key))
 	survey := node.Survey(&backend.FreePermitsRequest{Limits: t.Limits(), Key: t.Key, Permits: count})
 	answers := connect.AskAll(ctx, conn.Clients, survey)
-	quorum := majority.Of(len(answers))
+	s := permitSurvey{disputed: make(map[int][]permitReport)}
 	for permit := 1; permit < count; permit++ {
-		remaining := make(map[string][]time.Duration) // by token
-		for _, a := range answers {
-			if permit < len(a.Permits) && !a.Permits[permit].Free {
-				p := a.Permits[permit]
-				remaining[p.Owner] = append(remaining[p.Owner], p.Remaining)
-			}
-		}
-		for token, times := range remaining {
-			if len(times) >= quorum {
-				slices.Sort(times)
-				held = append(held, permitReport{permit, owner.Name(token), token, millis(times[len(times)-quorum])})
-			}
+		s.add(permit, answers)
+	}
+	return s
+}
+
+func (s *permitSurvey) add(permit int, answers []connect.Answer) {
+	var tokens []string
+	free := 0
+	onServer := make(map[int]permitReport)
+	remaining := make(map[string][]time.Duration) // by token
+	for i, a := range answers {
+		switch {
+		case permit >= len(a.Permits): // The server has not answered.
+		case a.Permits[permit].Free:
+			free++
+		default:
+			p := a.Permits[permit]
+			tokens = append(tokens, p.Owner)
+			onServer[i] = permitReport{permit, owner.Name(p.Owner), p.Owner, millis(p.Remaining)}
+			remaining[p.Owner] = append(remaining[p.Owner], p.Remaining)
 		}
 	}
-	return held
+	quorum := majority.Of(len(answers))
+	for token, times := range remaining {
+		if len(times) >= quorum {
+			slices.Sort(times)
+			s.held = append(s.held, permitReport{permit, owner.Name(token), token, millis(times[len(times)-quorum])})
+		}
+	}
+	if d := disagreementOf(tokens, free, len(answers)); d != noDisagreement {
+		s.disagreement = max(s.disagreement, d)
+		for i, p := range onServer {
+			s.disputed[i] = append(s.disputed[i], p)
+		}
+	}
+}
+
+// permitsForJSON returns a copy of permits with texts that are valid UTF-8.
+func permitsForJSON(permits []permitReport) []permitReport {
+	valid := slices.Clone(permits)
+	for i := range valid {
+		p := &valid[i]
+		p.Owner, p.Token = output.JSONString(p.Owner), output.JSONString(p.Token)
+	}
+	return valid
 }

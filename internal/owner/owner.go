@@ -103,6 +103,14 @@ func Completed(token string) string { return token + completed }
 // IsCompleted reports whether value is one that Completed returned.
 func IsCompleted(value string) bool { return isMarked(value, completed) }
 
+// WithoutCompletion returns the token of value if Completed has returned it, and otherwise value itself.
+func WithoutCompletion(value string) string {
+	if IsCompleted(value) {
+		return strings.TrimSuffix(value, completed)
+	}
+	return value
+}
+
 // isMarked reports whether value is a token followed by mark.
 func isMarked(value, mark string) bool {
 	token, ok := strings.CutSuffix(value, mark)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 
@@ -30,6 +31,8 @@ type Conn struct {
 	NewLocker func(distlock.Config) (*distlock.Locker, error)
 
 	store *quorum.Store // of the Locker
+
+	inspected atomic.Pointer[[]backend.Vote] // see InspectNodes
 }
 
 // Open creates the clients and the Locker. Only Sentinels get a request yet.
@@ -81,7 +84,7 @@ func (c *Conn) openLocker(t *Target, clients []*transport.Client) (err error) {
 		return err
 	}
 	c.store = quorum.New(clients, ofNodes)
-	c.Locker, err = assemble.Locker(c.store, t.Config)
+	c.Locker, err = assemble.Locker(revealingStore{c.store, &c.inspected}, t.Config)
 	return err
 }
 
