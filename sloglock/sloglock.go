@@ -40,7 +40,12 @@
 // requests, so a process that makes no calls notices neither an outage nor its end. The attribute duration
 // is the time from the first failure to the latest one.
 //
-// A node of a quorum that fails while locks work is logged after ten seconds, and then every five minutes.
+// # Nodes of a quorum
+//
+// A node that fails while the others work is logged once its attempts and renewals have failed for three seconds, and
+// then every five minutes. A process that only renews a lease sees the failure at its next renewal, and logs it three
+// seconds later, or after the client's ReadTimeout if the node hangs. The first request that shows the node at work logs
+// its return. The warnings about a node that flaps get rarer, down to one in five minutes.
 //
 // # Risks
 //

@@ -50,10 +50,9 @@ type logs struct {
 }
 
 func newLogs(w writer, p pace) *logs {
-	outages := &outageLog{writer: w, pace: p}
 	return &logs{
-		writer: w, outages: outages, losses: &lossLog{writer: w, pace: p}, data: &dataLog{writer: w},
-		nodes: &nodeLog{writer: w, inOutage: outages.isFailing, nodes: make(map[string]*failingNode)},
+		writer: w, outages: &outageLog{writer: w, pace: p}, losses: &lossLog{writer: w, pace: p}, data: &dataLog{writer: w},
+		nodes: &nodeLog{writer: w, nodes: make(map[string]*nodeState)},
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,38 +15,77 @@ import (
 )
 
 const (
-	nodeLogDelay         = 10 * time.Second // of failures in a row before a node is logged
+	// nodeLogDelay is for how long a node must fail before it is logged. A slow answer or a quick
+	// restart is over sooner.
+	nodeLogDelay = 3 * time.Second
+
+	// nodeReminderInterval is the time between two warnings while a node keeps failing.
 	nodeReminderInterval = 5 * time.Minute
+
+	// firstWarningGap is the least time from a warning to the warning about the node's next failure.
+	// The gap doubles with each warning, up to nodeReminderInterval, so that a node that flaps does
+	// not flood the log. It starts anew after calmTime without a warning.
+	firstWarningGap = 10 * time.Second
+	calmTime        = 2 * nodeReminderInterval
+
+	// answerSpread is how long before a quick failure the other nodes may have answered the same request.
+	answerSpread = time.Second
 )
 
 // A nodeLog logs a failing minority of a quorum. No call fails for it, but the next failure may stop all locks.
 type nodeLog struct {
 	writer
-	inOutage func() bool // whose records name the nodes
 
 	mu    sync.Mutex
-	nodes map[string]*failingNode // by Vote.Node; nil for one that works
+	nodes map[string]*nodeState // by Vote.Node
 }
 
-type failingNode struct {
-	since, due clock.Instant
+type nodeState struct {
+	answeredAt clock.Instant // of the latest vote that was no failure
+	fault      *nodeFault    // nil while the node works
+
+	warnedAt   clock.Instant
+	warningGap time.Duration // 0 before the first warning
+}
+
+// A nodeFault is a series of failures of one node.
+type nodeFault struct {
+	since    clock.Instant
+	askedAt  clock.Instant // no later than the other nodes' answers to the first request that failed
+	isLogged bool
+
 	latest     failure
-	latestOp   string
-	isLogged   bool
+	latestVote distlock.Vote
+	latestAt   clock.Instant
 }
 
-// worksAgain reports whether the node's answer in e shows that its failure is over.
-func (n *failingNode) worksAgain(e distlock.Event) bool {
+// isEndedBy reports whether the node's answer in e shows that the fault is over.
+func (f *nodeFault) isEndedBy(e distlock.Event) bool {
 	switch isGranted := e.Vote.Outcome == distlock.Granted; {
 	case e.Vote.Outcome == distlock.Abstained:
 		return false
 	case e.Op == "extend" && isGranted:
-		return n.latest.isEndedBy(renewal, e.Key)
-	case e.Op == "extend" && n.latestOp == "acquire" && n.latest.cause == errorReply:
-		return false // A full node lacks the key that it could not store.
+		return f.latest.isEndedBy(renewal, e.Key)
+	case e.Op == "extend" && isLastingReply(f.latestVote):
+		return false // A node that takes no writes lacks the key, and needs no write to say so.
 	default:
-		return isGranted || n.latest.isEndedBy(refusal, e.Key)
+		return isGranted || f.latest.isEndedBy(refusal, e.Key)
 	}
+}
+
+// isLastingReply reports whether v is an error reply of a server that is not merely occupied for a moment.
+func isLastingReply(v distlock.Vote) bool {
+	if causeOfVote(v) != errorReply {
+		return false
+	}
+	text := v.Err.Error()
+	return !strings.HasPrefix(text, "LOADING") && !strings.HasPrefix(text, "BUSY")
+}
+
+// isDown reports whether v shows that no server accepts connections. A timeout does not show that.
+func isDown(v distlock.Vote) bool {
+	failed, is := errors.AsType[*net.OpError](v.Err)
+	return is && failed.Op == "dial" && !failed.Timeout()
 }
 
 func (l *nodeLog) voted(e distlock.Event) {
@@ -63,36 +104,102 @@ func isInterrupted(e distlock.Event) bool {
 	return errors.Is(context.Cause(e.Context), e.Err) || errors.Is(e.Err, distlock.ErrReleased) || errors.Is(e.Err, distlock.ErrLost)
 }
 
+// node must be called with mu held.
+func (l *nodeLog) node(name string) *nodeState {
+	if l.nodes[name] == nil {
+		l.nodes[name] = new(nodeState)
+	}
+	return l.nodes[name]
+}
+
 func (l *nodeLog) answered(e distlock.Event) *record {
-	v := e.Vote
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.nodes[v.Node]
-	if n != nil && !n.worksAgain(e) {
+	n := l.node(e.Vote.Node)
+	n.answeredAt = clock.Now()
+	f := n.fault
+	if f == nil || !f.isEndedBy(e) {
 		return nil
 	}
-	l.nodes[v.Node] = nil
-	if n == nil || !n.isLogged {
+	n.fault = nil
+	if !f.isLogged {
 		return nil
 	}
-	return newRecord(slog.LevelInfo, "a node works again", serverAttr(v), durationAttr(clock.Since(n.since)))
+	return newRecord(slog.LevelInfo, "a node works again", serverAttr(e.Vote), durationAttr(n.answeredAt.Sub(f.since)))
 }
 
 func (l *nodeLog) failed(e distlock.Event) *record {
-	v := e.Vote
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n, now := l.nodes[v.Node], clock.Now()
-	if n == nil {
-		n = &failingNode{since: now, due: now.Add(nodeLogDelay)}
-		l.nodes[v.Node] = n
+	v, n, now := e.Vote, l.node(e.Vote.Node), clock.Now()
+	c, began := causeOfVote(v), now
+	if c == noAnswer {
+		began = now.Add(-v.Latency) // The node has been silent since the request.
 	}
-	n.latest, n.latestOp = failure{causeOfVote(v), e.Key}, e.Op
-	if len(l.nodes) == 1 || now.Before(n.due) || l.inOutage() {
+	if began.Before(n.answeredAt) {
+		return nil // The node has answered meanwhile, so only this request or its connection has failed.
+	}
+	if n.fault == nil {
+		n.fault = &nodeFault{since: began, askedAt: began}
+		if c != noAnswer || isDown(v) {
+			n.fault.askedAt = began.Add(-answerSpread)
+		}
+		// A leader's next renewal is many seconds away, so do not wait for it if the failure is clear.
+		isClear := isDown(v) || isLastingReply(v)
+		if e.Op == "extend" && isClear {
+			l.warnLater(context.WithoutCancel(e.Context), n)
+		}
+	}
+	f := n.fault
+	f.latest, f.latestVote, f.latestAt = failure{c, e.Key}, v, now
+	return l.warning(n)
+}
+
+// warnLater logs the current fault of n after nodeLogDelay, unless the node has answered by then.
+func (l *nodeLog) warnLater(ctx context.Context, n *nodeState) {
+	f := n.fault
+	check := func() *record {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if n.fault != f || f.latestAt.Before(n.answeredAt) {
+			return nil
+		}
+		return l.warning(n)
+	}
+	time.AfterFunc(nodeLogDelay, func() { l.write(ctx, check()) })
+}
+
+// warning returns the record about the fault of n if one is due, and otherwise nil. It must be
+// called with mu held.
+func (l *nodeLog) warning(n *nodeState) *record {
+	f, now := n.fault, clock.Now()
+	gap, sinceWarning := n.warningGap, now.Sub(n.warnedAt)
+	if f.isLogged {
+		gap = nodeReminderInterval
+	}
+	isTooSoon := gap > 0 && sinceWarning < gap
+	if now.Sub(f.since) < nodeLogDelay || isTooSoon || !l.othersWork(f.askedAt) {
 		return nil
 	}
-	n.due, n.isLogged = now.Add(nodeReminderInterval), true
-	return newRecord(slog.LevelWarn, "a node is failing", serverAttr(v), errorAttr(v.Err), durationAttr(now.Sub(n.since)))
+	if sinceWarning >= calmTime {
+		n.warningGap = 0
+	}
+	n.warningGap = min(max(2*n.warningGap, firstWarningGap), nodeReminderInterval)
+	n.warnedAt, f.isLogged = now, true
+	return newRecord(slog.LevelWarn, "a node is failing", serverAttr(f.latestVote), errorAttr(f.latestVote.Err), durationAttr(now.Sub(f.since)))
+}
+
+// othersWork reports whether at least half of the nodes work, and have answered since the given time.
+// Otherwise the calls fail too, and the records of the outage name the nodes. That is always so for
+// a lone node.
+func (l *nodeLog) othersWork(since clock.Instant) bool {
+	working := 0
+	for _, n := range l.nodes {
+		if n.fault == nil && !n.answeredAt.Before(since) {
+			working++
+		}
+	}
+	return 2*working >= len(l.nodes)
 }
 
 func serverAttr(v distlock.Vote) slog.Attr { return slog.String("server", cmp.Or(v.Server, v.Node)) }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// recentFailure is for how long a failure shows that an outage goes on.
-	recentFailure = 30 * time.Second
+	// slowestFailure bounds the time that a slow failure adds to settleTime.
+	slowestFailure = 30 * time.Second
 
 	// settleTime must pass without a failure before an outage ends. In overload, or with one master of a Cluster
 	// down, successes and failures alternate. It is longer than the default backoff of a waiter.
@@ -32,10 +32,6 @@ type outageLog struct {
 	mu      sync.Mutex
 	current *outage       // or nil
 	nextEnd clock.Instant // the earliest end of the next outage
-
-	// earlyFails means that Redis has failed an early renewal since the latest success. That begins no outage, but it
-	// shows that the quorum does not work, so the nodes must not be logged as a failing minority.
-	earlyFails bool
 }
 
 type outage struct {
@@ -47,14 +43,6 @@ type outage struct {
 	latest   failure
 	failedAt clock.Instant
 	elapsed  time.Duration // by the latest failure
-}
-
-// isFailing reports whether an outage has had a recent failure, or early renewals are failing.
-func (l *outageLog) isFailing() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	hasRecentFailure := l.current != nil && clock.Since(l.current.failedAt) < recentFailure
-	return hasRecentFailure || l.earlyFails
 }
 
 func (l *outageLog) attempted(e distlock.Event, quiet time.Duration) {
@@ -72,10 +60,7 @@ func (l *outageLog) extended(e distlock.Event, quiet time.Duration) {
 	switch {
 	case e.Err == nil:
 		l.noteSuccess(renewal, e.Key)
-	case e.Early && isOfRedis(e.Err):
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.earlyFails = true
+	case e.Early: // An early renewal that fails begins no outage.
 	default:
 		l.noteFailure(e, quiet)
 	}
@@ -124,13 +109,12 @@ func (l *outageLog) addFailure(e distlock.Event, c cause, quiet time.Duration) *
 func (l *outageLog) noteSuccess(s success, key string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.earlyFails = false
 	o := l.current
 	if o == nil || o.settling != nil || !o.latest.isEndedBy(s, key) {
 		return
 	}
 	now, failures := clock.Now(), o.failures
-	wait := settleTime + min(o.elapsed, recentFailure) // The next failure would take as long as the latest.
+	wait := settleTime + min(o.elapsed, slowestFailure) // The next failure would take as long as the latest.
 	if o.isLogged() {
 		wait = max(wait, l.nextEnd.Sub(now))
 	}

@@ -94,3 +94,25 @@ func TestAFailingMinorityIsLoggedOnce(t *testing.T) {
 		require.Regexp(t, fmt.Sprintf(`^.*a node is failing" server=%s .*\n.*a node works again" server=%[1]s .*\n$`, servers[1].Addr()), log.String())
 	})
 }
+
+func TestALeaderLogsAFailingNodeAfterOneRenewal(t *testing.T) {
+	for name, fault := range map[string]struct{ begin, end func(*redistest.Server) }{
+		"dead": {(*redistest.Server).Kill, (*redistest.Server).Restart},
+		"hung": {(*redistest.Server).Freeze, (*redistest.Server).Thaw},
+	} {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
+			servers, log := redistest.StartN(t, 3), new(logBuffer)
+			l := newLocker(t, log.config(), redistest.Clients(servers)...)
+			require.NoError(t, l.Lead(background, "leader", func(context.Context) error {
+				time.Sleep(5 * time.Second)
+				fault.begin(servers[1])
+				time.Sleep(10 * time.Second)
+				require.Contains(t, log.String(), `a node is failing" server=`+servers[1].Addr())
+				fault.end(servers[1])
+				time.Sleep(20 * time.Second)
+				return nil
+			}))
+			require.Regexp(t, `^.*a node is failing.*\n.*a node works again.*\n$`, log.String())
+		})
+	}
+}
