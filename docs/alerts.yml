@@ -21,6 +21,27 @@ groups:
         annotations:
           summary: Attempts or renewals keep failing. Redis is down, overloaded or short of replicas.
 
+      # The share of a process's requests that a node fails. A node that refuses renewals cannot take the holder's key.
+      - record: distlock_lock_node:failures:ratio_rate2m
+        expr: |
+          sum without (distlock_lock_operation, distlock_lock_vote) (
+            rate(distlock_lock_votes_total{distlock_lock_vote="unreachable"}[2m])
+            or rate(distlock_lock_votes_total{distlock_lock_operation="extend", distlock_lock_vote="refused"}[2m])
+            or 0 * rate(distlock_lock_votes_total[2m])
+          ) / sum without (distlock_lock_operation, distlock_lock_vote) (rate(distlock_lock_votes_total[2m]))
+
+      - alert: DistlockNodeFailing
+        # A restart does not fire this. The second line requires a node that works, so an outage does not either.
+        expr: |
+          distlock_lock_node:failures:ratio_rate2m > 0.1
+          and ignoring (distlock_lock_node) distlock_lock_node:failures:ratio_rate2m <= 0.1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node {{ $labels.distlock_lock_node }} of a quorum keeps failing, so a further failure may stop all locks.
+          description: The log line "a node is failing" has the error. Restart no other node until this one is back.
+
       - alert: DistlockRedisRejects
         expr: |
           increase(distlock_lock_errors_total{error_type="rejected"}[10m]) > 0

@@ -76,6 +76,52 @@ func TestTheAlertRulesFireOnTheExportedSeries(t *testing.T) {
 	}
 }
 
+// Each case reports the votes of a process to the hooks, and the last of its nodes has a fault.
+func TestTheAlertForANodeFiresOnlyIfItKeepsFailingWhileOthersWork(t *testing.T) {
+	const fires = "DistlockNodeFailing"
+	const leader = 8300 * time.Millisecond
+	for name, c := range map[string]struct {
+		nodes        int
+		op           string
+		every, lasts time.Duration
+		outcome      distlock.Outcome
+		fires        string
+	}{
+		"a dead node":                   {3, "acquire", time.Second, 6 * time.Minute, distlock.Unreachable, fires},
+		"a dead node of a leader":       {5, "extend", leader, 6 * time.Minute, distlock.Unreachable, fires},
+		"a node that cannot take a key": {3, "extend", leader, 6 * time.Minute, distlock.Refused, fires},
+		"a node that refuses attempts":  {3, "acquire", time.Second, 6 * time.Minute, distlock.Refused, ""},
+		"a node within a restart guard": {3, "acquire", time.Second, 6 * time.Minute, distlock.Abstained, ""},
+		"a restart":                     {3, "acquire", time.Second, 45 * time.Second, distlock.Unreachable, ""},
+		"the outage of a lone node":     {1, "acquire", time.Second, 6 * time.Minute, distlock.Unreachable, ""},
+	} {
+		for _, interval := range []time.Duration{15 * time.Second, time.Minute} {
+			t.Run(fmt.Sprint(name, " ", interval), func(t *testing.T) {
+				var series map[string][]string
+				synctest.Test(t, func(t *testing.T) {
+					m := &monitored{mux: http.NewServeMux()}
+					hooks, err := exportingHooks(m.mux, slog.New(slog.DiscardHandler))
+					require.NoError(t, err)
+					go func() {
+						for at := -2 * time.Minute; at < monitoredFor-3*time.Minute; at += c.every {
+							for node := range c.nodes {
+								v := distlock.Vote{Node: fmt.Sprint("redis-", node), Outcome: distlock.Granted}
+								if node == c.nodes-1 && at >= 0 && at < c.lasts {
+									v.Outcome, v.Err = c.outcome, errors.New("fault")
+								}
+								hooks.Vote(distlock.Event{Context: t.Context(), Op: c.op, Vote: v, Err: v.Err})
+							}
+							time.Sleep(c.every)
+						}
+					}()
+					series = m.record(interval)
+				})
+				requireAlert(t, manual("alerts.yml"), series, interval, c.fires)
+			})
+		}
+	}
+}
+
 func TestTheAlertsOfKubernetesFireOnlyIfThereIsNotOneLeaderForLong(t *testing.T) {
 	all := blocks(t, manual("kubernetes.md"))
 	rules := filepath.Join(t.TempDir(), "rules.yml")

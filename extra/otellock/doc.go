@@ -26,8 +26,10 @@
 //	distlock.lock.losses      counter, {loss}          leases that ended without a release, or whose release found no key
 //	distlock.lock.errors      counter, {error}         attempts and extensions that Redis did not answer, or rejected
 //	distlock.lock.warnings    counter, {warning}       calls of Trace.Warning because a failover guard does not protect the locks
+//	distlock.lock.votes       counter, {vote}          what each node has answered to attempts and extensions
 //
-// The counters exist at 0 before their first event, so that an alert on their increase sees that event.
+// The counters other than distlock.lock.votes exist at 0 before their first event, so that an alert on their increase
+// sees that event.
 //
 // Metrics have no attribute for the key, because there may be any number of keys. [WithKeyName] adds it.
 //
@@ -47,6 +49,16 @@
 // Once and Lead wait through an outage, and a renewed lease may outlast it, so alert on distlock.lock.errors. It has
 // error.type, and distlock.lock.operation, which is acquire or extend. The renewals that [distlock.WithRenewEvery] adds
 // are not counted: see [distlock.Event].Early.
+//
+// # Nodes of a quorum
+//
+// One failing node fails no call, so only distlock.lock.votes shows it. The counter has these attributes:
+//
+//	distlock.lock.node        the node's address, as in [distlock.Vote].Node; "_OTHER" for all but the first 32 nodes
+//	distlock.lock.operation   acquire or extend
+//	distlock.lock.vote        granted, refused, abstained, or unreachable, which includes error replies
+//
+// A node that refuses extensions lacks the holder's key. A request that ends with its call or its lease is not counted.
 //
 // # Long and binary strings
 //

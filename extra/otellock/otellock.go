@@ -41,9 +41,9 @@ func WithMeterProvider(p metric.MeterProvider) Option {
 	return func(r *recorder) { r.meters = p }
 }
 
-// WithKeyName adds the attribute distlock.lock.key to all metrics. Its value is name(key). Each value is a time
-// series of its own, so name must map keys like "order:4711" to one like "order". The counters of a name
-// exist from its first attempt.
+// WithKeyName adds the attribute distlock.lock.key to all metrics but distlock.lock.votes. Its value is
+// name(key). Each value is a time series of its own, so name must map keys like "order:4711" to one like
+// "order". The counters of a name exist from its first attempt.
 func WithKeyName(name func(key string) string) Option {
 	return func(r *recorder) { r.keyName = name }
 }
@@ -61,6 +61,7 @@ func WithTrace(t *distlock.Trace) Option {
 // instrument.
 func New(opts ...Option) (*distlock.Trace, error) {
 	r := &recorder{tracers: otel.GetTracerProvider(), meters: otel.GetMeterProvider()}
+	r.voteSeries.nodes = make(map[string]map[voteKind][]metric.AddOption)
 	for _, opt := range opts {
 		opt(r)
 	}
@@ -79,6 +80,7 @@ func New(opts ...Option) (*distlock.Trace, error) {
 	hooks.GaveUp = both(r.gaveUp, hooks.GaveUp)
 	hooks.Ended = both(r.ended, hooks.Ended)
 	hooks.Warning = both(r.warned, hooks.Warning)
+	hooks.Vote = both(r.voted, hooks.Vote)
 	return &hooks, nil
 }
 
@@ -106,7 +108,10 @@ type recorder struct {
 	losses   metric.Int64Counter
 	errors   metric.Int64Counter
 	warnings metric.Int64Counter
+	votes    metric.Int64Counter
 	holds    sync.Map // hold of each lease, by its token
+
+	voteSeries voteSeries
 
 	started   sync.Map // the names whose counters were started within the second startedIn
 	startedIn atomic.Int64
@@ -121,7 +126,7 @@ type hold struct {
 func (r *recorder) createInstruments(meter metric.Meter) error {
 	// The default boundaries are for milliseconds.
 	seconds := metric.WithExplicitBucketBoundaries(0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60, 600, 3600)
-	var errs [6]error
+	var errs [7]error
 	r.waitTime, errs[0] = meter.Float64Histogram("distlock.lock.wait_time", metric.WithUnit("s"), seconds,
 		metric.WithDescription("The time it took to acquire a lock, or to give up."))
 	r.holdTime, errs[1] = meter.Float64Histogram("distlock.lock.hold_time", metric.WithUnit("s"), seconds,
@@ -134,6 +139,8 @@ func (r *recorder) createInstruments(meter metric.Meter) error {
 		metric.WithDescription("The number of attempts and extensions that Redis did not answer, or rejected."))
 	r.warnings, errs[5] = meter.Int64Counter("distlock.lock.warnings", metric.WithUnit("{warning}"),
 		metric.WithDescription("The number of warnings that a failover guard does not protect the locks."))
+	r.votes, errs[6] = meter.Int64Counter("distlock.lock.votes", metric.WithUnit("{vote}"),
+		metric.WithDescription("The number of each node's answers to attempts and extensions, and of its failures to answer."))
 	return errors.Join(errs[:]...)
 }
 

@@ -177,6 +177,7 @@ func TestMetricsHaveUnits(t *testing.T) {
 		}
 		require.Equal(t, map[string]string{
 			"wait_time": "s", "hold_time": "s", "count": "{lock}", "losses": "{loss}", "errors": "{error}", "warnings": "{warning}",
+			"votes": "{vote}",
 		}, units)
 	})
 }
