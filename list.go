@@ -57,6 +57,12 @@ func (l *Locker) List(ctx context.Context, prefix string) ([]Entry, error) {
 	if ctx != nil && prefix == "" && l.cfg.KeyPrefix == "" {
 		return nil, invalid("the prefix of List and Config.KeyPrefix are both empty: give the text that the keys begin with")
 	}
+	return l.listAny(ctx, prefix)
+}
+
+// listAny is List, but also takes an empty prefix. Among all keys of a server, data such as sessions
+// often has the form of a lock, so the command then applies a stricter test to each Entry.
+func (l *Locker) listAny(ctx context.Context, prefix string) ([]Entry, error) {
 	if err := l.check(ctx, cmp.Or(prefix, "*")); err != nil { // check refuses "", so "*" stands in
 		return nil, err
 	}

@@ -18,17 +18,20 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/owner"
 )
 
 func newList() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
-		Usage: "show distlock's held locks whose keys begin with a prefix",
+		Usage: "show distlock's held locks: all, or those with a prefix",
 		UsageText: `Example:
   distlock list --node redis.example.com:6379 --prefix myapp:
 
 Usage:
-  distlock list --node URL --prefix PREFIX [options]`,
+  distlock list --node URL --prefix PREFIX [options]
+  distlock list --node URL --all [options]`,
 		Description: `States:
   held       one owner has the key on most of the servers
   shared     readers have the key; see run --shared
@@ -39,13 +42,21 @@ The locks of other libraries, such as redsync, are left out, because they look
 like any other data. distlock status shows such a lock if you know its key.
 The command scans all keys of the servers, so its time grows with their number.
 
+With --prefix, each key that expires and holds a UUID counts as a lock. With
+--all, the UUID must also have the marks of distlock's tokens, so that sessions
+and similar data are left out. A lock with neither an owner's name nor a fencing
+token has too few marks: --all only counts those keys, on standard error.
+--all needs a Redis user that may read all keys.
+
 Exit codes:
-  0   the list has all of distlock's own locks, even if it is empty
+  0   the list has all of distlock's own locks, even if it is empty, apart from
+      those that --all only counts
   64  usage: a flag is missing or wrong
   69  unavailable: too few servers answered, or they rejected the request`,
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of the keys: text, not a pattern"},
+			&cli.BoolFlag{Name: "all", Usage: "show the locks with any key, instead of --prefix"},
 			&cli.BoolFlag{Name: "json", Usage: "write a JSON array, with durations in milliseconds"},
 		),
 		Action: list,
@@ -58,15 +69,23 @@ func list(ctx context.Context, cmd *cli.Command) error {
 		return err
 	}
 	prefix := cmd.String("prefix")
-	if prefix == "" {
-		return exit.Usagef("--prefix is missing: give the text that the keys begin with, as in --prefix myapp:")
+	switch all := cmd.Bool("all"); {
+	case all && cmd.IsSet("prefix"):
+		return exit.Usagef("--prefix and --all exclude each other: give one of them")
+	case !all && prefix == "": // An unset variable must not widen the list to the locks of other programs.
+		return exit.Usagef("--prefix is missing: give the text that the keys begin with, as in --prefix myapp:, or give --all")
 	}
 	conn, err := openWithoutLease(t)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	entries, err := conn.List(ctx, prefix)
+	var entries []distlock.Entry
+	if prefix == "" {
+		entries, err = listAll(ctx, conn, cmd.Root().ErrWriter)
+	} else {
+		entries, err = conn.List(ctx, prefix)
+	}
 	if err != nil {
 		return exit.FromLock(reword.Error(err, output.GlossaryOf(cmd)))
 	}
@@ -80,6 +99,33 @@ func list(ctx context.Context, cmd *cli.Command) error {
 		defer output.Message(stderr, "locks of other libraries are not listed; distlock status shows one by its key")
 	}
 	return writeListText(cmd.Root().Writer, entries)
+}
+
+// listAll returns the locks with any key. Without a prefix to set them apart from the programs' data, it
+// goes by the marks in their tokens. It tells stderr of the keys that may be either.
+func listAll(ctx context.Context, conn *connect.Conn, stderr io.Writer) (locks []distlock.Entry, err error) {
+	entries, err := assemble.ListAll(ctx, conn.Locker)
+	if err != nil {
+		return nil, err
+	}
+	var unclear []string
+	for _, e := range entries {
+		switch {
+		case e.Readers > 0, len(e.Permits) > 0: // Only distlock writes such keys.
+			locks = append(locks, e)
+		case !owner.HasMark(e.Token):
+		case owner.IsBare(e.Token):
+			unclear = append(unclear, e.Key)
+		default:
+			locks = append(locks, e)
+		}
+	}
+	if len(unclear) > 0 {
+		output.Message(stderr, fmt.Sprintf("left out %s with a UUID alone, such as %s\n"+
+			"such a key is data, or a lock with neither an owner's name nor a fencing token; --prefix shows it",
+			output.Count(len(unclear), "key", "keys"), output.QuoteAlways(unclear[0])))
+	}
+	return locks, nil
 }
 
 // writeListJSON writes for each lock the fields that status has for it, with the same values.

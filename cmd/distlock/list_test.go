@@ -7,10 +7,14 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/redlock"
+	"github.com/lilith/distlock/single"
 )
 
 // listArgs returns the arguments of list for the nodes.
@@ -156,4 +160,66 @@ func TestAKeyWithAWildcardGetsNoWarningWhileItIsHeld(t *testing.T) {
 		require.Contains(t, stdout, "app:*")
 		require.Empty(t, stderr)
 	}
+}
+
+func TestListAllShowsLocksWithoutACommonPrefixAndNoOtherData(t *testing.T) {
+	for _, count := range []int{1, 3} {
+		nodes := startNodes(t, count)
+		for _, n := range nodes {
+			for key, value := range map[string]string{
+				"session:1": "0b6f3f3e-5d0c-4a53-9d0e-0c1f6a7b8c9d",
+				"session:2": "0b6f3f3e-d15c-4a53-9d0e-0c1f6a7b8c9d", // a random UUID that has one of the marks
+				"upload":    "tenant/0b6f3f3e-5d0c-4a53-9d0e-0c1f6a7b8c9d",
+				"task":      "0b6f3f3e-5d0c-4a53-9d0e-0c1f6a7b8c9d/completed",
+				"cache":     "text",
+			} {
+				require.NoError(t, n.Set(key, value))
+				n.SetTTL(key, time.Hour)
+			}
+		}
+		l := lockerOn(t, nodes, distlock.Config{})
+		acquire(t, l, "alpha")
+		require.NoError(t, acquire(t, l, "beta").Complete(t.Context(), time.Hour))
+		acquire(t, l, "gamma", distlock.WithShared())
+		acquire(t, l, "{tag}omega", distlock.WithPermits(2))
+		acquire(t, l, "{tag}omega", distlock.WithPermits(2))
+		acquire(t, lockerOn(t, nodes, distlock.Config{NoFencing: true, Owner: "web-7"}), "unfenced")
+
+		code, stdout, stderr := inProcess(listArgs(nodes, "--all", "--json")...)
+		require.Zero(t, code, stderr)
+		var locks []struct{ Key string }
+		require.NoError(t, json.Unmarshal([]byte(stdout), &locks), stdout)
+		require.Equal(t, []struct{ Key string }{{"alpha"}, {"beta"}, {"gamma"}, {"unfenced"}, {"{tag}omega"}}, locks)
+		require.Regexp(t, `1 key .*such as "session:2"`, stderr, "it may be a lock, so the list must not omit it in silence")
+	}
+}
+
+func TestListTakesEitherAllOrAPrefix(t *testing.T) {
+	nodes := startNodes(t, 1)
+	for _, options := range [][]string{nil, {"--prefix", ""}, {"--all", "--prefix", "app:"}, {"--all", "--prefix", ""}} {
+		code, _, stderr := inProcess(listArgs(nodes, options...)...)
+		require.Equal(t, exit.Usage, code, stderr)
+		require.Regexp(t, "--prefix.*--all", stderr)
+	}
+	code, _, stderr := inProcess(listArgs(nodes, "--all")...)
+	require.Zero(t, code, stderr)
+	require.Empty(t, stderr)
+}
+
+// lockerOn is like newLocker, for any number of nodes.
+func lockerOn(t *testing.T, nodes []*miniredis.Miniredis, cfg distlock.Config) *distlock.Locker {
+	t.Helper()
+	var clients []redis.UniversalClient
+	for _, n := range nodes {
+		clients = append(clients, redistest.NewClient(t, n.Addr()))
+	}
+	cfg.TTL, cfg.NodeTimeout = time.Hour, 10*time.Second
+	open := func() (*distlock.Locker, error) { return redlock.New(clients, cfg) }
+	if len(clients) == 1 {
+		open = func() (*distlock.Locker, error) { return single.New(clients[0], cfg) }
+	}
+	l, err := open()
+	require.NoError(t, err)
+	t.Cleanup(func() { redistest.Close(t, l) })
+	return l
 }

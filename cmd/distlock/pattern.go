@@ -27,7 +27,7 @@ func warnOfPattern(cmd *cli.Command, flag string) {
 	case flag == "token":
 		advice = "give the whole token, which distlock status shows"
 	case prefix == "" || output.Quote(prefix) != prefix:
-		advice = "give distlock list the text that the keys begin with, as in --prefix myapp:"
+		advice = "give distlock list the text that the keys begin with, as in --prefix myapp:, or --all for all locks"
 	default:
 		advice = "to see the locks that begin alike, name the same servers in distlock list --prefix " + wording.ShellQuote(prefix)
 	}

@@ -1,4 +1,4 @@
-// Package assemble makes a Locker of a Store, for the packages that export a constructor. It also has the two other
+// Package assemble makes a Locker of a Store, for the packages that export a constructor. It also has the other
 // functions of package distlock that the command and the fault tests need and users do not.
 package assemble
 
@@ -25,6 +25,7 @@ var (
 	newLocker  = backend.NewLocker.(func(Store, distlock.Config, *distlock.Trace, *distlock.Trace) (*distlock.Locker, error))
 	publicVote = backend.PublicVote.(func(backend.Vote) distlock.Vote)
 	patience   = backend.ConfigPatience.(func(*distlock.Config, time.Duration) time.Duration)
+	listAny    = backend.ListAny.(func(*distlock.Locker, context.Context, string) ([]distlock.Entry, error))
 )
 
 // Locker returns a Locker that uses store, which must have been made with the same cfg.
@@ -38,6 +39,11 @@ func Locker(store Store, cfg distlock.Config) (*distlock.Locker, error) {
 
 // Vote returns v as users see it.
 func Vote(v backend.Vote) distlock.Vote { return publicVote(v) }
+
+// ListAll is like l.List without a prefix. The entries include any data that has the form of a lock.
+func ListAll(ctx context.Context, l *distlock.Locker) ([]distlock.Entry, error) {
+	return listAny(l, ctx, "")
+}
 
 // Patience returns the longest time that a call with cfg.TTL waits for the nodes to answer. It returns 0 if the program
 // has set cfg.NodeTimeout, which then bounds each request. Unlike the field itself, that shows after cfg.Validate too.

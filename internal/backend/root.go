@@ -7,4 +7,5 @@ var (
 	NewLocker      any // makes a Locker of a Store
 	PublicVote     any // converts a Vote to that of package distlock
 	ConfigPatience any // returns the Limits.Patience for a Config and a TTL
+	ListAny        any // is Locker.List, but also takes an empty prefix
 )

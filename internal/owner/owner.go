@@ -138,6 +138,29 @@ func IsForeign(value string) bool {
 	return !hasMark || !IsValue(value)
 }
 
+// HasMark reports whether value is a token, or one that Completed returned, whose UUID has a mark
+// of NewID. One in 32,768 random UUIDs has such a mark too.
+func HasMark(value string) bool {
+	id := idOf(value)
+	return strings.Contains(id, notifyMark) || strings.Contains(id, silentMark)
+}
+
+// IsBare reports whether value is a UUID alone, without the mark of MarkFenced. That is the token of
+// a process that has neither a name nor fencing tokens, but also what many programs store as data.
+func IsBare(value string) bool {
+	id, err := uuid.Parse(value)
+	return len(value) == idLength && err == nil && id != MarkFenced(id)
+}
+
+// idOf returns the UUID in value, or "" if IsValue does not accept value.
+func idOf(value string) string {
+	if !IsValue(value) {
+		return ""
+	}
+	token := strings.TrimSuffix(value, completed)
+	return token[len(token)-idLength:]
+}
+
 // Name returns the name in the value of a key, or "" if it has none. The key may be another
 // program's.
 func Name(value string) string {
