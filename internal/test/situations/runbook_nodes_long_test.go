@@ -3,6 +3,9 @@
 package situations_test
 
 import (
+	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -133,4 +136,105 @@ func TestTheRunbookIsRightThatAWaitForTheTTLRepeatsJobs(t *testing.T) {
 	m.finish()
 	require.Zero(t, m.secondOwners.Load())
 	require.Positive(t, m.repeatedJobs.Load())
+}
+
+// A lister starts processes on lists of independent masters. A list has a letter for each node.
+type lister struct {
+	t     *testing.T
+	cfg   distlock.Config
+	nodes []*redistest.Server
+}
+
+func (l lister) on(list string) *distlock.Locker {
+	var clients []redis.UniversalClient
+	for _, name := range list {
+		clients = append(clients, l.nodes[name-'a'].Client())
+	}
+	return newLocker(l.t, l.cfg, clients...)
+}
+
+func TestTheRunbookMovesTheRecordOfADailyJobWithOneCall(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		succeedsOn string // "ab" also stands for a quorum whose third node has missed the success
+		calls      []string
+		last       string
+		runsAgain  bool
+	}{
+		"from one node to three":      {"a", []string{"ab"}, "abc", false},
+		"to another server":           {"a", []string{"ab"}, "b", false},
+		"from three to five":          {"ab", []string{"abcd"}, "abcde", false},
+		"replace two nodes":           {"ab", []string{"abcd", "bcd", "bcde"}, "cde", false},
+		"remove a dead node first":    {"ab", []string{"bc"}, "bcd", false},
+		"without the call":            {"a", nil, "abc", true},
+		"replace a dead node at once": {"ab", nil, "dbc", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := lister{t, distlock.Config{TTL: fleetTTL}, redistest.StartN(t, 5)}
+			runs := func(list string) bool {
+				ran, err := l.on(list).Once(t.Context(), "daily", 24*time.Hour, succeed)
+				require.NoError(t, err)
+				return ran
+			}
+			require.True(t, runs(c.succeedsOn))
+			for _, node := range l.nodes {
+				node.Do("DEL", "{daily}:success") // as after 1h45m
+			}
+			for _, list := range c.calls {
+				require.False(t, runs(list), list)
+				time.Sleep(fleetTTL)
+			}
+			require.Equal(t, c.runsAgain, runs(c.last))
+		})
+	}
+}
+
+func TestTheRunbookMovesALeaderFromOneNodeToAQuorum(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lists   []string
+		overlap bool
+	}{
+		"through two nodes": {[]string{"ab", "abc"}, false},
+		"in one step":       {[]string{"abc"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := lister{t, distlock.Config{TTL: fleetTTL}, redistest.StartN(t, 3)}
+			var leaders atomic.Int64
+			var overlap atomic.Bool
+			start := func(list string) (stop func()) {
+				ctx, cancel := context.WithCancel(t.Context())
+				locker, running := l.on(list), new(sync.WaitGroup)
+				running.Go(func() {
+					_ = locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
+						overlap.CompareAndSwap(false, leaders.Add(1) > 1)
+						<-ctx.Done()
+						leaders.Add(-1)
+						return nil
+					})
+				})
+				return func() { cancel(); running.Wait() }
+			}
+			awaitLeader := func() {
+				require.Eventually(t, func() bool { return leaders.Load() > 0 }, failoverTimeout, 10*time.Millisecond)
+			}
+			stop := start("a")
+			for _, list := range c.lists {
+				awaitLeader()
+				stopOld := stop
+				stop = start(list)
+				time.Sleep(2 * fleetTTL) // Both releases run, and the old one leads.
+				if c.overlap {
+					require.Eventually(t, overlap.Load, failoverTimeout, 10*time.Millisecond)
+				}
+				stopOld()
+				time.Sleep(fleetTTL)
+			}
+			awaitLeader()
+			stop()
+			require.Equal(t, c.overlap, overlap.Load())
+		})
+	}
 }
