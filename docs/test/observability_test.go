@@ -81,7 +81,7 @@ func TestThePageHasEachExportedMetricAndItsHooksAlsoLog(t *testing.T) {
 	require.Contains(t, log.String(), "lease lost")
 
 	names := regexp.MustCompile(`# TYPE (distlock\w+)`).FindAllStringSubmatch(scrape(mux), -1)
-	require.Len(t, names, 6)
+	require.Len(t, names, 7)
 	for _, name := range names {
 		require.Contains(t, read(t, manual("observability.md")), "| `"+name[1]+"` |")
 	}
