@@ -8,17 +8,17 @@
 // Three masters survive the loss of one, five of two. An even number works and is no better than
 // the odd one below it.
 //
-// For one TTL after its restart, a node completes a majority only if all nodes grant the lock, so
-// it does not give a lock that it has forgotten to a second owner. A node with an append-only file is
-// trusted, though, unless another node refuses. The price is that three masters grant no lock for
-// that time if one has restarted without such a file and another is down.
+// A lease spreads to every node that can take it, and nodes with persistence can be restarted one
+// after the other while locks go on. A node that has restarted empty must not give a lock that it has
+// forgotten to a second owner, so for one TTL it completes a majority only if all nodes grant. The
+// price is that three masters grant no lock for that time if another one is down.
 //
 // Limits: an owner that is paused beyond its lease, and a node whose clock jumps or runs faster than
 // Config.DriftFactor, can make two owners. Without Config.RestartGuard, so can a majority that forgets
-// its keys while the holder is cut off: docs/restarts.md has all such cases. A resource that checks
-// fencing tokens refuses the earlier of two owners, as long as the tokens rise. They may not if two
-// clocks are wrong, or if the nodes lose the key and grant it again within two seconds of the last
-// grant: docs/operating.md has the conditions.
+// its keys while the holder is cut off, or a node that loads old data while others fail:
+// docs/restarts.md has all such cases. A resource that checks fencing tokens refuses the earlier of two
+// owners, as long as the tokens rise. They may not if two clocks are wrong, or if the nodes lose the key
+// and grant it again within two seconds of the last grant: docs/operating.md has the conditions.
 package redlock
 
 import (

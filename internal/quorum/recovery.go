@@ -225,8 +225,8 @@ func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, fir
 	return second
 }
 
-// awaitsOnlyARelease reports whether the end of a pause would not get the attempt a majority, but a release would. The node that
-// refuses then becomes the witness for those that have paused, so the caller waits for the lock instead of for the pause.
+// awaitsOnlyARelease reports whether the end of a pause would not get the attempt a majority, but a release would. Once the node
+// that refuses is free, those that have paused are excused, so the caller waits for the lock instead of for the pause.
 func (e *election) awaitsOnlyARelease() bool {
 	paused, needed := countFunc(e.replies, hasPausedWithData), majority.Of(len(e.nodes))
 	return paused > 0 && !isWithheld(e.replies) && e.tally.got[yes]+e.tally.got[no]+paused >= needed

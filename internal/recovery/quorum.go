@@ -107,17 +107,17 @@ func MustWait(voters []Voter, memory time.Duration, now clock.Instant) bool {
 // counts. Otherwise it returns none, and the caller sits out the pause.
 //
 // The pause is for a lease that a whole majority has lost. But a lease spreads to all nodes, and a node that is past its pause
-// has had it all along, or has got it back. So if such a witness finds the lock free, the nodes that have loaded their data
-// need not wait. If all nodes restart together, there is no witness until the first pause is over.
+// has had it all along, or has got it back. So if such a serving node finds the lock free, the nodes that have loaded their data
+// need not wait. If all nodes restart together, none serves until the first pause is over.
 func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
-	excused, hasWitness := slices.Clone(voters), count(voters, Granted) > 0
+	excused, isSeenFree := slices.Clone(voters), count(voters, Granted) > 0
 	for i, v := range voters {
 		if v.Answer == Paused && v.Epoch.Loaded != Nothing {
 			excused[i].Answer, indexes = Granted, append(indexes, i)
-			hasWitness = hasWitness || !v.Epoch.Seen.Before(v.Epoch.PauseEnd) // Only its script has paused: see Policy.InQuorum.
+			isSeenFree = isSeenFree || !v.Epoch.Seen.Before(v.Epoch.PauseEnd) // Only its script has paused: see Policy.InQuorum.
 		}
 	}
-	if !hasWitness || count(excused, Granted) < majority.Of(len(voters)) || Discounted(excused, memory, now) != nil {
+	if !isSeenFree || count(excused, Granted) < majority.Of(len(voters)) || Discounted(excused, memory, now) != nil {
 		return nil
 	}
 	return indexes

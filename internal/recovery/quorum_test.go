@@ -72,11 +72,11 @@ func TestWhichNodesNeedNoPause(t *testing.T) {
 		name, voters string
 		excused      []int
 	}{
-		{"a node with data, beside a witness", "saved:paused old:down old:granted", []int{0}},
+		{"a node with data, beside a serving one", "saved:paused old:down old:granted", []int{0}},
 		{"several of them", "saved:paused logged:paused old:down old:granted old:granted", []int{0, 1}},
 		{"no empty node", "new:paused new:down new:granted", nil},
-		{"none without a witness", "saved:paused logged:paused saved:paused", nil},
-		{"a witness whose pause was over at first sight", "saved-and-rested:paused saved-later:paused old:down", []int{0, 1}},
+		{"none if all have paused", "saved:paused logged:paused saved:paused", nil},
+		{"a node serves if its pause was over at first sight", "saved-and-rested:paused saved-later:paused old:down", []int{0, 1}},
 		{"no snapshot beside a refusal", "saved:paused old:refused old:granted", nil},
 		{"but an append-only file", "logged:paused old:refused old:granted", []int{0}},
 		{"none that completes no majority", "saved:paused old:down old:down old:down old:granted", nil},

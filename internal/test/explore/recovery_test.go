@@ -234,16 +234,16 @@ func (w *world) noteVote(r *request, before []entry, value any) {
 		return
 	}
 	t, isPaused := w.token(r.newToken()), strings.Contains(fmt.Sprint(value), "paused")
-	t.hasWitness = t.hasWitness || !r.node.reboot.isPausing() && (isPaused || len(newLocks(before, r.node.stored)) > 0)
+	t.isSeenFree = t.isSeenFree || !r.node.reboot.isPausing() && (isPaused || len(newLocks(before, r.node.stored)) > 0)
 	isDelayed := slices.ContainsFunc(w.delayed, func(d delay) bool { return d.request.link() == r.link() })
 	if strings.Contains(fmt.Sprint(value), "refused") && !isDelayed {
 		t.refusedOn |= 1 << r.node.index
 	}
 }
 
-// Rule 2 for a restart: the node grants nothing in its pause, unless it has loaded data and another node of its quorum is a
-// witness. Rule 8 for a restart: it takes back only a lease from before the end of that pause which it has not confirmed since,
-// and none after which it has had another writer.
+// Rule 2 for a restart: the node grants nothing in its pause, unless it has loaded data and a node of its quorum that is past
+// its own has found the lock free. Rule 8 for a restart: it takes back only a lease from before the end of that pause which it
+// has not confirmed since, and none after which it has had another writer.
 func (w *world) checkRecovery(r *request, before []entry, value any) {
 	b := r.node.reboot
 	w.noteVote(r, before, value)
@@ -263,7 +263,7 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner) && !b.hasTwoMarkers():
 			w.violate("rule 8: %v has restored a key after another owner", r)
 		case b == nil || !isGrant:
-		case b.isPausing() && (len(b.loaded) == 0 || !w.token(e.value).hasWitness):
+		case b.isPausing() && (len(b.loaded) == 0 || !w.token(e.value).isSeenFree):
 			w.violate("rule 2: %v has got a key from a node in its pause", r)
 		case !e.isMember:
 			b.writers = append(b.writers, e)

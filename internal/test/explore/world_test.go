@@ -78,7 +78,7 @@ type token struct {
 	extensions                    [maxNodes][]time.Duration // when each was sent, by node
 	isOverdue                     bool                      // its latest renewal has met an outage
 	isDetached                    bool
-	hasWitness                    bool    // a node that was past its pause has found the lock free for it
+	isSeenFree                    bool    // a node that was past its pause has found the lock free for it
 	refusedOn                     nodeSet // those whose refusal has reached its process without a delay
 }
 

@@ -101,8 +101,8 @@ var inQuorum = []Mutant{
 		Test: explorer + "rolling-restart-with-logs",
 	},
 	{
-		Name: "nodes-are-excused-without-a-witness", Breaks: "I1, one owner",
-		File: quorumRules, Old: "if !hasWitness ||", New: "if !hasWitness && false ||",
+		Name: "nodes-are-excused-without-a-serving-node", Breaks: "I1, one owner",
+		File: quorumRules, Old: "if !isSeenFree ||", New: "if !isSeenFree && false ||",
 		Test: explorer + "restart-of-all-from-snapshots",
 	},
 	{
