@@ -226,3 +226,48 @@ func TestStrictFailsARiskButNoAdvice(t *testing.T) {
 		require.Contains(t, stdout, "advice")
 	}
 }
+
+// The TTL is long, so that no node comes of age during the test. A node with data shows that the quorum is not new.
+func TestCheckSaysWhetherANodeOfAQuorumMayBeStopped(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 3)
+	check := func(options ...string) (code int, stdout string) {
+		args := []string{"check", "--node-timeout", "5s", "--ttl", "5m", "--accept", "no-persistence"}
+		for _, s := range servers {
+			args = append(args, "--node", s.Addr())
+		}
+		code, stdout, _ = inProcess(append(args, options...)...)
+		return code, stdout
+	}
+	code, stdout := check("--strict")
+	require.Zero(t, code, "a new quorum: %s", stdout)
+	require.Equal(t, 1, strings.Count(stdout, "[no-persistence]"), stdout)
+	require.Contains(t, stdout, servers[0].Addr()+", "+servers[1].Addr()+", "+servers[2].Addr()+": appendonly is no")
+
+	code, stdout = check("--strict", "--restart-guard", "5m")
+	require.Equal(t, exit.False, code, stdout)
+	require.Contains(t, stdout, "no lock can be acquired [node-restarted]")
+
+	servers[0].Do("SET", "data", "any")
+	servers[0].Do("SAVE")
+	servers[0].Kill()
+	restarted := time.Now()
+	servers[0].Restart()
+	code, stdout = check("--strict")
+	require.Zero(t, code, "a node is back with its data: %s", stdout)
+	require.Greater(t, time.Since(restarted), 1900*time.Millisecond, "check sits out the pause")
+
+	servers[1].Kill()
+	servers[1].Restart()
+	code, stdout = check("--strict")
+	require.Equal(t, exit.False, code, stdout)
+	require.Contains(t, stdout, servers[1].Addr()+": it has just started without data")
+	require.Contains(t, stdout, "locks would stop if another node did [node-restarted]")
+	code, stdout = check()
+	require.Zero(t, code, "locks work while all nodes are up: %s", stdout)
+
+	servers[2].Kill()
+	code, stdout = check()
+	require.Equal(t, exit.Unavailable, code, stdout)
+	require.Contains(t, stdout, "no lock can be acquired [no-majority]")
+}
