@@ -18,13 +18,13 @@ func (h *Handle) spread(grant backend.Grant) {
 // hook unless they find the lease lost.
 type holder struct{ h *Handle }
 
-// IsHeld implements [backend.Holder].
-func (o holder) IsHeld() bool { return o.h.lease.IsHeld() }
+// IsKept implements [backend.Holder].
+func (o holder) IsKept() bool { return o.h.lease.IsKept() }
 
-// Confirmation implements [backend.Holder]. Like an early renewal, the request lets all others go first.
-func (o holder) Confirmation() (context.Context, backend.ExtendRequest) {
+// Extension implements [backend.Holder]. Like an early renewal, the request lets all others go first.
+func (o holder) Extension() (context.Context, backend.ExtendRequest) {
 	req := o.h.extendRequest(time.Millisecond, o.h.lease.KeyTTL())
-	req.IsAutomatic, req.IsEarly = true, true
+	req.IsAutomatic, req.IsEarly, req.Held = true, true, o.IsKept
 	return o.h.background(), req
 }
 

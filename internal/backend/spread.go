@@ -13,11 +13,11 @@ type Grant interface {
 
 // A Holder is the lease that a [Grant] spreads.
 type Holder interface {
-	// IsHeld is like ExtendRequest.Held.
-	IsHeld() bool
+	// IsKept is like ExtendRequest.Held, but stays true for a lease that was detached, until its term ends.
+	IsKept() bool
 
-	// Confirmation returns an extension that does not lengthen the lease, and the context for its requests.
-	Confirmation() (context.Context, ExtendRequest)
+	// Extension returns an extension that does not lengthen the lease, and the context for its requests.
+	Extension() (context.Context, ExtendRequest)
 
 	// OnDenied is called if the nodes have denied that extension. It must not block.
 	OnDenied(Decision)

@@ -23,13 +23,11 @@ func parseReport(value any, question string) (r recovery.Report, refusal string)
 		n, _ := at[int64](fields, i)
 		return n
 	}
-	const hasLog, hasLoadedLog, loadedAtOnce = 1, 2, 4 // see readPersistence in lib/epoch.lua
-	has := func(flag int64) bool { return max(number(5), 0)&flag != 0 }
 	const maxAge = 100 * 365 * 24 * time.Hour // does not overflow an Instant; some services report the Unix time
 	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,
-		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0, LoadedAtOnce: has(loadedAtOnce),
-		HasLog: has(hasLog), HasLoadedLog: has(hasLoadedLog), OmitsData: number(5) < 0,
+		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0,
+		HasLog: number(5) > 0, HasLoadedLog: number(5) == 2, OmitsData: number(5) < 0,
 		Promotion: text(6), Replication: parseReplication(text(7)),
 	}
 	switch question {

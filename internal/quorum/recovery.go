@@ -52,10 +52,10 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 
 // pauseIn returns how long the nodes that have paused still grant no lock, or 0 if there are none.
 func pauseIn(replies []node.Reply) (left time.Duration) {
-	const spread = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
+	const margin = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
 	for _, r := range replies {
 		if r.IsPaused {
-			left = max(left, spread, r.VotesIn-time.Since(r.Arrived)+spread)
+			left = max(left, margin, r.VotesIn-time.Since(r.Arrived)+margin)
 		}
 	}
 	return left

@@ -161,7 +161,7 @@ func (sp *spreader) takeDue(limit int) (due []gap, isDone bool) {
 	defer sp.mu.Unlock()
 	now, isClosed := clock.Now(), sp.store.open.Err() != nil
 	for token, g := range sp.gaps {
-		if isClosed || !g.holder.IsHeld() {
+		if isClosed || !g.holder.IsKept() {
 			delete(sp.gaps, token)
 		} else if !now.Before(g.due) {
 			due = append(due, g)
@@ -176,7 +176,7 @@ func (sp *spreader) takeDue(limit int) (due []gap, isDone bool) {
 // if the node is well, but has another key or the lease is not confirmed.
 func (sp *spreader) fill(holder backend.Holder) backend.Outcome {
 	s, n := sp.store, sp.store.nodes[sp.index]
-	ctx, req := holder.Confirmation()
+	ctx, req := holder.Extension()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.open, cancel)()
@@ -191,7 +191,8 @@ func (sp *spreader) fill(holder backend.Holder) backend.Outcome {
 	switch confirmation.askEach(ctx, same(question)) {
 	case backend.Agreed:
 		return n.AwaitRepair(ctx, repairOf(&req)).Outcome
-	case backend.Denied:
+	case backend.Denied: // The lease has ended, or its restoration repairs this node.
+		sp.forget(req.Token)
 		holder.OnDenied(confirmation.decision())
 	}
 	return backend.Refused

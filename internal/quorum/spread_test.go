@@ -95,6 +95,29 @@ func TestEachKindOfLeaseReachesANodeThatARivalHasFreed(t *testing.T) {
 	}
 }
 
+func TestADetachedLeaseSpreadsUntilItsNextHolderEndsIt(t *testing.T) {
+	for name, isReleased := range map[string]bool{"kept": false, "released": true} {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
+			r := newFixture(t, 3)
+			r.rival(2, time.Second, "k")
+			h, err := r.locker(unwatched).Acquire(background, "k")
+			require.NoError(t, err)
+			info, err := h.Detach()
+			require.NoError(t, err)
+			want := info.Token
+			if isReleased {
+				resumed, err := r.locker(unwatched).Resume(background, info)
+				require.NoError(t, err)
+				require.NoError(t, resumed.Release(background))
+				want = ""
+			}
+			time.Sleep(2 * time.Second)
+			require.Equal(t, want, r.value(2))
+			require.Equal(t, []int{0, 0, 0}, scriptsWithin(10*time.Second, r.servers))
+		})
+	}
+}
+
 func TestALeaseReachesEachOfSeveralNodes(t *testing.T) {
 	redistest.Virtual(t, func(t *testing.T) {
 		r := newFixture(t, 5)
@@ -206,7 +229,6 @@ func TestALeaseStopsSpreadingWhenItEndsOrItsLockerIsClosed(t *testing.T) {
 	for name, end := range map[string]func(*distlock.Locker, *distlock.Handle){
 		"release":  func(_ *distlock.Locker, h *distlock.Handle) { _ = h.Release(context.Background()) },
 		"complete": func(_ *distlock.Locker, h *distlock.Handle) { _ = h.Complete(context.Background(), time.Hour) },
-		"detach":   func(_ *distlock.Locker, h *distlock.Handle) { _, _ = h.Detach() },
 		"expiry":   func(_ *distlock.Locker, h *distlock.Handle) { <-h.Done() },
 		"close":    func(l *distlock.Locker, _ *distlock.Handle) { _ = l.Close() },
 	} {

@@ -42,7 +42,6 @@ type Report struct {
 
 	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
 	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
-	LoadedAtOnce  bool // but no client has had to wait for that
 	HasLog        bool // it has an append-only file
 	HasLoadedLog  bool // and has found that file at its start
 	OmitsData     bool // it has not told them
@@ -84,7 +83,9 @@ type Epoch struct {
 	HasLog bool
 	Loaded Source
 
-	mayHaveLog bool // the server was too old to be asked, for the TTL of the first request
+	mayHaveLog  bool // the server was too old to be asked, for the TTL of the first request
+	isFirst     bool // the Locker has met neither an earlier epoch nor an outage
+	isSuccessor bool // the Locker has met an earlier epoch
 
 	Started  clock.Instant // at most AgeError too early; for a promotion, when any process first saw it
 	Seen     clock.Instant // when its first Report came
@@ -94,7 +95,6 @@ type Epoch struct {
 	Promotion   string // as in the Report
 	Predecessor string // the replication ID of the old master
 	Marker      Marker
-	isFirst     bool // the Locker has met neither an earlier epoch nor an outage
 }
 
 // ID returns the name of e for the scripts, or "" if e is nil.

@@ -91,11 +91,6 @@ type Policy struct {
 
 	// Startup is how long the server refuses all requests after its start, although it has no data to load.
 	Startup time.Duration
-
-	// InQuorum lets the pause of a server that has loaded its keys at once count from its start, as that of an empty one does.
-	// Otherwise a rolling restart would make each new process pause. The script does not know this, and still answers with its
-	// pause until a request names the epoch.
-	InQuorum bool
 }
 
 // minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
@@ -213,15 +208,16 @@ func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
 	if r.Promotion != "" {
 		return &Epoch{
 			RunID: r.RunID, Started: started, Seen: now, PauseEnd: now,
-			Promotion: r.Promotion, Predecessor: r.Replication.Predecessor, isFirst: !h.hasPast(),
+			Promotion: r.Promotion, Predecessor: r.Replication.Predecessor, isFirst: !h.hasPast(), isSuccessor: len(h.epochs) > 0,
 		}
 	}
-	if isPrompt := p.InQuorum && r.LoadedAtOnce; !r.HasLoadedKeys || isPrompt {
+	if !r.HasLoadedKeys {
 		minAge = h.minAgeIfEmpty(p)
 	}
 	return &Epoch{
 		RunID: r.RunID, HasLog: r.HasLog, Loaded: r.source(), mayHaveLog: r.OmitsData && r.Age >= maxMinAge,
 		Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge)),
+		isFirst: !h.hasPast(), isSuccessor: len(h.epochs) > 0,
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // grant of B is discounted, so that caller needs A too, which refuses.
 //
 // But a rolling restart makes all nodes young, and locks must go on while one of them is down. So a grant is discounted only
-// on evidence. For a node that has started within a TTL, and after another node:
+// on evidence. For a node that has started within a TTL:
 //
 //	it has loaded         beside a refusal   beside a silent node
 //	an append-only file   counts             counts
@@ -83,7 +83,7 @@ func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, memory time.Duratio
 		return false
 	case other.Loaded != Nothing:
 		// The other node has data, so the quorum is not new. But if it has restarted later, e may still be in its first run.
-		return lead >= -sameStart
+		return lead >= -sameStart || e.isSuccessor
 	}
 	return lead > sameStart && lead >= min(launchTime, memory-2*AgeError)
 }
@@ -106,21 +106,34 @@ func MustWait(voters []Voter, memory time.Duration, now clock.Instant) bool {
 // Excused returns the indexes of the nodes that may grant the lock in spite of their pause, if they complete a majority that
 // counts. Otherwise it returns none, and the caller sits out the pause.
 //
-// The pause is for a lease that a whole majority has lost. But a lease spreads to all nodes, and a node that is past its pause
-// has had it all along, or has got it back. So if such a serving node finds the lock free, the nodes that have loaded their data
-// need not wait. If all nodes restart together, none serves until the first pause is over.
+// The pause is for a lease that a whole majority has lost. If only a minority pauses, each majority has a node that is past its
+// pause, and so has had the lease all along or has got it back. The nodes that have loaded their data then need not wait.
 func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
-	excused, isSeenFree := slices.Clone(voters), count(voters, Granted) > 0
+	excused, pausing := slices.Clone(voters), 0
 	for i, v := range voters {
-		if v.Answer == Paused && v.Epoch.Loaded != Nothing {
+		if v.Answer != Paused {
+			continue
+		}
+		if !v.Epoch.hasServedOthers(voters, now) {
+			pausing++
+		}
+		if v.Epoch.Loaded != Nothing {
 			excused[i].Answer, indexes = Granted, append(indexes, i)
-			isSeenFree = isSeenFree || !v.Epoch.Seen.Before(v.Epoch.PauseEnd) // Only its script has paused: see Policy.InQuorum.
 		}
 	}
-	if !isSeenFree || count(excused, Granted) < majority.Of(len(voters)) || Discounted(excused, memory, now) != nil {
+	needed := majority.Of(len(voters))
+	if pausing >= needed || count(excused, Granted) < needed || Discounted(excused, memory, now) != nil {
 		return nil
 	}
 	return indexes
+}
+
+// hasServedOthers reports whether e pauses only because this Locker is new, and cannot tell how long e has taken to load its
+// data. In a rolling restart, each new process would then pause. But there, another node has started clearly later than e,
+// and holders have had that time to reach e. Nodes that have started together may also have become reachable together.
+func (e *Epoch) hasServedOthers(voters []Voter, now clock.Instant) bool {
+	isLater := func(v Voter) bool { return v.Epoch != nil && v.Epoch.Started.Sub(e.Started) > sameStart }
+	return e.isFirst && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError && slices.ContainsFunc(voters, isLater)
 }
 
 func count(voters []Voter, a Answer) (n int) {

@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,12 +15,19 @@ func voters(text string) (all []recovery.Voter) {
 	epoch := func(started float64, loaded recovery.Source) *recovery.Epoch {
 		return &recovery.Epoch{Started: at(started), Loaded: loaded, Seen: at(100), PauseEnd: at(102)}
 	}
+	seen := func(h recovery.History, age time.Duration, hasKeys bool) *recovery.Epoch {
+		_, e := h.WithReport(recovery.Report{RunID: "b", Age: age * time.Second, HasLoadedKeys: hasKeys}, policy, at(100), at(100))
+		return e
+	}
+	known, _ := recovery.History{}.WithReport(recovery.Report{RunID: "a", Age: time.Hour}, policy, at(50), at(50))
 	epochs := map[string]*recovery.Epoch{
 		"old": epoch(0, recovery.Nothing), "matured": epoch(69, recovery.Nothing), "unknown": nil,
 		"new": epoch(90, recovery.Nothing), "as-new": epoch(91, recovery.Nothing), "newer": epoch(95, recovery.Nothing),
 		"logged": epoch(90, recovery.Log), "logged-later": epoch(95, recovery.Log),
 		"saved": epoch(90, recovery.Snapshot), "saved-later": epoch(95, recovery.Snapshot),
-		"saved-and-rested": {Started: at(90), Loaded: recovery.Snapshot, Seen: at(100), PauseEnd: at(93)},
+		"saved-first": seen(recovery.History{}, 10, true), "saved-first-later": seen(recovery.History{}, 5, true),
+		"saved-just-now": seen(recovery.History{}, 2, true), "saved-even-later": seen(recovery.History{}, 0, true),
+		"saved-after-an-outage": seen(recovery.History{}.WithOutage(), 10, true), "seen-restarting": seen(known, 10, false),
 	}
 	answers := map[string]recovery.Answer{
 		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Awaited, "down": recovery.NoVote,
@@ -59,6 +67,7 @@ func TestWhichGrantsCount(t *testing.T) {
 		{"so a refusal is awaited", "old:granted saved:granted old:awaited", nil, true},
 		{"a rolling restart of a new quorum", "saved-later:granted unknown:down new:granted", nil, false},
 		{"a node with data shows that a quorum is not new", "unknown:down logged:granted newer:granted", []int{2}, false},
+		{"or if the Locker has seen the empty one restart", "unknown:down saved-later:granted seen-restarting:granted", []int{2}, false},
 		{"also if both have started together", "unknown:down saved:granted new:granted", []int{2}, false},
 		{"a TTL later", "old:granted matured:granted unknown:awaited", nil, false},
 	} {
@@ -76,7 +85,11 @@ func TestWhichNodesNeedNoPause(t *testing.T) {
 		{"several of them", "saved:paused logged:paused old:down old:granted old:granted", []int{0, 1}},
 		{"no empty node", "new:paused new:down new:granted", nil},
 		{"none if all have paused", "saved:paused logged:paused saved:paused", nil},
-		{"a node serves if its pause was over at first sight", "saved-and-rested:paused saved-later:paused old:down", []int{0, 1}},
+		{"none if a majority has paused", "saved:paused saved:paused old:granted", nil},
+		{"a new process in a rolling restart", "saved-first:paused saved-first-later:paused unknown:down", []int{0, 1}},
+		{"not if the nodes have started together", "saved-first:paused saved-first:paused unknown:down", nil},
+		{"nor if the earlier one is too young", "saved-just-now:paused saved-even-later:paused unknown:down", nil},
+		{"nor after an outage", "saved-after-an-outage:paused saved-first-later:paused unknown:down", nil},
 		{"no snapshot beside a refusal", "saved:paused old:refused old:granted", nil},
 		{"but an append-only file", "logged:paused old:refused old:granted", []int{0}},
 		{"none that completes no majority", "saved:paused old:down old:down old:down old:granted", nil},

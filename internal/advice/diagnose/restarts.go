@@ -31,7 +31,10 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 	if len(nodes) == 1 || locked < needed { // noteMissingMajority reports the second.
 		return nil
 	}
-	awaitPauses(ctx, voters)
+	if i := awaitPauses(ctx, voters); i >= 0 {
+		f := finding.NodeRestarted.New("it has just started, and the check has ended within its pause", "check again")
+		return []distlock.Finding{on(visits[i].name, f)}
+	}
 	now := steady.Now()
 
 	blamed, effect := lacking(visits, voters, memory, now), "no lock can be acquired"
@@ -79,18 +82,19 @@ func (e *examination) vote() (latest *visit, voter recovery.Voter) {
 func (v *visit) isGuarded() bool { return v.abstention != nil && !health.IsRecovering(v.abstention) }
 
 // awaitPauses sits out the pauses of the nodes, as a call does. Holders use that time to put their keys back, so the next node
-// must not stop before.
-func awaitPauses(ctx context.Context, voters []recovery.Voter) {
-	var left time.Duration
-	for _, v := range voters {
-		if v.Epoch != nil {
-			left = max(left, v.Epoch.PauseEnd.Sub(steady.Now()))
+// must not stop before. If ctx ends first, it returns the index of a node that still pauses, and otherwise -1.
+func awaitPauses(ctx context.Context, voters []recovery.Voter) int {
+	for i, v := range voters {
+		if v.Epoch == nil || !steady.Now().Before(v.Epoch.PauseEnd) {
+			continue
+		}
+		select {
+		case <-time.After(v.Epoch.PauseEnd.Sub(steady.Now())):
+		case <-ctx.Done():
+			return i
 		}
 	}
-	select {
-	case <-time.After(left):
-	case <-ctx.Done():
-	}
+	return -1
 }
 
 // lacking returns the nodes whose guards or discounted grants keep voters from a majority, or none if voters are one.

@@ -20,7 +20,6 @@ type Node struct {
 
 	HasLog       bool // INFO reports an append-only file
 	HasLoadedLog bool // and that the node has found one at its start
-	LoadedAtOnce bool // INFO reports that no client has got LOADING; otherwise it does not tell
 
 	keys  keyspace
 	saved *keyspace // by Snapshot

@@ -3,7 +3,6 @@ package explore
 import (
 	"context"
 	"errors"
-	"math/bits"
 	"slices"
 	"time"
 
@@ -38,9 +37,6 @@ func (n *node) stopFor(d time.Duration) {
 		p.links[n.index].downUntil = max(p.links[n.index].downUntil, n.downUntil)
 	}
 }
-
-// isBare reports whether some node has never had the key of t from its grant or from a repair.
-func (w *world) isBare(t *token) bool { return bits.OnesCount8(uint8(t.grantedOn)) < len(w.nodes) }
 
 // hasOnlyFailuresOfOneNode reports whether the plan is empty, or has just one fault, which strikes a node in a pause.
 func (w *world) hasOnlyFailuresOfOneNode() bool {

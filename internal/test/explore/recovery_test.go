@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -171,7 +172,7 @@ func (w *world) mayOverlapAfterRestart(h, rival *holder) bool {
 			hasOldMaster = hasOldMaster || b.leftAt(h.process) > b.at+b.pause && !b.protects(h.process)
 		}
 	}
-	return isLate && w.isMajority(restarted) || hasOldMaster || w.isLostToABareMajority(t, w.token(rival.Token()), restarted)
+	return isLate && w.isMajority(restarted) || hasOldMaster || w.isLostToABareMajority(t, w.token(rival.Token()))
 }
 
 // isLostToABareMajority is what a quorum gives up so that locks work in a rolling restart. The token rival may get a majority
@@ -179,13 +180,13 @@ func (w *world) mayOverlapAfterRestart(h, rival *holder) bool {
 //
 //   - The lease has not reached every node.
 //   - A node that had the lease has lost it in a restart, although it has loaded data.
-//   - That data is an append-only file, or no other node has refused rival, or a majority of the nodes has restarted.
-func (w *world) isLostToABareMajority(t, rival *token, restarted nodeSet) bool {
+//   - That data is an append-only file, or no other node has refused rival.
+func (w *world) isLostToABareMajority(t, rival *token) bool {
 	hasLostIt := func(b *reboot) bool {
 		return b.at >= t.asked && len(b.loaded) > 0 && t.setOn&rival.setOn&(1<<b.node.index) != 0
 	}
-	isTrusted := w.program.keepsLog || rival.refusedOn == 0 || w.isMajority(restarted)
-	return w.isBare(t) && slices.ContainsFunc(w.reboots, hasLostIt) && isTrusted
+	isBare, isTrusted := bits.OnesCount8(uint8(t.setOn)) < len(w.nodes), w.program.keepsLog || rival.refusedOn == 0
+	return isBare && slices.ContainsFunc(w.reboots, hasLostIt) && isTrusted
 }
 
 // mayLoseLeases is the condition of rule 7 without a guard: a restart costs no lease, and makes no call report a loss, unless
@@ -195,7 +196,7 @@ func (w *world) mayLoseLeases() bool {
 	// On a quorum, a completion needs a majority that takes the key back. So does a release that meets an earlier owner, or a
 	// node that has never had the key.
 	hasOwner := func(b *reboot) bool { return slices.ContainsFunc(b.loaded, entry.isLock) }
-	isPartial := func(h *holder) bool { return w.isBare(w.token(h.Token())) }
+	isPartial := func(h *holder) bool { return bits.OnesCount8(uint8(w.token(h.Token()).grantedOn)) < len(w.nodes) }
 	needsMajority := len(w.runs) > 0 || slices.ContainsFunc(w.reboots, hasOwner) || slices.ContainsFunc(w.holders, isPartial)
 	mayLose := len(w.nodes) > 1 && needsMajority || w.program.has(slotFaults)
 	return w.hasLostOtherKeys || w.looksCutOff() || slices.ContainsFunc(w.reboots, func(b *reboot) bool {

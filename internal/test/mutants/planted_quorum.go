@@ -55,7 +55,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "ended-lease-goes-on-spreading", Breaks: "rule 9",
-		File: spreading, Old: "isClosed || !g.holder.IsHeld()", New: "isClosed",
+		File: spreading, Old: "isClosed || !g.holder.IsKept()", New: "isClosed",
 		Test: "./internal/quorum TestALeaseStopsSpreadingWhenItEndsOrItsLockerIsClosed",
 	},
 
@@ -67,12 +67,12 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lost-log-counts", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/epoch.lua", Old: "hasLog and infoField(info, 'aof_base_size:', '^[1-9]') and", New: "hasLog and",
+		File: "internal/scripts/lib/epoch.lua", Old: "infoField(info, 'aof_base_size:', '^[1-9]') and", New: "",
 		Test: explorer + "restart-without-the-log",
 	},
 	{
 		Name: "node-with-data-shows-no-restart", Breaks: "I1, one owner",
-		File: quorumRules, Old: "return lead >= -sameStart", New: "return false",
+		File: quorumRules, Old: "return lead >= -sameStart ||", New: "return",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
@@ -101,18 +101,18 @@ var inQuorum = []Mutant{
 		Test: explorer + "rolling-restart-with-logs",
 	},
 	{
-		Name: "nodes-are-excused-without-a-serving-node", Breaks: "I1, one owner",
-		File: quorumRules, Old: "if !isSeenFree ||", New: "if !isSeenFree && false ||",
+		Name: "a-majority-is-excused", Breaks: "I1, one owner",
+		File: quorumRules, Old: "if pausing >= needed ||", New: "if pausing < 0 ||",
 		Test: explorer + "restart-of-all-from-snapshots",
 	},
 	{
 		Name: "rolling-restart-pauses-each-new-process", Breaks: "rule 7",
-		File: historyRules, Old: "p.InQuorum && r.LoadedAtOnce", New: "false",
+		File: quorumRules, Old: "if !v.Epoch.hasServedOthers(voters, now) {", New: "if true {",
 		Test: explorer + "rolling-restart-with-snapshots",
 	},
 	{
 		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/epoch.lua", Old: " and not infoField(errors, 'errorstat_LOADING', '')", New: "",
+		File: quorumRules, Old: "&& slices.ContainsFunc(voters, isLater)", New: "&& isLater != nil",
 		Test: situations + "TestAQuorumThatLoadsSlowlyGivesNoSecondOwner",
 	},
 	{
