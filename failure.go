@@ -144,7 +144,9 @@ func (a *acquisition) finalError() *AcquisitionError {
 		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
 	}
 	err.undecided = !err.byCaller && !err.isData && !a.isStopped() && a.isUndecided(&a.failure)
-	if err.undecided && !a.SkipsIfHeld { // This caller would take ErrHeld for a sign that another owner does the work.
+	// The callers of Do and Acquire would take ErrHeld for a sign that another owner does the work. A single try expects to
+	// lose, and on distant nodes it often ends just before a rival wins.
+	if err.undecided && !a.SkipsIfHeld && !a.isTry {
 		err.verdict = ErrUnavailable
 	}
 	return err

@@ -25,7 +25,7 @@ func TestATieFailsSoonAndBothCallersProceed(t *testing.T) {
 			}
 			took := redistest.Took(t, func() {
 				_, err := l.TryAcquire(background, "k")
-				require.ErrorIs(t, err, distlock.ErrUnavailable)
+				require.ErrorIs(t, err, distlock.ErrHeld)
 			})
 			require.LessOrEqual(t, took, 510*time.Millisecond, "a split vote is tried again for half a second")
 			for i := n / 2; i < n; i++ {

@@ -28,9 +28,13 @@ const (
 	// spreadInterval is the time between two rounds. Rivals have freed their nodes by then, and a shorter lease costs nothing.
 	spreadInterval = 100 * time.Millisecond
 
-	// maxSpreadDelay is the longest time between two tries. It is also how long a node may take to answer the acquisition
-	// before the lease counts as missing there.
-	maxSpreadDelay = 500 * time.Millisecond
+	// failingInterval is that time while the node fails. It is also how long a node may take to answer the acquisition before
+	// the lease counts as missing there.
+	failingInterval = 500 * time.Millisecond
+
+	// While another key is in the way, the delay between two tries grows by the lease's age divided by this. A constant delay
+	// could keep step with a waiter that polls, and whose attempts take the free node for a moment.
+	ageDivisor = 8
 
 	spreadBatch = 64      // leases in one round
 	maxGaps     = 1 << 14 // of one node; further leases reach it with their renewals
@@ -40,8 +44,8 @@ const (
 type gap struct {
 	token  string
 	holder backend.Holder
+	since  clock.Instant // of the grant
 	due    clock.Instant // of the next try
-	delay  time.Duration // before that try; it doubles while another key is in the way
 }
 
 // A spreader fills the gaps of one node, in rounds. Only one round runs at a time, which bounds the load on all nodes.
@@ -62,9 +66,9 @@ func (e *election) Spread(token string, holder backend.Holder) {
 	e.spreadToken = token
 	now := clock.Now()
 	for i, hasGranted := range e.hasGranted {
-		g := gap{token: token, holder: holder, due: now.Add(spreadInterval), delay: spreadInterval}
+		g := gap{token: token, holder: holder, since: now, due: now.Add(spreadInterval)}
 		if !e.hasReplied[i] {
-			g.due = now.Add(maxSpreadDelay)
+			g.due = now.Add(failingInterval)
 		}
 		if !hasGranted {
 			e.spreaders[i].add(g)
@@ -112,7 +116,7 @@ func (sp *spreader) reschedule(token string, delay time.Duration) {
 	sp.mu.Lock()
 	defer sp.mu.Unlock()
 	if g, has := sp.gaps[token]; has {
-		g.due, g.delay = clock.Now().Add(delay), delay
+		g.due = clock.Now().Add(delay)
 		sp.gaps[token] = g
 	}
 }
@@ -135,10 +139,13 @@ func (sp *spreader) round(limit int) {
 	var tries sync.WaitGroup
 	for i, g := range batch {
 		tries.Go(func() {
-			if outcomes[i] = sp.fill(g.holder); outcomes[i] == backend.Granted {
+			switch outcomes[i] = sp.fill(g.holder); outcomes[i] {
+			case backend.Granted:
 				sp.forget(g.token)
-			} else {
-				sp.reschedule(g.token, min(2*g.delay, maxSpreadDelay))
+			case backend.Refused:
+				sp.reschedule(g.token, spreadInterval+clock.Since(g.since)/ageDivisor)
+			default:
+				sp.reschedule(g.token, spreadInterval)
 			}
 		})
 	}
@@ -150,7 +157,7 @@ func (sp *spreader) round(limit int) {
 	case slices.Contains(outcomes, backend.Granted), slices.Contains(outcomes, backend.Refused):
 		limit = spreadBatch
 	case len(batch) > 0: // The node fails or abstains, so one lease finds out for all when that is over.
-		delay, limit = maxSpreadDelay, 1
+		delay, limit = failingInterval, 1
 	}
 	time.AfterFunc(delay, func() { sp.round(limit) })
 }

@@ -205,7 +205,7 @@ func tryTogether(t *testing.T, callers int, rtt time.Duration) {
 	require.Less(t, time.Since(start), 250*time.Millisecond, "NodeTimeout and an attempt")
 }
 
-func TestAVoteThatStaysSplitFailsAfterANodeTimeout(t *testing.T) {
+func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.split = true
@@ -214,7 +214,7 @@ func TestAVoteThatStaysSplitFailsAfterANodeTimeout(t *testing.T) {
 		store.setDelay("acquire", time.Millisecond)
 		start := time.Now()
 		_, err := l.TryAcquire(t.Context(), "k")
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		require.ErrorIs(t, err, distlock.ErrHeld)
 		require.Greater(t, time.Since(start), 190*time.Millisecond)
 		require.Less(t, time.Since(start), 210*time.Millisecond)
 		require.Less(t, len(store.requests("acquire")), 40)
@@ -232,7 +232,7 @@ func TestOneCallSettlesASplitVoteForAllSingleTries(t *testing.T) {
 		for range callers {
 			calls.Go(func() {
 				_, err := l.TryAcquire(background, "k")
-				assert.ErrorIs(t, err, distlock.ErrUnavailable)
+				assert.ErrorIs(t, err, distlock.ErrHeld)
 			})
 		}
 		calls.Wait()

@@ -15,7 +15,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lease-spreads-only-once", Breaks: "rule 7",
-		File: spreading, Old: "sp.reschedule(g.token, min(2*g.delay, maxSpreadDelay))", New: "sp.forget(g.token)",
+		File: spreading, Old: "sp.reschedule(g.token, spreadInterval+clock.Since(g.since)/ageDivisor)", New: "sp.forget(g.token)",
 		Test: explorer + "contested-vote-of-a-job",
 	},
 	{
@@ -50,7 +50,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "each-lease-asks-a-failing-node", Breaks: "rule 9",
-		File: spreading, Old: "delay, limit = maxSpreadDelay, 1", New: "",
+		File: spreading, Old: "delay, limit = failingInterval, 1", New: "",
 		Test: "./internal/quorum TestOneLeaseFindsOutForAllWhenAGuardIsOver",
 	},
 	{
@@ -67,7 +67,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lost-log-counts", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/epoch.lua", Old: "infoField(info, 'aof_base_size:', '^[1-9]') and", New: "",
+		File: "internal/scripts/lib/epoch.lua", Old: "not infoField(info, 'aof_base_size:', '^[1-9]')", New: "false",
 		Test: explorer + "restart-without-the-log",
 	},
 	{

@@ -20,7 +20,7 @@ var forWaiting = []Mutant{
 	{
 		Name: "split-last-try-is-not-repeated", Breaks: "rule 7, progress",
 		File: "internal/retry/plan.go", Old: "case hasHadLastTry && f.IsInTiebreak():", New: "case false:",
-		Test: locker + "TestAVoteThatStaysSplitFailsAfterANodeTimeout",
+		Test: locker + "TestAVoteThatStaysSplitIsHeldAfterANodeTimeout",
 	},
 	{
 		Name: "split-vote-has-the-backoff", Breaks: "rule 7, progress",
