@@ -18,15 +18,16 @@ import (
 // For example, the nodes A and B grant a lock, while a rival's attempt has C:
 //
 //	  0 ms  C refuses, so the lease enters the list of C. The rival gives C up a moment later.
-//	100 ms  The holder asks C, which has no key now. A and B confirm the lease, and the holder then sets its key on C.
+//	200 ms  The holder asks C, which has no key now. A and B confirm the lease, and the holder then sets its key on C.
 //
 // The key is set only after a majority has confirmed the lease without that node, as in any repair. Otherwise a lock that an
 // operator has deleted would come back. The first question goes only to C, so a node that is dead or taken causes no
 // requests to the others.
 
 const (
-	// spreadInterval is the time between two rounds. Rivals have freed their nodes by then, and a shorter lease costs nothing.
-	spreadInterval = 100 * time.Millisecond
+	// spreadInterval is the time between two rounds, and the least time before the first try. Rivals have freed their nodes by
+	// then, also those that have waited for a distant node, and a shorter lease costs nothing.
+	spreadInterval = 200 * time.Millisecond
 
 	// failingInterval is that time while the node fails. It is also how long a node may take to answer the acquisition before
 	// the lease counts as missing there.

@@ -240,7 +240,7 @@ func TestALeaseStopsSpreadingWhenItEndsOrItsLockerIsClosed(t *testing.T) {
 			require.NoError(t, err)
 			counts := scriptsWithin(10*time.Second, r.servers)
 			require.Equal(t, []int{0, 0}, counts[:2])
-			require.InDelta(t, 17, counts[2], 4)
+			require.InDelta(t, 14, counts[2], 4)
 			end(l, h)
 			time.Sleep(10 * time.Millisecond)
 			require.Equal(t, []int{0, 0, 0}, scriptsWithin(10*time.Second, r.servers))
