@@ -69,9 +69,9 @@ func winsAContestedVote(w *world, takes time.Duration) job {
 	}
 }
 
-// Rule 7 for a rolling restart: a new process gets a free lock before a deadline that is shorter than the pause, and nobody
-// gets one that is held.
-func asksInARollingRestart(w *world) {
+// Rule 7 for a rolling restart: a new process gets a free lock before a deadline that is shorter than the pause. It returns
+// that process.
+func asksInARollingRestart(w *world) *process {
 	p, isServed := w.process(), false
 	p.do(j, func(context.Context) error {
 		isServed = true
@@ -82,7 +82,7 @@ func asksInARollingRestart(w *world) {
 			w.violate("rule 7: a majority is up and has lost nothing, but has not granted a free lock")
 		}
 	})
-	p.do(k, briefly, tries)
+	return p
 }
 
 // restartsCleanly stops a node for the given time, and starts it again with all its keys.
@@ -93,28 +93,35 @@ func restartsCleanly(w *world, node int, down time.Duration) {
 	w.apply(func() { n.restart(n.current()) })
 }
 
-// holdsThrough has a lease while the operator does something.
-func holdsThrough(w *world, operate func()) {
-	w.process().do(k, func(ctx context.Context) error {
-		time.Sleep(100 * ms)
-		operate()
-		w.apply(func() {
-			if ctx.Err() != nil && len(w.plan) == 0 {
-				w.violate("rule 7: a lease has not outlasted a rolling restart")
-			}
-		})
-		return nil
+// holdsThrough has a lease while the operator does something. It is not renewed, so only its restorations keep it on the nodes.
+func holdsThrough(w *world, operate func(), opts ...option) {
+	h := w.process().acquire(k, opts...)
+	time.Sleep(100 * ms)
+	operate()
+	err := h.Release(background)
+	w.apply(func() {
+		if err != nil && len(w.plan) == 0 {
+			w.violate("rule 7: a lease has not outlasted a rolling restart: %v", err)
+		}
 	})
 }
 
-// rollsWithData restarts each node as soon as the previous one is back. The first caller needs the node that is in its pause,
-// and the second one finds only nodes that have restarted.
-func rollsWithData(w *world) {
+// rollsWithLogs stops a node as soon as the previous one is back, so a caller needs the node that is in its pause.
+func rollsWithLogs(w *world) {
+	holdsThrough(w, func() {
+		restartsCleanly(w, 0, 0)
+		w.start(10*ms, func() { asksInARollingRestart(w).do(k, briefly, tries) })
+		restartsCleanly(w, 1, 600*ms)
+	})
+}
+
+// rollsWithSnapshots goes on to the third node, so its second caller finds only nodes that have restarted.
+func rollsWithSnapshots(w *world) {
 	holdsThrough(w, func() {
 		restartsCleanly(w, 0, 0)
 		w.start(10*ms, func() { asksInARollingRestart(w) })
 		restartsCleanly(w, 1, 3100*ms)
-		w.start(10*ms, func() { asksInARollingRestart(w) })
+		w.start(10*ms, func() { asksInARollingRestart(w).do(k, briefly, tries) })
 		restartsCleanly(w, 2, 200*ms)
 	})
 }
@@ -128,7 +135,7 @@ func rollsWithoutData(w *world) {
 		restarts(w, 200*ms, 1)
 		asksInARollingRestart(w)
 		time.Sleep(time.Second)
-	})
+	}, withTTL(2*ttl))
 }
 
 // missesARelease has a node that is down at a release and comes back with the key, and then the restart of the next node.
@@ -155,11 +162,20 @@ func missesARelease(w *world) {
 // with the result of load, and a new process asks after the pause.
 func losesABareLease(w *world, load func(*node) []entry) {
 	a := w.process(0, 1)
-	a.do(j, briefly) // so that a snapshot has some key
+	storesData(w)
 	w.start(100*ms, func() { isCutOff(a, ttl) })
 	w.start(200*ms, func() { w.apply(func() { w.nodes[1].restart(load(w.nodes[1])) }) })
 	w.start(3300*ms, func() { w.process().do(k, briefly, tries) })
 	holds(a, k, 4*time.Second)
+}
+
+// storesData gives each node a key of the program, so that no snapshot is empty.
+func storesData(w *world) {
+	w.apply(func() {
+		for _, n := range w.nodes {
+			_, _ = n.do("set", "data", "any")
+		}
+	})
 }
 
 func withoutTheLastGrant(n *node) []entry { return n.beforeLastGrant }
@@ -190,8 +206,8 @@ var quorumPrograms = []*program{
 		w.process().do(k, works(300*ms))
 	}},
 
-	{name: "rolling-restart-with-logs", nodes: 3, keepsLog: true, play: rollsWithData},
-	{name: "rolling-restart-with-snapshots", nodes: 3, play: rollsWithData},
+	{name: "rolling-restart-with-logs", nodes: 3, keepsLog: true, play: rollsWithLogs},
+	{name: "rolling-restart-with-snapshots", nodes: 3, play: rollsWithSnapshots},
 	{name: "rolling-restart-without-data", nodes: 3, play: rollsWithoutData},
 	{name: "restart-after-a-missed-release", nodes: 3, keepsLog: true, play: missesARelease},
 	{name: "restart-beside-a-short-lease", nodes: 3, notifies: true, play: func(w *world) {
@@ -200,17 +216,16 @@ var quorumPrograms = []*program{
 			w.apply(func() { w.nodes[1].stopFor(time.Second) })
 			asksInARollingRestart(w)
 		})
-		w.process().do(k, func(context.Context) error { return nil }) // so that a snapshot has some key
+		storesData(w)
 		missesTheGrant(w.process(), 0).do(j, works(50*ms))
 	}},
 
-	{name: "restart-without-the-log", nodes: 3, keepsLog: true, play: func(w *world) {
+	{name: "restart-without-the-log", nodes: 3, cfg: hasty, keepsLog: true, play: func(w *world) {
 		losesABareLease(w, func(*node) []entry { return nil })
 	}},
-	{name: "restart-beside-a-refusal", nodes: 3, play: func(w *world) { losesABareLease(w, withoutTheLastGrant) }},
+	{name: "restart-beside-a-refusal", nodes: 3, cfg: hasty, play: func(w *world) { losesABareLease(w, withoutTheLastGrant) }},
 	{name: "restart-of-all-from-snapshots", nodes: 3, play: func(w *world) {
-		p := w.process()
-		p.do(j, briefly)
+		storesData(w)
 		w.start(100*ms, func() {
 			w.apply(func() {
 				for _, n := range w.nodes {
@@ -219,6 +234,6 @@ var quorumPrograms = []*program{
 			})
 			w.process().do(k, briefly, tries)
 		})
-		holds(p, k, 2500*ms)
+		holds(w.process(), k, 2500*ms)
 	}},
 }
