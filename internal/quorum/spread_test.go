@@ -59,10 +59,12 @@ func TestEachKindOfLeaseReachesANodeThatARivalHasFreed(t *testing.T) {
 			return l.Acquire(background, "k")
 		},
 		"resumed": func(r *fixture, l *distlock.Locker) (*distlock.Handle, error) {
-			first, err := l.Acquire(background, "k")
+			exiting := r.locker(unwatched)
+			first, err := exiting.Acquire(background, "k")
 			require.NoError(r.t, err)
 			info, err := first.Detach()
 			require.NoError(r.t, err)
+			require.NoError(r.t, exiting.Close())
 			return l.Resume(background, info)
 		},
 	}

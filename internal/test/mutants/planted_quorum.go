@@ -113,7 +113,7 @@ var inQuorum = []Mutant{
 	{
 		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
 		File: quorumRules, Old: "&& slices.ContainsFunc(voters, isLater)", New: "&& isLater != nil",
-		Test: situations + "TestAQuorumThatLoadsSlowlyGivesNoSecondOwner",
+		Test: "./internal/recovery TestWhichNodesNeedNoPause",
 	},
 	{
 		Name: "waiter-sits-out-a-pause-instead-of-the-holder", Breaks: "rule 7",
