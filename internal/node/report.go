@@ -27,7 +27,7 @@ func parseReport(value any, question string) (r recovery.Report, refusal string)
 	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,
 		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0,
-		HasLog: number(5) > 0, HasLoadedLog: number(5) == 2, HasRewrittenLog: number(5) == 3, OmitsData: number(5) < 0,
+		HasLog: number(5) > 0, HasLoadedLog: number(5) == 2, OmitsData: number(5) < 0,
 		Promotion: text(6), Replication: parseReplication(text(7)),
 	}
 	switch question {

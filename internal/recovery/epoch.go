@@ -41,11 +41,10 @@ type Report struct {
 	LacksLastSave bool   // it never will
 
 	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
-	HasLoadedKeys   bool // from a snapshot, which may have taken any part of Age
-	HasLog          bool // it has an append-only file
-	HasLoadedLog    bool // and has found that file at its start
-	HasRewrittenLog bool // or may have: a rewrite has hidden that
-	OmitsData       bool // it has not told them
+	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
+	HasLog        bool // it has an append-only file
+	HasLoadedLog  bool // and has found that file at its start
+	OmitsData     bool // it has not told them
 }
 
 // A Source is what a server has loaded at its start.
@@ -54,7 +53,7 @@ type Source uint8
 // The sources.
 const (
 	Nothing  Source = iota // it has started empty, was promoted, or does not tell, as Redis 6 does not of a snapshot
-	Snapshot               // or other data that lacks no lease after a clean shutdown, but may after a crash
+	Snapshot               // it lacks no lease after a clean shutdown, but may after a crash
 	Log                    // an append-only file, which lacks the last seconds at most
 )
 
@@ -62,7 +61,7 @@ func (r Report) source() Source {
 	switch {
 	case r.HasLoadedLog:
 		return Log
-	case r.HasLoadedKeys, r.HasRewrittenLog:
+	case r.HasLoadedKeys:
 		return Snapshot
 	}
 	return Nothing

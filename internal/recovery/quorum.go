@@ -128,12 +128,22 @@ func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes [
 	return indexes
 }
 
-// hasServedOthers reports whether e pauses only because this Locker is new, and cannot tell how long e has taken to load its
-// data. In a rolling restart, each new process would then pause. But there, another node has started clearly later than e,
-// and holders have had that time to reach e. Nodes that have started together may also have become reachable together.
+// hasServedOthers reports whether e most likely pauses only because this Locker is new, and cannot tell how long e has taken to
+// load its data. In a rolling restart, each new process would then pause. But there, the nodes start one after the other, and
+// the next one stops only when e answers. A majority that has started together may also have become reachable together.
 func (e *Epoch) hasServedOthers(voters []Voter, now clock.Instant) bool {
-	isLater := func(v Voter) bool { return v.Epoch != nil && v.Epoch.Started.Sub(e.Started) > sameStart }
-	return e.isFirst && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError && slices.ContainsFunc(voters, isLater)
+	together, later := 0, 0
+	for _, v := range voters {
+		switch {
+		case v.Epoch == nil:
+		case v.Epoch.Started.Sub(e.Started).Abs() <= sameStart:
+			together++
+		case e.Started.Before(v.Epoch.Started):
+			later++
+		}
+	}
+	isRolling := later > 0 && together < majority.Of(len(voters))
+	return isRolling && e.isFirst && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError
 }
 
 func count(voters []Voter, a Answer) (n int) {

@@ -87,7 +87,7 @@ func TestWhichNodesNeedNoPause(t *testing.T) {
 		{"none if all have paused", "saved:paused logged:paused saved:paused", nil},
 		{"none if a majority has paused", "saved:paused saved:paused old:granted", nil},
 		{"a new process in a rolling restart", "saved-first:paused saved-first-later:paused unknown:down", []int{0, 1}},
-		{"not if the nodes have started together", "saved-first:paused saved-first:paused unknown:down", nil},
+		{"not if a majority has started together", "saved-first:paused saved-first:paused saved-first-later:paused", nil},
 		{"nor if the earlier one is too young", "saved-just-now:paused saved-even-later:paused unknown:down", nil},
 		{"nor after an outage", "saved-after-an-outage:paused saved-first-later:paused unknown:down", nil},
 		{"no snapshot beside a refusal", "saved:paused old:refused old:granted", nil},

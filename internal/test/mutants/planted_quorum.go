@@ -67,7 +67,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lost-log-counts", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/epoch.lua", Old: "not infoField(info, 'aof_base_size:', '^[1-9]')", New: "false",
+		File: "internal/scripts/lib/epoch.lua", Old: "infoField(info, 'aof_base_size:', '^[1-9]') and", New: "",
 		Test: explorer + "restart-without-the-log",
 	},
 	{
@@ -112,7 +112,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
-		File: quorumRules, Old: "&& slices.ContainsFunc(voters, isLater)", New: "&& isLater != nil",
+		File: quorumRules, Old: "&& together < majority.Of(len(voters))", New: "&& together > 0",
 		Test: "./internal/recovery TestWhichNodesNeedNoPause",
 	},
 	{
