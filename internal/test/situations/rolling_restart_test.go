@@ -104,6 +104,9 @@ func TestARollingRestartOfAQuorumFailsAtMostOnePercentOfTheCallsAndNoLease(t *te
 			if c.downtime == 0 { // The nodes pause together, as they would after a power failure.
 				u.deadlines.excused = int(recovery.Pause / callInterval)
 			}
+			// TryDo has no retry, and go-redis repeats a dial error for up to a second after the node is back. If the next node
+			// stops in that second, a plain lock fails too.
+			u.tryDos.excused = 3
 			u.finish(1)
 		})
 	}
