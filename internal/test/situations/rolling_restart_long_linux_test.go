@@ -49,9 +49,7 @@ func TestAScriptThatWaitsForCheckRestartsAQuorumWithoutPersistenceAndFailsNoCall
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()
 			servers := redistest.StartN(t, nodes)
-			for _, s := range servers {
-				s.OutlastPause()
-			}
+			time.Sleep(settledAge) // A new quorum would trust its empty nodes, and check would not have to wait.
 			u := startQuorumUsers(t, servers, deadline)
 			time.Sleep(leadIn)
 			var waits []time.Duration
