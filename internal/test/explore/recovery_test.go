@@ -255,7 +255,9 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 	}
 	for _, e := range newLocks(before, r.node.stored) {
 		isGrant := r.script != "restore" && !w.isMajority(w.token(e.value).setOn) && !strings.HasSuffix(e.value, completed)
-		isOwner := func(other entry) bool { return other.key == e.key && w.holderOf(other.value) != nil }
+		isOwner := func(other entry) bool { // A stalled acquisition may also be granted after another owner has come and gone.
+			return other.key == e.key && w.holderOf(other.value) != nil && w.token(other.value).granted >= w.token(e.value).granted
+		}
 		// A holder whose acquisition was slow cannot tell which process has granted it.
 		isNew := b != nil && w.token(e.value).asked > max(b.at+b.pause, b.leftAt(r.process)) && len(b.delays) == 0
 		switch {
