@@ -146,7 +146,7 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 		"NewTerm":   {"prepare", "resume"},
 		"newHandle": {"judge", "resume"},
 		"Init":      {"newHandle"},
-		"Apply":     {"applyExtension", "loseInRestart"},
+		"Apply":     {"applyExtension", "lose"},
 	}, callers)
 }
 
