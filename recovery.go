@@ -111,7 +111,9 @@ func (h *Handle) noteEpoch(e *recovery.Epoch) {
 func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
 	cause := h.invalid("extend", ErrLost, votesOf(d.Votes))
 	cause.inRestart = true
-	h.lose(ctx, cause)
+	if justLost, _ := h.lease.Apply(lease.Term{}, lease.Refused, cause); justLost {
+		h.traceLost(ctx)
+	}
 }
 
 // isRestored reports whether the nodes have the key again after they have denied an extension. That request may have reached

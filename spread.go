@@ -14,8 +14,8 @@ func (h *Handle) spread(grant backend.Grant) {
 	}
 }
 
-// A holder is a Handle as a [backend.Holder]. Its requests change neither the term nor the count of extensions, and call no
-// hook unless they find the lease lost.
+// A holder is a Handle as a [backend.Holder]. Its requests change neither the term nor the count of extensions, and call
+// no hook.
 type holder struct{ h *Handle }
 
 // IsKept implements [backend.Holder].
@@ -26,14 +26,4 @@ func (o holder) Extension() (context.Context, backend.ExtendRequest) {
 	req := o.h.extendRequest(time.Millisecond, o.h.lease.KeyTTL())
 	req.IsAutomatic, req.IsEarly, req.Held = true, true, o.IsKept
 	return o.h.background(), req
-}
-
-// OnDenied implements [backend.Holder].
-func (o holder) OnDenied(d backend.Decision) {
-	go func() { // A restoration takes time, and hooks may block.
-		h, ctx := o.h, o.h.background()
-		if h.lease.IsHeld() && !h.isRestored(ctx, d) {
-			h.lose(ctx, h.invalid("extend", ErrLost, votesOf(d.Votes)))
-		}
-	}()
 }

@@ -146,7 +146,7 @@ func TestOnlyTheFunctionsOfTheReviewCreateOrLengthenALease(t *testing.T) {
 		"NewTerm":   {"prepare", "resume"},
 		"newHandle": {"judge", "resume"},
 		"Init":      {"newHandle"},
-		"Apply":     {"applyExtension", "lose"},
+		"Apply":     {"applyExtension", "loseInRestart"},
 	}, callers)
 }
 

@@ -18,7 +18,4 @@ type Holder interface {
 
 	// Extension returns an extension that does not lengthen the lease, and the context for its requests.
 	Extension() (context.Context, ExtendRequest)
-
-	// OnDenied is called if the nodes have denied that extension. It must not block.
-	OnDenied(Decision)
 }

@@ -199,9 +199,8 @@ func (sp *spreader) fill(holder backend.Holder) backend.Outcome {
 	switch confirmation.askEach(ctx, same(question)) {
 	case backend.Agreed:
 		return n.AwaitRepair(ctx, repairOf(&req)).Outcome
-	case backend.Denied: // The lease has ended, or its restoration repairs this node.
+	case backend.Denied: // The lease has ended or is lost, which its next extension or restoration deals with.
 		sp.forget(req.Token)
-		holder.OnDenied(confirmation.decision())
 	}
 	return backend.Refused
 }

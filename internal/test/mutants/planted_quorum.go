@@ -30,13 +30,8 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lease-spreads-without-a-majority", Breaks: "rule 8",
-		File: spreading, Old: "holder.OnDenied(confirmation.decision())", New: "n.Repair(ctx, repairOf(&req))",
+		File: spreading, Old: "sp.forget(req.Token)", New: "n.Repair(ctx, repairOf(&req))",
 		Test: explorer + "contested-vote-and-deletion",
-	},
-	{
-		Name: "denied-lease-goes-on", Breaks: "rule 5",
-		File: "spread.go", Old: "h.lease.IsHeld() && !h.isRestored(ctx, d)", New: "false && !h.isRestored(ctx, d)",
-		Test: "./internal/quorum TestALockThatWasDeletedDoesNotSpreadAndItsHolderIsTold",
 	},
 	{
 		Name: "resumed-lease-does-not-spread", Breaks: "rule 7",
