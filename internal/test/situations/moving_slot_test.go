@@ -116,7 +116,7 @@ func (c *movingCase) prepare(t *testing.T, cluster *redistest.Cluster) {
 
 func (c *movingCase) test(t *testing.T) {
 	wait := func(l *distlock.Locker, key string) error {
-		h, err := l.WaitForLock(background, c.tag+key, 3*time.Second)
+		h, err := l.WaitForLock(background, c.tag+key, testTimeout)
 		if err != nil {
 			return err
 		}
