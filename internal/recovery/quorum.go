@@ -85,7 +85,8 @@ func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, memory time.Duratio
 		// The other node has data, so the quorum is not new. But if it has restarted later, e may still be in its first run.
 		return lead >= -sameStart || e.isSuccessor
 	}
-	return lead > sameStart && lead >= min(launchTime, memory-2*AgeError)
+	// All are empty. Unless the Locker has seen e restart, it may only have been the last node of a new quorum to start.
+	return lead > sameStart && (e.isSuccessor || lead >= min(launchTime, memory-2*AgeError))
 }
 
 // MustWait reports whether a majority of grants needs the answers that are still awaited. It does if their refusals would

@@ -21,7 +21,7 @@ func voters(text string) (all []recovery.Voter) {
 	}
 	known, _ := recovery.History{}.WithReport(recovery.Report{RunID: "a", Age: time.Hour}, policy, at(50), at(50))
 	epochs := map[string]*recovery.Epoch{
-		"old": epoch(0, recovery.Nothing), "matured": epoch(69, recovery.Nothing), "unknown": nil,
+		"old": epoch(0, recovery.Nothing), "matured": epoch(69, recovery.Nothing), "earlier": epoch(85, recovery.Nothing), "unknown": nil,
 		"new": epoch(90, recovery.Nothing), "as-new": epoch(91, recovery.Nothing), "newer": epoch(95, recovery.Nothing),
 		"logged": epoch(90, recovery.Log), "logged-later": epoch(95, recovery.Log),
 		"saved": epoch(90, recovery.Snapshot), "saved-later": epoch(95, recovery.Snapshot),
@@ -58,7 +58,8 @@ func TestWhichGrantsCount(t *testing.T) {
 		{"or is not", "new:granted as-new:granted new:awaited", nil, false},
 		{"new nodes that start one after the other", "new:down newer:granted newer:granted", nil, false},
 		{"also when the first has come of age", "matured:down new:granted newer:granted", nil, false},
-		{"but not beside a refusal", "new:refused newer:granted newer:granted", []int{1, 2}, false},
+		{"but not one that the Locker has seen restart", "unknown:down earlier:granted seen-restarting:granted", []int{2}, false},
+		{"nor beside a refusal", "new:refused newer:granted newer:granted", []int{1, 2}, false},
 		{"a rolling restart with append-only files", "old:granted logged:granted old:down", nil, false},
 		{"in which a node has missed a release", "logged:refused logged-later:granted old:granted", nil, false},
 		{"and which needs no further answer", "logged:granted logged-later:granted unknown:awaited", nil, false},

@@ -91,6 +91,11 @@ var inQuorum = []Mutant{
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
+		Name: "wiped-node-of-a-new-quorum-counts", Breaks: "I1, one owner",
+		File: quorumRules, Old: "(e.isSuccessor || lead", New: "(lead",
+		Test: "./internal/recovery TestWhichGrantsCount",
+	},
+	{
 		Name: "no-node-is-excused", Breaks: "rule 7",
 		File: "internal/quorum/recovery.go", Old: "if len(excused) == 0 || ctx.Err() != nil {", New: "if len(excused) >= 0 {",
 		Test: explorer + "rolling-restart-with-logs",

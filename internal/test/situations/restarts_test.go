@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -178,34 +179,46 @@ func restartUnderLeases(t *testing.T, cfg distlock.Config, leases int, downtime 
 	return int(seconds.Load()), lost
 }
 
+// A new process cannot tell a wiped node from one that has been the last to start, until the quorum is half a minute old.
 func TestOneWipedNodeGivesNoSecondOwnerWhileTheHolderIsCutOff(t *testing.T) {
-	inParallel(t, []string{"3", "5"}, func(t *testing.T, size string) {
-		servers := redistest.StartN(t, int(size[0]-'0'))
-		shared, others := len(servers)/2, redistest.Clients(servers)
-		var clients []redis.UniversalClient
-		var links []*redistest.Proxy
-		for i, s := range servers {
-			links = append(links, redistest.NewProxy(t, s.Addr()))
-			if clients = append(clients, links[i].Client()); i > shared {
-				clients[i] = redistest.NewClient(t, redistest.ClosedAddr(t))
-			} else if i < shared {
-				others[i] = redistest.NewClient(t, redistest.ClosedAddr(t))
-			}
-		}
-		h, err := newLocker(t, distlock.Config{}, clients...).Acquire(background, "k", distlock.WithTTL(time.Hour))
-		require.NoError(t, err)
-		for _, link := range links {
-			link.HoldAll()
-		}
-		time.Sleep(time.Second) // The starts differ by more than the error of an uptime.
-		restartAll(0, servers[shared])
-
-		_, err = newLocker(t, distlock.Config{}, others...).TryAcquire(background, "k")
-		require.ErrorIs(t, err, distlock.ErrUnavailable)
-		require.ErrorContains(t, err, "its grant counts only if all nodes grant")
-		require.True(t, h.IsHeld())
-		require.NoError(t, lockOnce(newLocker(t, distlock.Config{}, redistest.Clients(servers)...), "another"))
+	names := []string{"3, a new process", "5, a new process", "3, a new quorum", "5, a new quorum"}
+	inParallel(t, names, func(t *testing.T, name string) {
+		testWipedNode(t, redistest.StartN(t, int(name[0]-'0')), strings.HasSuffix(name, "quorum"))
 	})
+}
+
+// testWipedNode wipes the only node that both the holder and its rival can reach.
+func testWipedNode(t *testing.T, servers []*redistest.Server, isNewQuorum bool) {
+	shared, others := len(servers)/2, redistest.Clients(servers)
+	var clients []redis.UniversalClient
+	var links []*redistest.Proxy
+	for i, s := range servers {
+		links = append(links, redistest.NewProxy(t, s.Addr()))
+		if clients = append(clients, links[i].Client()); i > shared {
+			clients[i] = redistest.NewClient(t, redistest.ClosedAddr(t))
+		} else if i < shared {
+			others[i] = redistest.NewClient(t, redistest.ClosedAddr(t))
+		}
+	}
+	rival := newLocker(t, distlock.Config{}, others...)
+	if isNewQuorum {
+		require.NoError(t, lockOnce(rival, "warm-up"))
+	} else {
+		time.Sleep(30 * time.Second)
+	}
+	h, err := newLocker(t, distlock.Config{}, clients...).Acquire(background, "k", distlock.WithTTL(time.Hour))
+	require.NoError(t, err)
+	for _, link := range links {
+		link.HoldAll()
+	}
+	time.Sleep(time.Second) // The starts differ by more than the error of an uptime.
+	restartAll(0, servers[shared])
+
+	_, err = rival.TryAcquire(background, "k")
+	require.ErrorIs(t, err, distlock.ErrUnavailable)
+	require.ErrorContains(t, err, "its grant counts only if all nodes grant")
+	require.True(t, h.IsHeld())
+	require.NoError(t, lockOnce(newLocker(t, distlock.Config{}, redistest.Clients(servers)...), "another"))
 }
 
 func TestAKeyThatWasDeletedDoesNotComeBackWithTheServersData(t *testing.T) {
