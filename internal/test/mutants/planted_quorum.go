@@ -137,7 +137,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
-		File: quorumRules, Old: "return lead > sameStart && lead >=", New: "return false && lead >=",
+		File: quorumRules, Old: "return lead > sameStart &&", New: "return false &&",
 		Test: explorer + "restart-of-a-minority",
 	},
 	{
