@@ -150,8 +150,11 @@ func testLateRequest(t *testing.T, cfg distlock.Config) {
 	client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 	t.Cleanup(func() { _ = client.Close() })
 	cfg.NodeTimeout = 200 * time.Millisecond
-	_, err := newLocker(t, cfg, client).TryAcquire(background, "job")
-	require.ErrorIs(t, err, distlock.ErrUnavailable)
+	l := newLocker(t, cfg, client)
+	server.Await(func() bool { // A call that gets no connection in time sends none.
+		require.ErrorIs(t, second(l.TryAcquire(background, "job")), distlock.ErrUnavailable)
+		return requests.Load() > 0
+	})
 	server.Await(func() bool { return len(server.Do("KEYS", "*:dead:*").([]any)) > 0 })
 	server.Do("FLUSHALL") // as if the tombstone had expired
 	close(arrive)
