@@ -20,9 +20,9 @@ import (
 )
 
 // Each lock takes an attempt that is queued, one that is granted, and the release. The holder goes on only when
-// all others wait, and the attempts that a slow machine adds are counted apart.
+// all others wait, and the attempts that a slow machine adds are counted apart. It is not parallel, because the
+// load of the other tests adds further requests.
 func TestAContendedLockTakesThreeRequests(t *testing.T) {
-	t.Parallel()
 	const processes, locks = 4, 100
 	server := redistest.Start(t)
 	var granted, retries atomic.Int64

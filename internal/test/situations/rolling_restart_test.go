@@ -74,7 +74,7 @@ func rollingCases() (cases []rollingCase) {
 // The long run has all cases, and a deadline of a second. The gate shares its processors with other
 // tests, so it plays two cases with a deadline that only an outage reaches.
 func TestARollingRestartOfAQuorumFailsAtMostOnePercentOfTheCallsAndNoLease(t *testing.T) {
-	t.Parallel()
+	// The test is not parallel, because its load would disturb the other tests, and theirs would fail its calls.
 	cases := rollingCases()
 	// A case needs up to a third of a processor, mostly for the connections of its new processes. With
 	// more cases at a time, a shared machine would fail calls by itself.
