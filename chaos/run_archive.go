@@ -93,7 +93,6 @@ func (a *archive) add(h *history.History) history.Verdict {
 	a.verdict.Overlaps += v.Overlaps
 	a.verdict.StaleWrites += v.StaleWrites
 	a.verdict.LostUpdates += v.LostUpdates
-	a.verdict.Undecided += v.Undecided
 	a.verdict.JudgedRefusals += v.JudgedRefusals
 	a.matrix.Add(Reached(h))
 	a.hasMetFault = a.hasMetFault || a.matrix != history.Matrix{} || len(check.Met(h)) > 0

@@ -34,10 +34,6 @@ type Verdict struct {
 	StaleWrites    int             `json:"staleWrites"` // stale writes that the resource refused
 	LostUpdates    int             `json:"lostUpdates"` // lost updates of the unfenced resource
 
-	// Undecided is the number of operations on the fenced resource for which the search for an
-	// order took too many steps. They are still checked for stale writes.
-	Undecided int `json:"undecided,omitempty"`
-
 	// JudgedRefusals is the number of results ErrHeld that no fault had to excuse: the check has found an
 	// owner who may have had the key, or has reported a violation.
 	JudgedRefusals int `json:"judgedRefusals,omitempty"`

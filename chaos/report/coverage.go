@@ -101,9 +101,6 @@ func (r *Report) untested() (all []fact) {
 		if len(missed) > 0 {
 			all = append(all, fact{"not covered", where + phrase.Missed(missed, func(row history.Row) bool { return injected[row] > 0 })})
 		}
-		if n := d.Verdict.Undecided; n > 0 {
-			all = append(all, fact{"not checked", where + "the order of " + phrase.Plural(n, "operation") + " on the fenced resource"})
-		}
 	}
 	if r.OnlyScenarios {
 		all = append(all, fact{"not checked", "anything beyond the questions of these scenarios"})

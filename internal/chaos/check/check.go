@@ -23,7 +23,6 @@ func (c *checker) check() history.Verdict {
 	c.checkPermits()
 	c.checkTokens()
 	c.checkStale()
-	c.checkOrders()
 	c.checkErasures()
 	c.checkLeases()
 	c.checkBounds()

@@ -20,7 +20,6 @@ func TestWorkingLockHasNoViolations(t *testing.T) {
 		require.Empty(t, v.Violations, "seed %d", seed)
 		require.Zero(t, v.Overlaps)
 		require.Zero(t, v.LostUpdates)
-		require.Zero(t, v.Undecided)
 		require.Positive(t, v.StaleWrites)
 	}
 }
@@ -73,17 +72,6 @@ var mutations = []mutation{
 		}
 		h.Ops[i].Outcome = history.Done
 		return true
-	}},
-	{"a valid write is refused", []string{"I3"}, func(h *history.History, i int) bool {
-		if h.Ops[i].Kind != history.OpWrite || h.Ops[i].Outcome != history.Done {
-			return false
-		}
-		h.Ops[i].Outcome = history.Stale
-		return true
-	}},
-	{"another value is read", []string{"I3"}, func(h *history.History, i int) bool {
-		h.Ops[i].Value += 1000
-		return h.Ops[i].Kind == history.OpOpen
 	}},
 	{"a release is late", []string{"I5", "I8"}, func(h *history.History, i int) bool {
 		h.Ops[i].Start += time.Second

@@ -10,8 +10,8 @@ import (
 )
 
 // checkStale checks I3: the resource accepts no token after a newer one. It uses only the order of
-// calls and returns, and works for histories of any length. checkOrders checks the rest. It also
-// counts the writes that the resource refused.
+// calls and returns, and works for histories of any length. It also counts the writes that the
+// resource refused.
 func (c *checker) checkStale() {
 	for _, k := range c.locks {
 		called := slices.Clone(k.fenced)
@@ -54,7 +54,7 @@ func ownerOf(o *history.Op) string {
 
 // refused adds a demonstration for a write that the resource refused. If the writer still held the
 // lease, a fault let another client acquire it. If there was no such fault, checkOverlaps or
-// checkOrders reports it.
+// checkTokens reports it.
 func (c *checker) refused(o *history.Op) {
 	l := c.leases[o.Token]
 	if l != nil && l.holds(o) {

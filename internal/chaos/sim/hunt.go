@@ -43,7 +43,6 @@ type Totals struct {
 
 	Refused        int `json:"refused,omitempty"`
 	JudgedRefusals int `json:"judgedRefusals,omitempty"`
-	Undecided      int `json:"undecided,omitempty"`
 
 	// LeasesDuringFaults counts the leases between the start of a run's first fault and the end of its last.
 	LeasesDuringFaults int `json:"leasesDuringFaults,omitempty"`
@@ -77,7 +76,6 @@ func (t *Totals) Add(r *Result) {
 	t.LeasesDuringFaults += check.LeasesDuringFaults(r.History)
 	t.Refused += chaos.Counts(r.History)["refused"]
 	t.JudgedRefusals += r.Verdict.JudgedRefusals
-	t.Undecided += r.Verdict.Undecided
 	t.Overlaps += r.Verdict.Overlaps
 	t.StaleWrites += r.Verdict.StaleWrites
 	t.LostUpdates += r.Verdict.LostUpdates
@@ -98,7 +96,6 @@ func (t *Totals) Merge(other *Totals) {
 	t.Virtual += other.Virtual
 	t.Refused += other.Refused
 	t.JudgedRefusals += other.JudgedRefusals
-	t.Undecided += other.Undecided
 	t.Overlaps += other.Overlaps
 	t.StaleWrites += other.StaleWrites
 	t.LostUpdates += other.LostUpdates

@@ -38,7 +38,7 @@ func (h Hunt) Report(t *Totals) *report.Report {
 		Layer: "simulation", Seed: h.From, Seeds: t.Runs, Command: h.Command(), Version: version(), Began: time.Now(),
 		Verdict: history.Verdict{
 			Overlaps: t.Overlaps, StaleWrites: t.StaleWrites, LostUpdates: t.LostUpdates,
-			Undecided: t.Undecided, JudgedRefusals: t.JudgedRefusals,
+			JudgedRefusals: t.JudgedRefusals,
 		},
 		Matrix: &t.Matrix, Unreached: unreachableFaults(), Counts: counts,
 		Asked: history.Rows(), Unchecked: unchecked(t.Shared+t.Permits > 0),
