@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,19 +14,17 @@ import (
 
 	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/peer"
-	"github.com/lilith/distlock/bench/internal/report"
 	"github.com/lilith/distlock/internal/help"
 )
 
-// committedDir has the summary, two figures and the results of one complete run. --update writes it.
+// committedDir has the summary, the figures and the results of one complete run. --update writes it.
 const committedDir = "report"
 
 // Default directories of the full report, which Git ignores. They differ so that nothing but a
 // complete run overwrites the results of a complete run.
 const (
-	fullDir     = "report-full"      // of a complete run
-	partDir     = "report-part"      // of a run that leaves something out
-	renderedDir = "report-committed" // of the results in committedDir
+	fullDir = "report-full" // of a complete run
+	partDir = "report-part" // of a run that leaves something out
 )
 
 func init() { help.Install() }
@@ -43,7 +39,6 @@ func newCommand() *cli.Command {
 Usage:
   bench [--quick] [--only NAMES] [--contestants REGEXP] [options]
   bench --update [--seed N] [--out DIR]
-  bench --from results.json [--update] [--out DIR]
   bench --list`,
 		Description: `It starts redis-servers, measures each lock implementation on them, and writes
 REPORT.md with figures, a short SUMMARY.md, and the results as JSON. Ratios are
@@ -57,7 +52,6 @@ Still, avoid other load. Ctrl-C ends the run and writes the report so far.`,
 			&cli.Uint64Flag{Name: "seed", Usage: "order the turns by seed `N`; 0 chooses one", DefaultText: "random"},
 			&cli.StringFlag{Name: "out", Usage: "write to `DIR`", DefaultText: fullDir + "; " + partDir + " if anything is left out"},
 			&cli.StringFlag{Name: "cpuprofile", Usage: "write a CPU profile of the clients to `FILE`"},
-			&cli.StringFlag{Name: "from", Usage: "write the report from the saved results in `FILE`, without measuring: beside FILE, or for " + committedDir + "/ into " + renderedDir},
 			&cli.BoolFlag{Name: "update", Usage: "also replace the files in " + committedDir + "/; needs a complete run"},
 			&cli.BoolFlag{Name: "list", Usage: "list the workloads, and about how long each takes"},
 		},
@@ -71,9 +65,6 @@ Still, avoid other load. Ctrl-C ends the run and writes the report so far.`,
 func action(ctx context.Context, cmd *cli.Command) error {
 	if cmd.Args().Present() {
 		return usageError("unexpected argument %q; see bench --help", cmd.Args().First())
-	}
-	if cmd.IsSet("from") {
-		return render(cmd)
 	}
 	b, err := budget(cmd)
 	if err != nil {
@@ -100,37 +91,6 @@ func action(ctx context.Context, cmd *cli.Command) error {
 		dir = partDir
 	}
 	return measure(ctx, cmd, chosen, b, cmp.Or(cmd.String("out"), dir))
-}
-
-// render writes the report of saved results, by default to their directory unless that is the
-// committed one.
-func render(cmd *cli.Command) error {
-	for _, name := range []string{"quick", "only", "contestants", "rounds", "seed", "cpuprofile", "list"} {
-		if cmd.IsSet(name) {
-			return usageError("--%s cannot be combined with --from, which measures nothing", name)
-		}
-	}
-	name := cmd.String("from")
-	file, err := os.Open(name)
-	if err != nil {
-		return usageError("--from: %v; give a %s that a run has written", err, report.ResultsFile)
-	}
-	record, err := report.Load(file, contest.Catalogue())
-	if err := errors.Join(err, file.Close()); err != nil {
-		return fmt.Errorf("--from %s: %w", name, err)
-	}
-	dir := filepath.Dir(name)
-	if isCommitted(dir) {
-		dir = renderedDir
-	}
-	return write(cmd, record, cmp.Or(cmd.String("out"), dir))
-}
-
-// isCommitted reports whether dir is committedDir, by whatever path.
-func isCommitted(dir string) bool {
-	a, errA := os.Stat(dir)
-	b, errB := os.Stat(committedDir)
-	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
 func budget(cmd *cli.Command) (contest.Budget, error) {

@@ -17,10 +17,10 @@ import (
 	"github.com/lilith/distlock/internal/test/tier"
 )
 
-func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
+func TestARunWritesAReportWithItsFigures(t *testing.T) {
 	tier.RequireRedis(t)
 	dir := t.TempDir()
-	code, out, stderr := run(t.Context(), "--quick", "--rounds", "1", "--only", "^uncontended-1$,^contended-1-8-one$", "--seed", "7", "--out", dir)
+	code, out, stderr := run(t.Context(), "--quick", "--rounds", "1", "--only", "^uncontended-1$,^network-5$", "--seed", "7", "--out", dir)
 	require.Zero(t, code, stderr)
 	require.Contains(t, out, "workloads 2, rounds 1, seed 7: about")
 	require.Contains(t, out, "[1/2] uncontended-1: preparing: distlock")
@@ -28,23 +28,19 @@ func TestAReportCanBeWrittenAgainFromItsResults(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, report.MarkdownFile))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"`go -C bench run . --quick --only '^uncontended-1$,^contended-1-8-one$' --rounds 1`",
-		"### Uncontended, one node", "(bars-uncontended.svg)", "(latency-uncontended-1.svg)", "(timeline-contended-1-8-one.svg)",
+		"`go -C bench run . --quick --only '^uncontended-1$,^network-5$' --rounds 1`",
+		"### Uncontended, one node", "(latency-network-5.svg)",
 	} {
 		require.Contains(t, string(text), want)
 	}
-	again := t.TempDir()
-	code, _, stderr = run(t.Context(), "--from", filepath.Join(dir, report.ResultsFile), "--out", again)
-	require.Zero(t, code, stderr)
-	copied, err := os.ReadFile(filepath.Join(again, report.MarkdownFile))
-	require.NoError(t, err)
-	require.Equal(t, string(text), string(copied))
+	require.FileExists(t, filepath.Join(dir, "latency-network-5.svg"))
+	require.FileExists(t, filepath.Join(dir, report.ResultsFile))
 }
 
 func TestOneContestantCanBeProfiledAlone(t *testing.T) {
 	tier.RequireRedis(t)
 	t.Chdir(t.TempDir())
-	args := "--quick --rounds 1 --only ^uncontended-[13]$ --contestants distlock --cpuprofile cpu.prof"
+	args := "--quick --rounds 1 --only ^uncontended-[15]$ --contestants distlock --cpuprofile cpu.prof"
 	code, _, stderr := run(t.Context(), strings.Fields(args)...)
 	require.Zero(t, code, stderr)
 	text, err := os.ReadFile(filepath.Join("report-part", report.MarkdownFile))
@@ -63,13 +59,13 @@ func TestAnInterruptedRunWritesAReport(t *testing.T) {
 	out := &cancelWriter{trigger: "[2/2]", cancel: cancel}
 	var stderr bytes.Buffer
 	code := bench.Execute(ctx, []string{
-		"bench", "--quick", "--rounds", "1", "--only", "^held-1$,^waiting-1$", "--out", dir,
+		"bench", "--quick", "--rounds", "1", "--only", "^held-1$,^renewed-5$", "--out", dir,
 	}, out, &stderr)
 	require.Equal(t, 130, code)
 	require.Equal(t, "bench: interrupted\n", stderr.String())
 	text, err := os.ReadFile(filepath.Join(dir, report.MarkdownFile))
 	require.NoError(t, err)
-	require.Contains(t, string(text), "**This run ended early: interrupted in waiting-1.**")
+	require.Contains(t, string(text), "**This run ended early: interrupted in renewed-5.**")
 	require.Contains(t, string(text), "### Memory of each held lock, one node")
-	require.NotContains(t, string(text), "### Memory of each waiting lock")
+	require.NotContains(t, string(text), "### Renewed leases")
 }

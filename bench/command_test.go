@@ -3,7 +3,7 @@ package main_test
 import (
 	"bytes"
 	"context"
-	"io/fs"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/urfave/cli/v3"
 
 	bench "github.com/lilith/distlock/bench"
 	"github.com/lilith/distlock/bench/internal/contest"
 	"github.com/lilith/distlock/bench/internal/report"
+	"github.com/lilith/distlock/bench/internal/resulttest"
 )
 
 // run executes the command and returns its exit code and output.
@@ -50,7 +52,7 @@ func TestOnlyChoosesByRegularExpressions(t *testing.T) {
 	for line := range strings.Lines(out) {
 		names = append(names, strings.Fields(line)[0])
 	}
-	require.Equal(t, []string{"uncontended-1", "hung-1", "hung-2", "3"}, names, "in the catalogue's order")
+	require.Equal(t, []string{"uncontended-1", "hung-1", "2"}, names, "in the catalogue's order")
 }
 
 func TestUsageErrors(t *testing.T) {
@@ -67,8 +69,6 @@ func TestUsageErrors(t *testing.T) {
 		{"--contestants dist", `--contestants: no contestant matches "dist"`},
 		{"quick", `unexpected argument "quick"; see bench --help`},
 		{"--quik", "not defined: --quik; see bench --help"},
-		{"--from nowhere.json", "--from: open nowhere.json: no such file or directory; give a results.json that a run has written"},
-		{"--from x --quick", "--quick cannot be combined with --from, which measures nothing"},
 		{"--update --quick", "--quick cannot be combined with --update, which needs a complete run"},
 	} {
 		code, _, stderr := run(t.Context(), strings.Fields(c.args)...)
@@ -84,29 +84,6 @@ func readFile(t *testing.T, path ...string) string {
 	text, err := os.ReadFile(filepath.Join(path...))
 	require.NoError(t, err)
 	return string(text)
-}
-
-// inCopy changes to a temporary directory with a copy of the committed report.
-func inCopy(t *testing.T) {
-	t.Helper()
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "report"), os.DirFS("report")))
-	t.Chdir(dir)
-}
-
-func TestTheCommittedReportIsTheSummaryOfTheCommittedResults(t *testing.T) {
-	inCopy(t)
-	code, _, stderr := run(t.Context(), "--from", "./report/results.json")
-	require.Zero(t, code, stderr)
-	require.Equal(t, readFile(t, "report-committed", report.SummaryFile), readFile(t, "report", report.MarkdownFile),
-		"run: go -C bench run . --from report/results.json --update")
-	require.FileExists(t, "report-committed/bars-uncontended.svg")
-	files, err := fs.Glob(os.DirFS("report"), "*")
-	require.NoError(t, err)
-	require.ElementsMatch(t, append([]string{report.MarkdownFile, report.ResultsFile}, report.CommittedFigures...), files)
-	for _, name := range report.CommittedFigures {
-		require.True(t, readFile(t, "report-committed", name) == readFile(t, "report", name), "%s is of another run", name)
-	}
 }
 
 // The figures of the manual are copied from the report, with its marks, so they would otherwise go stale after
@@ -125,31 +102,28 @@ func TestTheManualHasTheCommittedValues(t *testing.T) {
 }
 
 func TestUpdateTakesOnlyACompleteRun(t *testing.T) {
-	inCopy(t)
-	committed := readFile(t, "report", report.ResultsFile)
-	update := func(from, to string) (code int, stderr string) {
-		require.NoError(t, os.WriteFile("new.json", []byte(strings.Replace(committed, from, to, 1)), 0o600))
-		code, _, stderr = run(t.Context(), "--from", "new.json", "--update")
-		return code, stderr
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("report", 0o700))
+	update := func(r report.Record) error {
+		r.Results = resulttest.Catalogue()
+		cmd := bench.NewCommand()
+		cmd.Writer = io.Discard
+		cmd.Action = func(_ context.Context, cmd *cli.Command) error { return bench.Write(cmd, &r, "full") }
+		return cmd.Run(t.Context(), []string{"bench", "--update"})
 	}
-	for _, partial := range []string{`run . --quick"`, `run .","stopped":"interrupted"`} {
-		code, stderr := update(`run ."`, partial)
-		require.Equal(t, 1, code, partial)
-		require.Contains(t, stderr, "--update: the run is not complete, so report is unchanged")
-		require.True(t, committed == readFile(t, "report", report.ResultsFile), partial)
+	const complete = "go -C bench run ."
+	for _, partial := range []report.Record{{Command: complete + " --quick"}, {Command: complete, Stopped: "interrupted"}} {
+		require.ErrorContains(t, update(partial), "--update: the run is not complete, so report is unchanged")
+		files, err := os.ReadDir("report")
+		require.NoError(t, err)
+		require.Empty(t, files)
 	}
 
-	for _, name := range report.CommittedFigures {
-		require.NoError(t, os.Remove(filepath.Join("report", name)))
+	require.NoError(t, update(report.Record{Command: complete}))
+	require.Equal(t, readFile(t, "full", report.SummaryFile), readFile(t, "report", report.MarkdownFile))
+	for _, name := range []string{report.ResultsFile, "loads-overload.svg"} {
+		require.True(t, readFile(t, "full", name) == readFile(t, "report", name), name)
 	}
-	code, stderr := update(`"cpu":"`, `"cpu":"Another `)
-	require.Zero(t, code, stderr)
-	for _, name := range report.CommittedFigures {
-		require.Equal(t, readFile(t, name), readFile(t, "report", name))
-	}
-	require.Contains(t, readFile(t, "report", report.ResultsFile), `"cpu":"Another `)
-	require.Contains(t, readFile(t, "report", report.MarkdownFile), "| processor | Another ")
-	require.Equal(t, readFile(t, report.SummaryFile), readFile(t, "report", report.MarkdownFile))
 }
 
 // A cancelWriter cancels a run when its output contains trigger.

@@ -2,7 +2,9 @@ package main
 
 var (
 	Execute     = execute
+	NewCommand  = newCommand
 	NewProgress = newProgress
+	Write       = write
 )
 
 // The methods of a progress.

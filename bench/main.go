@@ -1,11 +1,10 @@
 // Command bench compares the library with redsync, redislock, rueidislock and minimal reference
 // implementations. It starts its own redis-server processes and writes a report with figures:
 //
-//	go -C bench run .                              a complete run, into bench/report-full
-//	go -C bench run . --update                     the same, and refreshes bench/report
-//	go -C bench run . --quick                      a short run, into bench/report-part
-//	go -C bench run . --from report/results.json   the committed run, into bench/report-committed
-//	go -C bench run . --list                       lists the workloads
+//	go -C bench run .            a complete run, into bench/report-full
+//	go -C bench run . --update   the same, and refreshes bench/report
+//	go -C bench run . --quick    a short run, into bench/report-part
+//	go -C bench run . --list     lists the workloads
 //
 // Only bench/report is committed. It has the summary, three figures and the results of one complete run.
 //
@@ -43,7 +42,7 @@ const (
 
 // execute runs the program and returns the exit code.
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	logging.Disable() // go-redis would log each node that a workload kills
+	logging.Disable() // go-redis would log each timeout on a node that a workload suspends
 	root := newCommand()
 	root.Writer, root.ErrWriter = stdout, stderr
 	err := root.Run(ctx, args)

@@ -86,8 +86,7 @@ func profile(name string, run func() error) error {
 	return errors.Join(err, file.Close())
 }
 
-// measureAll runs the workloads and fills the record. It skips workloads that this system does not
-// support. Any other error ends the run.
+// measureAll runs the workloads and fills the record. An error ends the run.
 func measureAll(ctx context.Context, chosen []*contest.Workload, b contest.Budget, record *report.Record, display *progress) error {
 	for _, w := range chosen {
 		result, err := contest.Run(ctx, w, b, display.show)
@@ -97,9 +96,6 @@ func measureAll(ctx context.Context, chosen []*contest.Workload, b contest.Budge
 		switch {
 		case err == nil:
 			display.done(w)
-		case errors.Is(err, contest.ErrUnsupported):
-			display.done(w)
-			record.Skipped = append(record.Skipped, err.Error())
 		case ctx.Err() != nil:
 			record.Stopped = "interrupted in " + w.Name
 			return &codedError{exitInterrupted, "interrupted"}
@@ -118,7 +114,7 @@ func write(cmd *cli.Command, record *report.Record, dir string) error {
 		return fmt.Errorf("--out %s: %w", dir, err)
 	}
 	out := cmd.Root().Writer
-	_, err := fmt.Fprintf(out, "report: %s\nsummary: %s\nto write them again without measuring: --from %s\n",
+	_, err := fmt.Fprintf(out, "report: %s\nsummary: %s\nresults: %s\n",
 		filepath.Join(dir, report.MarkdownFile), filepath.Join(dir, report.SummaryFile), filepath.Join(dir, report.ResultsFile))
 	if err != nil || !cmd.Bool("update") {
 		return err

@@ -14,7 +14,7 @@ type Budget struct {
 	Window   time.Duration `json:"window"`   // duration of a turn, if it is timed
 	MaxTurn  time.Duration `json:"patience"` // ends a slow turn early, after at least one operation
 	Sections int           `json:"sections"` // critical sections in a turn
-	Locks    int           `json:"crowd"`    // number of held locks, or of waiters, when memory is measured
+	Locks    int           `json:"crowd"`    // number of held locks when memory is measured
 
 	// Lease is the TTL of renewed leases, and how long they are held.
 	Lease time.Duration `json:"lease,omitempty"`
@@ -94,8 +94,6 @@ func sections(each time.Duration) func(Budget) time.Duration {
 
 func timed(b Budget) time.Duration { return b.Window }
 
-func perLock(each time.Duration, windows int) func(Budget) time.Duration {
-	return func(b Budget) time.Duration {
-		return time.Duration(b.Locks)*each + time.Duration(windows)*b.Window
-	}
+func perLock(each time.Duration) func(Budget) time.Duration {
+	return func(b Budget) time.Duration { return time.Duration(b.Locks) * each }
 }

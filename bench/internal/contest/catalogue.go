@@ -12,8 +12,8 @@ import (
 func Catalogue() []*Workload {
 	var all []*Workload
 	for _, part := range [][]*Workload{
-		uncontended(), oneCore(), remoteCaller(), network(), distinct(), remoteDistinct(),
-		redisCluster(), contended(), waiters(), faults(), outages(), overloads(), fsync(), replicas(), memory(), renewal(),
+		uncontended(), remoteCaller(), network(), distinct(), remoteDistinct(),
+		redisCluster(), contended(), hungNode(), outages(), overloads(), fsync(), replicas(), memory(), renewal(),
 	} {
 		all = append(all, part...)
 	}
@@ -61,7 +61,7 @@ func nodes(n int) string {
 	if n == 1 {
 		return "one node"
 	}
-	names := map[int]string{3: "three", 5: "five", 7: "seven"}
+	names := map[int]string{3: "three", 5: "five"}
 	return names[n] + " nodes"
 }
 
@@ -75,37 +75,17 @@ func many(n int, thing string) string {
 
 func uncontended() []*Workload {
 	var all []*Workload
-	for _, n := range []int{1, 3, 5, 7} {
+	for _, n := range []int{1, 5} {
 		contestants := append(onMany(), peer.WaitAll)
 		if n == 1 {
 			contestants = onOne()
 		}
 		all = append(all, &Workload{
-			Name: fmt.Sprintf("uncontended-%d", n), Chapter: "Uncontended", Title: "Uncontended, " + nodes(n), Short: nodes(n),
+			Name: fmt.Sprintf("uncontended-%d", n), Chapter: "Uncontended", Title: "Uncontended, " + nodes(n),
 			About: "One goroutine acquires and releases free locks, one after the other, over the loopback interface.",
 			Nodes: n, Contestants: contestants, Reference: peer.ByHand.Name,
 			Metrics: latencyMetrics, Measure: sequential,
-			Turn:   counted(time.Duration(n) * 100 * time.Microsecond),
-			Series: Point{Curve: "Cost by number of nodes", Axis: "nodes", X: float64(n)},
-			Draw:   Drawings{Latency: n == 1 || n == 5},
-		})
-	}
-	return all
-}
-
-func oneCore() []*Workload {
-	var all []*Workload
-	for _, n := range []int{1, 5} {
-		contestants := onMany()
-		if n == 1 {
-			contestants = onOne()
-		}
-		all = append(all, &Workload{
-			Name: fmt.Sprintf("core-%d", n), Chapter: "On one core", Title: "Uncontended, " + nodes(n) + ", one core", Short: nodes(n),
-			About: "As before, but clients and servers share one core, so only the work itself counts, not wake-ups across cores.",
-			Nodes: n, Contestants: contestants, Reference: peer.ByHand.Name, Pinned: true,
-			Metrics: latencyMetrics, Measure: sequential,
-			Turn: counted(time.Duration(n) * 50 * time.Microsecond),
+			Turn: counted(time.Duration(n) * 100 * time.Microsecond),
 		})
 	}
 	return all
@@ -115,41 +95,27 @@ func oneCore() []*Workload {
 var aRealNetwork = server.Network{Base: time.Millisecond, Tail: 20 * time.Millisecond, TailPart: 0.05}
 
 func network() []*Workload {
-	var all []*Workload
-	for _, n := range []int{1, 3, 5, 7} {
-		contestants := []peer.Contestant{
+	return []*Workload{{
+		Name: "network-5", Chapter: "A network with a long tail",
+		Title: "Uncontended, five nodes, each 1 ms away with a long tail",
+		About: "Each node is behind a proxy that delays replies by 1 ms, and one in twenty by another 20 ms. " +
+			"The lower bound, \"" + BestOfDraws + "\", is computed from the real delays of the proxies: the time of the reply that completes a majority. No client can be faster.",
+		Nodes: 5, Network: &aRealNetwork, Reference: BestOfDraws,
+		Contestants: []peer.Contestant{
 			peer.Distlock, peer.DistlockUnfenced, peer.Redsync, peer.RedsyncFailFast,
 			peer.ByHand, peer.WaitAll,
-		}
-		heavy := 3
-		switch n {
-		case 1:
-			contestants = []peer.Contestant{
-				peer.Distlock, peer.DistlockUnfenced, peer.Redislock, peer.Redsync, peer.ByHand,
-			}
-		case 5:
-			heavy = 2
-		}
-		all = append(all, &Workload{
-			Name: fmt.Sprintf("network-%d", n), Chapter: "A network with a long tail",
-			Title: "Uncontended, " + nodes(n) + ", each 1 ms away with a long tail", Short: nodes(n),
-			About: "Each node is behind a proxy that delays replies by 1 ms, and one in twenty by another 20 ms. " +
-				"The lower bound, \"" + BestOfDraws + "\", is computed from the real delays of the proxies: the time of the reply that completes a majority. No client can be faster.",
-			Nodes: n, Network: &aRealNetwork, Contestants: contestants, Reference: BestOfDraws,
-			Metrics: []Metric{
-				{Name: Pair, Ratio: true},
-				{Name: AcquireP50, Ratio: true},
-				{Name: AcquireP99, Ratio: true},
-				{Name: ReleaseP50, Ratio: true},
-				{Name: ReleaseP99, Ratio: true},
-				{Name: Failures, Unit: Count},
-			},
-			Measure: sequential, Heavy: heavy, Turn: counted(3500 * time.Microsecond),
-			Series: Point{Curve: "Cost by number of nodes on a network", Axis: "nodes", X: float64(n)},
-			Draw:   Drawings{Latency: n == 5},
-		})
-	}
-	return all
+		},
+		Metrics: []Metric{
+			{Name: Pair, Ratio: true},
+			{Name: AcquireP50, Ratio: true},
+			{Name: AcquireP99, Ratio: true},
+			{Name: ReleaseP50, Ratio: true},
+			{Name: ReleaseP99, Ratio: true},
+			{Name: Failures, Unit: Count},
+		},
+		Measure: sequential, Heavy: 2, Turn: counted(3500 * time.Microsecond),
+		Draw: Drawings{Latency: true},
+	}}
 }
 
 // throughputMetrics are the metrics of distinctKeys.
@@ -166,22 +132,23 @@ func distinct() []*Workload {
 		contestants := []peer.Contestant{
 			peer.Distlock, peer.DistlockUnfenced, peer.Redislock, peer.Rueidislock, peer.ByHand, peer.AutoPipelined, peer.AutoPipelinedScripts,
 		}
-		reference := peer.Redislock.Name
+		reference, curve := peer.Redislock.Name, "Locks a second by goroutines, one node"
+		goroutines := []int{1, 2, 8, 64, 512}
 		if n > 1 {
 			contestants = []peer.Contestant{
 				peer.Distlock, peer.DistlockUnfenced, peer.Redsync, peer.RedsyncFailFast,
 				peer.ByHand, peer.WaitAll, peer.AutoPipelined, peer.AutoPipelinedScripts,
 			}
-			reference = peer.Redsync.Name
+			reference, curve, goroutines = peer.Redsync.Name, "", []int{1, 8, 64}
 		}
-		for _, g := range []int{1, 2, 8, 64, 512} {
+		for _, g := range goroutines {
 			all = append(all, &Workload{
 				Name: fmt.Sprintf("distinct-%d-%d", n, g), Chapter: "Distinct keys, " + nodes(n),
-				Title: "Distinct keys, " + nodes(n) + ", " + many(g, "goroutine"), Short: many(g, "goroutine"),
+				Title: "Distinct keys, " + nodes(n) + ", " + many(g, "goroutine"),
 				About: "Goroutines that share one Locker acquire and release keys of their own, as fast as they can.",
 				Nodes: n, Contestants: contestants, Reference: reference,
 				Metrics: throughputMetrics, Measure: distinctKeys(g), Heavy: 2, Turn: timed,
-				Series: Point{Curve: "Locks a second by goroutines, " + nodes(n), Axis: "goroutines", X: float64(g)},
+				Series: Point{Curve: curve, Axis: "goroutines", X: float64(g)},
 			})
 		}
 	}
@@ -191,7 +158,7 @@ func distinct() []*Workload {
 func redisCluster() []*Workload {
 	return []*Workload{{
 		Name: "cluster-3-64", Chapter: "Distinct keys, Redis Cluster",
-		Title: "Distinct keys, a Cluster of three masters, 64 goroutines", Short: "64 goroutines",
+		Title: "Distinct keys, a Cluster of three masters, 64 goroutines",
 		About: "Goroutines that share one Locker and one go-redis ClusterClient acquire and release keys of " +
 			"their own, as fast as they can. Each lock is on one master; there are no replicas.",
 		Nodes: 3, Servers: server.Options{Cluster: true}, Reference: peer.Redislock.Name,
@@ -204,12 +171,12 @@ func redisCluster() []*Workload {
 
 func renewal() []*Workload {
 	return []*Workload{{
-		Name: "renewed-5", Chapter: "Renewed leases", Title: "Renewed leases, five nodes", Short: nodes(5),
+		Name: "renewed-5", Chapter: "Renewed leases", Title: "Renewed leases, five nodes",
 		About: "One Locker holds 10,000 leases of 10 s (with --quick, 1,000 of 1 s) for one TTL, and extends each " +
 			"three times. Cores are the CPU time of the client, without the servers, divided by the elapsed time.",
 		Nodes: 5, Contestants: []peer.Contestant{peer.Distlock},
 		Metrics: []Metric{{Name: Cores, Unit: Count}, {Name: Lost, Unit: Count}, {Name: BytesEach, Unit: Bytes}},
 		Measure: renewedLeases, Heavy: 5,
-		Turn: func(b Budget) time.Duration { return b.Lease + perLock(200*time.Microsecond, 0)(b) },
+		Turn: func(b Budget) time.Duration { return b.Lease + perLock(200*time.Microsecond)(b) },
 	}}
 }

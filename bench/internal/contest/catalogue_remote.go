@@ -20,7 +20,7 @@ func onRemote() []peer.Contestant {
 func remoteCaller() []*Workload {
 	return []*Workload{{
 		Name: "remote-1-1", Chapter: "Uncontended, 1 ms away",
-		Title: "Uncontended, one node 1 ms away", Short: nodes(1),
+		Title: "Uncontended, one node 1 ms away",
 		About: "One goroutine acquires and releases free locks, a new key each time. " + aboutSteadyNetwork,
 		Nodes: 1, Network: &aSteadyNetwork, Contestants: onRemote(), Reference: peer.Redislock.Name,
 		Metrics: withoutAllocs(latencyMetrics), Measure: sequential,
@@ -33,7 +33,7 @@ func remoteDistinct() []*Workload {
 	for _, g := range []int{8, 64} {
 		all = append(all, &Workload{
 			Name: fmt.Sprintf("remote-1-%d", g), Chapter: "Distinct keys, one node 1 ms away",
-			Title: "Distinct keys, one node 1 ms away, " + many(g, "goroutine"), Short: many(g, "goroutine"),
+			Title: "Distinct keys, one node 1 ms away, " + many(g, "goroutine"),
 			About: "Goroutines that share one Locker acquire and release keys of their own, as fast as they can. " +
 				aboutSteadyNetwork + " A go-redis client has 10 connections for each core, which limits " +
 				"contestants that do not pipeline.",

@@ -37,16 +37,15 @@ func TestWorkloadNamesAreUnique(t *testing.T) {
 		require.NotEmpty(t, w.Title)
 		require.NotEmpty(t, w.About)
 		require.NotEmpty(t, w.Chapter)
-		require.NotEmpty(t, w.Short)
 	}
 }
 
-func TestTheFullRunTakesLessThanFortyMinutes(t *testing.T) {
+func TestTheFullRunTakesLessThanThirtyMinutes(t *testing.T) {
 	total := time.Duration(0)
 	for _, w := range contest.Catalogue() {
 		require.Positive(t, w.Estimate(contest.Full), w.Name)
 		require.Less(t, w.Estimate(contest.Quick), w.Estimate(contest.Full), w.Name)
 		total += w.Estimate(contest.Full)
 	}
-	require.Less(t, total, 40*time.Minute)
+	require.Less(t, total, 30*time.Minute)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/lilith/distlock/bench/internal/peer"
 	"github.com/lilith/distlock/bench/internal/server"
@@ -16,8 +15,6 @@ type Cluster struct {
 	Proxies  []*server.Proxy // one for each server, or none
 	replicas []*server.Server
 	settings peer.Settings
-
-	hasRestarted bool
 }
 
 func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
@@ -59,30 +56,17 @@ func newCluster(ctx context.Context, w *Workload, b Budget) (*Cluster, error) {
 	return c, nil
 }
 
-// awaitPause waits until the new servers grant distlock's locks at once.
+// awaitPause waits until the new servers grant distlock's locks at once. distlock delays new locks on
+// a server that has just started, and that must not count as the time of a lock.
 func (c *Cluster) awaitPause(ctx context.Context) error {
-	if c.settings.Cluster {
-		return c.awaitAge(ctx, 2*server.PauseAge)
-	}
-	return c.awaitAge(ctx, server.PauseAge)
-}
-
-// awaitAge waits until the servers are so old. distlock treats a server with care that has just started, and that must not
-// count as the time of a lock.
-func (c *Cluster) awaitAge(ctx context.Context, age time.Duration) error {
 	if c.settings.NoRecovery {
 		return nil
 	}
-	return server.AwaitAge(ctx, age, c.Servers...)
-}
-
-// restart restarts the first n servers.
-func (c *Cluster) restart(n int) error {
-	if err := eachServer(c, n, (*server.Server).Restart); err != nil {
-		return err
+	age := server.PauseAge
+	if c.settings.Cluster {
+		age *= 2
 	}
-	c.hasRestarted = true
-	return nil
+	return server.AwaitAge(ctx, age, c.Servers...)
 }
 
 func (c *Cluster) close() error {
@@ -124,44 +108,11 @@ func (c *Cluster) Requests(ctx context.Context, sends []string) (int, error) {
 	return n, nil
 }
 
-// Faults of the first n servers. Each returns the phases of a round; the first phase has no fault.
-
-func hung(n int) []Phase {
-	return faulty("hung",
-		func(c *Cluster) error { return eachServer(c, n, (*server.Server).Suspend) },
-		func(c *Cluster) error { return eachServer(c, n, (*server.Server).Resume) })
-}
-
-func dead(n int) []Phase {
-	return faulty("dead",
-		func(c *Cluster) error {
-			return eachServer(c, n, func(s *server.Server) error { s.Kill(); return nil })
-		},
-		func(c *Cluster) error { return c.restart(n) })
-}
-
-func slow(n int, by time.Duration) []Phase {
-	return faulty("slow",
-		func(c *Cluster) error { return eachProxy(c, n, server.Network{Base: by}) },
-		func(c *Cluster) error { return eachProxy(c, n, server.Network{}) })
-}
-
-func faulty(name string, enter, leave func(*Cluster) error) []Phase {
-	return []Phase{{Name: "healthy"}, {Name: name, Enter: enter, Leave: leave}}
-}
-
+// eachServer calls do for each of the first n servers.
 func eachServer(c *Cluster, n int, do func(*server.Server) error) error {
 	var errs error
 	for _, s := range c.Servers[:n] {
 		errs = errors.Join(errs, do(s))
-	}
-	return errs
-}
-
-func eachProxy(c *Cluster, n int, network server.Network) error {
-	var errs error
-	for _, p := range c.Proxies[:n] {
-		errs = errors.Join(errs, p.Set(network))
 	}
 	return errs
 }

@@ -22,9 +22,15 @@ const (
 	WaitSpread  = "longest wait ÷ mean"
 )
 
+// Each worker holds the key for holdTime, and then pauses for thinkTime.
+const (
+	holdTime  = time.Millisecond
+	thinkTime = 4 * time.Millisecond
+)
+
 // contendedKey makes workers compete for one key. Each acquires it, holds it, releases it and
 // pauses. The workers are distributed over the Lockers.
-func contendedKey(workers int, hold, think time.Duration) func(context.Context, *Entrant, Budget) (Sample, error) {
+func contendedKey(workers int) func(context.Context, *Entrant, Budget) (Sample, error) {
 	return func(ctx context.Context, e *Entrant, b Budget) (Sample, error) {
 		before, err := e.Cluster.Requests(ctx, e.Contestant.Sends)
 		if err != nil {
@@ -32,10 +38,7 @@ func contendedKey(workers int, hold, think time.Duration) func(context.Context, 
 		}
 		competing, cancel := context.WithTimeout(ctx, b.MaxTurn)
 		defer cancel()
-		c := &contention{
-			key: e.Key + "one", hold: hold, think: think, sections: int64(b.Sections),
-			stop: cancel, began: time.Now(),
-		}
+		c := &contention{key: e.Key + "one", sections: int64(b.Sections), stop: cancel, began: time.Now()}
 		var all sync.WaitGroup
 		c.workers = make([]worker, workers)
 		for i := range workers {
@@ -53,19 +56,19 @@ func contendedKey(workers int, hold, think time.Duration) func(context.Context, 
 
 // A contention is one turn in which workers compete for one key.
 type contention struct {
-	key         string
-	hold, think time.Duration
-	sections    int64 // number of critical sections to run
-	stop        context.CancelFunc
-	began       time.Time
-	took        time.Duration // set when all workers have ended
+	key      string
+	sections int64 // number of critical sections to run
+	stop     context.CancelFunc
+	began    time.Time
+	took     time.Duration // set when all workers have ended
 
 	entered  atomic.Int64 // number of critical sections
 	inside   atomic.Int64 // workers in the critical section
 	overlaps atomic.Int64 // how often there was more than one
 
 	mu      sync.Mutex
-	turns   []Turn
+	ended   int           // number of critical sections that have ended
+	lastEnd time.Duration // of the latest one, since began
 	failure error
 
 	workers []worker // each worker changes only its own element
@@ -99,29 +102,28 @@ func (c *contention) work(ctx, releaseCtx context.Context, i int, l peer.Locker)
 		if n <= c.sections {
 			w.waits = append(w.waits, waited)
 			w.done++
-			c.section(i)
+			c.section()
 		}
 		c.fail(lock.Release(releaseCtx))
 		if n >= c.sections {
 			c.stop()
 			return
 		}
-		pause(ctx, c.think)
+		pause(ctx, thinkTime)
 	}
 }
 
 // section is the critical section.
-func (c *contention) section(worker int) {
+func (c *contention) section() {
 	if c.inside.Add(1) != 1 {
 		c.overlaps.Add(1)
 	}
-	start := time.Since(c.began)
-	time.Sleep(c.hold)
+	time.Sleep(holdTime)
 	end := time.Since(c.began)
 	c.inside.Add(-1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.turns = append(c.turns, Turn{worker, start, end})
+	c.ended, c.lastEnd = c.ended+1, end
 }
 
 func (c *contention) fail(err error) {
@@ -135,9 +137,6 @@ func (c *contention) fail(err error) {
 
 // pause waits for d or until ctx ends.
 func pause(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -151,7 +150,7 @@ func (c *contention) sample(requests int) (Sample, error) {
 	if n := c.overlaps.Load(); n > 0 {
 		return Sample{}, fmt.Errorf("two workers were in the critical section at once %d times", n)
 	}
-	if len(c.turns) == 0 {
+	if c.ended == 0 {
 		return Sample{}, errors.Join(errors.New("no worker acquired the lock"), c.failure)
 	}
 	var waits, shares []float64
@@ -163,9 +162,9 @@ func (c *contention) sample(requests int) (Sample, error) {
 		}
 		waits = append(waits, w.waits...)
 	}
-	n := float64(len(c.turns))
-	took := c.turns[len(c.turns)-1].End
-	if int64(len(c.turns)) < c.sections {
+	n := float64(c.ended)
+	took := c.lastEnd
+	if int64(c.ended) < c.sections {
 		took = c.took // it was cancelled, and may have hung at the end
 	}
 	mean := stats.Mean(waits)
@@ -178,7 +177,5 @@ func (c *contention) sample(requests int) (Sample, error) {
 			LongestWait: longest,
 			WaitSpread:  longest / mean,
 		},
-		Latency: map[string][]float64{"wait": waits},
-		Turns:   c.turns,
 	}, c.failure
 }

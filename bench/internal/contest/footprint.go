@@ -2,12 +2,9 @@ package contest
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/lilith/distlock/bench/internal/peer"
 )
@@ -16,8 +13,6 @@ import (
 const (
 	BytesEach      = "memory each"
 	GoroutinesEach = "goroutines each"
-	Traffic        = "requests a second, all waiting"
-	TrafficOfFew   = "requests a second, one in a hundred waiting"
 )
 
 // A footprint is the memory of the process after a garbage collection.
@@ -95,142 +90,4 @@ func releaseAll(ctx context.Context, locks []peer.Lock) {
 		})
 	}
 	all.Wait()
-}
-
-// waitingMemory makes many goroutines wait for one key in one Locker. It measures their memory,
-// without that of a goroutine that waits for a channel, and the requests that they send. It also
-// measures a hundredth as many waiters, to show whether the requests grow with the number of
-// waiters.
-func waitingMemory(ctx context.Context, e *Entrant, b Budget) (Sample, error) {
-	held, err := e.Lockers[0].Acquire(ctx, e.Key+"wanted")
-	if err != nil {
-		return Sample{}, err
-	}
-	defer func() { _ = held.Release(ctx) }() // the lease may have expired
-	few, err := e.measureWaiters(ctx, max(1, b.Locks/100), b)
-	if err != nil {
-		return Sample{}, err
-	}
-	all, err := e.measureWaiters(ctx, b.Locks, b)
-	if err != nil {
-		return Sample{}, err
-	}
-	note := errors.Join(few.failed, all.failed)
-	return Sample{Values: map[string]float64{
-		BytesEach:      all.each.bytes,
-		GoroutinesEach: all.each.goroutines,
-		Traffic:        all.traffic,
-		TrafficOfFew:   few.traffic,
-	}}, note
-}
-
-// park starts n goroutines that wait for a channel until stop is called.
-func park(n int) (stop func()) {
-	end := make(chan struct{})
-	var all sync.WaitGroup
-	for range n {
-		begun := make(chan struct{})
-		all.Go(func() {
-			close(begun)
-			<-end
-		})
-		<-begun
-	}
-	return func() {
-		close(end)
-		all.Wait()
-	}
-}
-
-// resetStackSize makes the runtime start goroutines with the smallest stack. The runtime adapts the
-// initial size to the average, so earlier goroutines would add to the measured memory.
-func resetStackSize(n int) {
-	stop := park(n)
-	runtime.GC()
-	stop()
-}
-
-// parkedGoroutine returns the memory of a goroutine that waits for a channel.
-func parkedGoroutine(n int) footprint {
-	before := measureFootprint()
-	resetStackSize(n)
-	stop := park(n)
-	defer stop()
-	return measureFootprint().each(before, n)
-}
-
-type waitCost struct {
-	each    footprint // without that of a goroutine that waits for a channel
-	traffic float64   // requests a second
-
-	// failed says how many waiters failed. The cost is that of the others.
-	failed error
-}
-
-// measureWaiters makes n goroutines wait for a key that is held.
-func (e *Entrant) measureWaiters(ctx context.Context, n int, b Budget) (waitCost, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	park(2 * n)() // allocates what the runtime keeps of ended goroutines
-	parked := parkedGoroutine(n)
-	before := measureFootprint()
-	resetStackSize(n)
-	var all sync.WaitGroup
-	var acquired, failed atomic.Int64
-	var reason atomic.Pointer[error]
-	for range n {
-		begun := make(chan struct{})
-		all.Go(func() {
-			close(begun)
-			lock, err := e.Lockers[0].Acquire(ctx, e.Key+"wanted")
-			switch {
-			case err == nil:
-				acquired.Add(1)
-				_ = lock.Release(context.WithoutCancel(ctx))
-			case ctx.Err() == nil:
-				failed.Add(1)
-				reason.Store(&err)
-			}
-		})
-		<-begun
-	}
-	traffic, err := e.traffic(ctx, n, b)
-	waiting := n - int(failed.Load())
-	cost := waitCost{each: measureFootprint().each(before, max(1, waiting)), traffic: traffic}
-	cancel()
-	all.Wait()
-	cost.each.bytes -= parked.bytes
-	cost.each.goroutines -= parked.goroutines
-	switch {
-	case err != nil:
-		return cost, err
-	case acquired.Load() > 0:
-		return cost, fmt.Errorf("%d of %d waiters acquired a lock that was held", acquired.Load(), n)
-	case waiting < n:
-		cost.failed = fmt.Errorf("%d of %d waiters failed, one with: %w", n-waiting, n, *reason.Load())
-	}
-	return cost, nil
-}
-
-// traffic returns the requests a second of n waiters after their first attempts. They have ended
-// when a window has at most n/10 requests, or when all waiters must have made a second attempt.
-// After b.MaxTurn it returns the current value.
-func (e *Entrant) traffic(ctx context.Context, n int, b Budget) (float64, error) {
-	total := 0
-	for end := time.Now().Add(b.MaxTurn); ; {
-		before, err := e.Cluster.Requests(ctx, e.Contestant.Sends)
-		if err != nil {
-			return 0, err
-		}
-		began := time.Now()
-		pause(ctx, b.Window)
-		after, err := e.Cluster.Requests(ctx, e.Contestant.Sends)
-		if err != nil {
-			return 0, err
-		}
-		sent, took := after-before, time.Since(began)
-		total += sent
-		if 10*sent <= n || total >= 2*n*len(e.Cluster.Servers) || time.Now().After(end) {
-			return float64(sent) / took.Seconds(), nil
-		}
-	}
 }

@@ -13,6 +13,6 @@ import (
 func TestMain(m *testing.M) {
 	server.Relay()
 	contest.Caller()
-	logging.Disable() // go-redis would log each node that a workload kills
+	logging.Disable() // go-redis would log each timeout on a node that a workload suspends
 	goleak.VerifyTestMain(m)
 }

@@ -37,7 +37,7 @@ func outages() []*Workload {
 			contestants[2] = peer.Redislock
 		}
 		all = append(all, &Workload{
-			Name: fmt.Sprintf("outage-%d-of-%d", c.hung, c.nodes), Chapter: "Outages", Title: "An outage: " + c.what, Short: c.what,
+			Name: fmt.Sprintf("outage-%d-of-%d", c.hung, c.nodes), Chapter: "Outages", Title: "An outage: " + c.what,
 			About: "500 calls a second acquire and release a key of their own, with each library's default retries and a TTL " +
 				"of 30 s. Half of them have a deadline of 1 s. The nodes hang (SIGSTOP) for 20 s, or for 2 s with --quick. " +
 				"Calls are normal again when the last one has ended that failed or took more than 250 ms. " +

@@ -15,8 +15,8 @@ import (
 // A Load is a rate of calls, as a multiple of the capacity.
 type Load float64
 
-// Loads are the loads of an overload workload. The highest is first, because tables and bars are
-// sorted by the first metric.
+// Loads are the loads of an overload workload. The highest is first, because tables are sorted by
+// the first metric.
 var Loads = []Load{4, 2, 0.5}
 
 // Of returns the name of a metric at this load.
@@ -81,13 +81,13 @@ func overloads() []*Workload {
 			for _, call := range []struct{ name, title string }{{"wait", "waiting calls"}, {"try", "single tries"}} {
 				o := &overload{limit, n}
 				o.traffic.Try = call.name == "try"
-				short := fmt.Sprintf("%s, %s, %s", limit.title, nodes(n), call.title)
+				panel := fmt.Sprintf("%s, %s, %s", limit.title, nodes(n), call.title)
 				all = append(all, &Workload{
 					Name: fmt.Sprintf("overload-%s-%d-%s", limit.name, n, call.name), Chapter: "Overload",
-					Title: "Overload: " + short, Short: short, About: limit.about + aboutOverload,
+					Title: "Overload: " + panel, About: limit.about + aboutOverload,
 					Nodes: n, Contestants: contestants, Metrics: overloadMetrics(), Measure: o.measure, Heavy: 5,
 					Turn: func(b Budget) time.Duration { return (warmupDeadlines + countedDeadlines) * b.Deadline },
-					Draw: Drawings{Loads: true},
+					Draw: Drawings{Loads: panel},
 				})
 			}
 		}

@@ -20,8 +20,7 @@ type Entry struct {
 	Name    string
 	Err     string                        // the first error, or ""
 	Values  map[string][]float64          // by metric, with the name of the phase: one value for each round, NaN if unknown
-	Latency map[string]stats.Distribution // of all rounds, in seconds, by phase and "acquire", "release" or "wait"
-	Turns   []Turn                        // of the last round
+	Latency map[string]stats.Distribution // of all rounds, in seconds, by phase and "acquire" or "release"
 
 	raw map[string][]float64 // values from which Latency is computed
 }
@@ -91,9 +90,6 @@ func (e *Entry) record(p Phase, metrics []Metric, s Sample) {
 		name := p.In(op)
 		e.raw[name] = append(e.raw[name], times...)
 	}
-	if len(s.Turns) > 0 {
-		e.Turns = s.Turns
-	}
 }
 
 // finish computes the data for the report and frees the rest.
@@ -103,9 +99,6 @@ func (e *Entry) finish(d Drawings) {
 		for name, times := range e.raw {
 			e.Latency[name] = stats.Describe(times)
 		}
-	}
-	if !d.Timeline {
-		e.Turns = nil
 	}
 	e.raw = nil
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/bench/internal/peer"
-	"github.com/lilith/distlock/internal/recovery"
 )
 
 // Progress describes the turn that begins. Round counts from 1; 0 is the preparation.
@@ -21,21 +20,11 @@ type Progress struct {
 	Contestant string
 }
 
-// ErrUnsupported is returned by Run for a workload that this system does not support.
-var ErrUnsupported = errors.New("needs Linux: processes are bound to a core")
-
 // Run measures w. If a contestant fails or does not exclude, its entry has the reason, and the
 // others continue. Run returns an error if the servers fail or ctx ends. It then returns the
 // completed rounds, or nil if there are none.
 func Run(ctx context.Context, w *Workload, b Budget, onProgress func(Progress)) (_ *Result, err error) {
 	began := time.Now()
-	if w.Pinned {
-		undo, pinned := pin()
-		if pinned != nil {
-			return nil, fmt.Errorf("%s: %w", w.Name, pinned)
-		}
-		defer func() { err = errors.Join(err, undo()) }()
-	}
 	cluster, err := newCluster(ctx, w, b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", w.Name, err)
@@ -132,11 +121,6 @@ func (r *run) round(ctx context.Context, round int) error {
 	if err := r.cluster.clear(ctx); err != nil {
 		return err
 	}
-	if r.cluster.hasRestarted { // For one TTL, distlock does not count such a node's vote like the others.
-		if err := r.cluster.awaitAge(ctx, recovery.Memory(r.w.ttl())); err != nil {
-			return err
-		}
-	}
 	if round > 1 && len(r.w.Phases) > 0 {
 		r.reconnect(ctx)
 	}
@@ -148,8 +132,8 @@ func (r *run) round(ctx context.Context, round int) error {
 	return nil
 }
 
-// reconnect runs some operations after a fault, so that clients notice broken connections and send
-// missing scripts again. These effects must not count for the next round.
+// reconnect runs some operations after a fault, so that clients replace their broken connections.
+// That must not count for the next round.
 func (r *run) reconnect(ctx context.Context) {
 	for i, e := range r.entrants {
 		if e != nil {

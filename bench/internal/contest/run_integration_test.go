@@ -4,7 +4,6 @@ package contest_test
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,15 +22,10 @@ func TestEveryWorkloadRuns(t *testing.T) {
 	t.Run("each", func(t *testing.T) {
 		for _, w := range contest.Catalogue() {
 			t.Run(w.Name, func(t *testing.T) {
-				if !w.Pinned { // pinning affects the whole process
-					t.Parallel()
-				}
+				t.Parallel()
 				checkContexts(t, w)
 				// Run must not rely on its caller for a context that can be cancelled.
 				r, err := contest.Run(context.WithoutCancel(t.Context()), w, tiny, noProgress)
-				if errors.Is(err, contest.ErrUnsupported) {
-					t.Skip(err)
-				}
 				require.NoError(t, err)
 				for _, c := range w.Contestants {
 					requireValues(t, r, c.Name)

@@ -1,22 +1,11 @@
 package contest
 
-import (
-	"time"
-
-	"github.com/lilith/distlock/bench/internal/peer"
-)
+import "github.com/lilith/distlock/bench/internal/peer"
 
 // A Sample has the measurements of one turn.
 type Sample struct {
 	Values  map[string]float64   // by Metric.Name; a missing value is unknown
-	Latency map[string][]float64 // of each operation in seconds, by "acquire", "release" or "wait"
-	Turns   []Turn               // when each worker held the lock
-}
-
-// A Turn is one critical section.
-type Turn struct {
-	Worker     int
-	Start, End time.Duration // since the start of the contestant's turn
+	Latency map[string][]float64 // of each operation in seconds, by "acquire" or "release"
 }
 
 // An Entrant is a contestant with open Lockers.

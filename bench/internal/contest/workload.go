@@ -13,7 +13,6 @@ type Workload struct {
 	Name    string // for file names and --only
 	Chapter string // section of the report
 	Title   string
-	Short   string // title within the chapter
 	About   string // one or two sentences that describe the measurement
 
 	Nodes    int // number of servers
@@ -21,7 +20,6 @@ type Workload struct {
 	Servers  server.Options
 	Network  *server.Network // simulated by a proxy for each server; nil: no proxies
 	TTL      time.Duration   // 0: 10 s
-	Pinned   bool            // clients and servers share one core
 
 	DefaultRetries bool // see peer.Settings
 
@@ -36,7 +34,7 @@ type Workload struct {
 	// has one part without faults. The names of metrics start with that of the phase.
 	Phases []Phase
 
-	Metrics []Metric // the figures show the first one
+	Metrics []Metric // the first one sorts the table, and a curve shows it
 
 	// Measure runs one turn. As in a program, each measured call must get a context that can be
 	// cancelled, such as ctx: a contestant may take a faster path if Done returns nil.
@@ -55,17 +53,16 @@ type Phase struct {
 	Enter, Leave func(c *Cluster) error // may be nil
 }
 
-// A Point is the position of a workload on a curve.
+// A Point is the position of a workload on a curve. It is on none if Curve is "".
 type Point struct {
 	Curve, Axis string
 	X           float64
 }
 
-// Drawings selects the figures in addition to bars.
+// Drawings selects the figures in addition to a curve.
 type Drawings struct {
-	Latency  bool // distributions of the latencies
-	Timeline bool // when each worker held the lock
-	Loads    bool // successes by the offered load
+	Latency bool   // distributions of the latencies
+	Loads   string // title of a panel with the successes by the offered load; "": none
 }
 
 // A Metric is one number that a turn yields.

@@ -35,27 +35,21 @@ func textOf(t *testing.T, svg []byte) string {
 	}
 }
 
-func TestEveryWorkloadHasFigures(t *testing.T) {
+func TestTheCatalogueHasTheChartsOfTheManual(t *testing.T) {
 	figures, err := figure.All(resulttest.Catalogue())
 	require.NoError(t, err)
-	kinds := make(map[string]int)
-	files := make(map[string]bool)
+	var files []string
 	for _, f := range figures {
-		kind, _, _ := strings.Cut(f.File, "-")
-		kinds[kind]++
-		require.False(t, files[f.File], "two figures in %s", f.File)
-		files[f.File] = true
+		files = append(files, f.File)
 		require.NotEmpty(t, f.Alt)
 		text := textOf(t, f.SVG)
 		require.NotContains(t, text, "NaN", f.File)
 		require.NotContains(t, string(f.SVG), "NaN", f.File)
 		require.NotContains(t, string(f.SVG), "Inf", f.File)
 	}
-	chapters := len(contest.Chapters(resulttest.Catalogue()))
-	require.Equal(t, chapters, kinds["bars"])
-	for _, kind := range []string{"curve", "latency", "loads", "timeline"} {
-		require.Positive(t, kinds[kind], kind)
-	}
+	require.Equal(t, []string{
+		"latency-network-5.svg", "curve-locks-a-second-by-goroutines-one-node.svg", "loads-overload.svg",
+	}, files)
 }
 
 func TestTheSameResultsGiveTheSameFiles(t *testing.T) {
@@ -64,22 +58,6 @@ func TestTheSameResultsGiveTheSameFiles(t *testing.T) {
 	second, err := figure.All(resulttest.Catalogue())
 	require.NoError(t, err)
 	require.Equal(t, first, second)
-}
-
-func TestBarsShowRatiosAndValues(t *testing.T) {
-	w := &contest.Workload{
-		Short: "one node", Contestants: []peer.Contestant{peer.Distlock, peer.Redsync}, Reference: peer.Redsync.Name,
-		Metrics: []contest.Metric{{Name: contest.Pair, Ratio: true}},
-	}
-	svg, err := figure.Bars("Uncontended", []*contest.Result{resulttest.Of(w)})
-	require.NoError(t, err)
-	text := textOf(t, svg)
-	for _, want := range []string{
-		"Uncontended", "one node", "distlock", "0.50 × · 1.50 s", "redsync", "1.00 × · 3 s",
-		"acquire + release, p50 ÷ redsync, less is better",
-	} {
-		require.Contains(t, text, want)
-	}
 }
 
 func TestAContestantHasOneColourInAllFigures(t *testing.T) {
@@ -95,7 +73,7 @@ func TestResultsWithoutValuesHaveNoFigures(t *testing.T) {
 	w := &contest.Workload{
 		Contestants: []peer.Contestant{peer.Distlock},
 		Metrics:     []contest.Metric{{Name: "figure"}},
-		Draw:        contest.Drawings{Latency: true, Timeline: true},
+		Draw:        contest.Drawings{Latency: true},
 	}
 	r := &contest.Result{Workload: w, Entries: []*contest.Entry{
 		{Name: peer.Distlock.Name, Err: "it failed", Values: map[string][]float64{"figure": {math.NaN()}}},
@@ -107,7 +85,7 @@ func TestResultsWithoutValuesHaveNoFigures(t *testing.T) {
 
 func TestFiguresShowACollapseToZero(t *testing.T) {
 	all := resulttest.Catalogue()
-	r := all[slices.IndexFunc(all, func(r *contest.Result) bool { return r.Workload.Draw.Loads })]
+	r := all[slices.IndexFunc(all, func(r *contest.Result) bool { return r.Workload.Draw.Loads != "" })]
 	for _, e := range r.Entries {
 		for _, values := range e.Values {
 			clear(values)
@@ -116,23 +94,9 @@ func TestFiguresShowACollapseToZero(t *testing.T) {
 	r.Entries[1].Values = nil // this contestant has failed
 	figures, err := figure.All([]*contest.Result{r})
 	require.NoError(t, err)
-	require.Len(t, figures, 2)
+	require.Len(t, figures, 1)
 	for _, f := range figures {
 		require.NotContains(t, string(f.SVG), "NaN", f.File)
 		require.Contains(t, textOf(t, f.SVG), "\n0/s\n", f.File)
 	}
-}
-
-func TestBarsAcceptZeroAndNegativeValues(t *testing.T) {
-	w := &contest.Workload{
-		Short: "memory", Contestants: []peer.Contestant{peer.Distlock, peer.Redsync},
-		Metrics: []contest.Metric{{Name: contest.BytesEach, Unit: contest.Bytes}},
-	}
-	r := resulttest.Of(w)
-	r.Entries[0].Values[contest.BytesEach] = []float64{-12, -12, -12}
-	r.Entries[1].Values[contest.BytesEach] = []float64{0, 0, 0}
-	svg, err := figure.Bars("Memory", []*contest.Result{r})
-	require.NoError(t, err)
-	require.NotContains(t, string(svg), "NaN")
-	require.Contains(t, textOf(t, svg), "-12 B")
 }

@@ -22,19 +22,14 @@ func All(results []*contest.Result) ([]Figure, error) {
 	var d drawer
 	for _, chapter := range contest.Chapters(results) {
 		d.chapter = chapter.Name
-		d.add("", "bars", chapter.Name, chapter.Name+": medians and quartiles")(Bars(chapter.Name, chapter.Results))
 		d.add("", "loads", chapter.Name, "calls that succeed in time, by offered load")(Loads(chapter.Results))
-		for _, curve := range curves(chapter.Results) {
-			name := curve[0].Workload.Series.Curve
-			d.add("", "curve", name, name)(Curve(curve))
+		if name := chapter.Results[0].Workload.Series.Curve; name != "" { // a curve has a chapter of its own
+			d.add("", "curve", name, name)(Curve(chapter.Results))
 		}
 		for _, r := range chapter.Results {
 			w := r.Workload
 			if w.Draw.Latency {
 				d.add(w.Name, "latency", w.Name, "latency: "+w.Title)(Latency(r))
-			}
-			if w.Draw.Timeline {
-				d.add(w.Name, "timeline", w.Name, "lock holders over time: "+w.Title)(Timeline(r))
 			}
 		}
 	}
@@ -59,25 +54,6 @@ func (d *drawer) add(workload, kind, name, alt string) func([]byte, error) {
 			d.all = append(d.all, Figure{d.chapter, workload, kind + "-" + slug(name) + ".svg", alt, svg})
 		}
 	}
-}
-
-// curves groups the results by curve.
-func curves(results []*contest.Result) [][]*contest.Result {
-	var all [][]*contest.Result
-	at := make(map[string]int)
-	for _, r := range results {
-		name := r.Workload.Series.Curve
-		if name == "" {
-			continue
-		}
-		i, ok := at[name]
-		if !ok {
-			i = len(all)
-			at[name], all = i, append(all, nil)
-		}
-		all[i] = append(all[i], r)
-	}
-	return all
 }
 
 // slug converts a name to a file name.

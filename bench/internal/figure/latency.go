@@ -16,7 +16,7 @@ import (
 // if there is nothing to draw.
 func Latency(r *contest.Result) ([]byte, error) {
 	var plots []*plot.Plot
-	for _, op := range []string{"acquire", "release", "wait"} {
+	for _, op := range []string{"acquire", "release"} {
 		if p := latencyPlot(r, op); p != nil {
 			plots = append(plots, p)
 		}

@@ -12,7 +12,7 @@ import (
 func Loads(results []*contest.Result) ([]byte, error) {
 	var plots []*plot.Plot
 	for _, r := range results {
-		if r.Workload.Draw.Loads {
+		if r.Workload.Draw.Loads != "" {
 			plots = append(plots, loadPlot(r))
 		}
 	}
@@ -28,7 +28,7 @@ func Loads(results []*contest.Result) ([]byte, error) {
 
 // loadPlot has linear axes, unlike curvePlot, so that it can show a collapse to 0.
 func loadPlot(r *contest.Result) *plot.Plot {
-	p := newPlot(r.Workload.Short)
+	p := newPlot(r.Workload.Draw.Loads)
 	p.Add(grid())
 	top := 1.0
 	for _, e := range r.Entries {

@@ -114,19 +114,10 @@ func newPlot(title string) *plot.Plot {
 	return p
 }
 
-// tiles returns the areas of panels in rows of the given number of columns.
-func (s *sheet) tiles(panels, columns int) []draw.Canvas {
-	t := draw.Tiles{Rows: (panels + columns - 1) / columns, Cols: columns, PadX: 16, PadY: 10}
-	places := make([]draw.Canvas, panels)
-	for i := range places {
-		places[i] = t.At(s.body, i%columns, i/columns)
-	}
-	return places
-}
-
 // rows draws the plots in rows of the given number of columns.
 func (s *sheet) rows(plots []*plot.Plot, columns int) {
-	for i, place := range s.tiles(len(plots), columns) {
-		plots[i].Draw(place)
+	t := draw.Tiles{Rows: (len(plots) + columns - 1) / columns, Cols: columns, PadX: 16, PadY: 10}
+	for i, p := range plots {
+		p.Draw(t.At(s.body, i%columns, i/columns))
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"gonum.org/v1/plot"
-
-	"github.com/lilith/distlock/bench/internal/contest"
 )
 
 // logTicks puts ticks at 1, 2 and 5 times each power of ten, and labels those with enough space.
@@ -48,20 +46,6 @@ func (t evenTicks) Ticks(lo, hi float64) []plot.Tick {
 		if ticks[i].Label != "" {
 			ticks[i].Label = short(t.format(ticks[i].Value))
 		}
-	}
-	return ticks
-}
-
-// byteTicks puts ticks at powers of two on a logarithmic axis.
-type byteTicks struct{}
-
-// Ticks returns the ticks between lo and hi.
-func (byteTicks) Ticks(lo, hi float64) []plot.Tick {
-	every := max(1, math.Round(math.Log2(hi/lo)/5)) // about five ticks
-	var ticks []plot.Tick
-	for power := every * math.Ceil(math.Log2(max(1, lo))/every); math.Exp2(power) <= hi; power += every {
-		v := math.Exp2(power)
-		ticks = append(ticks, plot.Tick{Value: v, Label: short(contest.Bytes.Format(v))})
 	}
 	return ticks
 }

@@ -1,3 +1,2 @@
-// Package report writes the results of a run as a full report with figures, as a summary, and as
-// JSON, from which both can be written again without measuring.
+// Package report writes the results of a run as a full report with figures, as a summary, and as JSON.
 package report

@@ -39,14 +39,11 @@ func (p *page) head() {
 	p.line("values depend on the machine.\n")
 }
 
-// run describes the run: its command, what it left out, the machine and the versions.
+// run describes the run: its command, whether it ended early, the machine and the versions.
 func (p *page) run(r *Record) {
 	p.line("Measured by `%s`; see its `--help`.\n", r.Command)
 	if r.Stopped != "" {
 		p.line("**This run ended early: %s.** The report has what was measured by then.\n", clean(r.Stopped))
-	}
-	for _, s := range r.Skipped {
-		p.line("Left out: %s.\n", clean(s))
 	}
 	m := r.Machine
 	p.line("| | |\n|---|---|")

@@ -2,8 +2,11 @@ package report_test
 
 import (
 	"bytes"
+	"flag"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +44,7 @@ func markdown(t *testing.T, r *report.Record) string {
 // workload returns a workload that compares the library with redsync.
 func workload() *contest.Workload {
 	return &contest.Workload{
-		Name: "comparison", Chapter: "Comparisons", Title: "Comparison", Short: "comparison", About: "Two contestants.",
+		Name: "comparison", Chapter: "Comparisons", Title: "Comparison", About: "Two contestants.",
 		Contestants: []peer.Contestant{peer.Redsync, peer.Distlock}, Reference: peer.Redsync.Name,
 		Metrics: []contest.Metric{{Name: contest.Pair, Ratio: true}, {Name: contest.Allocs, Unit: contest.Count}},
 	}
@@ -67,7 +70,6 @@ func TestTableRowsAreSortedByRatio(t *testing.T) {
 | *redsync* | 1.00 × · 1.50 s | 1.50 (1.25 – 1.75) |
 `)
 	require.Contains(t, text, "3 rounds; × is relative to *redsync*.")
-	require.Contains(t, text, "![Comparisons: medians and quartiles](bars-comparisons.svg)")
 }
 
 func TestErrorsAreListedBelowTheTable(t *testing.T) {
@@ -80,10 +82,9 @@ func TestErrorsAreListedBelowTheTable(t *testing.T) {
 
 func TestTheReportSaysIfTheRunEndedEarly(t *testing.T) {
 	r := record(resulttest.Of(workload()))
-	r.Stopped, r.Skipped = "interrupted in comparison", []string{"core-1: needs Linux"}
+	r.Stopped = "interrupted in comparison"
 	text := markdown(t, r)
 	require.Contains(t, text, "**This run ended early: interrupted in comparison.**")
-	require.Contains(t, text, "Left out: core-1: needs Linux.")
 }
 
 func TestSavedResultsGiveTheSameReport(t *testing.T) {
@@ -92,30 +93,43 @@ func TestSavedResultsGiveTheSameReport(t *testing.T) {
 	require.NoError(t, r.Save(&saved))
 	loaded, err := report.Load(&saved, contest.Catalogue())
 	require.NoError(t, err)
-	require.Equal(t, markdown(t, r), markdown(t, loaded))
+	text := markdown(t, r)
+	require.Equal(t, text, markdown(t, loaded))
+	require.Contains(t, text, "![calls that succeed in time, by offered load](loads-overload.svg)")
+}
 
-	first, again := t.TempDir(), t.TempDir()
-	require.NoError(t, r.Write(first))
-	require.NoError(t, loaded.Write(again))
-	files, err := os.ReadDir(first)
+var update = flag.Bool("update", false, "write the committed summary and figures anew from the committed results")
+
+func TestTheCommittedReportShowsTheCommittedResults(t *testing.T) {
+	const committed = "../../report"
+	want := readFiles(t, committed)
+	r, err := report.Load(strings.NewReader(want[report.ResultsFile]), contest.Catalogue())
 	require.NoError(t, err)
-	require.Greater(t, len(files), 20)
-	for _, f := range files {
-		a, err := os.ReadFile(filepath.Join(first, f.Name()))
-		require.NoError(t, err)
-		b, err := os.ReadFile(filepath.Join(again, f.Name()))
-		require.NoError(t, err)
-		require.True(t, bytes.Equal(a, b), f.Name())
+	if *update {
+		require.NoError(t, r.WriteCommitted(committed))
+		return
+	}
+	dir := t.TempDir()
+	require.NoError(t, r.WriteCommitted(dir))
+	got := readFiles(t, dir)
+	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got)))
+	for name := range want {
+		require.True(t, want[name] == got[name], "%s differs; run: go -C bench test ./internal/report -update", name)
 	}
 }
 
-func TestLoadErrors(t *testing.T) {
-	_, err := report.Load(strings.NewReader("no JSON"), nil)
-	require.ErrorContains(t, err, "the results cannot be read")
-	var saved bytes.Buffer
-	require.NoError(t, record(resulttest.Of(workload())).Save(&saved))
-	_, err = report.Load(&saved, contest.Catalogue())
-	require.ErrorContains(t, err, `there is no workload "comparison" any more; measure again`)
+// readFiles returns the text of each file in dir, by its name.
+func readFiles(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	texts := make(map[string]string)
+	for _, f := range files {
+		text, err := os.ReadFile(filepath.Join(dir, f.Name()))
+		require.NoError(t, err)
+		texts[f.Name()] = string(text)
+	}
+	return texts
 }
 
 func TestThisMachine(t *testing.T) {

@@ -68,10 +68,9 @@ var comparisons = []comparison{
 		},
 	},
 	{
-		title: "Memory",
-		about: "One Locker holds many locks, or has many waiters for one key: 10,000 in a complete run.\n" +
-			"Cells: memory of a lock, or of a waiter besides its goroutine · requests a second of all waiters.",
-		metrics: []string{contest.BytesEach, contest.Traffic},
+		title:   "Memory",
+		about:   "One Locker holds many locks: 10,000 in a complete run. Cells: memory of a lock.",
+		metrics: []string{contest.BytesEach},
 	},
 	{
 		title: "Renewal",
@@ -90,8 +89,8 @@ func (r *Record) WriteSummary(w io.Writer) error {
 	p.line("at least five sixths of the rounds, and a plain value one that lost as many. The rest is a tie: ≈. With")
 	p.line("fewer than %d rounds, as for outages, nothing is marked. An empty cell was not measured. Times depend", stats.MinRounds)
 	p.line("on the machine, so compare only values of one run.\n")
-	p.line("The full report adds quartiles, more metrics, more contestants and figures. To write it without")
-	p.line("measuring, run `go -C bench run . --from report/%s`, or name the file of another run.\n", ResultsFile)
+	p.line("Each run also writes a full report, with quartiles, more metrics and more contestants.")
+	p.line("`%s` has the values of each round.\n", ResultsFile)
 	p.run(r)
 	for _, c := range comparisons {
 		p.comparison(c, r.Results)

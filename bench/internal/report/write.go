@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/lilith/distlock/bench/internal/figure"
 )
@@ -35,19 +34,13 @@ func (r *Record) Write(dir string) error {
 		writeFile(filepath.Join(dir, ResultsFile), r.Save))
 }
 
-// CommittedFigures are the figures that the manual shows.
-var CommittedFigures = []string{
-	"curve-locks-a-second-by-goroutines-one-node.svg", "latency-network-5.svg", "loads-overload.svg",
-}
-
 // WriteCommitted writes the files that the repository keeps to dir, which must exist: the summary
-// as its report, the CommittedFigures, and the results, from which Write can produce the rest.
+// as its report, the figures, and the results.
 func (r *Record) WriteCommitted(dir string) error {
 	figures, err := figure.All(r.Results)
 	if err != nil {
 		return err
 	}
-	figures = slices.DeleteFunc(figures, func(f figure.Figure) bool { return !slices.Contains(CommittedFigures, f.File) })
 	return errors.Join(
 		writeFigures(dir, figures),
 		writeFile(filepath.Join(dir, MarkdownFile), r.WriteSummary),

@@ -41,12 +41,6 @@ func entry(w *contest.Workload, name string, size float64) *contest.Entry {
 		}
 		e.Latency = map[string]stats.Distribution{"acquire": stats.Describe(times), "release": stats.Describe(times)}
 	}
-	if w.Draw.Timeline {
-		for i := range 40 {
-			start := time.Duration(i) * 3 * time.Millisecond
-			e.Turns = append(e.Turns, contest.Turn{Worker: i % 8, Start: start, End: start + time.Millisecond})
-		}
-	}
 	return e
 }
 

@@ -12,7 +12,7 @@ type Network struct {
 	TailPart float64       // part of the replies with Tail, from 0 to 1
 
 	// Cost makes the server slow: the proxy passes one request of any kind in this time, in the order
-	// of arrival and for all connections together. A connection keeps the Cost that it started with.
+	// of arrival and for all connections together.
 	Cost time.Duration
 }
 

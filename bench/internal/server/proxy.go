@@ -49,7 +49,7 @@ func NewProxy(target string, network Network) (*Proxy, error) {
 		return nil, err
 	}
 	p := &Proxy{cmd: cmd, end: rpc.NewClient(pipes{out, in})}
-	err = errors.Join(p.end.Call("Relay.Addr", struct{}{}, &p.addr), p.Set(network))
+	err = errors.Join(p.end.Call("Relay.Addr", struct{}{}, &p.addr), p.end.Call("Relay.Set", network, nil))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("no proxy: %w", err), p.Close())
 	}
@@ -58,9 +58,6 @@ func NewProxy(target string, network Network) (*Proxy, error) {
 
 // Addr returns the address as host:port.
 func (p *Proxy) Addr() string { return p.addr }
-
-// Set replaces the network for future replies.
-func (p *Proxy) Set(n Network) error { return p.end.Call("Relay.Set", n, nil) }
 
 // Delays returns the durations of all replies so far.
 func (p *Proxy) Delays() ([]time.Duration, error) {

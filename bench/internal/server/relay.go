@@ -71,7 +71,7 @@ func (m *remote) Addr(_ struct{}, addr *string) error {
 	return nil
 }
 
-// Set replaces the network.
+// Set sets the network. NewProxy calls it before the first connection.
 func (m *remote) Set(n Network, _ *struct{}) error {
 	m.r.mu.Lock()
 	defer m.r.mu.Unlock()

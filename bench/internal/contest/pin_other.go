@@ -1,5 +1,0 @@
-//go:build !linux
-
-package contest
-
-func pin() (undo func() error, err error) { return nil, ErrUnsupported }
