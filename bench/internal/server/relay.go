@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"io"
 	"net"
 	"net/rpc"
@@ -11,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/internal/rig/resp"
 	"github.com/lilith/distlock/internal/rig/tcp"
 )
 
@@ -41,7 +39,7 @@ func exitOnError(target string, err error) {
 
 // serveRelay serves calls on standard input until it is closed.
 func serveRelay(target string) error {
-	r := &relay{target: target}
+	r := &relay{target: target, throttle: new(tcp.Throttle)}
 	l, err := tcp.Listen(r.serve) // until the process exits
 	if err != nil {
 		return err
@@ -75,7 +73,7 @@ func (m *remote) Addr(_ struct{}, addr *string) error {
 func (m *remote) Set(n Network, _ *struct{}) error {
 	m.r.mu.Lock()
 	defer m.r.mu.Unlock()
-	m.r.network = n
+	m.r.network, m.r.throttle = n, &tcp.Throttle{Cost: n.Cost}
 	return nil
 }
 
@@ -92,10 +90,10 @@ func (m *remote) Delays(_ struct{}, delays *[]time.Duration) error {
 type relay struct {
 	target string
 
-	mu      sync.Mutex
-	network Network
-	delays  []time.Duration
-	free    time.Time // when the last queued request is due, if requests have a Cost
+	mu       sync.Mutex
+	network  Network
+	throttle *tcp.Throttle
+	delays   []time.Duration
 }
 
 // maxDelays bounds the number of recorded durations. Later ones are not recorded.
@@ -132,44 +130,18 @@ func (r *relay) serve(client net.Conn) {
 	tcp.Join(client, server, func() { r.copyRequests(client, forwardRequest) }, func() { tcp.CopyQueued(server, queueReply) })
 }
 
-// maxQueued bounds the requests of one connection that wait for their turn. More stay in the socket.
-const maxQueued = 1 << 12
-
 // copyRequests forwards the requests of one connection, each after its Cost.
-func (r *relay) copyRequests(client net.Conn, forward func([]byte) error) {
+func (r *relay) copyRequests(client net.Conn, write func([]byte) error) {
 	r.mu.Lock()
-	cost := r.network.Cost
+	throttle := r.throttle
 	r.mu.Unlock()
-	if cost == 0 {
-		tcp.Copy(client, forward)
+	if throttle.Cost == 0 {
+		tcp.Copy(client, write)
 		return
 	}
-	type request struct {
-		data []byte
-		due  time.Time
-	}
-	queue := make(chan request, maxQueued)
-	go func() {
-		defer close(queue)
-		for requests := resp.NewScanner(client); requests.Scan(); {
-			queue <- request{bytes.Clone(requests.Bytes()), r.reserve(cost)}
-		}
-	}()
-	for next := range queue {
-		time.Sleep(time.Until(next.due))
-		_ = forward(next.data) // the other direction notices a closed connection
-	}
-}
-
-// reserve returns when a request that arrives now is due.
-func (r *relay) reserve(cost time.Duration) time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if now := time.Now(); r.free.Before(now) {
-		r.free = now
-	}
-	r.free = r.free.Add(cost)
-	return r.free
+	receive, forward := throttle.Queue(client, write)
+	go receive()
+	forward() // Like Redis, execute what a client has sent before it left.
 }
 
 func (r *relay) draw() time.Duration {
