@@ -29,10 +29,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -62,7 +62,7 @@ func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker
 				distlock.ErrInvalidArgument, first, i)
 		}
 	}
-	return assemble.Locker(quorum.New(examined, cfg), cfg)
+	return assemble.Locker(diagnose.NewStore(examined, cfg), cfg)
 }
 
 // indexOf returns the index of client in clients, or -1. Clients of a kind that cannot be compared count

@@ -18,9 +18,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -39,5 +39,5 @@ func New(client redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, e
 	if err := node.Validate(clients[0], "client", cfg); err != nil {
 		return nil, err
 	}
-	return assemble.Locker(quorum.New(clients, cfg), cfg)
+	return assemble.Locker(diagnose.NewStore(clients, cfg), cfg)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/chaos/phrase"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/recovery"
 )
 
@@ -111,7 +112,7 @@ func (r *Report) answer() answer {
 		a.addFailover(r, r.limitHarm())
 	case a.failover == deployment.Locks && server.HasFailoverGuard:
 		a.addFailover(r, fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
-			deployment.ForMajority(r.Replicas)))
+			majority.OfReplicas(r.Replicas)))
 	case a.failover == deployment.Locks:
 		remedy := phrase.SetMinReplicas(strconv.Itoa(r.Replicas))
 		if server.Sharded || server.InQuorum {

@@ -16,8 +16,10 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/reword"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
@@ -165,8 +167,8 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 	if replicas.Working < needed {
 		o.Replicas = &replicasReport{replicas.Working, needed, condition}
 	}
-	if hasGuard && deployment.ForMajority(replicas.Connected) > needed {
-		o.Warning = under(cmp.Or(condition, ifGuarded), output.Error(deployment.NoMajority(replicas.Connected, needed)))
+	if hasGuard && majority.OfReplicas(replicas.Connected) > needed {
+		o.Warning = under(cmp.Or(condition, ifGuarded), output.Error(warning.NoMajority(replicas.Connected, needed)))
 	}
 }
 

@@ -8,3 +8,6 @@ func Of(n int) int { return n/2 + 1 }
 // MaxNodes is the largest number of nodes. Real quorums have three to seven, and the connections of
 // each node take about a megabyte.
 const MaxNodes = 512
+
+// OfReplicas returns how many of the replicas make a majority of the servers together with their master.
+func OfReplicas(replicas int) int { return Of(1+replicas) - 1 }

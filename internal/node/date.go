@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
@@ -33,7 +33,7 @@ func (n *Node) date(q inquiry, e *recovery.Epoch, run runner) (*recovery.Epoch, 
 	history, dated := s.history.WithMarker(e, marker, q.policy(n), clock.Now())
 	s.setHistory(history)
 	if marker.IsRefused {
-		s.warning = deployment.NoMarker(refusal)
+		s.warning = warning.NoMarker(refusal)
 	}
 	return dated, nil
 }

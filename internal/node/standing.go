@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/health"
@@ -66,7 +66,7 @@ func (n *Node) noteLook(s *serverEpochs, q inquiry, r recovery.Replication, refu
 func (n *Node) blind(s *serverEpochs, refusal string, warns bool) {
 	s.audit.isBlind, s.audit.standing, s.usual = true, recovery.Standing{}, formattedTerms{}
 	if warns && s.warning == nil {
-		s.warning = deployment.NoVerdict(refusal)
+		s.warning = warning.NoVerdict(refusal)
 	}
 }
 

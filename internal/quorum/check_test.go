@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/advice/wording"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
@@ -20,9 +20,9 @@ func TestFindingsAreInTheWordsOfTheirReader(t *testing.T) {
 		servers[0].SetError("MOVED 1 " + servers[1].Addr())
 		cfg, err := distlock.Config{}.Validate()
 		require.NoError(t, err)
-		store := quorum.New(transport.OfAll(clients...), cfg)
+		store := diagnose.NewStore(transport.OfAll(clients...), cfg)
 		defer store.Close(time.Now().Add(retry.CloseTime))
-		store.CheckOptions.Words = wording.Glossary{wording.UseCluster: "use --cluster"}
+		store.Options.Words = wording.Glossary{wording.UseCluster: "use --cluster"}
 
 		findings, err := store.Check(t.Context(), cfg)
 		require.NoError(t, err)

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/assemble"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -46,7 +46,7 @@ func (r *fixture) locker(cfg distlock.Config) *distlock.Locker { return newLocke
 // newLocker returns a Locker on a Store of the clients. It is closed with the test.
 func newLocker(tb testing.TB, clients []redis.UniversalClient, cfg distlock.Config) *distlock.Locker {
 	tb.Helper()
-	l, err := assemble.Locker(quorum.New(transport.OfAll(clients...), cfg), cfg)
+	l, err := assemble.Locker(diagnose.NewStore(transport.OfAll(clients...), cfg), cfg)
 	require.NoError(tb, err)
 	tb.Cleanup(func() { redistest.Close(tb, l) })
 	return l

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
@@ -118,7 +119,7 @@ func newFaultyRun(t *testing.T, nodes, faulty int, fault networkFault) *faultyRu
 	cfg := distlock.Config{TTL: time.Hour, NodeTimeout: 50 * time.Millisecond}
 	r.store = quorum.New(transport.OfAll(clients...), cfg)
 	var err error
-	r.l, err = assemble.Locker(r.store, cfg)
+	r.l, err = assemble.Locker(&diagnose.Store{Store: r.store}, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.l.Close() })
 	return r

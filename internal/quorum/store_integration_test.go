@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/retry"
@@ -195,7 +194,7 @@ func TestThousandsOfConcurrentCallsSucceed(t *testing.T) {
 }
 
 // wakesAtTheFallback reports whether a subscription to the held lock "k" is woken soon after its fallback.
-func wakesAtTheFallback(store assemble.Store) bool {
+func wakesAtTheFallback(store backend.Store) bool {
 	var woken atomic.Bool
 	req := backend.AwaitRequest{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
 	req.OnWake = func(bool) { woken.Store(true) }

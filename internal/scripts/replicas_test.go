@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
@@ -71,7 +72,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		require.Equal(t, !strings.Contains(info, "slave0") || slices.Contains(c.lines, placeholder), needsWait, info)
 		for needed := 1; needed <= 3; needed++ {
 			tooMany := inLua("tooManyReplicas(ARGV[1], ARGV[2]) or 0", info, needed) == c.connected && c.connected > 0
-			require.Equal(t, needed < deployment.ForMajority(c.connected), tooMany, "MinReplicas %d of %s", needed, info)
+			require.Equal(t, needed < majority.OfReplicas(c.connected), tooMany, "MinReplicas %d of %s", needed, info)
 		}
 	}
 	require.False(t, deployment.ParseReplicas("role:master\r\n").IsKnown)

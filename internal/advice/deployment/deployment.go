@@ -100,14 +100,11 @@ func (s Server) Confirms() (has Protections) {
 	if s.MinReplicas >= s.Replicas {
 		has |= Confirmation
 	}
-	if s.HasFailoverGuard && s.MinReplicas >= ForMajority(s.Replicas) {
+	if s.HasFailoverGuard && s.MinReplicas >= majority.OfReplicas(s.Replicas) {
 		has |= FailoverGuard
 	}
 	return has
 }
-
-// ForMajority returns how many of the replicas make a majority of the servers together with their master.
-func ForMajority(replicas int) int { return majority.Of(1+replicas) - 1 }
 
 // Against returns the row for an event. If the event cannot happen to k, the row needs nothing.
 func (k Kind) Against(e Event) Row {

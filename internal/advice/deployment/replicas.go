@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/lilith/distlock/internal/advice/wording"
 )
 
 // Replicas are those of a master, as its INFO lists them. A tool that only reads the data, such as redis-cli --rdb, is
@@ -76,25 +74,3 @@ func ParseReplicas(info string) Replicas {
 	}
 	return r
 }
-
-// NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
-func NoMajority(replicas, minReplicas int) error {
-	return wording.Errorf(nil, "the master has %d replicas, and %s is %d: that is no majority of the %d servers, "+
-		"so a failover can give a lock two owners in spite of %s (%s)",
-		replicas, wording.MinReplicas, minReplicas, 1+replicas, wording.FailoverGuard, MakeMajority(replicas, minReplicas))
-}
-
-// MakeMajority returns the remedy for [NoMajority].
-func MakeMajority(replicas, minReplicas int) wording.Message {
-	return wording.Messagef("set %s to %d in every process, or keep only %d replicas",
-		wording.MinReplicas, ForMajority(replicas), 2*minReplicas)
-}
-
-// BringBack is the remedy for missing replicas. One that returned to a former master would let that master grant locks.
-const BringBack = "bring each missing server back, but only as a replica of the current master"
-
-// AfterStoppingMissing must precede each remedy that adds a replica, or lets a master do with fewer. A missing server
-// that still runs may be a master that grants locks, or its replica. No guard waits for those leases if the remaining
-// master is the former one.
-const AfterStoppingMissing = "a missing server may still be running, " +
-	"so first stop it permanently and wait for the longest TTL. Only then"

@@ -5,7 +5,9 @@ import (
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -13,7 +15,7 @@ import (
 // This file compares a master's replicas with Config.MinReplicas, and finds what a failover would lose.
 
 // stopLostServer must accompany each remedy that adds a replica, or lets a master do with fewer. One look at a master does
-// not tell whether a server was lost. See [deployment.AfterStoppingMissing] for the reason.
+// not tell whether a server was lost. See [warning.AfterStoppingMissing] for the reason.
 const stopLostServer = "If you have lost a server, first stop it permanently and wait for the longest TTL"
 
 func (s *settings) lacksReplicas() bool {
@@ -38,7 +40,7 @@ func (s *settings) checkReplicas() *distlock.Finding {
 		return s.checkGuardedFailover(state)
 	case connected == 0:
 		return finding.ReplicaDisconnected.New(state+"a replica that is not connected may be promoted, and "+forgets,
-			deployment.BringBack+", and check again")
+			warning.BringBack+", and check again")
 	case wanted == 0:
 		return finding.FailoverLosesLocks.New(forgets+s.doubtAboutReplicas()+s.whatRemainsOfFailovers(), s.againstFailover())
 	}
@@ -97,7 +99,7 @@ func (s *settings) confirmOnReplicas(kind finding.Kind) string {
 		return s.accept(kind)
 	case s.mayAdviseFailoverGuard() && !lacksTag:
 		return s.words.Sprintf("set %s to %d and %s to the longest TTL that any process uses, at least %v",
-			wording.MinReplicas, deployment.ForMajority(s.connected()), wording.FailoverGuard, s.cfg.TTL) + s.onEachMaster()
+			wording.MinReplicas, majority.OfReplicas(s.connected()), wording.FailoverGuard, s.cfg.TTL) + s.onEachMaster()
 	case s.client.Kind == transport.Unknown: // it is refused with MinReplicas
 		advice = useKnownClient + "; then " + advice
 	case remedy.IsPermissionError(s.waitErr):

@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/transport"
@@ -30,7 +31,7 @@ func (s *settings) checkGuardedFailover(state string) *distlock.Finding {
 	return finding.GuardWithoutMajority.New(
 		s.words.Sprintf("%sthat is no majority, so in spite of %s, a failover may lose %s",
 			state, wording.FailoverGuard, s.describe(deployment.Locks)),
-		deployment.MakeMajority(s.connected(), s.cfg.MinReplicas).In(s.words))
+		warning.MakeMajority(s.connected(), s.cfg.MinReplicas).In(s.words))
 }
 
 // checkSpareReplica looks for a master whose locks would not resume after the failure of one server, although that is

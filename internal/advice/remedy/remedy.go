@@ -13,7 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/transport"
@@ -113,7 +113,7 @@ func For(err error, c *transport.Client, key string) Remedy {
 		return say("wait if a failover is under way; otherwise repair the replicas, which must follow the current master "+
 			"(see INFO replication). If they are slow or far away, raise %s and the client's %s, half of which caps WAIT. "+
 			"If that fails: %s add a replica, or lower %s and accept that a failover may lose locks",
-			wording.NodeTimeout, wording.ReadTimeout, deployment.AfterStoppingMissing, wording.MinReplicas)
+			wording.NodeTimeout, wording.ReadTimeout, warning.AfterStoppingMissing, wording.MinReplicas)
 	case c.Settings.UsesSentinels && strings.Contains(text, "connection refused"):
 		return say("the master that the Sentinels name is down: wait for their failover; if none comes, " +
 			"look at SENTINEL CKQUORUM and SENTINEL REPLICAS")

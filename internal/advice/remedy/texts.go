@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/advice/wording"
 )
 
@@ -105,7 +105,7 @@ func down(address string) Remedy {
 }
 
 var fewReplicas = say("too few replicas are connected: %s. If that fails: %s lower min-replicas-to-write",
-	deployment.BringBack, deployment.AfterStoppingMissing)
+	warning.BringBack, warning.AfterStoppingMissing)
 
 // The key may be the lock of another library.
 var foreignData = say("%s, or if no program holds or needs the key, delete it", wording.UseAnotherKey)

@@ -6,7 +6,7 @@
 //
 // Errors keep their [Message], and whoever shows them supplies the Glossary: see package reword.
 // Locker.Check and chaos.Run return plain strings, so they get the Glossary beforehand: in
-// quorum.Store.CheckOptions, and in the [Reader] of chaos.Options.
+// diagnose.Options, and in the [Reader] of chaos.Options.
 package wording
 
 import (

@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 // Duration rounds a duration to about three digits.
@@ -103,7 +104,7 @@ const TurnOnFencing = "leave out NoFencing (--no-fencing), on a server whose scr
 // UseFailoverGuard returns the alternative to the remedies for a master with so many replicas.
 func UseFailoverGuard(replicas int) string {
 	return fmt.Sprintf("or, for locks alone, with %s: set MinReplicas to %d and FailoverGuard (--failover-guard) to your longest TTL; "+
-		"a Cluster needs a hash tag", Plural(replicas, "replica"), deployment.ForMajority(replicas))
+		"a Cluster needs a hash tag", Plural(replicas, "replica"), majority.OfReplicas(replicas))
 }
 
 // AgainstRestart returns the remedy for a restart without data. ttl is the user's TTL, or 0 if it is not known.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -18,11 +18,11 @@ import (
 // A process has one clock, so this is an imitation. Leases count on the monotonic clock, and the wall
 // clock decides only the hint for a fencing token. So a Store that shifts the hint imitates it.
 func NewLocker(clients []*transport.Client, cfg distlock.Config, offset time.Duration) (*distlock.Locker, error) {
-	return assemble.Locker(store{quorum.New(clients, cfg), offset}, cfg)
+	return assemble.Locker(store{diagnose.NewStore(clients, cfg), offset}, cfg)
 }
 
 type store struct {
-	*quorum.Store
+	*diagnose.Store
 	offset time.Duration
 }
 

@@ -17,6 +17,7 @@ import (
 	table "github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -133,7 +134,7 @@ func (s *trialSite) apply(f distlock.Finding, onlyLocks bool) {
 	case onlyLocks && len(s.replicas) == 0:
 		s.cfg.RestartGuard = s.cfg.TTL
 	case onlyLocks:
-		s.cfg.MinReplicas, s.cfg.FailoverGuard = table.ForMajority(len(s.replicas)), s.cfg.TTL
+		s.cfg.MinReplicas, s.cfg.FailoverGuard = majority.OfReplicas(len(s.replicas)), s.cfg.TTL
 	case f.ID == finding.FailoverLosesLocks.ID:
 		s.cfg.MinReplicas = len(s.replicas)
 	default:

@@ -12,11 +12,11 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
+	"github.com/lilith/distlock/internal/advice/diagnose"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
-	"github.com/lilith/distlock/internal/quorum"
 	"github.com/lilith/distlock/internal/transport"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
@@ -30,7 +30,7 @@ type Conn struct {
 	// NewLocker returns a further Locker on the same clients. The caller closes it before the Conn.
 	NewLocker func(distlock.Config) (*distlock.Locker, error)
 
-	store *quorum.Store // of the Locker
+	store *diagnose.Store // of the Locker
 
 	inspected atomic.Pointer[[]backend.Vote] // see InspectNodes
 }
@@ -67,7 +67,7 @@ func (t *Target) Open() (_ *Conn, err error) {
 	if err == nil && t.kind == sentinels {
 		client := clients[0].(*redis.Client)
 		// Check accepts the same certificates from a replica as from its master.
-		c.store.CheckOptions.SentinelDialer = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
+		c.store.Options.SentinelDialer = t.dialByEitherName(client.Options().TLSConfig, client.Options().DialTimeout)
 		chooseSentinel(client, t.sentinelTimeout())
 	}
 	return c, exit.FromLock(err)
@@ -83,7 +83,7 @@ func (c *Conn) openLocker(t *Target, clients []*transport.Client) (err error) {
 	if err := node.Validate(clients[0], "client", ofNodes); err != nil { // All clients are of one kind.
 		return err
 	}
-	c.store = quorum.New(clients, ofNodes)
+	c.store = diagnose.NewStore(clients, ofNodes)
 	c.Locker, err = assemble.Locker(revealingStore{c.store, &c.inspected}, t.Config)
 	return err
 }
@@ -110,7 +110,7 @@ func (t *Target) Limits() backend.Limits {
 
 // Check is that of the Locker, in the given words. onProgress may be nil; see diagnose.Options.
 func (c *Conn) Check(ctx context.Context, words wording.Glossary, onProgress func()) ([]distlock.Finding, error) {
-	c.store.CheckOptions.Words, c.store.CheckOptions.OnProgress = words, onProgress
+	c.store.Options.Words, c.store.Options.OnProgress = words, onProgress
 	return c.Locker.Check(ctx)
 }
 

@@ -1,0 +1,56 @@
+// Package warning has the errors that a Locker reports to Trace.Warning. It also has the cautions about
+// replicas that several remedies share.
+package warning
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/majority"
+)
+
+// NoRecovery returns the warning about a server that does not tell a script since when it runs. refusal is its answer to
+// INFO, or "" if that only lacks the fields. The warning matches errors.ErrUnsupported.
+func NoRecovery(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "the recovery is off, so a restart or a failover that loses a lock can give it "+
+		"a second owner: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
+		cmp.Or(refusal, "INFO has no run_id or no uptime"), wording.NoRecovery)
+}
+
+// NoMarker returns the warning about a promoted master on which the marker of the promotion cannot be written. It matches
+// errors.ErrUnsupported.
+func NoMarker(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "the recovery from a failover is off, so a failover that loses a lock can give it "+
+		"a second owner: %s (let scripts call TIME, and allow keys that begin with the prefix and end in :distlock:promotion; "+
+		"or accept that with %s)", refusal, wording.NoRecovery)
+}
+
+// NoVerdict returns the warning about a server that does not show its Sentinels or the other masters of its Cluster. It
+// matches errors.ErrUnsupported.
+func NoVerdict(refusal string) error {
+	return wording.Errorf(errors.ErrUnsupported, "a master that is cut off and replaced goes on granting locks: %s (behind Sentinel, "+
+		"allow +psubscribe, +pubsub|numsub and &__sentinel__:hello; on a Cluster, allow +cluster|nodes)", refusal)
+}
+
+// NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
+func NoMajority(replicas, minReplicas int) error {
+	return wording.Errorf(nil, "the master has %d replicas, and %s is %d: that is no majority of the %d servers, "+
+		"so a failover can give a lock two owners in spite of %s (%s)",
+		replicas, wording.MinReplicas, minReplicas, 1+replicas, wording.FailoverGuard, MakeMajority(replicas, minReplicas))
+}
+
+// MakeMajority returns the remedy for [NoMajority].
+func MakeMajority(replicas, minReplicas int) wording.Message {
+	return wording.Messagef("set %s to %d in every process, or keep only %d replicas",
+		wording.MinReplicas, majority.OfReplicas(replicas), 2*minReplicas)
+}
+
+// BringBack is the remedy for missing replicas. One that returned to a former master would let that master grant locks.
+const BringBack = "bring each missing server back, but only as a replica of the current master"
+
+// AfterStoppingMissing must precede each remedy that adds a replica, or lets a master do with fewer. A missing server
+// that still runs may be a master that grants locks, or its replica. No guard waits for those leases if the remaining
+// master is the former one.
+const AfterStoppingMissing = "a missing server may still be running, " +
+	"so first stop it permanently and wait for the longest TTL. Only then"
