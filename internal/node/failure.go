@@ -37,11 +37,11 @@ func (n *Node) explain(err error, key string) error {
 }
 
 func isCrossSlot(err error) bool {
-	return remedy.HasCode(err, "CROSSSLOT") || redis.HasErrorPrefix(err, "eval/evalsha command keys must") // Tair's proxy
+	return transport.HasCode(err, "CROSSSLOT") || redis.HasErrorPrefix(err, "eval/evalsha command keys must") // Tair's proxy
 }
 
 func isLoginError(err error) bool {
-	return redis.IsAuthError(err) || remedy.HasCode(err, "NOAUTH", "WRONGPASS") ||
+	return redis.IsAuthError(err) || transport.HasCode(err, "NOAUTH", "WRONGPASS") ||
 		redis.HasErrorPrefix(err, "invalid password") || redis.HasErrorPrefix(err, "Invalid password") // Redis 5, and Kvrocks
 }
 
@@ -103,7 +103,7 @@ func IsTransient(err error) bool {
 	text := bare.Error()
 	lowered := strings.ToLower(text)
 	return transport.IsProxyFailure(bare) ||
-		slices.ContainsFunc(remedy.Codes(text), func(code string) bool { return transientCodes[code] }) ||
+		slices.ContainsFunc(transport.Codes(text), func(code string) bool { return transientCodes[code] }) ||
 		slices.ContainsFunc(transientTexts, func(part string) bool { return strings.Contains(lowered, strings.ToLower(part)) })
 }
 

@@ -137,7 +137,7 @@ const readOnlyText = "write against a read only"
 
 // IsReadOnly reports whether err says that the server accepts no writes, as a replica or during a switchover.
 func IsReadOnly(err error) bool {
-	return HasCode(err, "READONLY") || transport.IsAnswer(err) && strings.Contains(err.Error(), readOnlyText)
+	return transport.HasCode(err, "READONLY") || transport.IsAnswer(err) && strings.Contains(err.Error(), readOnlyText)
 }
 
 // IsUnconfirmed reports whether err says that too few replicas confirmed a write.
@@ -209,7 +209,7 @@ func timeoutRemedy(e *transport.TimeoutError) Remedy {
 
 func answerRemedy(err error, c *transport.Client) Remedy {
 	text := err.Error()
-	for _, code := range Codes(text) {
+	for _, code := range transport.Codes(text) {
 		if c.Kind == transport.Cluster && (code == "MOVED" || code == "ASK" || code == "READONLY") {
 			return say("the master of this key is changing: wait; if it lasts, compare CLUSTER NODES on the masters")
 		}
@@ -230,7 +230,7 @@ func answerRemedy(err error, c *transport.Client) Remedy {
 	switch {
 	case transport.IsProxyFailure(err):
 		return say("the proxy cannot reach its server: wait if a failover is under way; otherwise look at the proxy's metrics")
-	case errors.Is(err, transport.ErrWaitFailed) && slices.Contains(Codes(text), "ERR"):
+	case errors.Is(err, transport.ErrWaitFailed) && slices.Contains(transport.Codes(text), "ERR"):
 		return lacksWait
 	case !strings.Contains(command, "command") && !strings.Contains(command, "support"):
 	case strings.Contains(command, "eval"):
@@ -239,24 +239,4 @@ func answerRemedy(err error, c *transport.Client) Remedy {
 		return lacksWait
 	}
 	return refusalRemedy(err)
-}
-
-// Codes returns what may be codes in the text of an error of Redis. Redis 6 and older put the error
-// of a script's command behind words of their own. Services and proxies put a code behind ERR.
-func Codes(text string) (codes []string) {
-	for part := range strings.SplitSeq(text, ": ") {
-		code, rest, _ := strings.Cut(strings.TrimPrefix(part, "-"), " ")
-		codes = append(codes, code)
-		if code == "ERR" {
-			second, _, _ := strings.Cut(rest, " ")
-			codes = append(codes, strings.Trim(second, "-,.:"))
-		}
-	}
-	return codes
-}
-
-// HasCode reports whether err is an answer of a server with one of the codes, in any of the places of [Codes].
-func HasCode(err error, codes ...string) bool {
-	answer, is := errors.AsType[redis.Error](err)
-	return is && slices.ContainsFunc(Codes(answer.Error()), func(code string) bool { return slices.Contains(codes, code) })
 }

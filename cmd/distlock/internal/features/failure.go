@@ -30,7 +30,7 @@ var errNoTakeover = errors.New("no standby took over in time after the leader ha
 // describe returns the cause of a failed call, in words that are fit for the public.
 func describe(err error) string {
 	cause := causeOf(err)
-	code := slices.IndexFunc(knownCodes, func(code string) bool { return remedy.HasCode(cause, code) })
+	code := slices.IndexFunc(knownCodes, func(code string) bool { return transport.HasCode(cause, code) })
 	switch command := remedy.RefusedCommand(cause); {
 	case errors.Is(err, errNoTakeover):
 		return errNoTakeover.Error()
