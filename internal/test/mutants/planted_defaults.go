@@ -16,17 +16,17 @@ var inDefaults = []Mutant{
 	},
 	{
 		Name: "early-call-skips", Breaks: "I14",
-		File: "period.go", Old: "e.earliest.Sub(called) <= e.margin", New: "false",
+		File: "once.go", Old: "e.earliest.Sub(called) <= e.margin", New: "false",
 		Test: locker + "TestAJobWhosePeriodEqualsItsScheduleRunsOnceInEachTick",
 	},
 	{
 		Name: "waits-for-periods-add-up", Breaks: "I14",
-		File: "period.go", Old: "return min(e.earliest, granted)", New: "return granted",
+		File: "once.go", Old: "return min(e.earliest, granted)", New: "return granted",
 		Test: timeouts + "TestRoundTripsDoNotDelayAJobWhosePeriodEqualsItsSchedule",
 	},
 	{
 		Name: "late-run-gets-a-short-period", Breaks: "I14",
-		File: "period.go", Old: "granted.Sub(e.earliest) > e.margin", New: "false",
+		File: "once.go", Old: "granted.Sub(e.earliest) > e.margin", New: "false",
 		Test: locker + "TestARunThatStartsLongAfterTheEndHasAWholePeriod",
 	},
 	{

@@ -83,7 +83,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "period-counts-from-the-success", Breaks: "I14",
-		File: "period.go", Old: "period-clock.Since(h.periodStart)", New: "period",
+		File: "once.go", Old: "period-clock.Since(h.periodStart)", New: "period",
 		Test: explorer + "complete",
 	},
 	{

@@ -171,12 +171,12 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "lease-does-not-fall-back", Breaks: "rule 1",
-		File: "replaced.go", Old: "replaced == nil ||", New: "true ||",
+		File: "recovery.go", Old: "replaced == nil ||", New: "true ||",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "lease-falls-back-to-a-term-that-is-not-copied", Breaks: "rule 1",
-		File: "replaced.go", Old: "r.terms.advance(term, copiedBefore)", New: "r.terms.advance(term, copiedBefore+clock.Now())",
+		File: "recovery.go", Old: "r.terms.advance(term, copiedBefore)", New: "r.terms.advance(term, copiedBefore+clock.Now())",
 		Test: explorer + "sentinels",
 	},
 	{

@@ -132,7 +132,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "split-vote-is-held", Breaks: "rule 5",
-		File: "undecided.go", Old: "return f.lacksOwner", New: "return false",
+		File: "splitvote.go", Old: "return f.lacksOwner", New: "return false",
 		Test: "./internal/quorum TestAVoteThatNobodyHasWonIsNotHeld",
 	},
 	{

@@ -10,7 +10,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "cancellation-is-an-outage", Breaks: "rule 5, a true result",
-		File: "decision.go", Old: "failed > 0 && 2*failed >= len(votes)", New: "failed >= 0",
+		File: "vote.go", Old: "failed > 0 && 2*failed >= len(votes)", New: "failed >= 0",
 		Test: explorer + "outage-quorum",
 	},
 	{
