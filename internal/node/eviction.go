@@ -6,6 +6,7 @@ import (
 
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // This file finds out whether a server evicts keys, without a request of its own: see lib/eviction.lua. A script
@@ -29,9 +30,9 @@ func (w *evictionWatch) claimLook(now clock.Instant) bool {
 // cutEviction removes the wrapper {'evicts', policy, answer}, and returns the warning that it stands for, or nil.
 func cutEviction(wrapped any) (answer any, warning error) {
 	fields, _ := wrapped.([]any)
-	if tag, _ := at[string](fields, 0); tag != "evicts" || len(fields) != 3 {
+	if tag, _ := scripts.At[string](fields, 0); tag != "evicts" || len(fields) != 3 {
 		return wrapped, nil
 	}
-	policy, _ := at[string](fields, 1)
+	policy, _ := scripts.At[string](fields, 1)
 	return fields[2], deployment.Evicts(policy)
 }

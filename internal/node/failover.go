@@ -49,9 +49,9 @@ var slotIsMoving = []any{"moving", int64(0)}
 // parse returns the reply to an answer, and true if that is an abstention.
 func (g failoverGuard) parse(answer any) (Reply, bool) {
 	fields, _ := answer.([]any)
-	state, _ := at[string](fields, 0)
-	number, hasNumber := at[int64](fields, 1)
-	applied, _ := at[int64](fields, 2)
+	state, _ := scripts.At[string](fields, 0)
+	number, hasNumber := scripts.At[int64](fields, 1)
+	applied, _ := scripts.At[int64](fields, 2)
 	length := max(g.length, time.Duration(applied)*time.Millisecond)
 	reply, kind, why := Reply{Outcome: backend.Abstained}, health.ErrFailoverGuard, ""
 	switch {
@@ -64,7 +64,7 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 		why = fmt.Sprintf("%s; locks resume %v after the next attempt", mayLackLeases, length)
 	case state == "unlisted":
 		reply.unstartedGuard = length
-		reply.storedKey, _ = at[string](fields, 3)
+		reply.storedKey, _ = scripts.At[string](fields, 3)
 		fallthrough
 	case state == "alone":
 		kind = health.ErrGuardLacksReplicas
@@ -118,10 +118,10 @@ func (x *Exchange) startGuard(reply Reply) Reply {
 // cutNoMajority removes the wrapper of lib/replicas.lua. replicas is 0 if the answer has none.
 func cutNoMajority(wrapped any) (answer any, replicas int) {
 	fields, _ := wrapped.([]any)
-	if tag, _ := at[string](fields, 0); tag != "no-majority" || len(fields) != 3 {
+	if tag, _ := scripts.At[string](fields, 0); tag != "no-majority" || len(fields) != 3 {
 		return wrapped, 0
 	}
-	count, _ := at[int64](fields, 1)
+	count, _ := scripts.At[int64](fields, 1)
 	return fields[2], int(count)
 }
 
@@ -147,7 +147,7 @@ func (i inspectGuard) eval(*Node) scripts.Eval {
 
 func (i inspectGuard) parse(_ *Node, answer any) Reply {
 	fields, _ := answer.([]any)
-	used, hasUsed := at[int64](fields, 3)
+	used, hasUsed := scripts.At[int64](fields, 3)
 	if !hasUsed {
 		return unexpected(answer)
 	}

@@ -60,8 +60,8 @@ func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 	default:
 		return // a refusal counts whatever the node has forgotten
 	}
-	run, _ := at[string](answer, runIndex)
-	uptime, _ := at[int64](answer, runIndex+1)
+	run, _ := scripts.At[string](answer, runIndex)
+	uptime, _ := scripts.At[int64](answer, runIndex+1)
 	granted := r.Outcome == backend.Granted
 
 	g.mu.Lock()

@@ -20,10 +20,10 @@ func HandOver(req *backend.ReleaseRequest, next *backend.AcquireRequest) *Call {
 	return &Call{
 		op: &handOver{newRelease(req), a},
 		// The release keeps its own timeout, however short the successor's is.
-		limits:  limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
-		sets:    a,
-		inquiry: a.inquiry,
-		heldFor: heldFor(req.HeldSince),
+		limits:     limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
+		sets:       a,
+		epochCheck: a.epochCheck,
+		heldFor:    heldFor(req.HeldSince),
 	}
 }
 

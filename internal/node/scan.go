@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/retry"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -161,11 +162,11 @@ func (recognize) split(x *Exchange, e scripts.Eval) (any, error) { return x.run(
 
 func (r recognize) parse(n *Node, answer any) Reply {
 	fields, _ := answer.([]any)
-	if _, hasOwner := at[string](fields, 0); hasOwner && r.withState {
+	if _, hasOwner := scripts.At[string](fields, 0); hasOwner && r.withState {
 		return new(inspect).parse(n, answer)
 	}
-	isLock, hasVerdict := at[int64](fields, 0)
-	stored, hasName := at[string](fields, 1)
+	isLock, hasVerdict := scripts.At[int64](fields, 0)
+	stored, hasName := scripts.At[string](fields, 1)
 	if !hasVerdict || !hasName {
 		return unexpected(answer)
 	}
@@ -184,8 +185,8 @@ func (*page) eval(*Node) scripts.Eval { return scripts.Eval{} }
 
 func (p *page) parse(_ *Node, answer any) Reply {
 	fields, _ := answer.([]any)
-	next, hasNext := at[string](fields, 0)
-	keys, isValid := at[[]any](fields, 1)
+	next, hasNext := scripts.At[string](fields, 0)
+	keys, isValid := scripts.At[[]any](fields, 1)
 	p.next, p.keys = next, make([]string, len(keys))
 	for i := 0; i < len(keys) && isValid; i++ {
 		p.keys[i], isValid = keys[i].(string)
@@ -201,4 +202,25 @@ func (p *page) finish(x *Exchange, reply Reply) Reply {
 		p.pattern = x.storedKey(0) // the pattern is where a script has its first key
 	}
 	return reply
+}
+
+// masters returns each server that may have keys. It waits until ctx ends, and for as
+// long as a request with these limits would. Callers share one question to a Cluster, so a server that
+// hangs costs one goroutine.
+func (n *Node) masters(ctx context.Context, l limits) ([]transport.Server, error) {
+	if n.client.Kind != transport.Cluster {
+		return n.client.Masters(ctx) // does not block
+	}
+	patience := min(l.patience, n.client.ReadTimeout(nil))
+	timer := time.NewTimer(max(retry.LongestWait(l.timeout), patience))
+	defer timer.Stop()
+	select {
+	case res := <-n.mastersCall.DoChan("", func() (any, error) { return n.client.Masters(context.WithoutCancel(ctx)) }):
+		return res.Val.([]transport.Server), res.Err
+	case <-timer.C:
+		timeout := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, patience)}
+		return nil, fmt.Errorf("%w to the request for the Cluster's masters", timeout)
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }

@@ -85,3 +85,14 @@ func texts(words []any) []string {
 	}
 	return all
 }
+
+// At returns the field i of a script's answer. It returns false if that field is missing or has another type.
+func At[T any](fields []any, i int) (T, bool) {
+	if i >= len(fields) {
+		var zero T
+		return zero, false
+	}
+	t, ok := fields[i].(T)
+	return t, ok
+}
+

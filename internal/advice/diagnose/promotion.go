@@ -7,8 +7,8 @@ import (
 
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/remedy"
-	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/recovery"
+	"github.com/lilith/distlock/internal/recovery/monitor"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -28,7 +28,7 @@ type failoverSupport struct {
 // These scripts count the deciders as lib/deciders.lua does. The master that answers is never silent, so the silent ones can be
 // a majority only in a Cluster of three or more.
 const (
-	countSentinels = "return redis.call('PUBSUB', 'NUMSUB', '" + node.HelloChannel + "')[2]"
+	countSentinels = "return redis.call('PUBSUB', 'NUMSUB', '" + monitor.HelloChannel + "')[2]"
 	countMasters   = "local _, n = string.gsub(redis.call('CLUSTER', 'NODES'), 'master%S* %- %d+ %d+ %d+ %a+ %d', '') " +
 		"return n < 3 and 0 or n - 1"
 )
@@ -71,7 +71,7 @@ func (v *visit) tryHellos(ctx context.Context) error {
 			return nil, err
 		}
 		defer pubsub.Close()
-		if err := pubsub.PSubscribe(ctx, node.HelloChannel); err != nil {
+		if err := pubsub.PSubscribe(ctx, monitor.HelloChannel); err != nil {
 			return nil, err
 		}
 		return pubsub.ReceiveTimeout(ctx, v.caller(v.name).limit)

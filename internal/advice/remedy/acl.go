@@ -102,7 +102,7 @@ func (g Grant) Remedy(key string, common int) string {
 	return text
 }
 
-// helloChannel is node.HelloChannel. That package imports this one.
+// helloChannel is monitor.HelloChannel. That package imports this one.
 const helloChannel = "__sentinel__:hello"
 
 func (g Grant) allCommands() []string {

@@ -47,7 +47,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "first-replica-goes-unnoticed", Breaks: "rule 2",
-		File: "internal/node/epoch.go", Old: "s.history.NeedsRefresh(q.made)", New: "false",
+		File: "internal/recovery/monitor/epoch.go", Old: "s.history.NeedsRefresh(q.Made)", New: "false",
 		Test: explorer + "promotion-of-a-first-replica",
 	},
 	{
@@ -84,7 +84,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "failed-request-counts-as-refused-marker", Breaks: "rule 2",
-		File: "internal/node/date.go", Old: `return m, "", err` + "\n", New: `return recovery.Marker{IsRefused: true}, "", nil` + "\n",
+		File: "internal/recovery/monitor/marker.go", Old: `return marker, "", err` + "\n", New: `return recovery.Marker{IsRefused: true}, "", nil` + "\n",
 		Test: explorer + "promotion-and-deletion",
 	},
 	{
@@ -114,7 +114,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "marker-has-only-one-name", Breaks: "rule 7",
-		File: "internal/node/date.go", Old: "const maxPrefixes = 4", New: "const maxPrefixes = 1",
+		File: "internal/recovery/monitor/marker.go", Old: "const maxPrefixes = 4", New: "const maxPrefixes = 1",
 		Test: situations + "TestOnlyTheFirstProcessPausesAfterAPromotion", Needs: "an ACL",
 	},
 
@@ -126,12 +126,12 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "old-master-answers-the-restoration", Breaks: "rule 1",
-		File: "internal/node/restore.go", Old: "r.lostIn.HasReplaced(seen.replicationID)", New: "false",
+		File: "internal/node/restore.go", Old: "r.lostIn.HasReplaced(seen.ReplicationID)", New: "false",
 		Test: pairs + "promotion-without-renewal",
 	},
 	{
 		Name: "watch-stays-with-the-old-master", Breaks: "rule 1",
-		File: "internal/node/watch.go", Old: "seen.epoch != nil && mayDiffer", New: "false && mayDiffer",
+		File: "internal/recovery/monitor/watch.go", Old: "seen.Epoch != nil && mayDiffer", New: "false && mayDiffer",
 		Test: explorer + "promotion-without-renewal",
 	},
 	{
@@ -141,7 +141,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "restoration-ignores-the-date", Breaks: "rule 5",
-		File: "internal/node/date.go", Old: "cmp.Or(dated, reply.Epoch)", New: "cmp.Or(reply.Epoch, dated)",
+		File: "internal/node/recovery.go", Old: "cmp.Or(dated, reply.Epoch)", New: "cmp.Or(reply.Epoch, dated)",
 		Test: explorer + "promotion-and-once",
 	},
 	{
@@ -166,7 +166,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "replaced-master-extends", Breaks: "rule 1",
-		File: "internal/node/standing.go", Old: "return Reply{Err: errReplaced}", New: "",
+		File: "internal/node/recovery.go", Old: "return Reply{Err: monitor.ErrReplaced}", New: "",
 		Test: explorer + "sentinels-and-a-long-lease",
 	},
 	{
@@ -228,7 +228,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "late-replica-is-not-missed", Breaks: "rule 1",
-		File: "internal/node/report.go", Old: "wholeNumber(m[4]) >= lateAfter", New: "false",
+		File: "internal/recovery/monitor/report.go", Old: "wholeNumber(m[4]) >= lateAfter", New: "false",
 		Test: explorer + "sentinels",
 	},
 	{
@@ -248,19 +248,19 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "close-ends-the-verdicts", Breaks: "rule 1",
-		File: "internal/node/hellos.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "cancel()",
+		File: "internal/recovery/monitor/sentinels.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "cancel()",
 		Test: explorer + "sentinels-after-close",
 	},
 	{
 		Name: "crash-delays-the-hellos-of-the-successor", Breaks: "rule 1",
-		File: "internal/node/hellos.go", Old: "ctx.Err() == nil && a.standing.ID() == id", New: "ctx.Err() == nil",
+		File: "internal/recovery/monitor/sentinels.go", Old: "ctx.Err() == nil && a.standing.ID() == id", New: "ctx.Err() == nil",
 		Test: pairs + "sentinels-after-close",
 	},
 
 	// A wrong verdict.
 	{
 		Name: "pause-of-writes-counts-as-silence", Breaks: "rule 7",
-		File: "internal/node/hellos.go", Old: "!s.watch.IsOverdue(now)", New: "true",
+		File: "internal/recovery/monitor/sentinels.go", Old: "!s.watch.IsOverdue(now)", New: "true",
 		Test: explorer + "sentinels-and-outages",
 	},
 	{
@@ -300,7 +300,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "hung-replica-delays-new-processes", Breaks: "rule 7",
-		File: "internal/node/standing.go", Old: "WithWitnesses(active, listed)", New: "WithWitnesses(0, listed)",
+		File: "internal/recovery/monitor/stale.go", Old: "WithWitnesses(active, listed)", New: "WithWitnesses(0, listed)",
 		Test: explorer + "sentinels-and-callers",
 	},
 	{

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/finding"
-	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/recovery/monitor"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -87,7 +87,7 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfAFailover(t *testing.T) {
 
 func awaitSentinel(master *redistest.Server) {
 	master.Await(func() bool {
-		return fmt.Sprint(master.Do("PUBSUB", "NUMSUB", node.HelloChannel)) != "["+node.HelloChannel+" 0]"
+		return fmt.Sprint(master.Do("PUBSUB", "NUMSUB", monitor.HelloChannel)) != "["+monitor.HelloChannel+" 0]"
 	})
 }
 

@@ -1,4 +1,4 @@
-package node
+package monitor
 
 import (
 	"cmp"
@@ -16,11 +16,11 @@ import (
 func parseReport(value any, question string) (r recovery.Report, refusal string) {
 	fields, _ := value.([]any)
 	text := func(i int) string {
-		s, _ := at[string](fields, i)
+		s, _ := scripts.At[string](fields, i)
 		return s
 	}
 	number := func(i int) int64 {
-		n, _ := at[int64](fields, i)
+		n, _ := scripts.At[int64](fields, i)
 		return n
 	}
 	const maxAge = 100 * 365 * 24 * time.Hour // does not overflow an Instant; some services report the Unix time

@@ -1,4 +1,4 @@
-package node
+package monitor
 
 import (
 	"context"
@@ -22,26 +22,26 @@ import (
 const HelloChannel = "__sentinel__:hello"
 
 // listen adds hellos to the standing of s, for as long as that is about the master with the replication ID id, and needs them.
-func (n *Node) listen(s *serverEpochs, key, id string) {
+func (m *Monitor) listen(s *server, key, id string) {
 	const retryDelay = 2 * time.Second
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	maxIdle := recovery.ListenTime
 	select {
-	case <-n.cleanup.closing: // A renewed lease outlasts Close, and its watch keeps the subscription.
+	case <-m.cfg.Closing: // A renewed lease outlasts Close, and its watch keeps the subscription.
 		maxIdle = 2 * recovery.WatchInterval
 	default:
 		go func() {
 			select {
-			case <-n.cleanup.closing:
+			case <-m.cfg.Closing:
 				cancel()
 			case <-ctx.Done():
 			}
 		}()
 	}
-	err := n.receiveHellos(ctx, key, func(hello *recovery.Hello) bool {
-		n.epochs.mu.Lock()
-		defer n.epochs.mu.Unlock()
+	err := m.receiveHellos(ctx, key, func(hello *recovery.Hello) bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
 		a, now := &s.audit, clock.Now()
 		switch {
 		case a.standing.ID() != id || !a.standing.NeedsHellos(maxIdle, now):
@@ -54,8 +54,8 @@ func (n *Node) listen(s *serverEpochs, key, id string) {
 		return true
 	})
 
-	n.epochs.mu.Lock()
-	defer n.epochs.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	a, now := &s.audit, clock.Now()
 	a.isListening = false
 	if a.standing.ID() == id {
@@ -64,15 +64,15 @@ func (n *Node) listen(s *serverEpochs, key, id string) {
 	if err != nil && ctx.Err() == nil && a.standing.ID() == id { // The failure says nothing about a successor.
 		a.listenAfter = now.Add(retryDelay)
 	}
-	if n.isPermanent(err) && !isLoginError(err) {
-		n.blind(s, err.Error(), true)
+	if m.cfg.IsRefusal(err) {
+		m.blind(s, err.Error(), true)
 	}
 }
 
 // receiveHellos subscribes, and calls note with each hello, and with nil for each answer to a ping, until that returns false.
-func (n *Node) receiveHellos(ctx context.Context, key string, note func(*recovery.Hello) bool) error {
+func (m *Monitor) receiveHellos(ctx context.Context, key string, note func(*recovery.Hello) bool) error {
 	const deadAfter = 5 * time.Second // without the answer to a ping
-	sub, err := n.client.PubSub(ctx, key)
+	sub, err := m.cfg.Client.PubSub(ctx, key)
 	if err != nil {
 		return err
 	}
@@ -126,16 +126,16 @@ var sentinelClient = regexp.MustCompile(` name=sentinel-(\w+)-cmd age=\d+ idle=(
 
 // countSentinels returns how many Sentinels have just reached the master of key, and how many are connected to it. Both are
 // 0 if it does not tell.
-func (n *Node) countSentinels(ctx context.Context, key string) (active, listed int) {
-	server, _ := n.client.ServerOf(key)
-	answer, _ := n.query(ctx, scripts.Eval{}, &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}})
+func (m *Monitor) countSentinels(ctx context.Context, key string) (active, listed int) {
+	server, _ := m.cfg.Client.ServerOf(key)
+	answer, _ := m.cfg.Query(ctx, scripts.Eval{}, &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}})
 	list, _ := answer.(string)
 	isActive := make(map[string]bool) // A Sentinel that has restarted may have left a dead connection.
-	for _, m := range sentinelClient.FindAllStringSubmatch(list, -1) {
-		if wholeNumber(m[2]) < lateAfter && !isActive[m[1]] {
+	for _, match := range sentinelClient.FindAllStringSubmatch(list, -1) {
+		if wholeNumber(match[2]) < lateAfter && !isActive[match[1]] {
 			active++
 		}
-		isActive[m[1]] = isActive[m[1]] || wholeNumber(m[2]) < lateAfter
+		isActive[match[1]] = isActive[match[1]] || wholeNumber(match[2]) < lateAfter
 	}
 	return active, len(isActive)
 }
