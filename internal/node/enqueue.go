@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/node/wake"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -36,11 +38,6 @@ func placeInQueue(req *backend.AwaitRequest, entry string, waited time.Duration)
 	return []string{entry, strconv.FormatInt(waited.Microseconds(), 10), millis(req.TTL), strconv.FormatInt(since, 10)}
 }
 
-// PassOn notifies the next process that waits for the lock, if it is free. token released it.
-func PassOn(key, token string, timeout time.Duration) *Call {
-	return &Call{op: &enqueue{key, []string{scripts.PassOn, token}}, limits: limits{timeout: timeout}}
-}
-
 func (e *enqueue) eval(*Node) scripts.Eval {
 	return scripts.Enqueue.Eval([]string{e.key, scripts.QueueKey(e.key)}, e.args...)
 }
@@ -61,4 +58,28 @@ func (*enqueue) finish(x *Exchange, reply Reply) Reply {
 		reply.storedKey = x.storedKey(0)
 	}
 	return reply
+}
+
+// CanNotify reports whether the node can notify waiting processes of releases.
+func (n *Node) CanNotify() bool { return n.subs.CanNotify() }
+
+// Subscribe calls notify when req.Key is released on this node: see [wake.Subscriber.Subscribe].
+func (n *Node) Subscribe(req *backend.AwaitRequest, notify func(token string)) *wake.Subscription {
+	return n.subs.Subscribe(req, notify)
+}
+
+// queues runs enqueue.lua for package wake.
+type queues struct{ n *Node }
+
+// Enqueue implements [wake.Queues].
+func (q queues) Enqueue(
+	ctx context.Context, req *backend.AwaitRequest, entry string, waited time.Duration, answer func(backend.Outcome, string),
+) {
+	q.n.Start(ctx, Enqueue(req, entry, waited), func(r Reply) { answer(r.Outcome, r.storedKey) })
+}
+
+// PassOn implements [wake.Queues].
+func (q queues) PassOn(ctx context.Context, key, token string) {
+	c := &Call{op: &enqueue{key, []string{scripts.PassOn, token}}, limits: limits{timeout: cleanupTimeout}}
+	q.n.Start(ctx, c, func(Reply) {})
 }

@@ -9,12 +9,13 @@ import (
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/node/wake"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
 // subscribe subscribes to the release of a lock and waits until the server has the process in its queue.
-func subscribe(t *testing.T, server *redistest.Server, n *node.Node) (*node.Subscription, <-chan string) {
+func subscribe(t *testing.T, server *redistest.Server, n *node.Node) (*wake.Subscription, <-chan string) {
 	t.Helper()
 	notified := make(chan string, 100)
 	before := server.Do("ZCARD", scripts.QueueKey(key))
@@ -117,7 +118,7 @@ func TestAProcessCountsOnItsEntryUntilItMayBeGone(t *testing.T) {
 }
 
 // subscribeSlowly returns a subscription whose entry does not reach the server before letGo is called.
-func subscribeSlowly(t *testing.T, server *redistest.Server) (n *node.Node, sub *node.Subscription, letGo func()) {
+func subscribeSlowly(t *testing.T, server *redistest.Server) (n *node.Node, sub *wake.Subscription, letGo func()) {
 	asked, noteQuestion := context.WithCancel(t.Context())
 	held, letGo := context.WithCancel(t.Context())
 	n = newNode(t, redistest.NewClient(t, redistest.NewFilter(t, server.Addr(),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/majority"
-	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/node/wake"
 )
 
 // A wakeQuorum turns the nodes' notifications into one wake-up: when a majority has notified of the same
@@ -86,11 +86,11 @@ func (w *wakeQuorum) onTimer() {
 }
 
 // fallBack wakes the waiter after d, unless a majority of the nodes can notify it by then.
-func (w *wakeQuorum) fallBack(d time.Duration, subs []*node.Subscription) {
+func (w *wakeQuorum) fallBack(d time.Duration, subs []*wake.Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.fallback = time.AfterFunc(d, func() {
-		if unable := slices.DeleteFunc(slices.Clone(subs), (*node.Subscription).CanBeNotified); len(subs)-len(unable) < w.needed {
+		if unable := slices.DeleteFunc(slices.Clone(subs), (*wake.Subscription).CanBeNotified); len(subs)-len(unable) < w.needed {
 			w.wake(false)
 		}
 	})
@@ -109,7 +109,7 @@ func (w *wakeQuorum) stop() {
 // Await implements [backend.Store].
 func (s *Store) Await(req backend.AwaitRequest) (stop func()) {
 	w := &wakeQuorum{needed: majority.Of(len(s.nodes)), wake: req.OnWake, recheck: req.Recheck}
-	subs := make([]*node.Subscription, len(s.nodes))
+	subs := make([]*wake.Subscription, len(s.nodes))
 	w.ask = func() {
 		for _, sub := range subs {
 			sub.Enqueue()
@@ -120,10 +120,10 @@ func (s *Store) Await(req backend.AwaitRequest) (stop func()) {
 		subs[i] = n.Subscribe(&req, w.onNotify)
 	}
 	w.mu.Unlock()
-	missing := slices.DeleteFunc(slices.Clone(subs), (*node.Subscription).IsQueued)
+	missing := slices.DeleteFunc(slices.Clone(subs), (*wake.Subscription).IsQueued)
 	switch {
 	case req.Yields: // the attempt enters the queues
-	case len(subs)-len(missing) < w.needed, slices.ContainsFunc(missing, (*node.Subscription).WasNotified):
+	case len(subs)-len(missing) < w.needed, slices.ContainsFunc(missing, (*wake.Subscription).WasNotified):
 		w.ask() // the lock may be free, and only a majority can say so
 	default:
 		for _, sub := range missing {

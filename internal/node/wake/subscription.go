@@ -1,4 +1,9 @@
-package node
+// Package wake tells the waiting callers of this process when a lock is released on one node. The node keeps a queue
+// of the waiting processes for each key, and a release publishes a message to the first of them. This package holds
+// the Redis subscription for those messages, and keeps the process in the queues.
+//
+// It runs no script itself and knows no lease, so a mistake here can delay a caller, but cannot grant a lock.
+package wake
 
 import (
 	"cmp"
@@ -19,10 +24,23 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// subscriptions are what this process waits for at one node. One Redis subscription serves all keys. It
+// Queues changes a node's queues of waiting processes. Neither method waits for the node.
+type Queues interface {
+	// Enqueue adds entry to the queue of req.Key, as a process that has waited for the given time. answer gets Granted if
+	// the process should try to get the lock, and Refused if it is in the queue. With Refused, storedKey is the name that
+	// the client's hooks have given the key.
+	Enqueue(ctx context.Context, req *backend.AwaitRequest, entry string, waited time.Duration,
+		answer func(outcome backend.Outcome, storedKey string))
+
+	// PassOn notifies the next process in the queue of key, if the lock is free. token has released it.
+	PassOn(ctx context.Context, key, token string)
+}
+
+// A Subscriber has what this process waits for at one node. One Redis subscription serves all keys. It
 // is opened when there is a key to wait for, and closed when there has been none for a second.
-type subscriptions struct {
-	n      *Node
+type Subscriber struct {
+	client *transport.Client
+	queues Queues
 	entry  string // of this process in the queues of waiting processes: see scripts/lib/queue.lua
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -38,7 +56,7 @@ type subscriptions struct {
 
 // A Subscription waits for the release of one lock.
 type Subscription struct {
-	of     *subscriptions
+	of     *Subscriber
 	req    *backend.AwaitRequest // its Key, NodeTimeout, and in TTL how long the node keeps the queue
 	since  clock.Instant
 	notify func(token string)
@@ -57,29 +75,30 @@ const (
 	maxReconnect   = 2 * time.Second        // the longest delay
 )
 
-func (s *subscriptions) init(n *Node) {
-	s.n, s.byKey, s.renamed = n, make(map[string]*Subscription), make(map[string]*Subscription)
+// NewSubscriber returns a Subscriber. It sends nothing.
+func NewSubscriber(client *transport.Client, queues Queues) *Subscriber {
+	s := &Subscriber{client: client, queues: queues, byKey: make(map[string]*Subscription), renamed: make(map[string]*Subscription)}
 	s.entry = "p" + scripts.ChannelPrefix + uuid.NewString()
-	if n.client.Kind == transport.Cluster {
+	if client.Kind == transport.Cluster {
 		s.entry = "c" + s.entry[1:]
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
 }
 
 // CanNotify reports whether the node can notify processes: not behind a Ring, nor behind a client of
 // an unknown kind.
-func (n *Node) CanNotify() bool {
-	return n.client.Kind != transport.Ring && n.client.Kind != transport.Unknown
+func (s *Subscriber) CanNotify() bool {
+	return s.client.Kind != transport.Ring && s.client.Kind != transport.Unknown
 }
 
 // Subscribe calls notify when req.Key is released on this node, with the token that was released, and
 // with "" when the lock is free or a notification may have been missed. It does so from other
 // goroutines, until Stop is called. It returns nil if the node cannot notify.
-func (n *Node) Subscribe(req *backend.AwaitRequest, notify func(token string)) *Subscription {
-	s := &n.subs
+func (s *Subscriber) Subscribe(req *backend.AwaitRequest, notify func(token string)) *Subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !n.CanNotify() || s.ctx.Err() != nil {
+	if !s.CanNotify() || s.ctx.Err() != nil {
 		return nil
 	}
 	sub := &Subscription{
@@ -97,7 +116,7 @@ func (n *Node) Subscribe(req *backend.AwaitRequest, notify func(token string)) *
 	s.byKey[req.Key], s.latest = sub, sub
 	if !s.running {
 		s.running = true
-		s.work.Go(s.run) // close waits for it
+		s.work.Go(s.run) // Close waits for it
 	}
 	return sub
 }
@@ -129,8 +148,8 @@ func (sub *Subscription) rename(storedKey string) bool {
 	return true
 }
 
-// notify tells the subscription of key, if there is one, that token has released the lock.
-func (s *subscriptions) notify(key, token string) {
+// Notify tells the subscription of key, if there is one, that token has released the lock.
+func (s *Subscriber) Notify(key, token string) {
 	s.mu.Lock()
 	sub := s.byKey[key]
 	s.mu.Unlock()
@@ -140,7 +159,7 @@ func (s *subscriptions) notify(key, token string) {
 }
 
 // run keeps the process subscribed while there is a key to wait for.
-func (s *subscriptions) run() {
+func (s *Subscriber) run() {
 	delay := reconnectDelay
 	for s.isNeeded() {
 		began := time.Now()
@@ -149,7 +168,7 @@ func (s *subscriptions) run() {
 		if err == nil {
 			continue
 		}
-		s.n.client.ReloadSlots() // the node that it was connected to may have failed
+		s.client.ReloadSlots() // the node that it was connected to may have failed
 		if time.Since(began) > maxReconnect {
 			delay = reconnectDelay
 		}
@@ -162,23 +181,23 @@ func (s *subscriptions) run() {
 }
 
 // isNeeded reports whether there is a key to wait for. If not, the goroutine must end.
-func (s *subscriptions) isNeeded() bool {
+func (s *Subscriber) isNeeded() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = len(s.byKey) > 0 && s.ctx.Err() == nil
 	return s.running
 }
 
-func (s *subscriptions) setLive(live bool) {
+func (s *Subscriber) setLive(live bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.live = live
 }
 
 // receive subscribes and handles messages. It returns nil once there has been no key for a tick.
-func (s *subscriptions) receive() error {
+func (s *Subscriber) receive() error {
 	channel := s.entry[1:]
-	pubsub, err := s.n.client.PubSub(s.ctx, channel)
+	pubsub, err := s.client.PubSub(s.ctx, channel)
 	if err != nil {
 		return err
 	}
@@ -215,13 +234,13 @@ func (s *subscriptions) receive() error {
 	}
 }
 
-func (s *subscriptions) hasNoKey() bool {
+func (s *Subscriber) hasNoKey() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.byKey) == 0
 }
 
-func (s *subscriptions) handle(message any) {
+func (s *Subscriber) handle(message any) {
 	switch m := message.(type) {
 	case *redis.Subscription:
 		s.setLive(true)
@@ -241,12 +260,12 @@ func (s *subscriptions) handle(message any) {
 			sub.notify(token)
 		} else if key != "" && samePrefix {
 			// This process waits no longer: the next one in the queue must know.
-			s.n.Start(latest.ctx, PassOn(key, token, cleanupTimeout), func(Reply) {})
+			s.queues.PassOn(latest.ctx, key, token)
 		}
 	}
 }
 
-func (s *subscriptions) oldestFirst() []*Subscription {
+func (s *Subscriber) oldestFirst() []*Subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := make([]*Subscription, 0, len(s.byKey))
@@ -259,9 +278,9 @@ func (s *subscriptions) oldestFirst() []*Subscription {
 	return all
 }
 
-// close ends all subscriptions. It waits for them, for the time given: go-redis may be connecting to a server
+// Close ends all subscriptions. It waits for them, for the time given: go-redis may be connecting to a server
 // that hangs.
-func (s *subscriptions) close(within time.Duration) {
+func (s *Subscriber) Close(within time.Duration) {
 	s.mu.Lock()
 	s.cancel()
 	s.mu.Unlock()

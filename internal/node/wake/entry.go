@@ -1,4 +1,4 @@
-package node
+package wake
 
 import (
 	"context"
@@ -31,14 +31,13 @@ func (sub *Subscription) Enqueue() {
 	if !useful {
 		return
 	}
-	call := Enqueue(sub.req, s.entry, clock.Since(sub.since))
-	s.n.Start(sub.ctx, call, func(r Reply) {
-		if r.Outcome != backend.Refused {
-			s.distrustEntry(sub.req.Key)
+	s.queues.Enqueue(sub.ctx, sub.req, s.entry, clock.Since(sub.since), func(outcome backend.Outcome, storedKey string) {
+		if outcome != backend.Refused {
+			s.DistrustEntry(sub.req.Key)
 		}
-		if r.Outcome == backend.Granted {
+		if outcome == backend.Granted {
 			s.onFree(sub.ctx, sub.req.Key)
-		} else if r.Outcome == backend.Refused && sub.rename(r.storedKey) {
+		} else if outcome == backend.Refused && sub.rename(storedKey) {
 			sub.Enqueue() // a notification under that name may have been missed
 		}
 	})
@@ -63,7 +62,7 @@ func (sub *Subscription) CanBeNotified() bool {
 	}
 	sub.of.mu.Lock()
 	defer sub.of.mu.Unlock()
-	return sub.notified || sub.of.live && sub.queuedUntil != 0 && sub.of.n.client.Kind != transport.Cluster
+	return sub.notified || sub.of.live && sub.queuedUntil != 0 && sub.of.client.Kind != transport.Cluster
 }
 
 // WasNotified reports whether the node has said that the lock is free, since the process last entered its queue.
@@ -82,11 +81,11 @@ func (sub *Subscription) trustEntry() {
 	sub.queuedUntil, sub.notified = clock.Now().Add(min(max(clock.Since(sub.since)/2, minTrust), maxTrust)), false
 }
 
-// beginEntry returns the subscription of key if an acquisition should enter the process into the node's
+// BeginEntry returns the subscription of key if an acquisition should enter the process into the node's
 // queue, and otherwise nil. From now on the process counts on that entry, as after Enqueue.
 //
 // The attempt after a notification will likely be granted, so it is a plain one, which costs the node less.
-func (s *subscriptions) beginEntry(key string) *Subscription {
+func (s *Subscriber) BeginEntry(key string) *Subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sub := s.byKey[key]
@@ -97,8 +96,14 @@ func (s *subscriptions) beginEntry(key string) *Subscription {
 	return sub
 }
 
-// distrustEntry notes that the node's queue for key may lack this process.
-func (s *subscriptions) distrustEntry(key string) {
+// Place returns what decides the place of this process in the node's queue: its request, its entry, and how long it has
+// waited.
+func (sub *Subscription) Place() (req *backend.AwaitRequest, entry string, waited time.Duration) {
+	return sub.req, sub.of.entry, clock.Since(sub.since)
+}
+
+// DistrustEntry notes that the node's queue for key may lack this process.
+func (s *Subscriber) DistrustEntry(key string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sub := s.byKey[key]; sub != nil {
@@ -109,7 +114,7 @@ func (s *subscriptions) distrustEntry(key string) {
 // onFree handles an Enqueue that has found key free. It wakes the current subscription, which may be newer than the
 // one that asked. If the process waits no longer, it passes the turn on: its entry is first in the node's queue, and
 // would make the next process wait.
-func (s *subscriptions) onFree(ctx context.Context, key string) {
+func (s *Subscriber) onFree(ctx context.Context, key string) {
 	s.mu.Lock()
 	sub := s.byKey[key]
 	if sub != nil {
@@ -119,12 +124,12 @@ func (s *subscriptions) onFree(ctx context.Context, key string) {
 	if sub != nil {
 		sub.notify("")
 	} else if s.ctx.Err() == nil {
-		s.n.Start(ctx, PassOn(key, "", cleanupTimeout), func(Reply) {})
+		s.queues.PassOn(ctx, key, "")
 	}
 }
 
-// ownEntry returns this process's entry in the node's queues, or "" if it can have none.
-func (s *subscriptions) ownEntry() string {
+// OwnEntry returns this process's entry in the node's queues, or "" if it can have none.
+func (s *Subscriber) OwnEntry() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.running {
