@@ -57,12 +57,15 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// startNodes starts n nodes whose keys expire in real time.
+// startNodes starts n nodes whose keys expire in real time. Their ports stay reserved until the test
+// ends. Otherwise a parallel test could get the port of a closed node, and answer in its place.
 func startNodes(t *testing.T, n int) []*miniredis.Miniredis {
 	t.Helper()
 	nodes := make([]*miniredis.Miniredis, n)
 	for i := range nodes {
-		nodes[i] = miniredis.RunT(t)
+		nodes[i] = miniredis.NewMiniRedis()
+		require.NoError(t, nodes[i].StartAddr(redistest.ClosedAddr(t)))
+		t.Cleanup(nodes[i].Close)
 		nodes[i].ClockTTL(true)
 	}
 	return nodes

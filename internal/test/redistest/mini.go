@@ -38,7 +38,7 @@ func startMini(tb testing.TB) *Mini {
 	}
 	m := miniredis.NewMiniRedis()
 	m.ClockTTL(true)
-	fips140.WithoutEnforcement(func() { require.NoError(tb, m.Start()) }) // it names scripts by SHA-1
+	fips140.WithoutEnforcement(func() { require.NoError(tb, m.StartAddr(ClosedAddr(tb))) }) // it names scripts by SHA-1
 	tb.Cleanup(m.Close)
 	return &Mini{m, m.Addr()}
 }

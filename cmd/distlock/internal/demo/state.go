@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/rig/redisserver"
 )
 
 const nodeCount = 5
@@ -21,6 +22,7 @@ const nodeCount = 5
 // safe for concurrent use.
 type state struct {
 	nodes  []*miniredis.Miniredis
+	ports  []*redisserver.Port
 	addrs  []string // kept while nodes are down
 	dial   Dialer
 	opened []io.Closer
@@ -37,20 +39,33 @@ type state struct {
 func newState(out io.Writer, dial Dialer) (*state, error) {
 	d := &state{dial: dial, out: out, began: time.Now()}
 	for range nodeCount {
-		// miniredis names scripts by SHA-1. Its goroutines inherit the exemption.
-		node := miniredis.NewMiniRedis()
-		var err error
-		fips140.WithoutEnforcement(func() { err = node.Start() })
-		if err != nil {
+		if err := d.startNode(); err != nil {
 			d.close()
 			return nil, fmt.Errorf("starting a node: %w", err)
 		}
-		node.ClockTTL(true) // keys expire with real time
-		d.nodes = append(d.nodes, node)
-		d.addrs = append(d.addrs, node.Addr())
 	}
 	d.print("%d Redis nodes, independent of each other: %s", nodeCount, strings.Join(d.addrs, ", "))
 	return d, nil
+}
+
+// startNode adds a node on a reserved port. The system could give any other port to another program
+// while the node is down, and the node could then not restart.
+func (d *state) startNode() error {
+	port, err := redisserver.ReservePort()
+	if err != nil {
+		return err
+	}
+	d.ports = append(d.ports, port)
+	node := miniredis.NewMiniRedis()
+	// miniredis names scripts by SHA-1. Its goroutines inherit the exemption.
+	fips140.WithoutEnforcement(func() { err = node.StartAddr(port.Addr()) })
+	if err != nil {
+		return err
+	}
+	node.ClockTTL(true) // keys expire with real time
+	d.nodes = append(d.nodes, node)
+	d.addrs = append(d.addrs, node.Addr())
+	return nil
 }
 
 func (d *state) close() {
@@ -59,6 +74,9 @@ func (d *state) close() {
 	}
 	for _, node := range d.nodes {
 		node.Close()
+	}
+	for _, port := range d.ports {
+		port.Release()
 	}
 }
 
