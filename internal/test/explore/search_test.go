@@ -95,15 +95,22 @@ func forEachProgram(t *testing.T, test func(*testing.T, *program)) {
 	}
 }
 
+// All plans take two minutes, so the default tier tries a share of them. The strides are primes, or
+// they could skip the same faults at each step.
 func TestEverySingleFault(t *testing.T) {
+	stride := 1
+	switch {
+	case tier.Race: // the race detector is slow, and needs no more
+		stride = 23
+	case !tier.Integration:
+		stride = 7
+	}
 	forEachProgram(t, func(t *testing.T, p *program) {
 		w := p.try(t, nil)
 		require.NotEmpty(t, w.holders, "no work has run")
 		plans := w.longerPlans()
-		for i, faults := range plans {
-			if !tier.Race || i%23 == 0 { // the race detector is slow, and needs no more
-				p.try(t, faults)
-			}
+		for i := 0; i < len(plans); i += stride {
+			p.try(t, plans[i])
 		}
 		t.Logf("%d steps, %d plans", len(w.choices), len(plans))
 	})
