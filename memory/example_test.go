@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -38,7 +38,7 @@ func Import(ctx context.Context, locker *distlock.Locker) error {
 // In a test of [testing/synctest], an hour takes no time.
 func ExampleServer_Delete() {
 	t := new(testing.T) // the argument of the test function
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		locker, err := server.Locker(distlock.Config{})
 		if err != nil {

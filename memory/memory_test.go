@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -34,7 +35,7 @@ func acquire(t *testing.T, l *distlock.Locker) *distlock.Handle {
 }
 
 func TestADownServerAnswersNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l := open(t, &server, distlock.Config{NodeTimeout: time.Second, MaxRetries: distlock.NoRetries})
 		h := acquire(t, l)
@@ -65,7 +66,7 @@ func TestADownServerAnswersNothing(t *testing.T) {
 }
 
 func TestTheContextEndsTheWaitForADownServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l := open(t, &server, distlock.Config{NodeTimeout: time.Second})
 		server.SetDown(true)
@@ -80,7 +81,7 @@ func TestTheContextEndsTheWaitForADownServer(t *testing.T) {
 }
 
 func TestALockerWaitsForTheEndOfAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l := open(t, &server, distlock.Config{MaxRetries: distlock.RetryForever})
 		server.SetDown(true)
@@ -92,7 +93,7 @@ func TestALockerWaitsForTheEndOfAnOutage(t *testing.T) {
 }
 
 func TestADeletedLeaseIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l := open(t, &server, distlock.Config{KeyPrefix: "app:"})
 		h := acquire(t, l)
@@ -106,7 +107,7 @@ func TestADeletedLeaseIsLost(t *testing.T) {
 
 // Each Locker has a backoff of hours, so only a notification ends its wait.
 func TestLockersAreServedInTheOrderOfWaiting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		cfg := distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: 9 * time.Hour, MaxRetryDelay: 9 * time.Hour, TTL: 99 * time.Hour}
 		h := acquire(t, open(t, &server, cfg))

@@ -3,7 +3,6 @@ package sloglock_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -11,10 +10,11 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestAKeyThatIsNoLockIsLoggedEveryFiveMinutes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for range 6 * 60 {
 			f.hooks.Attempt(distlock.Event{Context: t.Context(), Err: fmt.Errorf("%w: %w", distlock.ErrHeld, health.ErrNeverExpires)})

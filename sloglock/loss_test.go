@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestALostLeaseIsOneErrorWhicheverRequestFindsIt(t *testing.T) {
 	for _, workTime := range []time.Duration{time.Second, time.Minute} { // The first ends before a renewal.
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			f := newFixture(t)
 			work := func(context.Context) error {
 				f.server.Delete("myapp:job")
@@ -32,7 +32,7 @@ func TestALostLeaseIsOneErrorWhicheverRequestFindsIt(t *testing.T) {
 }
 
 func TestManyLossesAreCountedInFewLines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		lose := func(n int) {
 			for i := range n {

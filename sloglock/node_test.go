@@ -5,12 +5,12 @@ import (
 	"net"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 type errorReply struct{ error }
@@ -24,7 +24,7 @@ func (f *fixture) vote(t *testing.T, op, key string, v distlock.Vote) {
 }
 
 func TestAFullNodeIsFailingAlthoughItRenews(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.hooks.Attempt(failure(full)) // No success ends this outage.
 		for range 60 {
@@ -40,7 +40,7 @@ func TestAFullNodeIsFailingAlthoughItRenews(t *testing.T) {
 }
 
 func TestRareCallsToALoneNodeLogOnlyTheOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for _, isDown := range []bool{true, true, false} {
 			f.server.SetDown(isDown)
@@ -63,7 +63,7 @@ func TestANodeThatGrantsNothingDoesNotWorkAgain(t *testing.T) {
 		"it is within its restart guard":           {distlock.Vote{Node: "a", Err: errors.New("EOF")}, "acquire", distlock.Abstained},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				f := newFixture(t)
 				for range 20 {
 					f.vote(t, "acquire", "job", distlock.Vote{Node: "b", Outcome: distlock.Granted})
@@ -80,7 +80,7 @@ func TestANodeThatGrantsNothingDoesNotWorkAgain(t *testing.T) {
 }
 
 func TestANodeThatHasLoadedOlderDataWorksAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for range 3 {
 			f.vote(t, "extend", "leader", distlock.Vote{Node: "b", Outcome: distlock.Granted})
@@ -93,7 +93,7 @@ func TestANodeThatHasLoadedOlderDataWorksAgain(t *testing.T) {
 }
 
 func TestAnOutageOfEarlyRenewalsIsNoFailingMinority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		renew := func(b distlock.Vote, err error) {
 			for range 15 {
@@ -148,7 +148,7 @@ func TestAFailingNodeIsLoggedWithinSeconds(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				f := newFixture(t)
 				fail(t, f)
 				require.Equal(t, []string{"WARN a node is failing"}, f.summary())
@@ -160,7 +160,7 @@ func TestAFailingNodeIsLoggedWithinSeconds(t *testing.T) {
 }
 
 func TestARecentOutageDoesNotHideAFailingNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.hooks.Attempt(failure(full))
 		f.askFor(t, 4*time.Second, refusesConnections)
@@ -193,7 +193,7 @@ func TestAnInterruptionIsNoFailingNode(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				f := newFixture(t)
 				interrupt(t, f)
 				time.Sleep(time.Minute)
@@ -204,7 +204,7 @@ func TestAnInterruptionIsNoFailingNode(t *testing.T) {
 }
 
 func TestANodeThatFlapsDoesNotFloodTheLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for range 300 { // an hour
 			f.askFor(t, 11*time.Second, refusesConnections)
@@ -222,7 +222,7 @@ func TestANodeThatFlapsDoesNotFloodTheLog(t *testing.T) {
 }
 
 func TestANodeThatTakesNoWritesDoesNotWorkOnceItsKeyHasExpired(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for range 3 {
 			f.ask(t, "extend", distlock.Vote{Node: "a", Err: errorReply{errors.New("MISCONF")}})

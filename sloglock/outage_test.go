@@ -4,17 +4,17 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestAStandbyLogsTheBeginningTheCourseAndTheEndOfAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		_, err := f.Acquire(t.Context(), "leader", distlock.WithTTL(time.Hour))
 		require.NoError(t, err)
@@ -45,7 +45,7 @@ var (
 )
 
 func TestEachNewCauseIsLoggedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		for range 3 {
 			f.hooks.GaveUp(distlock.Event{Err: distlock.ErrUnavailable})
@@ -62,7 +62,7 @@ func TestEachNewCauseIsLoggedAtOnce(t *testing.T) {
 }
 
 func TestAnAnswerThatTheCauseAllowsEndsNoOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.hooks.Attempt(guarded)
 		f.hooks.Extended(distlock.Event{Key: "leader"})
@@ -80,7 +80,7 @@ func TestAnAnswerThatTheCauseAllowsEndsNoOutage(t *testing.T) {
 
 func TestFailuresBetweenSuccessesWriteFewLines(t *testing.T) {
 	for apart, most := range map[time.Duration]int{10 * time.Millisecond: 3, 2 * time.Second: 3, 4 * time.Second: 8} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			f := newFixture(t)
 			for range time.Minute / apart {
 				f.hooks.Attempt(unanswered)
@@ -103,7 +103,7 @@ func TestFrequentRenewalsLogTheOutagesThatTheUsualOnesMeet(t *testing.T) {
 		"between the usual renewals": {4 * time.Second, time.Second, nil},
 		"nearly all the time":        {1100 * time.Millisecond, 8 * time.Second, []string{"WARN locks are failing: no answer"}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			f := newFixture(t)
 			h, err := f.Acquire(t.Context(), "leader", distlock.WithRenewEvery(250*time.Millisecond), distlock.WithGrace(0))
 			require.NoError(t, err)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // A riskyStore has two nodes, which warn with each attempt while isAtRisk is set.
@@ -31,7 +31,7 @@ func (s *riskyStore) Acquire(ctx context.Context, req backend.AcquireRequest) ba
 }
 
 func TestARiskIsLoggedForEachNodeAtOnceAndThenEveryFiveMinutes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		f := newFixture(t)
 		store := &riskyStore{Store: f.server.Store()}
 		locker, err := assemble.Locker(store, distlock.Config{Trace: f.hooks})

@@ -3,7 +3,6 @@ package gocronlock_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // lossyStore carries out the first acquisition, but returns another result and does not roll back.
@@ -38,7 +38,7 @@ func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
 		}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				var server memstore.Server
 				l := gocronlock.New(lockerOn(t, &lossyStore{server.Store(), &first}), time.Hour)
 				_, err := l.Lock(background, "job")
@@ -50,7 +50,7 @@ func TestTheLeftoverOfAFailedAttemptDoesNotSkipARun(t *testing.T) {
 
 func TestAfterALostAnswerARunElsewhereStillSkipsTheJob(t *testing.T) {
 	for _, duration := range []time.Duration{time.Second, 10 * time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memstore.Server
 			run := lock(t, newLocker(t, &server, time.Hour))
 			time.AfterFunc(duration, func() { _ = run.Unlock(background) })

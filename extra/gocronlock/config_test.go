@@ -10,12 +10,13 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/gocronlock"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 var often = gocronlock.Config{RenewEvery: 250 * time.Millisecond}
 
 func TestALeaderThatRenewsOftenStepsDownSoonAfterItsKeyIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		rival := lockerOn(t, server.Store())
 		e := often.NewElector(lockerOn(t, server.Store()), "leader")
@@ -34,7 +35,7 @@ func TestALeaderThatRenewsOftenStepsDownSoonAfterItsKeyIsLost(t *testing.T) {
 }
 
 func TestARunThatRenewsOftenReportsItsLossSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		lost := make(chan time.Time, 1)
 		l, err := server.Locker(distlock.Config{Trace: &distlock.Trace{Lost: func(distlock.Event) { lost <- time.Now() }}})
@@ -58,7 +59,7 @@ func TestTheZeroConfigKeepsTheIntervalOfTheLockerAndOnlyAnElectorItsGrace(t *tes
 			return func() { _ = e.Close() }
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memstore.Server
 			lost := make(chan distlock.Event, 1)
 			l, err := server.Locker(distlock.Config{

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock/extra/gocronlock"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // successes starts a job on three instances, one after the other, and counts the successful runs.
@@ -63,7 +63,7 @@ func successes(t *testing.T, fault string, once bool) int {
 func TestAnUnsuccessfulRunCountsAsDoneUnlessTheTaskCallsOnce(t *testing.T) {
 	for _, fault := range []string{"skip", "error", "panic"} {
 		t.Run(fault, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				require.Zero(t, successes(t, fault, false))
 				require.Equal(t, 1, successes(t, fault, true))
 			})
@@ -73,7 +73,7 @@ func TestAnUnsuccessfulRunCountsAsDoneUnlessTheTaskCallsOnce(t *testing.T) {
 
 func TestJobsThatStartImmediatelyNeedAPeriodNearTheInterval(t *testing.T) {
 	for period, want := range map[time.Duration]int32{30 * time.Minute: 9, 55 * time.Minute: 6} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memstore.Server
 			var runs atomic.Int32
 			end := time.After(6*time.Hour - time.Minute)

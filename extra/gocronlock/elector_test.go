@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -28,7 +29,7 @@ func newElector(t *testing.T, server *memstore.Server) *gocronlock.Elector {
 }
 
 func TestOneInstanceLeads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		a, b := newElector(t, &server), newElector(t, &server)
 		time.Sleep(time.Hour)
@@ -44,7 +45,7 @@ func TestOneInstanceLeads(t *testing.T) {
 }
 
 func TestALostLeadershipEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		e := newElector(t, &server)
 		server.SetDown(true)
@@ -58,7 +59,7 @@ func TestALostLeadershipEnds(t *testing.T) {
 }
 
 func TestAnElectorReportsItsError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := memory.New(distlock.Config{})
 		require.NoError(t, err)
 		require.NoError(t, l.Close())
@@ -83,7 +84,7 @@ func (s rejectingStore) Acquire(ctx context.Context, req backend.AcquireRequest)
 }
 
 func TestAnElectorGoesOnAfterARejection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l, err := assemble.Locker(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
 		require.NoError(t, err)
@@ -98,7 +99,7 @@ func TestAnElectorGoesOnAfterARejection(t *testing.T) {
 }
 
 func TestAnElectorReportsARejectionWhenItIsClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l, err := assemble.Locker(rejectingStore{server.Store(), time.Now().Add(time.Minute)}, distlock.Config{})
 		require.NoError(t, err)
@@ -109,7 +110,7 @@ func TestAnElectorReportsARejectionWhenItIsClosed(t *testing.T) {
 }
 
 func TestOnlyTheLeaderRunsJobs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		var ran [2]int
 		for i := range ran {
@@ -153,7 +154,7 @@ func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				var server memstore.Server
 				var runs [20]atomic.Int32
 				for range 3 {
@@ -181,7 +182,7 @@ func TestJobsThatAreDueBeforeTheFirstElectionRunOnce(t *testing.T) {
 }
 
 func TestAFollowerWaitsOnlyUntilItKnowsOfTheLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		leader := newElector(t, &server)
 		defer func() { require.NoError(t, leader.Close()) }()
@@ -196,7 +197,7 @@ func TestAFollowerWaitsOnlyUntilItKnowsOfTheLeader(t *testing.T) {
 }
 
 func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		server.SetDown(true)
 		start := time.Now()
@@ -221,7 +222,7 @@ func TestTheWaitForTheFirstElectionIsBounded(t *testing.T) {
 }
 
 func TestAShortOutageDoesNotInterruptTheLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		e := newElector(t, &server)
 		for second := range 60 {

@@ -17,6 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 var background = context.Background()
@@ -49,7 +50,7 @@ func requireSkipped(t *testing.T, l gocron.Locker, want error) {
 }
 
 func TestARunCountsForThePeriod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		a, b := newLocker(t, &server, time.Hour), newLocker(t, &server, time.Hour)
 		run := lock(t, a)
@@ -69,7 +70,7 @@ func TestARunCountsForThePeriod(t *testing.T) {
 }
 
 func TestARunLongerThanThePeriodLeavesTheJobFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		a, b := newLocker(t, &server, time.Minute), newLocker(t, &server, time.Minute)
 		run := lock(t, a)
@@ -81,7 +82,7 @@ func TestARunLongerThanThePeriodLeavesTheJobFree(t *testing.T) {
 }
 
 func TestTheContextOfLockDoesNotEndTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		ctx, cancel := context.WithCancel(background)
 		run, err := newLocker(t, &server, time.Hour).Lock(ctx, "job")
@@ -94,7 +95,7 @@ func TestTheContextOfLockDoesNotEndTheLease(t *testing.T) {
 }
 
 func TestAnOutageDelaysARun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		server.SetDown(true)
@@ -108,7 +109,7 @@ func TestAnOutageDelaysARun(t *testing.T) {
 }
 
 func TestAnOutageOfAPeriodSkipsARun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		server.SetDown(true)
@@ -120,7 +121,7 @@ func TestAnOutageOfAPeriodSkipsARun(t *testing.T) {
 }
 
 func TestARunIsRecordedAfterAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l := newLocker(t, &server, time.Hour)
 		run := lock(t, l)
@@ -133,7 +134,7 @@ func TestARunIsRecordedAfterAnOutage(t *testing.T) {
 
 // After an outage that delays a run, the next run takes place on time.
 func TestADelayedRunDoesNotPreventTheNextOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		var runs []string
 		for range 3 {
@@ -172,7 +173,7 @@ func (s splitStore) Acquire(ctx context.Context, req backend.AcquireRequest) bac
 }
 
 func TestASplitVoteDoesNotSkipARun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l, err := assemble.Locker(splitStore{server.Store(), time.Now().Add(5 * time.Second)}, distlock.Config{})
 		require.NoError(t, err)
@@ -183,7 +184,7 @@ func TestASplitVoteDoesNotSkipARun(t *testing.T) {
 }
 
 func TestARunThatCannotBeRecordedLeavesTheJobFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l := newLocker(t, &server, 200*365*24*time.Hour) // longer than Complete allows
 		require.ErrorIs(t, lock(t, l).Unlock(background), distlock.ErrInvalidArgument)
@@ -198,7 +199,7 @@ func TestThePeriodMustBePositive(t *testing.T) {
 
 // The tickers of the schedulers are 300 ms apart. One scheduler shuts down after half a minute.
 func TestThreeSchedulers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		runs, running := 0, 0
 		start := time.Now().Add(time.Second)
@@ -232,7 +233,7 @@ func TestThreeSchedulers(t *testing.T) {
 func TestAJobWhosePeriodEqualsItsIntervalRunsOnceInEachTick(t *testing.T) {
 	const ticks, jitter = 10_000, 100 * time.Millisecond
 	for _, period := range []time.Duration{2 * time.Second, time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memstore.Server
 			var instances sync.WaitGroup
 			start, runs := time.Now(), make([]int, ticks)
@@ -258,7 +259,7 @@ func TestAJobWhosePeriodEqualsItsIntervalRunsOnceInEachTick(t *testing.T) {
 }
 
 func TestAJobThatIsDueEachSecondRunsOnceInEachPeriod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l, runs := newLocker(t, &server, time.Minute), 0
 		for end := time.Now().Add(100*time.Minute - 10*time.Second); time.Now().Before(end); time.Sleep(time.Second) {
@@ -272,7 +273,7 @@ func TestAJobThatIsDueEachSecondRunsOnceInEachPeriod(t *testing.T) {
 }
 
 func TestAfterAnOutageARunDoesNotWaitForAnotherLibrary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		foreign := backend.AcquireRequest{Key: "job", Token: "of another library", TTL: 10 * time.Second}
 		require.Equal(t, backend.Agreed, server.Store().Acquire(background, foreign).Verdict)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -17,6 +16,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func lockerOn(t *testing.T, store assemble.Store) *distlock.Locker {
@@ -27,7 +27,7 @@ func lockerOn(t *testing.T, store assemble.Store) *distlock.Locker {
 }
 
 func TestARejectionSkipsARunOnlyAfterAMinute(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		start := time.Now()
 		l := gocronlock.New(lockerOn(t, rejectingStore{server.Store(), start.Add(90 * time.Second)}), time.Hour)
@@ -53,7 +53,7 @@ func (s *flakyStore) Acquire(context.Context, backend.AcquireRequest) backend.Ac
 }
 
 func TestALostAnswerDoesNotRestartTheMinuteOfRejections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		start := time.Now()
 		_, err := gocronlock.New(lockerOn(t, &flakyStore{Store: server.Store()}), time.Hour).Lock(background, "job")
@@ -79,7 +79,7 @@ func TestLockReportsWhyItCannotFindTheOwner(t *testing.T) {
 		backend.Unanswered: distlock.ErrUnavailable,
 		backend.Rejected:   distlock.ErrRejected,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memstore.Server
 			store := uninspectableStore{splitStore{server.Store(), time.Now().Add(time.Hour)}, verdict}
 			_, err := gocronlock.New(lockerOn(t, store), 10*time.Second).Lock(background, "job")
@@ -107,7 +107,7 @@ func (s *limitedStore) Acquire(ctx context.Context, req backend.AcquireRequest) 
 }
 
 func TestABurstNeitherOverloadsTheNodesNorSkipsARun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l := gocronlock.New(lockerOn(t, &limitedStore{Store: server.Store()}), 30*time.Second)
 		start := time.Now()

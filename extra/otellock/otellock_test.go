@@ -7,7 +7,6 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +23,7 @@ import (
 	"github.com/lilith/distlock/extra/otellock"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -118,7 +118,7 @@ func text(set attribute.Set) string { return set.Encoded(attribute.DefaultEncode
 func attributes(s tracetest.SpanStub) string { return text(attribute.NewSet(s.Attributes...)) }
 
 func TestTheWaitAndTheLeaseAreChildrenOfTheCallersSpan(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{MaxRetries: distlock.RetryForever})
 		other, err := r.server.Locker(distlock.Config{})
 		require.NoError(t, err)
@@ -165,7 +165,7 @@ func requireSeconds(t *testing.T, want, got map[string]float64) {
 }
 
 func TestMetricsHaveUnits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
 		_, err := r.Acquire(background, "k")
 		require.NoError(t, err)
@@ -192,7 +192,7 @@ func TestTheCountOfHeldLocksReturnsToZero(t *testing.T) {
 		"server down":    func(r *fixture, _ *distlock.Handle) { r.server.SetDown(true); time.Sleep(time.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				r := newFixture(t, distlock.Config{})
 				h, err := r.Acquire(background, "k")
 				require.NoError(t, err)
@@ -244,7 +244,7 @@ func TestSpansTellPermitsAndSharedLeases(t *testing.T) {
 }
 
 func TestALockOfAnotherOwnerIsNoError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
 		r.server.Store().Acquire(background, backend.AcquireRequest{Key: "k", Token: "another", TTL: time.Hour})
 		_, err := r.WaitForLock(background, "k", 2*time.Second)
@@ -258,7 +258,7 @@ func TestALockOfAnotherOwnerIsNoError(t *testing.T) {
 }
 
 func TestACompletedLockIsNoError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
 		ran, err := r.Once(background, "k", time.Hour, func(context.Context) error { return nil })
 		require.NoError(t, err)
@@ -290,7 +290,7 @@ func TestSpansOfErrorsHaveATypeAndAStatus(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				r := newFixture(t, distlock.Config{})
 				err := acquire(r)
 				wait := r.span("acquire lock")
@@ -353,7 +353,7 @@ func TestTheHooksOfTheUserAreCalledToo(t *testing.T) {
 }
 
 func TestAnOutageIsCountedWhileNoCallFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{})
 		h, err := r.Acquire(background, "k", distlock.WithAutoExtend())
 		require.NoError(t, err)
@@ -400,7 +400,7 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 }
 
 func TestFrequentRenewalsAddNoSpanAndNoErrorOfTheirOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		r := newFixture(t, distlock.Config{Grace: distlock.NoGrace})
 		h, err := r.Acquire(background, "leader", distlock.WithRenewEvery(250*time.Millisecond))
 		require.NoError(t, err)

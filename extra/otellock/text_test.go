@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/extra/otellock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestKeysAreValidUTF8AndBounded(t *testing.T) {
@@ -27,7 +27,7 @@ func TestKeysAreValidUTF8AndBounded(t *testing.T) {
 		"cut rune":     {repeat("€", 200), repeat("€", 85) + "…" + repeat("€", 85)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				r := newFixture(t, distlock.Config{}, otellock.WithKeyName(func(key string) string { return key }))
 				_, err := r.Acquire(background, c.key)
 				require.NoError(t, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -34,7 +34,7 @@ func completion(keep time.Duration) backend.CompleteRequest {
 }
 
 func TestCompleteKeepsTheKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		store := server.Store()
 		req := completion(time.Hour)
@@ -67,7 +67,7 @@ func TestCompleteKeepsTheKey(t *testing.T) {
 }
 
 func TestCompleteWithoutAPeriodFreesTheKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		store := server.Store()
 		req := completion(0)
@@ -83,7 +83,7 @@ func TestCompleteWithoutAPeriodFreesTheKey(t *testing.T) {
 }
 
 func TestUnusedKeysAreDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memstore.Server
 		l, err := server.Locker(distlock.Config{})
 		require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 var abc = []string{"c", "a", "b"}
@@ -62,7 +63,7 @@ func requireInTheWay(t *testing.T, err error, key string, why error) {
 }
 
 func TestAcquireAllAsksForFreeKeysTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.setDelay("acquire", 5*time.Millisecond)
 		keys := numberedKeys(1024)
@@ -103,7 +104,7 @@ func TestAcquireAllChecksAllArgumentsBeforeItSends(t *testing.T) {
 }
 
 func TestAcquireAllWaitsWithOnlySmallerKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("b", time.Minute)
 		time.AfterFunc(time.Second, func() {
@@ -139,7 +140,7 @@ func TestAFailedAcquireAllKeepsNoKeyAndGivesUpOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				var held atomic.Int32
 				var gaveUp []error
 				l, store := newLocker(t, distlock.Config{MaxRetries: c.retries, Trace: &distlock.Trace{
@@ -185,7 +186,7 @@ func TestAcquireAllSendsNothingAfterItsContextOrClose(t *testing.T) {
 }
 
 func TestWithWaitBoundsTheWaitForAllKeysTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("a", 8*time.Second)
 		store.lockAsOther("c", 16*time.Second)
@@ -198,7 +199,7 @@ func TestWithWaitBoundsTheWaitForAllKeysTogether(t *testing.T) {
 }
 
 func TestAShortWaitGetsFreeKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.setDelay("acquire", 50*time.Millisecond)
 		requireAllHeld(t, store, acquireAll(t, l, abc, distlock.WithWait(time.Nanosecond)), abc...)
@@ -219,7 +220,7 @@ func (s rejectingStore) Acquire(ctx context.Context, req backend.AcquireRequest)
 }
 
 func TestAPermanentErrorEndsAcquireAllBeforeAnyWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := assemble.Locker(rejectingStore{store, "c"}, forever)
 		require.NoError(t, err)
@@ -233,7 +234,7 @@ func TestAPermanentErrorEndsAcquireAllBeforeAnyWait(t *testing.T) {
 }
 
 func TestAcquireAllFailsAtOnceForAKeyOfItsOwnContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("a", time.Hour)
 		require.NoError(t, l.Do(background, "c", func(ctx context.Context) error {
@@ -257,7 +258,7 @@ func TestLeasesAreFreshAfterALongWaitAndRenewedOnlyOnRequest(t *testing.T) {
 		"WithAutoExtend": {[]distlock.Option{distlock.WithAutoExtend()}, time.Minute, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, distlock.Config{TTL: ttl, MaxRetries: distlock.RetryForever})
 				store.lockAsOther("b", time.Minute+900*time.Millisecond) // just before a renewal
 				g := acquireAll(t, l, abc, c.opts...)
@@ -278,7 +279,7 @@ func TestLeasesAreFreshAfterALongWaitAndRenewedOnlyOnRequest(t *testing.T) {
 func TestALeaseLostDuringTheWaitIsAcquiredAgainInOrder(t *testing.T) {
 	// A renewal finds the early loss, and the extension after the wait finds the late one.
 	for _, lostAfter := range []time.Duration{time.Second, 59 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, forever)
 			store.lockAsOther("c", time.Minute-time.Second/2)
 			time.AfterFunc(lostAfter, func() { store.lockAsOther("a", 2*time.Minute) })
@@ -292,7 +293,7 @@ func TestALeaseLostDuringTheWaitIsAcquiredAgainInOrder(t *testing.T) {
 }
 
 func TestALeaseThatCannotBeExtendedAfterTheWaitIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("c", 25*time.Second)
 		store.setVerdict("extend", backend.Unanswered)
@@ -303,7 +304,7 @@ func TestALeaseThatCannotBeExtendedAfterTheWaitIsReplaced(t *testing.T) {
 }
 
 func TestMaxRetriesBoundsHowOftenLostLeasesAreAcquiredAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var store *fakeStore
 		var losses int
 		l, store := newLocker(t, distlock.Config{MaxRetries: 2, Trace: &distlock.Trace{
@@ -326,7 +327,7 @@ func TestMaxRetriesBoundsHowOftenLostLeasesAreAcquiredAgain(t *testing.T) {
 
 func TestRequestsGrowLinearlyWithContendedKeys(t *testing.T) {
 	for _, every := range []int{1, 2, 7} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
 			keys := numberedKeys(200)
 			for i := 0; i < len(keys); i += every {
@@ -358,7 +359,7 @@ func TestAHookThatPanicsOrExitsInAcquireAllReleasesTheOtherKeys(t *testing.T) {
 }
 
 func TestAcquireAllDoesNotOvertakeWaitersOfItsProcess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
 		store.lockAsOther("b", time.Hour)
 		var served atomic.Bool
@@ -373,7 +374,7 @@ func TestAcquireAllDoesNotOvertakeWaitersOfItsProcess(t *testing.T) {
 }
 
 func TestALoopOfDoAllLetsOtherProcessesIn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.woken = true
 		var idle time.Duration
@@ -392,7 +393,7 @@ func TestALoopOfDoAllLetsOtherProcessesIn(t *testing.T) {
 
 func TestCallersWithOverlappingKeysFinishUnderLoad(t *testing.T) {
 	for _, processes := range []int{1, 4} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			server := new(memstore.Server)
 			var lockers []*distlock.Locker
 			for range processes {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,10 +13,11 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestEachAttemptHasATokenOfItsOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 20})
 		store.lockAsOther("k", 24*time.Hour)
 		_, err := l.Acquire(context.Background(), "k")
@@ -31,7 +31,7 @@ func TestEachAttemptHasATokenOfItsOwn(t *testing.T) {
 }
 
 func TestALateGrantIsReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := assemble.Locker(store, distlock.Config{TTL: time.Second, NodeTimeout: 990 * time.Millisecond, MaxRetries: distlock.NoRetries})
 		require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestALateGrantIsReleased(t *testing.T) {
 }
 
 func TestTheLeaseCountsFromBeforeTheFirstRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
 		store.setDelay("acquire", 150*time.Millisecond)
 		start := time.Now()
@@ -59,7 +59,7 @@ func TestTheLeaseCountsFromBeforeTheFirstRequest(t *testing.T) {
 }
 
 func TestFencingTokensRiseFromHolderToHolder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		var last int64
 		for range 100 {
@@ -78,7 +78,7 @@ func TestFencingTokensRiseFromHolderToHolder(t *testing.T) {
 }
 
 func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		for _, c := range []struct {
 			ahead    time.Duration // counter of the key minus the clock
@@ -108,7 +108,7 @@ func TestACorruptCounterOfOneKeyDoesNotAffectOthers(t *testing.T) {
 }
 
 func TestNoFencingDisablesTheToken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{NoFencing: true})
 		h, err := l.Acquire(context.Background(), "k")
 		require.NoError(t, err)
@@ -119,7 +119,7 @@ func TestNoFencingDisablesTheToken(t *testing.T) {
 }
 
 func TestAnInterruptedAttemptDoesNotHideTheResultBeforeIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NodeTimeout: time.Second})
 		store.lockAsOther("k", time.Hour)
 		ctx, cancel := context.WithCancel(context.Background())
@@ -133,7 +133,7 @@ func TestAnInterruptedAttemptDoesNotHideTheResultBeforeIt(t *testing.T) {
 }
 
 func TestAGrantAfterTheEndOfTheContextIsReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := assemble.Locker(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
 		require.NoError(t, err)
@@ -154,7 +154,7 @@ func (d ignoresContext) Acquire(ctx context.Context, req backend.AcquireRequest)
 }
 
 func TestTheReleaseOfALateGrantIgnoresTheContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := assemble.Locker(ignoresContext{store}, distlock.Config{NodeTimeout: time.Second})
 		require.NoError(t, err)
@@ -169,7 +169,7 @@ func TestTheReleaseOfALateGrantIgnoresTheContext(t *testing.T) {
 }
 
 func TestTheReleaseOfALateGrantDelaysTheCallerOnlyBriefly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second, NodeTimeout: 9 * time.Second, MaxRetries: distlock.NoRetries})
 		store.setDelay("acquire", 9900*time.Millisecond)
 		store.setVerdict("release", backend.Unanswered)
@@ -196,7 +196,7 @@ func TestATokenBeginsWithTheOwner(t *testing.T) {
 }
 
 func TestAnInterruptedAttemptDoesNotHideASplitVote(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, distlock.Config{})
 		require.NoError(t, err)

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -16,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestBackoffDoublesAndIsRandom(t *testing.T) {
@@ -23,7 +23,7 @@ func TestBackoffDoublesAndIsRandom(t *testing.T) {
 	below := make([]bool, len(nominal)) // a delay in the lower half of its range was seen
 	above := make([]bool, len(nominal))
 	for range 60 {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{MaxRetries: len(nominal), MaxRetryDelay: time.Second})
 			store.lockAsOther("k", 24*time.Hour)
 			_, err := l.Acquire(context.Background(), "k")
@@ -44,7 +44,7 @@ func TestBackoffDoublesAndIsRandom(t *testing.T) {
 }
 
 func TestATinyRetryDelayIsNoHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: 10 * time.Microsecond, MaxRetryDelay: 10 * time.Microsecond})
 		store.lockAsOther("k", time.Hour)
 		_, err := l.WaitForLock(t.Context(), "k", 100*time.Millisecond)
@@ -65,7 +65,7 @@ func (c *countingContext) Err() error {
 }
 
 func TestATinyRetryDelayIsNoHotLoopBehindASlowAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: 10 * time.Microsecond, MaxRetries: 1})
 		store.setDelay("acquire", 100*time.Millisecond)
 		ctx := &countingContext{Context: background}
@@ -79,7 +79,7 @@ func TestATinyRetryDelayIsNoHotLoopBehindASlowAttempt(t *testing.T) {
 }
 
 func TestBackoffEndsWithTheOwnersLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: time.Hour, MaxRetryDelay: time.Hour})
 		store.lockAsOther("k", 7*time.Second)
 		start := time.Now()
@@ -179,7 +179,7 @@ func TestOneOfSeveralCallersThatStartTogetherGetsTheLock(t *testing.T) {
 		for _, rtt := range []time.Duration{200 * time.Microsecond, 2 * time.Millisecond, 10 * time.Millisecond} {
 			t.Run(fmt.Sprintf("%d callers, %v", callers, rtt), func(t *testing.T) {
 				for range 100 {
-					synctest.Test(t, func(t *testing.T) { tryTogether(t, callers, rtt) })
+					tier.Seeded(t, func(t *testing.T) { tryTogether(t, callers, rtt) })
 				}
 			})
 		}
@@ -206,7 +206,7 @@ func tryTogether(t *testing.T, callers int, rtt time.Duration) {
 }
 
 func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.split = true
 		// Each pause is a random part of the time that is left. If attempts took no time, the last
@@ -222,7 +222,7 @@ func TestAVoteThatStaysSplitIsHeldAfterANodeTimeout(t *testing.T) {
 }
 
 func TestOneCallSettlesASplitVoteForAllSingleTries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		const callers = 10
 		var pauses atomic.Int64
 		l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{Waiting: func(distlock.Event) { pauses.Add(1) }}})
@@ -244,7 +244,7 @@ func TestOneCallSettlesASplitVoteForAllSingleTries(t *testing.T) {
 
 // A majority of the nodes reports that the lock is free, but does not grant it.
 func TestAVoteThatStaysSplitIsNoHotLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.split = true
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

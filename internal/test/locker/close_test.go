@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestCloseWaitsOnlyForWorkThatIsStopping(t *testing.T) {
@@ -22,7 +23,7 @@ func TestCloseWaitsOnlyForWorkThatIsStopping(t *testing.T) {
 		"work that stops in time": {true, time.Second, time.Second, true},
 		"work that stops late":    {true, time.Minute, 1700 * time.Millisecond, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			ctx, cancel := context.WithCancel(background)
 			defer time.Sleep(time.Hour)
@@ -48,7 +49,7 @@ func TestCloseWaitsOnlyForWorkThatIsStopping(t *testing.T) {
 func TestHooksAndTheWorkMayCallClose(t *testing.T) {
 	for _, cancels := range []bool{false, true} {
 		for _, from := range []string{"Attempt", "Acquired", "work", "Ended", "Released"} {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				var l *distlock.Locker
 				ctx, cancel := context.WithCancel(background)
 				defer cancel()
@@ -79,7 +80,7 @@ func TestHooksAndTheWorkMayCallClose(t *testing.T) {
 }
 
 func TestCloseWaitsForAGroupWhoseWaitItEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("b", time.Hour)
 		go func() { _, _ = l.AcquireAll(background, []string{"a", "b"}) }()

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // gracesOf returns a Locker, and the grace of its latest lease.
@@ -34,7 +34,7 @@ func TestALeaseHasTheGraceOfItsOptionOrElseOfTheConfig(t *testing.T) {
 		"a short TTL":     {[]distlock.Option{distlock.WithTTL(2 * time.Second)}, time.Second},
 		"the least TTL":   {[]distlock.Option{distlock.WithTTL(10 * time.Millisecond)}, 5 * time.Millisecond},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, grace := gracesOf(t, distlock.Config{Grace: 5 * time.Second})
 			h := acquire(t, l, c.opts...)
 			require.Equal(t, c.want, *grace, name)
@@ -46,7 +46,7 @@ func TestALeaseHasTheGraceOfItsOptionOrElseOfTheConfig(t *testing.T) {
 }
 
 func TestAResumedLeaseGetsAtMostHalfOfTheTTLOfItsInfoAsGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, grace := gracesOf(t, distlock.Config{Grace: 5 * time.Second})
 		info, err := acquire(t, l, distlock.WithTTL(4*time.Second), distlock.WithGrace(0)).Detach()
 		require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestAResumedLeaseGetsAtMostHalfOfTheTTLOfItsInfoAsGrace(t *testing.T) {
 func TestTheGraceOfTheConfigFailsNoCallWhateverTheDrift(t *testing.T) {
 	for _, drift := range []float64{0.01, 0.3, 0.49, 0.5, 0.7} {
 		for _, ttl := range []time.Duration{10 * time.Millisecond, time.Second, 10 * time.Second, 29 * time.Second} {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				name := fmt.Sprint(drift, " ", ttl)
 				l, grace := gracesOf(t, distlock.Config{Grace: 5 * time.Second, DriftFactor: drift})
 				h, err := l.Acquire(background, "k", distlock.WithTTL(ttl))
@@ -92,7 +92,7 @@ func TestTheIntervalOfTheConfigIsOnlyForLeasesThatAreRenewed(t *testing.T) {
 		"another interval": {[]distlock.Option{distlock.WithRenewEvery(time.Second)}, 25},
 		"an interval of 0": {[]distlock.Option{distlock.WithRenewEvery(0)}, 3},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{RenewEvery: every})
 			h := acquire(t, l, c.opts...)
 			time.Sleep(25*time.Second + time.Millisecond)
@@ -103,7 +103,7 @@ func TestTheIntervalOfTheConfigIsOnlyForLeasesThatAreRenewed(t *testing.T) {
 }
 
 func TestAGroupThatIsNotRenewedTakesNoEarlyRenewalsFromALeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RenewEvery: every})
 		keys := make([]string, 1000)
 		for i := range keys {

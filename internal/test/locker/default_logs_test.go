@@ -15,12 +15,13 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/logtest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
 // withLog runs a test on virtual time, with a Locker and the records of the default logger.
 func withLog(t *testing.T, cfg distlock.Config, test func(*testing.T, *distlock.Locker, *memory.Server, *logtest.Log)) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l, err := server.Locker(cfg)
 		require.NoError(t, err)

@@ -4,17 +4,17 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestDetachEndsTheHandleAndLeavesTheKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: time.Minute})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		info, err := h.Detach()
@@ -35,7 +35,7 @@ func TestDetachEndsTheHandleAndLeavesTheKey(t *testing.T) {
 }
 
 func TestALostLeaseIsNotDetached(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{})
 		h := acquire(t, l)
 		time.Sleep(time.Hour)
@@ -52,7 +52,7 @@ func TestDoLeavesADetachedKey(t *testing.T) {
 }
 
 func TestAWaiterBehindADetachedLeaseIsNotified(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
 		store.setDelay("acquire", time.Millisecond) // the second caller joins during the attempt of the first
 		got := make(chan *distlock.Handle)
@@ -68,7 +68,7 @@ func TestAWaiterBehindADetachedLeaseIsNotified(t *testing.T) {
 }
 
 func TestAResumedLeaseCountsFromTheRequestAndIsRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		info, err := acquire(t, l, distlock.WithTTL(time.Minute)).Detach()
 		require.NoError(t, err)
@@ -98,7 +98,7 @@ func TestTheTTLOfAResumedLease(t *testing.T) {
 }
 
 func TestAnUnansweredOrLateResumeLeavesTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		info := distlock.Info{Key: "k", Token: another}

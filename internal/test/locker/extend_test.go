@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // suspendsInExtend is a Store that is suspended during Extend.
@@ -29,7 +30,7 @@ func (d suspendsInExtend) Extend(ctx context.Context, req backend.ExtendRequest)
 }
 
 func TestAnExtensionAnsweredAfterTheOldEndIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := assemble.Locker(suspendsInExtend{newFakeStore(), time.Minute}, distlock.Config{TTL: 30 * time.Second})
 		require.NoError(t, err)
 		h := acquire(t, l)
@@ -39,7 +40,7 @@ func TestAnExtensionAnsweredAfterTheOldEndIsLost(t *testing.T) {
 }
 
 func TestExtendNeverShortensTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
 		h := acquire(t, l)
 		time.Sleep(5 * time.Second)
@@ -59,7 +60,7 @@ func TestExtendNeverShortensTheLease(t *testing.T) {
 
 func TestAnExtensionRefusedByAMajorityIsALoss(t *testing.T) {
 	for _, taken := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			h := acquire(t, l)
 			if taken {
@@ -79,7 +80,7 @@ func TestAnExtensionRefusedByAMajorityIsALoss(t *testing.T) {
 }
 
 func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 10 * time.Second})
 		h := acquire(t, l)
 		until := h.ValidUntil()
@@ -104,7 +105,7 @@ func TestAnUnansweredExtensionKeepsTheOldEnd(t *testing.T) {
 }
 
 func TestARenewedLeaseIsHeldUntilItsRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Hour + time.Second)
@@ -117,7 +118,7 @@ func TestARenewedLeaseIsHeldUntilItsRelease(t *testing.T) {
 }
 
 func TestUnansweredRenewalsAreRetriedAndTheLeaseEndsAtItsOldEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		until := h.ValidUntil()
@@ -136,7 +137,7 @@ func TestUnansweredRenewalsAreRetriedAndTheLeaseEndsAtItsOldEnd(t *testing.T) {
 }
 
 func TestTheErrorOfAnExpiredLeaseOmitsAnExtensionThatSucceededLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l)
 		store.setVerdict("extend", backend.Unanswered)
@@ -151,7 +152,7 @@ func TestTheErrorOfAnExpiredLeaseOmitsAnExtensionThatSucceededLater(t *testing.T
 }
 
 func TestTheErrorOfAnExpiredLeaseOmitsAnOlderFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l)
 		store.setVerdict("extend", backend.Unanswered)
@@ -171,7 +172,7 @@ func TestTheErrorOfAnExpiredLeaseOmitsAnOlderFailure(t *testing.T) {
 }
 
 func TestARejectedRenewalDoesNotSpin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		store.setVerdict("extend", backend.Rejected)
@@ -183,7 +184,7 @@ func TestARejectedRenewalDoesNotSpin(t *testing.T) {
 }
 
 func TestARetriedRenewalKeepsTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 6 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Second)
@@ -197,7 +198,7 @@ func TestARetriedRenewalKeepsTheLease(t *testing.T) {
 }
 
 func TestADeletedKeyIsNoticedByTheNextRenewal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		done := h.Done()
@@ -212,7 +213,7 @@ func TestADeletedKeyIsNoticedByTheNextRenewal(t *testing.T) {
 }
 
 func TestARenewalMissedDuringASuspendIsMadeAfterIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(time.Second)
@@ -226,7 +227,7 @@ func TestARenewalMissedDuringASuspendIsMadeAfterIt(t *testing.T) {
 }
 
 func TestMaxHoldLetsTheLeaseExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
 		h := acquire(t, l, distlock.WithMaxHold(10*time.Minute))
 		defer h.Release(context.Background()) // ends the extensions if the test fails
@@ -253,7 +254,7 @@ func TestMaxHoldMayBeTheLongestDuration(t *testing.T) {
 }
 
 func TestMaxHoldAppliesToDo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{TTL: 30 * time.Second})
 		err := l.Do(t.Context(), "k", func(ctx context.Context) error {
 			select {
@@ -269,7 +270,7 @@ func TestMaxHoldAppliesToDo(t *testing.T) {
 }
 
 func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		for n := 1; n <= 50; n++ {
@@ -286,7 +287,7 @@ func TestASuspendJustBeforeARenewalDoesNotRenewTwice(t *testing.T) {
 }
 
 func TestALateAnswerToARenewalCountsFromItsSendingWhileTheLeaseLasts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, Grace: distlock.NoGrace})
 		store.setVerdict("extend", backend.Unanswered)
 		h, err := l.Acquire(background, "k", distlock.WithAutoExtend())

@@ -3,13 +3,13 @@ package locker_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -48,7 +48,7 @@ var recipes = map[string]recipe{
 
 func TestAHolderThatIsCutOffHasItsGraceBeforeTheNextOwnerStarts(t *testing.T) {
 	check := func(t *testing.T, run recipe, opts ...distlock.Option) {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			next, err := store.server.Locker(forever)
 			require.NoError(t, err)
@@ -78,7 +78,7 @@ func TestAHolderThatIsCutOffHasItsGraceBeforeTheNextOwnerStarts(t *testing.T) {
 }
 
 func TestEverySignOfALeaseEndsWithItsGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		h := acquire(t, l, distlock.WithGrace(grace))
 		require.Equal(t, graceLease, time.Until(h.ValidUntil()))
@@ -100,7 +100,7 @@ func TestEverySignOfALeaseEndsWithItsGrace(t *testing.T) {
 }
 
 func TestAWaiterThatGetsAHandOverHasItsOwnGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		first := acquire(t, l)
 		go func() {
@@ -114,7 +114,7 @@ func TestAWaiterThatGetsAHandOverHasItsOwnGrace(t *testing.T) {
 }
 
 func TestTheGraceOfResumeIsBoundedByTheTTLOfTheInfo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{TTL: time.Second})
 		info, err := acquire(t, l, distlock.WithTTL(30*time.Second)).Detach()
 		require.NoError(t, err)
@@ -128,7 +128,7 @@ func TestTheGraceOfResumeIsBoundedByTheTTLOfTheInfo(t *testing.T) {
 
 func TestTheLongestGraceLeavesRenewalsSeveralTries(t *testing.T) {
 	for _, ttl := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, 30 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{TTL: ttl})
 			store.setVerdict("extend", backend.Unanswered)
 			store.setDelay("extend", time.Millisecond)
@@ -182,7 +182,7 @@ func graceOf(t *testing.T, cfg distlock.Config, opts ...distlock.Option) (given 
 }
 
 func TestOnlyARenewedLeaseHasAGraceByDefault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var empty distlock.Config
 		renewed := distlock.WithAutoExtend()
 		require.Zero(t, graceOf(t, empty))
@@ -202,7 +202,7 @@ func TestOnlyARenewedLeaseHasAGraceByDefault(t *testing.T) {
 
 func TestWithAnEmptyConfigWorkOutlasts15SecondsAndHasFiveToStop(t *testing.T) {
 	for name, run := range recipes {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			var server memory.Server
 			l, err := server.Locker(distlock.Config{})
 			require.NoError(t, err)
@@ -236,7 +236,7 @@ func TestWithAnEmptyConfigWorkOutlasts15SecondsAndHasFiveToStop(t *testing.T) {
 }
 
 func TestASuccessIsRecordedDuringTheGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l, err := server.Locker(distlock.Config{})
 		require.NoError(t, err)

@@ -5,20 +5,20 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func succeedAll(context.Context, *distlock.Group) error { return nil }
 
 func TestTheContextOfAGroupEndsWithItsFirstLease(t *testing.T) {
 	for _, key := range abc {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			g := acquireAll(t, l, abc, distlock.WithAutoExtend())
 			ctx, cancel := g.Context(background)
@@ -38,7 +38,7 @@ func TestTheContextOfAGroupEndsWithItsFirstLease(t *testing.T) {
 }
 
 func TestCancellingTheContextOfAGroupKeepsTheLeases(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		g := acquireAll(t, l, abc)
 		ctx, cancel := g.Context(background)
@@ -49,7 +49,7 @@ func TestCancellingTheContextOfAGroupKeepsTheLeases(t *testing.T) {
 }
 
 func TestCallsInsideDoAllReenterOrFailAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		require.NoError(t, l.Do(background, "outer", func(ctx context.Context) error {
 			return l.DoAll(ctx, abc, func(ctx context.Context, g *distlock.Group) error {
@@ -70,7 +70,7 @@ func TestCallsInsideDoAllReenterOrFailAtOnce(t *testing.T) {
 }
 
 func TestAGroupExtendsAndReleasesInOneRoundTrip(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		g := acquireAll(t, l, abc)
 		store.setDelay("extend", 5*time.Millisecond)
@@ -92,7 +92,7 @@ func TestAGroupExtendsAndReleasesInOneRoundTrip(t *testing.T) {
 }
 
 func TestAGroupJoinsTheErrorsOfItsLeases(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		g := acquireAll(t, l, abc)
 		var noContext context.Context
@@ -120,7 +120,7 @@ func TestAGroupJoinsTheErrorsOfItsLeases(t *testing.T) {
 }
 
 func TestDoAllRenewsTheLeasesAndReturnsTheErrorOfItsFunction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		err := l.DoAll(background, abc, func(ctx context.Context, g *distlock.Group) error {
 			time.Sleep(5 * time.Minute)
@@ -134,7 +134,7 @@ func TestDoAllRenewsTheLeasesAndReturnsTheErrorOfItsFunction(t *testing.T) {
 }
 
 func TestDoAllReportsALostLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		err := l.DoAll(background, abc, func(ctx context.Context, _ *distlock.Group) error {
 			store.deleteKey("b")
@@ -161,7 +161,7 @@ func TestDoAllReleasesAfterAPanicOrGoexit(t *testing.T) {
 }
 
 func TestTheErrorOfALargeGroupCountsWhatItDoesNotShow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		keys := make([]string, 1000)
 		for i := range keys {

@@ -3,18 +3,18 @@ package locker_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // The Store for Redis ranks these requests by LeaseLeft. A wrong value would fail no call at once, only in overload.
 func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{NoPipelining: true})
 		_, err := l.Once(background, "job", time.Hour, func(ctx context.Context) error {
 			time.Sleep(11 * time.Second) // for a renewal

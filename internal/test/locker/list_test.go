@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -109,7 +110,7 @@ func TestAListThatCannotBeginSendsNothing(t *testing.T) {
 }
 
 func TestListInspectsEachKeyOnceAndFewAtATime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newListingLocker(t, distlock.Config{}, 1000)
 		var inspections atomic.Int64
 		proceed := make(chan struct{})
@@ -132,7 +133,7 @@ func TestListInspectsEachKeyOnceAndFewAtATime(t *testing.T) {
 }
 
 func TestListFailsWhileTheServerIsDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var votes []string
 		l, store := newListingLocker(t, distlock.Config{
 			Trace: &distlock.Trace{Vote: func(e distlock.Event) { votes = append(votes, e.Op+" "+e.Key) }},

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestCloseEndsAWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
 		store.lockAsOther("k", time.Hour)
 		time.AfterFunc(time.Minute, func() { _ = l.Close() })
@@ -29,7 +29,7 @@ func TestCloseEndsAWait(t *testing.T) {
 }
 
 func TestHandlesStayUsableAfterClose(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		h, err := l.Acquire(context.Background(), "k", distlock.WithAutoExtend())
 		require.NoError(t, err)
@@ -70,7 +70,7 @@ func TestAKeyHasAtMostOneMiBAndErrorsShortenIt(t *testing.T) {
 }
 
 func TestWaitForLockIgnoresMaxRetries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.NoRetries})
 		store.lockAsOther("k", time.Minute)
 		h, err := l.WaitForLock(context.Background(), "k", 2*time.Minute)
@@ -80,7 +80,7 @@ func TestWaitForLockIgnoresMaxRetries(t *testing.T) {
 }
 
 func TestWaitForLockFailsWithTheLastResult(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		start := time.Now()
@@ -92,7 +92,7 @@ func TestWaitForLockFailsWithTheLastResult(t *testing.T) {
 }
 
 func TestAnInvalidCallSendsNoRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: time.Minute, RestartGuard: time.Minute})
 		ctx := context.Background()
 		var nilContext context.Context
@@ -149,7 +149,7 @@ func TestAnInvalidCallSendsNoRequest(t *testing.T) {
 }
 
 func TestCloseEndsAllWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("k", time.Minute)
 		c := newWaiters(t, l)

@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // pausesOf returns the times between the attempts that store has seen.
@@ -43,7 +44,7 @@ func TestAWaiterAsksAsOftenAsCanHelp(t *testing.T) {
 		"the retries are counted": {distlock.Config{MaxRetries: 100}, another, 100 * ms, 2000 * ms},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, c.cfg)
 				store.lockAs(c.holder, "k", time.Hour)
 				ctx, cancel := context.WithTimeout(background, time.Minute)
@@ -63,7 +64,7 @@ func TestAWaiterAsksAsOftenAsCanHelp(t *testing.T) {
 func TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost(t *testing.T) {
 	for _, kind := range []distlock.Option{distlock.WithPermits(1), distlock.WithPermits(2), distlock.WithShared()} {
 		for held := 7 * time.Millisecond; held < 20*time.Second; held += held / 2 {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, distlock.Config{})
 				store.lockAsOther("k", time.Hour)
 				store.lockAsOther(scripts.PermitKey("k", 1), time.Hour)
@@ -78,7 +79,7 @@ func TestEachKindOfLockIsTakenWithinASecondIfAllNotificationsAreLost(t *testing.
 }
 
 func TestNotifiedCallersInOneQueueDoNotShortenItsBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		for range 5 {
@@ -105,7 +106,7 @@ func TestACallWithLittleTimeKeepsItsEarlyAttempts(t *testing.T) {
 	}
 	for name, call := range calls {
 		for _, others := range slices.Repeat([]int{0, 1}, 20) { // before the call in its queue, and behind it
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, distlock.Config{})
 				defer l.Close()
 				store.lockAsOther("k", time.Hour)
@@ -140,7 +141,7 @@ func timeOfALock(ctx context.Context, t *testing.T, l *distlock.Locker, opts ...
 }
 
 func TestAProcessYieldsOnlyOnceToWaitersThatDoNotTakeTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := passOn(t, forever)
 		require.InDelta(t, turnOfOthers, timeOfALock(background, t, l), float64(2*time.Millisecond))
 		for range 5 {
@@ -150,7 +151,7 @@ func TestAProcessYieldsOnlyOnceToWaitersThatDoNotTakeTheLock(t *testing.T) {
 }
 
 func TestAProcessYieldsAgainOnceAnotherHasHadTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := passOn(t, forever)
 		for range 5 {
 			time.AfterFunc(time.Millisecond, func() { store.notifyRelease() })
@@ -160,7 +161,7 @@ func TestAProcessYieldsAgainOnceAnotherHasHadTheLock(t *testing.T) {
 }
 
 func TestACallDoesNotYieldIfItCannotAffordToOrHasNoReason(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		for _, cfg := range []distlock.Config{{}, longBackoff, {MaxRetries: distlock.RetryForever, NoPipelining: true}} {
 			l, _ := passOn(t, cfg)
 			require.Zero(t, timeOfALock(background, t, l), "%+v", cfg)
@@ -181,7 +182,7 @@ func TestACallDoesNotYieldIfItCannotAffordToOrHasNoReason(t *testing.T) {
 }
 
 func TestACallThatIsCancelledWhileItYieldsIsNotToldThatTheLockIsHeld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := passOn(t, forever)
 		ctx, cancel := context.WithCancel(background)
 		time.AfterFunc(time.Millisecond, cancel)
@@ -193,7 +194,7 @@ func TestACallThatIsCancelledWhileItYieldsIsNotToldThatTheLockIsHeld(t *testing.
 }
 
 func TestACallThatRunsOutOfRetriesBehindOneThatYieldsHasATryOfItsOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := passOn(t, distlock.Config{})
 		defer l.Close()
 		store.setDelay("acquire", 3050*time.Millisecond)
@@ -204,7 +205,7 @@ func TestACallThatRunsOutOfRetriesBehindOneThatYieldsHasATryOfItsOwn(t *testing.
 }
 
 func TestOnlyTheCallThatHasSubscribedAheadYields(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := passOn(t, forever)
 		for range 20 {
 			go func() { assert.NoError(t, l.Do(background, "k", succeed)) }()

@@ -15,11 +15,12 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // After a grant, Once checks whether another run has succeeded since the request.
 func TestOnceDoesNotRunUnderALeaseThatEndedBeforeTheNodesAnswered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 3 * time.Second})
 		store.setDelay("inspect", 2*time.Second)
 		time.AfterFunc(500*time.Millisecond, func() { store.deleteKey("k") }) // the extension after 1 s detects it
@@ -38,7 +39,7 @@ func TestOnceDoesNotRunUnderALeaseThatEndedBeforeTheNodesAnswered(t *testing.T) 
 
 // The lease is lost to another owner before the nodes answer, and the next extension would come later.
 func TestOnceDoesNotRunWhileAnotherOwnerHasTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second})
 		other, err := store.server.Locker(distlock.Config{})
 		require.NoError(t, err)
@@ -63,7 +64,7 @@ func TestOnceDoesNotRunWhileAnotherOwnerHasTheLock(t *testing.T) {
 }
 
 func TestAPeriodBeginsWhenTheRunGetsTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{})
 		start := time.Now()
 		for _, at := range []time.Duration{0, 59 * time.Minute, 61 * time.Minute} {
@@ -79,7 +80,7 @@ func TestAPeriodBeginsWhenTheRunGetsTheLock(t *testing.T) {
 }
 
 func TestOnceRepeatsTheRecordOfASuccess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{TTL: 30 * time.Second, NodeTimeout: time.Second})
 		store.setVerdict("complete", backend.Unanswered)
 		time.AfterFunc(10*time.Second, func() { store.setVerdict("complete", backend.Agreed) })
@@ -112,7 +113,7 @@ func (s *slowNodes) Inspect(ctx context.Context, req backend.InspectRequest) bac
 }
 
 func TestTheWaitOfOnceEndsWhileAnotherOwnerHasTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &slowNodes{newFakeStore(), 0}
 		store.setDelay("inspect", time.Second)
 		l, err := assemble.Locker(store, distlock.Config{TTL: 30 * time.Second})
@@ -128,7 +129,7 @@ func TestTheWaitOfOnceEndsWhileAnotherOwnerHasTheLock(t *testing.T) {
 }
 
 func TestASuccessCountsOnlyIfTheNodesConfirmItDuringTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		for late, want := range map[time.Duration]error{29 * time.Second: nil, 31 * time.Second: distlock.ErrUnavailable} {
 			l, err := assemble.Locker(&slowNodes{newFakeStore(), late}, distlock.Config{TTL: 30 * time.Second})
 			require.NoError(t, err)
@@ -158,7 +159,7 @@ func (s *completedThenHeld) Acquire(_ context.Context, req backend.AcquireReques
 }
 
 func TestOnceFindsASuccessIfTheLockIsHeldAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := assemble.Locker(&completedThenHeld{fakeStore: newFakeStore()}, distlock.Config{})
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(background, time.Minute)

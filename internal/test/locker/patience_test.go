@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
@@ -43,7 +44,7 @@ func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
 }
 
 func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(15 * time.Second)
@@ -58,7 +59,7 @@ func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
 }
 
 func TestTheReleaseOfALostLeaseIsNotPatient(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		h := acquire(t, l)
 		time.Sleep(time.Minute)
@@ -121,7 +122,7 @@ func (s pausedStore) FreePermits(ctx context.Context, req backend.FreePermitsReq
 
 func TestAShortLastTryDoesNotReplaceTheErrorOfALongAttempt(t *testing.T) {
 	for _, opts := range [][]distlock.Option{nil, {distlock.WithWait(5020 * time.Millisecond)}} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, err := assemble.Locker(newHungStore(), distlock.Config{})
 			require.NoError(t, err)
 			began := time.Now()
@@ -134,7 +135,7 @@ func TestAShortLastTryDoesNotReplaceTheErrorOfALongAttempt(t *testing.T) {
 
 func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {
 	for _, opts := range [][]distlock.Option{nil, {distlock.WithWait(3 * time.Second)}} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			store := pausedStore{newFakeStore(), time.Now(), 2 * time.Second}
 			store.lockAsOther("k", time.Hour)
 			l, err := assemble.Locker(store, distlock.Config{})
@@ -145,7 +146,7 @@ func TestAnsweredRequestsOfASearchForAPermitUseNoPatience(t *testing.T) {
 }
 
 func TestAFollowerHasOnePatienceBehindHeadsWhoseContextsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := assemble.Locker(newHungStore(), distlock.Config{})
 		require.NoError(t, err)
 		var heads sync.WaitGroup
@@ -172,7 +173,7 @@ func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.
 		{time.Second, time.Second, []distlock.Option{distlock.WithWait(time.Hour)}, distlock.ErrHeld},
 		{time.Hour, 5 * time.Second, nil, distlock.ErrUnavailable},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			store := &pausedStore{fakeStore: newFakeStore()}
 			l, err := assemble.Locker(store, distlock.Config{NoPipelining: true})
 			require.NoError(t, err)
@@ -187,7 +188,7 @@ func TestANestedCallWithoutPipeliningHasOnePatienceToFindItsOwnLease(t *testing.
 }
 
 func TestANestedGroupWithoutPipeliningHasOnePatienceForAllKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &pausedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, distlock.Config{NoPipelining: true})
 		require.NoError(t, err)
@@ -207,7 +208,7 @@ func TestANestedGroupWithoutPipeliningHasOnePatienceForAllKeys(t *testing.T) {
 func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 	for name, call := range waitingCalls {
 		for _, callers := range []int{1, 10} {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, err := assemble.Locker(newHungStore(), distlock.Config{})
 				require.NoError(t, err)
 				wait := distlock.WithTTL(time.Minute) // the default retries
@@ -227,7 +228,7 @@ func TestTheAttemptsOfACallShareOnePatience(t *testing.T) {
 }
 
 func TestALongWaitEndsWithinOnePatienceOfItsLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := assemble.Locker(newHungStore(), distlock.Config{})
 		require.NoError(t, err)
 		start := time.Now()
@@ -238,7 +239,7 @@ func TestALongWaitEndsWithinOnePatienceOfItsLimit(t *testing.T) {
 }
 
 func TestALongWaitGetsTheLockFromNodesThatStaySlowAfterAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, err := assemble.Locker(pausedStore{newFakeStore(), time.Now().Add(20 * time.Second), time.Second}, distlock.Config{})
 		require.NoError(t, err)
 		acquire(t, l, distlock.WithWait(time.Minute))
@@ -254,7 +255,7 @@ func TestAFollowerHasOnePatienceFromItsOwnCall(t *testing.T) {
 		{pause: time.Hour, joins: time.Millisecond, wait: 4 * time.Second, takes: 5 * time.Second, err: distlock.ErrUnavailable},
 		{pause: 6 * time.Second, joins: 2500 * time.Millisecond, takes: 3500 * time.Millisecond},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, err := assemble.Locker(pausedStore{newFakeStore(), time.Now().Add(c.pause), 0}, distlock.Config{})
 			require.NoError(t, err)
 			var head sync.WaitGroup
@@ -274,7 +275,7 @@ func TestAFollowerHasOnePatienceFromItsOwnCall(t *testing.T) {
 }
 
 func TestAFollowerWaitsForASlowAttemptAsForItsOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", 4*time.Second)
 		time.AfterFunc(time.Millisecond, func() { store.setDelay("acquire", 4*time.Second) }) // from the second attempt on
@@ -292,7 +293,7 @@ func TestAFollowerWaitsForASlowAttemptAsForItsOwn(t *testing.T) {
 
 func TestAClosedClientEndsEveryWait(t *testing.T) {
 	for name, call := range waitingCalls {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, forever)
 			store.err = fmt.Errorf("client is closed: %w", distlock.ErrClosed)
 			holdAll(store, another)

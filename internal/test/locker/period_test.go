@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/memory"
 )
 
@@ -30,7 +31,7 @@ func machines(t *testing.T, n int) []*distlock.Locker {
 func TestAJobWhosePeriodEqualsItsScheduleRunsOnceInEachTick(t *testing.T) {
 	const ticks, jitter = 10_000, 100 * time.Millisecond
 	for _, period := range []time.Duration{2 * time.Second, 24 * time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			start, runs := time.Now(), make([]int, ticks)
 			var all sync.WaitGroup
 			for i, l := range machines(t, 3) {
@@ -61,7 +62,7 @@ func TestAJobWhosePeriodEqualsItsScheduleRunsOnceInEachTick(t *testing.T) {
 func TestACallerThatAsksAllTheTimeGetsOneRunInEachPeriod(t *testing.T) {
 	const period, periods = time.Second, 2_000
 	for _, pause := range []time.Duration{37 * time.Millisecond, 93 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			start, runs, l := time.Now(), 0, machines(t, 1)[0]
 			for runs < periods {
 				_, err := l.Once(background, "k", period, func(context.Context) error {
@@ -91,7 +92,7 @@ func TestOnlyAnEarlyCallWithTimeLeftWaitsForTheEndOfThePeriod(t *testing.T) {
 		"with a later deadline":  {period: time.Hour, early: time.Second, timeout: 2 * time.Second, runs: true},
 		"with a sooner deadline": {period: time.Hour, early: time.Second, timeout: time.Second / 2},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, ctx := machines(t, 1)[0], t.Context()
 			require.NoError(t, second(l.Once(ctx, "k", c.period, succeed)))
 			time.Sleep(c.period - c.early)
@@ -118,7 +119,7 @@ func TestOnlyAnEarlyCallWithTimeLeftWaitsForTheEndOfThePeriod(t *testing.T) {
 }
 
 func TestTheWaitForTheEndOfAPeriodEndsWithItsContextOrItsLocker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l := machines(t, 1)[0]
 		require.NoError(t, second(l.Once(background, "k", time.Hour, succeed)))
 		time.Sleep(time.Hour - 4*time.Second)
@@ -133,7 +134,7 @@ func TestTheWaitForTheEndOfAPeriodEndsWithItsContextOrItsLocker(t *testing.T) {
 }
 
 func TestACallThatHasWaitedForALongRunIsNotEarly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		const work = time.Minute - 3*time.Second
 		all := machines(t, 2)
 		go func() {
@@ -152,7 +153,7 @@ func TestACallThatHasWaitedForALongRunIsNotEarly(t *testing.T) {
 }
 
 func TestARunThatStartsLongAfterTheEndHasAWholePeriod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var server memory.Server
 		l, err := server.Locker(distlock.Config{})
 		require.NoError(t, err)

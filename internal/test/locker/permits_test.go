@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // processes returns n Lockers that share their locks, each of whose requests takes a millisecond.
@@ -84,7 +85,7 @@ func TestFewCallsReadAllPermitsOfAnEmptySemaphore(t *testing.T) {
 }
 
 func TestBusyWorkersKeepThePermitsInUse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		const permits, work, rounds = 50, 200 * time.Millisecond, 20
 		lockers, end := processes(t, 5, forever), time.Now().Add(rounds*work)
 		var done atomic.Int64
@@ -108,7 +109,7 @@ func TestBusyWorkersKeepThePermitsInUse(t *testing.T) {
 }
 
 func TestAWaiterGetsThePermitOfADeadHolder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, longBackoff)
 		acquire(t, l, distlock.WithPermits(2))
 		acquire(t, l, distlock.WithPermits(2), distlock.WithTTL(time.Second))
@@ -119,7 +120,7 @@ func TestAWaiterGetsThePermitOfADeadHolder(t *testing.T) {
 }
 
 func TestAPlainWaiterIsNotHandedAnotherPermit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, longBackoff)
 		zero, one := acquire(t, l, distlock.WithPermits(2)), acquire(t, l, distlock.WithPermits(2))
 		got := make(chan *distlock.Handle, 1)
@@ -134,7 +135,7 @@ func TestAPlainWaiterIsNotHandedAnotherPermit(t *testing.T) {
 }
 
 func TestUnansweredNodesAreNoHeldPermits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		store.setVerdict("survey", backend.Unanswered)
@@ -161,7 +162,7 @@ func TestNestedCallsWithPermits(t *testing.T) {
 }
 
 func TestACallerBeyondThePermitsIsNotToldThatSilentNodesHoldThem(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.setDelay("acquire", time.Hour)
 		var callers sync.WaitGroup

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // waiters are callers that wait for "k", and their results.
@@ -53,7 +54,7 @@ func (c *waiters) join(ctx context.Context, i int, hold time.Duration) {
 }
 
 func TestWaitersOfAProcessAreServedInFIFOOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		h := acquire(t, l)
 		c := newWaiters(t, l)
@@ -72,7 +73,7 @@ func TestWaitersOfAProcessAreServedInFIFOOrder(t *testing.T) {
 func TestOnlyTheHeadOfAQueueSendsRequests(t *testing.T) {
 	attempts := func(waiters int) int {
 		n := 0
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, forever)
 			store.lockAsOther("k", time.Minute)
 			ctx, cancel := context.WithTimeout(background, 30*time.Second)
@@ -99,7 +100,7 @@ func TestOnlyTheHeadOfAQueueSendsRequests(t *testing.T) {
 }
 
 func TestANewCallerEndsALongBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, MaxRetryDelay: time.Hour})
 		store.lockAsOther("k", 24*time.Hour)
 		c := newWaiters(t, l)
@@ -115,7 +116,7 @@ func TestANewCallerEndsALongBackoff(t *testing.T) {
 }
 
 func TestACallerThatTimesOutSoonLearnsThatTheLockIsHeld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: time.Second})
 		store.setDelay("acquire", time.Millisecond)
 		var all sync.WaitGroup
@@ -141,7 +142,7 @@ func TestACallerThatTimesOutSoonLearnsThatTheLockIsHeld(t *testing.T) {
 func TestAWaiterGetsTheLockWhenALeaseOfItsProcessExpires(t *testing.T) {
 	for name, retries := range map[string]int{"counted": 9, "forever": distlock.RetryForever} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, distlock.Config{
 					TTL: 200 * time.Millisecond, MaxRetries: retries, RetryDelay: 10 * time.Second, MaxRetryDelay: 10 * time.Second,
 				})
@@ -166,7 +167,7 @@ func TestAWaiterGetsTheLockWhenALeaseOfItsProcessExpires(t *testing.T) {
 }
 
 func TestTheNextWaiterTakesOverWhenTheHeadLeaves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("k", 5*time.Second)
 		ctx, cancel := context.WithCancelCause(background)
@@ -189,7 +190,7 @@ func TestTheNextWaiterTakesOverWhenTheHeadLeaves(t *testing.T) {
 }
 
 func TestAPermanentErrorEndsAllWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("k", time.Minute)
 		c := newWaiters(t, l)
@@ -212,7 +213,7 @@ func TestAPermanentErrorEndsAllWaits(t *testing.T) {
 
 // TestASuccessWhosePeriodIsOverEndsNoWait has a caller that joins while another one has the lock after the period.
 func TestASuccessWhosePeriodIsOverEndsNoWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour})
 		other, err := store.server.Locker(distlock.Config{})
 		require.NoError(t, err)
@@ -231,7 +232,7 @@ func TestASuccessWhosePeriodIsOverEndsNoWait(t *testing.T) {
 }
 
 func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		cfg := longBackoff
 		cfg.NoPipelining = true
 		l, store := newLocker(t, cfg)
@@ -258,7 +259,7 @@ func TestWithoutPipeliningEachWaiterAsksForItself(t *testing.T) {
 func TestAShortTTLDoesNotBlockTheWaitersBehind(t *testing.T) {
 	for name, retries := range map[string]int{"counted": 3, "uncounted": distlock.RetryForever} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				l, store := newLocker(t, distlock.Config{MaxRetries: retries})
 				store.setDelay("acquire", 110*time.Millisecond)
 				store.setDelay("handover", 110*time.Millisecond)

@@ -6,13 +6,13 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 const every = 250 * time.Millisecond
@@ -20,7 +20,7 @@ const every = 250 * time.Millisecond
 var often = distlock.WithRenewEvery(every)
 
 func TestALostKeyIsNoticedWithinTheIntervalAlsoAfterAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace, RetryDelay: time.Second})
 		h := acquire(t, l, often)
 		time.Sleep(time.Second + time.Millisecond)
@@ -51,7 +51,7 @@ func TestAnIntervalOnlyAddsRenewals(t *testing.T) {
 		"before WithMaxHold":    {[]distlock.Option{often, limit}, 4},
 		"after WithMaxHold":     {[]distlock.Option{limit, often}, 4},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			h := acquire(t, l, c.opts...)
 			time.Sleep(time.Minute + time.Millisecond)
@@ -62,7 +62,7 @@ func TestAnIntervalOnlyAddsRenewals(t *testing.T) {
 }
 
 func TestALeaseThatIsHandedOverHasTheIntervalOfItsOwnCall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		first := acquire(t, l)
 		time.AfterFunc(time.Millisecond, func() { _ = first.Release(background) })
@@ -94,7 +94,7 @@ func holdMany(t *testing.T, l *distlock.Locker, groups int) (release func()) {
 
 func TestManyLeasesShareARateAndGetAtLeastTheUsualRenewals(t *testing.T) {
 	for groups, renewals := range map[int]int{1: 4000, 5: 5000} { // in ten seconds
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{})
 			defer holdMany(t, l, groups)()
 			time.Sleep(10*time.Second + time.Millisecond)
@@ -104,7 +104,7 @@ func TestManyLeasesShareARateAndGetAtLeastTheUsualRenewals(t *testing.T) {
 }
 
 func TestALeaderHasItsIntervalBackWithinASecondOfABatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		leader, release := acquire(t, l, often), holdMany(t, l, 2)
 		time.Sleep(time.Second)
@@ -117,7 +117,7 @@ func TestALeaderHasItsIntervalBackWithinASecondOfABatch(t *testing.T) {
 }
 
 func TestTheRenewalsThatAreNotEarlyAreAsFewAsWithoutTheOption(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var mu sync.Mutex
 		began, usual := time.Now(), make(map[string][]float64)
 		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace, Trace: &distlock.Trace{Extended: func(e distlock.Event) {

@@ -14,10 +14,11 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestManyCallersWithFewRetriesShareTheAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 3})
 		store.lockAsOther("k", time.Minute)
 		c := newWaiters(t, l)
@@ -37,7 +38,7 @@ func TestManyCallersWithFewRetriesShareTheAttempts(t *testing.T) {
 }
 
 func TestACallerBehindOthersWaitsAsLongAsItsAttemptsWouldTake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 3, RetryDelay: 100 * time.Millisecond, MaxRetryDelay: time.Second})
 		store.lockAsOther("k", time.Hour)
 		var all sync.WaitGroup
@@ -60,7 +61,7 @@ func TestACallerBehindOthersWaitsAsLongAsItsAttemptsWouldTake(t *testing.T) {
 }
 
 func TestALongMaxRetryDelayDoesNotOverflow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 100, MaxRetryDelay: math.MaxInt64})
 		store.lockAsOther("k", time.Hour)
 		c := newWaiters(t, l)
@@ -72,7 +73,7 @@ func TestALongMaxRetryDelayDoesNotOverflow(t *testing.T) {
 }
 
 func TestACallerBehindOthersAllowsForTheTimeOfTheAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 3, RetryDelay: 10 * time.Millisecond})
 		store.setDelay("acquire", 100*time.Millisecond)
 		store.lockAsOther("k", 350*time.Millisecond) // until the fourth attempt
@@ -85,7 +86,7 @@ func TestACallerBehindOthersAllowsForTheTimeOfTheAttempts(t *testing.T) {
 }
 
 func TestACallerDoesNotGiveUpDuringTheFirstAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Millisecond})
 		store.setDelay("acquire", 2*time.Second) // as if it had to connect first
 		c := newWaiters(t, l)
@@ -98,7 +99,7 @@ func TestACallerDoesNotGiveUpDuringTheFirstAttempt(t *testing.T) {
 
 // TestCallersThatKeepComingDoNotProlongEachOthersWait has an outage in which each attempt takes 250 ms.
 func TestCallersThatKeepComingDoNotProlongEachOthersWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.setVerdict("acquire", backend.Unanswered)
 		store.setDelay("acquire", 250*time.Millisecond)
@@ -118,7 +119,7 @@ func TestCallersThatKeepComingDoNotProlongEachOthersWait(t *testing.T) {
 
 // TestALongListOfRetriesEnds has two callers, because the one in front makes attempts for the other, too.
 func TestALongListOfRetriesEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 1500, RetryDelay: 10 * time.Millisecond, MaxRetryDelay: 10 * time.Millisecond})
 		store.lockAsOther("k", time.Hour)
 		c := newWaiters(t, l)
@@ -134,7 +135,7 @@ func TestALongListOfRetriesEnds(t *testing.T) {
 
 // TestCallersGiveUpWhileTheLockChangesHands has more callers than the lock can serve.
 func TestCallersGiveUpWhileTheLockChangesHands(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", 50*time.Millisecond)
 		var callers sync.WaitGroup
@@ -161,7 +162,7 @@ func TestCallersGiveUpWhileTheLockChangesHands(t *testing.T) {
 
 // TestLostRacesDoNotEndAWaitEarly notifies a caller of releases after which another process gets the lock.
 func TestLostRacesDoNotEndAWaitEarly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.lockAsOther("k", time.Hour)
 		began, c := time.Now(), newWaiters(t, l)
@@ -180,7 +181,7 @@ func TestLostRacesDoNotEndAWaitEarly(t *testing.T) {
 
 // TestACallerBehindOneInALongBackoffGetsItsOwnAttempts has a long outage that ends soon after the call.
 func TestACallerBehindOneInALongBackoffGetsItsOwnAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		store.setVerdict("acquire", backend.Unanswered)
 		store.setDelay("acquire", time.Millisecond)
@@ -202,7 +203,7 @@ func TestACallerBehindOneInALongBackoffGetsItsOwnAttempts(t *testing.T) {
 }
 
 func TestACallerBehindOthersAllowsForTheTimeOfHandOvers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 1, RetryDelay: 10 * time.Millisecond})
 		store.setDelay("acquire", 100*time.Millisecond)
 		store.setDelay("handover", 100*time.Millisecond)
@@ -218,7 +219,7 @@ func TestACallerBehindOthersAllowsForTheTimeOfHandOvers(t *testing.T) {
 // TestQuickHandOversDoNotShortenTheWaitInAnOutage has callers that get the lock one after the other. When it is the turn
 // of the last one, an outage begins.
 func TestQuickHandOversDoNotShortenTheWaitInAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{})
 		outage := func(verdict backend.Verdict, delay time.Duration) {
 			for _, op := range []string{"acquire", "handover", "release"} {
@@ -250,7 +251,7 @@ func TestQuickHandOversDoNotShortenTheWaitInAnOutage(t *testing.T) {
 }
 
 func TestACallerDoesNotGiveUpDuringAHandOverThatIsTheFirstAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: time.Millisecond, MaxRetries: 1})
 		store.woken = true
 		holdRepeatedly(t, l, 16, 0)

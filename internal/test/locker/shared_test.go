@@ -13,13 +13,14 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 var shared = distlock.WithShared()
 
 func TestNoBusyReaderOrWriterStarves(t *testing.T) {
 	for _, n := range []int{1, 2, 14} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			lockers, end := processes(t, n, forever), time.Now().Add(5*time.Second)
 			var workers sync.WaitGroup
 			for i := range 14 {
@@ -45,7 +46,7 @@ func TestNoBusyReaderOrWriterStarves(t *testing.T) {
 }
 
 func TestADeadReaderDelaysAWriterUntilItsOwnLeaseEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, longBackoff)
 		start := time.Now()
 		acquire(t, l, shared, distlock.WithTTL(time.Minute))
@@ -56,7 +57,7 @@ func TestADeadReaderDelaysAWriterUntilItsOwnLeaseEnds(t *testing.T) {
 }
 
 func TestAWaitingWriterKeepsReadersOutUntilItDies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
 		under(background, t, l, "k", shared)
 		ctx, cancel := context.WithCancel(background)
@@ -73,7 +74,7 @@ func TestAWaitingWriterKeepsReadersOutUntilItDies(t *testing.T) {
 }
 
 func TestAWaiterThatGivesUpIsNotInTheWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{})
 		h := acquire(t, l)
 		require.ErrorIs(t, second(l.Acquire(background, "k", shared)), distlock.ErrHeld)
@@ -87,7 +88,7 @@ func TestAWaiterThatGivesUpIsNotInTheWay(t *testing.T) {
 }
 
 func TestNestedCallsOfAReader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, forever)
 		written := make(chan error)
 		require.NoError(t, l.Do(background, "k", func(ctx context.Context) error {
@@ -112,7 +113,7 @@ func TestNestedCallsOfAReader(t *testing.T) {
 }
 
 func TestANestedReaderAsksAgainBehindAReaderThatIsKeptOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		held := under(background, t, l, "k", shared)
 		ctx, cancel := context.WithCancel(background)
@@ -128,7 +129,7 @@ func TestANestedReaderAsksAgainBehindAReaderThatIsKeptOut(t *testing.T) {
 }
 
 func TestASlowWithdrawalDoesNotUseUpTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.lockAsOther("k", time.Second)
 		store.setDelay("announce", 150*time.Millisecond)

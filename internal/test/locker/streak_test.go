@@ -3,13 +3,13 @@ package locker_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // holdRepeatedly acquires the lock n times and holds it for 20 ms each time. It returns the waits in
@@ -29,7 +29,7 @@ func holdRepeatedly(t *testing.T, l *distlock.Locker, n int, between time.Durati
 }
 
 func TestABusyProcessPausesLongerUntilAnotherProcessGetsTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.woken = true
 		require.Equal(t, []int{5, 10, 20, 40, 80, 100, 100}, holdRepeatedly(t, l, 75, 0))
@@ -45,7 +45,7 @@ func TestABusyProcessPausesLongerUntilAnotherProcessGetsTheLock(t *testing.T) {
 }
 
 func TestManyCallersDoNotShortenThePause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{RetryDelay: time.Millisecond, MaxRetries: 1})
 		store.woken = true
 		require.Equal(t, []int{5, 10, 20}, holdRepeatedly(t, l, 16, 0))
@@ -61,14 +61,14 @@ func TestManyCallersDoNotShortenThePause(t *testing.T) {
 }
 
 func TestAProcessDoesNotPauseIfNoOtherWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, forever)
 		require.Empty(t, holdRepeatedly(t, l, 100, 0))
 	})
 }
 
 func TestAPollingProcessLeavesTheLockFreeForAFifthOfTheTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		cfg := forever
 		cfg.NoWakeups = true
 		l, _ := newLocker(t, cfg)
@@ -80,7 +80,7 @@ func TestAPollingProcessLeavesTheLockFreeForAFifthOfTheTime(t *testing.T) {
 }
 
 func TestACallerWithADeadlineDoesNotPausePastIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.woken = true
 		holdRepeatedly(t, l, 52, 0)
@@ -93,7 +93,7 @@ func TestACallerWithADeadlineDoesNotPausePastIt(t *testing.T) {
 }
 
 func TestAShortWaitPausesUntilItsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, forever)
 		store.woken = true
 		holdRepeatedly(t, l, 52, 0)
@@ -106,7 +106,7 @@ func TestAShortWaitPausesUntilItsEnd(t *testing.T) {
 }
 
 func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, NoWakeups: true, TTL: time.Second})
 		require.NoError(t, acquire(t, l).Release(background)) // begins a streak, so the next release may pause
 		late := acquire(t, l)
@@ -119,7 +119,7 @@ func TestALateReleaseOfALostLeaseCausesNoPause(t *testing.T) {
 }
 
 func TestAPauseForOtherProcessesIsShort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		store.woken = true
 		l, err := assemble.Locker(store, longBackoff)

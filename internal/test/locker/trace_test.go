@@ -16,10 +16,11 @@ import (
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 func TestHooksAreCalledInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var got []string
 		note := func(what string) func(distlock.Event) {
@@ -58,7 +59,7 @@ func TestHooksAreCalledInOrder(t *testing.T) {
 }
 
 func TestTheElapsedTimeOfAnAcquisitionIncludesTheWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var took []time.Duration
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, Trace: &distlock.Trace{
 			Acquired: func(e distlock.Event) { took = append(took, e.Elapsed) },
@@ -75,7 +76,7 @@ func TestTheElapsedTimeOfAnAcquisitionIncludesTheWait(t *testing.T) {
 }
 
 func TestLostIsCalledForAnUnusedHandle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		lost := make(chan distlock.Event, 1)
 		l, _ := newLocker(t, distlock.Config{TTL: time.Second, Trace: &distlock.Trace{Lost: func(e distlock.Event) { lost <- e }}})
 		h := acquire(t, l)
@@ -87,7 +88,7 @@ func TestLostIsCalledForAnUnusedHandle(t *testing.T) {
 }
 
 func TestReleasedHasTheEndOfTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var got []time.Time
 		l, _ := newLocker(t, distlock.Config{TTL: 3 * time.Second, Trace: &distlock.Trace{
 			Released: func(e distlock.Event) { got = append(got, e.ValidUntil) },
@@ -106,7 +107,7 @@ func TestReleasedHasTheEndOfTheLease(t *testing.T) {
 }
 
 func TestAHookMayReleaseTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var h *distlock.Handle
 		got := make(map[string]int)
 		release := func(what string) func(distlock.Event) {
@@ -127,7 +128,7 @@ func TestAHookMayReleaseTheLock(t *testing.T) {
 
 func TestAHookThatPanicsDoesNotBlockRelease(t *testing.T) {
 	for _, op := range []string{"extend", "release"} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			l, store := newLocker(t, distlock.Config{Trace: &distlock.Trace{Vote: func(e distlock.Event) {
 				if e.Op == op {
 					op = "" // once
@@ -146,7 +147,7 @@ func TestAHookThatPanicsDoesNotBlockRelease(t *testing.T) {
 }
 
 func TestAHookThatPanicsDoesNotBlockTheNextWaiter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		panics := true
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, Trace: &distlock.Trace{Vote: func(e distlock.Event) {
 			if e.Op == "release" && panics {
@@ -164,7 +165,7 @@ func TestAHookThatPanicsDoesNotBlockTheNextWaiter(t *testing.T) {
 }
 
 func TestAHookThatPanicsDoesNotBlockOtherLocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, _ := newLocker(t, distlock.Config{Trace: &distlock.Trace{Acquired: func(e distlock.Event) {
 			if e.Key == "k" {
 				panic("boom")
@@ -177,7 +178,7 @@ func TestAHookThatPanicsDoesNotBlockOtherLocks(t *testing.T) {
 }
 
 func TestAHookMayCallTheHandle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var h *distlock.Handle
 		l, store := newLocker(t, distlock.Config{TTL: 3 * time.Second, Trace: &distlock.Trace{
 			Extended: func(distlock.Event) { _ = h.Release(context.Background()) },
@@ -204,7 +205,7 @@ func (s checksAfterSuspend) Extend(ctx context.Context, req backend.ExtendReques
 }
 
 func TestAHookMayReleaseALeaseThatEndsDuringItsExtension(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var h *distlock.Handle
 		l, err := assemble.Locker(checksAfterSuspend{newFakeStore()}, distlock.Config{TTL: 30 * time.Second, Trace: &distlock.Trace{
 			Lost: func(distlock.Event) { _ = h.Release(context.Background()) },
@@ -242,7 +243,7 @@ func TestEndedIsCalledOnceForEachLease(t *testing.T) {
 		}, time.Second, distlock.ErrLost},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tier.Seeded(t, func(t *testing.T) {
 				var ended []distlock.Event
 				l, store := newLocker(t, distlock.Config{TTL: 3 * time.Second, Trace: &distlock.Trace{
 					Ended: func(e distlock.Event) { ended = append(ended, e) },
@@ -262,7 +263,7 @@ func TestEndedIsCalledOnceForEachLease(t *testing.T) {
 }
 
 func TestAKeyIsNeverCountedAsHeldTwice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var held, maxHeld atomic.Int64
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, Trace: &distlock.Trace{
 			Acquired: func(distlock.Event) { maxHeld.Store(max(maxHeld.Load(), held.Add(1))) },
@@ -279,7 +280,7 @@ func TestAKeyIsNeverCountedAsHeldTwice(t *testing.T) {
 }
 
 func TestGaveUpIsCalledForEachCallThatFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		var events []distlock.Event
 		l, store := newLocker(t, distlock.Config{KeyPrefix: "p:", Trace: &distlock.Trace{
 			GaveUp: func(e distlock.Event) { events = append(events, e) },
@@ -314,7 +315,7 @@ type contextKey struct{}
 
 // Each event has the values of the call that caused it, or of the acquisition.
 func TestEventsHaveTheContextOfTheirCause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		called := func(name string) context.Context { return context.WithValue(background, contextKey{}, name) }
 		var mu sync.Mutex
 		got := make(map[string]map[string]bool) // hook and cause, and whether the context had ended

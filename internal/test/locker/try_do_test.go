@@ -3,13 +3,13 @@ package locker_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/memstore"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // busyServer returns a Locker whose server has the key "busy" for 30 s, for another process.
@@ -28,7 +28,7 @@ func busyServer(t *testing.T) (*memstore.Server, *distlock.Locker) {
 func failingWork(context.Context) error { return errWork }
 
 func TestTryDoSkipsAHeldKeyAndWaitsOnlyIfAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		_, l := busyServer(t)
 		for wait, opts := range map[time.Duration][]distlock.Option{0: nil, time.Second: {distlock.WithWait(time.Second)}} {
 			began := time.Now()
@@ -44,7 +44,7 @@ func TestTryDoSkipsAHeldKeyAndWaitsOnlyIfAsked(t *testing.T) {
 }
 
 func TestTryDoRenewsItsLeaseAndReturnsTheErrorsOfDo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		server, l := busyServer(t)
 		ran, err := l.TryDo(t.Context(), "free", func(ctx context.Context) error {
 			_, err := l.TryAcquire(ctx, "busy")
@@ -62,7 +62,7 @@ func TestTryDoRenewsItsLeaseAndReturnsTheErrorsOfDo(t *testing.T) {
 
 func TestTryDoFailsIfItsWaitIsInterrupted(t *testing.T) {
 	for _, want := range []error{distlock.ErrUnavailable, distlock.ErrClosed, context.Canceled} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			server, l := busyServer(t)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -81,7 +81,7 @@ func TestTryDoFailsIfItsWaitIsInterrupted(t *testing.T) {
 
 func TestTryDoDoesNotTakeItsCallerForAnotherOwner(t *testing.T) {
 	for _, outer := range [][]distlock.Option{nil, {distlock.WithShared()}, {distlock.WithPermits(1)}} {
-		synctest.Test(t, func(t *testing.T) {
+		tier.Seeded(t, func(t *testing.T) {
 			_, l := busyServer(t)
 			require.NoError(t, l.Do(t.Context(), "own", func(held context.Context) error {
 				limited, cancel := context.WithTimeout(held, time.Minute)
@@ -101,7 +101,7 @@ func TestTryDoDoesNotTakeItsCallerForAnotherOwner(t *testing.T) {
 }
 
 func TestTryDoSkipsACompletedJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		_, l := busyServer(t)
 		_, err := l.Once(t.Context(), "job", time.Hour, func(context.Context) error { return nil })
 		require.NoError(t, err)

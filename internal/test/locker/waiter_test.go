@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -57,7 +56,7 @@ func (s *slowStore) HandOver(ctx context.Context, req backend.HandOverRequest) b
 // notifications from the nodes.
 func TestNoWaiterWaitsLongForAFreeLock(t *testing.T) {
 	for seed := range uint64(300) {
-		synctest.Test(t, func(t *testing.T) { runWorkers(t, seed) })
+		tier.Seeded(t, func(t *testing.T) { runWorkers(t, seed) })
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/assemble"
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // hookedStore is a fakeStore that calls during at the end of each Acquire.
@@ -30,7 +31,7 @@ func (s *hookedStore) Acquire(ctx context.Context, req backend.AcquireRequest) b
 }
 
 func TestAHeadThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -54,7 +55,7 @@ func TestAHeadThatLeavesDuringItsAttemptWakesTheNext(t *testing.T) {
 }
 
 func TestACancelledFirstAttemptWakesTheCallersBehindIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -75,7 +76,7 @@ func TestACancelledFirstAttemptWakesTheCallersBehindIt(t *testing.T) {
 }
 
 func TestAReleaseDuringAnAttemptIsNotMissed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -93,7 +94,7 @@ func TestAReleaseDuringAnAttemptIsNotMissed(t *testing.T) {
 }
 
 func TestATryThatReleasesItsGrantWakesTheHead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &hookedStore{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -116,7 +117,7 @@ func TestATryThatReleasesItsGrantWakesTheHead(t *testing.T) {
 
 // The next head must subscribe again, because the nodes notify each subscription once.
 func TestTheNextHeadSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		cfg := longBackoff
 		cfg.MaxRetries = 1
 		l, store := newLocker(t, cfg)
@@ -136,7 +137,7 @@ func TestTheNextHeadSubscribesWhenTheAttemptsAreUsedUp(t *testing.T) {
 }
 
 func TestTheNextHeadTakesOverTheSubscription(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := newFakeStore()
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -173,7 +174,7 @@ func (s *releasesInAwait) Await(req backend.AwaitRequest) (stop func()) {
 }
 
 func TestAReleaseDuringASubscriptionIsNotMissed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		store := &releasesInAwait{fakeStore: newFakeStore()}
 		l, err := assemble.Locker(store, longBackoff)
 		require.NoError(t, err)
@@ -189,7 +190,7 @@ func TestAReleaseDuringASubscriptionIsNotMissed(t *testing.T) {
 // wakeSpuriously starts 20 waiters. For a minute the nodes notify them that the lock is free, but
 // do not answer their attempts.
 func wakeSpuriously(t *testing.T, f func(store *fakeStore, c *waiters)) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
 		store.setVerdict("acquire", backend.Unanswered)
 		c := newWaiters(t, l)
@@ -228,7 +229,7 @@ func TestSpuriousWakeUpsDoNotDelayTheWaitersBehind(t *testing.T) {
 }
 
 func TestANodeThatReportsAFreeLockEndsTheBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, longBackoff)
 		store.lockAsOther("k", time.Hour)
 		c := newWaiters(t, l)
@@ -242,7 +243,7 @@ func TestANodeThatReportsAFreeLockEndsTheBackoff(t *testing.T) {
 }
 
 func TestANewCallerEndsTheLongBackoffOfTheHead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, MaxRetryDelay: time.Hour, NoWakeups: true})
 		store.lockAsOther("k", 24*time.Hour)
 		c := newWaiters(t, l)
@@ -260,7 +261,7 @@ func TestANewCallerEndsTheLongBackoffOfTheHead(t *testing.T) {
 // TestAWaiterThatJoinsDuringAReleaseGetsTheLock makes many releases and failed first attempts
 // at the same time. Virtual time advances only if all callers sleep, so any wait is a missed release.
 func TestAWaiterThatJoinsDuringAReleaseGetsTheLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		began := time.Now()
 		l, _ := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever})
 		var all sync.WaitGroup
@@ -286,7 +287,7 @@ func TestAWaiterThatJoinsDuringAReleaseGetsTheLock(t *testing.T) {
 }
 
 func TestANotificationEndsTheBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: distlock.RetryForever, RetryDelay: time.Hour, MaxRetryDelay: time.Hour})
 		store.lockAsOther("k", 24*time.Hour)
 		c := newWaiters(t, l)
@@ -304,7 +305,7 @@ func TestANotificationEndsTheBackoff(t *testing.T) {
 }
 
 func TestNoWakeupsDisablesNotifications(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{MaxRetries: 2, NoWakeups: true})
 		h := acquire(t, l)
 		_, err := l.Acquire(background, "k")

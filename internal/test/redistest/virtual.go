@@ -5,7 +5,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -16,7 +15,7 @@ import (
 // Virtual runs a test on virtual time, with the real go-redis. In it, the servers of this package are
 // miniredis, and all connections are in memory. Create clients with [Connect] or the methods named
 // Client. A timeout then takes no real time, and ends at the same instant on every machine. Backoffs
-// and the order of goroutines stay random.
+// follow from the seed, as [tier.Seeded] explains.
 //
 // go-redis shares a pool of timers among all clients, and a timer must not enter or leave virtual
 // time. So the test must not be parallel, and each test of its package that uses go-redis on real
@@ -31,7 +30,7 @@ func Virtual(t *testing.T, test func(*testing.T)) {
 	}
 	emptyPools()
 	defer emptyPools()
-	synctest.Test(t, func(t *testing.T) {
+	tier.Seeded(t, func(t *testing.T) {
 		// go-redis's last dials end in this time. A goroutine that outlasts it has
 		// leaked, and synctest fails the test.
 		t.Cleanup(func() { time.Sleep(2 * time.Minute) })

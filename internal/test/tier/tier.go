@@ -18,6 +18,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -66,6 +68,17 @@ func Seed(tb testing.TB) uint64 {
 	require.NoError(tb, err, "DISTLOCK_SEED")
 	tb.Logf("DISTLOCK_SEED=%d", seed)
 	return seed
+}
+
+// Seeded runs a test on virtual time, like [synctest.Test], with tokens that follow from [Seed]. A Locker
+// takes the jitter of its backoffs from its tokens, so the backoffs repeat with the seed too. Only the
+// order of goroutines and of timers that are due at once stays random.
+//
+// The source of the tokens belongs to the whole process, so neither the test nor a parent may be parallel.
+func Seeded(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	cryptotest.SetGlobalRandom(t, Seed(t))
+	synctest.Test(t, test)
 }
 
 // Optimized reports whether the compiler inlines: if not, allocations and frames are
