@@ -17,12 +17,12 @@ import (
 // This file has what calls and handles do when a server has restarted or been promoted. Calls sit out its pause, and holders
 // use that time to put their keys back. Package recovery has the rules.
 
-// memory returns the Memory of a request for a lease of ttl, or 0 if the Locker has no recovery.
-func (l *Locker) memory(ttl time.Duration) time.Duration {
+// riskPeriod returns the RiskPeriod of a request for a lease of ttl, or 0 if the Locker has no recovery.
+func (l *Locker) riskPeriod(ttl time.Duration) time.Duration {
 	if !l.recovers {
 		return 0
 	}
-	return recovery.Memory(max(ttl, l.cfg.TTL))
+	return recovery.RiskPeriod(max(ttl, l.cfg.TTL))
 }
 
 // On a quorum, a request may meet the restarts of several nodes in a row. But it outlasts only so many, or a server that keeps
@@ -65,7 +65,7 @@ type restoration struct {
 	firstStart, firstEnd clock.Instant // of the term of the acquisition; they are constant
 
 	mu           sync.Mutex
-	confirmation recovery.Confirmation
+	confirmation recovery.LeaseState
 	underWay     int           // of those that the watch has begun
 	beganAt      clock.Instant // of the latest one
 	terms        termLog       // empty unless the watch has found replicas
@@ -73,11 +73,11 @@ type restoration struct {
 
 // init is called with the term of the acquisition.
 func (r *restoration) init(first lease.Term, grantors []string) {
-	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.Confirmed(first.Start, first.End, grantors...)
+	r.firstStart, r.firstEnd, r.confirmation = first.Start, first.End, recovery.NewLeaseState(first.Start, first.End, grantors...)
 }
 
 // noteExtension records that a majority has agreed to the extension for term. The lease must have that term already, so that
-// each restoration covers the term of the Confirmation from which it is made.
+// each restoration covers the term of the LeaseState from which it is made.
 func (h *Handle) noteExtension(term lease.Term) {
 	r := &h.restoration
 	r.mu.Lock()
@@ -94,7 +94,7 @@ func (h *Handle) noteEpoch(e *recovery.Epoch) {
 	now := clock.Now()
 	// On a quorum, one restoration may wait for a hung node while another node needs a second try within its pause.
 	mayBegin := r.underWay == 0 || r.underWay == 1 && now.Sub(r.beganAt) >= recovery.OverlapAfter
-	if !mayBegin || !r.confirmation.MustAsk(e, now) {
+	if !mayBegin || !r.confirmation.NeedsRestore(e, now) {
 		return
 	}
 	r.underWay, r.beganAt = r.underWay+1, now
@@ -176,15 +176,15 @@ func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest 
 	r.mu.Unlock()
 	req := backend.RestoreRequest{
 		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
-		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, Memory: h.l.memory(h.ttl),
-		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, Confirmation: asked,
+		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, RiskPeriod: h.l.riskPeriod(h.ttl),
+		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, LeaseState: asked,
 		OnAnswer: func(e *recovery.Epoch) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if r.confirmation.MayBeLostIn(e) {
 				r.terms = nil // The replicas of e have yet to get the key.
 			}
-			r.confirmation = r.confirmation.WithAnswer(e, asked, now)
+			r.confirmation = r.confirmation.WithRestoreReply(e, asked, now)
 		},
 	}
 	req.FencingToken, req.HeldSince = h.grant()
@@ -238,10 +238,10 @@ func (l *Locker) askServers() {
 		return
 	}
 	req := backend.WatchRequest{
-		Leases: make([]backend.Watched, len(handles)), Memory: l.memory(0),
+		Leases: make([]backend.Watched, len(handles)), RiskPeriod: l.riskPeriod(0),
 		OnEpoch: func(i int, e *recovery.Epoch) { handles[i].noteEpoch(e) },
-		OnStanding: func(i int, copiedBefore clock.Instant, replaced error) {
-			handles[i].noteStanding(copiedBefore, replaced)
+		OnMasterStatus: func(i int, replicatedBefore clock.Instant, replaced error) {
+			handles[i].noteStanding(replicatedBefore, replaced)
 		},
 	}
 	for i, h := range handles {
@@ -307,32 +307,32 @@ type loggedTerm struct {
 // maxLoggedTerms covers the seconds between a promotion and its verdict, even if the term changes at each turn of the watch.
 const maxLoggedTerms = 16
 
-// advance adds current, the term of the lease, and returns the latest term that was confirmed before copiedBefore. That is
+// advance adds current, the term of the lease, and returns the latest term that was confirmed before replicatedBefore. That is
 // the zero value if there is none.
-func (t *termLog) advance(current lease.Term, copiedBefore clock.Instant) (copied lease.Term) {
+func (t *termLog) advance(current lease.Term, replicatedBefore clock.Instant) (copied lease.Term) {
 	log := *t
 	if len(log) == 0 || log[len(log)-1].Term != current {
 		log = append(log, loggedTerm{current, clock.Now()})
 	}
-	for len(log) > 1 && log[1].by.Before(copiedBefore) {
+	for len(log) > 1 && log[1].by.Before(replicatedBefore) {
 		log = log[1:]
 	}
 	if len(log) > maxLoggedTerms {
 		log = slices.Delete(log, 1, 2)
 	}
 	*t = log
-	if log[0].by.Before(copiedBefore) {
+	if log[0].by.Before(replicatedBefore) {
 		copied = log[0].Term
 	}
 	return copied
 }
 
 // noteStanding is called at each turn of the watch: see backend.WatchRequest.
-func (h *Handle) noteStanding(copiedBefore clock.Instant, replaced error) {
+func (h *Handle) noteStanding(replicatedBefore clock.Instant, replaced error) {
 	term, _ := h.lease.Term()
 	r := &h.restoration
 	r.mu.Lock()
-	copied := r.terms.advance(term, copiedBefore)
+	copied := r.terms.advance(term, replicatedBefore)
 	r.mu.Unlock()
 	if replaced == nil || !copied.End.Before(term.End) {
 		return

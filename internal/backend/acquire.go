@@ -12,9 +12,9 @@ type AcquireRequest struct {
 	TTL          time.Duration
 	RestartGuard time.Duration // a node that has started less than this ago abstains; 0 for no guard
 
-	// Memory is 0 without the recovery. Otherwise it is the result of recovery.Memory: a node that is younger may pause, and
+	// RiskPeriod is 0 without the recovery. Otherwise it is the result of recovery.RiskPeriod: a node that is younger may pause, and
 	// on a quorum its grant may be in doubt.
-	Memory time.Duration
+	RiskPeriod time.Duration
 
 	// FencingHint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's Unix time in µs. The Store
 	// may take it as a lower bound, or use the nodes' clocks instead.
@@ -63,7 +63,7 @@ type AcquireResult struct {
 
 	FencingToken int64 // if Agreed; 0 if the request had no FencingHint
 
-	Grantors []string // if Agreed: the promoted masters that have the lock, for its recovery.Confirmation
+	Grantors []string // if Agreed: the promoted masters that have the lock, for its recovery.LeaseState
 	Grant    Grant    // if Agreed on a quorum, and otherwise nil
 
 	// The other fields explain any other verdict.

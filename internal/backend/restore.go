@@ -10,16 +10,16 @@ import (
 
 // A WatchRequest asks the servers that have leases whether they have restarted or been replaced. Each server gets one request.
 type WatchRequest struct {
-	Leases []Watched     // at least one
-	Memory time.Duration // as in AcquireRequest
+	Leases     []Watched     // at least one
+	RiskPeriod time.Duration // as in AcquireRequest
 
 	// OnEpoch is called when a server has answered, once for each of its leases, with the index in Leases. It runs on
 	// another goroutine, and must not block.
 	OnEpoch func(lease int, e *recovery.Epoch)
 
-	// OnStanding is called during Watch for each lease on a lone node that has replicas. Those have all writes that were confirmed
-	// before copiedBefore. replaced is nil, or says why the master is presumed replaced. It must not block.
-	OnStanding func(lease int, copiedBefore clock.Instant, replaced error)
+	// OnMasterStatus is called during Watch for each lease on a lone node that has replicas. Those have all writes that were confirmed
+	// before replicatedBefore. replaced is nil, or says why the master is presumed replaced. It must not block.
+	OnMasterStatus func(lease int, replicatedBefore clock.Instant, replaced error)
 }
 
 // A Watched is a lease in a WatchRequest.
@@ -40,18 +40,18 @@ type RestoreRequest struct {
 	FencingToken int64
 	HeldSince    clock.Instant
 
-	Purpose Purpose
-	TTL     time.Duration // that covers the rest of the lease; it has no effect with ToRelease
-	Memory  time.Duration // as in AcquireRequest
+	Purpose    Purpose
+	TTL        time.Duration // that covers the rest of the lease; it has no effect with ToRelease
+	RiskPeriod time.Duration // as in AcquireRequest
 
 	// IsFirstTerm means that the TTL of the acquisition is not over. A node that knows the grant and lacks the key has
 	// then deleted it.
 	IsFirstTerm bool
 
-	// Confirmation decides which nodes may take the key back. OnAnswer is called with the epoch of each that has
+	// LeaseState decides which nodes may take the key back. OnAnswer is called with the epoch of each that has
 	// answered, also after Restore has returned. It must not block.
-	Confirmation recovery.Confirmation
-	OnAnswer     func(*recovery.Epoch)
+	LeaseState recovery.LeaseState
+	OnAnswer   func(*recovery.Epoch)
 
 	// Denial has the votes on the request that was denied, unless the Purpose is ToHold. The nodes that have agreed to
 	// that count as agreeing.

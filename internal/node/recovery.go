@@ -89,7 +89,7 @@ func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Re
 	if reply.Outcome != backend.Granted || !n.monitor.IsReplaced(key) {
 		return reply
 	}
-	q := monitor.NewEpochCheck(key, recovery.Memory(ttl)).WithReport()
+	q := monitor.NewEpochCheck(key, recovery.RiskPeriod(ttl)).WithReport()
 	if answer, err := x.run(n.monitor.PollScript(q)); err == nil {
 		n.monitor.RecordReply(q, answer)
 	}

@@ -65,7 +65,7 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 func (e *election) grantors() (promotions []string) {
 	for i := range e.replies {
 		promotion := e.replies[i].Promotion
-		if e.memory > 0 && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
+		if e.riskPeriod > 0 && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
 			promotion = e.nodes[i].History(e.key).PromotionOf(clock.Now())
 		}
 		if promotion != "" {
@@ -78,7 +78,7 @@ func (e *election) grantors() (promotions []string) {
 // repairPaused gives a lock that e has won to the nodes that have paused, or may yet turn out to.
 func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64) {
 	for i, r := range e.replies {
-		if req.Memory > 0 && (r.IsPaused || isMissing(r)) {
+		if req.RiskPeriod > 0 && (r.IsPaused || isMissing(r)) {
 			e.exchanges[i].RepairIfPaused(req, fencingToken, r.IsPaused)
 		}
 	}
@@ -89,7 +89,7 @@ func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64)
 // mutex.
 func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
 	isYoungGrant := func(r node.Reply) bool {
-		return r.IsPaused || r.Outcome == backend.Granted && r.Epoch.IsYoung(e.memory, now)
+		return r.IsPaused || r.Outcome == backend.Granted && r.Epoch.IsAtRisk(e.riskPeriod, now)
 	}
 	if !slices.ContainsFunc(replies, isYoungGrant) {
 		return nil
@@ -108,7 +108,7 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 		case r.IsPaused:
 			v.Answer = recovery.Paused
 		case isMissing(*r) && !n.Silent(e.key):
-			v.Answer = recovery.Awaited
+			v.Answer = recovery.Pending
 		}
 	}
 	return voters
@@ -118,7 +118,7 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 // grants that count. It returns 0 if they cannot, or if the votes are a majority already.
 func (e *election) pauseToMajority(votes int) time.Duration {
 	lacking := majority.Of(len(e.nodes)) - votes
-	if e.memory == 0 || lacking <= 0 {
+	if e.riskPeriod == 0 || lacking <= 0 {
 		return 0
 	}
 	var paused []int
@@ -134,7 +134,7 @@ func (e *election) pauseToMajority(votes int) time.Duration {
 	later, now := slices.Clone(e.replies), clock.Now()
 	for n, i := range paused {
 		later[i].Outcome = backend.Granted
-		if n+1 >= lacking && recovery.Discounted(e.voters(later, now), e.memory, now) == nil {
+		if n+1 >= lacking && recovery.Discounted(e.voters(later, now), e.riskPeriod, now) == nil {
 			return pauseIn(e.replies[i : i+1])
 		}
 	}
@@ -167,12 +167,12 @@ func (e *election) endAfterPause() {
 	}
 }
 
-// hasPausedWithData reports whether r is of a node that recovery.Excused may choose.
+// hasPausedWithData reports whether r is of a node that recovery.Exempt may choose.
 func hasPausedWithData(r node.Reply) bool { return r.IsPaused && r.Epoch.Loaded != recovery.Nothing }
 
 // mayExcuse reports whether nodes that have paused could still complete a majority without waiting.
 func (e *election) mayExcuse() bool {
-	if e.tally.got[abstained] == 0 || e.memory == 0 || len(e.nodes) == 1 {
+	if e.tally.got[abstained] == 0 || e.riskPeriod == 0 || len(e.nodes) == 1 {
 		return false
 	}
 	paused := countFunc(e.replies, hasPausedWithData)
@@ -185,7 +185,7 @@ func (e *election) excused() []int {
 		return nil
 	}
 	now := clock.Now()
-	return recovery.Excused(e.voters(e.replies, now), e.memory, now)
+	return recovery.Exempt(e.voters(e.replies, now), e.riskPeriod, now)
 }
 
 // askExcused repeats the request of an attempt to the nodes that are excused from their pause, if the attempt has failed without
@@ -202,7 +202,7 @@ func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, fir
 		return first
 	}
 	second := s.newElection(req.Key, nil, onLock) // The hook has had the votes of the first one.
-	second.memory, second.began = first.memory, first.began
+	second.riskPeriod, second.began = first.riskPeriod, first.began
 	copy(second.exchanges, first.exchanges)
 	for i, r := range first.replies {
 		if !slices.Contains(excused, i) {
@@ -213,7 +213,7 @@ func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, fir
 	again := *req
 	again.Waits, again.Yields, again.Waited = false, false, req.Waited+time.Since(first.began)
 	for _, i := range excused {
-		call := node.AcquireExcused(&again, first.replies[i].Epoch)
+		call := node.AcquireExempt(&again, first.replies[i].Epoch)
 		call.Wanted = second.isOpen
 		second.start(ctx, i, call)
 	}
@@ -251,7 +251,7 @@ func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
 func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
 
 // mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
-func (e *election) mayDoubt() bool { return e.memory > 0 && e.tally.got[yes] < len(e.nodes) }
+func (e *election) mayDoubt() bool { return e.riskPeriod > 0 && e.tally.got[yes] < len(e.nodes) }
 
 // awaitsElders reports whether the majority that has granted the lock needs the answers of the other nodes.
 func (e *election) awaitsElders() bool {
@@ -259,7 +259,7 @@ func (e *election) awaitsElders() bool {
 		return false
 	}
 	now := clock.Now()
-	return recovery.MustWait(e.voters(e.replies, now), e.memory, now)
+	return recovery.MustWait(e.voters(e.replies, now), e.riskPeriod, now)
 }
 
 // discountRestarted turns the grants that must not count into abstentions, and returns the verdict on an attempt that
@@ -269,13 +269,13 @@ func (e *election) discountRestarted() backend.Verdict {
 		return backend.Agreed
 	}
 	now := clock.Now()
-	discounted := recovery.Discounted(e.voters(e.replies, now), e.memory, now)
+	discounted := recovery.Discounted(e.voters(e.replies, now), e.riskPeriod, now)
 	for _, i := range discounted {
 		r, condition := &e.replies[i], "all nodes grant"
 		if r.Epoch.Loaded == recovery.Snapshot {
 			condition = "no node refuses"
 		}
-		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.memory).Sub(now)
+		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.riskPeriod).Sub(now)
 		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if %s",
 			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond), condition)
 	}

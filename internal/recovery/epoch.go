@@ -26,9 +26,9 @@ const (
 	changeOver = time.Minute
 )
 
-// Memory returns for how long after its start a server may lack a lease that still runs, by the server's own count. ttl
+// RiskPeriod returns for how long after its start a server may lack a lease that still runs, by the server's own count. ttl
 // is the longest TTL that the caller knows of.
-func Memory(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeError }
+func RiskPeriod(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeError }
 
 // A Report is what a server says about its process: see lib/epoch.lua.
 type Report struct {
@@ -37,14 +37,14 @@ type Report struct {
 	Promotion   string        // the Replication.ID of a promoted master, and otherwise ""
 	Replication Replication
 
-	LastSave      string // "" unless it can serve as a Stamp
+	LastSave      string // "" unless it can serve as a Fingerprint
 	LacksLastSave bool   // it never will
 
 	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
-	HasLoadedKeys bool // from a snapshot, which may have taken any part of Age
-	HasLog        bool // it has an append-only file
-	HasLoadedLog  bool // and has found that file at its start
-	OmitsData     bool // it has not told them
+	HasLoadedKeys    bool // from a snapshot, which may have taken any part of Age
+	HasAOF           bool // it has an append-only file
+	HasLoadedAOF     bool // and has found that file at its start
+	OmitsPersistence bool // it has not told them
 }
 
 // A Source is what a server has loaded at its start.
@@ -54,25 +54,25 @@ type Source uint8
 const (
 	Nothing  Source = iota // it has started empty, was promoted, or does not tell, as Redis 6 does not of a snapshot
 	Snapshot               // it lacks no lease after a clean shutdown, but may after a crash
-	Log                    // an append-only file, which lacks the last seconds at most
+	AOF                    // an append-only file, which lacks the last seconds at most
 )
 
 func (r Report) source() Source {
 	switch {
-	case r.HasLoadedLog:
-		return Log
+	case r.HasLoadedAOF:
+		return AOF
 	case r.HasLoadedKeys:
 		return Snapshot
 	}
 	return Nothing
 }
 
-// A Stamp is a value that each new epoch changes, and that costs the server much less than a Report. While the server has the
-// Stamp of a request, it sends no Report.
+// A Fingerprint is a value that each new epoch changes, and that costs the server much less than a Report. While the server has the
+// Fingerprint of a request, it sends no Report.
 //
 // The cheapest one is the answer of LASTSAVE. But a replica may have the same as its master, so a server that takes part in
 // replication gets its replication ID instead. So does one that refuses LASTSAVE.
-type Stamp struct {
+type Fingerprint struct {
 	Value           string // "" for none
 	IsReplicationID bool   // without a Value, the script must not call LASTSAVE
 }
@@ -80,7 +80,7 @@ type Stamp struct {
 // An Epoch is the life of one process of a server, or its part since a promotion, as one Locker sees it. It never changes.
 type Epoch struct {
 	RunID  string
-	HasLog bool
+	HasAOF bool
 	Loaded Source
 
 	mayHaveLog  bool // the server was too old to be asked, for the TTL of the first request
@@ -107,12 +107,12 @@ func (e *Epoch) ID() string {
 
 // isOf reports whether r comes from e. The signs of a promotion go when the backlog expires, which ends no epoch.
 func (e *Epoch) isOf(r Report) bool {
-	hasLostSigns := r.Promotion == "" && !e.NeedsDate() // Without them, it could never be dated.
+	hasLostSigns := r.Promotion == "" && !e.NeedsMarker() // Without them, it could never be dated.
 	return e.RunID == r.RunID && (e.Promotion == r.Promotion || hasLostSigns)
 }
 
 // isPausing reports whether e grants no lock at now.
-func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsDate() || now.Before(e.PauseEnd) }
+func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || now.Before(e.PauseEnd) }
 
 // divide returns a time that is later than each request that an earlier epoch has confirmed. A request that was sent
 // from then on has met e, or a later epoch.

@@ -9,7 +9,7 @@ import (
 
 // A State says what a Locker knows about a server.
 //
-//	Unknown ──► Missed
+//	Unknown ──► NeverReached
 //	   │          │
 //	   ▼          ▼           the pause ends
 //	  a Report ───► Pausing ◄────────────────► Serving
@@ -21,11 +21,11 @@ type State uint8
 
 // The states.
 const (
-	Unknown     State = iota // the server has not answered yet
-	Missed                   // as Unknown, but the Locker has met an outage
-	Pausing                  // the server's current epoch grants no lock yet
-	Serving                  // it does
-	Unsupported              // locks work as they do without the recovery
+	Unknown      State = iota // the server has not answered yet
+	NeverReached              // as Unknown, but the Locker has met an outage
+	Pausing                   // the server's current epoch grants no lock yet
+	Serving                   // it does
+	Unsupported               // locks work as they do without the recovery
 )
 
 // maxEpochs is how many epochs a History keeps. Behind a proxy, one address has an epoch for each shard.
@@ -39,7 +39,7 @@ type History struct {
 	hadOutage   bool
 	unsupported bool
 
-	stamp         Stamp // of the current one
+	stamp         Fingerprint // of the current one
 	lacksLastSave bool
 	isReplicated  bool
 	replicationID string
@@ -53,7 +53,7 @@ func (h History) State(now clock.Instant) State {
 	case h.unsupported:
 		return Unsupported
 	case current == nil && h.hadOutage:
-		return Missed
+		return NeverReached
 	case current == nil:
 		return Unknown
 	case current.isPausing(now):
@@ -71,7 +71,7 @@ func (h History) Current() *Epoch {
 }
 
 // PromotionOf returns the promoted master that has answered a request without a Report. asked is when that was made. The result
-// is "" if the server was not promoted, or if the request may have had the Stamp of another epoch.
+// is "" if the server was not promoted, or if the request may have had the Fingerprint of another epoch.
 func (h History) PromotionOf(asked clock.Instant) string {
 	if h.Current() == nil || !h.since.Before(asked) {
 		return ""
@@ -79,7 +79,7 @@ func (h History) PromotionOf(asked clock.Instant) string {
 	return h.Current().Promotion
 }
 
-// LacksLastSave reports whether LASTSAVE cannot serve as the server's Stamp.
+// LacksLastSave reports whether LASTSAVE cannot serve as the server's Fingerprint.
 func (h History) LacksLastSave() bool { return h.lacksLastSave }
 
 // IsReplicated reports whether the server's latest Report had an active Replication.
@@ -87,7 +87,7 @@ func (h History) IsReplicated() bool { return h.isReplicated }
 
 // A Policy has what the pause depends on, besides the server's History.
 type Policy struct {
-	Memory time.Duration // see the function Memory
+	RiskPeriod time.Duration // see the function RiskPeriod
 
 	// Startup is how long the server refuses all requests after its start, although it has no data to load.
 	Startup time.Duration
@@ -95,66 +95,66 @@ type Policy struct {
 
 // minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
 // for a day. Few servers need so long to load their data.
-func (p Policy) minAge() time.Duration { return min(p.Memory, maxMinAge) }
+func (p Policy) minAge() time.Duration { return min(p.RiskPeriod, maxMinAge) }
 
 const maxMinAge = 10 * time.Minute // OLD_MS in lib/epoch.lua
 
-// Terms tell the script of a request whether it may grant a lock. It may if any one of them holds. The ages do not
+// Conditions tell the script of a request whether it may grant a lock. It may if any one of them holds. The ages do not
 // admit a promoted master.
-type Terms struct {
-	Stamp         Stamp         // the server has this one
-	Served        []string      // its epoch has one of these IDs
+type Conditions struct {
+	Fingerprint   Fingerprint   // the server has this one
+	ServingIDs    []string      // its epoch has one of these IDs
 	MinAge        time.Duration // it is so old
 	MinAgeIfEmpty time.Duration // it is so old, and has loaded no keys
 }
 
-// Terms returns the Terms for a request that is sent at now.
-func (h History) Terms(p Policy, now clock.Instant) Terms {
-	t := Terms{Stamp: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
+// Conditions returns the Conditions for a request that is sent at now.
+func (h History) Conditions(p Policy, now clock.Instant) Conditions {
+	t := Conditions{Fingerprint: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
 	needsLog := func(e *Epoch) bool { return e.mayHaveLog && t.MinAge == maxMinAge } // Its age admits the request anyway.
 	switch {
 	case h.State(now) != Serving, needsLog(h.Current()), h.isUnsure && h.isReplicated:
-		t.Stamp = h.noStamp()
+		t.Fingerprint = h.noStamp()
 	case h.isUnsure && h.replicationID != "":
-		t.Stamp = Stamp{Value: h.replicationID, IsReplicationID: true}
+		t.Fingerprint = Fingerprint{Value: h.replicationID, IsReplicationID: true}
 	}
 	for i, e := range h.epochs {
 		if e.isPausing(now) || needsLog(e) {
 			continue
 		}
 		if i == 0 || now.Sub(e.Started) < t.MinAge+AgeError { // Any other is old enough.
-			t.Served = append(t.Served, e.RunID)
+			t.ServingIDs = append(t.ServingIDs, e.RunID)
 		}
 		if e.Promotion != "" {
-			t.Served = append(t.Served, e.Promotion)
+			t.ServingIDs = append(t.ServingIDs, e.Promotion)
 		}
 	}
 	return t
 }
 
-// TermsForReport is like Terms, for a request that must get a Report.
-func (h History) TermsForReport(p Policy, now clock.Instant) Terms {
-	t := h.Terms(p, now)
-	t.Stamp = h.noStamp()
+// ConditionsForReport is like Conditions, for a request that must get a Report.
+func (h History) ConditionsForReport(p Policy, now clock.Instant) Conditions {
+	t := h.Conditions(p, now)
+	t.Fingerprint = h.noStamp()
 	return t
 }
 
-func (h History) noStamp() Stamp { return Stamp{IsReplicationID: h.lacksLastSave} }
+func (h History) noStamp() Fingerprint { return Fingerprint{IsReplicationID: h.lacksLastSave} }
 
-// refreshInterval is how often a Locker in use checks more than the Stamp. A master with replicas must show how they are. Any other
+// refreshInterval is how often a Locker in use checks more than the Fingerprint. A master with replicas must show how they are. Any other
 // may have got its first one, which can have the same LASTSAVE. That cannot copy the data and take over in so short a time.
 const refreshInterval = time.Second
 
-// NeedsRefresh reports whether the request that is made at now must have the TermsForRefresh.
+// NeedsRefresh reports whether the request that is made at now must have the ConditionsForRefresh.
 func (h History) NeedsRefresh(now clock.Instant) bool { return now.Sub(h.refreshed) >= refreshInterval }
 
-// TermsForRefresh are those for a Report, unless the server is alone. Its first replica changes its replication ID, so that is enough.
-func (h History) TermsForRefresh(p Policy, now clock.Instant) Terms {
+// ConditionsForRefresh are those for a Report, unless the server is alone. Its first replica changes its replication ID, so that is enough.
+func (h History) ConditionsForRefresh(p Policy, now clock.Instant) Conditions {
 	h.isUnsure = true
-	return h.Terms(p, now)
+	return h.Conditions(p, now)
 }
 
-// WithRefresh returns h after such a request. The others keep the usual Stamp meanwhile, or a server that is slow would get dearer
+// WithRefresh returns h after such a request. The others keep the usual Fingerprint meanwhile, or a server that is slow would get dearer
 // requests. But they do not after an idle time, in which anything may have happened.
 func (h History) WithRefresh(now clock.Instant) History {
 	h.refreshed, h.isUnsure = now, now.Sub(h.refreshed) >= 2*refreshInterval
@@ -182,9 +182,9 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 	} else if e = h.epochs[i]; i > 0 && asked.Before(h.epochs[0].Seen) {
 		return h, e // This may be a late answer of a process that has ended since.
 	}
-	if e.mayHaveLog && !r.OmitsData {
+	if e.mayHaveLog && !r.OmitsPersistence {
 		told := *e
-		told.HasLog, told.Loaded, told.mayHaveLog = r.HasLog, r.source(), false
+		told.HasAOF, told.Loaded, told.mayHaveLog = r.HasAOF, r.source(), false
 		h.epochs = slices.Clone(h.epochs)
 		h.epochs[slices.Index(h.epochs, e)] = &told
 		e = &told
@@ -194,9 +194,9 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 		h.epochs, h.since = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
 	}
 	h.lacksLastSave, h.isReplicated, h.refreshed = h.lacksLastSave || r.LacksLastSave, r.Replication.IsActive, now
-	h.stamp, h.replicationID, h.isUnsure = Stamp{Value: r.LastSave}, r.Replication.ID, false
+	h.stamp, h.replicationID, h.isUnsure = Fingerprint{Value: r.LastSave}, r.Replication.ID, false
 	if h.lacksLastSave || h.isReplicated {
-		h.stamp = Stamp{Value: r.Replication.ID, IsReplicationID: true}
+		h.stamp = Fingerprint{Value: r.Replication.ID, IsReplicationID: true}
 	}
 	return h, e
 }
@@ -215,7 +215,7 @@ func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
 		minAge = h.minAgeIfEmpty(p)
 	}
 	return &Epoch{
-		RunID: r.RunID, HasLog: r.HasLog, Loaded: r.source(), mayHaveLog: r.OmitsData && r.Age >= maxMinAge,
+		RunID: r.RunID, HasAOF: r.HasAOF, Loaded: r.source(), mayHaveLog: r.OmitsPersistence && r.Age >= maxMinAge,
 		Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge)),
 		isFirst: !h.hasPast(), isSuccessor: len(h.epochs) > 0,
 	}

@@ -18,7 +18,7 @@ func at(seconds float64) clock.Instant {
 	return clock.Instant(time.Hour).Add(time.Duration(seconds*1000+0.5) * ms)
 }
 
-var policy = recovery.Policy{Memory: recovery.Memory(30 * time.Second)}
+var policy = recovery.Policy{RiskPeriod: recovery.RiskPeriod(30 * time.Second)}
 
 func report(run string, age time.Duration) recovery.Report {
 	return recovery.Report{RunID: run, Age: age, LastSave: "stamp of " + run}
@@ -54,7 +54,7 @@ func TestWhenAPauseEnds(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r, p := report("new", c.age), policy
 			r.HasLoadedKeys, p.Startup = c.loaded, c.startup
-			terms := c.history.Terms(p, at(100))
+			terms := c.history.Conditions(p, at(100))
 			minAge := terms.MinAgeIfEmpty
 			if c.loaded {
 				minAge = terms.MinAge
@@ -69,17 +69,17 @@ func TestWhenAPauseEnds(t *testing.T) {
 }
 
 func TestALongTTLDoesNotMakeNewProcessesPauseForLong(t *testing.T) {
-	require.Equal(t, 10*time.Minute, recovery.History{}.Terms(recovery.Policy{Memory: recovery.Memory(24 * time.Hour)}, at(0)).MinAge)
+	require.Equal(t, 10*time.Minute, recovery.History{}.Conditions(recovery.Policy{RiskPeriod: recovery.RiskPeriod(24 * time.Hour)}, at(0)).MinAge)
 }
 
 func TestTermsAdmitAnEpochOnlyAfterItsPause(t *testing.T) {
 	h := learn(recovery.History{}, report("new", 0), at(100))
 	require.Equal(t, recovery.Pausing, h.State(at(101.999)))
-	during, after := h.Terms(policy, at(101.999)), h.Terms(policy, at(102))
-	require.Empty(t, during.Stamp.Value)
-	require.Empty(t, during.Served)
-	require.Equal(t, "stamp of new", after.Stamp.Value)
-	require.Equal(t, []string{"new"}, after.Served)
+	during, after := h.Conditions(policy, at(101.999)), h.Conditions(policy, at(102))
+	require.Empty(t, during.Fingerprint.Value)
+	require.Empty(t, during.ServingIDs)
+	require.Equal(t, "stamp of new", after.Fingerprint.Value)
+	require.Equal(t, []string{"new"}, after.ServingIDs)
 
 	h = learn(h, report("new", time.Second), at(101))
 	require.Equal(t, at(102), h.Current().PauseEnd, "a further report does not prolong the pause")
@@ -93,7 +93,7 @@ func TestALateAnswerOfAnEarlierProcessChangesNothing(t *testing.T) {
 
 	back := learn(h, report("old", time.Hour), at(110)) // as after a failback
 	require.Equal(t, "old", back.Current().RunID)
-	require.Equal(t, "stamp of old", back.Terms(policy, at(110)).Stamp.Value)
+	require.Equal(t, "stamp of old", back.Conditions(policy, at(110)).Fingerprint.Value)
 	require.Equal(t, "new", h.Current().RunID, "a History never changes")
 }
 
@@ -102,27 +102,27 @@ func TestEachShardBehindAProxyPausesOnce(t *testing.T) {
 	for i := range 100 {
 		h = learn(h, report(fmt.Sprint("shard", i), 0), at(100))
 	}
-	require.Len(t, h.Terms(policy, at(102)).Served, 16)
-	require.Equal(t, []string{"shard99"}, h.Terms(policy, at(200)).Served, "the others are old enough")
+	require.Len(t, h.Conditions(policy, at(102)).ServingIDs, 16)
+	require.Equal(t, []string{"shard99"}, h.Conditions(policy, at(200)).ServingIDs, "the others are old enough")
 }
 
 func TestTheStatesOfAHistory(t *testing.T) {
 	var h recovery.History
 	require.Equal(t, recovery.Unknown, h.State(at(0)))
-	require.Equal(t, recovery.Missed, h.WithOutage().State(at(0)))
+	require.Equal(t, recovery.NeverReached, h.WithOutage().State(at(0)))
 	require.Equal(t, recovery.Unsupported, learn(h.WithoutSupport(), report("a", 0), at(0)).State(at(0)))
 }
 
 func TestALongTTLAsksAnOldServerForItsAppendOnlyFile(t *testing.T) {
-	r, long := report("old", 20*time.Minute), recovery.Policy{Memory: recovery.Memory(time.Hour)}
-	r.OmitsData = true
+	r, long := report("old", 20*time.Minute), recovery.Policy{RiskPeriod: recovery.RiskPeriod(time.Hour)}
+	r.OmitsPersistence = true
 	h := learn(recovery.History{}, r, at(0))
-	require.NotEmpty(t, h.Terms(policy, at(0)).Stamp.Value)
-	require.Empty(t, h.Terms(long, at(0)).Stamp.Value)
-	require.Empty(t, h.Terms(long, at(0)).Served)
+	require.NotEmpty(t, h.Conditions(policy, at(0)).Fingerprint.Value)
+	require.Empty(t, h.Conditions(long, at(0)).Fingerprint.Value)
+	require.Empty(t, h.Conditions(long, at(0)).ServingIDs)
 
-	r.OmitsData, r.HasLog = false, true
+	r.OmitsPersistence, r.HasAOF = false, true
 	h = learn(h, r, at(1))
-	require.True(t, h.Current().HasLog)
-	require.NotEmpty(t, h.Terms(long, at(1)).Stamp.Value)
+	require.True(t, h.Current().HasAOF)
+	require.NotEmpty(t, h.Conditions(long, at(1)).Fingerprint.Value)
 }

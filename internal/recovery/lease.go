@@ -7,8 +7,8 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// A Confirmation says which epochs know a lease. A key that one of those lacks was deleted or evicted, and must not come
-// back. A Confirmation never changes: its methods return a new one.
+// A LeaseState says which epochs know a lease. A key that one of those lacks was deleted or evicted, and must not come
+// back. A LeaseState never changes: its methods return a new one.
 //
 // An epoch that began after the lease was last confirmed goes through these states. So does a promoted master that has not
 // granted the lease, because the old master may still have granted or extended it after the promotion:
@@ -18,7 +18,7 @@ import (
 // Only the first state lets a request set the key. The second answer is for a holder that had lost its lease unnoticed before
 // the restart. Its key may be back first, and is then replaced by that of the later owner. An epoch is also asked again if an
 // extension that an earlier epoch may have confirmed has lengthened the term.
-type Confirmation struct {
+type LeaseState struct {
 	at, end  clock.Instant // of the term of the latest request that a majority has confirmed, among those that end last
 	answered []answered
 	grantors []string // the promoted masters that have granted the lease
@@ -31,23 +31,23 @@ type answered struct {
 	afterPause bool          // it was sent after the epoch's pause
 }
 
-// Confirmed returns the Confirmation of a lease whose acquisition has the given term. grantors are the promotions
+// NewLeaseState returns the LeaseState of a lease whose acquisition has the given term. grantors are the promotions
 // of the servers that have granted it.
-func Confirmed(start, end clock.Instant, grantors ...string) Confirmation {
-	return Confirmation{at: start, end: end, grantors: grantors}
+func NewLeaseState(start, end clock.Instant, grantors ...string) LeaseState {
+	return LeaseState{at: start, end: end, grantors: grantors}
 }
 
-func (c Confirmation) indexOf(e *Epoch) int {
+func (c LeaseState) indexOf(e *Epoch) int {
 	return slices.IndexFunc(c.answered, func(a answered) bool { return a.ID() == e.ID() })
 }
 
 // MayBeLostIn reports whether the restart or the promotion that began e may have taken the key of the lease. e may be nil.
-func (c Confirmation) MayBeLostIn(e *Epoch) bool {
+func (c LeaseState) MayBeLostIn(e *Epoch) bool {
 	return e != nil && c.at.Before(e.divide()) && c.indexOf(e) < 0 && !slices.Contains(c.grantors, e.Promotion)
 }
 
-// MustAsk reports whether the holder must send a restoration at now, because the watch has found e.
-func (c Confirmation) MustAsk(e *Epoch, now clock.Instant) bool {
+// NeedsRestore reports whether the holder must send a restoration at now, because the watch has found e.
+func (c LeaseState) NeedsRestore(e *Epoch, now clock.Instant) bool {
 	i := c.indexOf(e)
 	if i < 0 {
 		return c.MayBeLostIn(e)
@@ -58,7 +58,7 @@ func (c Confirmation) MustAsk(e *Epoch, now clock.Instant) bool {
 
 // WithExtension returns c after a majority has agreed to an extension with the given term. One that ends earlier than the
 // lease confirms nothing, because a snapshot may have brought the key back with less time than the lease has.
-func (c Confirmation) WithExtension(start, end clock.Instant) Confirmation {
+func (c LeaseState) WithExtension(start, end clock.Instant) LeaseState {
 	if end.Before(c.end) {
 		return c
 	}
@@ -67,8 +67,8 @@ func (c Confirmation) WithExtension(start, end clock.Instant) Confirmation {
 	return c
 }
 
-// WithAnswer returns c after e, which may be nil, has answered a restoration. That was made from asked, at the time sent.
-func (c Confirmation) WithAnswer(e *Epoch, asked Confirmation, sent clock.Instant) Confirmation {
+// WithRestoreReply returns c after e, which may be nil, has answered a restoration. That was made from asked, at the time sent.
+func (c LeaseState) WithRestoreReply(e *Epoch, asked LeaseState, sent clock.Instant) LeaseState {
 	if e == nil {
 		return c
 	}
@@ -85,9 +85,9 @@ func (c Confirmation) WithAnswer(e *Epoch, asked Confirmation, sent clock.Instan
 // counterLife is how long a fencing counter outlives its lease at least: see lib/retention.lua.
 const counterLife = 4 * time.Minute
 
-// MaxAge returns the age from which e takes no key back, because another owner may have come and gone
+// MaxRestoreAge returns the age from which e takes no key back, because another owner may have come and gone
 // without a trace. With fencing, that owner's counter is the trace. Without it, only the pause rules such an owner out.
-func (e *Epoch) MaxAge(hasFencing bool) time.Duration {
+func (e *Epoch) MaxRestoreAge(hasFencing bool) time.Duration {
 	switch {
 	case e.Marker.IsRefused:
 		return 0

@@ -26,31 +26,31 @@ func TestWhichEpochMayHaveLostALease(t *testing.T) {
 		{"after the pause of one that is seen late", 102.9, late, false},
 		{"on a server that is not known", 10, nil, false},
 	} {
-		require.Equal(t, c.isLost, recovery.Confirmed(at(c.confirmed), at(1000)).MayBeLostIn(c.epoch), c.name)
+		require.Equal(t, c.isLost, recovery.NewLeaseState(at(c.confirmed), at(1000)).MayBeLostIn(c.epoch), c.name)
 	}
 }
 
 func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
 	a := &recovery.Epoch{RunID: "a", Started: at(100), Seen: at(101), PauseEnd: at(103)}
 	b := &recovery.Epoch{RunID: "b", Started: at(99), Seen: at(105), PauseEnd: at(107)}
-	before := recovery.Confirmed(at(90), at(120))
-	c := before.WithAnswer(a, before, at(101)).WithAnswer(nil, before, at(101))
-	require.False(t, c.MustAsk(a, at(102.9)))
-	require.True(t, c.MustAsk(a, at(103)))
+	before := recovery.NewLeaseState(at(90), at(120))
+	c := before.WithRestoreReply(a, before, at(101)).WithRestoreReply(nil, before, at(101))
+	require.False(t, c.NeedsRestore(a, at(102.9)))
+	require.True(t, c.NeedsRestore(a, at(103)))
 	require.False(t, c.MayBeLostIn(a))
-	require.False(t, c.WithAnswer(a, c, at(103)).MustAsk(a, at(104)))
+	require.False(t, c.WithRestoreReply(a, c, at(103)).NeedsRestore(a, at(104)))
 	require.True(t, c.MayBeLostIn(b), "another node of the quorum, which has started earlier and answers later")
-	require.True(t, before.MayBeLostIn(a), "a Confirmation never changes")
+	require.True(t, before.MayBeLostIn(a), "a LeaseState never changes")
 
 	longer := c.WithExtension(at(99), at(129))
-	require.True(t, longer.MustAsk(a, at(99)), "the earlier epoch may have confirmed the longer term")
+	require.True(t, longer.NeedsRestore(a, at(99)), "the earlier epoch may have confirmed the longer term")
 	require.False(t, longer.MayBeLostIn(a), "a key that is gone now was deleted")
 	require.Equal(t, c, c.WithExtension(at(102), at(103)), "a short extension")
-	require.True(t, c.WithExtension(at(102), at(132)).MustAsk(a, at(103)))
-	require.False(t, c.WithExtension(at(110), at(140)).MustAsk(a, at(111)))
+	require.True(t, c.WithExtension(at(102), at(132)).NeedsRestore(a, at(103)))
+	require.False(t, c.WithExtension(at(110), at(140)).NeedsRestore(a, at(111)))
 }
 
 func TestWithoutFencingAKeyComesBackOnlyInThePause(t *testing.T) {
-	require.Equal(t, recovery.Pause, new(recovery.Epoch).MaxAge(false))
-	require.Equal(t, 4*time.Minute, new(recovery.Epoch).MaxAge(true))
+	require.Equal(t, recovery.Pause, new(recovery.Epoch).MaxRestoreAge(false))
+	require.Equal(t, 4*time.Minute, new(recovery.Epoch).MaxRestoreAge(true))
 }

@@ -19,8 +19,8 @@ type Marker struct {
 	IsRefused bool
 }
 
-// NeedsDate reports whether e, which may be nil, is a promotion whose marker has not been read. It grants no lock until then.
-func (e *Epoch) NeedsDate() bool { return e != nil && e.Promotion != "" && e.Marker == Marker{} }
+// NeedsMarker reports whether e, which may be nil, is a promotion whose marker has not been read. It grants no lock until then.
+func (e *Epoch) NeedsMarker() bool { return e != nil && e.Promotion != "" && e.Marker == Marker{} }
 
 // HasReplaced reports whether e, which may be nil, was the replica of the master with the replication ID id.
 func (e *Epoch) HasReplaced(id string) bool {
@@ -30,7 +30,7 @@ func (e *Epoch) HasReplaced(id string) bool {
 // WithMarker returns h after the marker of e has been read at now, and what e has become.
 func (h History) WithMarker(e *Epoch, m Marker, p Policy, now clock.Instant) (History, *Epoch) {
 	i := slices.IndexFunc(h.epochs, func(other *Epoch) bool { return other.ID() == e.ID() })
-	if i >= 0 && !h.epochs[i].NeedsDate() {
+	if i >= 0 && !h.epochs[i].NeedsMarker() {
 		return h, h.epochs[i]
 	}
 	dated := *e

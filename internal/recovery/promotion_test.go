@@ -36,11 +36,11 @@ func TestWhenThePauseOfAPromotionEnds(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			h, e := c.history.WithReport(promoted("run", "id"), policy, at(90), at(90))
 			require.Equal(t, recovery.Pausing, h.State(at(100)), "the time does not run while the master takes no writes")
-			require.NotContains(t, h.Terms(policy, at(100)).Served, "id")
+			require.NotContains(t, h.Conditions(policy, at(100)).ServingIDs, "id")
 
 			h, e = h.WithMarker(e, c.marker, policy, at(100))
 			require.Equal(t, c.left, max(e.PauseEnd.Sub(at(100)), 0))
-			require.Contains(t, h.Terms(policy, at(100).Add(c.left)).Served, "id")
+			require.Contains(t, h.Conditions(policy, at(100).Add(c.left)).ServingIDs, "id")
 
 			_, again := h.WithMarker(e, recovery.Marker{Since: 2}, policy, at(101))
 			require.Same(t, e, again, "a further answer does not prolong the pause")
@@ -53,7 +53,7 @@ func TestAFailbackIsANewEpochButTheEndOfTheBacklogIsNone(t *testing.T) {
 	h, back := h.WithReport(promoted("run", "id"), policy, at(10), at(10))
 	require.NotEqual(t, first.ID(), back.ID())
 	_, undated := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
-	require.False(t, undated.NeedsDate(), "no marker can be written any more")
+	require.False(t, undated.NeedsMarker(), "no marker can be written any more")
 
 	h, back = h.WithMarker(back, recovery.Marker{Since: 1}, policy, at(10))
 	_, later := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
@@ -64,10 +64,10 @@ func TestWithReplicationTheStampIsTheReplicationID(t *testing.T) {
 	r := report("run", time.Hour)
 	r.Replication = recovery.Replication{ID: "id", IsActive: true}
 	h := learn(recovery.History{}, r, at(0))
-	require.Equal(t, recovery.Stamp{Value: "id", IsReplicationID: true}, h.Terms(policy, at(0)).Stamp)
+	require.Equal(t, recovery.Fingerprint{Value: "id", IsReplicationID: true}, h.Conditions(policy, at(0)).Fingerprint)
 
 	r.Replication.IsActive = false
-	require.Equal(t, recovery.Stamp{Value: "stamp of run"}, learn(h, r, at(1)).Terms(policy, at(1)).Stamp)
+	require.Equal(t, recovery.Fingerprint{Value: "stamp of run"}, learn(h, r, at(1)).Conditions(policy, at(1)).Fingerprint)
 }
 
 func TestOneRequestASecondChecksMoreThanTheStampAndAllDoAfterAnIdleTime(t *testing.T) {
@@ -75,14 +75,14 @@ func TestOneRequestASecondChecksMoreThanTheStampAndAllDoAfterAnIdleTime(t *testi
 		r := report("run", time.Hour)
 		r.Replication = recovery.Replication{ID: "id", IsActive: isReplicated}
 		h := learn(recovery.History{}, r, at(0))
-		usual := h.Terms(policy, at(0)).Stamp
+		usual := h.Conditions(policy, at(0)).Fingerprint
 		require.False(t, h.NeedsRefresh(at(0.999)))
 		require.True(t, h.NeedsRefresh(at(1)))
-		require.Equal(t, want, h.TermsForRefresh(policy, at(1)).Stamp.Value)
+		require.Equal(t, want, h.ConditionsForRefresh(policy, at(1)).Fingerprint.Value)
 		require.False(t, h.WithRefresh(at(1)).NeedsRefresh(at(1.5)))
-		require.Equal(t, usual, h.WithRefresh(at(1)).Terms(policy, at(1)).Stamp)
-		require.Equal(t, want, h.WithRefresh(at(2)).Terms(policy, at(2)).Stamp.Value)
-		require.Equal(t, usual, h.WithRefresh(at(2)).WithRefresh(at(3)).Terms(policy, at(3)).Stamp)
+		require.Equal(t, usual, h.WithRefresh(at(1)).Conditions(policy, at(1)).Fingerprint)
+		require.Equal(t, want, h.WithRefresh(at(2)).Conditions(policy, at(2)).Fingerprint.Value)
+		require.Equal(t, usual, h.WithRefresh(at(2)).WithRefresh(at(3)).Conditions(policy, at(3)).Fingerprint)
 	}
 }
 
@@ -94,20 +94,20 @@ func TestAnAnswerWithoutAReportMayBeOfTheMasterBefore(t *testing.T) {
 
 func TestAPromotedMasterGetsEachLeaseThatItHasNotGranted(t *testing.T) {
 	e := &recovery.Epoch{RunID: "run", Promotion: "id", Started: at(100), Seen: at(100), PauseEnd: at(104)}
-	require.False(t, recovery.Confirmed(at(105), at(135), "id").WithExtension(at(115), at(145)).MayBeLostIn(e))
+	require.False(t, recovery.NewLeaseState(at(105), at(135), "id").WithExtension(at(115), at(145)).MayBeLostIn(e))
 
-	c := recovery.Confirmed(at(105), at(135), "old master")
+	c := recovery.NewLeaseState(at(105), at(135), "old master")
 	require.True(t, c.MayBeLostIn(e), "the old master may grant after the promotion")
-	c = c.WithAnswer(e, c, at(106))
-	require.False(t, c.MustAsk(e, at(107)))
+	c = c.WithRestoreReply(e, c, at(106))
+	require.False(t, c.NeedsRestore(e, at(107)))
 
 	c = c.WithExtension(at(110), at(140))
-	require.True(t, c.MustAsk(e, at(110)), "and extend")
+	require.True(t, c.NeedsRestore(e, at(110)), "and extend")
 	require.False(t, c.MayBeLostIn(e), "a key that is gone now was deleted")
-	require.False(t, c.WithExtension(at(160), at(190)).MustAsk(e, at(161)))
+	require.False(t, c.WithExtension(at(160), at(190)).NeedsRestore(e, at(161)))
 }
 
 func TestFromWhichAgeAPromotedMasterTakesNoKeyBack(t *testing.T) {
-	require.Equal(t, recovery.PromotionPause, (&recovery.Epoch{Promotion: "id"}).MaxAge(false))
-	require.Zero(t, (&recovery.Epoch{Promotion: "id", Marker: recovery.Marker{IsRefused: true}}).MaxAge(true))
+	require.Equal(t, recovery.PromotionPause, (&recovery.Epoch{Promotion: "id"}).MaxRestoreAge(false))
+	require.Zero(t, (&recovery.Epoch{Promotion: "id", Marker: recovery.Marker{IsRefused: true}}).MaxRestoreAge(true))
 }

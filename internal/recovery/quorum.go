@@ -28,7 +28,7 @@ type Answer uint8
 // The answers.
 const (
 	NoVote  Answer = iota // it has failed or abstained, or is known to be silent
-	Awaited               // it may still answer
+	Pending               // it may still answer
 	Paused                // it would have granted the lock, but for its pause
 	Granted
 	Refused
@@ -40,23 +40,23 @@ type Voter struct {
 	Epoch  *Epoch // nil if none is known
 }
 
-// IsYoung reports whether e, which may be nil, may lack a lease that still runs at now.
-func (e *Epoch) IsYoung(memory time.Duration, now clock.Instant) bool {
-	return e != nil && now.Sub(e.Started) < memory
+// IsAtRisk reports whether e, which may be nil, may lack a lease that still runs at now.
+func (e *Epoch) IsAtRisk(riskPeriod time.Duration, now clock.Instant) bool {
+	return e != nil && now.Sub(e.Started) < riskPeriod
 }
 
 // Discounted returns the indexes of the grants that must not count, if the others are then no majority. Otherwise it
 // returns none, and the lock is granted.
-func Discounted(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
+func Discounted(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
 	granted, isRefused := count(voters, Granted), count(voters, Refused) > 0
 	if granted == len(voters) {
 		return nil // A node that still has an earlier lease would have refused.
 	}
 	for i, v := range voters {
 		isEvidence := func(other Voter) bool {
-			return other.Epoch != nil && v.Epoch.mayLackLeaseOf(other.Epoch, isRefused, memory)
+			return other.Epoch != nil && v.Epoch.mayLackLeaseOf(other.Epoch, isRefused, riskPeriod)
 		}
-		if v.Answer == Granted && v.Epoch.IsYoung(memory, now) && slices.ContainsFunc(voters, isEvidence) {
+		if v.Answer == Granted && v.Epoch.IsAtRisk(riskPeriod, now) && slices.ContainsFunc(voters, isEvidence) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -72,10 +72,10 @@ const launchTime = 30 * time.Second
 // mayLackLeaseOf reports whether another node of the quorum is evidence that the young epoch e has lost a lease. isRefused
 // means that some node has refused the attempt. The result does not depend on the time, so a quorum that has counted as new
 // does not stop granting when its oldest node comes of age.
-func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, memory time.Duration) bool {
+func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, riskPeriod time.Duration) bool {
 	lead := e.Started.Sub(other.Started)
 	switch {
-	case e.Loaded == Log:
+	case e.Loaded == AOF:
 		return false
 	case isRefused && lead > sameStart: // Nodes that have started together are new, or have all lost the lease.
 		return true
@@ -86,30 +86,30 @@ func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, memory time.Duratio
 		return lead >= -sameStart || e.isSuccessor
 	}
 	// All are empty. Unless the Locker has seen e restart, it may only have been the last node of a new quorum to start.
-	return lead > sameStart && (e.isSuccessor || lead >= min(launchTime, memory-2*AgeError))
+	return lead > sameStart && (e.isSuccessor || lead >= min(launchTime, riskPeriod-2*AgeError))
 }
 
 // MustWait reports whether a majority of grants needs the answers that are still awaited. It does if their refusals would
 // discount too many of the grants. A node whose epoch is not known yet may turn out to be the oldest one.
-func MustWait(voters []Voter, memory time.Duration, now clock.Instant) bool {
+func MustWait(voters []Voter, riskPeriod time.Duration, now clock.Instant) bool {
 	worst := slices.Clone(voters)
 	for i, v := range voters {
-		if v.Answer == Awaited {
+		if v.Answer == Pending {
 			worst[i].Answer = Refused
 		}
-		if v.Answer == Awaited && v.Epoch == nil {
-			worst[i].Epoch = &Epoch{Started: now.Add(-memory - Pause)}
+		if v.Answer == Pending && v.Epoch == nil {
+			worst[i].Epoch = &Epoch{Started: now.Add(-riskPeriod - Pause)}
 		}
 	}
-	return count(voters, Awaited) > 0 && Discounted(worst, memory, now) != nil
+	return count(voters, Pending) > 0 && Discounted(worst, riskPeriod, now) != nil
 }
 
-// Excused returns the indexes of the nodes that may grant the lock in spite of their pause, if they complete a majority that
+// Exempt returns the indexes of the nodes that may grant the lock in spite of their pause, if they complete a majority that
 // counts. Otherwise it returns none, and the caller sits out the pause.
 //
 // The pause is for a lease that a whole majority has lost. If only a minority pauses, each majority has a node that is past its
 // pause, and so has had the lease all along or has got it back. The nodes that have loaded their data then need not wait.
-func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes []int) {
+func Exempt(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
 	excused, pausing := slices.Clone(voters), 0
 	for i, v := range voters {
 		if v.Answer != Paused {
@@ -123,7 +123,7 @@ func Excused(voters []Voter, memory time.Duration, now clock.Instant) (indexes [
 		}
 	}
 	needed := majority.Of(len(voters))
-	if pausing >= needed || count(excused, Granted) < needed || Discounted(excused, memory, now) != nil {
+	if pausing >= needed || count(excused, Granted) < needed || Discounted(excused, riskPeriod, now) != nil {
 		return nil
 	}
 	return indexes

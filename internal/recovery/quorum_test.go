@@ -23,14 +23,14 @@ func voters(text string) (all []recovery.Voter) {
 	epochs := map[string]*recovery.Epoch{
 		"old": epoch(0, recovery.Nothing), "matured": epoch(69, recovery.Nothing), "earlier": epoch(85, recovery.Nothing), "unknown": nil,
 		"new": epoch(90, recovery.Nothing), "as-new": epoch(91, recovery.Nothing), "newer": epoch(95, recovery.Nothing),
-		"logged": epoch(90, recovery.Log), "logged-later": epoch(95, recovery.Log),
+		"logged": epoch(90, recovery.AOF), "logged-later": epoch(95, recovery.AOF),
 		"saved": epoch(90, recovery.Snapshot), "saved-later": epoch(95, recovery.Snapshot),
 		"saved-first": seen(recovery.History{}, 10, true), "saved-first-later": seen(recovery.History{}, 5, true),
 		"saved-just-now": seen(recovery.History{}, 2, true), "saved-even-later": seen(recovery.History{}, 0, true),
 		"saved-after-an-outage": seen(recovery.History{}.WithOutage(), 10, true), "seen-restarting": seen(known, 10, false),
 	}
 	answers := map[string]recovery.Answer{
-		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Awaited, "down": recovery.NoVote,
+		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Pending, "down": recovery.NoVote,
 		"paused": recovery.Paused,
 	}
 	for word := range strings.FieldsSeq(text) {
@@ -72,8 +72,8 @@ func TestWhichGrantsCount(t *testing.T) {
 		{"also if both have started together", "unknown:down saved:granted new:granted", []int{2}, false},
 		{"a TTL later", "old:granted matured:granted unknown:awaited", nil, false},
 	} {
-		require.Equal(t, c.discounted, recovery.Discounted(voters(c.voters), policy.Memory, at(100)), c.name)
-		require.Equal(t, c.mustWait, recovery.MustWait(voters(c.voters), policy.Memory, at(100)), c.name)
+		require.Equal(t, c.discounted, recovery.Discounted(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
+		require.Equal(t, c.mustWait, recovery.MustWait(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
 	}
 }
 
@@ -95,6 +95,6 @@ func TestWhichNodesNeedNoPause(t *testing.T) {
 		{"but an append-only file", "logged:paused old:refused old:granted", []int{0}},
 		{"none that completes no majority", "saved:paused old:down old:down old:down old:granted", nil},
 	} {
-		require.Equal(t, c.excused, recovery.Excused(voters(c.voters), policy.Memory, at(100)), c.name)
+		require.Equal(t, c.excused, recovery.Exempt(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
 	}
 }

@@ -11,8 +11,8 @@ type Replication struct {
 	Replicas []Replica // that are online
 
 	// These are about those who could replace it: see lib/deciders.lua.
-	Sentinels  int
-	IsOutvoted bool // most masters of its Cluster do not answer it
+	Sentinels     int
+	IsPartitioned bool // most masters of its Cluster do not answer it
 }
 
 // A Replica is a line of INFO replication.

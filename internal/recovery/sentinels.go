@@ -7,7 +7,7 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// This file has the part of a Standing that comes from a subscription to the hellos of the Sentinels. Each Sentinel publishes
+// This file has the part of a StaleDetector that comes from a subscription to the hellos of the Sentinels. Each Sentinel publishes
 // one on the master every two seconds. Silence is counted in pings that the master has answered on the same connection, because
 // each answer follows all earlier hellos. So neither a stall nor a dead connection is taken for silence.
 
@@ -76,27 +76,27 @@ func (s sentinels) master() string {
 	return newest.Master
 }
 
-// NeedsWitness reports whether the master is Doubted until WithWitnesses shows that its Sentinels reach it.
-func (s Standing) NeedsWitness() bool {
+// NeedsClientList reports whether the master is Doubted until WithClientList shows that its Sentinels reach it.
+func (s StaleDetector) NeedsClientList() bool {
 	return s.needsWitness && !canBlock(len(s.sentinels.heard), s.sentinels.expected)
 }
 
-// WithWitnesses returns s after the master has listed its Sentinels, of which some are active. If it has listed none, there
+// WithClientList returns s after the master has listed its Sentinels, of which some are active. If it has listed none, there
 // is no evidence against it.
-func (s Standing) WithWitnesses(active, listed int) Standing {
+func (s StaleDetector) WithClientList(active, listed int) StaleDetector {
 	s.needsWitness = s.needsWitness && !canBlock(active, listed)
 	return s
 }
 
 // NeedsHellos reports whether the Locker should be subscribed at now, for up to maxIdle after the latest look.
 // A process that takes a short lock now and then need not be.
-func (s Standing) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
+func (s StaleDetector) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
 	isInUse := now.Sub(s.latest) < maxIdle && s.latest.Sub(s.busySince) >= confirmTime
 	return isInUse && max(s.sentinels.subscribed, s.sentinels.expected) > 0
 }
 
 // WithHello returns s after a hello.
-func (s Standing) WithHello(h Hello) Standing {
+func (s StaleDetector) WithHello(h Hello) StaleDetector {
 	all := map[string]heard{}
 	maps.Copy(all, s.sentinels.heard)
 	all[h.Sentinel] = heard{h, s.sentinels.pongs}
@@ -105,7 +105,7 @@ func (s Standing) WithHello(h Hello) Standing {
 }
 
 // WithPong returns s after the answer to a ping, which comes at now.
-func (s Standing) WithPong(now clock.Instant) Standing {
+func (s StaleDetector) WithPong(now clock.Instant) StaleDetector {
 	t := &s.sentinels
 	t.pongs++
 	t.heard = maps.Clone(t.heard)
@@ -122,7 +122,7 @@ func (s Standing) WithPong(now clock.Instant) Standing {
 
 // WithoutHellos returns s after the end of its subscription. The next one may have missed some, so silence counts anew. But
 // that does not end a verdict.
-func (s Standing) WithoutHellos(now clock.Instant) Standing {
+func (s StaleDetector) WithoutHellos(now clock.Instant) StaleDetector {
 	if s.Trust(now) != Replaced {
 		s.sentinels.pongs, s.sentinels.heard = 0, nil
 	}

@@ -42,9 +42,9 @@ const (
 	Replaced       // no lease is extended either, and each falls back to the term that the replicas have
 )
 
-// A Standing is what a Locker has found out about one master. A look is an answer with its Replication. The zero value is
-// for a server without replication. A Standing never changes: its methods return a new one.
-type Standing struct {
+// A StaleDetector is what a Locker has found out about one master. A look is an answer with its Replication. The zero value is
+// for a server without replication. A StaleDetector never changes: its methods return a new one.
+type StaleDetector struct {
 	id               string              // of the Replication; all evidence belongs to it
 	former           string              // that of the master whose replica this one was, if the Locker has seen it leave
 	first, latest    clock.Instant       // when those looks came
@@ -61,9 +61,9 @@ type Standing struct {
 type progress struct {
 	keptUp clock.Instant // when it was last in order, or else first listed
 
-	// It has each write that was confirmed before copiedBefore. That moves to markedAt once its offset has reached mark.
-	copiedBefore, markedAt clock.Instant
-	mark                   int64
+	// It has each write that was confirmed before replicatedBefore. That moves to markedAt once its offset has reached mark.
+	replicatedBefore, markedAt clock.Instant
+	mark                       int64
 }
 
 // A fact is something that the latest looks have all shown.
@@ -83,34 +83,34 @@ func (f fact) after(holds bool, asked, now clock.Instant) fact {
 }
 
 // ID returns the replication ID of the master, or "" if it has no active Replication.
-func (s Standing) ID() string { return s.id }
+func (s StaleDetector) ID() string { return s.id }
 
 // IsOf reports whether r comes from the master of s.
-func (s Standing) IsOf(r Replication) bool {
+func (s StaleDetector) IsOf(r Replication) bool {
 	return r.IsActive && s.id == r.ID || !r.IsActive && s.id == ""
 }
 
-// Former returns the replication ID of the master that this one has just replaced, or "". The client may still have connections
+// FormerID returns the replication ID of the master that this one has just replaced, or "". The client may still have connections
 // to that one, and its answers must not count. That ends if the successor no longer answers, because the failover may have been undone.
-func (s Standing) Former(now clock.Instant) string {
+func (s StaleDetector) FormerID(now clock.Instant) string {
 	if now.Sub(s.first) < changeOver && now.Sub(s.latest) < settleTime {
 		return s.former
 	}
 	return ""
 }
 
-// WithLook returns s after a look that was asked for at asked, and arrives at now. A look at another master starts anew.
-func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
+// WithObservation returns s after a look that was asked for at asked, and arrives at now. A look at another master starts anew.
+func (s StaleDetector) WithObservation(r Replication, asked, now clock.Instant) StaleDetector {
 	isReplaced := s.Trust(now) == Replaced
 	switch {
 	case asked.Before(s.asked):
 		return s
 	case !r.IsActive:
-		return Standing{asked: asked}
+		return StaleDetector{asked: asked}
 	case s.id == r.Predecessor && s.MissesReplica():
-		s, isReplaced = Standing{id: r.ID, first: now, former: s.id}, false
+		s, isReplaced = StaleDetector{id: r.ID, first: now, former: s.id}, false
 	case s.id != r.ID, asked.Sub(s.latest) > forgetTime && !isReplaced:
-		s, isReplaced = Standing{id: r.ID, first: now}, false
+		s, isReplaced = StaleDetector{id: r.ID, first: now}, false
 	}
 	followsGap := s.latest == 0 || asked.Sub(s.latest) > moveTime
 	if s.latest == 0 || asked.Sub(s.latest) > ListenTime {
@@ -119,14 +119,14 @@ func (s Standing) WithLook(r Replication, asked, now clock.Instant) Standing {
 	s.asked, s.latest = asked, now
 	s = s.withReplicas(r, isReplaced)
 	s.missed = s.missed.after(len(s.missing) > 0, asked, now)
-	s.outvoted = s.outvoted.after(r.IsOutvoted, asked, now)
+	s.outvoted = s.outvoted.after(r.IsPartitioned, asked, now)
 	s.sentinels = s.sentinels.withCount(r.Sentinels, s.MissesReplica(), now)
 	s.needsWitness = s.MissesReplica() && r.Sentinels > 0 && (s.needsWitness || followsGap)
 	return s
 }
 
 // withReplicas returns s with the replicas of its latest look.
-func (s Standing) withReplicas(r Replication, isReplaced bool) Standing {
+func (s StaleDetector) withReplicas(r Replication, isReplaced bool) StaleDetector {
 	all := make(map[string]progress, len(r.Replicas))
 	maps.Copy(all, s.replicas)
 	maps.DeleteFunc(all, func(_ string, p progress) bool { return s.latest.Sub(p.keptUp) > forgetTime && !isReplaced })
@@ -140,7 +140,7 @@ func (s Standing) withReplicas(r Replication, isReplaced bool) Standing {
 			present = append(present, replica.Addr)
 		}
 		if replica.Offset >= p.mark {
-			p.copiedBefore, p.mark, p.markedAt = p.markedAt, r.Offset, s.asked
+			p.replicatedBefore, p.mark, p.markedAt = p.markedAt, r.Offset, s.asked
 		}
 		all[replica.Addr] = p
 	}
@@ -150,7 +150,7 @@ func (s Standing) withReplicas(r Replication, isReplaced bool) Standing {
 }
 
 // Trust returns the verdict at now.
-func (s Standing) Trust(now clock.Instant) Trust {
+func (s StaleDetector) Trust(now clock.Instant) Trust {
 	if len(s.missing) == 0 {
 		return Trusted
 	}
@@ -161,21 +161,21 @@ func (s Standing) Trust(now clock.Instant) Trust {
 	switch {
 	case isNamed && now.Sub(leftAt) >= moveTime, isCutOff && s.missed.isConfirmed:
 		return Replaced
-	case isNamed, isCutOff, s.outvoted.since != 0, s.sentinels.haveLeft(), s.NeedsWitness():
+	case isNamed, isCutOff, s.outvoted.since != 0, s.sentinels.haveLeft(), s.NeedsClientList():
 		return Doubted
 	}
 	return Trusted
 }
 
-// CopiedBefore returns a time such that a successor has all writes that were confirmed earlier. Unless the Sentinels name one,
+// ReplicatedBefore returns a time such that a successor has all writes that were confirmed earlier. Unless the Sentinels name one,
 // that may be any replica.
-func (s Standing) CopiedBefore() clock.Instant {
+func (s StaleDetector) ReplicatedBefore() clock.Instant {
 	if named := s.sentinels.master(); slices.Contains(s.missing, named) {
-		return s.replicas[named].copiedBefore
+		return s.replicas[named].replicatedBefore
 	}
 	var times []clock.Instant
 	for _, p := range s.replicas {
-		times = append(times, p.copiedBefore)
+		times = append(times, p.replicatedBefore)
 	}
 	if len(times) == 0 {
 		return 0
@@ -184,11 +184,11 @@ func (s Standing) CopiedBefore() clock.Instant {
 }
 
 // MissesReplica reports whether a replica was gone or late at the latest look.
-func (s Standing) MissesReplica() bool { return len(s.missing) > 0 }
+func (s StaleDetector) MissesReplica() bool { return len(s.missing) > 0 }
 
 // MayBeFailingOver reports whether a replica has just left, as it does when it is promoted. A master without any may have lost
 // it just before the first look.
-func (s Standing) MayBeFailingOver(now clock.Instant) bool {
+func (s StaleDetector) MayBeFailingOver(now clock.Instant) bool {
 	if s.MissesReplica() {
 		return now.Sub(s.missed.since) < settleTime
 	}
@@ -196,6 +196,6 @@ func (s Standing) MayBeFailingOver(now clock.Instant) bool {
 }
 
 // MayHaveSuccessor reports whether the client's other connections may lead to another master by now.
-func (s Standing) MayHaveSuccessor(now clock.Instant) bool {
+func (s StaleDetector) MayHaveSuccessor(now clock.Instant) bool {
 	return s.MissesReplica() || s.MayBeFailingOver(now)
 }

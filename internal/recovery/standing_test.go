@@ -13,7 +13,7 @@ import (
 
 // A site is a master with one replica and three Sentinels, as a Locker sees it that looks and pings twice a second.
 type site struct {
-	recovery.Standing
+	recovery.StaleDetector
 	now    clock.Instant
 	turns  int
 	master recovery.Replication
@@ -32,16 +32,16 @@ func newSite() *site {
 func (s *site) run(seconds float64) (worst recovery.Trust) {
 	for end := s.now.Add(time.Duration(seconds * float64(time.Second))); s.now.Before(end); s.turns++ {
 		s.now = s.now.Add(recovery.WatchInterval)
-		s.Standing = s.WithLook(s.master, s.now, s.now)
+		s.StaleDetector = s.WithObservation(s.master, s.now, s.now)
 		for i := 0; i < s.speak && s.turns%4 == 0 && !s.isDeaf; i++ {
 			hello := recovery.Hello{Sentinel: fmt.Sprint(i), Master: "master"}
 			if i == 0 && s.named != "" {
 				hello.Master, hello.ConfigEpoch = s.named, 1
 			}
-			s.Standing = s.WithHello(hello)
+			s.StaleDetector = s.WithHello(hello)
 		}
 		if !s.isDeaf {
-			s.Standing = s.WithPong(s.now)
+			s.StaleDetector = s.WithPong(s.now)
 		}
 		worst = max(worst, s.Trust(s.now))
 	}
@@ -65,13 +65,13 @@ func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
 		"so has the replica":                  {func(s *site) { s.loseReplica(); s.run(70); s.speak = 0 }, recovery.Trusted},
 		"a Sentinel names another server":     {func(s *site) { s.loseReplica(); s.named = "other" }, recovery.Trusted},
 		"it names a replica that is there":    {func(s *site) { s.named = "replica" }, recovery.Trusted},
-		"a Cluster is silent":                 {func(s *site) { s.master.IsOutvoted = true }, recovery.Trusted},
+		"a Cluster is silent":                 {func(s *site) { s.master.IsPartitioned = true }, recovery.Trusted},
 		"others subscribe to the hellos":      {func(s *site) { s.master.Sentinels = 9; s.run(5); s.loseReplica() }, recovery.Trusted},
 
 		"a partition":                      {func(s *site) { s.delayReplica(); s.speak = 0 }, recovery.Replaced},
 		"one with a Sentinel on this side": {func(s *site) { s.delayReplica(); s.speak = 1 }, recovery.Replaced},
 		"one that closes the connections":  {func(s *site) { s.loseReplica(); s.speak, s.master.Sentinels = 0, 0 }, recovery.Replaced},
-		"one in a Cluster":                 {func(s *site) { s.delayReplica(); s.master.IsOutvoted = true }, recovery.Replaced},
+		"one in a Cluster":                 {func(s *site) { s.delayReplica(); s.master.IsPartitioned = true }, recovery.Replaced},
 		"a Sentinel names the replica":     {func(s *site) { s.loseReplica(); s.named = "replica" }, recovery.Replaced},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster(t *testing.T) {
 		s.loseReplica()
 		s.speak = 0
 		s.run(5)
-		s.Standing = s.WithoutHellos(s.now)
+		s.StaleDetector = s.WithoutHellos(s.now)
 		require.Equal(t, recovery.Replaced, s.Trust(s.now), "not with the subscription")
 		heal(s)
 		s.run(2)
@@ -108,16 +108,16 @@ func TestAMasterWhoseReplicaHasTakenOverIsShunnedWhileThatAnswers(t *testing.T) 
 	successor := recovery.Replication{ID: "next", Predecessor: "id", IsActive: true}
 	s := newSite()
 	s.run(5)
-	require.Empty(t, s.WithLook(successor, s.now, s.now).Former(s.now), "a shard that began as a copy of another")
+	require.Empty(t, s.WithObservation(successor, s.now, s.now).FormerID(s.now), "a shard that began as a copy of another")
 
 	s.loseReplica()
 	s.run(1)
 	s.master = successor
 	s.run(20)
-	require.Equal(t, "id", s.Former(s.now))
-	require.Empty(t, s.Former(s.now.Add(10*time.Second)), "the failover was undone")
+	require.Equal(t, "id", s.FormerID(s.now))
+	require.Empty(t, s.FormerID(s.now.Add(10*time.Second)), "the failover was undone")
 	s.run(41)
-	require.Empty(t, s.Former(s.now))
+	require.Empty(t, s.FormerID(s.now))
 }
 
 func TestHoldersGetTimeToReachASuccessorThatIsNamed(t *testing.T) {
@@ -132,9 +132,9 @@ func TestWhatAMasterShowsRightAfterAStallIsNoEvidence(t *testing.T) {
 	s := newSite()
 	s.run(5)
 	asked, stalled := s.now, s.master
-	stalled.Replicas, stalled.IsOutvoted = []recovery.Replica{{Addr: "replica", IsLate: true}}, true
+	stalled.Replicas, stalled.IsPartitioned = []recovery.Replica{{Addr: "replica", IsLate: true}}, true
 	for i := range 5 {
-		s.Standing = s.WithLook(stalled, asked.Add(time.Duration(i)*time.Second), asked.Add(5*time.Second))
+		s.StaleDetector = s.WithObservation(stalled, asked.Add(time.Duration(i)*time.Second), asked.Add(5*time.Second))
 	}
 	require.NotEqual(t, recovery.Replaced, s.Trust(asked.Add(5*time.Second)))
 }
@@ -156,10 +156,10 @@ func TestALockerThatHasNotSeenAReplicaGoDoubtsItsMasterUntilItKnowsWhy(t *testin
 			return s
 		}
 		s := begin()
-		require.Equal(t, recovery.Doubted, s.WithWitnesses(1, 3).Trust(s.now))
-		require.Equal(t, recovery.Trusted, s.WithWitnesses(2, 3).Trust(s.now))
-		require.Equal(t, recovery.Trusted, s.WithWitnesses(1, 2).Trust(s.now), "the other one cannot fail over alone")
-		require.Equal(t, recovery.Trusted, s.WithWitnesses(0, 0).Trust(s.now), "the master does not list its clients")
+		require.Equal(t, recovery.Doubted, s.WithClientList(1, 3).Trust(s.now))
+		require.Equal(t, recovery.Trusted, s.WithClientList(2, 3).Trust(s.now))
+		require.Equal(t, recovery.Trusted, s.WithClientList(1, 2).Trust(s.now), "the other one cannot fail over alone")
+		require.Equal(t, recovery.Trusted, s.WithClientList(0, 0).Trust(s.now), "the master does not list its clients")
 		require.Equal(t, recovery.Replaced, s.run(3.5))
 
 		s = begin()
@@ -206,21 +206,21 @@ func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
 	marked := s.now
 	s.master.Offset = 200
 	s.run(2)
-	require.Zero(t, s.CopiedBefore())
+	require.Zero(t, s.ReplicatedBefore())
 
 	s.master.Replicas[1].Offset = 100
 	s.run(2)
-	require.Equal(t, marked, s.CopiedBefore())
+	require.Equal(t, marked, s.ReplicatedBefore())
 
 	s.master.Replicas = []recovery.Replica{{Addr: "a", Offset: 200}}
 	s.run(20)
-	require.Equal(t, marked, s.CopiedBefore(), "the one that has left may be the successor")
+	require.Equal(t, marked, s.ReplicatedBefore(), "the one that has left may be the successor")
 
 	acknowledged := s.now.Add(-recovery.WatchInterval)
 	s.loseReplica()
 	s.named = "a"
 	s.run(2)
-	require.Equal(t, acknowledged, s.CopiedBefore(), "not if the Sentinels name the other")
+	require.Equal(t, acknowledged, s.ReplicatedBefore(), "not if the Sentinels name the other")
 }
 
 func TestOnlyALockerInUseListensToTheSentinels(t *testing.T) {

@@ -19,14 +19,14 @@ const (
 	maxUnderWay = 6
 )
 
-// A Turn says what the watch does when a question to a server is due.
-type Turn uint8
+// A PollAction says what the watch does when a question to a server is due.
+type PollAction uint8
 
 // The turns.
 const (
-	Skip      Turn = iota // enough questions are under way
-	Ask                   // no question is under way
-	AskBeside             // the server, or only one connection, may hang
+	SkipPoll       PollAction = iota // enough questions are under way
+	Poll                             // no question is under way
+	PollInParallel                   // the server, or only one connection, may hang
 )
 
 // A Watch is the state of the questions to one server. It never changes: its methods return a new one.
@@ -35,14 +35,14 @@ type Watch struct {
 	askedAt  clock.Instant
 }
 
-// Next returns the turn at now. Unless that is Skip, the new Watch has a further question under way.
-func (w Watch) Next(now clock.Instant) (Watch, Turn) {
-	turn := AskBeside
+// Next returns the turn at now. Unless that is SkipPoll, the new Watch has a further question under way.
+func (w Watch) Next(now clock.Instant) (Watch, PollAction) {
+	turn := PollInParallel
 	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < OverlapAfter; {
 	case w.underWay == maxUnderWay, isTooSoon:
-		return w, Skip
+		return w, SkipPoll
 	case w.underWay == 0:
-		turn = Ask
+		turn = Poll
 	}
 	w.underWay, w.askedAt = w.underWay+1, now
 	return w, turn

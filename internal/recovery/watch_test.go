@@ -12,10 +12,10 @@ import (
 func turns(n int, endsAtOnce func(i int) bool) (all string) {
 	var w recovery.Watch
 	for i := range n {
-		var turn recovery.Turn
+		var turn recovery.PollAction
 		w, turn = w.Next(at(float64(i) / 2))
-		all += map[recovery.Turn]string{recovery.Skip: "-", recovery.Ask: "a", recovery.AskBeside: "b"}[turn]
-		if endsAtOnce(i) && turn != recovery.Skip {
+		all += map[recovery.PollAction]string{recovery.SkipPoll: "-", recovery.Poll: "a", recovery.PollInParallel: "b"}[turn]
+		if endsAtOnce(i) && turn != recovery.SkipPoll {
 			w = w.End()
 		}
 	}

@@ -58,13 +58,13 @@ func (v *visit) hold(ctx context.Context, calls ...func(*backend.AcquireRequest)
 		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
 	req := v.newLock(v.key)
-	req.RestartGuard, req.Memory, req.Wake = v.cfg.RestartGuard, v.memory(), v.wantsWakeups()
+	req.RestartGuard, req.RiskPeriod, req.Wake = v.cfg.RestartGuard, v.riskPeriod(), v.wantsWakeups()
 	if !v.cfg.NoFencing {
 		req.FencingHint = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == backend.Abstained { // A guard or the pause of a new server must not hide other faults.
-		v.abstention, req.Memory = reply.Err, 0
+		v.abstention, req.RiskPeriod = reply.Err, 0
 		reply = do(node.AcquireUnguarded(req))
 	}
 	maySet := reply.MaySet || reply.Outcome == backend.Granted

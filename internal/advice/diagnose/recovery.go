@@ -15,12 +15,12 @@ import (
 
 func hasGuard(cfg distlock.Config) bool { return cfg.RestartGuard > 0 || cfg.FailoverGuard > 0 }
 
-// memory returns the Memory that the Locker gives its requests, or 0 if its Config turns the recovery off.
-func (e *examination) memory() time.Duration {
+// riskPeriod returns the RiskPeriod that the Locker gives its requests, or 0 if its Config turns the recovery off.
+func (e *examination) riskPeriod() time.Duration {
 	if e.cfg.NoRecovery || hasGuard(e.cfg) {
 		return 0
 	}
-	return recovery.Memory(e.cfg.TTL)
+	return recovery.RiskPeriod(e.cfg.TTL)
 }
 
 // lacksRecovery reports whether a lock has shown that the server cannot support the recovery.

@@ -27,7 +27,7 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 			locked++
 		}
 	}
-	needed, memory := majority.Of(len(nodes)), nodes[0].memory()
+	needed, riskPeriod := majority.Of(len(nodes)), nodes[0].riskPeriod()
 	if len(nodes) == 1 || locked < needed { // noteMissingMajority reports the second.
 		return nil
 	}
@@ -37,18 +37,18 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 	}
 	now := steady.Now()
 
-	blamed, effect := lacking(visits, voters, memory, now), "no lock can be acquired"
+	blamed, effect := lacking(visits, voters, riskPeriod, now), "no lock can be acquired"
 	works := len(blamed) == 0
 	for stopped := 0; len(blamed) == 0 && locked > needed && stopped < len(nodes); stopped++ {
 		others := slices.Clone(voters)
 		others[stopped].Answer = recovery.NoVote
-		blamed, effect = lacking(visits, others, memory, now), "locks would stop if another node did"
+		blamed, effect = lacking(visits, others, riskPeriod, now), "locks would stop if another node did"
 	}
 	for _, i := range blamed {
 		v, kind := visits[i], finding.NodeRestarted
 		problem, advice := fmt.Sprint(v.abstention), "stop no other node until then"
 		if !v.isGuarded() {
-			left := voters[i].Epoch.Started.Add(memory).Sub(now).Truncate(time.Second) + time.Second
+			left := voters[i].Epoch.Started.Add(riskPeriod).Sub(now).Truncate(time.Second) + time.Second
 			problem = fmt.Sprintf("it has %s, and may have lost locks, so for another %v it completes a majority only if all nodes grant",
 				beginningOf(voters[i].Epoch), left)
 		}
@@ -98,7 +98,7 @@ func awaitPauses(ctx context.Context, voters []recovery.Voter) int {
 }
 
 // lacking returns the nodes whose guards or discounted grants keep voters from a majority, or none if voters are one.
-func lacking(visits []*visit, voters []recovery.Voter, memory time.Duration, now steady.Instant) []int {
+func lacking(visits []*visit, voters []recovery.Voter, riskPeriod time.Duration, now steady.Instant) []int {
 	var guarded []int
 	granted := 0
 	for i, v := range voters {
@@ -111,7 +111,7 @@ func lacking(visits []*visit, voters []recovery.Voter, memory time.Duration, now
 	if granted < majority.Of(len(voters)) {
 		return guarded
 	}
-	return recovery.Discounted(voters, memory, now)
+	return recovery.Discounted(voters, riskPeriod, now)
 }
 
 func beginningOf(e *recovery.Epoch) string {

@@ -19,9 +19,9 @@ const clusterStartup = 2 * time.Second
 
 // An EpochCheck is the part of a script that asks for the epoch of a server: see lib/stamp.lua.
 type EpochCheck struct {
-	Key    string
-	memory time.Duration // see recovery.Memory; 0 if the script has no inquiry
-	Made   clock.Instant
+	Key        string
+	riskPeriod time.Duration // see recovery.RiskPeriod; 0 if the script has no inquiry
+	Made       clock.Instant
 
 	Exempt *recovery.Epoch // it may grant the lock in spite of its pause; usually nil
 
@@ -31,18 +31,18 @@ type EpochCheck struct {
 }
 
 // NewEpochCheck returns the check for a script on key that is made now.
-func NewEpochCheck(key string, memory time.Duration) EpochCheck {
-	if memory == 0 {
+func NewEpochCheck(key string, riskPeriod time.Duration) EpochCheck {
+	if riskPeriod == 0 {
 		return EpochCheck{}
 	}
-	return EpochCheck{Key: key, memory: memory, Made: clock.Now()}
+	return EpochCheck{Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
 }
 
 // IsOn reports whether the script checks the epoch.
-func (q EpochCheck) IsOn() bool { return q.memory != 0 }
+func (q EpochCheck) IsOn() bool { return q.riskPeriod != 0 }
 
 func (m *Monitor) policy(q EpochCheck) recovery.Policy {
-	p := recovery.Policy{Memory: q.memory}
+	p := recovery.Policy{RiskPeriod: q.riskPeriod}
 	if m.cfg.Client.Kind == transport.Cluster {
 		p.Startup = clusterStartup
 	}
@@ -59,10 +59,10 @@ func (q EpochCheck) WithReport() EpochCheck {
 func (m *Monitor) ConditionsForReport(q EpochCheck) string {
 	s := m.lockServer(q.Key)
 	defer m.mu.Unlock()
-	return m.formatTerms(s, s.history.TermsForReport(m.policy(q), clock.Now()))
+	return m.formatTerms(s, s.history.ConditionsForReport(m.policy(q), clock.Now()))
 }
 
-// AddConditions returns the script e with the Terms of q, or false if the script must not ask.
+// AddConditions returns the script e with the Conditions of q, or false if the script must not ask.
 func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, bool) {
 	if !q.IsOn() {
 		return e, false
@@ -72,7 +72,7 @@ func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	needsRefresh := s.history.NeedsRefresh(q.Made)
 	isLookDue := q.isAside && s.history.IsReplicated() || s.audit.standing.Trust(q.Made) != recovery.Trusted
 	needsReport := q.needsReport || isLookDue
-	if s.usual.memory == q.memory && !needsReport && !needsRefresh && !q.AsksEviction {
+	if s.usual.riskPeriod == q.riskPeriod && !needsReport && !needsRefresh && !q.AsksEviction {
 		return e.WithWord(s.usual.word), true
 	}
 	now := clock.Now()
@@ -83,17 +83,17 @@ func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	if needsRefresh {
 		s.setHistory(s.history.WithRefresh(now))
 	}
-	var terms recovery.Terms
+	var terms recovery.Conditions
 	switch {
 	case needsReport:
-		terms = s.history.TermsForReport(m.policy(q), now)
+		terms = s.history.ConditionsForReport(m.policy(q), now)
 	case needsRefresh:
-		terms = s.history.TermsForRefresh(m.policy(q), now)
+		terms = s.history.ConditionsForRefresh(m.policy(q), now)
 	default:
-		terms = s.history.Terms(m.policy(q), now)
+		terms = s.history.Conditions(m.policy(q), now)
 	}
 	if q.Exempt != nil {
-		terms.Served = append(terms.Served, q.Exempt.RunID)
+		terms.ServingIDs = append(terms.ServingIDs, q.Exempt.RunID)
 	}
 	text := m.formatTerms(s, terms)
 	if q.AsksEviction {
@@ -101,29 +101,29 @@ func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	}
 	word := scripts.NewWord(text)
 	if state == recovery.Serving && !needsReport && !needsRefresh && q.Exempt == nil {
-		s.usual = formattedTerms{q.memory, word}
+		s.usual = formattedTerms{q.riskPeriod, word}
 	}
 	return e.WithWord(word), true
 }
 
 // formatTerms returns t for the server s, as lib/stamp.lua takes it. One argument costs the server less than several.
-func (m *Monitor) formatTerms(s *server, t recovery.Terms) string {
+func (m *Monitor) formatTerms(s *server, t recovery.Conditions) string {
 	const noStamp = "1"
 	text := make([]byte, 0, 128) // on the stack
 	switch {
-	case !t.Stamp.IsReplicationID:
-		text = append(text, cmp.Or(t.Stamp.Value, noStamp)...)
-	case t.Stamp.Value == "":
+	case !t.Fingerprint.IsReplicationID:
+		text = append(text, cmp.Or(t.Fingerprint.Value, noStamp)...)
+	case t.Fingerprint.Value == "":
 		text = append(text, scripts.None...)
 	default:
-		text = append(append(text, "replid:"...), t.Stamp.Value...)
+		text = append(append(text, "replid:"...), t.Fingerprint.Value...)
 	}
 	text = strconv.AppendInt(append(text, ' '), t.MinAge.Milliseconds(), 10)
 	text = strconv.AppendInt(append(text, ' '), t.MinAgeIfEmpty.Milliseconds(), 10)
-	for _, id := range t.Served {
+	for _, id := range t.ServingIDs {
 		text = append(append(text, ' '), id...)
 	}
-	if former := s.audit.standing.Former(clock.Now()); former != "" {
+	if former := s.audit.standing.FormerID(clock.Now()); former != "" {
 		text = append(append(text, " not-"...), former...)
 	}
 	if question := m.decidersToAsk(s); question != "" {
@@ -166,7 +166,7 @@ func (m *Monitor) RecordReply(q EpochCheck, wrapped any) (answer any, seen Serve
 	}
 	now := clock.Now()
 	history, epoch := s.history.WithReport(report, m.policy(q), q.Made, now)
-	if id := report.Replication.ID; id != "" && id == s.audit.standing.Former(now) { // The request is from before that was known.
+	if id := report.Replication.ID; id != "" && id == s.audit.standing.FormerID(now) { // The request is from before that was known.
 		return fields[2], ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced}
 	}
 	if !q.isAside || !s.history.Current().HasReplaced(report.Replication.ID) { // The watch's connection may stay with the old master.

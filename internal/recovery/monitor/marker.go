@@ -76,7 +76,7 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 // shard, of which this one began as a copy.
 func (m *Monitor) hasKnown(key, id string) bool {
 	s := m.standing(key)
-	return s.ID() == id || s.Former(clock.Now()) == id
+	return s.ID() == id || s.FormerID(clock.Now()) == id
 }
 
 // markerNames yields groups of names for the marker on the server of key. The names of a group differ only in their tag, so

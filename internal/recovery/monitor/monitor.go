@@ -58,10 +58,10 @@ type server struct {
 	successor     atomic.Pointer[successor]
 }
 
-// formattedTerms are the Terms for the inquiries with one memory.
+// formattedTerms are the Conditions for the inquiries with one memory.
 type formattedTerms struct {
-	memory time.Duration
-	word   scripts.Word
+	riskPeriod time.Duration
+	word       scripts.Word
 }
 
 func (s *server) setHistory(h recovery.History) { s.history, s.usual = h, formattedTerms{} }

@@ -27,14 +27,14 @@ func parseReport(value any, question string) (r recovery.Report, refusal string)
 	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,
 		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0,
-		HasLog: number(5) > 0, HasLoadedLog: number(5) == 2, OmitsData: number(5) < 0,
+		HasAOF: number(5) > 0, HasLoadedAOF: number(5) == 2, OmitsPersistence: number(5) < 0,
 		Promotion: text(6), Replication: parseReplication(text(7)),
 	}
 	switch question {
 	case scripts.AskSentinels:
 		r.Replication.Sentinels = int(number(8))
 	case scripts.AskMasters, scripts.AskMastersIfLate:
-		r.Replication.IsOutvoted = number(8) == 1
+		r.Replication.IsPartitioned = number(8) == 1
 	}
 	return r, cmp.Or(text(1), text(8))
 }

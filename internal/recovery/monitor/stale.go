@@ -18,7 +18,7 @@ import (
 
 // An audit finds out whether the master behind one server has been replaced. The mutex of epochs guards it.
 type audit struct {
-	standing recovery.Standing
+	standing recovery.StaleDetector
 
 	isBlind     bool // the server has refused a command that the verdict needs, so there is none
 	isListening bool
@@ -52,7 +52,7 @@ func (m *Monitor) noteLook(s *server, q EpochCheck, r recovery.Replication, refu
 	if !a.standing.IsOf(r) {
 		a.listenAfter = 0
 	}
-	a.standing = a.standing.WithLook(r, q.Made, now)
+	a.standing = a.standing.WithObservation(r, q.Made, now)
 	if !a.isListening && !a.isBlind && !now.Before(a.listenAfter) && a.standing.NeedsHellos(recovery.ListenTime, now) {
 		a.isListening = true
 		go m.listen(s, q.Key, a.standing.ID())
@@ -62,14 +62,14 @@ func (m *Monitor) noteLook(s *server, q EpochCheck, r recovery.Replication, refu
 // blind ends the verdicts on the masters of s. Only a user who has Sentinels or a Cluster loses anything by that, and is
 // warned. The caller holds the mutex.
 func (m *Monitor) blind(s *server, refusal string, warns bool) {
-	s.audit.isBlind, s.audit.standing, s.usual = true, recovery.Standing{}, formattedTerms{}
+	s.audit.isBlind, s.audit.standing, s.usual = true, recovery.StaleDetector{}, formattedTerms{}
 	if warns && s.warning == nil {
 		s.warning = warning.NoVerdict(refusal)
 	}
 }
 
 // standing returns that of the master of key.
-func (m *Monitor) standing(key string) recovery.Standing {
+func (m *Monitor) standing(key string) recovery.StaleDetector {
 	s := m.lockServer(key)
 	defer m.mu.Unlock()
 	return s.audit.standing
@@ -89,14 +89,14 @@ var (
 func (m *Monitor) CheckClientList(ctx context.Context, key string) recovery.Trust {
 	s := m.lockServer(key)
 	a := &s.audit
-	needsWitness := a.standing.NeedsWitness()
+	needsWitness := a.standing.NeedsClientList()
 	m.mu.Unlock()
 	if needsWitness {
 		_, _, _ = a.witness.Do("", func() (any, error) {
 			active, listed := m.countSentinels(ctx, key)
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			a.standing = a.standing.WithWitnesses(active, listed)
+			a.standing = a.standing.WithClientList(active, listed)
 			return active, nil
 		})
 	}

@@ -21,7 +21,7 @@ type successor struct {
 
 // seekSuccessor is called while the server s of a lease does not answer. It asks the replicas of that master whether one has taken
 // over, and calls report with its epoch. It does not wait.
-func (m *Monitor) seekSuccessor(s *server, memory time.Duration, l backend.Watched, report func(*recovery.Epoch)) {
+func (m *Monitor) seekSuccessor(s *server, riskPeriod time.Duration, l backend.Watched, report func(*recovery.Epoch)) {
 	if m.cfg.Client.Kind != transport.Cluster || !m.History(l.Key).IsReplicated() || !s.isSeeking.CompareAndSwap(false, true) {
 		return
 	}
@@ -38,7 +38,7 @@ func (m *Monitor) seekSuccessor(s *server, memory time.Duration, l backend.Watch
 			if _, isAsked := s.askedReplicas.LoadOrStore(replica, nil); !isAsked {
 				go func() {
 					defer s.askedReplicas.Delete(replica)
-					m.askReplica(s, replica, memory, l, report)
+					m.askReplica(s, replica, riskPeriod, l, report)
 				}()
 			}
 		}
@@ -46,9 +46,9 @@ func (m *Monitor) seekSuccessor(s *server, memory time.Duration, l backend.Watch
 }
 
 func (m *Monitor) askReplica(
-	s *server, replica transport.Server, memory time.Duration, l backend.Watched, report func(*recovery.Epoch),
+	s *server, replica transport.Server, riskPeriod time.Duration, l backend.Watched, report func(*recovery.Epoch),
 ) {
-	q := NewEpochCheck(l.Key, memory).WithReport()
+	q := NewEpochCheck(l.Key, riskPeriod).WithReport()
 	q.isAside = true
 	run := func(e scripts.Eval) (any, error) { return transport.Run(l.Values, replica, e) }
 	// With the key, a replica would fail with MOVED each time.

@@ -23,14 +23,14 @@ func (m *Monitor) Watch(req *backend.WatchRequest) {
 			report(e)
 		}
 		turn := m.beginQuestion(s)
-		if turn != recovery.Ask {
-			m.seekSuccessor(s, req.Memory, req.Leases[leases[0]], report)
+		if turn != recovery.Poll {
+			m.seekSuccessor(s, req.RiskPeriod, req.Leases[leases[0]], report)
 		}
-		if turn == recovery.Skip {
+		if turn == recovery.SkipPoll {
 			continue
 		}
 		go func() {
-			m.askForEpoch(s, req.Memory, req.Leases[leases[0]], turn, report)
+			m.askForEpoch(s, req.RiskPeriod, req.Leases[leases[0]], turn, report)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			s.watch = s.watch.End()
@@ -38,7 +38,7 @@ func (m *Monitor) Watch(req *backend.WatchRequest) {
 	}
 }
 
-// reportStanding calls OnStanding for the leases of one server. That needs no answer, because a verdict must end them in time.
+// reportStanding calls OnMasterStatus for the leases of one server. That needs no answer, because a verdict must end them in time.
 func (m *Monitor) reportStanding(req *backend.WatchRequest, leases []int) {
 	standing := m.standing(req.Leases[leases[0]].Key)
 	if m.cfg.InQuorum || standing.ID() == "" {
@@ -48,9 +48,9 @@ func (m *Monitor) reportStanding(req *backend.WatchRequest, leases []int) {
 	if standing.Trust(clock.Now()) == recovery.Replaced {
 		replaced = ErrReplaced
 	}
-	copiedBefore := standing.CopiedBefore()
+	replicatedBefore := standing.ReplicatedBefore()
 	for _, i := range leases {
-		req.OnStanding(i, copiedBefore, replaced)
+		req.OnMasterStatus(i, replicatedBefore, replaced)
 	}
 }
 
@@ -69,7 +69,7 @@ func (m *Monitor) leasesByServer(leases []backend.Watched) map[*server][]int {
 }
 
 // beginQuestion returns the turn of the watch of s. Unless that is Skip, the caller must end the question.
-func (m *Monitor) beginQuestion(s *server) (turn recovery.Turn) {
+func (m *Monitor) beginQuestion(s *server) (turn recovery.PollAction) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := clock.Now(); s.history.State(now) != recovery.Unsupported {
@@ -82,16 +82,16 @@ func (m *Monitor) beginQuestion(s *server) (turn recovery.Turn) {
 //
 // The connection of the watch lasts, so it may stay with an old master that the client has left. Or it is the only one that
 // has reached the new master. If there is a sign of either, the question is repeated on the client's own connections.
-func (m *Monitor) askForEpoch(s *server, memory time.Duration, l backend.Watched, turn recovery.Turn, report func(*recovery.Epoch)) {
-	q := NewEpochCheck(l.Key, memory)
+func (m *Monitor) askForEpoch(s *server, riskPeriod time.Duration, l backend.Watched, turn recovery.PollAction, report func(*recovery.Epoch)) {
+	q := NewEpochCheck(l.Key, riskPeriod)
 	q.isAside = true
-	answer, err := s.aside.Run(l.Values, m.cfg.Client, m.PollScript(q), turn == recovery.AskBeside)
+	answer, err := s.aside.Run(l.Values, m.cfg.Client, m.PollScript(q), turn == recovery.PollInParallel)
 	if answer == "replica" { // The address may lead to its successor by now.
 		s.aside.Close()
 		return
 	}
 	if err != nil {
-		m.seekSuccessor(s, memory, l, report)
+		m.seekSuccessor(s, riskPeriod, l, report)
 		m.noteLookWhileDown(q, answer)
 		return
 	}
@@ -100,7 +100,7 @@ func (m *Monitor) askForEpoch(s *server, memory time.Duration, l backend.Watched
 	if seen.Epoch != nil && mayDiffer && s.isAskingPool.CompareAndSwap(false, true) {
 		go func() { // The pool may need a connection that it cannot get, and the watch must go on.
 			defer s.isAskingPool.Store(false)
-			if own := m.askPool(l, memory, report); own != nil && seen.Epoch.Seen.Before(own.Seen) {
+			if own := m.askPool(l, riskPeriod, report); own != nil && seen.Epoch.Seen.Before(own.Seen) {
 				s.aside.Close() // It leads to an earlier master.
 			}
 		}()
@@ -114,11 +114,11 @@ func (m *Monitor) PollScript(q EpochCheck) scripts.Eval {
 }
 
 // askPool is like askForEpoch, on the connections that the locks use. It returns the epoch, or nil.
-func (m *Monitor) askPool(l backend.Watched, memory time.Duration, report func(*recovery.Epoch)) *recovery.Epoch {
+func (m *Monitor) askPool(l backend.Watched, riskPeriod time.Duration, report func(*recovery.Epoch)) *recovery.Epoch {
 	if m.standing(l.Key).MayBeFailingOver(clock.Now()) {
 		m.cfg.Client.FindMaster(l.Values)
 	}
-	q := NewEpochCheck(l.Key, memory).WithReport()
+	q := NewEpochCheck(l.Key, riskPeriod).WithReport()
 	answer, err := m.runner(l.Values)(m.PollScript(q))
 	if err != nil || answer == "replica" {
 		return nil
@@ -130,7 +130,7 @@ func (m *Monitor) askPool(l backend.Watched, memory time.Duration, report func(*
 func (m *Monitor) noteAnswer(run runner, q EpochCheck, answer any, report func(*recovery.Epoch)) ServerInfo {
 	_, seen := m.RecordReply(q, answer)
 	epoch := seen.Epoch
-	if epoch.NeedsDate() {
+	if epoch.NeedsMarker() {
 		epoch, _ = m.ResolvePromotion(q, epoch, run)
 	}
 	if epoch != nil {

@@ -57,7 +57,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promotion-without-a-date-serves", Breaks: "rule 2",
-		File: "internal/recovery/epoch.go", Old: "e.NeedsDate() || ", New: "",
+		File: "internal/recovery/epoch.go", Old: "e.NeedsMarker() || ", New: "",
 		Test: explorer + "promotion-long-ago",
 	},
 	{
@@ -176,7 +176,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "lease-falls-back-to-a-term-that-is-not-copied", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.terms.advance(term, copiedBefore)", New: "r.terms.advance(term, copiedBefore+clock.Now())",
+		File: "recovery.go", Old: "r.terms.advance(term, replicatedBefore)", New: "r.terms.advance(term, replicatedBefore+clock.Now())",
 		Test: explorer + "sentinels",
 	},
 	{
@@ -300,7 +300,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "hung-replica-delays-new-processes", Breaks: "rule 7",
-		File: "internal/recovery/monitor/stale.go", Old: "WithWitnesses(active, listed)", New: "WithWitnesses(0, listed)",
+		File: "internal/recovery/monitor/stale.go", Old: "WithClientList(active, listed)", New: "WithClientList(0, listed)",
 		Test: explorer + "sentinels-and-callers",
 	},
 	{
