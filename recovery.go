@@ -17,11 +17,8 @@ import (
 // This file has what calls and handles do when a server has restarted or been promoted. Calls sit out its pause, and holders
 // use that time to put their keys back. Package recovery has the rules.
 
-// riskPeriod returns the RiskPeriod of a request for a lease of ttl, or 0 if the Locker has no recovery.
+// riskPeriod returns the RiskPeriod of a request for a lease of ttl.
 func (l *Locker) riskPeriod(ttl time.Duration) time.Duration {
-	if !l.recovers {
-		return 0
-	}
 	return recovery.RiskPeriod(max(ttl, l.cfg.TTL))
 }
 

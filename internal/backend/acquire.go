@@ -12,9 +12,10 @@ type AcquireRequest struct {
 	TTL          time.Duration
 	RestartGuard time.Duration // a node that has started less than this ago abstains; 0 for no guard
 
-	// RiskPeriod is 0 without the recovery. Otherwise it is the result of recovery.RiskPeriod: a node that is younger may pause, and
-	// on a quorum its grant may be in doubt.
-	RiskPeriod time.Duration
+	// UsesRecovery applies the rules of package recovery. A node that started less than RiskPeriod
+	// ago may then pause, and on a quorum its grant may be discounted.
+	UsesRecovery bool
+	RiskPeriod   time.Duration // see recovery.RiskPeriod; it has no effect without UsesRecovery
 
 	// FencingHint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's Unix time in µs. The Store
 	// may take it as a lower bound, or use the nodes' clocks instead.

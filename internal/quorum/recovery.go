@@ -65,7 +65,7 @@ func pauseIn(replies []node.Reply) (left time.Duration) {
 func (e *election) grantors() (promotions []string) {
 	for i := range e.replies {
 		promotion := e.replies[i].Promotion
-		if e.riskPeriod > 0 && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
+		if e.usesRecovery && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
 			promotion = e.nodes[i].History(e.key).PromotionOf(clock.Now())
 		}
 		if promotion != "" {
@@ -78,7 +78,7 @@ func (e *election) grantors() (promotions []string) {
 // repairPaused gives a lock that e has won to the nodes that have paused, or may yet turn out to.
 func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64) {
 	for i, r := range e.replies {
-		if req.RiskPeriod > 0 && (r.IsPaused || isMissing(r)) {
+		if req.UsesRecovery && (r.IsPaused || isMissing(r)) {
 			e.exchanges[i].RepairIfPaused(req, fencingToken, r.IsPaused)
 		}
 	}
@@ -118,7 +118,7 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 // grants that count. It returns 0 if they cannot, or if the votes are a majority already.
 func (e *election) pauseToMajority(votes int) time.Duration {
 	lacking := majority.Of(len(e.nodes)) - votes
-	if e.riskPeriod == 0 || lacking <= 0 {
+	if !e.usesRecovery || lacking <= 0 {
 		return 0
 	}
 	var paused []int
@@ -172,7 +172,7 @@ func hasPausedWithData(r node.Reply) bool { return r.IsPaused && r.Epoch.Loaded 
 
 // mayExcuse reports whether nodes that have paused could still complete a majority without waiting.
 func (e *election) mayExcuse() bool {
-	if e.tally.got[abstained] == 0 || e.riskPeriod == 0 || len(e.nodes) == 1 {
+	if e.tally.got[abstained] == 0 || !e.usesRecovery || len(e.nodes) == 1 {
 		return false
 	}
 	paused := countFunc(e.replies, hasPausedWithData)
@@ -202,7 +202,7 @@ func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, fir
 		return first
 	}
 	second := s.newElection(req.Key, nil, onLock) // The hook has had the votes of the first one.
-	second.riskPeriod, second.began = first.riskPeriod, first.began
+	second.usesRecovery, second.riskPeriod, second.began = first.usesRecovery, first.riskPeriod, first.began
 	copy(second.exchanges, first.exchanges)
 	for i, r := range first.replies {
 		if !slices.Contains(excused, i) {
@@ -251,7 +251,7 @@ func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
 func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
 
 // mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
-func (e *election) mayDoubt() bool { return e.riskPeriod > 0 && e.tally.got[yes] < len(e.nodes) }
+func (e *election) mayDoubt() bool { return e.usesRecovery && e.tally.got[yes] < len(e.nodes) }
 
 // awaitsElders reports whether the majority that has granted the lock needs the answers of the other nodes.
 func (e *election) awaitsElders() bool {

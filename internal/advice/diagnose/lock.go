@@ -9,6 +9,7 @@ import (
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -58,13 +59,14 @@ func (v *visit) hold(ctx context.Context, calls ...func(*backend.AcquireRequest)
 		return v.node.DoOrLater(ctx, c, func(node.Reply) { v.purgeInBackground(ctx) })
 	}
 	req := v.newLock(v.key)
-	req.RestartGuard, req.RiskPeriod, req.Wake = v.cfg.RestartGuard, v.riskPeriod(), v.wantsWakeups()
+	req.RestartGuard, req.Wake = v.cfg.RestartGuard, v.wantsWakeups()
+	req.UsesRecovery, req.RiskPeriod = v.usesRecovery(), recovery.RiskPeriod(v.cfg.TTL)
 	if !v.cfg.NoFencing {
 		req.FencingHint = node.NoHint
 	}
 	reply := do(node.AcquireTrial(req))
 	if reply.Outcome == backend.Abstained { // A guard or the pause of a new server must not hide other faults.
-		v.abstention, req.RiskPeriod = reply.Err, 0
+		v.abstention, req.UsesRecovery = reply.Err, false
 		reply = do(node.AcquireUnguarded(req))
 	}
 	maySet := reply.MaySet || reply.Outcome == backend.Granted

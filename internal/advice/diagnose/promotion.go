@@ -35,7 +35,7 @@ const (
 
 // tryFailoverSupport asks a master on which locks work, unless it has no replication or no recovery.
 func (v *visit) tryFailoverSupport(ctx context.Context) (f failoverSupport) {
-	if v.riskPeriod() == 0 || !v.node.History(v.key).IsReplicated() {
+	if !v.usesRecovery() || !v.node.History(v.key).IsReplicated() {
 		return f
 	}
 	if v.cfg.NoFencing { // Otherwise the trial lock has called TIME.

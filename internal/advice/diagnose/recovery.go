@@ -1,8 +1,6 @@
 package diagnose
 
 import (
-	"time"
-
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/wording"
@@ -15,13 +13,8 @@ import (
 
 func hasGuard(cfg distlock.Config) bool { return cfg.RestartGuard > 0 || cfg.FailoverGuard > 0 }
 
-// riskPeriod returns the RiskPeriod that the Locker gives its requests, or 0 if its Config turns the recovery off.
-func (e *examination) riskPeriod() time.Duration {
-	if e.cfg.NoRecovery || hasGuard(e.cfg) {
-		return 0
-	}
-	return recovery.RiskPeriod(e.cfg.TTL)
-}
+// usesRecovery reports whether the Config leaves the recovery on.
+func (e *examination) usesRecovery() bool { return !e.cfg.NoRecovery && !hasGuard(e.cfg) }
 
 // lacksRecovery reports whether a lock has shown that the server cannot support the recovery.
 func (v *visit) lacksRecovery() bool {

@@ -27,7 +27,7 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 			locked++
 		}
 	}
-	needed, riskPeriod := majority.Of(len(nodes)), nodes[0].riskPeriod()
+	needed, riskPeriod := majority.Of(len(nodes)), recovery.RiskPeriod(nodes[0].cfg.TTL)
 	if len(nodes) == 1 || locked < needed { // noteMissingMajority reports the second.
 		return nil
 	}

@@ -19,8 +19,9 @@ const clusterStartup = 2 * time.Second
 
 // An EpochCheck is the part of a script that asks for the epoch of a server: see lib/stamp.lua.
 type EpochCheck struct {
+	isOn       bool // false in the zero value, which is for a script without the recovery
 	Key        string
-	riskPeriod time.Duration // see recovery.RiskPeriod; 0 if the script has no inquiry
+	riskPeriod time.Duration // see recovery.RiskPeriod
 	Made       clock.Instant
 
 	Exempt *recovery.Epoch // it may grant the lock in spite of its pause; usually nil
@@ -32,14 +33,11 @@ type EpochCheck struct {
 
 // NewEpochCheck returns the check for a script on key that is made now.
 func NewEpochCheck(key string, riskPeriod time.Duration) EpochCheck {
-	if riskPeriod == 0 {
-		return EpochCheck{}
-	}
-	return EpochCheck{Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
+	return EpochCheck{isOn: true, Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
 }
 
 // IsOn reports whether the script checks the epoch.
-func (q EpochCheck) IsOn() bool { return q.riskPeriod != 0 }
+func (q EpochCheck) IsOn() bool { return q.isOn }
 
 func (m *Monitor) policy(q EpochCheck) recovery.Policy {
 	p := recovery.Policy{RiskPeriod: q.riskPeriod}

@@ -152,7 +152,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
-		File: "internal/quorum/lease.go", Old: "grant.memory = next.Memory", New: "",
+		File: "internal/quorum/lease.go", Old: "grant.usesRecovery, grant.riskPeriod = next.UsesRecovery, next.RiskPeriod", New: "",
 		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
 	},
 	{

@@ -29,7 +29,7 @@ type support struct {
 func tryRecovery(t *trial) verdict {
 	req := &backend.AcquireRequest{
 		Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key, Token: uuid.NewString(),
-		TTL: t.cfg.TTL, RiskPeriod: recovery.RiskPeriod(t.cfg.TTL),
+		TTL: t.cfg.TTL, UsesRecovery: true, RiskPeriod: recovery.RiskPeriod(t.cfg.TTL),
 	}
 	t.keys.note(distlock.Event{Key: req.Key, Token: req.Token})
 	ask := func(c connect.Client) support {
