@@ -85,7 +85,7 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 	isUnanswered := f.cause == retry.Unanswered
 	// A last try in an outage has no time left, and its error would blame the node timeout.
 	isLast := a.plan.State == retry.LastTry || a.limit.IsWaitOver()
-	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.Patience > 0
+	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.MajorityTimeout > 0
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
 		TimedOut:     isUnanswered && (res.Verdict == backend.Agreed || !failedFast(res.Votes)),

@@ -56,7 +56,7 @@ func (h *Handle) successor(ctx context.Context) (*acquisition, *handOver) {
 // returns the result of the release.
 func (h *Handle) handOver(ctx context.Context, req backend.ReleaseRequest, next *acquisition, ho *handOver) backend.ReleaseResult {
 	next.prepare(&ho.attempt)
-	req.Patience = 0 // the waiting callers need the result soon
+	req.MajorityTimeout = 0 // the waiting callers need the result soon
 	var once sync.Once
 	returned := false
 	defer func() {

@@ -66,12 +66,14 @@ func (l *Locker) leaseToReenter(ctx context.Context, key string, o *acquireOptio
 // findFor returns Agreed if the key of h is the same in Redis for a call with ctx. If a hook of
 // the client may rename keys by the values of the context, findFor asks the nodes. An extension by
 // the shortest time changes nothing, and finds the token in every kind of lock. It waits as for a
-// lease of the given length, and has no patience if that is 0.
+// lease of the given length, and has no majority timeout if that is 0.
 func (h *Handle) findFor(ctx context.Context, length time.Duration) backend.Decision {
 	if h.l.sameKeys(h.ctx, ctx) {
 		return backend.Decision{Verdict: backend.Agreed}
 	}
-	limits := backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), Patience: h.l.cfg.patience(length), PatientWhile: h.l.open}
+	limits := backend.Limits{
+		NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl), MajorityTimeout: h.l.cfg.majorityTimeout(length), MajorityWait: h.l.open,
+	}
 	return h.l.store.Extend(ctx, backend.ExtendRequest{
 		Limits: limits, Key: h.leaseKey, Token: h.token, TTL: time.Millisecond, Shared: h.mode.Shared, LeaseLeft: length,
 		Held: func() bool { return false },
@@ -134,7 +136,7 @@ func (a *acquisition) wouldDeadlock() bool {
 	}
 	for _, h := range own {
 		if res := h.findFor(a.ctx, length); res.Verdict != backend.Agreed {
-			if causeOf(res) == retry.Unanswered { // The attempts that follow have only the rest of the patience.
+			if causeOf(res) == retry.Unanswered { // The attempts that follow have only the rest of the majority timeout.
 				a.history.Record(retry.Attempt{Cause: retry.Unanswered, Start: began, TimedOut: true, Unrequested: true}, a.limit.NodeTimeout)
 			}
 			return false

@@ -148,7 +148,7 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 		return backend.Decision{}
 	}
 	defer h.lease.FinishExtension()
-	req.TTL, req.Patience, req.OnVote = ttl, recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
+	req.TTL, req.MajorityTimeout, req.OnVote = ttl, recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
 	return h.l.store.Restore(leaseCtx, req).Decision
 }
 
@@ -161,7 +161,7 @@ func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest,
 	}
 	req := h.restoreRequest(purpose)
 	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left), end.Limits, end.OnVote
-	req.Patience, req.Denial = min(end.Patience, recovery.Pause), d.Votes
+	req.MajorityTimeout, req.Denial = min(end.MajorityTimeout, recovery.Pause), d.Votes
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 

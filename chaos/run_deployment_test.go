@@ -22,7 +22,7 @@ func TestARunThatIsLeftToChooseTestsOneNodeAndQuorumsOfBothParities(t *testing.T
 		require.NoError(t, err)
 		for _, d := range deployments {
 			require.Equal(t, deployments[0].o.Seed, d.o.Seed)
-			require.Positive(t, assemble.Patience(d.cfg), "NodeTimeout is not set, as in an empty Config")
+			require.Positive(t, assemble.MajorityTimeout(d.cfg), "NodeTimeout is not set, as in an empty Config")
 			setup := d.scenarioSetup()
 			failover := setup.StartReplicated != nil && slices.Contains(setup.Names, scenario.Failover)
 			all = append(all, fmt.Sprint(d.o.Nodes, " ", d.cfg.RestartGuard, " ", failover))

@@ -307,7 +307,7 @@ func departures(c distlock.Config) []string {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
-	add(assemble.Patience(c) == 0, "NodeTimeout %v", c.NodeTimeout)
+	add(assemble.MajorityTimeout(c) == 0, "NodeTimeout %v", c.NodeTimeout)
 	add(c.RetryDelay != defaults.RetryDelay, "RetryDelay %v", c.RetryDelay)
 	add(true, "MaxRetryDelay %v", c.MaxRetryDelay) // setting it changes how a waiter polls, whatever the value
 	add(c.MaxRetries != defaults.MaxRetries, "MaxRetries %d", c.MaxRetries)

@@ -22,10 +22,10 @@ type Store = interface {
 // Package distlock has set the variables, because it is initialized before this package. If one of the types changes,
 // every test that makes a Locker panics at its start.
 var (
-	newLocker  = backend.NewLocker.(func(Store, distlock.Config, *distlock.Trace, *distlock.Trace) (*distlock.Locker, error))
-	publicVote = backend.PublicVote.(func(backend.Vote) distlock.Vote)
-	patience   = backend.ConfigPatience.(func(*distlock.Config, time.Duration) time.Duration)
-	listAny    = backend.ListAny.(func(*distlock.Locker, context.Context, string) ([]distlock.Entry, error))
+	newLocker       = backend.NewLocker.(func(Store, distlock.Config, *distlock.Trace, *distlock.Trace) (*distlock.Locker, error))
+	publicVote      = backend.PublicVote.(func(backend.Vote) distlock.Vote)
+	majorityTimeout = backend.ConfigMajorityTimeout.(func(*distlock.Config, time.Duration) time.Duration)
+	listAny         = backend.ListAny.(func(*distlock.Locker, context.Context, string) ([]distlock.Entry, error))
 )
 
 // Locker returns a Locker that uses store, which must have been made with the same cfg.
@@ -45,6 +45,6 @@ func ListAll(ctx context.Context, l *distlock.Locker) ([]distlock.Entry, error) 
 	return listAny(l, ctx, "")
 }
 
-// Patience returns the longest time that a call with cfg.TTL waits for the nodes to answer. It returns 0 if the program
+// MajorityTimeout returns the longest time that a call with cfg.TTL waits for the nodes to answer. It returns 0 if the program
 // has set cfg.NodeTimeout, which then bounds each request. Unlike the field itself, that shows after cfg.Validate too.
-func Patience(cfg distlock.Config) time.Duration { return patience(&cfg, cfg.TTL) }
+func MajorityTimeout(cfg distlock.Config) time.Duration { return majorityTimeout(&cfg, cfg.TTL) }

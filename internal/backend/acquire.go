@@ -48,10 +48,10 @@ type AcquireRequest struct {
 }
 
 // Undo returns the release of what the nodes may have granted to r. A Store sends it after a failed attempt, and a Locker
-// after a grant that it cannot use. No caller waits for it, so it has no patience.
+// after a grant that it cannot use. No caller waits for it, so it has no majority timeout.
 func (r *AcquireRequest) Undo() ReleaseRequest {
 	undo := ReleaseRequest{Limits: r.Limits, Key: r.Key, Token: r.Token, TTL: r.TTL, PermitOf: r.PermitOf, Wake: r.Wake, Abandon: true}
-	undo.Patience = 0
+	undo.MajorityTimeout = 0
 	return undo
 }
 

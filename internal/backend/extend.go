@@ -25,7 +25,7 @@ type ExtendRequest struct {
 	HeldSince    clock.Instant
 
 	// LeaseLeft is how long the lease lasts without this extension. When requests queue up in this process, the shortest
-	// goes first. Without Limits.Patience, TTL counts instead.
+	// goes first. Without Limits.MajorityTimeout, TTL counts instead.
 	LeaseLeft time.Duration
 
 	// MinLeft keeps a request that arrives very late from extending the key of a holder that has gone. If the key has

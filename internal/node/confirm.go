@@ -58,7 +58,7 @@ func (x *Exchange) keyForReplicas(i int) string {
 // replicas returns how a step waits for replicas, which get at least minWait.
 func (x *Exchange) replicas(minWait time.Duration) transport.Replicas {
 	// Half of it is the two seconds that Config.MinReplicas promises.
-	const maxPatience = 4 * time.Second
-	patience := (min(x.call.patience, maxPatience) - x.call.waited) / 2 // replicas pause as masters do
-	return transport.Replicas{Count: x.node.minReplicas, Within: max(x.call.timeout, minWait, patience)}
+	const maxMajorityTimeout = 4 * time.Second
+	share := (min(x.call.majorityTimeout, maxMajorityTimeout) - x.call.waited) / 2 // replicas pause as masters do
+	return transport.Replicas{Count: x.node.minReplicas, Within: max(x.call.timeout, minWait, share)}
 }

@@ -66,7 +66,7 @@ func (n *Node) Abandon(ctx context.Context, req *backend.ReleaseRequest) {
 		return
 	}
 	once := *req
-	once.Abandon, once.Patience = true, 0
+	once.Abandon, once.MajorityTimeout = true, 0
 	n.Start(ctx, Release(&once), func(Reply) {})
 }
 

@@ -115,7 +115,7 @@ func (q *query) parse(_ *Node, answer any) Reply {
 
 // query sends e, or direct unless that is nil. It waits for a pause at most, also if ctx has ended.
 func (n *Node) query(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error) {
-	q, l := &query{script: e}, limits{timeout: recovery.WatchInterval, patience: recovery.Pause}
+	q, l := &query{script: e}, limits{timeout: recovery.WatchInterval, majorityTimeout: recovery.Pause}
 	c := &Call{op: q, limits: l, direct: direct, leaseLeft: recovery.Pause, isAutomatic: true}
 	if reply := n.Do(context.WithoutCancel(ctx), c); reply.Outcome != backend.Granted {
 		return nil, reply.Err

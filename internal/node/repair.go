@@ -54,7 +54,7 @@ func (r *Repair) call() *Call {
 		Shared: r.Shared, Overtake: true,
 	})
 	a.call.isAutomatic = r.IsAutomatic
-	a.call.patience = 0 // no caller waits for it
+	a.call.majorityTimeout = 0 // no caller waits for it
 	return &a.call
 }
 

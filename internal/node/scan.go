@@ -211,14 +211,14 @@ func (n *Node) masters(ctx context.Context, l limits) ([]transport.Server, error
 	if n.client.Kind != transport.Cluster {
 		return n.client.Masters(ctx) // does not block
 	}
-	patience := min(l.patience, n.client.ReadTimeout(nil))
-	timer := time.NewTimer(max(retry.LongestWait(l.timeout), patience))
+	majorityTimeout := min(l.majorityTimeout, n.client.ReadTimeout(nil))
+	timer := time.NewTimer(max(retry.LongestWait(l.timeout), majorityTimeout))
 	defer timer.Stop()
 	select {
 	case res := <-n.mastersCall.DoChan("", func() (any, error) { return n.client.Masters(context.WithoutCancel(ctx)) }):
 		return res.Val.([]transport.Server), res.Err
 	case <-timer.C:
-		timeout := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, patience)}
+		timeout := &transport.TimeoutError{Missing: transport.NoAnswer, Limit: max(l.timeout, majorityTimeout)}
 		return nil, fmt.Errorf("%w to the request for the Cluster's masters", timeout)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)

@@ -37,7 +37,7 @@ func forPermit(l *lease) { l.Permits = 2 }
 func forReader(l *lease) { l.Shared, l.Token = true, owner.Shared(someID) }
 func resumed(l *lease)   { l.resumed = true }
 func repeated(l *lease)  { l.repeated = true }
-func patient(l *lease)   { l.Patience, l.left = 2*time.Second, 4*time.Second }
+func patient(l *lease)   { l.MajorityTimeout, l.left = 2*time.Second, 4*time.Second }
 func asAnother(l *lease) { l.Token = "next" }
 
 func (l lease) release() backend.ReleaseRequest {

@@ -100,7 +100,7 @@ func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant 
 	}
 	accept.onVote = req.OnVote
 	second := *req
-	second.Waited += time.Since(grant.began)   // both phases share one patience
+	second.Waited += time.Since(grant.began)   // both phases share one majority timeout
 	proposal := node.Accept(&second, token, 0) // for all nodes that have not granted token itself
 	for i, r := range grant.replies {
 		switch {

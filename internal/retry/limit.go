@@ -19,8 +19,8 @@ const (
 
 // A Limit is all that bounds one call. The call works it out once, and its plans, its queue and its requests read it.
 //
-// On hung nodes, all requests of the call together wait for min(Patience, the clients' read timeout). Once that is used
-// up, a request waits only as it would without a Patience. With the defaults, the first attempt waits for 5 s, and
+// On hung nodes, all requests of the call together wait for min(MajorityTimeout, the clients' read timeout). Once that is used
+// up, a request waits only as it would without a MajorityTimeout. With the defaults, the first attempt waits for 5 s, and
 // the last try for 250 ms.
 type Limit struct {
 	Retries int           // after the first attempt
@@ -31,8 +31,8 @@ type Limit struct {
 	Deadline   clock.Instant
 	ContextEnd clock.Instant // the deadline of the context, or Never
 
-	NodeTimeout time.Duration
-	Patience    time.Duration // half of the TTL, or 0 if the program has set Config.NodeTimeout
+	NodeTimeout     time.Duration
+	MajorityTimeout time.Duration // half of the TTL, or 0 if the program has set Config.NodeTimeout
 
 	// MaxHang is how long the call goes on while its attempts, or those of its queue, time out. Then it has a last try.
 	MaxHang time.Duration
@@ -49,12 +49,12 @@ func (l *Limit) SetDeadline(ctx context.Context) {
 
 // SetMaxHang derives MaxHang from the other fields. readTimeout is how long the clients wait at most.
 //
-// With a Patience, all attempts share it, but backoffs that take longer are not cut short. Without one, the call
+// With a MajorityTimeout, all attempts share it, but backoffs that take longer are not cut short. Without one, the call
 // keeps all its retries, however long each takes.
 func (l *Limit) SetMaxHang(b Backoff, readTimeout time.Duration) {
 	backoffs := b.Total(l.Retries)
-	if l.Patience > 0 {
-		l.MaxHang = max(backoffs, min(l.Patience, readTimeout))
+	if l.MajorityTimeout > 0 {
+		l.MaxHang = max(backoffs, min(l.MajorityTimeout, readTimeout))
 	} else {
 		l.MaxHang = backoffs + Times(l.Retries, TimeoutsOnHungNode*l.NodeTimeout)
 	}
@@ -69,9 +69,9 @@ func (l *Limit) LongestAttempt() time.Duration {
 // IsWaitOver reports whether Until has come.
 func (l *Limit) IsWaitOver() bool { return !clock.Now().Before(l.Until) }
 
-// PatienceUsed returns how much of Patience the nodes have used up since History.HungSince. While no count of
-// retries limits the call, each attempt has all of Patience, or nodes that stay slow could never grant the lock.
-func (l *Limit) PatienceUsed(hungSince clock.Instant) time.Duration {
+// MajorityTimeoutUsed returns how much of MajorityTimeout the nodes have used up since History.HungSince. While no count of
+// retries limits the call, each attempt has all of MajorityTimeout, or nodes that stay slow could never grant the lock.
+func (l *Limit) MajorityTimeoutUsed(hungSince clock.Instant) time.Duration {
 	if hungSince == 0 {
 		return 0
 	}

@@ -26,7 +26,7 @@ func TestHowLongACallGoesOnWithoutAnAnswer(t *testing.T) {
 		"not at all, with a timeout alone":   {0, 0, 0},
 		"without end, if it waits":           {retry.Unlimited, 15 * s, retry.Forever},
 	} {
-		l := retry.Limit{Retries: c.retries, NodeTimeout: 200 * ms, Patience: c.patience}
+		l := retry.Limit{Retries: c.retries, NodeTimeout: 200 * ms, MajorityTimeout: c.patience}
 		l.SetMaxHang(retry.Backoff{First: 100 * ms, Max: 2 * s}, readTimeout)
 		require.Equal(t, c.want, l.MaxHang, name)
 	}
@@ -38,11 +38,11 @@ func TestAttemptsShareAPatienceOnlyIfTheyAreCountedOrTheLast(t *testing.T) {
 		counted := retry.Limit{Retries: 3, Until: retry.Never}
 		waiting := retry.Limit{Retries: retry.Unlimited, Until: since.Add(time.Minute)}
 		time.Sleep(time.Second)
-		require.Zero(t, counted.PatienceUsed(0))
-		require.Equal(t, time.Second, counted.PatienceUsed(since))
-		require.Zero(t, waiting.PatienceUsed(since))
+		require.Zero(t, counted.MajorityTimeoutUsed(0))
+		require.Equal(t, time.Second, counted.MajorityTimeoutUsed(since))
+		require.Zero(t, waiting.MajorityTimeoutUsed(since))
 		time.Sleep(time.Minute)
-		require.Equal(t, 61*time.Second, waiting.PatienceUsed(since))
+		require.Equal(t, 61*time.Second, waiting.MajorityTimeoutUsed(since))
 	})
 }
 

@@ -6,14 +6,14 @@ import "time"
 // three promises: Config.NodeTimeout, the wait of half a TTL without it, and the two seconds of Locker.Close. The tests of this file
 // state what must hold between them.
 
-// TimeoutsOnHungNode is how many node timeouts a request without a patience may wait for a hung node, as
+// TimeoutsOnHungNode is how many node timeouts a request without a majority timeout may wait for a hung node, as
 // Config.NodeTimeout promises.
 const TimeoutsOnHungNode = 4
 
 // halfTimeoutsPerWait leaves half a node timeout of TimeoutsOnHungNode as a margin for late timers.
 const halfTimeoutsPerWait = 2*TimeoutsOnHungNode - 1
 
-// LongestWait returns how long a request without a patience waits. The server gets one node timeout to answer, and
+// LongestWait returns how long a request without a majority timeout waits. The server gets one node timeout to answer, and
 // the rest is for a new connection.
 func LongestWait(nodeTimeout time.Duration) time.Duration {
 	return nodeTimeout * halfTimeoutsPerWait / 2
@@ -30,11 +30,13 @@ func WaitOnSilentNode(nodeTimeout time.Duration) time.Duration { return nodeTime
 // ended. That leaves enough of TimeoutsOnHungNode for its own request, which gets WaitOnSilentNode.
 func WaitBehindRelease(nodeTimeout time.Duration) time.Duration { return nodeTimeout * 5 / 2 }
 
-// patienceDivisor leaves half of a lease for the work, or for another try.
-const patienceDivisor = 2
+// majorityTimeoutDivisor leaves half of a lease for the work, or for another try.
+const majorityTimeoutDivisor = 2
 
-// Patience returns how long a request may wait for a majority if its lease has so much time left.
-func Patience(leaseLeft time.Duration) time.Duration { return leaseLeft / patienceDivisor }
+// MajorityTimeout returns how long a request may wait for a majority if its lease has so much time left.
+func MajorityTimeout(leaseLeft time.Duration) time.Duration {
+	return leaseLeft / majorityTimeoutDivisor
+}
 
 // The phases of Locker.Close. The first two times count from its call.
 const (

@@ -83,7 +83,7 @@ type Report struct {
 func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Options) (Report, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("the check ended after %v", timeLimit))
 	defer cancel()
-	timeout := min(max(cfg.NodeTimeout, assemble.Patience(cfg), minTimeout), maxTimeout)
+	timeout := min(max(cfg.NodeTimeout, assemble.MajorityTimeout(cfg), minTimeout), maxTimeout)
 	if o.OnProgress == nil {
 		o.OnProgress = func() {}
 	}

@@ -186,7 +186,7 @@ func (s *settings) checkClock() *distlock.Finding {
 
 func (s *settings) checkRoundTrip() *distlock.Finding {
 	needed := s.roundTrip * roundTripPart
-	if needed <= max(s.cfg.NodeTimeout, assemble.Patience(s.cfg)) {
+	if needed <= max(s.cfg.NodeTimeout, assemble.MajorityTimeout(s.cfg)) {
 		return nil
 	}
 	advised := (2 * needed).Round(time.Millisecond) + time.Millisecond // the next measurement may be slower

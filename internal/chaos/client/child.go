@@ -59,7 +59,7 @@ type lockerSettings struct {
 }
 
 func lockerSettingsOf(c distlock.Config) lockerSettings {
-	if assemble.Patience(c) > 0 {
+	if assemble.MajorityTimeout(c) > 0 {
 		c.NodeTimeout = 0 // Validate has filled it in, and must do so again
 	}
 	return lockerSettings{

@@ -48,7 +48,7 @@ func repliesLost(s *stage) {
 // [aimedFaults] checks that a reply that is less late shortens the lease.
 func repliesLate(s *stage) {
 	s.describe("replies come after the lease has ended")
-	if assemble.Patience(s.cfg) > 0 { // an extension would give up halfway through the rest of its lease
+	if assemble.MajorityTimeout(s.cfg) > 0 { // an extension would give up halfway through the rest of its lease
 		s.cfg.NodeTimeout += time.Millisecond
 		s.step("the clients set a NodeTimeout of %v", s.cfg.NodeTimeout)
 	}

@@ -47,7 +47,7 @@ func TestEachRequestOnWhichALeaseDependsTellsTheRestOfThatLease(t *testing.T) {
 			default:
 				continue
 			}
-			require.Equal(t, fact.leaseLeft/2, c.Patience, c.op)
+			require.Equal(t, fact.leaseLeft/2, c.MajorityTimeout, c.op)
 			fact.leaseLeft = fact.leaseLeft.Round(time.Second)
 			got = append(got, fact)
 		}

@@ -38,7 +38,7 @@ func TestOnlyAConfigWithoutANodeTimeoutIsPatient(t *testing.T) {
 		_, err := l.IsLocked(background, "k")
 		require.NoError(t, err)
 		for _, op := range []string{"acquire", "release", "inspect"} {
-			require.Equal(t, want, store.requests(op)[0].Patience, "%s with %+v", op, cfg)
+			require.Equal(t, want, store.requests(op)[0].MajorityTimeout, "%s with %+v", op, cfg)
 		}
 	}
 }
@@ -48,13 +48,13 @@ func TestExtensionsAndCompleteWaitForHalfOfTheRestOfTheLease(t *testing.T) {
 		l, store := newLocker(t, distlock.Config{Grace: distlock.NoGrace})
 		h := acquire(t, l, distlock.WithAutoExtend())
 		time.Sleep(15 * time.Second)
-		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].Patience)
+		require.Equal(t, 9849*time.Millisecond, store.requests("extend")[0].MajorityTimeout)
 
 		left := time.Until(h.ValidUntil())
 		require.NoError(t, h.Extend(background, time.Second))
-		require.Equal(t, left/2, store.requests("extend")[1].Patience)
+		require.Equal(t, left/2, store.requests("extend")[1].MajorityTimeout)
 		require.NoError(t, h.Complete(background, time.Hour))
-		require.Equal(t, left/2, store.requests("complete")[0].Patience)
+		require.Equal(t, left/2, store.requests("complete")[0].MajorityTimeout)
 	})
 }
 
@@ -64,7 +64,7 @@ func TestTheReleaseOfALostLeaseIsNotPatient(t *testing.T) {
 		h := acquire(t, l)
 		time.Sleep(time.Minute)
 		require.ErrorIs(t, h.Release(background), distlock.ErrLost)
-		require.Zero(t, store.requests("release")[0].Patience)
+		require.Zero(t, store.requests("release")[0].MajorityTimeout)
 	})
 }
 
@@ -84,7 +84,7 @@ func (pausedStore) Traits() backend.Traits {
 
 // await waits for the server. If the answer does not come in time, ok is false, and d is the failure.
 func (s pausedStore) await(ctx context.Context, limits backend.Limits, onVote func(backend.Vote)) (d backend.Decision, ok bool) {
-	limit := max(limits.NodeTimeout*5/4, min(limits.Patience, 5*time.Second)-limits.Waited)
+	limit := max(limits.NodeTimeout*5/4, min(limits.MajorityTimeout, 5*time.Second)-limits.Waited)
 	needed := max(time.Until(s.until), s.slowness)
 	if needed == 0 {
 		return d, true

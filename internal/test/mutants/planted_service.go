@@ -25,7 +25,7 @@ var forService = []Mutant{
 	},
 	{
 		Name: "pause-uses-up-the-retries", Breaks: "rule 7, progress",
-		File: "internal/retry/limit.go", Old: "min(l.Patience, readTimeout)", New: "0",
+		File: "internal/retry/limit.go", Old: "min(l.MajorityTimeout, readTimeout)", New: "0",
 		Test: locker + "TestACallThatRunsOutOfRetriesBehindOneThatYieldsHasATryOfItsOwn",
 	},
 	{

@@ -105,7 +105,7 @@ func ForDemo(addrs []string, cfg distlock.Config) (_ *distlock.Locker, _ io.Clos
 // Limits returns the limits that the Locker gives its own requests. Open must have succeeded.
 func (t *Target) Limits() backend.Limits {
 	cfg, _ := t.Config.Validate()
-	return backend.Limits{NodeTimeout: cfg.NodeTimeout, Patience: assemble.Patience(cfg)}
+	return backend.Limits{NodeTimeout: cfg.NodeTimeout, MajorityTimeout: assemble.MajorityTimeout(cfg)}
 }
 
 // Check is that of the Locker, in the given words. onProgress may be nil; see diagnose.Options.
