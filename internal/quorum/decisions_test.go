@@ -33,12 +33,12 @@ func request(changes ...func(*lease)) lease {
 	return l
 }
 
-func forPermit(l *lease) { l.Permits = 2 }
-func forReader(l *lease) { l.Shared, l.Token = true, owner.Shared(someID) }
-func resumed(l *lease)   { l.resumed = true }
-func repeated(l *lease)  { l.repeated = true }
-func patient(l *lease)   { l.MajorityTimeout, l.left = 2*time.Second, 4*time.Second }
-func asAnother(l *lease) { l.Token = "next" }
+func forPermit(l *lease)      { l.Permits = 2 }
+func forReader(l *lease)      { l.Shared, l.Token = true, owner.Shared(someID) }
+func resumed(l *lease)        { l.resumed = true }
+func repeated(l *lease)       { l.repeated = true }
+func awaitsMajority(l *lease) { l.MajorityTimeout, l.left = 2*time.Second, 4*time.Second }
+func asAnother(l *lease)      { l.Token = "next" }
 
 func (l lease) release() backend.ReleaseRequest {
 	return backend.ReleaseRequest{
@@ -288,7 +288,7 @@ func TestWhatTheStoreSendsAfterTheReplies(t *testing.T) {
 
 func TestHowLongTheStoreWaits(t *testing.T) {
 	type nodes = [][]answer
-	const withoutPatience = 700 * ms // three and a half node timeouts
+	const withoutMajorityTimeout = 700 * ms // three and a half node timeouts
 	slowly := []answer{agrees.at(time.Second)}
 	hung := []answer{hangs, hangs, hangs}
 	for name, c := range map[string]struct {
@@ -296,24 +296,24 @@ func TestHowLongTheStoreWaits(t *testing.T) {
 		answers nodes
 		took    time.Duration
 	}{
-		"for a majority, with patience":                            {acquire, nodes{slowly, slowly, hung}, time.Second},
-		"for the node that decides a split vote, without patience": {acquire, nodes{{other}, {agrees}, hung}, withoutPatience + ms},
-		"for the node on which a lease depends, with patience":     {extend, nodes{{lacksKey}, {agrees}, slowly}, time.Second},
-		"for a silent node on which a lease depends, with patience": {
+		"for a majority, with a majority timeout":                            {acquire, nodes{slowly, slowly, hung}, time.Second},
+		"for the node that decides a split vote, without a majority timeout": {acquire, nodes{{other}, {agrees}, hung}, withoutMajorityTimeout + ms},
+		"for the node on which a lease depends, with a majority timeout":     {extend, nodes{{lacksKey}, {agrees}, slowly}, time.Second},
+		"for a silent node on which a lease depends, with a majority timeout": {
 			inTurn(extend, extend),
 			nodes{{agrees, lacksKey}, {}, append([]answer{breaks, breaks}, slowly...)},
 			2*time.Second + ms,
 		},
 		"for the rollback of a grant":             {acquire, nodes{{other}, {other}, {agrees, agrees.at(30 * ms)}}, 32 * ms},
 		"for a rollback that hangs, only briefly": {acquire, nodes{{other}, {other}, {agrees, hangs}}, 102 * ms},
-		"for both phases of an acquisition, with one patience": {
+		"for both phases of an acquisition, with one majority timeout": {
 			acquire, nodes{append(slowly, hangs, hangs), {{int64(2), time.Second}, hangs, hangs}}, 2*time.Second + ms,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withScripted(t, c.answers, func(t *testing.T, s *quorum.Store) {
 				began := time.Now()
-				c.call(s, request(patient))
+				c.call(s, request(awaitsMajority))
 				require.Equal(t, c.took, time.Since(began))
 			})
 		})

@@ -40,32 +40,32 @@ func count(size int, kind Kind, got []int) tally {
 	return t
 }
 
-// WakeQuorum returns the function that takes the notifications of size nodes, and one that stops it.
-func WakeQuorum(size int, wake func(released bool)) (notify func(token string), stop func()) {
-	w := &wakeQuorum{needed: majority.Of(size), wake: wake, ask: func() {}}
+// Wakeup returns the function that takes the notifications of size nodes, and one that stops it.
+func Wakeup(size int, wake func(released bool)) (notify func(token string), stop func()) {
+	w := &wakeup{needed: majority.Of(size), wake: wake, ask: func() {}}
 	return w.onNotify, w.stop
 }
 
-// An Election is one that asks no node. The test hands it the replies.
-type Election struct{ e *election }
+// A Round is one that asks no node. The test hands it the replies.
+type Round struct{ rd *round }
 
-// NewElection returns an open election of the nodes of s, with these hooks. Each may be nil.
-func NewElection(
+// NewRound returns an open round of the nodes of s, with these hooks. Each may be nil.
+func NewRound(
 	s *Store, kind Kind, onVote func(backend.Vote), onLateReply func(int, node.Reply), onLateVerdict func(backend.Decision),
-) Election {
-	e := s.newElection("", onVote, kind)
-	e.onLateReply, e.onLateVerdict = onLateReply, onLateVerdict
-	return Election{e}
+) Round {
+	rd := s.newRound("", onVote, kind)
+	rd.onLateReply, rd.onLateVerdict = onLateReply, onLateVerdict
+	return Round{rd}
 }
 
-// Add hands the election a reply of node i.
-func (e Election) Add(i int, outcome backend.Outcome) { e.e.add(i, node.Reply{Outcome: outcome}) }
+// Add hands the round a reply of node i.
+func (r Round) Add(i int, outcome backend.Outcome) { r.rd.add(i, node.Reply{Outcome: outcome}) }
 
 // IsOpen reports whether a reply can still change the verdict.
-func (e Election) IsOpen() bool { return e.e.isOpen() }
+func (r Round) IsOpen() bool { return r.rd.isOpen() }
 
-// End closes the election with the replies so far, and returns its decision.
-func (e Election) End() backend.Decision {
-	e.e.endLinger()
-	return e.e.decision()
+// End closes the round with the replies so far, and returns its decision.
+func (r Round) End() backend.Decision {
+	r.rd.endLinger()
+	return r.rd.decision()
 }

@@ -11,52 +11,76 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// This file chooses the fencing token of a grant. The nodes' counters order the owners. A counter can
-// expire or be lost, so a token is also the time of its grant, and no single clock decides that time.
+// This file chooses the fencing token of a grant. Each holder must get a larger token than all
+// earlier holders of the key.
+//
+// Each node keeps a counter for the key, and raises it with each grant. An attempt has its token
+// once a majority of the nodes has stored that token as its counter while the attempt had the key.
+// The next holder's majority includes one of those nodes, so its token is larger.
+//
+// A counter can expire or be lost, so a token is also at least the time of its grant, in µs. The
+// request proposes that time as a hint, by the client's clock. A node whose own clock is within
+// node.MaxSkew (1 s) of the hint raises its counter to the hint. Usually all nodes do, their counters
+// are then equal, and one round is enough. Any other node rejects the hint: it adds one to its
+// counter, if it has one, and reports its clock. The token is then chosen so that no single wrong
+// clock decides it, and a second round stores it.
 
-// dropHintIfAlone lets a lone node take the token from its own clock. Of two clocks that differ, nothing
-// tells which is right, and only the node's is the same for all owners and is read at the grant.
+// dropHintIfAlone makes a lone node take the token from its own clock. If the client's clock and the
+// node's differ, there is no third one to tell which is right. The node's is the better choice,
+// because it is the same for all holders, and is read at the moment of the grant.
 func (s *Store) dropHintIfAlone(req *backend.AcquireRequest) {
 	if len(s.nodes) == 1 && req.FencingHint > 0 {
 		req.FencingHint = node.NoHint
 	}
 }
 
-// fencingToken returns the token that the grants of e call for, and whether each of those nodes has
-// stored it. hint is that of the request.
-func (e *election) fencingToken(hint int64) (token int64, isStored bool) {
-	lowest, isDoubted := int64(math.MaxInt64), false
-	for _, r := range e.replies {
+// fencingToken returns the token for the grants of rd, and whether all granting nodes have stored it
+// already. hint is the FencingHint of the request.
+//
+// The token is the largest counter among the grants. It is raised to the present time if a node has
+// rejected the hint, or if it is more than node.MaxSkew behind that time. Without fencing, all
+// counters are 0, and so the token 0 counts as stored.
+func (rd *round) fencingToken(hint int64) (token int64, isStored bool) {
+	lowest, isHintRejected := int64(math.MaxInt64), false
+	for _, r := range rd.replies {
 		if r.Outcome == backend.Granted {
-			lowest, token, isDoubted = min(lowest, r.Counter), max(token, r.Counter), isDoubted || r.Clock != 0
+			lowest, token = min(lowest, r.Counter), max(token, r.Counter)
+			isHintRejected = isHintRejected || r.Clock != 0
 		}
 	}
 	if hint > node.NoHint {
-		// A request that was late can get past a node whose clock is slow by as much, without a doubt.
-		if now := e.presentTime(hint); isDoubted || now-token > node.MaxSkew.Microseconds() {
+		// An accepted hint can be stale too. If the request was delayed by 5 s, a node whose clock is 5 s
+		// slow finds nothing wrong with the hint.
+		if now := rd.presentTime(hint); isHintRejected || now-token > node.MaxSkew.Microseconds() {
 			token = max(token, now)
 		}
 	}
 	return token, token == lowest
 }
 
-// A reading is the present time by one clock, in µs. It is a range, because a node has read its clock at some
-// moment between the request and the reply.
+// A reading is the present time by one clock, in µs. It is a range, because a node has read its
+// clock at an unknown moment between the request and the reply.
 type reading struct{ earliest, latest int64 }
 
-// presentTime returns the earliest time that fits all clocks but one: those of the nodes that have granted,
-// and the client's. With one wrong clock it is never ahead. If more are wrong, it is the median of the nodes'
-// clocks, with the client's to break a tie.
-func (e *election) presentTime(hint int64) int64 {
-	now, readings := time.Now(), make([]reading, 0, 8) // on the stack
-	for _, r := range e.replies {
+// presentTime estimates the present time from the clocks of the client and of the granting nodes.
+//
+// It returns the earliest time that fits all of those clocks but one. A time fits a clock if it is
+// not before that clock's reading, and at most node.MaxSkew after it. So one wrong clock cannot move
+// the result into the future. For example, two nodes read 100.0 s and 100.2 s, and the client reads
+// 400 s. The result is 100.2 s.
+//
+// If no time fits, several clocks are wrong. The result is then the median of the nodes' clocks, and
+// the client's clock only breaks the tie among an even number of nodes.
+func (rd *round) presentTime(hint int64) int64 {
+	now, readings := time.Now(), make([]reading, 0, 8) // The constant capacity keeps it on the stack.
+	for _, r := range rd.replies {
 		if r.Outcome == backend.Granted {
-			// A node that has taken the hint has a clock near it.
+			// A node that has accepted the hint reports no clock, but its clock was near the hint.
 			earliest := cmp.Or(r.Clock, hint) + now.Sub(r.Arrived).Microseconds()
 			readings = append(readings, reading{earliest, earliest + r.Latency.Microseconds()})
 		}
 	}
-	client := hint + now.Sub(e.began).Microseconds()
+	client := hint + now.Sub(rd.began).Microseconds()
 	readings = append(readings, reading{client, client})
 	slices.SortFunc(readings, func(a, b reading) int { return cmp.Compare(a.earliest, b.earliest) })
 	for _, candidate := range readings {
@@ -72,13 +96,14 @@ func (e *election) presentTime(hint int64) int64 {
 	}
 	middle := len(readings) / 2
 	if len(readings)%2 == 0 && client >= readings[middle].earliest {
-		middle-- // the nodes have no tie, so the client's clock does not count
+		middle-- // The number of nodes is odd, so their median is found without the client's reading.
 	}
 	return readings[middle].earliest
 }
 
-// clocksDisagree reports whether the nodes that have granted all doubt the hint, and differ among
-// themselves. Several clocks may be wrong then, so the election waits for all clocks and counters.
+// clocksDisagree reports whether all granting nodes have rejected the hint, and their clocks also
+// differ from each other by more than node.MaxSkew. Several clocks may be wrong then, so the round
+// waits for the clocks and the counters of the remaining nodes.
 func clocksDisagree(replies []node.Reply) bool {
 	earliest, latest := int64(math.MaxInt64), int64(0)
 	for _, r := range replies {
@@ -89,10 +114,16 @@ func clocksDisagree(replies []node.Reply) bool {
 	return earliest != 0 && latest-earliest > node.MaxSkew.Microseconds()
 }
 
-// propose runs the second phase: token becomes the fencing token if a quorum of nodes still has the lock
-// and no counter above token. DESIGN.md proves that two holders never share a token then.
-func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant *election, token int64) backend.AcquireResult {
-	accept := s.newElection(req.Key, nil, onLock) // the hook has had the votes of the first phase
+// propose runs the second phase of an acquisition, which asks the granting nodes to store token. A
+// node accepts if the attempt still has the key there, and its counter is not above token. The lock
+// is won if a majority accepts. DESIGN.md proves that two holders never share a token then.
+//
+// Taking the largest counter without this phase would not do. With all counters at 0, grants on the
+// nodes {A, B}, then {B, C}, then {A, C} would give the tokens 1, 2 and 2.
+func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant *round, token int64) backend.AcquireResult {
+	// A node that has refused or failed is not asked again. Its reply carries over before onVote is
+	// set, because the hook has already seen that reply.
+	accept := s.newRound(req.Key, nil, onLock)
 	for i, r := range grant.replies {
 		if r.Outcome != backend.Granted && !isMissing(r) {
 			accept.add(i, r)
@@ -100,15 +131,17 @@ func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant 
 	}
 	accept.onVote = req.OnVote
 	second := *req
-	second.Waited += time.Since(grant.began)   // both phases share one majority timeout
-	proposal := node.Accept(&second, token, 0) // for all nodes that have not granted token itself
+	second.Waited += time.Since(grant.began)   // Both phases share one MajorityTimeout.
+	proposal := node.Accept(&second, token, 0) // for the nodes whose counter is not token already
 	for i, r := range grant.replies {
 		switch {
 		case r.Outcome == backend.Granted && r.Counter == token:
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
 		case r.Outcome == backend.Granted:
 			accept.start(ctx, i, proposal)
-		case isMissing(r): // Otherwise the failure of one node of a bare majority would fail the call.
+		case isMissing(r):
+			// Ask this node too, as soon as its grant arrives. Otherwise the second phase would depend
+			// on a bare majority, and the failure of one node would fail the call.
 			count := func(r node.Reply) { accept.add(i, r) }
 			accept.exchanges[i] = s.nodes[i].AcceptAfter(grant.exchanges[i], proposal, token, accept.isOpen, count)
 		}
@@ -117,7 +150,7 @@ func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant 
 	res := accept.acquireResult()
 	showsOwner := func(r node.Reply) bool { return r.Outcome == backend.Refused && !r.Absent }
 	if res.Verdict == backend.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
-		res.Verdict = backend.Unanswered // nodes have lost the key, but nobody else has it
+		res.Verdict = backend.Unanswered // Nodes have lost the key. Denied would claim that somebody has it.
 	}
 	return res
 }

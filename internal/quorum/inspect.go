@@ -15,27 +15,27 @@ import (
 // moments, and may not show which owner has a majority. Then it asks again, until the node timeout is over.
 func (s *Store) Inspect(ctx context.Context, req backend.InspectRequest) backend.InspectResult {
 	for deadline, pause := time.Now().Add(req.NodeTimeout), time.Millisecond; ; pause *= 2 {
-		e := s.newElection(req.Key, req.OnVote, onLock)
-		e.certain = ownerCertain
-		e.allNodes = !req.OwnerOnly
+		rd := s.newRound(req.Key, req.OnVote, onLock)
+		rd.isCertain = ownerCertain
+		rd.waitsForAll = !req.OwnerOnly
 		if req.OwnerOnly {
-			e.lingerTime = 4 * pause
+			rd.lingerTime = 4 * pause
 		}
-		e.ask(ctx, node.Inspect(&req))
-		res := backend.InspectResult{Decision: e.decision(), Succeeded: lastSuccess(e.replies)}
-		if ownerCertain(e.replies) {
-			with, held := holder(e.replies)
+		rd.ask(ctx, node.Inspect(&req))
+		res := backend.InspectResult{Decision: rd.decision(), Succeeded: lastSuccess(rd.replies)}
+		if ownerCertain(rd.replies) {
+			with, held := holder(rd.replies)
 			res.Verdict = backend.Agreed // the nodes agree, be it held or free
 			res.Held, res.Owner, res.FencingToken, res.Remaining = held, with.Owner, with.Counter, with.Remaining
 			if with.Owner == owner.Readers {
-				res.Readers = countReaders(e.replies)
+				res.Readers = countReaders(rd.replies)
 			}
 			return res
 		}
 		if res.Verdict != backend.Rejected {
 			res.Verdict = backend.Unanswered
 		}
-		if time.Until(deadline) < pause || ctx.Err() != nil || answered(e.replies) < majority.Of(len(s.nodes)) {
+		if time.Until(deadline) < pause || ctx.Err() != nil || answered(rd.replies) < majority.Of(len(s.nodes)) {
 			return res
 		}
 		select {

@@ -9,32 +9,41 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// FreePermits implements [backend.Store]. It counts the nodes for each permit, because a node's
-// own number of free permits says nothing: different majorities hold different ones.
+// FreePermits implements [backend.Store].
+//
+// Each permit is a lock with a majority of its own, so the nodes are counted for each permit. The
+// number of free permits on one node says nothing. For example, three permits may be held on the
+// nodes {A, B}, {B, C} and {A, C}. Each node then has a free permit, but none can be acquired.
 func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest) backend.FreePermitsResult {
-	e := s.newElection(req.Key, req.OnVote, onLock)
-	e.certain = func(replies []node.Reply) bool {
+	rd := s.newRound(req.Key, req.OnVote, onLock)
+	rd.isCertain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
-		return answered(replies) >= majority.Of(len(replies)) && (len(free) > 0 || !undecided)
+		hasResult := len(free) > 0 || !undecided
+		return answered(replies) >= majority.Of(len(replies)) && hasResult
 	}
-	e.ask(ctx, node.Survey(&req))
-	res := backend.FreePermitsResult{Decision: e.decision(), Obstacle: backend.Obstacle{SilentHolder: anySilentHolder(e.replies)}}
-	if answered(e.replies) < majority.Of(len(s.nodes)) {
-		res.Remaining = freeIn(e.replies) // It is known if guards are in the way.
-		return res                        // Unanswered or Rejected
+	rd.ask(ctx, node.Survey(&req))
+	res := backend.FreePermitsResult{Decision: rd.decision(), Obstacle: backend.Obstacle{SilentHolder: anySilentHolder(rd.replies)}}
+	if answered(rd.replies) < majority.Of(len(s.nodes)) { // The verdict is Unanswered or Rejected.
+		res.Remaining = timeUntilFree(rd.replies) // Nodes that abstain may have told when they vote again.
+		return res
 	}
-	if res.Free, _ = freePermits(e.replies, req.Permits); len(res.Free) > 0 {
+	res.Free, _ = freePermits(rd.replies, req.Permits)
+	if len(res.Free) > 0 {
 		res.Verdict = backend.Agreed
 		return res
 	}
-	if slices.ContainsFunc(e.replies, func(r node.Reply) bool { return r.Partial }) {
-		req.Enough = 0 // the nodes have found different permits
+	if slices.ContainsFunc(rd.replies, func(r node.Reply) bool { return r.Partial }) {
+		// A node has stopped reading after req.Enough free permits, but no majority has found the same
+		// ones. One that it has not read may be free, so read them all.
+		req.Enough = 0
 		return s.FreePermits(ctx, req)
 	}
+
+	// No permit is free. Judge each one as if the nodes had answered an attempt to acquire it.
 	res.Verdict = backend.Denied
 	votes := make([]node.Reply, len(s.nodes))
 	for permit := range req.Permits {
-		for i, r := range e.replies {
+		for i, r := range rd.replies {
 			if r.Permits != nil {
 				votes[i] = r.Permits[permit].Reply()
 			}
@@ -44,17 +53,19 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 		if !held {
 			res.Suspects = append(res.Suspects, suspects(votes))
 		}
-		if left := freeIn(votes); left > 0 && (res.Remaining == 0 || left < res.Remaining) {
+		left := timeUntilFree(votes)
+		isSoonest := res.Remaining == 0 || left < res.Remaining
+		if left > 0 && isSoonest {
 			res.Remaining = left
 		}
 	}
 	return res
 }
 
-// freePermits returns those of n permits that are free on a majority, and whether the nodes that have
-// not answered could add one.
+// freePermits returns those of the n permits that are free on a majority. undecided means that some
+// other permit may turn out to be free, depending on the nodes that have not answered.
 func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
-	q, unanswered := majority.Of(len(replies)), len(replies)-answered(replies)
+	needed, unanswered := majority.Of(len(replies)), len(replies)-answered(replies)
 	for permit := range n {
 		nodes := 0
 		for _, r := range replies {
@@ -62,9 +73,9 @@ func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
 				nodes++
 			}
 		}
-		if nodes >= q {
+		if nodes >= needed {
 			free = append(free, permit)
-		} else if nodes+unanswered >= q {
+		} else if nodes+unanswered >= needed {
 			undecided = true
 		}
 	}

@@ -15,7 +15,20 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// This file has the Store's part of the recovery from a restart or a failover. Package recovery has the rules.
+// This file applies the rules of package recovery to rounds. For a holder, it has Watch and Restore.
+// An attempt that meets a restarted node can go four ways:
+//
+//   - The other nodes are a majority. The lock is won, and a node in its pause gets the key by a
+//     repair (repairPaused).
+//   - A majority grants, but includes a node that may have lost the lock. Its grant becomes an
+//     abstention, and the attempt fails (discountRestarted).
+//   - A majority needs a paused node that has loaded data, and only a minority pauses. That node is
+//     asked again, and grants at once (askExempt).
+//   - A majority needs any other paused node. The result tells the caller how long to wait before
+//     it asks again (pauseUntilMajority).
+//
+// Unless they say otherwise, the methods of round in this file need the round's mutex until wait has
+// returned.
 
 // Watch implements [backend.Store].
 func (s *Store) Watch(req backend.WatchRequest) {
@@ -25,21 +38,28 @@ func (s *Store) Watch(req backend.WatchRequest) {
 }
 
 // Restore implements [backend.Store].
+//
+// A node agrees if it still has the key, or takes it back. Unlike a repaired node, a restored one
+// counts towards the majority, so a lease can survive the restart of all nodes.
 func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend.RestoreResult {
 	now := clock.Now()
 	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
 		return backend.RestoreResult{}
 	}
-	e := s.newElection(req.Key, nil, onLease) // The hook has had the votes of the Denial.
-	// A node whose answer has not come has most likely agreed, unless there is a sign of another owner.
+	// After a denied release or completion, a node that has carried that request out no longer has the
+	// key, and must not be asked for it. It counts as agreeing. So does a node that has given no vote,
+	// because it has most likely carried the request out too, unless some node has shown another holder.
+	// These replies are added before onVote is set, because the hook has already seen the denial.
+	rd := s.newRound(req.Key, nil, onLease)
 	showsOwner := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
 	for i, v := range req.Denial {
-		if v.Outcome == backend.Granted || v.Outcome != backend.Refused && !showsOwner {
-			e.add(i, node.Reply{Outcome: backend.Granted})
+		hasLikelyAgreed := v.Outcome != backend.Refused && !showsOwner
+		if v.Outcome == backend.Granted || hasLikelyAgreed {
+			rd.add(i, node.Reply{Outcome: backend.Granted})
 		}
 	}
-	e.onVote = req.OnVote
-	s.askHolders(ctx, e, req.Limits, func(n *node.Node) *node.Call { return n.Restore(&req) }, func(n *node.Node, r node.Reply) {
+	rd.onVote = req.OnVote
+	s.askAndRepair(ctx, rd, req.Limits, func(n *node.Node) *node.Call { return n.Restore(&req) }, func(n *node.Node, r node.Reply) {
 		if r.Absent && req.Purpose == backend.ToHold {
 			n.Repair(ctx, &node.Repair{
 				Limits: req.Limits, Key: req.Key, Value: req.Token, TTL: req.TTL, FencingToken: req.FencingToken,
@@ -47,26 +67,17 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 			})
 		}
 	})
-	return backend.RestoreResult{Decision: e.decision()}
+	return backend.RestoreResult{Decision: rd.decision()}
 }
 
-// pauseIn returns how long the nodes that have paused still grant no lock, or 0 if there are none.
-func pauseIn(replies []node.Reply) (left time.Duration) {
-	const margin = 20 * time.Millisecond // for the nodes whose answers came just after the verdict, and which pause as much longer
-	for _, r := range replies {
-		if r.IsPaused {
-			left = max(left, margin, r.VotesIn-time.Since(r.Arrived)+margin)
-		}
-	}
-	return left
-}
-
-// grantors returns the promoted masters that have a lock which e has won, or are getting it.
-func (e *election) grantors() (promotions []string) {
-	for i := range e.replies {
-		promotion := e.replies[i].Promotion
-		if e.usesRecovery && isMissing(e.replies[i]) { // Its grant is on its way, and a renewal would repair a wrong guess.
-			promotion = e.nodes[i].History(e.key).PromotionOf(clock.Now())
+// grantors returns the Promotion of each promoted master that has granted the lock which rd has won.
+// The holder need not restore its key on those: see [recovery.LeaseState].
+func (rd *round) grantors() (promotions []string) {
+	for i := range rd.replies {
+		promotion := rd.replies[i].Promotion
+		if rd.usesRecovery && isMissing(rd.replies[i]) {
+			// Assume that the node's grant is on its way. If it is not, the node gets the key by a repair.
+			promotion = rd.nodes[i].History(rd.key).PromotionOf(clock.Now())
 		}
 		if promotion != "" {
 			promotions = append(promotions, promotion)
@@ -75,30 +86,34 @@ func (e *election) grantors() (promotions []string) {
 	return promotions
 }
 
-// repairPaused gives a lock that e has won to the nodes that have paused, or may yet turn out to.
-func (e *election) repairPaused(req *backend.AcquireRequest, fencingToken int64) {
-	for i, r := range e.replies {
-		if req.UsesRecovery && (r.IsPaused || isMissing(r)) {
-			e.exchanges[i].RepairIfPaused(req, fencingToken, r.IsPaused)
+// repairPaused gives the lock that rd has won to each node that has answered with its pause, or that
+// does so later. The pause only keeps a node from choosing a holder, and a majority has done that.
+func (rd *round) repairPaused(req *backend.AcquireRequest, fencingToken int64) {
+	for i, r := range rd.replies {
+		mayBePaused := r.IsPaused || isMissing(r)
+		if req.UsesRecovery && mayBePaused {
+			rd.exchanges[i].RepairIfPaused(req, fencingToken, r.IsPaused)
 		}
 	}
 }
 
-// voters returns the nodes with these replies to an attempt as package recovery sees them. It returns nil if no young node has
-// granted the lock or would have, so that no grant is in doubt. Until wait has returned, this and the following methods need the
-// mutex.
-func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
-	isYoungGrant := func(r node.Reply) bool {
-		return r.IsPaused || r.Outcome == backend.Granted && r.Epoch.IsAtRisk(e.riskPeriod, now)
+// voters converts the replies to an attempt for the rules of package recovery. In the usual case, no
+// node has paused and no granting node is at risk. It then returns nil, for which the rules discount
+// nothing and wait for nobody.
+func (rd *round) voters(replies []node.Reply, now clock.Instant) []recovery.Voter {
+	needsRules := func(r node.Reply) bool {
+		isGrantAtRisk := r.Outcome == backend.Granted && r.Epoch.IsAtRisk(rd.riskPeriod, now)
+		return r.IsPaused || isGrantAtRisk
 	}
-	if !slices.ContainsFunc(replies, isYoungGrant) {
+	if !slices.ContainsFunc(replies, needsRules) {
 		return nil
 	}
-	voters := make([]recovery.Voter, len(e.nodes))
-	for i, n := range e.nodes {
+	voters := make([]recovery.Voter, len(rd.nodes))
+	for i, n := range rd.nodes {
 		v, r := &voters[i], &replies[i]
-		if v.Epoch = r.Epoch; v.Epoch == nil {
-			v.Epoch = n.History(e.key).Current()
+		v.Epoch = r.Epoch
+		if v.Epoch == nil {
+			v.Epoch = n.History(rd.key).Current()
 		}
 		switch {
 		case r.Outcome == backend.Granted:
@@ -107,137 +122,221 @@ func (e *election) voters(replies []node.Reply, now clock.Instant) []recovery.Vo
 			v.Answer = recovery.Refused
 		case r.IsPaused:
 			v.Answer = recovery.Paused
-		case isMissing(*r) && !n.Silent(e.key):
+		case isMissing(*r) && !n.Silent(rd.key):
 			v.Answer = recovery.Pending
 		}
 	}
 	return voters
 }
 
-// pauseToMajority returns how long it takes until enough of the nodes that have paused can make a majority of so many votes, with
-// grants that count. It returns 0 if they cannot, or if the votes are a majority already.
-func (e *election) pauseToMajority(votes int) time.Duration {
-	lacking := majority.Of(len(e.nodes)) - votes
-	if !e.usesRecovery || lacking <= 0 {
-		return 0
-	}
-	var paused []int
-	for i := range e.replies {
-		if e.replies[i].IsPaused {
-			paused = append(paused, i)
-		}
-	}
-	if len(paused) < lacking {
-		return 0
-	}
-	slices.SortFunc(paused, func(i, j int) int { return cmp.Compare(e.replies[i].Epoch.PauseEnd, e.replies[j].Epoch.PauseEnd) })
-	later, now := slices.Clone(e.replies), clock.Now()
-	for n, i := range paused {
-		later[i].Outcome = backend.Granted
-		if n+1 >= lacking && recovery.Discounted(e.voters(later, now), e.riskPeriod, now) == nil {
-			return pauseIn(e.replies[i : i+1])
-		}
-	}
-	return 0
-}
+// mayDiscount reports whether rd is an attempt with the recovery that some node has not granted. If
+// all nodes grant, as a lone node always does when it wins, no grant is discounted.
+func (rd *round) mayDiscount() bool { return rd.usesRecovery && rd.tally.got[yes] < len(rd.nodes) }
 
-// awaitPause lets endAfterPause run in time. Each reply can change the pause that matters.
-func (e *election) awaitPause() {
-	switch left := e.pauseToMajority(e.tally.got[yes] + e.tally.got[no]); {
-	case left == 0:
-	case e.pauseEnd == nil:
-		e.pauseEnd = time.AfterFunc(left, e.endAfterPause) // wait stops it
-	default:
-		e.pauseEnd.Reset(left)
-	}
-}
-
-// endAfterPause gives up the nodes that have not answered, if a new request would not need them. One that may only be slow gets
-// the length of a whole pause. It takes the mutex itself.
-func (e *election) endAfterPause() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.closed || e.pauseToMajority(e.tally.got[yes]+e.tally.got[no]) == 0 {
-		return
-	}
-	if left := recovery.Pause - time.Since(e.began); left > 0 && !e.awaitsOnlySilent() {
-		e.pauseEnd.Reset(left)
-	} else {
-		e.close(e.tally.settled())
-	}
-}
-
-// hasPausedWithData reports whether r is of a node that recovery.Exempt may choose.
-func hasPausedWithData(r node.Reply) bool { return r.IsPaused && r.Epoch.Loaded != recovery.Nothing }
-
-// mayExcuse reports whether nodes that have paused could still complete a majority without waiting.
-func (e *election) mayExcuse() bool {
-	if e.tally.got[abstained] == 0 || !e.usesRecovery || len(e.nodes) == 1 {
+// needsPendingNodes reports whether a majority of grants must wait for the other nodes, whose replies
+// could discount it: see [recovery.MustWait].
+func (rd *round) needsPendingNodes() bool {
+	if !rd.mayDiscount() {
 		return false
 	}
-	paused := countFunc(e.replies, hasPausedWithData)
-	return paused > 0 && e.tally.got[yes]+paused+e.tally.pending() >= majority.Of(len(e.nodes))
+	now := clock.Now()
+	return recovery.MustWait(rd.voters(rd.replies, now), rd.riskPeriod, now)
 }
 
-// excused returns the nodes that can complete a majority now, in spite of their pause.
-func (e *election) excused() []int {
-	if !e.mayExcuse() {
+// discountRestarted returns the verdict of a round whose tally is Agreed. If [recovery.Discounted]
+// finds that the majority does not count, it turns the discounted grants into abstentions, and the
+// attempt fails. It changes only their replies: the tally still counts them as yes.
+func (rd *round) discountRestarted() backend.Verdict {
+	if !rd.mayDiscount() {
+		return backend.Agreed
+	}
+	now := clock.Now()
+	discounted := recovery.Discounted(rd.voters(rd.replies, now), rd.riskPeriod, now)
+	for _, i := range discounted {
+		r, condition := &rd.replies[i], "all nodes grant"
+		if r.Epoch.Loaded == recovery.Snapshot {
+			condition = "no node refuses"
+		}
+		// The node has set the key, so MaySet makes the rollback delete it.
+		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(rd.riskPeriod).Sub(now)
+		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if %s",
+			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond), condition)
+	}
+	switch {
+	case len(discounted) == 0:
+		return backend.Agreed
+	case rd.tally.got[no] > 0:
+		// The refusal may come from another caller's attempt, and not from a holder. So the callers
+		// must settle this like any other split vote.
+		return backend.Denied
+	}
+	return backend.Unanswered
+}
+
+// isDiscounted reports whether r was a grant that discountRestarted has turned into an abstention.
+func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
+
+// isWithheld reports whether a majority has found the lock free, counting the nodes that have paused
+// or were discounted. If such an attempt fails, nobody is known to hold the lock, so the caller must
+// report that Redis is unavailable, and not that the lock is held.
+func isWithheld(replies []node.Reply) bool {
+	isFree := func(r node.Reply) bool { return r.Outcome == backend.Granted || r.IsPaused || isDiscounted(r) }
+	return countFunc(replies, isFree) >= majority.Of(len(replies))
+}
+
+// hasPausedWithData reports whether r comes from a paused node that has loaded data. Only such a
+// node can be exempt from its pause.
+func hasPausedWithData(r node.Reply) bool { return r.IsPaused && r.Epoch.Loaded != recovery.Nothing }
+
+// mayExempt reports whether the paused nodes that have loaded data could complete a majority, together
+// with the nodes that have granted or have not replied yet.
+func (rd *round) mayExempt() bool {
+	if rd.tally.got[abstained] == 0 || !rd.usesRecovery || len(rd.nodes) == 1 {
+		return false
+	}
+	paused := countFunc(rd.replies, hasPausedWithData)
+	return paused > 0 && rd.tally.got[yes]+paused+rd.tally.pending() >= majority.Of(len(rd.nodes))
+}
+
+// exemptNodes returns the indexes of the nodes that can complete a majority now, in spite of their
+// pause: see [recovery.Exempt].
+func (rd *round) exemptNodes() []int {
+	if !rd.mayExempt() {
 		return nil
 	}
 	now := clock.Now()
-	return recovery.Exempt(e.voters(e.replies, now), e.riskPeriod, now)
+	return recovery.Exempt(rd.voters(rd.replies, now), rd.riskPeriod, now)
 }
 
-// askExcused repeats the request of an attempt to the nodes that are excused from their pause, if the attempt has failed without
-// them. It returns the election that has their new replies and the earlier ones of the other nodes, or else first.
+// askExempt repeats a failed attempt on the nodes that are exempt from their pause. It returns a new,
+// closed round, which has their new replies and the earlier replies of the other nodes. If first has
+// won, or no node is exempt, it returns first.
 //
-// The first request cannot excuse a node, because it takes the other nodes' replies to know that no holder needs the pause. A
-// grant raises the fencing counter, so even one that is rolled back would keep a holder from restoring its key.
-func (s *Store) askExcused(ctx context.Context, req *backend.AcquireRequest, first *election) *election {
+// This takes a second request, because only the other nodes' replies show that no holder needs the
+// pause. Nor could the node grant on trial at the first request. A grant raises the fencing counter,
+// so even one that is rolled back would keep a holder from restoring its key.
+func (s *Store) askExempt(ctx context.Context, req *backend.AcquireRequest, first *round) *round {
 	if first.verdict == backend.Agreed {
 		return first
 	}
-	excused := first.excused()
-	if len(excused) == 0 || ctx.Err() != nil {
+	exempt := first.exemptNodes()
+	if len(exempt) == 0 || ctx.Err() != nil {
 		return first
 	}
-	second := s.newElection(req.Key, nil, onLock) // The hook has had the votes of the first one.
+	// The other replies carry over before onVote is set, because the hook has already seen them.
+	second := s.newRound(req.Key, nil, onLock)
 	second.usesRecovery, second.riskPeriod, second.began = first.usesRecovery, first.riskPeriod, first.began
 	copy(second.exchanges, first.exchanges)
 	for i, r := range first.replies {
-		if !slices.Contains(excused, i) {
+		if !slices.Contains(exempt, i) {
 			second.add(i, r)
 		}
 	}
 	second.onVote = req.OnVote
 	again := *req
 	again.Waits, again.Yields, again.Waited = false, false, req.Waited+time.Since(first.began)
-	for _, i := range excused {
+	for _, i := range exempt {
 		call := node.AcquireExempt(&again, first.replies[i].Epoch)
 		call.Wanted = second.isOpen
 		second.start(ctx, i, call)
 	}
 	second.wait(ctx)
-	for _, i := range excused { // A copy of the first request may have arrived, or may still do so.
+	for _, i := range exempt {
+		// The first request may have been resent. Such a copy may still set the key. If it has done so
+		// already, HeldAlready is no sign that two clients lead to one server.
 		r := &second.replies[i]
 		r.MaySet, r.HeldAlready = r.MaySet || first.replies[i].MaySet, false
 	}
 	return second
 }
 
-// awaitsOnlyARelease reports whether the end of a pause would not get the attempt a majority, but a release would. Once the node
-// that refuses is free, those that have paused are excused, so the caller waits for the lock instead of for the pause.
-func (e *election) awaitsOnlyARelease() bool {
-	paused, needed := countFunc(e.replies, hasPausedWithData), majority.Of(len(e.nodes))
-	return paused > 0 && !isWithheld(e.replies) && e.tally.got[yes]+e.tally.got[no]+paused >= needed
+// awaitsOnlyARelease reports whether an Unanswered attempt needs a release, and not the end of a pause.
+// It then counts as Denied, so that its caller waits for the lock and is woken by the release.
+//
+// For example, A refuses, B has loaded data and is in its pause, and C is down. The end of the pause
+// would give no majority. But once A is free, B is exempt, and the two grant the lock at once.
+func (rd *round) awaitsOnlyARelease() bool {
+	paused, needed := countFunc(rd.replies, hasPausedWithData), majority.Of(len(rd.nodes))
+	return paused > 0 && !isWithheld(rd.replies) && rd.tally.got[yes]+rd.tally.got[no]+paused >= needed
 }
 
-// isWithheld reports whether a majority has found the lock free, and the recovery keeps some of those nodes from counting.
-func isWithheld(replies []node.Reply) bool {
-	isFree := func(r node.Reply) bool { return r.Outcome == backend.Granted || r.IsPaused || isDiscounted(r) }
-	return countFunc(replies, isFree) >= majority.Of(len(replies))
+// longestPause returns the time until all nodes that have paused grant locks again, or 0 if none has
+// paused.
+func longestPause(replies []node.Reply) (left time.Duration) {
+	// A pause counts from the node's answer. The margin lets the next attempt also find those nodes
+	// ready whose answers came just after the verdict.
+	const margin = 20 * time.Millisecond
+	for _, r := range replies {
+		if r.IsPaused {
+			left = max(left, margin, r.VotesIn-time.Since(r.Arrived)+margin)
+		}
+	}
+	return left
 }
 
+// pauseUntilMajority returns the time until enough pauses are over to turn the given number of votes
+// into a majority whose grants are not discounted. It returns 0 if the paused nodes cannot do that,
+// or if the votes are a majority already.
+//
+// For example, one of three nodes has granted, and the others pause for 0.5 s and for 2 s. The result
+// is about 0.5 s. It is about 2 s if a majority with only the first of them would be discounted.
+func (rd *round) pauseUntilMajority(votes int) time.Duration {
+	lacking := majority.Of(len(rd.nodes)) - votes
+	if !rd.usesRecovery || lacking <= 0 {
+		return 0
+	}
+	var paused []int
+	for i := range rd.replies {
+		if rd.replies[i].IsPaused {
+			paused = append(paused, i)
+		}
+	}
+	if len(paused) < lacking {
+		return 0
+	}
+	slices.SortFunc(paused, func(i, j int) int { return cmp.Compare(rd.replies[i].Epoch.PauseEnd, rd.replies[j].Epoch.PauseEnd) })
+	later, now := slices.Clone(rd.replies), clock.Now()
+	for n, i := range paused {
+		later[i].Outcome = backend.Granted
+		if n+1 >= lacking && recovery.Discounted(rd.voters(later, now), rd.riskPeriod, now) == nil {
+			return longestPause(rd.replies[i : i+1])
+		}
+	}
+	return 0
+}
+
+// schedulePauseEnd sets the timer of endAfterPause. It is called again after further replies, because
+// each one can change which pause matters.
+func (rd *round) schedulePauseEnd() {
+	switch left := rd.pauseUntilMajority(rd.tally.got[yes] + rd.tally.got[no]); {
+	case left == 0:
+	case rd.pauseEnd == nil:
+		rd.pauseEnd = time.AfterFunc(left, rd.endAfterPause)
+	default:
+		rd.pauseEnd.Reset(left)
+	}
+}
+
+// endAfterPause closes the round once a new attempt would not need the nodes that have not answered.
+// It locks the mutex itself.
+//
+// For example, A grants, B is in its pause, and C hangs. No majority has voted, so the round would
+// wait for C until the MajorityTimeout, although A and B can decide as soon as the pause is over. If
+// C is not known to be silent, it may only be slow, and gets two seconds from the start of the round.
+func (rd *round) endAfterPause() {
+	rd.mu.Lock()
+	defer rd.mu.Unlock()
+	if rd.closed || rd.pauseUntilMajority(rd.tally.got[yes]+rd.tally.got[no]) == 0 {
+		return
+	}
+	if left := recovery.Pause - time.Since(rd.began); left > 0 && !rd.awaitsOnlySilent() {
+		rd.pauseEnd.Reset(left)
+	} else {
+		rd.close(rd.tally.settled())
+	}
+}
+
+// countFunc returns how many of the replies match.
 func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
 	for _, r := range replies {
 		if matches(r) {
@@ -245,45 +344,4 @@ func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
 		}
 	}
 	return n
-}
-
-// isDiscounted reports whether r was a grant, which discountRestarted has turned into an abstention.
-func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
-
-// mayDoubt reports whether e is an attempt on which the recovery can discount a grant.
-func (e *election) mayDoubt() bool { return e.usesRecovery && e.tally.got[yes] < len(e.nodes) }
-
-// awaitsElders reports whether the majority that has granted the lock needs the answers of the other nodes.
-func (e *election) awaitsElders() bool {
-	if !e.mayDoubt() {
-		return false
-	}
-	now := clock.Now()
-	return recovery.MustWait(e.voters(e.replies, now), e.riskPeriod, now)
-}
-
-// discountRestarted turns the grants that must not count into abstentions, and returns the verdict on an attempt that
-// a majority has granted.
-func (e *election) discountRestarted() backend.Verdict {
-	if !e.mayDoubt() {
-		return backend.Agreed
-	}
-	now := clock.Now()
-	discounted := recovery.Discounted(e.voters(e.replies, now), e.riskPeriod, now)
-	for _, i := range discounted {
-		r, condition := &e.replies[i], "all nodes grant"
-		if r.Epoch.Loaded == recovery.Snapshot {
-			condition = "no node refuses"
-		}
-		r.Outcome, r.MaySet, r.VotesIn = backend.Abstained, true, r.Epoch.Started.Add(e.riskPeriod).Sub(now)
-		r.Err = fmt.Errorf("%w, and may have lost this lock; for another %v, its grant counts only if %s",
-			node.EventOf(r.Epoch), r.VotesIn.Round(time.Millisecond), condition)
-	}
-	switch {
-	case len(discounted) == 0:
-		return backend.Agreed
-	case e.tally.got[no] > 0: // It may be a rival's attempt, so the callers must settle this as they do any split vote.
-		return backend.Denied
-	}
-	return backend.Unanswered
 }

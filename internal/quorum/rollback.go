@@ -12,25 +12,28 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 )
 
-// This file undoes an attempt that has failed. It touches only keys with the token of that attempt, and
-// keys that are free.
-
-// rollbackTime bounds how long a failed attempt waits for the release of its grants, which the next
-// attempt would meet otherwise.
+// rollbackTime limits how long a failed attempt waits for the release of its grants. It waits at all
+// because the caller's next attempt would otherwise be refused by those keys.
 func rollbackTime(req *backend.AcquireRequest) time.Duration {
 	return min(100*time.Millisecond, req.NodeTimeout)
 }
 
-// rollback releases the lock on every node that may have granted it, except those in done. The release
-// leaves a tombstone for requests that are still in flight.
-func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant *election, done []*node.Node) {
+// rollback deletes the key of a failed attempt on every node that has it or may still get it, except
+// on the nodes in done. Otherwise a minority of keys that nobody uses would stay for a TTL, and a few
+// such attempts would block the lock.
+//
+// It waits only for the nodes that have granted. The release deletes only a key with the attempt's
+// token, and leaves a tombstone, which refuses an acquisition that is still in flight.
+func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant *round, done []*node.Node) {
 	if !slices.ContainsFunc(grant.replies, mayHaveKey) {
 		return
 	}
 	undo := req.Undo()
 	undo.Wake = rollbackWakes(req, grant.replies)
 	release := node.Release(&undo)
-	// While a majority fails, a reader whose clean-up notifies would wake itself after each attempt.
+	// Node.Abandon notifies waiters even if undo.Wake is false. While a majority fails, a waiting reader
+	// would then wake itself after each attempt. If the attempt may have had a majority, others may
+	// have taken it for a holder, and need the notification.
 	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
 	var granted []*node.Node
 	for i, n := range s.nodes {
@@ -39,7 +42,8 @@ func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant
 			continue
 		}
 		n.NoteFailure(req.Token)
-		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() } // if it fails, the clean-up repeats it
+		// If this release fails, the node's clean-up repeats it in the background.
+		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() }
 		switch {
 		case slices.Contains(done, n):
 		case r.Outcome == backend.Granted, isDiscounted(r):
@@ -47,19 +51,22 @@ func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant
 		case grant.verdict == backend.Unanswered && mustNotWake && !n.Silent(req.Key):
 			n.AbandonQuietly(ctx, &undo)
 		case len(s.nodes) == 1, grant.verdict == backend.Unanswered:
-			// The keys may block the lock. Only the clean-up gets past a connection that hangs, and Close waits for it.
+			// These keys may be a majority, and so block the lock. Leave them to the node's clean-up,
+			// which gets past a connection that hangs, and which Close waits for.
 			n.Abandon(ctx, &undo)
 		case isMissing(r) && !n.Silent(req.Key):
-			// The node will most likely refuse, like the others. Release only if it grants or stays silent.
+			// The node has not answered yet. It will most likely refuse, so release only if it grants or
+			// stays silent.
 			grant.exchanges[i].UndoUnlessRefused(rollbackTime(req), send)
 		default:
 			send()
 		}
 	}
-	tell(ctx, granted, release, rollbackTime(req))
+	sendAndWait(ctx, granted, release, rollbackTime(req))
 }
 
-// mayHaveKey reports whether the node that gave r to an acquisition has its key, or may come to have it.
+// mayHaveKey reports whether the node that has given the reply r to an attempt has the key of that
+// attempt, or may still get it.
 func mayHaveKey(r node.Reply) bool { return r.Outcome == backend.Granted || r.MaySet || isMissing(r) }
 
 // mayHaveMajority reports whether mayHaveKey holds for a majority of the nodes.
@@ -68,58 +75,65 @@ func mayHaveMajority(replies []node.Reply) bool {
 	return len(replies)-len(without) >= majority.Of(len(replies))
 }
 
-// rollbackWakes reports whether the rollback of req notifies a waiter.
+// rollbackWakes reports whether the rollback of req notifies a waiter. It usually does, because a
+// waiter may have been refused only by this attempt. There are three exceptions:
 //
-// It does not if another owner has a majority: the lock is still held, and that owner's release will
-// notify. Nor does it for permits and readers, because their waiters act on the notification of a
-// single node. Each would be granted the same minority, and wake the next. So would each waiter while a grant is
-// discounted.
+//   - Another holder has a majority. The lock is still held, and that holder's release will notify.
+//   - The lock has permits or readers. Their waiters act on the notification of a single node, so
+//     each would be granted the same minority, roll back, and wake the next one without end.
+//   - A grant was discounted. The next waiter would fail in the same way, with the same endless chain.
 func rollbackWakes(req *backend.AcquireRequest, replies []node.Reply) bool {
 	holder, _ := majorityOwner(replies)
 	isExclusive := req.Permits <= 1 && !req.Shared && !anyReaders(replies)
 	return req.Wake && holder == "" && isExclusive && !slices.ContainsFunc(replies, isDiscounted)
 }
 
-// spreadSuccess gives value, the result of majorityOwner, to the nodes that lack it, if it records a success
-// of Once. The nodes can then restart one after the other without losing the success. It returns those on
-// which the success replaces the attempt's own key.
+// spreadSuccess copies the completion record of Once to the nodes that have lost it. The nodes can
+// then restart empty one after the other, and the job still does not run twice in its period. value
+// is the result of majorityOwner for a failed attempt. If it is no such record, nothing happens.
+//
+// On a node that has granted the attempt, the record replaces the attempt's own key. spreadSuccess
+// returns those nodes, which need no rollback. It overwrites no other key.
 func (s *Store) spreadSuccess(
 	ctx context.Context, req *backend.AcquireRequest, replies []node.Reply, value string,
 ) (replaced []*node.Node) {
-	// The new key outlives its source by the request's latency. Stop spreading near the end of the period, or
-	// the keys could renew each other forever.
-	left := shortest(replies, value)
+	// A copy outlives its source by the latency of the request. Make none near the end of the period,
+	// or copies of copies could keep the record alive for ever.
+	left := shortestTTL(replies, value)
 	if !owner.IsCompleted(value) || left <= req.NodeTimeout || req.Shared {
 		return nil
 	}
-	success := &node.Repair{
+	record := &node.Repair{
 		Limits: backend.Limits{NodeTimeout: req.NodeTimeout}, Key: req.Key, Value: value, TTL: left,
 		IsWanted: func() bool { return true },
 	}
 	for i, r := range replies {
-		switch abstained := r.Outcome == backend.Abstained; { // it needs the success before it votes again
+		switch abstained := r.Outcome == backend.Abstained; {
 		case r.Outcome == backend.Granted, abstained && r.MaySet:
 			replaced = append(replaced, s.nodes[i])
-		case abstained:
-			s.nodes[i].Repair(ctx, success)
+		case abstained: // The node should have the record by the time it votes again.
+			s.nodes[i].Repair(ctx, record)
 		}
 	}
-	tell(ctx, replaced, node.SpreadSuccess(req, value, left), rollbackTime(req))
+	sendAndWait(ctx, replaced, node.SpreadSuccess(req, value, left), rollbackTime(req))
 	return replaced
 }
 
-// shortest returns the shortest time for which a node keeps the key with value.
-func shortest(replies []node.Reply, value string) (left time.Duration) {
+// shortestTTL returns the shortest remaining time among the refusals that show a key with value, or 0
+// if there is none.
+func shortestTTL(replies []node.Reply, value string) (left time.Duration) {
 	for _, r := range replies {
-		if r.Outcome == backend.Refused && r.Owner == value && (left == 0 || r.Remaining < left) {
+		isShortest := left == 0 || r.Remaining < left
+		if r.Outcome == backend.Refused && r.Owner == value && isShortest {
 			left = r.Remaining
 		}
 	}
 	return left
 }
 
-// tell makes a call to some nodes. It waits for their replies for the given time, or until ctx ends.
-func tell(ctx context.Context, nodes []*node.Node, call *node.Call, within time.Duration) {
+// sendAndWait sends call to the given nodes, and returns when all have replied, when the time within
+// is over, or when ctx is cancelled. It ignores what they reply, and the requests go on in any case.
+func sendAndWait(ctx context.Context, nodes []*node.Node, call *node.Call, within time.Duration) {
 	if len(nodes) == 0 {
 		return
 	}

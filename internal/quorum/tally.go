@@ -6,18 +6,16 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// This file turns votes into a verdict. It sends no requests and reads no clock.
-
-// A ballot is the answer of one node, as far as the verdict depends on it.
+// A ballot is the reply of one node, reduced to what the verdict depends on.
 type ballot uint8
 
 const (
-	yes         ballot = iota // granted, extended, released
-	no                        // refused
+	yes         ballot = iota // the node has granted, extended or released
+	no                        // the node has refused: the key is another owner's, or the lease is gone
 	abstained                 // the node does not vote, because it may have lost leases
-	rejecting                 // an error that a retry cannot fix
-	unreachable               // did not answer
-	ballots
+	rejecting                 // the node has answered with an error that a retry cannot fix
+	unreachable               // the node has not answered, or has answered with a transient error
+	ballots                   // the number of different ballots
 )
 
 func ballotOf(r node.Reply) ballot {
@@ -35,16 +33,24 @@ func ballotOf(r node.Reply) ballot {
 	}
 }
 
-// A subject is what the nodes vote on. It decides what a refusal means.
+// A subject is what the nodes vote on. It decides how many refusals make the verdict Denied.
 type subject uint8
 
 const (
-	onLock    subject = iota // to acquire or read a lock: a refusal shows another owner
-	onLease                  // to keep a lease: only refusals deny it, because a silent node may have the key
-	onRelease                // to end a lease: as onLease, but a node without the key needs no release
+	// onLock is for acquiring or reading a lock. If a majority has voted and no majority can say yes,
+	// some other caller is in the way, and the request is Denied.
+	onLock subject = iota
+
+	// onLease is for keeping a lease. Denied ends the holder's work, so it takes so many refusals that
+	// no majority can have the key. A node that has not answered may still have it.
+	onLease
+
+	// onRelease is for ending a lease. Denied means that the lease had been lost, as with onLease.
+	// Short of that, a node that lacks the key is as good as one that has deleted it.
+	onRelease
 )
 
-// A tally counts the ballots of size nodes.
+// A tally counts the ballots of size nodes. It sends no requests and reads no clock.
 type tally struct {
 	subject subject
 	size    int
@@ -53,6 +59,7 @@ type tally struct {
 
 func (t *tally) add(b ballot) { t.got[b]++ }
 
+// pending returns the number of nodes whose ballots have not been added.
 func (t *tally) pending() int {
 	left := t.size
 	for _, n := range t.got {
@@ -61,42 +68,46 @@ func (t *tally) pending() int {
 	return left
 }
 
-// verdict returns the verdict of the ballots so far, and whether it is certain: whether no
-// pending ballot can change it. The rules, in this order:
+// verdict returns the verdict of the ballots so far, and whether it is certain, which means that no
+// pending ballot can change it. Once all ballots are in, the first of these rules applies:
 //
 //	Agreed      a majority says yes
-//	Denied      a lock: a majority says yes or no. A lease: too few nodes are left for a majority of yes
-//	Agreed      a release: a majority says yes or no
+//	Denied      onLock: a majority says yes or no
+//	Denied      onLease and onRelease: so many say no that the others are no majority
+//	Agreed      onRelease: a majority says yes or no
 //	Rejected    a majority rejects the request
 //	Unanswered  otherwise
+//
+// For example, one of three nodes refuses a lock, and one is unreachable. The lock cannot be won any
+// more, but the verdict is not certain. It is Denied if the third node votes, and Unanswered if not.
 func (t *tally) verdict() (v backend.Verdict, certain bool) {
-	q, left := majority.Of(t.size), t.pending()
-	gone := t.got[yes] + t.got[no] // for a release: nodes that do not have the key now
-	denying, neededToDeny := gone, q
+	needed, left := majority.Of(t.size), t.pending()
+	voted := t.got[yes] + t.got[no]
+	denying, neededToDeny := voted, needed
 	if t.subject != onLock {
-		denying, neededToDeny = t.got[no], t.size-q+1
+		denying, neededToDeny = t.got[no], t.size-needed+1
 	}
-	canWin := t.got[yes]+left >= q
+	canWin := t.got[yes]+left >= needed
 	switch {
-	case t.got[yes] >= q:
+	case t.got[yes] >= needed:
 		return backend.Agreed, true
-	case t.subject == onRelease && gone >= q && t.got[no]+left < neededToDeny:
+	case t.subject == onRelease && voted >= needed && t.got[no]+left < neededToDeny:
 		return backend.Agreed, true
 	case canWin:
 		return backend.Unanswered, false
 	case denying >= neededToDeny:
 		return backend.Denied, true
-	case t.got[rejecting] >= q:
+	case t.got[rejecting] >= needed:
 		return backend.Rejected, true
-	case t.subject == onRelease && gone+left >= q:
+	case t.subject == onRelease && voted+left >= needed:
 		return backend.Unanswered, false
 	default:
 		// Pending ballots can still turn this into Denied or Rejected if there are enough of them.
-		return backend.Unanswered, denying+left < neededToDeny && t.got[rejecting]+left < q
+		return backend.Unanswered, denying+left < neededToDeny && t.got[rejecting]+left < needed
 	}
 }
 
-// settled returns the verdict if no pending node answers any more.
+// settled returns the verdict for the case that none of the pending nodes answers.
 func (t *tally) settled() backend.Verdict {
 	final := *t
 	final.got[unreachable] += t.pending()

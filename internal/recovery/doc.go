@@ -1,21 +1,60 @@
-// Package recovery decides how a lock keeps one owner when a restart or a failover has lost it. Its functions are pure:
-// they read no clock, send nothing and change none of their arguments. Package node gives them what the servers report.
+// Package recovery has the rules that keep a lock with one holder after Redis has lost its key in a
+// restart or a failover.
 //
-// The life of one process of a server is an [Epoch], and a promotion begins another one. The recovery has five parts:
+// The rules are pure functions: they read no clock, send nothing and change none of their
+// arguments. The types that carry state ([History], [LeaseState], [Watch], [StaleDetector]) are
+// immutable, and their methods return the next state. Package monitor does the I/O for one node,
+// package quorum applies the rules that compare nodes, and the root package acts for the holder.
+// None of this runs with NoRecovery, RestartGuard or FailoverGuard.
 //
-//   - The pause (history.go, promotion.go). A new epoch grants no lock for two seconds, or for four after a promotion.
-//   - The watch (watch.go). A Locker with leases asks each server for its epoch twice a second.
-//   - The restoration (lease.go). A holder puts its key back if the epoch began after the lease was last confirmed.
-//   - The doubt (quorum.go). On a quorum, a node that may have lost the lock cannot complete a majority.
-//   - The standing (standing.go, sentinels.go). A master that shows signs of having been replaced no longer counts.
+// # The idea
 //
-// For example, process A holds a lock with a TTL of 30 s, which it has last renewed at 95 s. The server crashes at 100 s,
-// and starts again without data at 100.2 s:
+// A server that restarts without its data would grant a lock that somebody still holds. Waiting
+// until all such leases have expired would be safe, but each new Redis would then be useless for a
+// TTL. Instead, a new server grants no lock for a short time, and the holders use that time to
+// re-create their keys, as the clients of an NFS server reclaim their locks after a reboot.
 //
-//	100.3 s  Process B asks for the lock. The server is 0.3 s old by its own count, so B sleeps for two seconds.
-//	100.5 s  The watch of A finds the new epoch. That began after 95 s, so A puts its key back, for the remaining 24.5 s.
+// An [Epoch] is one run of a server process, or the part of that run since the server was promoted
+// from replica to master. A restart or a promotion begins a new epoch. A DEL, a FLUSHALL and an
+// eviction do not, so they lead to no restoration. There are five mechanisms:
+//
+//   - The pause. A new epoch grants no lock for two seconds, or for four after a promotion. It
+//     still refuses, extends and releases. See [History] and [Marker].
+//   - The watch. A Locker that has leases polls each server for its epoch twice a second. See
+//     [Watch].
+//   - The restoration. A holder re-creates its key on an epoch that began after the lease was last
+//     confirmed. See [LeaseState].
+//   - Discounting. On a quorum, a restarted node that may have lost the lock cannot complete a
+//     majority, even if the holder does nothing. See [Discounted], and [Exempt] for the nodes of a
+//     quorum that need no pause.
+//   - Stale-master detection. A lone master that still answers, but seems to have been replaced by
+//     its replica, no longer grants or extends leases. See [StaleDetector].
+//
+// The first three work together. Their invariant is that a holder who reaches the new epoch within
+// its pause has its key back before anybody else can be granted the lock.
+//
+// # An example
+//
+// Process A holds a lock with a TTL of 30 s, and last renewed it at 95 s. The server crashes at
+// 100 s, and starts again without data at 100.2 s.
+//
+//	100.3 s  Process B asks for the lock. The server has just started, so B waits for two seconds.
+//	100.5 s  The watch of A finds the new epoch. The epoch began after 95 s, so A restores its
+//	         key, for the 24.5 s that the lease has left.
 //	102.3 s  B asks again, and is refused.
 //
-// If A is cut off until 104 s, B gets the lock at 102.3 s, and both work until A is back. The server then shows a later
-// owner, so A restores nothing, and its lease ends. Only a guard prevents that overlap. design/recovery.md has the reasons.
+// # Limits
+//
+// The recovery depends on the holder. If A is partitioned from the server until 104 s, B gets the
+// lock at 102.3 s, and there are two holders until A is back. The server then shows a later holder,
+// so A restores nothing, and its lease ends. Only RestartGuard and FailoverGuard prevent that
+// overlap.
+//
+// A server that restarts empty has also forgotten what was deleted. If a key was deleted before the
+// restart, and its holder has not noticed yet, the holder restores it.
+//
+// The recovery fails open. A server that does not answer INFO in a script is [Unsupported],
+// and grants locks without any of these mechanisms.
+//
+// design/recovery.md has the costs, the traps and the rejected designs.
 package recovery

@@ -8,53 +8,70 @@ import (
 )
 
 const (
-	// Pause is how long a new epoch grants no lock, so that holders can put their keys back.
+	// Pause is how long a new epoch grants no lock, so that holders can restore their keys first.
 	Pause = 2 * time.Second
 
-	// PromotionPause is that time for a promoted master. In a planned failover, Sentinel's clients stay with the old master
-	// for up to 2 s, and that master hears of its successor only after 3 s.
+	// PromotionPause replaces Pause on a promoted master. It is longer because holders take longer
+	// to arrive: in a planned failover, Sentinel's clients stay with the old master for up to 2 s,
+	// and the old master hears of its successor only after 3 s.
 	PromotionPause = 4 * time.Second
 
-	// AgeError is by how much a server may overstate its age, because it counts the seconds of its wall clock.
+	// AgeError is the most by which a server overstates its age. Redis keeps its start time in whole
+	// seconds, so a server that started at 100.9 s seems to have started at 100 s.
 	AgeError = time.Second
 
-	// sameStart is the distance within which two times may both be the start of a server. A server grants no lease so
-	// soon after its start, because of the Pause.
-	sameStart = (AgeError + Pause) / 2
+	// startTolerance (1.5 s) is how close to Epoch.Started a time must be to count as the same
+	// moment. It is longer than AgeError, so it covers the true start. It is shorter than Pause, so
+	// the server has granted no lease by then.
+	startTolerance = (AgeError + Pause) / 2
 
-	// changeOver is for how long a client that has reached a promoted master may still have connections to the old one.
-	changeOver = time.Minute
+	// oldMasterLinger is how long a client may keep connections to the old master after it has first
+	// reached the promoted one.
+	oldMasterLinger = time.Minute
 )
 
-// RiskPeriod returns for how long after its start a server may lack a lease that still runs, by the server's own count. ttl
-// is the longest TTL that the caller knows of.
+// RiskPeriod returns how long after its start a server may still lack the key of a running lease.
+// ttl is the longest TTL that the caller knows of.
+//
+// With a TTL of 30 s, the result is 31 s. A server that reports that age has run for at least 30 s,
+// so each lease from before its start has expired, or has been renewed since.
 func RiskPeriod(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeError }
 
-// A Report is what a server says about its process: see lib/epoch.lua.
+// A Report is what a script has read from INFO about the server on which it runs. The script
+// lib/epoch.lua makes it.
 type Report struct {
-	RunID       string
-	Age         time.Duration // at most AgeError too high
-	Promotion   string        // the Replication.ID of a promoted master, and otherwise ""
+	RunID       string        // the run_id, which is new after each start
+	Age         time.Duration // since the start; it is up to AgeError too high
+	Promotion   string        // the Replication.ID if the server is a promoted master, or else ""
 	Replication Replication
 
-	LastSave      string // "" unless it can serve as a Fingerprint
-	LacksLastSave bool   // it never will
+	LastSave      string // the answer of LASTSAVE if it can serve as a Fingerprint now, or else ""
+	LacksLastSave bool   // LASTSAVE is refused or unreliable, so it will never serve as one
 
-	// The server tells these only if the request has not named its RunID, it has no Promotion, and it is not old.
-	HasLoadedKeys    bool // from a snapshot, which may have taken any part of Age
-	HasAOF           bool // it has an append-only file
-	HasLoadedAOF     bool // and has found that file at its start
-	OmitsPersistence bool // it has not told them
+	// The remaining fields come from INFO persistence. That section is expensive, so the script
+	// skips it if the epoch is among Conditions.ServingIDs, or if the server is a promoted master.
+	// It also skips it on a server that is ten minutes old, unless the RiskPeriod is as long.
+	HasLoadedKeys    bool // the server loaded keys from a snapshot, which took an unknown part of Age
+	HasAOF           bool // the server writes an append-only file
+	HasLoadedAOF     bool // the server found that file at its start, and has not rewritten it since
+	OmitsPersistence bool // the script skipped the section, so the three fields above are unknown
 }
 
-// A Source is what a server has loaded at its start.
+// A Source is the data that a server loaded at its start. It tells how likely the server is to have
+// lost a lease.
 type Source uint8
 
 // The sources.
 const (
-	Nothing  Source = iota // it has started empty, was promoted, or does not tell, as Redis 6 does not of a snapshot
-	Snapshot               // it lacks no lease after a clean shutdown, but may after a crash
-	AOF                    // an append-only file, which lacks the last seconds at most
+	// Nothing means that the server started empty or was promoted. It also stands for a server that
+	// does not tell: Redis 6 does not report a snapshot, and no version reports one without keys.
+	Nothing Source = iota
+
+	// Snapshot is an RDB file. It has every lease after a clean shutdown, but not after a crash.
+	Snapshot
+
+	// AOF is an append-only file, which lacks the last seconds at most.
+	AOF
 )
 
 func (r Report) source() Source {
@@ -67,37 +84,54 @@ func (r Report) source() Source {
 	return Nothing
 }
 
-// A Fingerprint is a value that each new epoch changes, and that costs the server much less than a Report. While the server has the
-// Fingerprint of a request, it sends no Report.
+// A Fingerprint is a cheap test for "this is still the same epoch". Each grant must know the
+// server's epoch, but a Report needs INFO, which is expensive. So a request carries the fingerprint
+// of the epoch that the Locker knows, and the script makes a Report only if the server has a
+// different one.
 //
-// The cheapest one is the answer of LASTSAVE. But a replica may have the same as its master, so a server that takes part in
-// replication gets its replication ID instead. So does one that refuses LASTSAVE.
+// The cheapest fingerprint is the answer of LASTSAVE, which each start sets to the present time. A
+// background save changes it too, which merely costs one Report. But a replica may have the same
+// LASTSAVE as its master, so a failover could go unnoticed. A server that takes part in replication
+// is therefore known by its replication ID, and so is a server that refuses LASTSAVE.
 type Fingerprint struct {
-	Value           string // "" for none
-	IsReplicationID bool   // without a Value, the script must not call LASTSAVE
+	Value string // "" matches no server, and so forces a Report
+
+	// IsReplicationID tells which of the two kinds Value is. If it is true, the script does not call
+	// LASTSAVE, even without a Value. Each refused call would add to the server's ACL LOG.
+	IsReplicationID bool
 }
 
-// An Epoch is the life of one process of a server, or its part since a promotion, as one Locker sees it. It never changes.
+// An Epoch is one run of a server process, or the part of that run since a promotion, as one Locker
+// sees it. Its times are on the Locker's clock. An Epoch is immutable: when a History learns more
+// about one, it makes a copy. So compare epochs by their ID.
 type Epoch struct {
 	RunID  string
-	HasAOF bool
-	Loaded Source
+	HasAOF bool   // see Report
+	Loaded Source // what the server loaded at its start
 
-	mayHaveLog  bool // the server was too old to be asked, for the TTL of the first request
-	isFirst     bool // the Locker has met neither an earlier epoch nor an outage
-	isSuccessor bool // the Locker has met an earlier epoch
+	// isPersistenceUnknown means that the server was so old that its Report omitted INFO persistence.
+	// HasAOF and Loaded then have their zero values until a later Report has that section.
+	isPersistenceUnknown bool
 
-	Started  clock.Instant // at most AgeError too early; for a promotion, when any process first saw it
-	Seen     clock.Instant // when its first Report came
-	PauseEnd clock.Instant
+	// These two say what the Locker knew of the server before this epoch. Both are false if it had
+	// only failed to reach the server.
+	isFirstContact    bool // nothing: it had met neither another epoch nor an outage
+	followsKnownEpoch bool // another epoch, so it has witnessed the restart or the failover
 
-	// These are only for a promotion.
-	Promotion   string // as in the Report
+	// Started is when the process started, up to AgeError too early. For a promotion whose Marker has
+	// been read, it is when the first client noticed the promotion.
+	Started  clock.Instant
+	Seen     clock.Instant // when the first Report of this epoch arrived
+	PauseEnd clock.Instant // from then on, the epoch may grant locks to this Locker
+
+	// These are set only if the epoch began with a promotion.
+	Promotion   string // the replication ID of this master
 	Predecessor string // the replication ID of the old master
 	Marker      Marker
 }
 
-// ID returns the name of e for the scripts, or "" if e is nil.
+// ID returns the name by which the scripts know e, or "" if e is nil. A promotion keeps the run ID,
+// so a promoted master goes by its replication ID.
 func (e *Epoch) ID() string {
 	if e == nil {
 		return ""
@@ -105,20 +139,30 @@ func (e *Epoch) ID() string {
 	return cmp.Or(e.Promotion, e.RunID)
 }
 
-// isOf reports whether r comes from e. The signs of a promotion go when the backlog expires, which ends no epoch.
-func (e *Epoch) isOf(r Report) bool {
-	hasLostSigns := r.Promotion == "" && !e.NeedsMarker() // Without them, it could never be dated.
-	return e.RunID == r.RunID && (e.Promotion == r.Promotion || hasLostSigns)
+// matches reports whether r comes from e.
+//
+// A promoted master stops showing its promotion when its replication backlog expires. No data is
+// lost then, so the epoch goes on. The exception is a promotion whose marker has not been read:
+// the marker cannot be written any more, so that epoch would pause for ever.
+func (e *Epoch) matches(r Report) bool {
+	mayHaveLostBacklog := r.Promotion == "" && !e.NeedsMarker()
+	isSamePromotion := e.Promotion == r.Promotion || mayHaveLostBacklog
+	return e.RunID == r.RunID && isSamePromotion
 }
 
 // isPausing reports whether e grants no lock at now.
 func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || now.Before(e.PauseEnd) }
 
-// divide returns a time that is later than each request that an earlier epoch has confirmed. A request that was sent
-// from then on has met e, or a later epoch.
-func (e *Epoch) divide() clock.Instant {
+// cutoff returns the time from which every confirmation comes from e, or from a later epoch. A lease
+// whose last confirmed request was sent before the cutoff may be known only to the previous server.
+//
+// After a restart, the previous process is taken to have ended before e started. If e seems to have
+// started at 100 s, the cutoff is 101.5 s, or the arrival of its first Report if that was earlier.
+// After a promotion, the old master may still be running and confirming requests. So the cutoff is
+// a minute after the Locker first saw e.
+func (e *Epoch) cutoff() clock.Instant {
 	if e.Promotion != "" {
-		return e.Seen.Add(changeOver) // Unlike a process that has crashed, the old master may go on.
+		return e.Seen.Add(oldMasterLinger)
 	}
-	return min(e.Seen, e.Started.Add(sameStart))
+	return min(e.Seen, e.Started.Add(startTolerance))
 }

@@ -9,42 +9,68 @@ import (
 
 // A State says what a Locker knows about a server.
 //
-//	Unknown ──► NeverReached
-//	   │          │
-//	   ▼          ▼           the pause ends
-//	  a Report ───► Pausing ◄────────────────► Serving
-//	                            a new epoch
+//	Unknown ──an outage──► NeverReached
+//	   │                        │
+//	   └───── first Report ─────┤
+//	                            ▼    ──the pause ends──►
+//	                         Pausing                     Serving
+//	                                 ◄───a new epoch────
 //
-// The first Report of an old server leads to Serving at once. Any state becomes Unsupported if the server cannot make a
-// Report, and that is final: each further try would only add to the server's ACL LOG.
+// If the first Report shows a server that is old enough, the pause has no length, and the state is
+// Serving at once. Any state becomes Unsupported if the server cannot make a Report. Unsupported is
+// final, because each further try would add to the server's ACL LOG.
 type State uint8
 
 // The states.
 const (
 	Unknown      State = iota // the server has not answered yet
-	NeverReached              // as Unknown, but the Locker has met an outage
-	Pausing                   // the server's current epoch grants no lock yet
-	Serving                   // it does
+	NeverReached              // the server has not answered yet, and a request has met an outage
+	Pausing                   // the current epoch grants no lock yet
+	Serving                   // the current epoch grants locks
 	Unsupported               // locks work as they do without the recovery
 )
 
-// maxEpochs is how many epochs a History keeps. Behind a proxy, one address has an epoch for each shard.
+// maxEpochs is how many epochs a History keeps. One is not enough: behind a proxy, one address has
+// an epoch for each shard, and a shard that was forgotten could pause again.
 const maxEpochs = 16
 
-// A History is what a Locker has learned about one server. The zero value is in the state Unknown. A History never
-// changes: its methods return a new one.
+// A History is what one Locker has learned about one server. It decides the pause.
+//
+// The server keeps no record of a pause. Instead, each request for a lock carries [Conditions], and
+// the script grants only if the server meets one of them. Otherwise it answers "paused" with a
+// [Report], from which the History makes an [Epoch] with a PauseEnd. From that time on, the
+// Conditions admit the epoch. So each Locker has a pause of its own.
+//
+// A pause must last for two seconds in which holders could reach the server. The server's age does
+// not prove that, because it includes the time spent loading data, and the time in which the
+// network was down. So the pause normally counts from the Locker's first Report of the epoch. With a
+// TTL of 30 s, the pause after a restart ends:
+//
+//   - two seconds after that first Report, or
+//   - when the server is 31 s old (the [RiskPeriod]), because it can lack no running lease then, or
+//   - when the server is 3 s old, if it has loaded no keys, and if this Locker has met neither an
+//     outage nor another epoch there,
+//
+// whichever comes first. For example, a new Locker waits for 0.5 s on an empty server that is 2.5 s
+// old, and not at all on one that is 20 s old. It waits for 2 s if that server has loaded a
+// snapshot. [Marker] explains the pause after a promotion.
+//
+// The zero value is in the state Unknown. A History is immutable: its methods return a new one.
 type History struct {
-	epochs      []*Epoch      // the current one first
-	since       clock.Instant // the current one has been that since then
-	hadOutage   bool
-	unsupported bool
+	epochs       []*Epoch      // the current epoch is the first
+	currentSince clock.Instant // when epochs[0] became the current epoch
+	hadOutage    bool
+	unsupported  bool
 
-	stamp         Fingerprint // of the current one
-	lacksLastSave bool
-	isReplicated  bool
-	replicationID string
-	refreshed     clock.Instant // when the latest Report came, or a refresh was sent
-	isUnsure      bool          // that refresh has followed an idle time
+	fingerprint   Fingerprint   // of the current epoch
+	lacksLastSave bool          // some Report has had LacksLastSave
+	isReplicated  bool          // the latest Report had an active Replication
+	replicationID string        // from the latest Report
+	refreshed     clock.Instant // when the latest Report arrived, or the latest refresh was sent
+
+	// allRefresh means that every request makes the check of a refresh, because the latest refresh
+	// followed an idle time. The next Report or the next timely refresh clears it.
+	allRefresh bool
 }
 
 // State returns the state of h at now.
@@ -62,7 +88,7 @@ func (h History) State(now clock.Instant) State {
 	return Serving
 }
 
-// Current returns the epoch that has answered last, or nil.
+// Current returns the epoch that has reported last, or nil if there has been no Report.
 func (h History) Current() *Epoch {
 	if len(h.epochs) == 0 {
 		return nil
@@ -70,10 +96,14 @@ func (h History) Current() *Epoch {
 	return h.epochs[0]
 }
 
-// PromotionOf returns the promoted master that has answered a request without a Report. asked is when that was made. The result
-// is "" if the server was not promoted, or if the request may have had the Fingerprint of another epoch.
+// PromotionOf returns the Promotion of the master that has answered a request without a Report.
+// asked is when the request was made.
+//
+// Such an answer only says that the server had the request's Fingerprint. If the current epoch has
+// changed since asked, that may have been the fingerprint of the previous one, so the result is "".
+// It is also "" if the server was not promoted.
 func (h History) PromotionOf(asked clock.Instant) string {
-	if h.Current() == nil || !h.since.Before(asked) {
+	if h.Current() == nil || !h.currentSince.Before(asked) {
 		return ""
 	}
 	return h.Current().Promotion
@@ -87,83 +117,26 @@ func (h History) IsReplicated() bool { return h.isReplicated }
 
 // A Policy has what the pause depends on, besides the server's History.
 type Policy struct {
-	RiskPeriod time.Duration // see the function RiskPeriod
+	RiskPeriod time.Duration // for the TTL of the request: see the function [RiskPeriod]
 
-	// Startup is how long the server refuses all requests after its start, although it has no data to load.
+	// Startup is how long the server refuses all requests after its start, even without data to
+	// load. It is two seconds for a master of a Cluster, and 0 for any other server.
 	Startup time.Duration
 }
 
-// minAge returns the age from which a server never pauses. It has a limit, or with a TTL of a day each new process would pause
-// for a day. Few servers need so long to load their data.
+// maxMinAge limits minAge. Without it, a TTL of a day would make each new process pause during the
+// whole first day of a server. Few servers need ten minutes to load their data. lib/epoch.lua has
+// the same value as OLD_MS.
+const maxMinAge = 10 * time.Minute
+
+// minAge returns the age from which a restarted server does not pause for any Locker.
 func (p Policy) minAge() time.Duration { return min(p.RiskPeriod, maxMinAge) }
 
-const maxMinAge = 10 * time.Minute // OLD_MS in lib/epoch.lua
-
-// Conditions tell the script of a request whether it may grant a lock. It may if any one of them holds. The ages do not
-// admit a promoted master.
-type Conditions struct {
-	Fingerprint   Fingerprint   // the server has this one
-	ServingIDs    []string      // its epoch has one of these IDs
-	MinAge        time.Duration // it is so old
-	MinAgeIfEmpty time.Duration // it is so old, and has loaded no keys
-}
-
-// Conditions returns the Conditions for a request that is sent at now.
-func (h History) Conditions(p Policy, now clock.Instant) Conditions {
-	t := Conditions{Fingerprint: h.stamp, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
-	needsLog := func(e *Epoch) bool { return e.mayHaveLog && t.MinAge == maxMinAge } // Its age admits the request anyway.
-	switch {
-	case h.State(now) != Serving, needsLog(h.Current()), h.isUnsure && h.isReplicated:
-		t.Fingerprint = h.noStamp()
-	case h.isUnsure && h.replicationID != "":
-		t.Fingerprint = Fingerprint{Value: h.replicationID, IsReplicationID: true}
-	}
-	for i, e := range h.epochs {
-		if e.isPausing(now) || needsLog(e) {
-			continue
-		}
-		if i == 0 || now.Sub(e.Started) < t.MinAge+AgeError { // Any other is old enough.
-			t.ServingIDs = append(t.ServingIDs, e.RunID)
-		}
-		if e.Promotion != "" {
-			t.ServingIDs = append(t.ServingIDs, e.Promotion)
-		}
-	}
-	return t
-}
-
-// ConditionsForReport is like Conditions, for a request that must get a Report.
-func (h History) ConditionsForReport(p Policy, now clock.Instant) Conditions {
-	t := h.Conditions(p, now)
-	t.Fingerprint = h.noStamp()
-	return t
-}
-
-func (h History) noStamp() Fingerprint { return Fingerprint{IsReplicationID: h.lacksLastSave} }
-
-// refreshInterval is how often a Locker in use checks more than the Fingerprint. A master with replicas must show how they are. Any other
-// may have got its first one, which can have the same LASTSAVE. That cannot copy the data and take over in so short a time.
-const refreshInterval = time.Second
-
-// NeedsRefresh reports whether the request that is made at now must have the ConditionsForRefresh.
-func (h History) NeedsRefresh(now clock.Instant) bool { return now.Sub(h.refreshed) >= refreshInterval }
-
-// ConditionsForRefresh are those for a Report, unless the server is alone. Its first replica changes its replication ID, so that is enough.
-func (h History) ConditionsForRefresh(p Policy, now clock.Instant) Conditions {
-	h.isUnsure = true
-	return h.Conditions(p, now)
-}
-
-// WithRefresh returns h after such a request. The others keep the usual Fingerprint meanwhile, or a server that is slow would get dearer
-// requests. But they do not after an idle time, in which anything may have happened.
-func (h History) WithRefresh(now clock.Instant) History {
-	h.refreshed, h.isUnsure = now, now.Sub(h.refreshed) >= 2*refreshInterval
-	return h
-}
-
-// minAgeIfEmpty lets the pause of an empty server count from its start, so that it delays only the first processes. But a
-// server that was away for this Locker may have been away for the holders too, whatever its age. The pause then counts
-// from its first answer.
+// minAgeIfEmpty returns the age from which a server that has loaded no keys does not pause.
+//
+// An empty server answers as soon as it runs, so its pause can count from its start. Only the first
+// processes then wait. But if this Locker has met an outage or another epoch, the server may have
+// been out of reach for the holders too, whatever its age. The usual minAge then applies.
 func (h History) minAgeIfEmpty(p Policy) time.Duration {
 	if h.hasPast() {
 		return p.minAge()
@@ -171,57 +144,147 @@ func (h History) minAgeIfEmpty(p Policy) time.Duration {
 	return min(p.Startup+Pause+AgeError, p.minAge())
 }
 
+// hasPast reports whether the Locker has met an outage or an epoch of this server.
 func (h History) hasPast() bool { return h.hadOutage || len(h.epochs) > 0 }
 
-// WithReport returns h after a Report that arrives at now, and the epoch of that Report. asked is when its request
-// was made.
+// Conditions tell the script of a request whether it may grant a lock. It may if the server meets
+// any one of them. The two ages do not apply to a promoted master, because its age says nothing
+// about the time of the promotion.
+type Conditions struct {
+	Fingerprint   Fingerprint   // the server has this fingerprint; it then makes no Report either
+	ServingIDs    []string      // the server's epoch has one of these IDs, whose pause is over
+	MinAge        time.Duration // the server is at least this old
+	MinAgeIfEmpty time.Duration // the server is at least this old, and has loaded no keys
+}
+
+// Conditions returns the Conditions for a request that is sent at now.
+func (h History) Conditions(p Policy, now clock.Instant) Conditions {
+	c := Conditions{Fingerprint: h.fingerprint, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
+	// With a TTL of ten minutes or more, it matters what even an old server has loaded. The script
+	// reads INFO persistence only for an epoch that the request does not name, so leave the epoch
+	// out. That causes no pause, because the server meets MinAge.
+	needsPersistence := func(e *Epoch) bool { return e.isPersistenceUnknown && c.MinAge == maxMinAge }
+	switch {
+	case h.State(now) != Serving, needsPersistence(h.Current()), h.allRefresh && h.isReplicated:
+		c.Fingerprint = h.noFingerprint()
+	case h.allRefresh && h.replicationID != "":
+		c.Fingerprint = Fingerprint{Value: h.replicationID, IsReplicationID: true}
+	}
+	for i, e := range h.epochs {
+		if e.isPausing(now) || needsPersistence(e) {
+			continue
+		}
+		// To keep the request short, leave out the earlier epochs that meet MinAge anyway.
+		if i == 0 || now.Sub(e.Started) < c.MinAge+AgeError {
+			c.ServingIDs = append(c.ServingIDs, e.RunID)
+		}
+		if e.Promotion != "" {
+			c.ServingIDs = append(c.ServingIDs, e.Promotion)
+		}
+	}
+	return c
+}
+
+// ConditionsForReport is like Conditions, but has no fingerprint, so the script makes a Report.
+func (h History) ConditionsForReport(p Policy, now clock.Instant) Conditions {
+	c := h.Conditions(p, now)
+	c.Fingerprint = h.noFingerprint()
+	return c
+}
+
+// noFingerprint returns a Fingerprint that matches no server.
+func (h History) noFingerprint() Fingerprint { return Fingerprint{IsReplicationID: h.lacksLastSave} }
+
+// refreshInterval is how often a Locker in use sends a refresh, which is an ordinary request that
+// checks more than the usual Fingerprint.
+//
+// A master with replicas makes a whole Report, because the StaleDetector must learn how they are. A
+// server without replicas compares its replication ID, which its first replica changes. Otherwise
+// that replica could take over unnoticed with the same LASTSAVE. A new replica cannot copy the data
+// and be promoted within one interval.
+const refreshInterval = time.Second
+
+// NeedsRefresh reports whether the request that is made at now must be a refresh. The caller then
+// uses ConditionsForRefresh and WithRefresh.
+func (h History) NeedsRefresh(now clock.Instant) bool { return now.Sub(h.refreshed) >= refreshInterval }
+
+// ConditionsForRefresh is like Conditions, for a request that is a refresh: see refreshInterval.
+func (h History) ConditionsForRefresh(p Policy, now clock.Instant) Conditions {
+	h.allRefresh = true // h is a copy, so this affects only the one request.
+	return h.Conditions(p, now)
+}
+
+// WithRefresh records that a refresh is sent at now. Concurrent requests keep the usual cheap
+// check, so that a slow server is not asked for INFO by all of them. The exception is a Locker that
+// has had no Report and no refresh for two intervals. A failover may have happened in that time, so
+// all of its requests make the check of a refresh.
+func (h History) WithRefresh(now clock.Instant) History {
+	h.refreshed, h.allRefresh = now, now.Sub(h.refreshed) >= 2*refreshInterval
+	return h
+}
+
+// WithReport returns h after a Report that arrives at now, and the epoch from which the Report
+// comes. asked is when its request was made. A further Report of a known epoch never prolongs the
+// pause of that epoch.
 func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (History, *Epoch) {
 	var e *Epoch
-	if i := slices.IndexFunc(h.epochs, func(e *Epoch) bool { return e.isOf(r) }); i < 0 {
+	switch i := slices.IndexFunc(h.epochs, func(e *Epoch) bool { return e.matches(r) }); {
+	case i < 0:
 		e = h.newEpoch(r, p, now)
-	} else if e = h.epochs[i]; i > 0 && asked.Before(h.epochs[0].Seen) {
-		return h, e // This may be a late answer of a process that has ended since.
+	case i > 0 && asked.Before(h.epochs[0].Seen):
+		// The request is older than the current epoch, so this may be a late answer of a process that
+		// has ended since. It must not make that process the current one again.
+		return h, h.epochs[i]
+	default:
+		e = h.epochs[i]
 	}
-	if e.mayHaveLog && !r.OmitsPersistence {
-		told := *e
-		told.HasAOF, told.Loaded, told.mayHaveLog = r.HasAOF, r.source(), false
+	if e.isPersistenceUnknown && !r.OmitsPersistence {
+		completed := *e
+		completed.HasAOF, completed.Loaded, completed.isPersistenceUnknown = r.HasAOF, r.source(), false
 		h.epochs = slices.Clone(h.epochs)
-		h.epochs[slices.Index(h.epochs, e)] = &told
-		e = &told
+		h.epochs[slices.Index(h.epochs, e)] = &completed
+		e = &completed
 	}
-	if e != h.Current() {
+	if e != h.Current() { // Move e to the front, and drop the last epoch if there are too many.
 		others := slices.DeleteFunc(slices.Clone(h.epochs), func(other *Epoch) bool { return other == e })
-		h.epochs, h.since = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
+		h.epochs, h.currentSince = slices.Insert(others[:min(len(others), maxEpochs-1)], 0, e), now
 	}
-	h.lacksLastSave, h.isReplicated, h.refreshed = h.lacksLastSave || r.LacksLastSave, r.Replication.IsActive, now
-	h.stamp, h.replicationID, h.isUnsure = Fingerprint{Value: r.LastSave}, r.Replication.ID, false
+	h.lacksLastSave = h.lacksLastSave || r.LacksLastSave
+	h.isReplicated, h.replicationID = r.Replication.IsActive, r.Replication.ID
+	h.refreshed, h.allRefresh = now, false
+	h.fingerprint = Fingerprint{Value: r.LastSave}
 	if h.lacksLastSave || h.isReplicated {
-		h.stamp = Fingerprint{Value: r.Replication.ID, IsReplicationID: true}
+		h.fingerprint = Fingerprint{Value: r.Replication.ID, IsReplicationID: true}
 	}
 	return h, e
 }
 
-// newEpoch returns the epoch of a first Report. Its pause ends when the script would admit it by its age, and after Pause
-// at the latest. That of a promotion depends on its marker.
+// newEpoch returns the epoch for its first Report.
+//
+// The pause of a restarted server ends when the script would admit the server by its age, and after
+// Pause at the latest. A promoted master pauses until WithMarker gives it a PauseEnd.
 func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
-	minAge, started := p.minAge(), now.Add(-max(r.Age, 0)) // The age is negative if the server's clock was set back.
-	if r.Promotion != "" {
-		return &Epoch{
-			RunID: r.RunID, Started: started, Seen: now, PauseEnd: now,
-			Promotion: r.Promotion, Predecessor: r.Replication.Predecessor, isFirst: !h.hasPast(), isSuccessor: len(h.epochs) > 0,
-		}
+	age := max(r.Age, 0) // The age is negative if the server's clock was set back.
+	e := &Epoch{
+		RunID: r.RunID, Started: now.Add(-age), Seen: now, PauseEnd: now,
+		isFirstContact: !h.hasPast(), followsKnownEpoch: len(h.epochs) > 0,
 	}
+	if r.Promotion != "" {
+		e.Promotion, e.Predecessor = r.Promotion, r.Replication.Predecessor
+		return e
+	}
+	minAge := p.minAge()
 	if !r.HasLoadedKeys {
 		minAge = h.minAgeIfEmpty(p)
 	}
-	return &Epoch{
-		RunID: r.RunID, HasAOF: r.HasAOF, Loaded: r.source(), mayHaveLog: r.OmitsPersistence && r.Age >= maxMinAge,
-		Started: started, Seen: now, PauseEnd: min(now.Add(Pause), started.Add(minAge)),
-		isFirst: !h.hasPast(), isSuccessor: len(h.epochs) > 0,
-	}
+	e.PauseEnd = min(now.Add(Pause), e.Started.Add(minAge))
+	e.HasAOF, e.Loaded = r.HasAOF, r.source()
+	e.isPersistenceUnknown = r.OmitsPersistence && r.Age >= maxMinAge
+	return e
 }
 
-// WithOutage returns h after a request that has failed, because the server was unreachable or was loading its data.
+// WithOutage returns h after a request has failed because the server was unreachable, or was
+// loading its data.
 func (h History) WithOutage() History {
 	h.hadOutage = true
 	return h

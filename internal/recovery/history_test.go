@@ -21,7 +21,7 @@ func at(seconds float64) clock.Instant {
 var policy = recovery.Policy{RiskPeriod: recovery.RiskPeriod(30 * time.Second)}
 
 func report(run string, age time.Duration) recovery.Report {
-	return recovery.Report{RunID: run, Age: age, LastSave: "stamp of " + run}
+	return recovery.Report{RunID: run, Age: age, LastSave: "fingerprint of " + run}
 }
 
 // learn returns h after r, which arrives without a delay.
@@ -54,10 +54,10 @@ func TestWhenAPauseEnds(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r, p := report("new", c.age), policy
 			r.HasLoadedKeys, p.Startup = c.loaded, c.startup
-			terms := c.history.Conditions(p, at(100))
-			minAge := terms.MinAgeIfEmpty
+			conditions := c.history.Conditions(p, at(100))
+			minAge := conditions.MinAgeIfEmpty
 			if c.loaded {
-				minAge = terms.MinAge
+				minAge = conditions.MinAge
 			}
 			require.Equal(t, c.left > 0, c.age < minAge, "the script pauses")
 
@@ -72,13 +72,13 @@ func TestALongTTLDoesNotMakeNewProcessesPauseForLong(t *testing.T) {
 	require.Equal(t, 10*time.Minute, recovery.History{}.Conditions(recovery.Policy{RiskPeriod: recovery.RiskPeriod(24 * time.Hour)}, at(0)).MinAge)
 }
 
-func TestTermsAdmitAnEpochOnlyAfterItsPause(t *testing.T) {
+func TestConditionsAdmitAnEpochOnlyAfterItsPause(t *testing.T) {
 	h := learn(recovery.History{}, report("new", 0), at(100))
 	require.Equal(t, recovery.Pausing, h.State(at(101.999)))
 	during, after := h.Conditions(policy, at(101.999)), h.Conditions(policy, at(102))
 	require.Empty(t, during.Fingerprint.Value)
 	require.Empty(t, during.ServingIDs)
-	require.Equal(t, "stamp of new", after.Fingerprint.Value)
+	require.Equal(t, "fingerprint of new", after.Fingerprint.Value)
 	require.Equal(t, []string{"new"}, after.ServingIDs)
 
 	h = learn(h, report("new", time.Second), at(101))
@@ -93,7 +93,7 @@ func TestALateAnswerOfAnEarlierProcessChangesNothing(t *testing.T) {
 
 	back := learn(h, report("old", time.Hour), at(110)) // as after a failback
 	require.Equal(t, "old", back.Current().RunID)
-	require.Equal(t, "stamp of old", back.Conditions(policy, at(110)).Fingerprint.Value)
+	require.Equal(t, "fingerprint of old", back.Conditions(policy, at(110)).Fingerprint.Value)
 	require.Equal(t, "new", h.Current().RunID, "a History never changes")
 }
 

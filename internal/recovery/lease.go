@@ -7,92 +7,144 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// A LeaseState says which epochs know a lease. A key that one of those lacks was deleted or evicted, and must not come
-// back. A LeaseState never changes: its methods return a new one.
+// A LeaseState tells the holder of one lease on which epochs it may re-create its key.
 //
-// An epoch that began after the lease was last confirmed goes through these states. So does a promoted master that has not
-// granted the lease, because the old master may still have granted or extended it after the promotion:
+// A key can be missing because the server has lost it, or because somebody has deleted it. Only the
+// first kind may come back. So the invariant is: a key is restored only on an epoch that may never
+// have had it, and only until that epoch has answered one restoration. An epoch may never have had
+// the key if it began after the lease was last confirmed. The same goes for a promoted master that
+// did not grant the lease itself, because the old master may have granted or extended the lease
+// after the promotion.
 //
-//	may have lost it ──► has answered a restoration ──► has answered again after its pause
+// For one lease, such an epoch goes through three states:
 //
-// Only the first state lets a request set the key. The second answer is for a holder that had lost its lease unnoticed before
-// the restart. Its key may be back first, and is then replaced by that of the later owner. An epoch is also asked again if an
-// extension that an earlier epoch may have confirmed has lengthened the term.
+//	may have lost the key ──► has answered a restoration ──► has answered one after its pause
+//
+// In the first state, a restoration may set the key. In the second, it can only extend a key that
+// exists, and the holder sends one more when the pause is over. That check catches a holder whose
+// lease was lost unnoticed before the restart: its key may be back first, and then be replaced by
+// that of the rightful, later holder. If the first restoration is sent after the pause, it is the
+// only one. [LeaseState.NeedsRestore] has one further reason to repeat a restoration.
+//
+// For example, a lease was last confirmed at 90 s. The watch finds an epoch that started at 100 s
+// and pauses until 103 s. The holder restores its key at 101 s, and checks it at 103 s. If an
+// operator deletes the key at 102 s, it stays deleted, and the check ends the lease.
+//
+// The LeaseState only permits a restoration. The script restore.lua still refuses to set the key if
+// the server shows that the lease was meant to end:
+//
+//   - The token has a tombstone, so the lease was released.
+//   - The fencing counter is later than the lease, so another holder has come since.
+//   - The fencing counter is the lease's own, and the key cannot have expired, because the lease is
+//     in its first term or the server has an append-only file. So the key was deleted.
+//   - The epoch is too old to tell: see [Epoch.MaxRestoreAge].
+//
+// Nor does the script replace another key, unless the fencing counter proves that key to be an
+// earlier holder's, which a snapshot or a lagging replica has brought back.
+//
+// A LeaseState is immutable: its methods return a new one.
 type LeaseState struct {
-	at, end  clock.Instant // of the term of the latest request that a majority has confirmed, among those that end last
-	answered []answered
-	grantors []string // the promoted masters that have granted the lease
+	// start and end are the term of the last confirmation: the acquisition, or the latest extension
+	// that a majority has agreed to and that did not end earlier. start is when its request was sent.
+	start, end clock.Instant
+
+	restored []restoredEpoch
+	grantors []string // the Promotion of each promoted master that has granted the lease
 }
 
-// An answered is an epoch that has taken the key back, or has refused that.
-type answered struct {
+// A restoredEpoch is an epoch that has answered a restoration, whether it took the key or refused.
+type restoredEpoch struct {
 	*Epoch
-	end        clock.Instant // of the term that the restoration has covered
-	afterPause bool          // it was sent after the epoch's pause
+	end        clock.Instant // of the longest term that a restoration has covered
+	afterPause bool          // one of the restorations was sent after the epoch's pause
 }
 
-// NewLeaseState returns the LeaseState of a lease whose acquisition has the given term. grantors are the promotions
-// of the servers that have granted it.
+// NewLeaseState returns the state of a lease whose acquisition has the term from start to end.
+// grantors has the Promotion of each promoted master that has granted the lease.
 func NewLeaseState(start, end clock.Instant, grantors ...string) LeaseState {
-	return LeaseState{at: start, end: end, grantors: grantors}
+	return LeaseState{start: start, end: end, grantors: grantors}
 }
 
-func (c LeaseState) indexOf(e *Epoch) int {
-	return slices.IndexFunc(c.answered, func(a answered) bool { return a.ID() == e.ID() })
+// indexOf returns the index of e in l.restored, or -1.
+func (l LeaseState) indexOf(e *Epoch) int {
+	return slices.IndexFunc(l.restored, func(r restoredEpoch) bool { return r.ID() == e.ID() })
 }
 
-// MayBeLostIn reports whether the restart or the promotion that began e may have taken the key of the lease. e may be nil.
-func (c LeaseState) MayBeLostIn(e *Epoch) bool {
-	return e != nil && c.at.Before(e.divide()) && c.indexOf(e) < 0 && !slices.Contains(c.grantors, e.Promotion)
+// MayBeLostIn reports whether the restart or the promotion that began e may have taken the key, so
+// that a restoration may set the key there. It returns false once e has answered a restoration, and
+// if e is nil.
+func (l LeaseState) MayBeLostIn(e *Epoch) bool {
+	return e != nil && l.start.Before(e.cutoff()) && l.indexOf(e) < 0 && !slices.Contains(l.grantors, e.Promotion)
 }
 
-// NeedsRestore reports whether the holder must send a restoration at now, because the watch has found e.
-func (c LeaseState) NeedsRestore(e *Epoch, now clock.Instant) bool {
-	i := c.indexOf(e)
+// NeedsRestore reports whether the holder must send a restoration at now, given that the watch has
+// found e. It must in three cases:
+//
+//   - e may have lost the key.
+//   - The pause of e is over, and e has only answered restorations that were sent during the pause.
+//   - An extension has lengthened the term since the restoration, and the previous server may have
+//     confirmed it instead of e. The key on e would then expire before the lease does. After a
+//     promotion, this applies to each extension for a minute.
+func (l LeaseState) NeedsRestore(e *Epoch, now clock.Instant) bool {
+	i := l.indexOf(e)
 	if i < 0 {
-		return c.MayBeLostIn(e)
+		return l.MayBeLostIn(e)
 	}
-	hasShorterTerm := c.at.Before(e.divide()) && c.answered[i].end.Before(c.end)
-	return hasShorterTerm || !c.answered[i].afterPause && !now.Before(e.PauseEnd)
+	needsSecondCheck := !l.restored[i].afterPause && !now.Before(e.PauseEnd)
+	hasShorterTerm := l.start.Before(e.cutoff()) && l.restored[i].end.Before(l.end)
+	return needsSecondCheck || hasShorterTerm
 }
 
-// WithExtension returns c after a majority has agreed to an extension with the given term. One that ends earlier than the
-// lease confirms nothing, because a snapshot may have brought the key back with less time than the lease has.
-func (c LeaseState) WithExtension(start, end clock.Instant) LeaseState {
-	if end.Before(c.end) {
-		return c
+// WithExtension returns l after a majority has agreed to an extension with the term from start to
+// end.
+//
+// An extension that ends before the lease does confirms nothing. A snapshot may have brought the
+// key back with less time than the lease has, and a short extension would succeed on that key.
+func (l LeaseState) WithExtension(start, end clock.Instant) LeaseState {
+	if end.Before(l.end) {
+		return l
 	}
-	isDone := func(a answered) bool { return !start.Before(max(a.PauseEnd, a.divide())) }
-	c.at, c.end, c.answered = start, end, slices.DeleteFunc(slices.Clone(c.answered), isDone)
-	return c
+	// An extension that was sent after both the pause and the cutoff of an epoch does the work of
+	// any further restoration there, so that epoch needs no record any more.
+	isSettled := func(r restoredEpoch) bool { return !start.Before(max(r.PauseEnd, r.cutoff())) }
+	l.start, l.end, l.restored = start, end, slices.DeleteFunc(slices.Clone(l.restored), isSettled)
+	return l
 }
 
-// WithRestoreReply returns c after e, which may be nil, has answered a restoration. That was made from asked, at the time sent.
-func (c LeaseState) WithRestoreReply(e *Epoch, asked LeaseState, sent clock.Instant) LeaseState {
+// WithRestoreReply returns l after e has answered a restoration, whatever the answer was. e may be
+// nil. sent is when the request was made, and asked is the LeaseState at that time, whose term the
+// request has covered.
+func (l LeaseState) WithRestoreReply(e *Epoch, asked LeaseState, sent clock.Instant) LeaseState {
 	if e == nil {
-		return c
+		return l
 	}
-	a, i := answered{e, asked.end, !sent.Before(e.PauseEnd)}, c.indexOf(e)
+	r, i := restoredEpoch{e, asked.end, !sent.Before(e.PauseEnd)}, l.indexOf(e)
 	if i >= 0 {
-		a.end, a.afterPause = max(a.end, c.answered[i].end), a.afterPause || c.answered[i].afterPause
-		c.answered = slices.Replace(slices.Clone(c.answered), i, i+1, a)
-	} else if c.MayBeLostIn(e) {
-		c.answered = append(slices.Clip(c.answered), a)
+		r.end, r.afterPause = max(r.end, l.restored[i].end), r.afterPause || l.restored[i].afterPause
+		l.restored = slices.Replace(slices.Clone(l.restored), i, i+1, r)
+	} else if l.MayBeLostIn(e) {
+		l.restored = append(slices.Clip(l.restored), r)
 	}
-	return c
+	return l
 }
 
-// counterLife is how long a fencing counter outlives its lease at least: see lib/retention.lua.
-const counterLife = 4 * time.Minute
+// counterRetention is the least time for which a fencing counter outlives its lease. It is
+// FENCE_RETENTION_MS in lib/retention.lua.
+const counterRetention = 4 * time.Minute
 
-// MaxRestoreAge returns the age from which e takes no key back, because another owner may have come and gone
-// without a trace. With fencing, that owner's counter is the trace. Without it, only the pause rules such an owner out.
+// MaxRestoreAge returns the age from which e takes no key back. The age counts from the start of
+// the server, or from the marker of its promotion.
+//
+// On an older epoch, another holder may have come and gone without a trace. The first holder must
+// then learn that its lease was broken. With fencing, the other holder's counter is such a trace
+// for four minutes. Without fencing, only the pause rules out another holder. A promotion whose
+// marker was refused has no known age, and takes no key back at all.
 func (e *Epoch) MaxRestoreAge(hasFencing bool) time.Duration {
 	switch {
 	case e.Marker.IsRefused:
 		return 0
 	case hasFencing:
-		return counterLife
+		return counterRetention
 	case e.Promotion != "":
 		return PromotionPause
 	}

@@ -7,45 +7,65 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// This file dates a promotion. A master shows that it was promoted for as long as it has replicas, but not when. So the first
-// process that notices leaves a marker on it, and the pause counts from then. Otherwise each new process would pause, for ever.
-
-// A Marker is what the marker of a promotion has told: see date.lua. The zero value means that it has not been read yet.
+// A Marker tells since when a master is known to be promoted.
+//
+// INFO shows that a master was promoted for as long as it has replicas, which may be months, but it
+// does not show when. Without that time, each new process would have to pause. So the first process
+// that notices a promotion stores the server's clock in a key, the marker, and later processes read
+// it. The script date.lua does both.
+//
+// With a TTL of 30 s, the pause after a promotion ends:
+//
+//   - four seconds after the Locker has read the marker, or
+//   - when the marker is 31 s old (the [RiskPeriod]), or
+//   - when the marker is 4 s old, if this Locker has met neither an outage nor another epoch there,
+//
+// whichever comes first. For example, if the marker was written at 100 s, a process that starts at
+// 103 s waits for one second. A Locker that used the old master and reaches the new one only at
+// 120 s waits for four, because whatever kept it away may have kept the holders away too.
+//
+// The zero value means that the marker has not been read yet.
 type Marker struct {
 	Since int64         // the server's clock in ms when the marker was written
-	Age   time.Duration // when it was read
+	Age   time.Duration // of the marker when it was read
 
-	// IsRefused means that no marker can be written. The promotion then causes no pause, and no key is restored.
+	// IsRefused means that the marker cannot be written under any name, for example for lack of
+	// permissions. The promotion then causes no pause, and no key is restored.
 	IsRefused bool
 }
 
-// NeedsMarker reports whether e, which may be nil, is a promotion whose marker has not been read. It grants no lock until then.
+// NeedsMarker reports whether e is a promotion whose marker has not been read yet. e may be nil.
+//
+// Such an epoch grants no lock, however much time passes. While a master refuses the write of the
+// marker for a transient reason, such as min-replicas-to-write, holders cannot restore their keys
+// either, so the pause must not run.
 func (e *Epoch) NeedsMarker() bool { return e != nil && e.Promotion != "" && e.Marker == Marker{} }
 
-// HasReplaced reports whether e, which may be nil, was the replica of the master with the replication ID id.
+// HasReplaced reports whether e was promoted in the place of the master with the replication ID id.
+// e may be nil.
 func (e *Epoch) HasReplaced(id string) bool {
 	return e != nil && e.Promotion != "" && e.Predecessor == id
 }
 
-// WithMarker returns h after the marker of e has been read at now, and what e has become.
+// WithMarker returns h after the marker of e has been read at now, and a copy of e that has the
+// marker and its PauseEnd. Only the first reading counts, so a later one never prolongs the pause.
 func (h History) WithMarker(e *Epoch, m Marker, p Policy, now clock.Instant) (History, *Epoch) {
 	i := slices.IndexFunc(h.epochs, func(other *Epoch) bool { return other.ID() == e.ID() })
 	if i >= 0 && !h.epochs[i].NeedsMarker() {
 		return h, h.epochs[i]
 	}
-	dated := *e
-	dated.Marker = m
+	marked := *e
+	marked.Marker = m
 	if !m.IsRefused {
-		// A Locker that was kept from this master counts from its own first answer, because the holders may have been too.
 		minAge := max(p.minAge(), PromotionPause)
-		if e.isFirst {
+		if e.isFirstContact {
 			minAge = PromotionPause
 		}
-		dated.Started = now.Add(-m.Age)
-		dated.PauseEnd = min(now.Add(PromotionPause), dated.Started.Add(minAge))
+		marked.Started = now.Add(-m.Age)
+		marked.PauseEnd = min(now.Add(PromotionPause), marked.Started.Add(minAge))
 	}
 	if i >= 0 {
-		h.epochs = slices.Replace(slices.Clone(h.epochs), i, i+1, &dated)
+		h.epochs = slices.Replace(slices.Clone(h.epochs), i, i+1, &marked)
 	}
-	return h, &dated
+	return h, &marked
 }

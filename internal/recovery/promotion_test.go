@@ -52,25 +52,25 @@ func TestAFailbackIsANewEpochButTheEndOfTheBacklogIsNone(t *testing.T) {
 	h, first := recovery.History{}.WithReport(report("run", time.Hour), policy, at(0), at(0))
 	h, back := h.WithReport(promoted("run", "id"), policy, at(10), at(10))
 	require.NotEqual(t, first.ID(), back.ID())
-	_, undated := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
-	require.False(t, undated.NeedsMarker(), "no marker can be written any more")
+	_, unmarked := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
+	require.False(t, unmarked.NeedsMarker(), "no marker can be written any more")
 
 	h, back = h.WithMarker(back, recovery.Marker{Since: 1}, policy, at(10))
 	_, later := h.WithReport(report("run", 2*time.Hour), policy, at(4000), at(4000))
 	require.Same(t, back, later)
 }
 
-func TestWithReplicationTheStampIsTheReplicationID(t *testing.T) {
+func TestWithReplicationTheFingerprintIsTheReplicationID(t *testing.T) {
 	r := report("run", time.Hour)
 	r.Replication = recovery.Replication{ID: "id", IsActive: true}
 	h := learn(recovery.History{}, r, at(0))
 	require.Equal(t, recovery.Fingerprint{Value: "id", IsReplicationID: true}, h.Conditions(policy, at(0)).Fingerprint)
 
 	r.Replication.IsActive = false
-	require.Equal(t, recovery.Fingerprint{Value: "stamp of run"}, learn(h, r, at(1)).Conditions(policy, at(1)).Fingerprint)
+	require.Equal(t, recovery.Fingerprint{Value: "fingerprint of run"}, learn(h, r, at(1)).Conditions(policy, at(1)).Fingerprint)
 }
 
-func TestOneRequestASecondChecksMoreThanTheStampAndAllDoAfterAnIdleTime(t *testing.T) {
+func TestOneRequestASecondChecksMoreThanTheFingerprintAndAllDoAfterAnIdleTime(t *testing.T) {
 	for isReplicated, want := range map[bool]string{false: "id", true: ""} {
 		r := report("run", time.Hour)
 		r.Replication = recovery.Replication{ID: "id", IsActive: isReplicated}

@@ -8,53 +8,69 @@ import (
 	"github.com/lilith/distlock/internal/majority"
 )
 
-// This file decides which nodes of a quorum may complete a majority after a restart.
-//
-// A node that has lost a lease must not complete a second majority, even if the holder does nothing. For example, the nodes A
-// and B grant a lock while C is cut off. B restarts without its data, and B and C then grant the lock to a second caller. The
-// grant of B is discounted, so that caller needs A too, which refuses.
-//
-// But a rolling restart makes all nodes young, and locks must go on while one of them is down. So a grant is discounted only
-// on evidence. For a node that has started within a TTL:
-//
-//	it has loaded         beside a refusal   beside a silent node
-//	an append-only file   counts             counts
-//	a snapshot            is discounted      counts
-//	nothing               is discounted      is discounted, unless the quorum is new
-
-// An Answer is what a node has said to an attempt.
+// An Answer is what a node of a quorum has said to one attempt to get a lock.
 type Answer uint8
 
 // The answers.
 const (
-	NoVote  Answer = iota // it has failed or abstained, or is known to be silent
-	Pending               // it may still answer
-	Paused                // it would have granted the lock, but for its pause
-	Granted
-	Refused
+	NoVote  Answer = iota // the node has failed or abstained, or is known to be silent
+	Pending               // the node has not answered yet, but probably will
+	Paused                // the lock is free on the node, but the node is in its pause
+	Granted               // the node has set the key
+	Refused               // the node has another key, or refuses for another reason
 )
 
-// A Voter is one node of a quorum.
+// A Voter is one node of a quorum in one attempt.
 type Voter struct {
 	Answer Answer
-	Epoch  *Epoch // nil if none is known
+
+	// Epoch is the epoch that has answered. If the node has not answered, it is the last epoch that
+	// the Locker has seen there. It is nil if the Locker knows none.
+	Epoch *Epoch
 }
 
-// IsAtRisk reports whether e, which may be nil, may lack a lease that still runs at now.
+// IsAtRisk reports whether e started less than riskPeriod before now, and so may lack the key of a
+// running lease. It returns false if e is nil.
 func (e *Epoch) IsAtRisk(riskPeriod time.Duration, now clock.Instant) bool {
 	return e != nil && now.Sub(e.Started) < riskPeriod
 }
 
-// Discounted returns the indexes of the grants that must not count, if the others are then no majority. Otherwise it
-// returns none, and the lock is granted.
+// Discounted decides whether a majority of grants wins the lock although some of its nodes have
+// restarted. It returns nil if the lock is won. Otherwise it returns the indexes of the grants that
+// do not count.
+//
+// A node that has lost a lease must not complete a second majority, even if the holder misses the
+// pause. For example, the nodes A and B grant a lock while C is partitioned. B restarts without its
+// data, and then B and C grant the lock to a second caller. The grant of B is discounted, so that
+// caller needs A too, and A refuses.
+//
+// But after a rolling restart all nodes are at risk, and locks must still work while one of them is
+// down. So the grant of a node at risk is discounted only if there is evidence of a loss:
+//
+//	the node has loaded    if some node refuses   if the others only grant or give no vote
+//	an append-only file    counts                 counts
+//	a snapshot             is discounted          counts
+//	nothing                is discounted          is discounted, unless the quorum is new
+//
+// A promoted master counts as a node that has loaded nothing. A refusal is evidence only against a
+// node that started more than 1.5 s after another one. mayHaveLostLease has the exact rules. If all
+// nodes grant, nothing is discounted, and neither is it if the remaining grants are a majority.
+//
+// For example, take three nodes and a TTL of 30 s. A is down, B has run for a day, and C restarted
+// 10 s ago. If C came up empty, no lock can be won for another 21 s, or until A is back. If C loaded
+// a snapshot or an append-only file, B and C grant locks.
+//
+// The rule accepts one risk for the sake of rolling restarts. A node may have lost a lease although
+// it has loaded data, and the table may still let it count. If that lease was not on every node,
+// and its holder misses the pause, the lock can get a second holder.
 func Discounted(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
-	granted, isRefused := count(voters, Granted), count(voters, Refused) > 0
+	granted, anyRefused := count(voters, Granted), count(voters, Refused) > 0
 	if granted == len(voters) {
-		return nil // A node that still has an earlier lease would have refused.
+		return nil // A node that still had an earlier lease would have refused.
 	}
 	for i, v := range voters {
 		isEvidence := func(other Voter) bool {
-			return other.Epoch != nil && v.Epoch.mayLackLeaseOf(other.Epoch, isRefused, riskPeriod)
+			return other.Epoch != nil && v.Epoch.mayHaveLostLease(other.Epoch, anyRefused, riskPeriod)
 		}
 		if v.Answer == Granted && v.Epoch.IsAtRisk(riskPeriod, now) && slices.ContainsFunc(voters, isEvidence) {
 			indexes = append(indexes, i)
@@ -66,31 +82,48 @@ func Discounted(voters []Voter, riskPeriod time.Duration, now clock.Instant) (in
 	return indexes
 }
 
-// launchTime is how long after each other the nodes of a new quorum may start, as the pods of a StatefulSet do.
+// launchTime is how far apart the nodes of a new quorum may start, as the pods of a StatefulSet do.
 const launchTime = 30 * time.Second
 
-// mayLackLeaseOf reports whether another node of the quorum is evidence that the young epoch e has lost a lease. isRefused
-// means that some node has refused the attempt. The result does not depend on the time, so a quorum that has counted as new
-// does not stop granting when its oldest node comes of age.
-func (e *Epoch) mayLackLeaseOf(other *Epoch, isRefused bool, riskPeriod time.Duration) bool {
-	lead := e.Started.Sub(other.Started)
+// mayHaveLostLease reports whether the epoch other, of any node of the quorum, is evidence that e
+// has lost a lease. e is at risk. anyRefused means that some node has refused the attempt, which
+// need not be the node of other.
+//
+// The difficulty is that a node which has lost its data looks just like a node of a new quorum in
+// its first run. Only the other nodes, or the Locker's own History, can tell the two apart. The
+// rules compare the nodes' starts with each other, and never with the present time. Otherwise a new
+// quorum would stop granting locks at the moment when its first node is no longer at risk.
+func (e *Epoch) mayHaveLostLease(other *Epoch, anyRefused bool, riskPeriod time.Duration) bool {
+	lead := e.Started.Sub(other.Started) // how long other had been running when e started
+	otherIsOlder, otherIsNewer := lead > startTolerance, lead < -startTolerance
 	switch {
 	case e.Loaded == AOF:
 		return false
-	case isRefused && lead > sameStart: // Nodes that have started together are new, or have all lost the lease.
+	case anyRefused && otherIsOlder:
+		// The refusal may come from a lease that is older than e. If no node is older than e, then
+		// the quorum is new or all nodes have restarted, and only the pause protects a lease.
 		return true
 	case e.Loaded == Snapshot:
 		return false
 	case other.Loaded != Nothing:
-		// The other node has data, so the quorum is not new. But if it has restarted later, e may still be in its first run.
-		return lead >= -sameStart || e.isSuccessor
+		// e is empty, and other has loaded data, so the quorum has been in use. That proves nothing
+		// if other restarted after e started: e may still be in its first run.
+		return !otherIsNewer || e.followsKnownEpoch
 	}
-	// All are empty. Unless the Locker has seen e restart, it may only have been the last node of a new quorum to start.
-	return lead > sameStart && (e.isSuccessor || lead >= min(launchTime, riskPeriod-2*AgeError))
+	// Neither has loaded data, so e may simply be the last node of a new quorum to start. That is
+	// ruled out if the Locker has seen e restart, or if other is older by 30 s or by nearly a TTL.
+	isAfterLaunch := lead >= min(launchTime, riskPeriod-2*AgeError)
+	isRestart := e.followsKnownEpoch || isAfterLaunch
+	return otherIsOlder && isRestart
 }
 
-// MustWait reports whether a majority of grants needs the answers that are still awaited. It does if their refusals would
-// discount too many of the grants. A node whose epoch is not known yet may turn out to be the oldest one.
+// MustWait reports whether an attempt that has a majority of grants must still wait for the Pending
+// nodes, because their answers could discount too many of those grants.
+//
+// It assumes the worst: each Pending node refuses, and one whose epoch is unknown turns out to be
+// older than all nodes at risk. For example, an old node and a node that has just loaded a snapshot
+// have granted the lock. The attempt waits for the third node, whose refusal would discount the
+// second grant. With an append-only file instead of the snapshot, it does not wait.
 func MustWait(voters []Voter, riskPeriod time.Duration, now clock.Instant) bool {
 	worst := slices.Clone(voters)
 	for i, v := range voters {
@@ -104,49 +137,70 @@ func MustWait(voters []Voter, riskPeriod time.Duration, now clock.Instant) bool 
 	return count(voters, Pending) > 0 && Discounted(worst, riskPeriod, now) != nil
 }
 
-// Exempt returns the indexes of the nodes that may grant the lock in spite of their pause, if they complete a majority that
-// counts. Otherwise it returns none, and the caller sits out the pause.
+// Exempt returns the indexes of the Paused nodes that may grant the lock in spite of their pause.
+// The caller asks those nodes again. If the result is nil, the pause applies to all.
 //
-// The pause is for a lease that a whole majority has lost. If only a minority pauses, each majority has a node that is past its
-// pause, and so has had the lease all along or has got it back. The nodes that have loaded their data then need not wait.
+// In a rolling restart, the next node often stops as soon as the previous one answers. The majority
+// then needs a node that is in its pause, and calls with a short deadline would fail although
+// nothing was lost. But the pause is only needed for a lease that a whole majority has lost. If
+// only a minority pauses, every majority includes a node that is past its pause. That node has had
+// each lease all along or has got it back, provided that the lease has spread to all nodes.
+//
+// So the Paused nodes that have loaded data are exempt if all of the following hold:
+//
+//   - Fewer nodes than a majority are in their pause. See isLikelyPastPause for those not counted.
+//   - With their grants, the attempt has a majority.
+//   - [Discounted] lets that majority count.
+//
+// For example, A is down, B grants, and C loaded a snapshot a second ago. C is exempt. It is not if
+// it came up empty, if A refuses, or if B has restarted together with C.
 func Exempt(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
-	excused, pausing := slices.Clone(voters), 0
+	ifExempt, pausing := slices.Clone(voters), 0
 	for i, v := range voters {
 		if v.Answer != Paused {
 			continue
 		}
-		if !v.Epoch.hasServedOthers(voters, now) {
+		if !v.Epoch.isLikelyPastPause(voters, now) {
 			pausing++
 		}
 		if v.Epoch.Loaded != Nothing {
-			excused[i].Answer, indexes = Granted, append(indexes, i)
+			ifExempt[i].Answer, indexes = Granted, append(indexes, i)
 		}
 	}
 	needed := majority.Of(len(voters))
-	if pausing >= needed || count(excused, Granted) < needed || Discounted(excused, riskPeriod, now) != nil {
+	if pausing >= needed || count(ifExempt, Granted) < needed || Discounted(ifExempt, riskPeriod, now) != nil {
 		return nil
 	}
 	return indexes
 }
 
-// hasServedOthers reports whether e most likely pauses only because this Locker is new, and cannot tell how long e has taken to
-// load its data. In a rolling restart, each new process would then pause. But there, the nodes start one after the other, and
-// the next one stops only when e answers. A majority that has started together may also have become reachable together.
-func (e *Epoch) hasServedOthers(voters []Voter, now clock.Instant) bool {
-	together, later := 0, 0
+// isLikelyPastPause reports whether e pauses only for this Locker, and has most likely been serving
+// other processes for a while.
+//
+// A new Locker cannot tell how long a server took to load its data, so it pauses on each such server
+// that is at risk. During a rolling restart, each new process would find a majority in its pause.
+// But in a rolling restart the next node stops only when e answers. So e counts as past its pause
+// if it is three seconds old, and another node has started more than 1.5 s after it.
+//
+// That does not hold if a majority is known to have started together with e. Those nodes may have
+// loaded for equally long, or have passed a readiness probe at the same moment. A node with an
+// unknown epoch is not counted among them, because each rolling restart has one node that is down.
+func (e *Epoch) isLikelyPastPause(voters []Voter, now clock.Instant) bool {
+	together, later := 0, 0 // together includes e itself
 	for _, v := range voters {
 		switch {
 		case v.Epoch == nil:
-		case v.Epoch.Started.Sub(e.Started).Abs() <= sameStart:
+		case v.Epoch.Started.Sub(e.Started).Abs() <= startTolerance:
 			together++
 		case e.Started.Before(v.Epoch.Started):
 			later++
 		}
 	}
 	isRolling := later > 0 && together < majority.Of(len(voters))
-	return isRolling && e.isFirst && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError
+	return isRolling && e.isFirstContact && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError
 }
 
+// count returns how many of the voters have given the answer a.
 func count(voters []Voter, a Answer) (n int) {
 	for _, v := range voters {
 		if v.Answer == a {

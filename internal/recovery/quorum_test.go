@@ -10,7 +10,8 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// voters parses words such as "old:granted". It is now 100 s.
+// voters parses words such as "old:granted", each of which names an epoch below and an answer. It is
+// now 100 s, and the risk period is 31 s.
 func voters(text string) (all []recovery.Voter) {
 	epoch := func(started float64, loaded recovery.Source) *recovery.Epoch {
 		return &recovery.Epoch{Started: at(started), Loaded: loaded, Seen: at(100), PauseEnd: at(102)}
@@ -30,7 +31,7 @@ func voters(text string) (all []recovery.Voter) {
 		"saved-after-an-outage": seen(recovery.History{}.WithOutage(), 10, true), "seen-restarting": seen(known, 10, false),
 	}
 	answers := map[string]recovery.Answer{
-		"granted": recovery.Granted, "refused": recovery.Refused, "awaited": recovery.Pending, "down": recovery.NoVote,
+		"granted": recovery.Granted, "refused": recovery.Refused, "pending": recovery.Pending, "down": recovery.NoVote,
 		"paused": recovery.Paused,
 	}
 	for word := range strings.FieldsSeq(text) {
@@ -48,29 +49,29 @@ func TestWhichGrantsCount(t *testing.T) {
 	}{
 		{"a wiped node completes no majority", "old:down new:granted old:granted", []int{1}, false},
 		{"nor beside a refusal", "old:refused new:granted old:granted", []int{1}, false},
-		{"so the third node is awaited", "old:awaited new:granted old:granted", []int{1}, true},
+		{"so the third node is awaited", "old:pending new:granted old:granted", []int{1}, true},
 		{"all nodes grant", "old:granted new:granted newer:granted", nil, false},
-		{"the others are a majority", "old:granted old:granted old:granted new:granted old:awaited", nil, false},
+		{"the others are a majority", "old:granted old:granted old:granted new:granted old:pending", nil, false},
 		{"two of five have restarted", "old:granted old:granted old:down new:granted new:granted", []int{3, 4}, false},
 		{"a new deployment with a dead node", "new:granted as-new:granted unknown:down", nil, false},
-		{"whose third node may be older", "new:granted as-new:granted unknown:awaited", nil, true},
+		{"whose third node may be older", "new:granted as-new:granted unknown:pending", nil, true},
 		{"and is", "new:granted as-new:granted old:refused", []int{0, 1}, false},
-		{"or is not", "new:granted as-new:granted new:awaited", nil, false},
+		{"or is not", "new:granted as-new:granted new:pending", nil, false},
 		{"new nodes that start one after the other", "new:down newer:granted newer:granted", nil, false},
 		{"also when the first has come of age", "matured:down new:granted newer:granted", nil, false},
 		{"but not one that the Locker has seen restart", "unknown:down earlier:granted seen-restarting:granted", []int{2}, false},
 		{"nor beside a refusal", "new:refused newer:granted newer:granted", []int{1, 2}, false},
 		{"a rolling restart with append-only files", "old:granted logged:granted old:down", nil, false},
 		{"in which a node has missed a release", "logged:refused logged-later:granted old:granted", nil, false},
-		{"and which needs no further answer", "logged:granted logged-later:granted unknown:awaited", nil, false},
+		{"and which needs no further answer", "logged:granted logged-later:granted unknown:pending", nil, false},
 		{"a rolling restart with snapshots", "saved:granted saved-later:granted old:down", nil, false},
 		{"which may be too old", "old:granted saved:granted old:refused", []int{1}, false},
-		{"so a refusal is awaited", "old:granted saved:granted old:awaited", nil, true},
+		{"so a refusal is awaited", "old:granted saved:granted old:pending", nil, true},
 		{"a rolling restart of a new quorum", "saved-later:granted unknown:down new:granted", nil, false},
 		{"a node with data shows that a quorum is not new", "unknown:down logged:granted newer:granted", []int{2}, false},
 		{"or if the Locker has seen the empty one restart", "unknown:down saved-later:granted seen-restarting:granted", []int{2}, false},
 		{"also if both have started together", "unknown:down saved:granted new:granted", []int{2}, false},
-		{"a TTL later", "old:granted matured:granted unknown:awaited", nil, false},
+		{"a TTL later", "old:granted matured:granted unknown:pending", nil, false},
 	} {
 		require.Equal(t, c.discounted, recovery.Discounted(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
 		require.Equal(t, c.mustWait, recovery.MustWait(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
@@ -80,7 +81,7 @@ func TestWhichGrantsCount(t *testing.T) {
 func TestWhichNodesNeedNoPause(t *testing.T) {
 	for _, c := range []struct {
 		name, voters string
-		excused      []int
+		exempt       []int
 	}{
 		{"a node with data, beside a serving one", "saved:paused old:down old:granted", []int{0}},
 		{"several of them", "saved:paused logged:paused old:down old:granted old:granted", []int{0, 1}},
@@ -95,6 +96,6 @@ func TestWhichNodesNeedNoPause(t *testing.T) {
 		{"but an append-only file", "logged:paused old:refused old:granted", []int{0}},
 		{"none that completes no majority", "saved:paused old:down old:down old:down old:granted", nil},
 	} {
-		require.Equal(t, c.excused, recovery.Exempt(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
+		require.Equal(t, c.exempt, recovery.Exempt(voters(c.voters), policy.RiskPeriod, at(100)), c.name)
 	}
 }

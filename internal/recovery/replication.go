@@ -1,23 +1,25 @@
 package recovery
 
-// A Replication is what a master says about its replicas.
+// A Replication is what a master reports about its replicas, and about the servers that could start
+// a failover. Most of it comes from INFO replication.
 type Replication struct {
-	ID          string // its master_replid; "" if the server is a replica
-	Predecessor string // its master_replid2
+	ID          string // master_replid; "" if the server is a replica
+	Predecessor string // master_replid2, which after a promotion is the ID of the old master
 
-	// IsActive means that it has a replica, has been one, or has had one within the last hour or so.
+	// IsActive means that the server has a replication backlog. It has one if it has a replica, and
+	// for about an hour after it has lost its last replica or has been promoted.
 	IsActive bool
-	Offset   int64     // of its stream of writes
-	Replicas []Replica // that are online
+	Offset   int64     // of the master's stream of writes
+	Replicas []Replica // those that are online
 
-	// These are about those who could replace it: see lib/deciders.lua.
-	Sentinels     int
-	IsPartitioned bool // most masters of its Cluster do not answer it
+	// These two come from lib/deciders.lua, and are zero unless the request has asked for them.
+	Sentinels     int  // how many clients subscribe to the Sentinels' hello channel on this master
+	IsPartitioned bool // most masters of its Cluster have left a ping unanswered for 3 s
 }
 
-// A Replica is a line of INFO replication.
+// A Replica is one replica as its master lists it in INFO replication.
 type Replica struct {
-	Addr   string // as its Sentinels know it, too
-	Offset int64  // that it has acknowledged
-	IsLate bool   // it has missed a report, which is due each second
+	Addr   string // host and port, in the form that a Sentinel's Hello has
+	Offset int64  // up to which the replica has acknowledged the master's writes
+	IsLate bool   // its lag is 2 s or more, although an acknowledgement is due each second
 }

@@ -7,65 +7,81 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// This file has the part of a StaleDetector that comes from a subscription to the hellos of the Sentinels. Each Sentinel publishes
-// one on the master every two seconds. Silence is counted in pings that the master has answered on the same connection, because
-// each answer follows all earlier hellos. So neither a stall nor a dead connection is taken for silence.
-
 const (
-	// PingInterval is the least time between two such pings.
+	// PingInterval is the least time between two pings on the subscription to the hellos.
 	PingInterval = 500 * time.Millisecond
 
-	// silentPings make a Sentinel silent. They take at least 3 s.
+	// silentPings is how many pings the master must answer without a hello of a Sentinel before that
+	// Sentinel counts as silent. They take at least 3 s, and a hello is due every 2 s.
 	silentPings = 7
 
-	// ListenTime is how long a subscription lasts after the latest look.
+	// ListenTime is how long the subscription lasts after the latest observation of the master.
 	ListenTime = 10 * time.Second
 )
 
-// A Hello is what a Sentinel has published.
+// A Hello is the message that each Sentinel publishes on its master every two seconds.
 type Hello struct {
-	Sentinel    string
-	Master      string // the address in its configuration
-	ConfigEpoch int64  // the higher, the newer
+	Sentinel    string // identifies the sender
+	Master      string // the address of the server that the sender takes for the master
+	ConfigEpoch int64  // the version of that configuration, which each failover raises
 }
 
+// sentinels is the part of a StaleDetector that follows the Sentinels of the master. The Locker never
+// connects to a Sentinel. It subscribes to their hellos on the master, which shows whether they
+// still reach the master, and which server they take for the master.
+//
+// Silence is counted in pings that the master has answered on that subscription, and not in seconds.
+// Each answer arrives after all hellos that were published before it. So a stalled master or a dead
+// connection produces no answers, and is never mistaken for silent Sentinels.
 type sentinels struct {
-	subscribed int // by the master's count at the latest look, which includes dead connections and other subscribers
-	expected   int
-	isCounted  bool // expected comes from their hellos
+	// subscribed is Replication.Sentinels of the latest observation. It may be too high, because the
+	// master also counts dead connections and other subscribers of the channel.
+	subscribed int
 
-	completeAt, subscribedAt clock.Instant // when that many were last heard, and last subscribed
+	// expected is how many Sentinels the deployment is believed to have. It begins as the highest
+	// value of subscribed, and is corrected once hellos have been counted. It rises at once. It falls
+	// only while no replica is missing, or a partition would soon look like a smaller deployment.
+	expected       int
+	isFromHellos   bool          // expected has been set by counting hellos
+	allHeardAt     clock.Instant // when the expected number was last heard
+	allConnectedAt clock.Instant // when the expected number was last subscribed
 
-	pongs int              // on the present subscription
-	heard map[string]heard // those that are not silent
+	pongs int                  // the pings that the master has answered on the present subscription
+	heard map[string]lastHello // by Hello.Sentinel, for the Sentinels that are not silent
 }
 
-type heard struct {
+// A lastHello is the latest hello of one Sentinel.
+type lastHello struct {
 	Hello
-	pongs int // when it came
+	pongs int // sentinels.pongs when the hello arrived
 }
 
-func (s sentinels) withCount(subscribed int, missesReplica bool, now clock.Instant) sentinels {
+// withSubscribed returns s after an observation in which the master has counted so many subscribers.
+func (s sentinels) withSubscribed(subscribed int, missesReplica bool, now clock.Instant) sentinels {
 	s.subscribed = subscribed
-	if !s.isCounted {
+	if !s.isFromHellos {
 		s.expected = max(s.expected, subscribed)
 	}
-	// A Locker that does not listen must also forget the Sentinels that are gone.
-	if subscribed >= s.expected || !missesReplica && now.Sub(s.subscribedAt) > forgetTime {
-		s.expected, s.subscribedAt = min(s.expected, subscribed), now
+	// WithPong forgets Sentinels that are gone, but a Locker without a subscription gets no pongs.
+	mayForget := !missesReplica && now.Sub(s.allConnectedAt) > forgetTime
+	if subscribed >= s.expected || mayForget {
+		s.expected, s.allConnectedAt = min(s.expected, subscribed), now
 	}
 	return s
 }
 
+// areSilent reports whether most Sentinels are silent, on a subscription that is old enough to tell.
 func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
 
-// haveLeft reports whether most of them have closed their connections.
-func (s sentinels) haveLeft() bool { return !canBlock(s.subscribed, s.expected) }
+// haveDisconnected reports whether most Sentinels have closed their connections to the master.
+func (s sentinels) haveDisconnected() bool { return !canBlockFailover(s.subscribed, s.expected) }
 
-// canBlock reports whether some of so many Sentinels leave too few others for a failover.
-func canBlock(some, all int) bool { return 2*some >= all }
+// canBlockFailover reports whether enough Sentinels reach the master that the others are no majority,
+// and so cannot start a failover. That takes two of three, or one of two.
+func canBlockFailover(reaching, all int) bool { return 2*reaching >= all }
 
-// master returns the address in the newest configuration, or "".
+// master returns the address of the master in the newest configuration that a Sentinel has
+// announced, or "" if no Sentinel is heard.
 func (s sentinels) master() string {
 	var newest Hello
 	for _, h := range s.heard {
@@ -76,55 +92,71 @@ func (s sentinels) master() string {
 	return newest.Master
 }
 
-// NeedsClientList reports whether the master is Doubted until WithClientList shows that its Sentinels reach it.
-func (s StaleDetector) NeedsClientList() bool {
-	return s.needsWitness && !canBlock(len(s.sentinels.heard), s.sentinels.expected)
+// NeedsClientList reports whether the master is Doubted until the caller has read its CLIENT
+// LIST, and has shown WithClientList that enough Sentinels reach it.
+//
+// A new or idle Locker that finds a replica missing has not been listening to the Sentinels, so it
+// cannot know whether they are silent. Hellos would take seconds to tell, and calls with a short
+// deadline would fail beside a replica that merely hangs. CLIENT LIST shows at once whether the
+// Sentinels still ping the master. Hellos from enough Sentinels settle the question too.
+func (d StaleDetector) NeedsClientList() bool {
+	return d.needsClientList && !canBlockFailover(len(d.sentinels.heard), d.sentinels.expected)
 }
 
-// WithClientList returns s after the master has listed its Sentinels, of which some are active. If it has listed none, there
-// is no evidence against it.
-func (s StaleDetector) WithClientList(active, listed int) StaleDetector {
-	s.needsWitness = s.needsWitness && !canBlock(active, listed)
-	return s
+// WithClientList returns d after CLIENT LIST has shown so many listed Sentinels, of which the active
+// ones have just pinged the master. If none is listed, for example because the user may not call the
+// command, there is no evidence against the master, and NeedsClientList becomes false.
+func (d StaleDetector) WithClientList(active, listed int) StaleDetector {
+	d.needsClientList = d.needsClientList && !canBlockFailover(active, listed)
+	return d
 }
 
-// NeedsHellos reports whether the Locker should be subscribed at now, for up to maxIdle after the latest look.
-// A process that takes a short lock now and then need not be.
-func (s StaleDetector) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
-	isInUse := now.Sub(s.latest) < maxIdle && s.latest.Sub(s.busySince) >= confirmTime
-	return isInUse && max(s.sentinels.subscribed, s.sentinels.expected) > 0
+// NeedsHellos reports whether the Locker should be subscribed to the hellos at now. It should if the
+// master has Sentinels and the Locker is in use: its observations span at least confirmTime, and the
+// latest is less than maxIdle old. So a process that takes one short lock now and then opens no
+// subscription.
+func (d StaleDetector) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
+	isInUse := now.Sub(d.latest) < maxIdle && d.latest.Sub(d.busySince) >= confirmTime
+	return isInUse && max(d.sentinels.subscribed, d.sentinels.expected) > 0
 }
 
-// WithHello returns s after a hello.
-func (s StaleDetector) WithHello(h Hello) StaleDetector {
-	all := map[string]heard{}
-	maps.Copy(all, s.sentinels.heard)
-	all[h.Sentinel] = heard{h, s.sentinels.pongs}
-	s.sentinels.heard = all
-	return s
+// WithHello returns d after a hello has arrived.
+func (d StaleDetector) WithHello(h Hello) StaleDetector {
+	all := map[string]lastHello{}
+	maps.Copy(all, d.sentinels.heard)
+	all[h.Sentinel] = lastHello{h, d.sentinels.pongs}
+	d.sentinels.heard = all
+	return d
 }
 
-// WithPong returns s after the answer to a ping, which comes at now.
-func (s StaleDetector) WithPong(now clock.Instant) StaleDetector {
-	t := &s.sentinels
-	t.pongs++
-	t.heard = maps.Clone(t.heard)
-	maps.DeleteFunc(t.heard, func(_ string, h heard) bool { return t.pongs-h.pongs >= silentPings })
-	// The number falls only while no replica is missing, or a partition would soon look like a smaller deployment.
-	hasReplicas := !s.MissesReplica() && now.Sub(s.latest) < refreshInterval // An idle Locker cannot tell.
-	mayFall := hasReplicas && t.pongs >= silentPings && (!t.isCounted || now.Sub(t.completeAt) > forgetTime)
-	// A Sentinel that is replaced may be heard beside its successor for a moment, but only one of them is subscribed.
-	if count := min(len(t.heard), t.subscribed); count >= t.expected || mayFall {
-		t.expected, t.isCounted, t.completeAt = count, true, now
+// WithPong returns d after the master has answered a ping on the subscription at now. It drops the
+// Sentinels that have become silent, and corrects the expected number of Sentinels.
+func (d StaleDetector) WithPong(now clock.Instant) StaleDetector {
+	s := &d.sentinels
+	s.pongs++
+	s.heard = maps.Clone(s.heard)
+	maps.DeleteFunc(s.heard, func(_ string, h lastHello) bool { return s.pongs-h.pongs >= silentPings })
+
+	// Only a recent observation shows that no replica is missing.
+	hasAllReplicas := !d.MissesReplica() && now.Sub(d.latest) < refreshInterval
+	// The first count of hellos replaces the master's count at once. Later, a Sentinel must have been
+	// gone for forgetTime.
+	isOutdated := !s.isFromHellos || now.Sub(s.allHeardAt) > forgetTime
+	mayFall := hasAllReplicas && s.pongs >= silentPings && isOutdated
+	// When a Sentinel is replaced, both the old and the new one are in heard for a moment. Only one of
+	// them is subscribed, so the minimum keeps expected from rising.
+	if count := min(len(s.heard), s.subscribed); count >= s.expected || mayFall {
+		s.expected, s.isFromHellos, s.allHeardAt = count, true, now
 	}
-	return s
+	return d
 }
 
-// WithoutHellos returns s after the end of its subscription. The next one may have missed some, so silence counts anew. But
-// that does not end a verdict.
-func (s StaleDetector) WithoutHellos(now clock.Instant) StaleDetector {
-	if s.Trust(now) != Replaced {
-		s.sentinels.pongs, s.sentinels.heard = 0, nil
+// WithoutHellos returns d after its subscription has ended. Hellos are lost until the next
+// subscription, so the count of silence starts again. A master that is Replaced keeps the evidence
+// against it, or a broken connection would make it Trusted.
+func (d StaleDetector) WithoutHellos(now clock.Instant) StaleDetector {
+	if d.Trust(now) != Replaced {
+		d.sentinels.pongs, d.sentinels.heard = 0, nil
 	}
-	return s
+	return d
 }

@@ -7,54 +7,66 @@ import (
 )
 
 const (
-	// WatchInterval is the time between two questions to a server. go-redis may notice a server a second late, so this
-	// leaves half a second of the Pause for the keys.
+	// WatchInterval is the time between two polls of a server. After an outage, go-redis may notice
+	// the server a second late. With one interval on top of that, half a second of the Pause is left
+	// to restore the keys.
 	WatchInterval = 500 * time.Millisecond
 
-	// OverlapAfter lets a request that hangs be joined by a further one at every second turn. A question that hangs must
-	// not hide a server that is back, so the first one is joined at once.
+	// OverlapAfter is how long a request of the recovery may hang before another one is sent beside
+	// it. It lies between one interval and two, so that happens at every second tick of the watch,
+	// even if the ticks are not punctual.
 	OverlapAfter = 3 * WatchInterval / 2
 
-	// maxUnderWay bounds the questions to a server that hangs.
-	maxUnderWay = 6
+	// maxInFlight limits the polls that wait for one server.
+	maxInFlight = 6
 )
 
-// A PollAction says what the watch does when a question to a server is due.
+// A PollAction says what the watch does at a tick, which is the moment when a poll is due.
 type PollAction uint8
 
-// The turns.
+// The actions.
 const (
-	SkipPoll       PollAction = iota // enough questions are under way
-	Poll                             // no question is under way
-	PollInParallel                   // the server, or only one connection, may hang
+	SkipPoll       PollAction = iota // send nothing, because enough polls are in flight
+	Poll                             // send a poll; no other one is in flight
+	PollInParallel                   // send a poll although an earlier one has not been answered
 )
 
-// A Watch is the state of the questions to one server. It never changes: its methods return a new one.
+// A Watch paces the polls with which a Locker asks one server for its epoch.
+//
+// A poll that hangs on a dead connection must not hide a server that is back, or the holders would
+// miss its pause. So the next poll is sent at the next tick, in parallel. But a server that hangs
+// must not collect polls without end. So once two are in flight, a further one is sent only at every
+// second tick, up to six in all. A server that hangs from 0 s gets polls at 0, 0.5, 1.5, 2.5, 3.5 and
+// 4.5 s, and then none until one of those has ended.
+//
+// A Watch is immutable: its methods return a new one.
 type Watch struct {
-	underWay int
-	askedAt  clock.Instant
+	inFlight int
+	polledAt clock.Instant // when the latest poll was sent
 }
 
-// Next returns the turn at now. Unless that is SkipPoll, the new Watch has a further question under way.
+// Next returns the action for the tick at now. Unless that is SkipPoll, the new Watch counts one more
+// poll in flight, and the caller must call End when that poll is over.
 func (w Watch) Next(now clock.Instant) (Watch, PollAction) {
-	turn := PollInParallel
-	switch isTooSoon := w.underWay > 1 && now.Sub(w.askedAt) < OverlapAfter; {
-	case w.underWay == maxUnderWay, isTooSoon:
+	action := PollInParallel
+	switch isTooSoon := w.inFlight > 1 && now.Sub(w.polledAt) < OverlapAfter; {
+	case w.inFlight == maxInFlight, isTooSoon:
 		return w, SkipPoll
-	case w.underWay == 0:
-		turn = Poll
+	case w.inFlight == 0:
+		action = Poll
 	}
-	w.underWay, w.askedAt = w.underWay+1, now
-	return w, turn
+	w.inFlight, w.polledAt = w.inFlight+1, now
+	return w, action
 }
 
-// IsOverdue reports whether a question has been under way for long at now.
+// IsOverdue reports whether a poll has been in flight for half an interval or more at now.
 func (w Watch) IsOverdue(now clock.Instant) bool {
-	return w.underWay > 1 || w.underWay == 1 && now.Sub(w.askedAt) >= WatchInterval/2
+	isOnlyPollLate := w.inFlight == 1 && now.Sub(w.polledAt) >= WatchInterval/2
+	return w.inFlight > 1 || isOnlyPollLate
 }
 
-// End returns w after the end of a question.
+// End returns w after a poll has been answered or has failed.
 func (w Watch) End() Watch {
-	w.underWay--
+	w.inFlight--
 	return w
 }

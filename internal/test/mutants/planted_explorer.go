@@ -100,7 +100,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "one-node-tells-of-all-successes", Breaks: "I14, one success",
-		File: "internal/quorum/inspect.go", Old: "lastSuccess(e.replies)", New: "lastSuccess(e.replies[len(e.replies)-1:])",
+		File: "internal/quorum/inspect.go", Old: "lastSuccess(rd.replies)", New: "lastSuccess(rd.replies[len(rd.replies)-1:])",
 		Test: explorer + "once-beyond-its-period-quorum",
 	},
 	{

@@ -4,7 +4,7 @@ const (
 	dateScript     = "internal/scripts/date.lua"
 	decidersScript = "internal/scripts/lib/deciders.lua"
 	promotionRules = "internal/recovery/promotion.go"
-	standingRules  = "internal/recovery/standing.go"
+	staleRules     = "internal/recovery/stale_detector.go"
 	sentinelRules  = "internal/recovery/sentinels.go"
 
 	recoveryTable = "./internal/recovery "
@@ -62,7 +62,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "time-without-the-master-counts-as-pause", Breaks: "rule 1",
-		File: promotionRules, Old: "if e.isFirst {", New: "if true {",
+		File: promotionRules, Old: "if e.isFirstContact {", New: "if true {",
 		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
 	},
 	{
@@ -121,7 +121,7 @@ var inPromotion = []Mutant{
 	// The restoration.
 	{
 		Name: "old-master-confirms-for-its-successor", Breaks: "rule 1",
-		File: "internal/recovery/epoch.go", Old: "return e.Seen.Add(changeOver)", New: "return e.Started",
+		File: "internal/recovery/epoch.go", Old: "return e.Seen.Add(oldMasterLinger)", New: "return e.Started",
 		Test: explorer + "promotion-before-an-extension",
 	},
 	{
@@ -146,12 +146,12 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promoted-master-restores-its-own-grant", Breaks: "rule 8",
-		File: leaseRules, Old: " && !slices.Contains(c.grantors, e.Promotion)", New: "",
+		File: leaseRules, Old: " && !slices.Contains(l.grantors, e.Promotion)", New: "",
 		Test: explorer + "promotion-and-deletion",
 	},
 	{
 		Name: "promoted-master-restores-late-without-fencing", Breaks: "rule 8",
-		File: leaseRules, Old: "return PromotionPause", New: "return counterLife",
+		File: leaseRules, Old: "return PromotionPause", New: "return counterRetention",
 		Test: explorer + "promotion-without-the-holder",
 	},
 }
@@ -181,13 +181,13 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "replica-need-not-acknowledge", Breaks: "rule 1",
-		File: standingRules, Old: "replica.Offset >= p.mark", New: "true",
+		File: staleRules, Old: "replica.Offset >= p.checkpointOffset", New: "true",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "replica-that-has-left-need-not-acknowledge", Breaks: "rule 1",
-		File: standingRules, Old: "slices.Min(times)", New: "slices.Max(times)",
-		Test: recoveryTable + "TestWritesCountAsCopiedOnceEachReplicaHasThem",
+		File: staleRules, Old: "slices.Min(times)", New: "slices.Max(times)",
+		Test: recoveryTable + "TestWritesCountAsReplicatedOnceEachReplicaHasThem",
 	},
 	{
 		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
@@ -196,34 +196,34 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "old-master-is-not-shunned", Breaks: "rule 1",
-		File: standingRules, Old: ", former: s.id}", New: "}",
+		File: staleRules, Old: ", formerID: d.id}", New: "}",
 		Test: explorer + "promotion-and-a-stale-connection",
 	},
 	{
 		Name: "old-master-is-shunned-for-ever", Breaks: "rule 7",
-		File: standingRules, Old: " && now.Sub(s.latest) < settleTime", New: "",
-		Test: recoveryTable + "TestAMasterWhoseReplicaHasTakenOverIsShunnedWhileThatAnswers",
+		File: staleRules, Old: " && now.Sub(d.latest) < failoverTime", New: "",
+		Test: recoveryTable + "TestAMasterWhoseReplicaHasTakenOverDoesNotCountWhileItsSuccessorAnswers",
 	},
 	{
 		Name: "master-grants-while-its-holders-move", Breaks: "rule 1",
-		File: standingRules, Old: "case isNamed, ", New: "case ",
+		File: staleRules, Old: "case isNamed, ", New: "case ",
 		Test: recoveryTable + "TestHoldersGetTimeToReachASuccessorThatIsNamed",
 	},
 
 	// The evidence.
 	{
 		Name: "silent-sentinels-are-no-evidence", Breaks: "rule 1",
-		File: standingRules, Old: "s.sentinels.areSilent() || ", New: "",
+		File: staleRules, Old: "d.sentinels.areSilent() || ", New: "",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "named-successor-is-no-evidence", Breaks: "rule 1",
-		File: standingRules, Old: "isNamed := slices.Contains(s.missing, named)", New: "isNamed := false",
+		File: staleRules, Old: "isNamed := slices.Contains(d.missing, named)", New: "isNamed := false",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "silent-cluster-is-no-evidence", Breaks: "rule 1",
-		File: standingRules, Old: " || s.outvoted.isConfirmed", New: "",
+		File: staleRules, Old: " || d.partition.isConfirmed", New: "",
 		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
 	},
 	{
@@ -233,17 +233,17 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "partition-looks-like-fewer-sentinels", Breaks: "rule 1",
-		File: sentinelRules, Old: "!s.MissesReplica() && now", New: "now",
+		File: sentinelRules, Old: "!d.MissesReplica() && now", New: "now",
 		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
 	},
 	{
 		Name: "idle-process-forgets-its-sentinels", Breaks: "rule 1",
-		File: sentinelRules, Old: " && now.Sub(s.latest) < refreshInterval", New: "",
+		File: sentinelRules, Old: " && now.Sub(d.latest) < refreshInterval", New: "",
 		Test: pairs + "sentinels-and-a-rare-caller",
 	},
 	{
 		Name: "new-process-has-no-doubt", Breaks: "rule 1",
-		File: standingRules, Old: "(s.needsWitness || followsGap)", New: "s.needsWitness && followsGap",
+		File: staleRules, Old: "d.needsClientList || followsGap", New: "d.needsClientList && followsGap",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 	{
@@ -265,12 +265,12 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "missing-replica-is-enough", Breaks: "rule 7",
-		File: standingRules, Old: "s.sentinels.areSilent() ||", New: "s.sentinels.expected > 0 ||",
+		File: staleRules, Old: "d.sentinels.areSilent() ||", New: "d.sentinels.expected > 0 ||",
 		Test: explorer + "sentinels-and-outages",
 	},
 	{
 		Name: "silent-sentinels-are-enough", Breaks: "rule 7",
-		File: standingRules, Old: "if len(s.missing) == 0 {", New: "if s.sentinels.areSilent() {\nreturn Replaced\n} else if len(s.missing) == 0 {",
+		File: staleRules, Old: "if len(d.missing) == 0 {", New: "if d.sentinels.areSilent() {\nreturn Replaced\n} else if len(d.missing) == 0 {",
 		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
 	},
 	{
@@ -280,22 +280,22 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "stall-is-evidence", Breaks: "rule 7",
-		File: standingRules, Old: "asked.Sub(f.since) >= confirmTime", New: "true",
+		File: staleRules, Old: "asked.Sub(s.since) >= confirmTime", New: "true",
 		Test: recoveryTable + "TestWhatAMasterShowsRightAfterAStallIsNoEvidence",
 	},
 	{
 		Name: "holder-has-no-time-to-move", Breaks: "rule 7",
-		File: standingRules, Old: ">= moveTime", New: ">= 0",
+		File: staleRules, Old: ">= moveTime", New: ">= 0",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 	{
 		Name: "idle-holder-has-no-time-to-move", Breaks: "rule 7",
-		File: standingRules, Old: "max(s.replicas[named].keptUp, s.missed.since.Add(-WatchInterval))", New: "s.replicas[named].keptUp",
+		File: staleRules, Old: "max(d.replicas[named].healthyAt, d.replicaLoss.since.Add(-WatchInterval))", New: "d.replicas[named].healthyAt",
 		Test: explorer + "sentinels-and-a-rare-caller",
 	},
 	{
 		Name: "evidence-outlasts-its-master", Breaks: "rule 7",
-		File: standingRules, Old: "case s.id != r.ID,", New: `case s.id == "",`,
+		File: staleRules, Old: "case d.id != r.ID,", New: `case d.id == "",`,
 		Test: recoveryTable + "TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster",
 	},
 	{

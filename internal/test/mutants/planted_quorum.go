@@ -2,7 +2,7 @@ package main
 
 const (
 	quorumRules = "internal/recovery/quorum.go"
-	spreading   = "internal/quorum/spread.go"
+	spreading   = "internal/quorum/spreader.go"
 )
 
 // inQuorum has a bug for each safeguard of design/quorum.md.
@@ -20,7 +20,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "lease-spreads-to-one-node", Breaks: "rule 7",
-		File: spreading, Old: "\t\t\te.spreaders[i].add(g)\n", New: "\t\t\te.spreaders[i].add(g)\n\t\t\tbreak\n",
+		File: spreading, Old: "\t\t\trd.spreaders[i].add(g)\n", New: "\t\t\trd.spreaders[i].add(g)\n\t\t\tbreak\n",
 		Test: "./internal/quorum TestALeaseReachesEachOfSeveralNodes",
 	},
 	{
@@ -35,7 +35,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "resumed-lease-does-not-spread", Breaks: "rule 7",
-		File: "internal/quorum/lease.go", Old: "res.Grant = e.asGrant()", New: "",
+		File: "internal/quorum/lease.go", Old: "res.Grant = rd.asGrant()", New: "",
 		Test: "./internal/quorum TestEachKindOfLeaseReachesANodeThatARivalHasFreed",
 	},
 	{
@@ -57,7 +57,7 @@ var inQuorum = []Mutant{
 	// Nodes that have restarted.
 	{
 		Name: "old-snapshot-counts-beside-a-refusal", Breaks: "I1, one owner",
-		File: quorumRules, Old: "case isRefused && lead > sameStart:", New: "case false && isRefused:",
+		File: quorumRules, Old: "case anyRefused && otherIsOlder:", New: "case false && anyRefused:",
 		Test: explorer + "restart-beside-a-refusal",
 	},
 	{
@@ -67,12 +67,12 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "node-with-data-shows-no-restart", Breaks: "I1, one owner",
-		File: quorumRules, Old: "return lead >= -sameStart ||", New: "return",
+		File: quorumRules, Old: "return !otherIsNewer ||", New: "return otherIsNewer && false ||",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
 		Name: "log-is-discounted", Breaks: "rule 7",
-		File: quorumRules, Old: "case e.Loaded == Log:", New: "case false:",
+		File: quorumRules, Old: "case e.Loaded == AOF:", New: "case false:",
 		Test: explorer + "restart-after-a-missed-release",
 	},
 	{
@@ -82,22 +82,22 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "empty-node-never-counts-again", Breaks: "rule 7",
-		File: quorumRules, Old: "now.Sub(e.Started) < memory", New: "now.Sub(e.Started) < 10*memory",
+		File: quorumRules, Old: "now.Sub(e.Started) < riskPeriod", New: "now.Sub(e.Started) < 10*riskPeriod",
 		Test: explorer + "rolling-restart-without-data",
 	},
 	{
 		Name: "new-quorum-is-discounted", Breaks: "rule 7",
-		File: quorumRules, Old: "lead >= min(launchTime, memory-2*AgeError)", New: "true",
+		File: quorumRules, Old: "lead >= min(launchTime, riskPeriod-2*AgeError)", New: "true",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
 		Name: "wiped-node-of-a-new-quorum-counts", Breaks: "I1, one owner",
-		File: quorumRules, Old: "(e.isSuccessor || lead", New: "(lead",
+		File: quorumRules, Old: "e.followsKnownEpoch || isAfterLaunch", New: "isAfterLaunch",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
 		Name: "no-node-is-excused", Breaks: "rule 7",
-		File: "internal/quorum/recovery.go", Old: "if len(excused) == 0 || ctx.Err() != nil {", New: "if len(excused) >= 0 {",
+		File: "internal/quorum/recovery.go", Old: "if len(exempt) == 0 || ctx.Err() != nil {", New: "if len(exempt) >= 0 {",
 		Test: explorer + "rolling-restart-with-logs",
 	},
 	{
@@ -107,7 +107,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "rolling-restart-pauses-each-new-process", Breaks: "rule 7",
-		File: quorumRules, Old: "if !v.Epoch.hasServedOthers(voters, now) {", New: "if true {",
+		File: quorumRules, Old: "if !v.Epoch.isLikelyPastPause(voters, now) {", New: "if true {",
 		Test: explorer + "rolling-restart-with-snapshots",
 	},
 	{
@@ -137,12 +137,12 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
-		File: quorumRules, Old: "return lead > sameStart &&", New: "return false &&",
+		File: quorumRules, Old: "return otherIsOlder &&", New: "return false &&",
 		Test: explorer + "restart-of-a-minority",
 	},
 	{
 		Name: "oldest-node-is-not-awaited", Breaks: "I1, one owner",
-		File: quorumRules, Old: "now.Add(-memory - Pause)", New: "now",
+		File: quorumRules, Old: "now.Add(-riskPeriod - Pause)", New: "now",
 		Test: explorer + "restart-beside-a-slow-elder",
 	},
 	{

@@ -69,7 +69,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one owner",
-		File: "internal/recovery/watch.go", Old: "case w.underWay == maxUnderWay,", New: "case w.underWay > 0,",
+		File: "internal/recovery/watch.go", Old: "case w.inFlight == maxInFlight,", New: "case w.inFlight > 0,",
 		Test: timeouts + "TestAHolderFindsANewServerBehindDeadConnections",
 	},
 	{
@@ -94,7 +94,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "hung-node-prolongs-the-pause", Breaks: "rule 9",
-		File: "internal/quorum/election.go", Old: "e.awaitPause()", New: "",
+		File: "internal/quorum/round.go", Old: "rd.schedulePauseEnd()", New: "",
 		Test: timeouts + "TestACallWaitsForAHungNodeNoLongerThanForAPausedOne",
 	},
 	{
@@ -119,17 +119,17 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "short-extension-confirms-the-term", Breaks: "I1, one owner",
-		File: leaseRules, Old: "if end.Before(c.end) {", New: "if false {",
+		File: leaseRules, Old: "if end.Before(l.end) {", New: "if false {",
 		Test: timeouts + "TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease",
 	},
 	{
 		Name: "restoration-hides-a-longer-term", Breaks: "I1, one owner",
-		File: leaseRules, Old: "return hasShorterTerm || ", New: "return hasShorterTerm && false || ",
+		File: leaseRules, Old: "|| hasShorterTerm", New: "|| hasShorterTerm && false",
 		Test: timeouts + "TestARestorationBesideAnExtensionGetsTheLongerTerm",
 	},
 	{
 		Name: "replaced-holder-is-not-told", Breaks: "I1, one owner",
-		File: leaseRules, Old: "|| !c.answered[i].afterPause", New: "|| false",
+		File: leaseRules, Old: ":= !l.restored[i].afterPause", New: ":= false",
 		Test: timeouts + "TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause",
 	},
 	{
@@ -146,7 +146,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "epoch-restores-twice", Breaks: "rule 8",
-		File: leaseRules, Old: "c.answered = append(slices.Clip(c.answered), a)", New: "",
+		File: leaseRules, Old: "l.restored = append(slices.Clip(l.restored), r)", New: "",
 		Test: explorer + "restart-and-deletion",
 	},
 	{

@@ -9,8 +9,8 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "second-reply-of-a-node-counts", Breaks: "I1, one owner", Needs: "a transport that delivers a reply twice",
-		File: "internal/quorum/election.go", Old: "e.hasGranted[i] = true,", New: "e.hasGranted[i] = false,",
-		Test: "./internal/quorum TestAnElectionCountsEachNodeOnce",
+		File: "internal/quorum/round.go", Old: "rd.hasGranted[i] = true,", New: "rd.hasGranted[i] = false,",
+		Test: "./internal/quorum TestARoundCountsEachNodeOnce",
 	},
 	{
 		Name: "abstention-counts-as-a-grant", Breaks: "I1, one owner",
@@ -34,14 +34,14 @@ var inStores = []Mutant{
 	},
 	{
 		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
-		File: "internal/quorum/election.go",
-		Old:  "case e.tally.pending() == 0, isDecided && !awaitsOwner:",
-		New:  "case e.tally.pending() == 0, isDecided && false:",
+		File: "internal/quorum/round.go",
+		Old:  "case rd.tally.pending() == 0, isDecided && !awaitsOwner:",
+		New:  "case rd.tally.pending() == 0, isDecided && false:",
 		Test: "./internal/quorum TestAHungMinorityIsNotWaitedFor/one_of_three",
 	},
 	{
 		Name: "failed-acquisition-keeps-its-grants", Breaks: "I4",
-		File: "internal/quorum/rollback.go", Old: "tell(ctx, granted,", New: "tell(ctx, granted[:0],",
+		File: "internal/quorum/rollback.go", Old: "sendAndWait(ctx, granted,", New: "sendAndWait(ctx, granted[:0],",
 		Test: explorer + "two-nodes",
 	},
 	{
@@ -59,20 +59,20 @@ var inStores = []Mutant{
 	{
 		Name: "repair-without-a-majority", Breaks: "I1, I6",
 		File: "internal/quorum/lease.go",
-		Old:  "if e.askEach(ctx, callOf) == backend.Agreed {",
-		New:  "if e.askEach(ctx, callOf) != backend.Denied {",
+		Old:  "if rd.askEach(ctx, callOf) == backend.Agreed {",
+		New:  "if rd.askEach(ctx, callOf) != backend.Denied {",
 		Test: explorer + "repair",
 	},
 	{
 		Name: "minority-records-a-success", Breaks: "I14, one success",
 		File: "internal/quorum/lease.go",
-		Old:  "onLease)\n\ts.askHolders(ctx, e, req.Limits, same(node.Complete(&req)), func(",
-		New:  "onRelease)\n\te.repeated = req.Repeated\n\te.ask(ctx, node.Complete(&req))\n\t_ = (func(",
+		Old:  "onLease)\n\ts.askAndRepair(ctx, rd, req.Limits, same(node.Complete(&req)), func(",
+		New:  "onRelease)\n\trd.repeated = req.Repeated\n\trd.ask(ctx, node.Complete(&req))\n\t_ = (func(",
 		Test: explorer + "once-quorum",
 	},
 	{
 		Name: "release-on-a-majority-wakes-no-process", Breaks: "notifications",
-		File: "internal/quorum/await.go", Old: "\t\tw.stopTimer()\n\t\tw.wake(true)", New: "\t\tw.stopTimer()",
+		File: "internal/quorum/wakeup.go", Old: "\t\tw.stopTimer()\n\t\tw.wake(true)", New: "\t\tw.stopTimer()",
 		Test: "./internal/quorum TestAReleaseWakesAnotherProcess/reported_by_all_nodes",
 	},
 	{

@@ -199,7 +199,7 @@ var forWaiting = []Mutant{
 	// The refinements of the Store.
 	{
 		Name: "waiter-relies-on-a-subscription-that-failed", Breaks: "rule 7, progress",
-		File: "internal/quorum/await.go", Old: "if req.Fallback > 0 {", New: "if false {",
+		File: "internal/quorum/wakeup.go", Old: "if req.Fallback > 0 {", New: "if false {",
 		Test: situations + "TestAWaiterThatMayNotSubscribeKeepsItsEarlyAttempts",
 	},
 	{

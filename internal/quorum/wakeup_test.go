@@ -63,7 +63,7 @@ func TestAMajorityThatReportsOneReleaseWakesInAnyOrder(t *testing.T) {
 		{5, "a b a b a", 1},
 	} {
 		wakes := 0
-		notify, stop := quorum.WakeQuorum(c.nodes, func(released bool) {
+		notify, stop := quorum.Wakeup(c.nodes, func(released bool) {
 			require.True(t, released)
 			wakes++
 		})

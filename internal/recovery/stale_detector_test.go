@@ -11,11 +11,11 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// A site is a master with one replica and three Sentinels, as a Locker sees it that looks and pings twice a second.
+// A site is a master with one replica and three Sentinels, as a Locker sees it that polls and pings twice a second.
 type site struct {
 	recovery.StaleDetector
 	now    clock.Instant
-	turns  int
+	ticks  int
 	master recovery.Replication
 	speak  int    // how many Sentinels publish a hello every two seconds
 	named  string // by the first of those
@@ -30,10 +30,10 @@ func newSite() *site {
 
 // run lets seconds pass, and returns the worst verdict in that time.
 func (s *site) run(seconds float64) (worst recovery.Trust) {
-	for end := s.now.Add(time.Duration(seconds * float64(time.Second))); s.now.Before(end); s.turns++ {
+	for end := s.now.Add(time.Duration(seconds * float64(time.Second))); s.now.Before(end); s.ticks++ {
 		s.now = s.now.Add(recovery.WatchInterval)
 		s.StaleDetector = s.WithObservation(s.master, s.now, s.now)
-		for i := 0; i < s.speak && s.turns%4 == 0 && !s.isDeaf; i++ {
+		for i := 0; i < s.speak && s.ticks%4 == 0 && !s.isDeaf; i++ {
 			hello := recovery.Hello{Sentinel: fmt.Sprint(i), Master: "master"}
 			if i == 0 && s.named != "" {
 				hello.Master, hello.ConfigEpoch = s.named, 1
@@ -104,7 +104,7 @@ func TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster(t *testing.T) {
 	}
 }
 
-func TestAMasterWhoseReplicaHasTakenOverIsShunnedWhileThatAnswers(t *testing.T) {
+func TestAMasterWhoseReplicaHasTakenOverDoesNotCountWhileItsSuccessorAnswers(t *testing.T) {
 	successor := recovery.Replication{ID: "next", Predecessor: "id", IsActive: true}
 	s := newSite()
 	s.run(5)
@@ -199,7 +199,7 @@ func TestALockerThatDoesNotListenForgetsSentinelsToo(t *testing.T) {
 	require.Equal(t, recovery.Trusted, s.run(10))
 }
 
-func TestWritesCountAsCopiedOnceEachReplicaHasThem(t *testing.T) {
+func TestWritesCountAsReplicatedOnceEachReplicaHasThem(t *testing.T) {
 	s := newSite()
 	s.master.Offset, s.master.Replicas = 100, []recovery.Replica{{Addr: "a", Offset: 100}, {Addr: "b", Offset: 99}}
 	s.run(0.5)
