@@ -5,7 +5,7 @@ const (
 	spreading   = "internal/quorum/spreader.go"
 )
 
-// inQuorum has a bug for each safeguard of design/quorum.md.
+// inQuorum has a bug for each safeguard of spreading, discounting and the exemption from the pause.
 var inQuorum = []Mutant{
 	// A lease spreads.
 	{

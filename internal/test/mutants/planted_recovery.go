@@ -7,7 +7,7 @@ const (
 	timeouts      = "./internal/test/timeouts "
 )
 
-// inRecovery has a bug for each safeguard of design/recovery.md.
+// inRecovery has a bug for each safeguard of the recovery from a restart.
 var inRecovery = []Mutant{
 	// The pause.
 	{
