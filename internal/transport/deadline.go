@@ -48,7 +48,7 @@ import (
 //	       17.00 s   its last progress is at 12 s; but an attempt gives up at 15 s
 //
 // This file reads no context. node.Wait watches those: it calls GiveUp when the caller's context ends, as it does at the
-// deadline, and takes the Patience away when backend.Limits.PatientWhile ends. The deadline of an attempt's context also
+// deadline, and takes the Patience away when backend.Limits.MajorityWait ends. The deadline of an attempt's context also
 // shortens usefulFor, which decides its turn and the window, but not its wait.
 
 // ErrTimeout is the reason for GiveUp once TimeLeft has returned 0.
