@@ -46,9 +46,10 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
 		return backend.RestoreResult{}
 	}
-	// After a denied release or completion, a node that has carried that request out no longer has the
-	// key, and must not be asked for it. It counts as agreeing. So does a node that has given no vote,
-	// because it has most likely carried the request out too, unless some node has shown another holder.
+	// req.Denial has the votes on a release or a completion that was denied. A node that has carried
+	// that request out did have the lease, so it counts as agreeing and is not asked. A node without a
+	// vote has most likely carried it out too, unless some node has shown another holder.
+	//
 	// These replies are added before onVote is set, because the hook has already seen the denial.
 	rd := s.newRound(req.Key, nil, onLease)
 	showsOwner := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
@@ -76,7 +77,7 @@ func (rd *round) grantors() (promotions []string) {
 	for i := range rd.replies {
 		promotion := rd.replies[i].Promotion
 		if rd.usesRecovery && isMissing(rd.replies[i]) {
-			// Assume that the node's grant is on its way. If it is not, the node gets the key by a repair.
+			// Assume that the node's grant is on its way. Otherwise a repair gives it the key.
 			promotion = rd.nodes[i].History(rd.key).PromotionOf(clock.Now())
 		}
 		if promotion != "" {

@@ -31,9 +31,9 @@ func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant
 	undo := req.Undo()
 	undo.Wake = rollbackWakes(req, grant.replies)
 	release := node.Release(&undo)
-	// Node.Abandon notifies waiters even if undo.Wake is false. While a majority fails, a waiting reader
-	// would then wake itself after each attempt. If the attempt may have had a majority, others may
-	// have taken it for a holder, and need the notification.
+	// Node.Abandon notifies the waiters, including this process, even if undo.Wake is false. While a
+	// majority of the nodes fails, a waiting reader would then wake itself after each attempt. Keep the
+	// notification only if the attempt may have had a majority, and so may have blocked other callers.
 	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
 	var granted []*node.Node
 	for i, n := range s.nodes {

@@ -75,7 +75,7 @@ type lateReply struct {
 
 // isMissing reports whether r is the placeholder for a reply that has not come. After wait has
 // returned, it means that the round has closed without this node, whose request is still under way.
-// If the round has timed out instead, wait has replaced each placeholder by an error.
+// After a timeout or a cancellation, wait has replaced each placeholder by that error.
 func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, health.ErrNotAwaited) }
 
 // newRound returns an open round that has not asked any node yet.

@@ -9,12 +9,13 @@ import (
 
 // A LeaseState tells the holder of one lease on which epochs it may re-create its key.
 //
-// A key can be missing because the server has lost it, or because somebody has deleted it. Only the
-// first kind may come back. So the invariant is: a key is restored only on an epoch that may never
-// have had it, and only until that epoch has answered one restoration. An epoch may never have had
-// the key if it began after the lease was last confirmed. The same goes for a promoted master that
-// did not grant the lease itself, because the old master may have granted or extended the lease
-// after the promotion.
+// A key can be missing because the server has lost it, or because somebody has deleted it. A deleted
+// key must not come back. So the invariant is that a key is restored only on an epoch that may never
+// have had it, and only until that epoch has answered one restoration. That applies to:
+//
+//   - An epoch that began after the lease was last confirmed.
+//   - A promoted master that did not grant the lease itself. The old master may have granted or
+//     extended the lease even after the promotion: see Epoch.cutoff.
 //
 // For one lease, such an epoch goes through three states:
 //

@@ -53,16 +53,19 @@ func (e *Epoch) IsAtRisk(riskPeriod time.Duration, now clock.Instant) bool {
 //	nothing                is discounted          is discounted, unless the quorum is new
 //
 // A promoted master counts as a node that has loaded nothing. A refusal is evidence only against a
-// node that started more than 1.5 s after another one. mayHaveLostLease has the exact rules. If all
-// nodes grant, nothing is discounted, and neither is it if the remaining grants are a majority.
+// node that started more than 1.5 s after some other node. mayHaveLostLease has the exact rules,
+// which use every epoch that the Locker knows, even that of a node which is down now.
+//
+// In two cases the lock is won whatever the table says: if all nodes grant, and if the grants that
+// count are a majority on their own.
 //
 // For example, take three nodes and a TTL of 30 s. A is down, B has run for a day, and C restarted
 // 10 s ago. If C came up empty, no lock can be won for another 21 s, or until A is back. If C loaded
 // a snapshot or an append-only file, B and C grant locks.
 //
-// The rule accepts one risk for the sake of rolling restarts. A node may have lost a lease although
-// it has loaded data, and the table may still let it count. If that lease was not on every node,
-// and its holder misses the pause, the lock can get a second holder.
+// To keep locks available, the rule accepts two risks, each of which gives a second holder only if
+// the first one misses the pause. A node that has loaded data may still have lost a lease. And a
+// quorum may look new although it is not, because the Locker knows only its restarted nodes.
 func Discounted(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
 	granted, anyRefused := count(voters, Granted), count(voters, Refused) > 0
 	if granted == len(voters) {

@@ -210,8 +210,9 @@ func (d StaleDetector) withReplicas(r Replication, isReplaced bool) StaleDetecto
 
 // Trust returns the trust in the master at now. A master that misses no replica is always Trusted.
 //
-// One that misses a replica is Doubted while the second fact is there but too recent to count. It is
-// also Doubted if most Sentinels have closed their connections, and while NeedsClientList is true.
+// A master that misses a replica is Replaced on the evidence that [StaleDetector] lists. While that
+// evidence is too recent to count, the master is Doubted. It is also Doubted if most Sentinels have
+// closed their connections, and while NeedsClientList is true.
 func (d StaleDetector) Trust(now clock.Instant) Trust {
 	if len(d.missing) == 0 {
 		return Trusted
