@@ -13,12 +13,13 @@ type WatchRequest struct {
 	Leases     []Watched     // at least one
 	RiskPeriod time.Duration // as in AcquireRequest
 
-	// OnEpoch is called when a server has answered, once for each of its leases, with the index in Leases. It runs on
-	// another goroutine, and must not block.
+	// OnEpoch is called with the epoch of a server, once for each of its leases, with the index in
+	// Leases. It may run during Watch or later on another goroutine, and must not block.
 	OnEpoch func(lease int, e *recovery.Epoch)
 
-	// OnMasterStatus is called during Watch for each lease on a lone node that has replicas. Those have all writes that were confirmed
-	// before replicatedBefore. replaced is nil, or says why the master is presumed replaced. It must not block.
+	// OnMasterStatus is called during Watch for each lease on a lone node with replication. The
+	// replicas have all writes that the master confirmed before replicatedBefore. replaced is nil, or
+	// says why the master is presumed replaced. OnMasterStatus must not block.
 	OnMasterStatus func(lease int, replicatedBefore clock.Instant, replaced error)
 }
 
@@ -28,8 +29,9 @@ type Watched struct {
 	Values context.Context // for the hooks of the client; it may have ended
 }
 
-// A RestoreRequest puts a key back on the nodes whose restart has taken it. No node does that if it shows that the lease was
-// meant to end: by a tombstone, by a later owner, or by data in which the key was deleted.
+// A RestoreRequest creates the key of a lease again, on the nodes that have lost it in a restart or a
+// failover. A node refuses if its data shows that the lease was meant to end: it has a tombstone, a later
+// holder has come, or the key was deleted.
 type RestoreRequest struct {
 	Limits
 	OnVote func(Vote)
@@ -48,8 +50,8 @@ type RestoreRequest struct {
 	// then deleted it.
 	IsFirstTerm bool
 
-	// LeaseState decides which nodes may take the key back. OnAnswer is called with the epoch of each that has
-	// answered, also after Restore has returned. It must not block.
+	// LeaseState decides which epochs may restore the key. OnAnswer is called with the epoch of each
+	// node that has answered, also after Restore has returned. It must not block.
 	LeaseState recovery.LeaseState
 	OnAnswer   func(*recovery.Epoch)
 

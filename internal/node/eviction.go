@@ -9,22 +9,22 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// This file finds out whether a server evicts keys, without a request of its own: see lib/eviction.lua. A script
-// that misses the key of its lease always looks. An attempt with the recovery looks now and then, because an evicted
-// record of Once costs no lease.
+// This file finds out whether a server evicts keys, without a request of its own: see lib/eviction.lua.
+// A script that finds the key of its lease missing always checks for evictions. But nobody misses an
+// evicted record of Once, so with the recovery an acquisition checks now and then too.
 
-// evictionInterval is the least time between two acquisitions that look.
+// evictionInterval is the least time between two acquisitions that check.
 const evictionInterval = time.Minute
 
-// An evictionWatch chooses the acquisitions that look.
-type evictionWatch struct {
+// An evictionSchedule chooses the acquisitions that check.
+type evictionSchedule struct {
 	due atomic.Int64 // a clock.Instant
 }
 
-// claimLook reports whether a script that is made at now must look. It is true for only one of simultaneous callers.
-func (w *evictionWatch) claimLook(now clock.Instant) bool {
-	due := w.due.Load()
-	return !now.Before(clock.Instant(due)) && w.due.CompareAndSwap(due, int64(now.Add(evictionInterval)))
+// claimCheck reports whether a script that is made at now must check. It is true for only one of simultaneous callers.
+func (s *evictionSchedule) claimCheck(now clock.Instant) bool {
+	due := s.due.Load()
+	return !now.Before(clock.Instant(due)) && s.due.CompareAndSwap(due, int64(now.Add(evictionInterval)))
 }
 
 // cutEviction removes the wrapper {'evicts', policy, answer}, and returns the warning that it stands for, or nil.

@@ -12,14 +12,15 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// A guard knows whether a node may have forgotten leases: whether it has been the same process, with
-// the same run_id, for long enough. There are two pieces of evidence:
+// A guard implements Config.RestartGuard for one node. The node's grants count only once the same server
+// process, identified by its run_id, has run for the length of the guard. All leases that a restart has
+// lost have expired by then. There are two ways to know that so much time has passed:
 //
-//   - The node's own uptime. It is wall-clock time and runs up to a second ahead. It counts for the
-//     first run_id that this process meets, of which nothing else is known.
-//   - This process's clock, which has watched a run_id since its first answer. It alone counts for a
-//     run_id that has changed: a node's clock that jumped forward makes a fresh node look old. It also
-//     ends the abstention of a node that looks young because its clock jumped back.
+//   - The server's own uptime, which is wall-clock time and runs up to a second ahead. It counts only
+//     for the first run_id that this process meets, of which nothing else is known.
+//   - This process's clock, from the first answer with that run_id. It alone counts once the run_id has
+//     changed, because a server whose clock has jumped forward looks older than it is. It also ends the
+//     abstention of a server that looks too new because its clock has jumped back.
 type guard struct {
 	mu      sync.Mutex
 	run     string        // the run_id seen last
@@ -28,7 +29,8 @@ type guard struct {
 	trusted time.Duration // the longest guard under which it may vote
 }
 
-// args returns the acquire script's two arguments for the guard.
+// args returns the acquire script's two arguments for a guard of the given length: a run_id that may
+// grant the lock, and the uptime in seconds from which any server may. Either can be scripts.None.
 func (g *guard) args(length time.Duration) (known, uptime string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,7 +52,8 @@ func uptimeFor(length time.Duration) int64 {
 	return int64(math.Ceil((length + recovery.AgeError).Seconds()))
 }
 
-// check records what an acquire script said about its node, and completes r.
+// check records the run_id in answer, which is the grant or the abstention r of an acquire script. If the
+// guard is not over for that run_id, it makes r an abstention that says when the node votes again.
 func (g *guard) check(r *Reply, answer []any, length time.Duration) {
 	runIndex := 1 // where the run_id stands
 	switch r.Outcome {

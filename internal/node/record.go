@@ -107,17 +107,17 @@ const (
 	plainRelease = iota
 	neverSent    // to a node that hangs
 	copiedLease
-	inDoubt
+	uncertain // a key may be left, or a request may still set it
 )
 
-var keptWrites = [...]uint64{plainRelease: 512, neverSent: 4096, copiedLease: maxLeftovers, inDoubt: 2 * maxLeftovers}
+var keptWrites = [...]uint64{plainRelease: 512, neverSent: 4096, copiedLease: maxLeftovers, uncertain: 2 * maxLeftovers}
 
 func (r record) class() int {
 	switch {
 	case r.requests == copied && r.use == inUse:
 		return copiedLease
 	case r.requests == copied || r.use == abandoned:
-		return inDoubt
+		return uncertain
 	case r.requests == unsent:
 		return neverSent
 	}

@@ -16,15 +16,17 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file applies to replies what package monitor has found out about their server.
+// This file applies to the replies of a node what package monitor has found out about its server. A
+// grant becomes an abstention if the master may have been replaced, and a server's pause becomes a
+// reply that says when to ask again. The file also sends the Monitor's own requests.
 
-// History returns what is known of the restarts of the server of key.
+// History returns what is known of the restarts and promotions of the server of key.
 func (n *Node) History(key string) recovery.History { return n.monitor.History(key) }
 
 // Watch polls each server that has one of the leases of req. It does not wait.
 func (n *Node) Watch(req *backend.WatchRequest) { n.monitor.Watch(req) }
 
-// paused returns the reply to an acquisition that e has not granted because of its pause.
+// paused returns the reply to an acquisition that the epoch e has not granted because of its pause.
 func paused(e *recovery.Epoch) Reply {
 	if e == nil {
 		return Reply{Err: errors.New("the server has paused, but has not told since when it runs")}
@@ -34,7 +36,7 @@ func paused(e *recovery.Epoch) Reply {
 		"%w, and holders may still be restoring their locks; it grants locks in %v", EventOf(e), left.Round(time.Millisecond))}
 }
 
-// EventOf returns the error that says how e has begun.
+// EventOf returns the error that says how e has begun: with a promotion, or with a start of the server.
 func EventOf(e *recovery.Epoch) error {
 	if e.Promotion != "" {
 		return health.ErrJustPromoted
@@ -42,34 +44,42 @@ func EventOf(e *recovery.Epoch) error {
 	return health.ErrJustStarted
 }
 
-// resolvePromotion follows a reply whose epoch needs a date. If that shows the pause to be over, an acquisition is repeated at once.
+// resolvePromotion is the further step after a reply from a promoted master whose marker has not been
+// read. Until then it is not known when that master's pause ends, so its script grants nothing. If the
+// marker shows that the pause is over, resolvePromotion repeats an acquisition at once. That is the
+// usual case for a new process, long after the failover.
 func (x *Exchange) resolvePromotion(reply Reply) Reply {
-	dated, err := x.node.monitor.ResolvePromotion(x.call.epochCheck, reply.Epoch, x.run)
+	resolved, err := x.node.monitor.ResolvePromotion(x.call.epochCheck, reply.Epoch, x.run)
 	a, isAcquire := x.call.op.(*acquire)
-	released := reply.Released
+	released := reply.Released // The release of a hand-over has been done, whatever follows here.
 	switch {
-	case !reply.IsPaused:
-		reply.Epoch = cmp.Or(dated, reply.Epoch)
+	case !reply.IsPaused: // The reply stands, even if the marker could not be read.
+		reply.Epoch = cmp.Or(resolved, reply.Epoch)
 	case err != nil:
 		reply = x.failed(err)
-	case isAcquire && !clock.Now().Before(dated.PauseEnd):
+	case isAcquire && !clock.Now().Before(resolved.PauseEnd):
 		again := *a
 		again.epochCheck = a.epochCheck.WithReport()
 		reply = x.do(&again)
 	default:
-		reply = paused(dated)
+		reply = paused(resolved)
 	}
 	reply.Released = released
 	return reply
 }
 
-// isDoubtedGrant reports whether r is a grant that CheckClientList may yet save.
+// isDoubtedGrant reports whether r is a grant of a master that shows signs of having been replaced.
+// Before such a grant is withheld, the master's client list gets a chance to clear it.
 func (r *Reply) isDoubtedGrant() bool {
 	return r.trust == recovery.Doubted && r.Outcome == backend.Granted
 }
 
-// withhold turns a grant of a master that is not trusted into a short pause, so that the caller asks again. By then the doubt
-// may be over, or the client may have moved to the successor.
+// withhold turns a grant into an abstention if its master is doubted or replaced, because a successor may
+// grant the same lock. It returns any other reply as it is.
+//
+// The abstention looks like a short pause, so the caller asks again after half a second. By then the
+// master may be trusted again, or the client may have moved to the successor. The key has been set, so
+// the reply has MaySet, which makes the Store undo the grant.
 func withhold(reply Reply) Reply {
 	if reply.trust == recovery.Trusted || reply.Outcome != backend.Granted {
 		return reply
@@ -82,16 +92,20 @@ func withhold(reply Reply) Reply {
 	return reply
 }
 
-// unlessReplaced returns reply, with which the master of key has extended a lease of ttl, or a failure if that does not count.
-// Such a reply does not tell which master has sent it, and the client may have moved to the successor. So it looks once more.
+// unlessReplaced takes the reply to an extension of key by ttl. It returns a failure instead of a grant if
+// the master is presumed replaced, because the successor will never learn of that extension.
+//
+// The reply to an extension has no report, so it does not tell which master has sent it, and the client
+// may have moved to the successor already. So unlessReplaced polls the server once more, and keeps the
+// grant if that poll finds a master that is not replaced.
 func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Reply {
 	n := x.node
 	if reply.Outcome != backend.Granted || !n.monitor.IsReplaced(key) {
 		return reply
 	}
-	q := monitor.NewEpochCheck(key, recovery.RiskPeriod(ttl)).WithReport()
-	if answer, err := x.run(n.monitor.PollScript(q)); err == nil {
-		n.monitor.RecordReply(q, answer)
+	check := monitor.NewEpochCheck(key, recovery.RiskPeriod(ttl)).WithReport()
+	if answer, err := x.run(n.monitor.PollScript(check)); err == nil {
+		n.monitor.RecordReply(check, answer)
 	}
 	if n.monitor.IsReplaced(key) {
 		return Reply{Err: monitor.ErrReplaced}
@@ -99,8 +113,10 @@ func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Re
 	return reply
 }
 
-// A query is a request of the recovery whose answer is no vote. It goes through the lanes, so it meets the master that the locks
-// meet, and needs no connection of a pool that the program has filled. answer may be read after a reply that is Granted.
+// A query is a request of the Monitor, whose answer is no vote. It takes the same way through the
+// transport as the locks, so it reaches the master that they reach. An ordinary command could also have
+// to wait for a connection that the program's own commands occupy. Read answer only after a reply that
+// is Granted.
 type query struct {
 	script scripts.Eval
 	answer any
@@ -113,7 +129,8 @@ func (q *query) parse(_ *Node, answer any) Reply {
 	return Reply{Outcome: backend.Granted}
 }
 
-// query sends e, or direct unless that is nil. It waits for a pause at most, also if ctx has ended.
+// query implements Query of [monitor.Config]. It gives up after the length of a pause. The end of ctx
+// does not stop it, because ctx is often that of a call which has long returned.
 func (n *Node) query(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error) {
 	q, l := &query{script: e}, limits{timeout: recovery.WatchInterval, majorityTimeout: recovery.Pause}
 	c := &Call{op: q, limits: l, direct: direct, leaseLeft: recovery.Pause, isAutomatic: true}

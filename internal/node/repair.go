@@ -12,7 +12,9 @@ import (
 // maxCounter is MAX_COUNTER of lib/counter.lua.
 const maxCounter = 1<<53 - 1
 
-// A Repair is a key that a quorum has just confirmed and a node lacks: a lease, or the record of a success.
+// A Repair sets a key on a node that lacks it, after a majority of the quorum has confirmed that key. The
+// key is a lease, or the record of a success. Unlike a restoration, a repair needs no restart as its
+// reason, because the majority proves that the key should exist.
 type Repair struct {
 	backend.Limits // of the request that has found the key missing
 
@@ -23,13 +25,16 @@ type Repair struct {
 	Shared       bool          // the lease is a reader's
 	IsAutomatic  bool          // see backend.ExtendRequest
 
-	// IsWanted reports whether the key should still exist. It must return false from before a release is sent.
+	// IsWanted reports whether the key should still exist. It must begin to return false before a
+	// release is sent: see maySetAgain.
 	IsWanted func() bool
 }
 
-// Repair sets the key of r again if it is free. It does not wait for the answer. The guards apply as to any
-// acquisition, because a node that has lost data may have forgotten a later holder. The pause of the recovery
-// does not, because it is the time in which keys come back.
+// Repair sets the key of r if it is free on this node. It does not wait for the answer.
+//
+// RestartGuard and FailoverGuard apply as to any acquisition, because a node that has lost data may have
+// forgotten a later holder. The pause of a new epoch does not apply, because its purpose is to let keys
+// come back.
 func (n *Node) Repair(ctx context.Context, r *Repair) {
 	if n.maySetAgain(r.Value, r.IsWanted) {
 		n.Start(ctx, r.call(), func(Reply) {}) // if it fails, the next extension repeats it
@@ -58,8 +63,10 @@ func (r *Repair) call() *Call {
 	return &a.call
 }
 
-// RepairIfPaused gives the lock of req, which a majority has granted, to the node of x if that answers with its pause. A lease that
-// is not renewed would otherwise never get onto that node. hasPaused means that x has that answer already. It does not wait.
+// RepairIfPaused is called once a majority has granted the acquisition req, whose exchange with one node
+// is x. If that node replies that it pauses, RepairIfPaused sets the key there with a repair. Otherwise
+// a lease that is not renewed would never reach the node. hasPaused means that x has that reply
+// already. RepairIfPaused does not wait.
 func (x *Exchange) RepairIfPaused(req *backend.AcquireRequest, fencingToken int64, hasPaused bool) {
 	n, now := x.node, clock.Now()
 	if state := n.History(req.Key).State(now); !hasPaused && (state == recovery.Serving || state == recovery.Unsupported) {
@@ -69,7 +76,8 @@ func (x *Exchange) RepairIfPaused(req *backend.AcquireRequest, fencingToken int6
 		Limits: backend.Limits{NodeTimeout: req.NodeTimeout}, Key: req.Key, Value: req.Token, TTL: req.TTL,
 		FencingToken: fencingToken, Shared: req.Shared,
 	}
-	// A release that is on its way finds no key, and so leaves a tombstone.
+	// hasGivenUp is false until the release has returned. That is early enough: a release that overtakes
+	// the repair finds no key, and so leaves a tombstone that refuses the repair.
 	r.IsWanted = func() bool { return !n.hasGivenUp(r.Value) && clock.Since(now) < recovery.Pause }
 	x.afterReply(func() {
 		if x.isPaused {
@@ -78,8 +86,10 @@ func (x *Exchange) RepairIfPaused(req *backend.AcquireRequest, fencingToken int6
 	})
 }
 
-// maySetAgain reports whether a repair or a restoration of value may be sent. It records the value before it asks isWanted. A
-// later release then leaves a tombstone that refuses the request, and an earlier release has already made isWanted false.
+// maySetAgain reports whether a repair or a restoration of value may be sent. Such a request must not set
+// the key after its release, and the order of the two steps here ensures that. A release that begins
+// before the value is recorded has made isWanted false. A release that begins afterwards finds the
+// record, and leaves a tombstone that refuses the request.
 func (n *Node) maySetAgain(value string, isWanted func() bool) bool {
 	n.records.note(value, record{requests: copied})
 	return isWanted()

@@ -95,4 +95,3 @@ func At[T any](fields []any, i int) (T, bool) {
 	t, ok := fields[i].(T)
 	return t, ok
 }
-

@@ -14,64 +14,84 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// clusterStartup is how long a master of a Cluster answers CLUSTERDOWN after its start (cluster.c, CLUSTER_WRITABLE_DELAY).
-const clusterStartup = 2 * time.Second
-
-// An EpochCheck is the part of a script that asks for the epoch of a server: see lib/stamp.lua.
+// An EpochCheck is the part of a script that checks which epoch of the server it runs in: see
+// lib/stamp.lua. Pass it to [Monitor.AddConditions] when the script is built, and to
+// [Monitor.RecordReply] with the script's reply. The zero value checks nothing, and is for a Locker
+// without the recovery.
 type EpochCheck struct {
-	isOn       bool // false in the zero value, which is for a script without the recovery
-	Key        string
-	riskPeriod time.Duration // see recovery.RiskPeriod
-	Made       clock.Instant
+	Key string // chooses the server
 
-	Exempt *recovery.Epoch // it may grant the lock in spite of its pause; usually nil
+	// Made is when the check was created, and so no later than its script was sent. Replies can
+	// arrive out of order, and this time tells an outdated one from news.
+	Made clock.Instant
 
-	needsReport  bool // even if the server has the stamp
-	AsksEviction bool // the answer must also tell whether the server evicts keys
-	isAside      bool // it goes over the connection of the watch, which may lead to another master than those of the locks
+	// Exempt is an epoch that may grant the lock during its pause, because the other nodes of the
+	// quorum make that safe: see [recovery.Exempt]. It is usually nil.
+	Exempt *recovery.Epoch
+
+	// AsksEviction means that the reply must also tell whether the server evicts keys.
+	AsksEviction bool
+
+	isOn        bool          // false in the zero value
+	riskPeriod  time.Duration // see recovery.RiskPeriod
+	needsReport bool          // the script must make a report, even if the fingerprint matches
+
+	// bypassesPool means that the script does not take the connections of the locks. During a
+	// failover it may then reach another master than they do.
+	bypassesPool bool
 }
 
-// NewEpochCheck returns the check for a script on key that is made now.
+// NewEpochCheck returns the check for a script on key that is built now.
 func NewEpochCheck(key string, riskPeriod time.Duration) EpochCheck {
 	return EpochCheck{isOn: true, Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
 }
 
-// IsOn reports whether the script checks the epoch.
-func (q EpochCheck) IsOn() bool { return q.isOn }
+// IsOn reports whether c checks anything.
+func (c EpochCheck) IsOn() bool { return c.isOn }
 
-func (m *Monitor) policy(q EpochCheck) recovery.Policy {
-	p := recovery.Policy{RiskPeriod: q.riskPeriod}
+// WithReport returns a copy of c for a script that is built now, and that makes a report whatever
+// the server's fingerprint is.
+func (c EpochCheck) WithReport() EpochCheck {
+	c.Made, c.needsReport = clock.Now(), true
+	return c
+}
+
+// clusterStartup is how long a master of a Cluster answers CLUSTERDOWN after its start (cluster.c,
+// CLUSTER_WRITABLE_DELAY). Holders cannot restore their keys meanwhile, so the pause begins later.
+const clusterStartup = 2 * time.Second
+
+func (m *Monitor) policy(c EpochCheck) recovery.Policy {
+	p := recovery.Policy{RiskPeriod: c.riskPeriod}
 	if m.cfg.Client.Kind == transport.Cluster {
 		p.Startup = clusterStartup
 	}
 	return p
 }
 
-// WithReport returns an inquiry like q that is made now, and gets a report in any case.
-func (q EpochCheck) WithReport() EpochCheck {
-	q.Made, q.needsReport = clock.Now(), true
-	return q
+// cachedConditions are the formatted conditions of an ordinary check with the given risk period.
+// Nearly all requests to a healthy server have the same ones, so they are not formatted each time.
+type cachedConditions struct {
+	riskPeriod time.Duration
+	word       scripts.Word
 }
 
-// ConditionsForReport returns the terms for a script that always makes a report.
-func (m *Monitor) ConditionsForReport(q EpochCheck) string {
-	s := m.lockServer(q.Key)
-	defer m.mu.Unlock()
-	return m.formatTerms(s, s.history.ConditionsForReport(m.policy(q), clock.Now()))
-}
-
-// AddConditions returns the script e with the Conditions of q, or false if the script must not ask.
-func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, bool) {
-	if !q.IsOn() {
+// AddConditions returns the script e with a further argument, which has the conditions under which
+// the server may grant a lock. It returns e itself and false if c is the zero value, or if the
+// server does not support the recovery.
+func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, bool) {
+	if !c.IsOn() {
 		return e, false
 	}
-	s := m.lockServer(q.Key)
+	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
-	needsRefresh := s.history.NeedsRefresh(q.Made)
-	isLookDue := q.isAside && s.history.IsReplicated() || s.audit.standing.Trust(q.Made) != recovery.Trusted
-	needsReport := q.needsReport || isLookDue
-	if s.usual.riskPeriod == q.riskPeriod && !needsReport && !needsRefresh && !q.AsksEviction {
-		return e.WithWord(s.usual.word), true
+	needsRefresh := s.history.NeedsRefresh(c.Made)
+	// Only reports feed the stale-master detector. It gets one from each poll of a master with
+	// replication, and from every request while that master is not trusted.
+	pollsReplicatedMaster := c.bypassesPool && s.history.IsReplicated()
+	isDistrusted := s.stale.detector.Trust(c.Made) != recovery.Trusted
+	needsReport := c.needsReport || pollsReplicatedMaster || isDistrusted
+	if s.cached.riskPeriod == c.riskPeriod && !needsReport && !needsRefresh && !c.AsksEviction {
+		return e.WithWord(s.cached.word), true
 	}
 	now := clock.Now()
 	state := s.history.State(now)
@@ -81,119 +101,149 @@ func (m *Monitor) AddConditions(q EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	if needsRefresh {
 		s.setHistory(s.history.WithRefresh(now))
 	}
-	var terms recovery.Conditions
+	var conditions recovery.Conditions
 	switch {
 	case needsReport:
-		terms = s.history.ConditionsForReport(m.policy(q), now)
+		conditions = s.history.ConditionsForReport(m.policy(c), now)
 	case needsRefresh:
-		terms = s.history.ConditionsForRefresh(m.policy(q), now)
+		conditions = s.history.ConditionsForRefresh(m.policy(c), now)
 	default:
-		terms = s.history.Conditions(m.policy(q), now)
+		conditions = s.history.Conditions(m.policy(c), now)
 	}
-	if q.Exempt != nil {
-		terms.ServingIDs = append(terms.ServingIDs, q.Exempt.RunID)
+	if c.Exempt != nil {
+		conditions.ServingIDs = append(conditions.ServingIDs, c.Exempt.RunID)
 	}
-	text := m.formatTerms(s, terms)
-	if q.AsksEviction {
+	text := m.formatConditions(s, conditions)
+	if c.AsksEviction {
 		return e.With(text + " evictions"), true
 	}
 	word := scripts.NewWord(text)
-	if state == recovery.Serving && !needsReport && !needsRefresh && q.Exempt == nil {
-		s.usual = formattedTerms{q.riskPeriod, word}
+	if state == recovery.Serving && !needsReport && !needsRefresh && c.Exempt == nil {
+		s.cached = cachedConditions{c.riskPeriod, word}
 	}
 	return e.WithWord(word), true
 }
 
-// formatTerms returns t for the server s, as lib/stamp.lua takes it. One argument costs the server less than several.
-func (m *Monitor) formatTerms(s *server, t recovery.Conditions) string {
-	const noStamp = "1"
+// ConditionsForReport returns the formatted conditions for a script that always makes a report, as
+// restore.lua does.
+func (m *Monitor) ConditionsForReport(c EpochCheck) string {
+	s := m.lockServer(c.Key)
+	defer m.mu.Unlock()
+	return m.formatConditions(s, s.history.ConditionsForReport(m.policy(c), clock.Now()))
+}
+
+// formatConditions returns the conditions as lib/stamp.lua takes them. They are words of one string,
+// because one argument costs the server less than several:
+//
+//	FINGERPRINT MIN-AGE MIN-AGE-IF-EMPTY [SERVING-ID ...] [not-FORMER-ID] [FAILOVER-QUERY]
+//
+// On the master with the replication ID FORMER-ID, the script fails with READONLY. That error makes
+// go-redis drop its connection to the replaced master. The caller holds m.mu.
+func (m *Monitor) formatConditions(s *server, conditions recovery.Conditions) string {
+	const noLastSave = "1"       // matches no server, but has the script read LASTSAVE for its report
 	text := make([]byte, 0, 128) // on the stack
-	switch {
-	case !t.Fingerprint.IsReplicationID:
-		text = append(text, cmp.Or(t.Fingerprint.Value, noStamp)...)
-	case t.Fingerprint.Value == "":
+	switch fingerprint := conditions.Fingerprint; {
+	case !fingerprint.IsReplicationID:
+		text = append(text, cmp.Or(fingerprint.Value, noLastSave)...)
+	case fingerprint.Value == "":
 		text = append(text, scripts.None...)
 	default:
-		text = append(append(text, "replid:"...), t.Fingerprint.Value...)
+		text = append(append(text, "replid:"...), fingerprint.Value...)
 	}
-	text = strconv.AppendInt(append(text, ' '), t.MinAge.Milliseconds(), 10)
-	text = strconv.AppendInt(append(text, ' '), t.MinAgeIfEmpty.Milliseconds(), 10)
-	for _, id := range t.ServingIDs {
+	text = strconv.AppendInt(append(text, ' '), conditions.MinAge.Milliseconds(), 10)
+	text = strconv.AppendInt(append(text, ' '), conditions.MinAgeIfEmpty.Milliseconds(), 10)
+	for _, id := range conditions.ServingIDs {
 		text = append(append(text, ' '), id...)
 	}
-	if former := s.audit.standing.FormerID(clock.Now()); former != "" {
+	if former := s.stale.detector.FormerID(clock.Now()); former != "" {
 		text = append(append(text, " not-"...), former...)
 	}
-	if question := m.decidersToAsk(s); question != "" {
-		text = append(append(text, ' '), question...)
+	if query := m.failoverQuery(s); query != "" {
+		text = append(append(text, ' '), query...)
 	}
 	return string(text)
 }
 
-// A ServerInfo is what an answer has shown of its server.
+// A ServerInfo is what one reply has shown of the server that sent it.
 type ServerInfo struct {
 	Epoch   *recovery.Epoch // nil if it is not known
-	Warning error           // see server
+	Trust   recovery.Trust  // whether the server's grants count
+	Warning error           // says which part of the recovery the server does not support, or is nil
 
-	Promotion     string // of the master that has answered; "" if it has none, or if that is in doubt
-	ReplicationID string // only from a report
-	Trust         recovery.Trust
-	isOfStanding  bool // the report is from the master that the locks have met last
+	// Promotion is the ID of the promoted master that has replied. It is "" if the server was not
+	// promoted, or if the reply may be from an earlier epoch.
+	Promotion string
+
+	// ReplicationID is that of the master that has replied. It is "" if the reply has no report.
+	ReplicationID string
+
+	// isKnownMaster means that the reply is from the master that the locks have reached last, as far
+	// as the reply shows.
+	isKnownMaster bool
 }
 
-// RecordReply removes the wrapper {'epoch', report, answer}, and records the report. An answer without one has met the stamp of
-// the current epoch.
-func (m *Monitor) RecordReply(q EpochCheck, wrapped any) (answer any, seen ServerInfo) {
-	if !q.IsOn() {
-		return wrapped, ServerInfo{}
+// RecordReply takes the reply to a script with the check c. If the reply has the form
+// {'epoch', report, answer}, it records the report. It returns the script's own answer, and what the
+// reply shows of the server.
+func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerInfo) {
+	if !c.IsOn() {
+		return reply, ServerInfo{}
 	}
-	s := m.lockServer(q.Key)
+	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
-	fields, _ := wrapped.([]any)
+	fields, _ := reply.([]any)
 	if tag, _ := scripts.At[string](fields, 0); tag != "epoch" || len(fields) != 3 {
-		return wrapped, ServerInfo{
-			Epoch: s.history.Current(), Warning: s.warning, Promotion: s.history.PromotionOf(q.Made),
-			Trust: s.audit.standing.Trust(clock.Now()), isOfStanding: true,
+		// There is no report, usually because the fingerprint has matched.
+		return reply, ServerInfo{
+			Epoch: s.history.Current(), Warning: s.warning, Promotion: s.history.PromotionOf(c.Made),
+			Trust: s.stale.detector.Trust(clock.Now()), isKnownMaster: true,
 		}
 	}
-	report, refusal := parseReport(fields[1], m.decidersToAsk(s))
+	report, refusal := parseReport(fields[1], m.failoverQuery(s))
 	if report.RunID == "" {
 		s.setHistory(s.history.WithoutSupport())
-		s.warning = unsupported(refusal)
+		s.warning = unsupportedWarning(refusal)
 		return fields[2], ServerInfo{Warning: s.warning}
 	}
 	now := clock.Now()
-	history, epoch := s.history.WithReport(report, m.policy(q), q.Made, now)
-	if id := report.Replication.ID; id != "" && id == s.audit.standing.FormerID(now) { // The request is from before that was known.
+	history, epoch := s.history.WithReport(report, m.policy(c), c.Made, now)
+	if id := report.Replication.ID; id != "" && id == s.stale.detector.FormerID(now) {
+		// The replaced master has answered a request that was built before its successor was known.
+		// Record nothing, or the old master would become the current one again.
 		return fields[2], ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced}
 	}
-	if !q.isAside || !s.history.Current().HasReplaced(report.Replication.ID) { // The watch's connection may stay with the old master.
+	// The watch's own connection may stay with the old master after the locks have moved to the new
+	// one. Its reports must not displace the new epoch.
+	isPollOfOldMaster := c.bypassesPool && s.history.Current().HasReplaced(report.Replication.ID)
+	if !isPollOfOldMaster {
 		s.setHistory(history)
 	}
-	m.noteLook(s, q, report.Replication, refusal)
-	seen = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID}
-	if standing := s.audit.standing; standing.IsOf(report.Replication) {
-		seen.Trust, seen.isOfStanding = standing.Trust(now), true
+	m.observe(s, c, report.Replication, refusal)
+	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID}
+	if detector := s.stale.detector; detector.IsOf(report.Replication) {
+		info.Trust, info.isKnownMaster = detector.Trust(now), true
 	}
-	return fields[2], seen
+	return fields[2], info
 }
 
-// unsupported returns the warning about a server that cannot make a report. miniredis gets none, because it runs only in
-// tests.
-func unsupported(refusal string) error {
+// unsupportedWarning returns the warning about a server that cannot make a report. refusal is its
+// answer to INFO. miniredis gets no warning, because it runs only in tests.
+func unsupportedWarning(refusal string) error {
 	if strings.Contains(refusal, "section (server) is not supported") {
 		return nil
 	}
 	return warning.NoRecovery(refusal)
 }
 
-// RecordFailure is called when the script of q has ended with an error.
-func (m *Monitor) RecordFailure(q EpochCheck) {
-	if !q.IsOn() || m.History(q.Key).State(q.Made) != recovery.Unknown {
-		return // An outage matters only before the first answer.
+// RecordFailure is called when a script with the check c has ended with an error. If the server has
+// never answered and is down or loading, it records that outage. Holders may be unable to reach the
+// server too, so its pause then counts from its first answer instead of from its start.
+func (m *Monitor) RecordFailure(c EpochCheck) {
+	if !c.IsOn() || m.History(c.Key).State(c.Made) != recovery.Unknown {
+		return // After a first report, each new epoch counts its pause in that way anyway.
 	}
-	if state := m.cfg.Health(q.Key); state == health.Unreachable || state == health.Failing {
-		s := m.lockServer(q.Key)
+	if state := m.cfg.Health(c.Key); state == health.Unreachable || state == health.Failing {
+		s := m.lockServer(c.Key)
 		defer m.mu.Unlock()
 		s.setHistory(s.history.WithOutage())
 	}

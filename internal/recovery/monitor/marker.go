@@ -16,78 +16,100 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file finds the marker of a promotion. It must be on the master of the lock, under a name that the user may touch. All
-// processes with one prefix try the same names in the same order, so they find the same marker.
+// This file reads the marker of a promotion, and writes it if this process is the first: see date.lua
+// and [recovery.Marker]. The hard part is the marker's name. The key must be on the same master as
+// the lock, and the Redis user must have the permission to write it.
+//
+// So the Monitor tries a series of names. For the KeyPrefix "app:" and the lock "app:jobs:7":
+//
+//	app:{0}:distlock:promotion       app:{1}:distlock:promotion       and further hash tags
+//	app:jobs:{0}:distlock:promotion  app:jobs:{1}:distlock:promotion  and further hash tags
+//	{app:jobs:7}:distlock:promotion
+//
+// If a name leads to another server, the next one in its row is tried. If the server refuses a name,
+// the next row is tried. All processes with the same prefix and permissions go in the same order, so
+// they find the same marker and share one pause.
 
+// ErrOtherMaster is the transient error of a request that has reached the wrong master, because the
+// client has connections to both the old and the new one.
 var ErrOtherMaster = errors.New("a failover is under way: the request has reached another master than the one before")
 
-// ResolvePromotion returns e, the promoted master that has answered q, with the date of its marker.
-func (m *Monitor) ResolvePromotion(q EpochCheck, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
-	marker, refusal, err := m.readMarker(q.Key, e, run)
+// ResolvePromotion reads or writes the marker of e, the promoted master that has answered c. It
+// returns e with its marker, and so with the end of its pause. If no marker can be written at all,
+// that epoch has no pause, and the server gets a warning. An error is transient.
+func (m *Monitor) ResolvePromotion(c EpochCheck, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
+	marker, refusal, err := m.readMarker(c.Key, e, run)
 	if err != nil {
 		return nil, err
 	}
-	s := m.lockServer(q.Key)
+	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
-	history, dated := s.history.WithMarker(e, marker, m.policy(q), clock.Now())
+	history, resolved := s.history.WithMarker(e, marker, m.policy(c), clock.Now())
 	s.setHistory(history)
 	if marker.IsRefused {
 		s.warning = warning.NoMarker(refusal)
 	}
-	return dated, nil
+	return resolved, nil
 }
 
-// readMarker reads or writes the first marker that works. If it returns one that IsRefused, refusal has the last reason. An
-// error is transient.
+// readMarker returns the marker of e under the first name that works. If the server has refused even
+// the last name, the marker IsRefused, and refusal says why. Any other failure is an error, so that
+// a transient fault does not switch the pause off.
 func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker recovery.Marker, refusal string, err error) {
-	var last error // why the latest name has not worked, unless it was refused
-	for names := range m.markerNames(key) {
-		for name := range names {
+	var lastErr error // why the latest name has not worked; nil if the server has refused it
+	for row := range m.markerNames(key) {
+		for name := range row {
+			// The answer is {since, age}, {'elsewhere', replication ID} or 'foreign'.
 			answer, err := run(scripts.Date.EvalOn(name, e.Promotion))
 			fields, _ := answer.([]any)
-			since, isDated := scripts.At[int64](fields, 0)
+			since, hasMarker := scripts.At[int64](fields, 0)
 			age, _ := scripts.At[int64](fields, 1)
-			other, isElsewhere := scripts.At[string](fields, 1)
-			last = nil
+			otherID, isElsewhere := scripts.At[string](fields, 1)
+			lastErr = nil
 			switch {
-			case isDated:
+			case hasMarker:
 				return recovery.Marker{Since: since, Age: time.Duration(age) * time.Millisecond}, "", nil
-			case isElsewhere && other == e.Predecessor && m.hasKnown(key, other):
+			case isElsewhere && otherID == e.Predecessor && m.wasMasterOf(key, otherID):
+				// The old master has answered, which is no fault of the name. Do not try the next
+				// name, or this process would write a second marker beside the shared one.
 				return marker, "", ErrOtherMaster
-			case isElsewhere: // It may be another shard.
-				last = ErrOtherMaster
+			case isElsewhere: // The name may belong to another shard, so try the next hash tag.
+				lastErr = ErrOtherMaster
 				continue
 			case err == nil:
 				refusal = "the key " + name + " has other data"
 			case m.cfg.IsRefusal(err):
 				refusal = err.Error()
 			case transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF):
+				// The server or the network has failed, and would do so for any name.
 				return marker, "", err
-			default: // A hook of the program may refuse this name.
-				last = err
+			default: // A hook of the program may refuse this name, and allow another.
+				lastErr = err
 			}
-			break
+			break // Go on with the next row.
 		}
 	}
-	return recovery.Marker{IsRefused: true}, refusal, last
+	return recovery.Marker{IsRefused: true}, refusal, lastErr
 }
 
-// hasKnown reports whether the master of key has just been the one with the replication ID id. Otherwise that may be another
-// shard, of which this one began as a copy.
-func (m *Monitor) hasKnown(key, id string) bool {
-	s := m.standing(key)
-	return s.ID() == id || s.FormerID(clock.Now()) == id
+// wasMasterOf reports whether this Locker has just used the server with the replication ID id as the
+// master of key. Being the predecessor of the new master does not prove that: a shard that began as
+// a copy of another shard names that shard as its predecessor too.
+func (m *Monitor) wasMasterOf(key, id string) bool {
+	detector := m.detector(key)
+	return detector.ID() == id || detector.FormerID(clock.Now()) == id
 }
 
-// markerNames yields groups of names for the marker on the server of key. The names of a group differ only in their tag, so
-// a user may touch all of them or none. The first group has the KeyPrefix. The next ones add the parts of key up to a separator,
-// because permissions tend to end there. The last one is beside key.
+// markerNames yields the rows of names for the marker on the server of key. The names of a row differ
+// only in their hash tag, so an ACL most likely allows all of them or none. The first row has the
+// KeyPrefix. Each further row adds a part of key up to a separator, because the patterns of ACLs tend
+// to end there. The last row is for a user who may touch only this lock and its companions.
 func (m *Monitor) markerNames(key string) iter.Seq[iter.Seq[string]] {
 	const maxPrefixes = 4
 	return func(yield func(iter.Seq[string]) bool) {
 		prefix := m.cfg.KeyPrefix
 		for range maxPrefixes {
-			if !yield(m.tagged(prefix, key)) {
+			if !yield(m.taggedNames(prefix, key)) {
 				return
 			}
 			rest, hasPrefix := strings.CutPrefix(strings.TrimPrefix(key, "{"), prefix) // The key of a permit has braces.
@@ -101,32 +123,36 @@ func (m *Monitor) markerNames(key string) iter.Seq[iter.Seq[string]] {
 	}
 }
 
-// tagged yields the names with prefix that may be on the server of key. A proxy or a hook may spread them over servers
-// without the client's knowledge. While a Cluster moves the slot, key may be on any other master, so their first names follow.
-func (m *Monitor) tagged(prefix, key string) iter.Seq[string] {
+// taggedNames yields one row: the names with prefix that may be on the same server as key.
+//
+// If the client knows the server of each name, as a Cluster or a Ring does, these are the first two
+// names on the server of key. One name on each other master follows, because key may be there already
+// if its slot is moving. For any other client they are simply the first 32 names, because a proxy or
+// a hook may spread keys over servers without the client's knowledge.
+func (m *Monitor) taggedNames(prefix, key string) iter.Seq[string] {
 	const maxTags = 4096 // enough for a Cluster of several hundred masters
 	maxNames := 32       // enough for a proxy with ten shards
 	own, _ := m.cfg.Client.ServerOf(key)
-	isKnown := m.cfg.Client.IsSharded() && own != nil && !m.cfg.Client.RenamesKeys.Load()
-	if isKnown {
-		maxNames = 2 // The slot of the first one may be moving.
+	knowsServers := m.cfg.Client.IsSharded() && own != nil && !m.cfg.Client.RenamesKeys.Load()
+	if knowsServers {
+		maxNames = 2 // The slot of the first name may be moving.
 	}
 	return func(yield func(string) bool) {
-		var others []string
-		names := make(map[transport.Server]int)
-		for tag := 0; tag < maxTags && (isKnown || tag < maxNames); tag++ {
+		var onOtherMasters []string
+		count := make(map[transport.Server]int)
+		for tag := 0; tag < maxTags && (knowsServers || tag < maxNames); tag++ {
 			name, server := scripts.PromotionKey(prefix, tag), own
-			if isKnown {
+			if knowsServers {
 				server, _ = m.cfg.Client.ServerOf(name)
 			}
-			names[server]++
+			count[server]++
 			switch {
-			case server != own && names[server] == 1:
-				others = append(others, name)
-			case server == own && names[server] <= maxNames && !yield(name):
+			case server != own && count[server] == 1:
+				onOtherMasters = append(onOtherMasters, name)
+			case server == own && count[server] <= maxNames && !yield(name):
 				return
 			}
 		}
-		slices.Values(others)(yield)
+		slices.Values(onOtherMasters)(yield)
 	}
 }

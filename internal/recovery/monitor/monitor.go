@@ -1,12 +1,9 @@
-// Package monitor finds out when the servers behind one node restart, are promoted or are replaced. It gathers their
-// reports, and package recovery decides what follows from them. It knows no token and no vote.
 package monitor
 
 import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/recovery"
@@ -14,28 +11,34 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// Config has all that a Monitor may use of its node.
+// Config has everything that a Monitor may use of its node.
 type Config struct {
 	Client    *transport.Client
-	InQuorum  bool
-	KeyPrefix string
+	InQuorum  bool            // the Locker has other nodes too
+	KeyPrefix string          // of the Locker, for the names of markers
 	Closing   <-chan struct{} // closed when the Locker begins to close
 
-	// Health returns the state of the server of key.
+	// Health returns how the latest requests to the server of key have fared.
 	Health func(key string) health.State
 
-	// IsRefusal reports whether the server will always refuse the command that has failed with err.
+	// IsRefusal reports whether err is a permanent refusal of a command, such as a missing permission.
 	IsRefusal func(err error) bool
 
-	// Query sends e, or direct unless that is nil, on the connections that the locks use.
+	// Query sends the script e, or the command direct unless that is nil, and waits for the answer.
+	// It uses the same connections as the locks, so it reaches the master that they reach.
 	Query func(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error)
 }
 
-// A Monitor has what a Locker knows about each server behind one node. Its methods are safe for concurrent use.
+// A Monitor has what one Locker knows about the servers behind one node. Its methods are safe for
+// concurrent use.
 type Monitor struct {
 	cfg Config
 
-	mu       sync.Mutex // also guards the values of byServer
+	mu sync.Mutex // also guards the values of byServer; it is never held while a request is awaited
+
+	// byServer has an entry for each master of a Cluster and each shard of a Ring. A plain or a
+	// Sentinel client has a single entry, which outlasts failovers. The nil key stands for all keys
+	// whose server is not known.
 	byServer map[transport.Server]*server
 }
 
@@ -44,29 +47,27 @@ func New(cfg Config) *Monitor {
 	return &Monitor{cfg: cfg, byServer: make(map[transport.Server]*server)}
 }
 
+// A server is the state that a Monitor keeps for one entry of byServer.
 type server struct {
-	history recovery.History
-	usual   formattedTerms // for the history, once that is Serving; the zero value until then
-	watch   recovery.Watch
-	aside   transport.Aside // for the questions of the watch; it needs no mutex
-	warning error           // for the votes of a server that is Unsupported; it may be nil even then
-	audit   audit
+	// Monitor.mu guards these fields.
+	history recovery.History // change it with setHistory
+	cached  cachedConditions // the zero value unless the history is Serving
+	watch   recovery.Watch   // which polls are under way
+	stale   staleCheck
+	warning error // says which part of the recovery the server does not support, or is nil
 
-	isAskingPool  atomic.Bool // see askForEpoch
-	isSeeking     atomic.Bool // see seekSuccessor
-	askedReplicas sync.Map    // those that have not answered it yet
+	// These fields are safe for concurrent use.
+	pollConn      transport.Aside // the watch's own connection, outside the client's pools
+	isPollingPool atomic.Bool     // a goroutine runs pollThroughPool
+	isSeeking     atomic.Bool     // a goroutine of seekSuccessor lists the replicas
+	askedReplicas sync.Map        // has each transport.Server that has yet to answer askReplica
 	successor     atomic.Pointer[successor]
 }
 
-// formattedTerms are the Conditions for the inquiries with one memory.
-type formattedTerms struct {
-	riskPeriod time.Duration
-	word       scripts.Word
-}
+// setHistory replaces the history, and drops the conditions that were formatted from the old one.
+func (s *server) setHistory(h recovery.History) { s.history, s.cached = h, cachedConditions{} }
 
-func (s *server) setHistory(h recovery.History) { s.history, s.usual = h, formattedTerms{} }
-
-// lockServer locks the mutex, and returns the state of the server of key.
+// lockServer locks m.mu, and returns the state of the server of key. The caller must unlock m.mu.
 func (m *Monitor) lockServer(key string) *server {
 	id, _ := m.cfg.Client.ServerOf(key)
 	m.mu.Lock()
@@ -78,17 +79,19 @@ func (m *Monitor) lockServer(key string) *server {
 	return s
 }
 
-// History returns what is known of the restarts of the server of key.
+// History returns what is known of the restarts and promotions of the server of key.
 func (m *Monitor) History(key string) recovery.History {
 	s := m.lockServer(key)
 	defer m.mu.Unlock()
 	return s.history
 }
 
-// A runner runs a script, and returns its answer.
+// A runner runs a script, and returns its answer. The caller's choice of runner decides which
+// connection the script takes.
 type runner = func(scripts.Eval) (any, error)
 
-// runner returns one for queries with the values of ctx.
-func (m *Monitor) runner(ctx context.Context) runner {
+// poolRunner returns a runner that uses the connections of the locks. The client's hooks see the
+// values of ctx.
+func (m *Monitor) poolRunner(ctx context.Context) runner {
 	return func(e scripts.Eval) (any, error) { return m.cfg.Query(ctx, e, nil) }
 }

@@ -11,9 +11,12 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// parseReport parses the result of lib/epoch.lua. question is that of the request, for lib/deciders.lua. refusal is its error,
-// or "". If the report has no run ID, it is that of INFO.
-func parseReport(value any, question string) (r recovery.Report, refusal string) {
+// parseReport parses the report that lib/epoch.lua returns, whose head lists the fields. query is the
+// failover query of the request, which decides what the last field means.
+//
+// refusal is the server's error, or "". If the report has no RunID, the server has refused INFO or lacks
+// its fields. Otherwise an error is about the failover query.
+func parseReport(value any, query string) (r recovery.Report, refusal string) {
 	fields, _ := value.([]any)
 	text := func(i int) string {
 		s, _ := scripts.At[string](fields, i)
@@ -30,7 +33,7 @@ func parseReport(value any, question string) (r recovery.Report, refusal string)
 		HasAOF: number(5) > 0, HasLoadedAOF: number(5) == 2, OmitsPersistence: number(5) < 0,
 		Promotion: text(6), Replication: parseReplication(text(7)),
 	}
-	switch question {
+	switch query {
 	case scripts.AskSentinels:
 		r.Replication.Sentinels = int(number(8))
 	case scripts.AskMasters, scripts.AskMastersIfLate:
@@ -44,7 +47,8 @@ func parseReplication(info string) (r recovery.Replication) {
 	for line := range strings.Lines(info) {
 		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ":"); name {
 		case "master_replid":
-			if strings.Contains(info, "role:master") { // A replica has that of its master, which must not become its stamp.
+			// A replica shows the ID of its master. As a fingerprint, that ID would not tell the two apart.
+			if strings.Contains(info, "role:master") {
 				r.ID = value
 			}
 		case "master_replid2":
@@ -64,10 +68,12 @@ func parseReplication(info string) (r recovery.Replication) {
 	return r
 }
 
-// lateAfter is the age in whole seconds from which a sign of life that is due each second is missing. lib/deciders.lua has it too.
+// lateAfter is the age in whole seconds from which a heartbeat counts as missed. Replicas acknowledge and
+// Sentinels ping once a second, so an age of 1 is normal. lib/deciders.lua has the same limit.
 const lateAfter = 2
 
-// onlineReplica matches the line of a replica that has its master's data. A tool that takes a backup has the port 0.
+// onlineReplica matches the line of a replica that has its master's data. Its groups are the IP address,
+// the port, the offset and the lag. It does not match a tool that takes a backup, which has the port 0.
 var onlineReplica = regexp.MustCompile(`^ip=([^,]*),port=([1-9]\d*),state=online,offset=(\d+),lag=(\d+)`)
 
 // wholeNumber returns 0 for a text that is no number.

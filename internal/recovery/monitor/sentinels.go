@@ -16,19 +16,26 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file listens to the Sentinels of a master, on that master. It never connects to a Sentinel.
+// This file finds out whether the Sentinels still reach a master, and which server they take for the
+// master. It asks only the master itself, and never connects to a Sentinel.
 
-// HelloChannel is where Sentinels announce themselves and their master.
+// HelloChannel is the channel on which each Sentinel publishes a hello every two seconds. A hello
+// names the Sentinel and the master in its configuration.
 const HelloChannel = "__sentinel__:hello"
 
-// listen adds hellos to the standing of s, for as long as that is about the master with the replication ID id, and needs them.
+// listen subscribes to the hellos on the master of key, whose replication ID is id, and gives them to
+// the detector of s. It returns when the detector has moved on to another master or needs no more
+// hellos, when the subscription fails, or when the Locker begins to close. A later observation starts
+// it again if necessary.
 func (m *Monitor) listen(s *server, key, id string) {
 	const retryDelay = 2 * time.Second
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	maxIdle := recovery.ListenTime
 	select {
-	case <-m.cfg.Closing: // A renewed lease outlasts Close, and its watch keeps the subscription.
+	case <-m.cfg.Closing:
+		// A renewed lease outlasts Close, and still needs the detection. Keep the subscription for
+		// only as long as the watch goes on polling for such a lease.
 		maxIdle = 2 * recovery.WatchInterval
 	default:
 		go func() {
@@ -42,53 +49,62 @@ func (m *Monitor) listen(s *server, key, id string) {
 	err := m.receiveHellos(ctx, key, func(hello *recovery.Hello) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		a, now := &s.audit, clock.Now()
+		stale, now := &s.stale, clock.Now()
 		switch {
-		case a.standing.ID() != id || !a.standing.NeedsHellos(maxIdle, now):
+		case stale.detector.ID() != id || !stale.detector.NeedsHellos(maxIdle, now):
 			return false
 		case hello != nil:
-			a.standing = a.standing.WithHello(*hello)
-		case !s.watch.IsOverdue(now): // A pause of writes holds up scripts and hellos, but not pings.
-			a.standing = a.standing.WithPong(now)
+			stale.detector = stale.detector.WithHello(*hello)
+		case !s.watch.IsOverdue(now):
+			// The detector measures the silence of a Sentinel in pongs. A pong does not count while
+			// a poll is overdue: CLIENT PAUSE WRITE holds up scripts and hellos but not pings, so
+			// healthy Sentinels would look silent.
+			stale.detector = stale.detector.WithPong(now)
 		}
 		return true
 	})
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	a, now := &s.audit, clock.Now()
-	a.isListening = false
-	if a.standing.ID() == id {
-		a.standing = a.standing.WithoutHellos(now)
+	stale, now := &s.stale, clock.Now()
+	stale.isListening = false
+	if stale.detector.ID() == id {
+		stale.detector = stale.detector.WithoutHellos(now)
 	}
-	if err != nil && ctx.Err() == nil && a.standing.ID() == id { // The failure says nothing about a successor.
-		a.listenAfter = now.Add(retryDelay)
+	// Delay the next subscription only if it would go to the master on which this one has failed.
+	if err != nil && ctx.Err() == nil && stale.detector.ID() == id {
+		stale.listenAfter = now.Add(retryDelay)
 	}
 	if m.cfg.IsRefusal(err) {
-		m.blind(s, err.Error(), true)
+		m.disableDetection(s, err.Error(), true)
 	}
 }
 
-// receiveHellos subscribes, and calls note with each hello, and with nil for each answer to a ping, until that returns false.
+// receiveHellos subscribes on the master of key, and pings that master at most once in each
+// PingInterval. It calls note with each hello, and with nil for each pong. It returns nil once note
+// returns false, and an error if the subscription fails or ctx ends.
 func (m *Monitor) receiveHellos(ctx context.Context, key string, note func(*recovery.Hello) bool) error {
-	const deadAfter = 5 * time.Second // without the answer to a ping
+	const deadAfter = 5 * time.Second // a connection is given up if a pong takes longer
 	sub, err := m.cfg.Client.PubSub(ctx, key)
 	if err != nil {
 		return err
 	}
 	defer sub.Close()
 	defer context.AfterFunc(ctx, func() { _ = sub.Close() })()
-	if err := sub.PSubscribe(ctx, HelloChannel); err != nil { // by pattern, or the master would count this as a Sentinel
+	// Lockers count the Sentinels with PUBSUB NUMSUB, which leaves out patterns. Subscribe by pattern,
+	// or each Locker would count as a Sentinel.
+	if err := sub.PSubscribe(ctx, HelloChannel); err != nil {
 		return err
 	}
-	pingedAt, isAnswered := clock.Now(), false // The subscription's own answer stands for the first one.
+	pingedAt, isAnswered := clock.Now(), false // PSUBSCRIBE takes the place of the first ping.
 	for goesOn := true; goesOn; {
 		wait := deadAfter
 		if isAnswered {
 			wait = recovery.PingInterval
 		}
 		received, err := sub.ReceiveTimeout(ctx, max(wait-clock.Since(pingedAt), time.Millisecond))
-		if err != nil && (!isAnswered || !errors.Is(err, os.ErrDeadlineExceeded)) {
+		isPingDue := isAnswered && errors.Is(err, os.ErrDeadlineExceeded)
+		if err != nil && !isPingDue {
 			return err
 		}
 		switch received := received.(type) {
@@ -111,8 +127,13 @@ func (m *Monitor) receiveHellos(ctx context.Context, key string, note func(*reco
 	return nil
 }
 
-// parseHello parses "ip,port,run ID,epoch,master's name,master's ip,master's port,master's epoch" (sentinel.c,
-// sentinelSendHello). A Sentinel may know one master by several names, and then subscribes for each.
+// parseHello parses a hello, which has these fields (sentinel.c, sentinelSendHello):
+//
+//	ip,port,run ID,epoch,master's name,master's ip,master's port,master's epoch
+//
+// A Sentinel that knows one master under several names subscribes once for each name. The detector
+// compares the Sentinels that it hears with the number of subscribers, so each pair of run ID and
+// name counts as one Sentinel.
 func parseHello(text string) (recovery.Hello, bool) {
 	f := strings.Split(text, ",")
 	if len(f) != 8 {
@@ -121,21 +142,24 @@ func parseHello(text string) (recovery.Hello, bool) {
 	return recovery.Hello{Sentinel: f[2] + " " + f[4], Master: f[5] + ":" + f[6], ConfigEpoch: wholeNumber(f[7])}, true
 }
 
-// sentinelClient matches the connection on which a Sentinel pings its master each second.
+// sentinelClient matches the line of CLIENT LIST for the connection on which a Sentinel pings its
+// master each second. Its groups are the ID of the Sentinel, and the seconds since its last command.
 var sentinelClient = regexp.MustCompile(` name=sentinel-(\w+)-cmd age=\d+ idle=(\d+) `)
 
-// countSentinels returns how many Sentinels have just reached the master of key, and how many are connected to it. Both are
-// 0 if it does not tell.
+// countSentinels reads CLIENT LIST on the master of key. listed is the number of Sentinels that have
+// a connection, and active the number of those that have used it within the last two seconds. Both
+// are 0 if the command fails.
 func (m *Monitor) countSentinels(ctx context.Context, key string) (active, listed int) {
 	server, _ := m.cfg.Client.ServerOf(key)
 	answer, _ := m.cfg.Query(ctx, scripts.Eval{}, &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}})
 	list, _ := answer.(string)
-	isActive := make(map[string]bool) // A Sentinel that has restarted may have left a dead connection.
+	isActive := make(map[string]bool) // by ID, because a Sentinel that has restarted may have left a dead connection
 	for _, match := range sentinelClient.FindAllStringSubmatch(list, -1) {
-		if wholeNumber(match[2]) < lateAfter && !isActive[match[1]] {
+		id, isRecent := match[1], wholeNumber(match[2]) < lateAfter
+		if isRecent && !isActive[id] {
 			active++
 		}
-		isActive[match[1]] = isActive[match[1]] || wholeNumber(match[2]) < lateAfter
+		isActive[id] = isActive[id] || isRecent
 	}
 	return active, len(isActive)
 }

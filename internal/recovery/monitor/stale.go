@@ -14,68 +14,12 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file withholds the grants and extensions of a master that may have been replaced. Package recovery has the verdict.
+// This file gathers the evidence that a master which still answers has been replaced by its replica.
+// Such a stale master would go on granting the locks that its successor grants too.
+// [recovery.StaleDetector] weighs the evidence, and package node withholds the master's grants.
 
-// An audit finds out whether the master behind one server has been replaced. The mutex of epochs guards it.
-type audit struct {
-	standing recovery.StaleDetector
-
-	isBlind     bool // the server has refused a command that the verdict needs, so there is none
-	isListening bool
-	listenAfter clock.Instant      // a subscription has failed shortly before
-	witness     singleflight.Group // needs no mutex
-}
-
-// decidersToAsk returns what the scripts for s ask about those who could replace the master, or "". On a quorum, one master
-// cannot grant a lock.
-func (m *Monitor) decidersToAsk(s *server) string {
-	switch {
-	case m.cfg.InQuorum, s.audit.isBlind:
-		return ""
-	case m.cfg.Client.Kind != transport.Cluster || m.cfg.Client.Settings.UsesSentinels:
-		return scripts.AskSentinels
-	case s.audit.standing.MissesReplica():
-		return scripts.AskMasters
-	}
-	return scripts.AskMastersIfLate
-}
-
-// noteLook adds the answer to q to the standing of s. refusal is the error of the question, or "". The caller holds the mutex.
-func (m *Monitor) noteLook(s *server, q EpochCheck, r recovery.Replication, refusal string) {
-	a, now := &s.audit, clock.Now()
-	if refusal != "" {
-		m.blind(s, refusal, m.cfg.Client.Kind == transport.Cluster || m.cfg.Client.Settings.UsesSentinels)
-	}
-	if q.isAside && !a.standing.IsOf(r) {
-		return
-	}
-	if !a.standing.IsOf(r) {
-		a.listenAfter = 0
-	}
-	a.standing = a.standing.WithObservation(r, q.Made, now)
-	if !a.isListening && !a.isBlind && !now.Before(a.listenAfter) && a.standing.NeedsHellos(recovery.ListenTime, now) {
-		a.isListening = true
-		go m.listen(s, q.Key, a.standing.ID())
-	}
-}
-
-// blind ends the verdicts on the masters of s. Only a user who has Sentinels or a Cluster loses anything by that, and is
-// warned. The caller holds the mutex.
-func (m *Monitor) blind(s *server, refusal string, warns bool) {
-	s.audit.isBlind, s.audit.standing, s.usual = true, recovery.StaleDetector{}, formattedTerms{}
-	if warns && s.warning == nil {
-		s.warning = warning.NoVerdict(refusal)
-	}
-}
-
-// standing returns that of the master of key.
-func (m *Monitor) standing(key string) recovery.StaleDetector {
-	s := m.lockServer(key)
-	defer m.mu.Unlock()
-	return s.audit.standing
-}
-
-// These are the errors of a master that is Doubted or Replaced. Users see both as ErrUnavailable.
+// These errors explain why the reply of a master does not count: the first for [recovery.Doubted],
+// and the second for [recovery.Replaced]. Users see both as ErrUnavailable.
 var (
 	ErrDoubted = fmt.Errorf("%w: it misses a replica, and its Sentinels or the other masters of its Cluster do not vouch for it",
 		health.ErrReplaced)
@@ -84,26 +28,102 @@ var (
 		health.ErrReplaced)
 )
 
-// CheckClientList returns the trust in the master of key, after its list of clients has shown which Sentinels reach it. Their
-// hellos would take seconds.
-func (m *Monitor) CheckClientList(ctx context.Context, key string) recovery.Trust {
+// A staleCheck is the state of the stale-master detection for one server. Monitor.mu guards it.
+type staleCheck struct {
+	// detector is about the master that the connections of the locks have reached last.
+	detector recovery.StaleDetector
+
+	// isDisabled means that the server has refused a command that the detection needs. It is final,
+	// and the scripts stop asking about the Sentinels and the other masters.
+	isDisabled bool
+
+	isListening bool          // a goroutine runs listen
+	listenAfter clock.Instant // after a failed subscription, the earliest time for the next one
+
+	clientList singleflight.Group // lets concurrent callers share one CLIENT LIST; it needs no mutex
+}
+
+// detector returns the current StaleDetector for the master of key.
+func (m *Monitor) detector(key string) recovery.StaleDetector {
 	s := m.lockServer(key)
-	a := &s.audit
-	needsWitness := a.standing.NeedsClientList()
-	m.mu.Unlock()
-	if needsWitness {
-		_, _, _ = a.witness.Do("", func() (any, error) {
-			active, listed := m.countSentinels(ctx, key)
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			a.standing = a.standing.WithClientList(active, listed)
-			return active, nil
-		})
-	}
-	return m.standing(key).Trust(clock.Now())
+	defer m.mu.Unlock()
+	return s.stale.detector
 }
 
 // IsReplaced reports whether the master of key is presumed replaced.
 func (m *Monitor) IsReplaced(key string) bool {
-	return m.standing(key).Trust(clock.Now()) == recovery.Replaced
+	return m.detector(key).Trust(clock.Now()) == recovery.Replaced
+}
+
+// failoverQuery returns what a report must tell about the servers that can start a failover, which
+// are the Sentinels or the other masters of a Cluster: see lib/deciders.lua. It returns "" if the
+// report need not tell anything. The caller holds m.mu.
+func (m *Monitor) failoverQuery(s *server) string {
+	switch {
+	case m.cfg.InQuorum, s.stale.isDisabled: // On a quorum, one stale master cannot grant a lock.
+		return ""
+	case m.cfg.Client.Kind != transport.Cluster || m.cfg.Client.Settings.UsesSentinels:
+		return scripts.AskSentinels // Also for a plain client, whose address may lead to a master with Sentinels.
+	case s.stale.detector.MissesReplica():
+		return scripts.AskMasters
+	}
+	return scripts.AskMastersIfLate // CLUSTER NODES is too expensive to call without a reason.
+}
+
+// observe gives the detector r, which is from the report that has answered c. It starts listening to
+// the Sentinels if the detector needs that. refusal is the server's error for the failover query, or
+// "". The caller holds m.mu.
+func (m *Monitor) observe(s *server, c EpochCheck, r recovery.Replication, refusal string) {
+	stale, now := &s.stale, clock.Now()
+	if refusal != "" {
+		// A program without Sentinels or a Cluster has no use for the answer, so it gets no warning.
+		m.disableDetection(s, refusal, m.cfg.Client.Kind == transport.Cluster || m.cfg.Client.Settings.UsesSentinels)
+	}
+	// An observation of another master resets the detector. Only the connections of the locks may do
+	// that, because it is their master whose grants must be judged.
+	if c.bypassesPool && !stale.detector.IsOf(r) {
+		return
+	}
+	if !stale.detector.IsOf(r) {
+		stale.listenAfter = 0 // The failed subscription was to another master.
+	}
+	stale.detector = stale.detector.WithObservation(r, c.Made, now)
+	mayListen := !stale.isListening && !stale.isDisabled && !now.Before(stale.listenAfter)
+	if mayListen && stale.detector.NeedsHellos(recovery.ListenTime, now) {
+		stale.isListening = true
+		go m.listen(s, c.Key, stale.detector.ID())
+	}
+}
+
+// disableDetection turns the stale-master detection off for s, and drops the evidence so far. If
+// warns is true and s has no warning yet, it gets one with the text of refusal. The caller holds m.mu.
+func (m *Monitor) disableDetection(s *server, refusal string, warns bool) {
+	s.stale.isDisabled, s.stale.detector, s.cached = true, recovery.StaleDetector{}, cachedConditions{}
+	if warns && s.warning == nil {
+		s.warning = warning.NoVerdict(refusal)
+	}
+}
+
+// CheckClientList tries to clear a doubted master, and returns the trust in the master of key
+// afterwards. It may wait for a request.
+//
+// A new or idle Locker that finds a replica missing has not listened to the Sentinels, so it cannot
+// tell a dead replica from a partition. Their hellos would take seconds to arrive, but CLIENT LIST
+// shows at once whether they still reach the master. If the master is doubted for another reason,
+// CheckClientList sends nothing.
+func (m *Monitor) CheckClientList(ctx context.Context, key string) recovery.Trust {
+	s := m.lockServer(key)
+	stale := &s.stale
+	needsClientList := stale.detector.NeedsClientList()
+	m.mu.Unlock()
+	if needsClientList {
+		_, _, _ = stale.clientList.Do("", func() (any, error) {
+			active, listed := m.countSentinels(ctx, key)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			stale.detector = stale.detector.WithClientList(active, listed)
+			return active, nil
+		})
+	}
+	return m.detector(key).Trust(clock.Now())
 }

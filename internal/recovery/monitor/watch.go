@@ -9,28 +9,40 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// Watch asks each server that has one of the leases of req for its epoch. It does not wait.
+// This file sends the polls of the watch. The Locker has the timer, and calls Watch at each tick.
+// [recovery.Watch] limits the polls to a server that hangs.
+//
+// A poll takes a connection of its own. In the client's pools it would take the idle connection that
+// a release needs during a stall, and its failures would open the program's circuit breaker.
+
+// replicaReply is the reply of watch.lua on a read-only replica.
+const replicaReply = "replica"
+
+// Watch is one tick of the watch. It polls each server that has one of the leases of req, with one
+// request for all leases on that server. It does not wait for the replies.
 func (m *Monitor) Watch(req *backend.WatchRequest) {
 	for s, leases := range m.leasesByServer(req.Leases) {
-		m.reportStanding(req, leases)
-		report := func(e *recovery.Epoch) {
+		m.tellMasterStatus(req, leases)
+		first := req.Leases[leases[0]] // Any of the keys routes a request to s.
+		onEpoch := func(e *recovery.Epoch) {
 			for _, i := range leases {
 				req.OnEpoch(i, e)
 			}
 		}
-		// A call may have found a new master first. The question would take round trips of its pause.
-		if e := m.History(req.Leases[leases[0]].Key).Current(); e != nil && e.Promotion != "" && clock.Now().Before(e.PauseEnd) {
-			report(e)
+		// An acquisition may have found a promoted master already. Tell the leases at once, because
+		// the round trips of a poll would use up part of the pause.
+		if e := m.History(first.Key).Current(); e != nil && e.Promotion != "" && clock.Now().Before(e.PauseEnd) {
+			onEpoch(e)
 		}
-		turn := m.beginQuestion(s)
-		if turn != recovery.Poll {
-			m.seekSuccessor(s, req.RiskPeriod, req.Leases[leases[0]], report)
+		action := m.beginPoll(s)
+		if action != recovery.Poll { // An earlier poll still waits, so the master may hang.
+			m.seekSuccessor(s, req.RiskPeriod, first, onEpoch)
 		}
-		if turn == recovery.SkipPoll {
+		if action == recovery.SkipPoll {
 			continue
 		}
 		go func() {
-			m.askForEpoch(s, req.RiskPeriod, req.Leases[leases[0]], turn, report)
+			m.poll(s, req.RiskPeriod, first, action, onEpoch)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			s.watch = s.watch.End()
@@ -38,23 +50,25 @@ func (m *Monitor) Watch(req *backend.WatchRequest) {
 	}
 }
 
-// reportStanding calls OnMasterStatus for the leases of one server. That needs no answer, because a verdict must end them in time.
-func (m *Monitor) reportStanding(req *backend.WatchRequest, leases []int) {
-	standing := m.standing(req.Leases[leases[0]].Key)
-	if m.cfg.InQuorum || standing.ID() == "" {
-		return
+// tellMasterStatus calls req.OnMasterStatus for the given leases, which are on one server. It uses
+// what the detector knows already, and does not wait for a poll. A replaced master may have stopped
+// answering, and its leases must still end in time.
+func (m *Monitor) tellMasterStatus(req *backend.WatchRequest, leases []int) {
+	detector := m.detector(req.Leases[leases[0]].Key)
+	if m.cfg.InQuorum || detector.ID() == "" {
+		return // No lease depends on this master alone, or the detector knows of no replication.
 	}
 	var replaced error
-	if standing.Trust(clock.Now()) == recovery.Replaced {
+	if detector.Trust(clock.Now()) == recovery.Replaced {
 		replaced = ErrReplaced
 	}
-	replicatedBefore := standing.ReplicatedBefore()
+	replicatedBefore := detector.ReplicatedBefore()
 	for _, i := range leases {
 		req.OnMasterStatus(i, replicatedBefore, replaced)
 	}
 }
 
-// leasesByServer returns the indexes of the leases that each server has.
+// leasesByServer groups the indexes of the leases by their server.
 func (m *Monitor) leasesByServer(leases []backend.Watched) map[*server][]int {
 	byServer := make(map[*server][]int)
 	var s *server
@@ -68,93 +82,103 @@ func (m *Monitor) leasesByServer(leases []backend.Watched) map[*server][]int {
 	return byServer
 }
 
-// beginQuestion returns the turn of the watch of s. Unless that is Skip, the caller must end the question.
-func (m *Monitor) beginQuestion(s *server) (turn recovery.PollAction) {
+// beginPoll decides whether s gets a poll at this tick. A server that does not support the recovery
+// gets none. Unless the result is SkipPoll, the caller must call End on s.watch after the poll.
+func (m *Monitor) beginPoll(s *server) (action recovery.PollAction) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := clock.Now(); s.history.State(now) != recovery.Unsupported {
-		s.watch, turn = s.watch.Next(now)
+		s.watch, action = s.watch.Next(now)
 	}
-	return turn
+	return action
 }
 
-// askForEpoch asks the server of a lease, and calls report with each epoch that it learns of.
+// poll asks s, the server of the lease l, for its epoch, and calls onEpoch with each epoch that it
+// learns of.
 //
-// The connection of the watch lasts, so it may stay with an old master that the client has left. Or it is the only one that
-// has reached the new master. If there is a sign of either, the question is repeated on the client's own connections.
-func (m *Monitor) askForEpoch(s *server, riskPeriod time.Duration, l backend.Watched, turn recovery.PollAction, report func(*recovery.Epoch)) {
-	q := NewEpochCheck(l.Key, riskPeriod)
-	q.isAside = true
-	answer, err := s.aside.Run(l.Values, m.cfg.Client, m.PollScript(q), turn == recovery.PollInParallel)
-	if answer == "replica" { // The address may lead to its successor by now.
-		s.aside.Close()
+// During a failover, the watch's own connection and the client's pools can lead to different masters.
+// The connection may stay with an old master that the pools have left, or it may be the only one that
+// has reached the new master. If there is a sign of either, the poll is repeated through the pools.
+func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, action recovery.PollAction, onEpoch func(*recovery.Epoch)) {
+	c := NewEpochCheck(l.Key, riskPeriod)
+	c.bypassesPool = true
+	reply, err := s.pollConn.Run(l.Values, m.cfg.Client, m.PollScript(c), action == recovery.PollInParallel)
+	if reply == replicaReply {
+		s.pollConn.Close() // The master was demoted, and a new connection may reach its successor.
 		return
 	}
 	if err != nil {
-		m.seekSuccessor(s, riskPeriod, l, report)
-		m.noteLookWhileDown(q, answer)
+		m.seekSuccessor(s, riskPeriod, l, onEpoch)
+		m.observeWhileClusterIsDown(c, reply)
 		return
 	}
-	seen := m.noteAnswer(m.runner(l.Values), q, answer, report)
-	mayDiffer := !seen.isOfStanding || m.standing(l.Key).MayHaveSuccessor(clock.Now())
-	if seen.Epoch != nil && mayDiffer && s.isAskingPool.CompareAndSwap(false, true) {
-		go func() { // The pool may need a connection that it cannot get, and the watch must go on.
-			defer s.isAskingPool.Store(false)
-			if own := m.askPool(l, riskPeriod, report); own != nil && seen.Epoch.Seen.Before(own.Seen) {
-				s.aside.Close() // It leads to an earlier master.
+	info := m.recordPoll(m.poolRunner(l.Values), c, reply, onEpoch)
+	mayDiffer := !info.isKnownMaster || m.detector(l.Key).MayHaveSuccessor(clock.Now())
+	if info.Epoch != nil && mayDiffer && s.isPollingPool.CompareAndSwap(false, true) {
+		go func() { // The pool may wait long for a connection, and must not hold up the next poll.
+			defer s.isPollingPool.Store(false)
+			if ofPool := m.pollThroughPool(l, riskPeriod, onEpoch); ofPool != nil && info.Epoch.Seen.Before(ofPool.Seen) {
+				s.pollConn.Close() // It leads to an earlier master than the pools do.
 			}
 		}()
 	}
 }
 
-// PollScript returns watch.lua with the terms of q.
-func (m *Monitor) PollScript(q EpochCheck) scripts.Eval {
-	e, _ := m.AddConditions(q, scripts.Watch.EvalOn(q.Key))
+// PollScript returns watch.lua with the conditions of c. The script changes nothing on the server.
+func (m *Monitor) PollScript(c EpochCheck) scripts.Eval {
+	e, _ := m.AddConditions(c, scripts.Watch.EvalOn(c.Key))
 	return e
 }
 
-// askPool is like askForEpoch, on the connections that the locks use. It returns the epoch, or nil.
-func (m *Monitor) askPool(l backend.Watched, riskPeriod time.Duration, report func(*recovery.Epoch)) *recovery.Epoch {
-	if m.standing(l.Key).MayBeFailingOver(clock.Now()) {
-		m.cfg.Client.FindMaster(l.Values)
+// pollThroughPool polls on the connections that the locks use. It returns the epoch of the master
+// that they reach, or nil if no master has told its epoch.
+func (m *Monitor) pollThroughPool(l backend.Watched, riskPeriod time.Duration, onEpoch func(*recovery.Epoch)) *recovery.Epoch {
+	if m.detector(l.Key).MayBeFailingOver(clock.Now()) {
+		m.cfg.Client.FindMaster(l.Values) // The Sentinels know a new master before they announce it.
 	}
-	q := NewEpochCheck(l.Key, riskPeriod).WithReport()
-	answer, err := m.runner(l.Values)(m.PollScript(q))
-	if err != nil || answer == "replica" {
+	c := NewEpochCheck(l.Key, riskPeriod).WithReport()
+	reply, err := m.poolRunner(l.Values)(m.PollScript(c))
+	if err != nil || reply == replicaReply {
 		return nil
 	}
-	return m.noteAnswer(m.runner(l.Values), q, answer, report).Epoch
+	return m.recordPoll(m.poolRunner(l.Values), c, reply, onEpoch).Epoch
 }
 
-// noteAnswer records an answer of watch.lua, and reports its epoch if that is known. run is for the marker.
-func (m *Monitor) noteAnswer(run runner, q EpochCheck, answer any, report func(*recovery.Epoch)) ServerInfo {
-	_, seen := m.RecordReply(q, answer)
-	epoch := seen.Epoch
+// recordPoll records the reply to a poll, and calls onEpoch with the server's epoch. If that is a new
+// promotion, it first reads the marker with run, because a restoration needs the marker's time. If
+// the marker cannot be read, the leases learn nothing until a later poll succeeds.
+func (m *Monitor) recordPoll(run runner, c EpochCheck, reply any, onEpoch func(*recovery.Epoch)) ServerInfo {
+	_, info := m.RecordReply(c, reply)
+	epoch := info.Epoch
 	if epoch.NeedsMarker() {
-		epoch, _ = m.ResolvePromotion(q, epoch, run)
+		epoch, _ = m.ResolvePromotion(c, epoch, run)
 	}
 	if epoch != nil {
-		report(epoch)
+		onEpoch(epoch)
 	}
-	return seen
+	return info
 }
 
-// noteLookWhileDown records the answer, which may be nil, of a master whose Cluster is down. It may be the side of a partition that
-// has lost. Its epoch is not recorded, because no pause may pass while the holders cannot write.
-func (m *Monitor) noteLookWhileDown(q EpochCheck, answer any) {
-	if fields, _ := answer.([]any); len(fields) == 3 {
-		s := m.lockServer(q.Key)
+// observeWhileClusterIsDown takes the reply that has come with the error of a poll. That is nil, unless
+// the master has answered CLUSTERDOWN and the transport has repeated the poll without its key.
+//
+// Such a master may be on the losing side of a partition, so the detector needs its report. But its
+// epoch is not recorded: that would start the pause while holders cannot write their keys.
+func (m *Monitor) observeWhileClusterIsDown(c EpochCheck, reply any) {
+	if fields, _ := reply.([]any); len(fields) == 3 {
+		s := m.lockServer(c.Key)
 		defer m.mu.Unlock()
-		report, refusal := parseReport(fields[1], m.decidersToAsk(s))
-		m.noteLook(s, q, report.Replication, refusal)
+		report, refusal := parseReport(fields[1], m.failoverQuery(s))
+		m.observe(s, c, report.Replication, refusal)
 	}
 }
 
-// CloseIdle closes the idle connections of the watch.
+// CloseIdle closes the idle connections of the watch. A later poll opens a new one, because a renewed
+// lease is still polled for after its Locker has been closed.
 func (m *Monitor) CloseIdle() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range m.byServer {
-		s.aside.Close()
+		s.pollConn.Close()
 	}
 }

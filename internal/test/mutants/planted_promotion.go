@@ -47,7 +47,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "first-replica-goes-unnoticed", Breaks: "rule 2",
-		File: "internal/recovery/monitor/epoch.go", Old: "s.history.NeedsRefresh(q.Made)", New: "false",
+		File: "internal/recovery/monitor/epoch.go", Old: "s.history.NeedsRefresh(c.Made)", New: "false",
 		Test: explorer + "promotion-of-a-first-replica",
 	},
 	{
@@ -126,12 +126,12 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "old-master-answers-the-restoration", Breaks: "rule 1",
-		File: "internal/node/restore.go", Old: "r.lostIn.HasReplaced(seen.ReplicationID)", New: "false",
+		File: "internal/node/restore.go", Old: "r.lostIn.HasReplaced(info.ReplicationID)", New: "false",
 		Test: pairs + "promotion-without-renewal",
 	},
 	{
 		Name: "watch-stays-with-the-old-master", Breaks: "rule 1",
-		File: "internal/recovery/monitor/watch.go", Old: "seen.Epoch != nil && mayDiffer", New: "false && mayDiffer",
+		File: "internal/recovery/monitor/watch.go", Old: "info.Epoch != nil && mayDiffer", New: "false && mayDiffer",
 		Test: explorer + "promotion-without-renewal",
 	},
 	{
@@ -141,7 +141,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "restoration-ignores-the-date", Breaks: "rule 5",
-		File: "internal/node/recovery.go", Old: "cmp.Or(dated, reply.Epoch)", New: "cmp.Or(reply.Epoch, dated)",
+		File: "internal/node/recovery.go", Old: "cmp.Or(resolved, reply.Epoch)", New: "cmp.Or(reply.Epoch, resolved)",
 		Test: explorer + "promotion-and-once",
 	},
 	{
@@ -253,7 +253,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "crash-delays-the-hellos-of-the-successor", Breaks: "rule 1",
-		File: "internal/recovery/monitor/sentinels.go", Old: "ctx.Err() == nil && a.standing.ID() == id", New: "ctx.Err() == nil",
+		File: "internal/recovery/monitor/sentinels.go", Old: "ctx.Err() == nil && stale.detector.ID() == id", New: "ctx.Err() == nil",
 		Test: pairs + "sentinels-after-close",
 	},
 

@@ -99,7 +99,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
-		File: "handle.go", Old: "restarts < maxRestarts && h.isRestored(ctx, res.Decision)", New: "false",
+		File: "handle.go", Old: "restarts < maxRestarts && h.restoreAfterDenial(ctx, res.Decision)", New: "false",
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
