@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/test/tier"
 )
@@ -26,6 +26,6 @@ func TestAKeyThatIsNoLockIsLoggedEveryFiveMinutes(t *testing.T) {
 
 func TestAnEvictionHasARecordOfItsOwn(t *testing.T) {
 	f := newFixture(t)
-	f.hooks.Warning(distlock.Event{Context: t.Context(), Err: deployment.Evicts("allkeys-lru")})
+	f.hooks.Warning(distlock.Event{Context: t.Context(), Err: warning.Evicts("allkeys-lru")})
 	require.Equal(t, []string{"WARN Redis evicts keys"}, f.summary())
 }

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lilith/distlock/internal/advice/deployment"
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/scripts"
 )
@@ -28,11 +28,11 @@ func (s *evictionSchedule) claimCheck(now clock.Instant) bool {
 }
 
 // cutEviction removes the wrapper {'evicts', policy, answer}, and returns the warning that it stands for, or nil.
-func cutEviction(wrapped any) (answer any, warning error) {
+func cutEviction(wrapped any) (answer any, evicts error) {
 	fields, _ := wrapped.([]any)
 	if tag, _ := scripts.At[string](fields, 0); tag != "evicts" || len(fields) != 3 {
 		return wrapped, nil
 	}
 	policy, _ := scripts.At[string](fields, 1)
-	return fields[2], deployment.Evicts(policy)
+	return fields[2], warning.Evicts(policy)
 }

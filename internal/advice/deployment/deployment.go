@@ -8,7 +8,6 @@ import (
 
 	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
-	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 )
 
@@ -193,10 +192,4 @@ const InTheFile = "Make that change in the server's configuration file or flags 
 func Elsewhere(limitHarm string) string {
 	return "the service does not allow such a setting, " + limitHarm +
 		", or keep the locks on another server or on a quorum of your own"
-}
-
-// Evicts returns the warning about a server that evicts keys under the given policy. It matches health.ErrEvicts.
-func Evicts(policy string) error {
-	return wording.Errorf(health.ErrEvicts, "the server has evicted keys under the maxmemory-policy %s, so a lock can get a second "+
-		"owner and a job can run again (set maxmemory-policy to noeviction, or keep the locks on another Redis)", policy)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/majority"
 )
 
@@ -31,6 +32,12 @@ func NoMarker(refusal string) error {
 func NoVerdict(refusal string) error {
 	return wording.Errorf(errors.ErrUnsupported, "a master that is cut off and replaced goes on granting locks: %s (behind Sentinel, "+
 		"allow +psubscribe, +pubsub|numsub and &__sentinel__:hello; on a Cluster, allow +cluster|nodes)", refusal)
+}
+
+// Evicts returns the warning about a server that evicts keys under the given policy. It matches health.ErrEvicts.
+func Evicts(policy string) error {
+	return wording.Errorf(health.ErrEvicts, "the server has evicted keys under the maxmemory-policy %s, so a lock can get a second "+
+		"owner and a job can run again (set maxmemory-policy to noeviction, or keep the locks on another Redis)", policy)
 }
 
 // NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
