@@ -33,18 +33,6 @@ var buildCommand = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-var buildDir string
-
-func TestMain(m *testing.M) {
-	var err error
-	if buildDir, err = os.MkdirTemp("", "distlock-released"); err != nil {
-		panic(err)
-	}
-	code := m.Run()
-	_ = os.RemoveAll(buildDir)
-	os.Exit(code)
-}
-
 // A process is a running command.
 type process struct {
 	t              *testing.T
@@ -103,6 +91,7 @@ func join(parts ...[]string) []string {
 }
 
 func TestRunAcceptsReleasedFlagsAndEnvironment(t *testing.T) {
+	t.Parallel()
 	nodes, flags := startNodes(t, 3)
 	script := `echo "$DISTLOCK_KEY"; test -n "$DISTLOCK_TOKEN" && test "$DISTLOCK_FENCING_TOKEN" -gt 0`
 	command := []string{"--", "sh", "-c", script}
@@ -122,12 +111,14 @@ func TestRunAcceptsReleasedFlagsAndEnvironment(t *testing.T) {
 }
 
 func TestStatusAcceptsReleasedFlags(t *testing.T) {
+	t.Parallel()
 	_, flags := startNodes(t, 1)
 	start(t, nil, join([]string{"status", "--key", "job", "--node-timeout", "10s", "--json"}, flags)...).endsWith(0)
 }
 
 // With --help, chaos reads its flags and starts nothing.
 func TestChaosAcceptsReleasedFlags(t *testing.T) {
+	t.Parallel()
 	for _, flags := range [][]string{
 		{"--seed", "1"},
 		{"--duration", "1s"},
@@ -153,6 +144,7 @@ func TestChaosAcceptsReleasedFlags(t *testing.T) {
 }
 
 func TestExitCodesKeepTheirNumbers(t *testing.T) {
+	t.Parallel()
 	free, freeFlags := startNodes(t, 1)
 	held, heldFlags := startNodes(t, 1)
 	require.NoError(t, held[0].Set("job", "another owner"))
@@ -176,7 +168,7 @@ func TestExitCodesKeepTheirNumbers(t *testing.T) {
 		"the command is not found":       {127, join(run, freeFlags, []string{"--", file + "-missing"})},
 		"status: usage":                  {64, []string{"status", "--key", "job"}},
 		"status: unavailable":            {69, join([]string{"status", "--key", "job"}, downFlags)},
-		"status: held is a result":       {0, join([]string{"status", "--key", "job"}, heldFlags)},
+		"status: held is a result":       {0, join([]string{"status", "--key", "job", "--node-timeout", "10s"}, heldFlags)},
 		"chaos: the run is not possible": {2, []string{"chaos", "--nodes", "0"}},
 	} {
 		t.Run(name, func(t *testing.T) { start(t, nil, c.args...).endsWith(c.code) })
@@ -201,6 +193,7 @@ func requireFields(t *testing.T, object any, fields map[string]any) {
 }
 
 func TestStatusWritesReleasedFields(t *testing.T) {
+	t.Parallel()
 	nodes, flags := startNodes(t, 3)
 	const token = "22a0bd00-d15c-4bd1-a50e-989b2375f64d"
 	for _, n := range nodes {
@@ -233,6 +226,7 @@ func TestStatusWritesReleasedFields(t *testing.T) {
 }
 
 func TestChaosWritesReleasedFields(t *testing.T) {
+	t.Parallel()
 	p := start(t, nil, "chaos", "--simulate", "--seed", "3", "--seeds", "2", "--jobs", "1", "--report", "r.html")
 	p.endsWith(0)
 	text, err := os.ReadFile(filepath.Join(p.cmd.Dir, "r.json"))
@@ -250,6 +244,7 @@ func TestChaosWritesReleasedFields(t *testing.T) {
 }
 
 func TestOnceStatusAndReleaseKeepTheirFlagsAndFields(t *testing.T) {
+	t.Parallel()
 	_, flags := startNodes(t, 1)
 	lock := join(flags, []string{"--key", "job", "--node-timeout", "10s"})
 	once := join([]string{"run", "--once", "1h", "--owner", "web-7"}, lock, []string{"--", "echo", "ran"})
@@ -270,6 +265,7 @@ func TestOnceStatusAndReleaseKeepTheirFlagsAndFields(t *testing.T) {
 }
 
 func TestCheckKeepsItsFlagsAndFields(t *testing.T) {
+	t.Parallel()
 	server := redistest.Start(t)
 	check := []string{"check", "--node", "redis://" + server.Addr(), "--key", "myapp:", "--ttl", "1m", "--node-timeout", "10s"}
 	start(t, nil, check...).endsWith(0)
@@ -287,6 +283,7 @@ func TestCheckKeepsItsFlagsAndFields(t *testing.T) {
 }
 
 func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
+	t.Parallel()
 	config := filepath.Join(t.TempDir(), "sentinel.conf")
 	master := strings.Replace(redistest.Start(t).Addr(), ":", " ", 1)
 	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+master+" 1\n"), 0o600))
@@ -302,6 +299,7 @@ func TestClustersAndSentinelsKeepTheirFlagsAndVariables(t *testing.T) {
 
 // With --help, a subcommand reads its flags and starts nothing.
 func TestTheFlagsForConnectionsAndSettingsStay(t *testing.T) {
+	t.Parallel()
 	credentials := []string{"--password-file", "f", "--cacert", "f", "--cert", "f", "--cert-key", "f"}
 	for _, name := range []string{"run", "status", "list", "release", "check", "chaos"} {
 		start(t, nil, join([]string{name, "--min-replicas", "1"}, credentials, []string{"--help"})...).endsWith(0)
@@ -313,6 +311,7 @@ func TestTheFlagsForConnectionsAndSettingsStay(t *testing.T) {
 }
 
 func TestRunKeepsItsPasswordVariableAndTimeout(t *testing.T) {
+	t.Parallel()
 	node := miniredis.NewMiniRedis()
 	node.RequireAuth("secret") // before Start, because miniredis reads the password without its mutex
 	require.NoError(t, node.Start())
@@ -322,6 +321,7 @@ func TestRunKeepsItsPasswordVariableAndTimeout(t *testing.T) {
 }
 
 func TestPermitsReadersAndListKeepTheirFlagsAndFields(t *testing.T) {
+	t.Parallel()
 	nodes, flags := startNodes(t, 1)
 	flags = append(flags, "--node-timeout", "10s")
 	hold := func(stored string, args ...string) *process {
@@ -361,6 +361,7 @@ func TestPermitsReadersAndListKeepTheirFlagsAndFields(t *testing.T) {
 }
 
 func TestRunKeepsVerboseAndStatusTheAgeOfALease(t *testing.T) {
+	t.Parallel()
 	nodes, flags := startNodes(t, 1)
 	lock, now := join(flags, []string{"--key", "job", "--node-timeout", "10s"}), time.Now()
 	nodes[0].SetTime(now)
@@ -374,6 +375,7 @@ func TestRunKeepsVerboseAndStatusTheAgeOfALease(t *testing.T) {
 }
 
 func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
+	t.Parallel()
 	start(t, nil, "chaos", "--failover-guard", "1m", "--no-scenarios", "--help").endsWith(0)
 
 	config := filepath.Join(t.TempDir(), "sentinel.conf")
@@ -400,6 +402,7 @@ func TestTheFailoverGuardKeepsItsFlagsAndFields(t *testing.T) {
 }
 
 func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
+	t.Parallel()
 	master := redistest.Start(t)
 	lock := []string{"--node", master.Addr(), "--node-timeout", "10s", "--key", "my:job"}
 	guard := []string{"--min-replicas", "1", "--failover-guard", "1h"}
@@ -427,6 +430,7 @@ func TestStatusKeepsItsNotesConditionsAndWarnings(t *testing.T) {
 }
 
 func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
+	t.Parallel()
 	server := redistest.Start(t, "--save", "")
 	lock := []string{"--node", server.Addr(), "--node-timeout", "10s", "--key", "job"}
 	start(t, nil, join([]string{"check", "--no-fencing"}, lock)...).endsWith(0)
@@ -442,6 +446,7 @@ func TestStrictChecksUnfencedLocksAndBadKeysStay(t *testing.T) {
 }
 
 func TestAcceptedFindingsAndFrequentRenewalsStay(t *testing.T) {
+	t.Parallel()
 	lock := []string{"--node", redistest.Start(t, "--save", "").Addr(), "--node-timeout", "10s", "--key", "job"}
 	start(t, nil, join([]string{"run", "--renew-every", "250ms"}, lock, []string{"--", "true"})...).endsWith(0)
 
@@ -453,6 +458,7 @@ func TestAcceptedFindingsAndFrequentRenewalsStay(t *testing.T) {
 }
 
 func TestAFindingBehindSentinelKeepsItsServer(t *testing.T) {
+	t.Parallel()
 	config := filepath.Join(t.TempDir(), "sentinel.conf")
 	master := redistest.Start(t, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
 	require.NoError(t, os.WriteFile(config, []byte("sentinel monitor main "+strings.Replace(master.Addr(), ":", " ", 1)+" 1\n"), 0o600))
@@ -466,6 +472,7 @@ func TestAFindingBehindSentinelKeepsItsServer(t *testing.T) {
 }
 
 func TestTheTableOfFeaturesKeepsItsFlagAndFields(t *testing.T) {
+	t.Parallel()
 	check := []string{"check", "--node", redistest.Start(t).Addr(), "--node-timeout", "10s", "--features", "--json"}
 	var report map[string]any
 	out := start(t, nil, check...).endsWith(0)
@@ -482,6 +489,7 @@ func TestTheTableOfFeaturesKeepsItsFlagAndFields(t *testing.T) {
 }
 
 func TestTheRecoveryKeepsItsFlagVariableAndFields(t *testing.T) {
+	t.Parallel()
 	start(t, nil, "check", "--no-recovery", "--help").endsWith(0)
 
 	master := redistest.Start(t) // The command has been built by now, so status finds a server that is still new.
@@ -509,6 +517,7 @@ func TestTheRecoveryKeepsItsFlagVariableAndFields(t *testing.T) {
 }
 
 func TestRunKeepsItsProbes(t *testing.T) {
+	t.Parallel()
 	_, flags := startNodes(t, 1)
 	program := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(program.Close)
@@ -530,6 +539,7 @@ func TestRunKeepsItsProbes(t *testing.T) {
 }
 
 func TestScenariosKeepTheirNamesAndFields(t *testing.T) {
+	t.Parallel()
 	help := start(t, nil, "chaos", "--help").endsWith(0)
 	require.Subset(t, strings.Fields(strings.NewReplacer(",", " ", ".", " ").Replace(help)), []string{
 		"minority-down", "majority-down", "holder-killed", "holder-cut-off", "holder-paused", "restart-without-data", "failover",

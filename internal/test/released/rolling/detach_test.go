@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -12,25 +12,25 @@ import (
 
 func TestALeaseMovesFromOneVersionToTheOtherAndBack(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "moved:" + first + second
 		from, to := s.start(t, first, often), s.start(t, second, often)
-		held := from.acquire(key, time.Minute, 0)
+		held := from.Acquire(key, time.Minute, 0)
 		s.awaitKey(key)
 		var info string
 		for range 2 {
-			answer := from.ask("detach", key)
+			answer := from.Ask("detach", key)
 			require.Regexp(t, "^ok {", answer)
 			info = strings.TrimPrefix(answer, "ok ")
-			from.requireAnswer("ok", "release", key) // it leaves the key after Detach
-			to.requireAnswer("held", "acquire", key, time.Minute, 0)
-			require.Equal(t, held, to.requireLease(to.ask("resume", key, info)))
-			to.requireAnswer("ok", "extend", key)
-			require.Equal(t, held, from.requireLease(from.ask("inspect", key)))
+			from.RequireAnswer("ok", "release", key) // it leaves the key after Detach
+			to.RequireAnswer("held", "acquire", key, time.Minute, 0)
+			require.Equal(t, held, to.RequireLease(to.Ask("resume", key, info)))
+			to.RequireAnswer("ok", "extend", key)
+			require.Equal(t, held, from.RequireLease(from.Ask("inspect", key)))
 			from, to = to, from
 		}
-		from.requireAnswer("ok", "release", key)
-		require.Greater(t, from.acquire(key, time.Minute, testTimeout).fence, held.fence)
-		to.requireAnswer("lost", "resume", key, info)
+		from.RequireAnswer("ok", "release", key)
+		require.Greater(t, from.Acquire(key, time.Minute, testTimeout).Fence, held.Fence)
+		to.RequireAnswer("lost", "resume", key, info)
 	})
 }

@@ -3,8 +3,5 @@
 // successes. They also share permits, read locks, the failover guard and the marker of a promotion, and a lease can move
 // between them.
 //
-// It also tests that this version reads what a process of each stored format leaves in Redis, and that the two exclude
-// each other.
-//
-// The other versions are built from the history of the repository, so the tests run only with the tag integration.
+// The tests run only with the tags integration and long. Package released has a short test of the same promise.
 package rolling

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/released/worker"
 )
 
 const marker = "distlock:guard:1"
@@ -27,26 +28,26 @@ func TestOneVersionContinuesTheOthersFailoverGuard(t *testing.T) {
 			s := &servers{nodes: []*redistest.Server{master}}
 			first, second := s.start(t, order[0], often, guard), s.start(t, order[1], often, guard)
 
-			require.Contains(t, first.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			require.Contains(t, first.Ask("acquire", "job", time.Minute, 0), "locks resume in")
 			written := master.Do("GET", marker)
-			require.Contains(t, second.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			require.Contains(t, second.Ask("acquire", "job", time.Minute, 0), "locks resume in")
 			require.Equal(t, written, master.Do("GET", marker), "the guard has started again")
 
 			fields := strings.Fields(fmt.Sprint(written))
 			require.Len(t, fields, 3)
 			longer := s.start(t, current, often, "-failover-guard=2h")
-			require.Contains(t, longer.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			require.Contains(t, longer.Ask("acquire", "job", time.Minute, 0), "locks resume in")
 			raised := fields[0] + " " + fields[1] + " 7200000"
-			for _, p := range []*worker{first, second} {
-				require.Contains(t, p.ask("acquire", "job", time.Minute, 0), "locks resume in")
+			for _, p := range []*worker.Process{first, second} {
+				require.Contains(t, p.Ask("acquire", "job", time.Minute, 0), "locks resume in")
 				require.Equal(t, raised, master.Do("GET", marker))
 			}
 
 			master.Do("SET", marker, fields[0]+" 1 "+fields[2]) // The guard began long ago.
-			held := second.acquire("job", time.Minute, 0)
-			first.requireAnswer("held", "acquire", "job", time.Minute, 0)
-			second.requireAnswer("ok", "release", "job")
-			require.Greater(t, first.acquire("job", time.Minute, 0).fence, held.fence)
+			held := second.Acquire("job", time.Minute, 0)
+			first.RequireAnswer("held", "acquire", "job", time.Minute, 0)
+			second.RequireAnswer("ok", "release", "job")
+			require.Greater(t, first.Acquire("job", time.Minute, 0).Fence, held.Fence)
 		})
 	}
 }

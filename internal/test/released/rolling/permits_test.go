@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -11,41 +11,41 @@ import (
 
 func TestBothVersionsShareThePermits(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "pool:" + first + second
 		zero, one, waiter := s.start(t, second, often), s.start(t, first, often), s.start(t, second, never)
-		zero.acquire(key, 2*never, 0, "permits=2")
-		zero.requireAnswer("ok 0", "permit", key)
+		zero.Acquire(key, 2*never, 0, "permits=2")
+		zero.RequireAnswer("ok 0", "permit", key)
 		s.awaitKey(key)
-		held := one.acquire(key, 2*never, 0, "permits=2")
-		one.requireAnswer("ok 1", "permit", key)
+		held := one.Acquire(key, 2*never, 0, "permits=2")
+		one.RequireAnswer("ok 1", "permit", key)
 		s.awaitKey("{" + key + "}:distlock:permit:1")
-		waiter.requireAnswer("held", "acquire", key, time.Minute, 0, "permits=2")
+		waiter.RequireAnswer("held", "acquire", key, time.Minute, 0, "permits=2")
 
-		waiter.send("acquire", key, time.Minute, testTimeout, "permits=2")
+		waiter.Send("acquire", key, time.Minute, testTimeout, "permits=2")
 		s.awaitWaiter(key)
-		one.requireAnswer("ok", "release", key)
-		require.Greater(t, waiter.requireLease(waiter.receive()).fence, held.fence)
-		waiter.requireAnswer("ok 1", "permit", key)
-		one.requireAnswer("held", "acquire", key, time.Minute, 0, "permits=2")
+		one.RequireAnswer("ok", "release", key)
+		require.Greater(t, waiter.RequireLease(waiter.Receive()).Fence, held.Fence)
+		waiter.RequireAnswer("ok 1", "permit", key)
+		one.RequireAnswer("held", "acquire", key, time.Minute, 0, "permits=2")
 	})
 }
 
 func TestThePlainLockOfTheOtherVersionIsPermitZero(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "zero:" + first + second
 		plain, permits := s.start(t, first, often), s.start(t, second, often)
-		held := plain.acquire(key, time.Minute, 0)
+		held := plain.Acquire(key, time.Minute, 0)
 		s.awaitKey(key)
-		permits.acquire(key, time.Minute, 0, "permits=2")
-		permits.requireAnswer("ok 1", "permit", key)
+		permits.Acquire(key, time.Minute, 0, "permits=2")
+		permits.RequireAnswer("ok 1", "permit", key)
 		s.awaitKey("{" + key + "}:distlock:permit:1")
 
-		plain.requireAnswer("ok", "release", key)
+		plain.RequireAnswer("ok", "release", key)
 		last := s.start(t, second, often)
-		require.Greater(t, last.acquire(key, time.Minute, testTimeout, "permits=2").fence, held.fence)
-		last.requireAnswer("ok 0", "permit", key)
-		plain.requireAnswer("held", "acquire", key, time.Minute, 0)
+		require.Greater(t, last.Acquire(key, time.Minute, testTimeout, "permits=2").Fence, held.Fence)
+		last.RequireAnswer("ok 0", "permit", key)
+		plain.RequireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/released/worker"
 )
 
 // promotionMarker is what format 5 adds.
@@ -32,38 +33,22 @@ func TestBothVersionsShareTheMarkerOfAPromotion(t *testing.T) {
 			s := startPromoted(t)
 			first, second := s.start(t, order[0], often), s.start(t, order[1], often)
 
-			held := first.acquire(key, time.Minute, 0)
+			held := first.Acquire(key, time.Minute, 0)
 			written := s.nodes[0].Do("GET", promotionMarker)
 			require.Regexp(t, `^promotion [0-9a-f]{40} \d{13}$`, written)
-			second.requireAnswer("held", "acquire", key, time.Minute, 0)
-			first.requireAnswer("ok", "release", key)
+			second.RequireAnswer("held", "acquire", key, time.Minute, 0)
+			first.RequireAnswer("ok", "release", key)
 
-			next := second.acquire(key, time.Minute, 0)
-			require.Greater(t, next.fence, held.fence)
-			first.requireAnswer("held", "acquire", key, time.Minute, 0)
-			for _, w := range []*worker{first, second} {
-				w.requireAnswer("ok "+key, "list", prefix)
+			next := second.Acquire(key, time.Minute, 0)
+			require.Greater(t, next.Fence, held.Fence)
+			first.RequireAnswer("held", "acquire", key, time.Minute, 0)
+			for _, w := range []*worker.Process{first, second} {
+				w.RequireAnswer("ok "+key, "list", prefix)
 			}
 
-			second.requireAnswer("ok", "release", key)
-			require.Greater(t, first.acquire(key, time.Minute, 0).fence, next.fence)
+			second.RequireAnswer("ok", "release", key)
+			require.Greater(t, first.Acquire(key, time.Minute, 0).Fence, next.Fence)
 			require.Equal(t, written, s.nodes[0].Do("GET", promotionMarker), "the pause has started again")
 		})
 	}
-}
-
-// testStoredPromotion tests what format 5 adds.
-func testStoredPromotion(t *testing.T) {
-	t.Parallel()
-	s := startPromoted(t)
-	old := s.start(t, format5, often)
-	old.acquire("job", time.Minute, 0)
-	old.kill()
-	written := s.nodes[0].Do("GET", promotionMarker)
-	require.NotNil(t, written)
-
-	s.nodes[0].Do("EXPIRE", promotionMarker, 3600)
-	s.start(t, current, often).acquire("other", time.Minute, 0)
-	require.Equal(t, written, s.nodes[0].Do("GET", promotionMarker), "the pause has started again")
-	require.Greater(t, s.nodes[0].Do("TTL", promotionMarker), int64(3600), "the marker has not been read")
 }

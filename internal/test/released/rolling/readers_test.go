@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -12,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/released/worker"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -46,74 +47,70 @@ func mustRead(t *testing.T, l *distlock.Locker, key string) *distlock.Handle {
 	return h
 }
 
-func TestEachEarlierVersionIsAWriterToReaders(t *testing.T) {
+func TestTheLastReleaseIsAWriterToReaders(t *testing.T) {
 	t.Parallel()
-	onEach(t, allEarlier, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		if first != current {
 			return // the readers are in this process
 		}
 		ctx, key, l, writer := t.Context(), "read:"+second, s.locker(t), s.start(t, second, often)
-		refusal := "^held$"
-		if second == format1 { // it takes the set of readers for foreign data, and does not wait
-			refusal = "WRONGTYPE"
-		}
 		readers := []*distlock.Handle{mustRead(t, l, key), mustRead(t, l, key)}
 		s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", key) == int64(len(readers)) })
 		for _, reader := range readers {
-			require.Regexp(t, refusal, writer.ask("acquire", key, time.Minute, 0))
+			writer.RequireAnswer("held", "acquire", key, time.Minute, 0)
 			require.NoError(t, reader.Extend(ctx, 0), "the writer has left the reader's lease alone")
 			require.NoError(t, reader.Release(ctx))
 		}
 		s.await(func(n *redistest.Server) bool { return n.Do("EXISTS", key) == int64(0) })
-		writer.acquire(key, time.Hour, testTimeout)
+		writer.Acquire(key, time.Hour, testTimeout)
 		_, err := l.TryAcquire(ctx, key, distlock.WithShared())
 		require.ErrorIs(t, err, distlock.ErrHeld)
-		writer.requireAnswer("ok", "release", key)
+		writer.RequireAnswer("ok", "release", key)
 		mustRead(t, l, key)
 	})
 }
 
 func TestReadersOfBothVersionsShareALock(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "shared:" + first + second
-		workers := []*worker{s.start(t, first, often), s.start(t, second, often)}
+		workers := []*worker.Process{s.start(t, first, often), s.start(t, second, often)}
 		writer := s.start(t, second, often)
 		for _, reader := range workers {
-			reader.acquire(key, time.Minute, 0, "shared")
+			reader.Acquire(key, time.Minute, 0, "shared")
 		}
 		s.await(func(n *redistest.Server) bool { return n.Do("ZCARD", key) == int64(len(workers)) })
 		for _, reader := range slices.Backward(workers) { // the reader of the other version stays longer
-			writer.requireAnswer("held", "acquire", key, time.Minute, 0)
-			reader.requireAnswer("ok", "extend", key)
-			reader.requireAnswer("ok", "release", key)
+			writer.RequireAnswer("held", "acquire", key, time.Minute, 0)
+			reader.RequireAnswer("ok", "extend", key)
+			reader.RequireAnswer("ok", "release", key)
 		}
-		writer.acquire(key, time.Minute, testTimeout)
-		workers[0].requireAnswer("held", "acquire", key, time.Minute, 0, "shared")
+		writer.Acquire(key, time.Minute, testTimeout)
+		workers[0].RequireAnswer("held", "acquire", key, time.Minute, 0, "shared")
 	})
 }
 
 func TestAWaitingWriterOfOneVersionKeepsTheOthersNewReadersOut(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first + second
 		reader, newReader, writer := s.start(t, first, often), s.start(t, first, often), s.start(t, second, often)
-		reader.acquire(key, time.Hour, 0, "shared")
+		reader.Acquire(key, time.Hour, 0, "shared")
 		s.awaitKey(key)
-		writer.send("acquire", key, time.Minute, testTimeout)
+		writer.Send("acquire", key, time.Minute, testTimeout)
 		s.awaitKey("{" + key + "}:distlock:writers")
 		// The writer's record expires if its process stalls, so a new reader may get in now and then.
-		for began := time.Now(); newReader.ask("acquire", key, time.Minute, 0, "shared") != "held"; {
+		for began := time.Now(); newReader.Ask("acquire", key, time.Minute, 0, "shared") != "held"; {
 			require.Less(t, time.Since(began), testTimeout, "new readers are not kept out")
-			newReader.requireAnswer("ok", "release", key)
+			newReader.RequireAnswer("ok", "release", key)
 		}
-		reader.requireAnswer("ok", "release", key)
-		writer.requireLease(writer.receive())
+		reader.RequireAnswer("ok", "release", key)
+		writer.RequireLease(writer.Receive())
 
-		newReader.send("acquire", key, time.Minute, testTimeout, "shared")
+		newReader.Send("acquire", key, time.Minute, testTimeout, "shared")
 		s.awaitKey("{" + key + "}:distlock:readers")
-		writer.requireAnswer("ok", "release", key)
-		newReader.requireLease(newReader.receive())
-		writer.requireAnswer("held", "acquire", key, time.Minute, 0)
+		writer.RequireAnswer("ok", "release", key)
+		newReader.RequireLease(newReader.Receive())
+		writer.RequireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }

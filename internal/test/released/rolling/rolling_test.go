@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && long
 
 package rolling_test
 
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/released/worker"
 )
 
 const (
@@ -70,20 +71,18 @@ var deployments = map[string]func(*testing.T) *servers{
 	},
 }
 
-// onEach runs a test on each deployment, with each of the old versions before and after the current one.
-func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers, first, second string)) {
+// onEach runs a test on each deployment, with the last release before and after the current one.
+func onEach(t *testing.T, test func(t *testing.T, s *servers, first, second string)) {
 	require.NoError(t, buildWorkers())
 	for name, start := range deployments {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			for _, old := range versions {
-				for _, order := range [][2]string{{old, current}, {current, old}} {
-					t.Run(order[0]+", then "+order[1], func(t *testing.T) {
-						t.Parallel()
-						test(t, s, order[0], order[1])
-					})
-				}
+			for _, order := range [][2]string{{release, current}, {current, release}} {
+				t.Run(order[0]+", then "+order[1], func(t *testing.T) {
+					t.Parallel()
+					test(t, s, order[0], order[1])
+				})
 			}
 		})
 	}
@@ -91,37 +90,37 @@ func onEach(t *testing.T, versions []string, test func(t *testing.T, s *servers,
 
 func TestOneVersionRespectsTheOthersLock(t *testing.T) {
 	t.Parallel()
-	onEach(t, allEarlier, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		holder, other := s.start(t, first, often), s.start(t, second, often)
 		key := "lock:" + first + second
-		held := holder.acquire(key, 3*time.Second, 0)
+		held := holder.Acquire(key, 3*time.Second, 0)
 		for end := time.Now().Add(4 * time.Second); time.Now().Before(end); { // longer than the TTL
-			other.requireAnswer("held", "acquire", key, time.Minute, 0)
+			other.RequireAnswer("held", "acquire", key, time.Minute, 0)
 			time.Sleep(10 * time.Millisecond)
 		}
-		require.Equal(t, held, other.requireLease(other.ask("inspect", key)))
-		holder.requireAnswer("ok", "extend", key)
-		holder.requireAnswer("ok", "release", key)
-		other.requireAnswer("ok free", "inspect", key)
+		require.Equal(t, held, other.RequireLease(other.Ask("inspect", key)))
+		holder.RequireAnswer("ok", "extend", key)
+		holder.RequireAnswer("ok", "release", key)
+		other.RequireAnswer("ok free", "inspect", key)
 
-		next := other.acquire(key, time.Minute, 0)
-		require.Greater(t, next.fence, held.fence)
-		holder.requireAnswer("held", "acquire", key, time.Minute, 0)
-		other.requireAnswer("ok", "release", key)
-		require.Greater(t, holder.acquire(key, time.Minute, 0).fence, next.fence)
+		next := other.Acquire(key, time.Minute, 0)
+		require.Greater(t, next.Fence, held.Fence)
+		holder.RequireAnswer("held", "acquire", key, time.Minute, 0)
+		other.RequireAnswer("ok", "release", key)
+		require.Greater(t, holder.Acquire(key, time.Minute, 0).Fence, next.Fence)
 	})
 }
 
 func TestTokensRiseAfterTheOtherVersionsCounterHasExpired(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key, last := "expired:"+first+second, int64(0)
 		for _, version := range []string{first, second, first} {
 			w := s.start(t, version, often) // a new process has seen no token
-			next := w.acquire(key, time.Minute, testTimeout)
-			require.Greater(t, next.fence, last)
-			last = next.fence
-			w.requireAnswer("ok", "release", key)
+			next := w.Acquire(key, time.Minute, testTimeout)
+			require.Greater(t, next.Fence, last)
+			last = next.Fence
+			w.RequireAnswer("ok", "release", key)
 			s.do("PEXPIRE", "{"+key+"}:fence", 0)
 		}
 	})
@@ -129,32 +128,32 @@ func TestTokensRiseAfterTheOtherVersionsCounterHasExpired(t *testing.T) {
 
 func TestOneVersionReplacesACrashedProcessOfTheOther(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		crashed, other := s.start(t, first, often), s.start(t, second, often)
 		key := "crashed:" + first + second
-		held := crashed.acquire(key, 2*time.Second, 0)
-		crashed.kill()
-		require.Greater(t, other.acquire(key, time.Minute, testTimeout).fence, held.fence)
+		held := crashed.Acquire(key, 2*time.Second, 0)
+		crashed.Kill()
+		require.Greater(t, other.Acquire(key, time.Minute, testTimeout).Fence, held.Fence)
 	})
 }
 
 func TestOneVersionWakesTheOthersWaiter(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		holder, waiter := s.start(t, first, often), s.start(t, second, never)
 		key := "waited:" + first + second
-		held := holder.acquire(key, 2*never, 0)
-		s.await(func(n *redistest.Server) bool { return n.Do("GET", key) == held.token })
-		waiter.send("acquire", key, time.Minute, testTimeout)
+		held := holder.Acquire(key, 2*never, 0)
+		s.await(func(n *redistest.Server) bool { return n.Do("GET", key) == held.Token })
+		waiter.Send("acquire", key, time.Minute, testTimeout)
 		s.awaitWaiter(key)
-		holder.requireAnswer("ok", "release", key)
-		require.Greater(t, waiter.requireLease(waiter.receive()).fence, held.fence)
+		holder.RequireAnswer("ok", "release", key)
+		require.Greater(t, waiter.RequireLease(waiter.Receive()).Fence, held.Fence)
 	})
 }
 
 func TestBothVersionsTakeTurns(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		key := "turns:" + first + second
 		var (
 			mu   sync.Mutex
@@ -162,18 +161,18 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 			last int64
 			all  sync.WaitGroup
 		)
-		take := func(t *testing.T, w *worker) {
-			next := w.acquire(key, time.Minute, testTimeout)
+		take := func(t *testing.T, w *worker.Process) {
+			next := w.Acquire(key, time.Minute, testTimeout)
 			mu.Lock()
 			require.False(t, held, "another process holds the lock")
-			require.Greater(t, next.fence, last)
-			held, last = true, next.fence
+			require.Greater(t, next.Fence, last)
+			held, last = true, next.Fence
 			mu.Unlock()
 			time.Sleep(time.Millisecond) // the work
 			mu.Lock()
 			held = false
 			mu.Unlock()
-			w.requireAnswer("ok", "release", key)
+			w.RequireAnswer("ok", "release", key)
 		}
 		for _, version := range []string{first, second, first, second} {
 			all.Go(func() {
@@ -191,40 +190,40 @@ func TestBothVersionsTakeTurns(t *testing.T) {
 
 func TestOneVersionLearnsTheResultOfTheOthersRun(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		runner, waiter := s.start(t, first, often), s.start(t, second, often)
 		begin := func(key string, period time.Duration) {
-			runner.requireAnswer("running", "once", key, period)
+			runner.RequireAnswer("running", "once", key, period)
 			s.awaitKey(key)
-			waiter.send("once", key, period)
+			waiter.Send("once", key, period)
 			s.awaitWaiter(key)
 			time.Sleep(5 * time.Millisecond) // the work
 		}
 		begin("within"+first+second, time.Hour)
-		runner.requireAnswer("ok", "succeed")
-		require.Equal(t, "ok skipped", waiter.receive())
-		waiter.requireAnswer("ok skipped", "once", "within"+first+second, time.Hour)
+		runner.RequireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.Receive())
+		waiter.RequireAnswer("ok skipped", "once", "within"+first+second, time.Hour)
 
 		begin("beyond"+first+second, time.Millisecond) // only the record tells of this success
-		runner.requireAnswer("ok", "succeed")
-		require.Equal(t, "ok skipped", waiter.receive())
+		runner.RequireAnswer("ok", "succeed")
+		require.Equal(t, "ok skipped", waiter.Receive())
 
 		begin("failed"+first+second, time.Hour)
-		runner.requireAnswer("fail", "fail")
-		require.Equal(t, "running", waiter.receive())
-		waiter.requireAnswer("ok", "succeed")
-		runner.requireAnswer("ok skipped", "once", "failed"+first+second, time.Hour)
+		runner.RequireAnswer("fail", "fail")
+		require.Equal(t, "running", waiter.Receive())
+		waiter.RequireAnswer("ok", "succeed")
+		runner.RequireAnswer("ok skipped", "once", "failed"+first+second, time.Hour)
 	})
 }
 
 func TestASuccessHoldsTheLockForTheOtherVersion(t *testing.T) {
 	t.Parallel()
-	onEach(t, lastRelease, func(t *testing.T, s *servers, first, second string) {
+	onEach(t, func(t *testing.T, s *servers, first, second string) {
 		holder, other := s.start(t, first, often), s.start(t, second, often)
 		key := "job:" + first + second
-		holder.send("once", key, time.Hour)
-		require.Equal(t, "running", holder.receive())
-		holder.requireAnswer("ok", "succeed")
-		other.requireAnswer("held", "acquire", key, time.Minute, 0)
+		holder.Send("once", key, time.Hour)
+		require.Equal(t, "running", holder.Receive())
+		holder.RequireAnswer("ok", "succeed")
+		other.RequireAnswer("held", "acquire", key, time.Minute, 0)
 	})
 }

@@ -1,8 +1,8 @@
-//go:build integration
+//go:build integration && long
 
-// Command worker takes and releases locks as told on its standard input. The tests build it from
-// the tree and from a commit of each stored format. So it looks up the names of formats 2 and 4 at run time,
-// and has those of format 3 in a file that the builds of earlier commits leave out.
+// Command program takes and releases locks as told on its standard input. The tests build it from the tree
+// and from the last release, and the generator of their data from the commit of each stored format. So it looks
+// up the names of formats 2 and 4 at run time, and has those of format 3 in a file that earlier builds leave out.
 //
 // Requests are lines, and so are answers:
 //
