@@ -11,6 +11,8 @@ package tier
 
 import (
 	"cmp"
+	"fmt"
+	"hash/fnv"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -77,9 +79,16 @@ func Seed(tb testing.TB) uint64 {
 // The source of the tokens belongs to the whole process, so neither the test nor a parent may be parallel.
 func Seeded(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	cryptotest.SetGlobalRandom(t, Seed(t))
+	// Each subtest and each round of a loop gets other tokens, or repeating a test would try nothing new.
+	rounds[t]++
+	stream := fnv.New64a()
+	_, _ = fmt.Fprintln(stream, Seed(t), t.Name(), rounds[t])
+	cryptotest.SetGlobalRandom(t, stream.Sum64())
 	synctest.Test(t, test)
 }
+
+// rounds counts each test's calls of Seeded.
+var rounds = make(map[*testing.T]int)
 
 // Optimized reports whether the compiler inlines: if not, allocations and frames are
 // others.
