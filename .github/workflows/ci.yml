@@ -14,11 +14,11 @@ permissions:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the tests build earlier versions too
+          fetch-depth: 0 # the tests build the last release too
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x

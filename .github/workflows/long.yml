@@ -3,13 +3,30 @@ name: Long run
 on:
   schedule:
     - cron: "0 3 * * 1"
-  workflow_dispatch:
+  workflow_dispatch: # also runs the parts that precede a release
 
 permissions:
   contents: read
 
 jobs:
+  long:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # the tests build the last release too
+      - uses: actions/setup-go@v7
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - uses: mamba-org/setup-micromamba@v3
+      - run: bash .ci/long
+      - run: bash .ci/long goredis # go-redis can change without a commit of ours
+        if: ${{ !cancelled() }}
+
   list:
+    if: github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     timeout-minutes: 5
     outputs:
@@ -17,12 +34,12 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - id: list
-        run: echo "parts=$(bash .ci/long | cut -d ' ' -f 1 | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "parts=$(bash .ci/long list | sed '1,/^# before a release/d' | cut -d ' ' -f 1 | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
-  long:
+  release:
     needs: list
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -30,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the tests build earlier versions too
+          fetch-depth: 0 # the tests build the last release too
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x

@@ -128,7 +128,7 @@ for arg; do # tests and tools of this repository: their packages must exist
 	esac
 done`,
 	"distlock": `case "$*" in
-chaos*) # The gate has a run with scenarios. This one is too short for a verdict, so it exits with 2, but has no error.
+chaos*) # The long run has a run with scenarios. This one is too short for a verdict, so it exits with 2, but has no error.
 	exec 3>&1
 	error=$("$0.real" "$@" --duration 300ms ` + tier.Size("--no-scenarios", "") + ` 2>&1 >&3) && code=0 || code=$?
 	if [ $code = 2 ] && [ -z "$error" ]; then exit 0; fi

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	usualSeeds  = 6  // go test tries a few seeds; .ci/run and .ci/long choose more
+	usualSeeds  = 6  // go test tries a few seeds; .ci/long chooses more
 	matrixSeeds = 50 // a run of at least so many has to cover the matrix of faults
 )
 

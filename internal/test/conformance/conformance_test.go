@@ -92,7 +92,7 @@ func TestMain(m *testing.M) {
 }
 
 // TestConformance runs all cases on all kinds of Locker, on virtual time. The gate also runs them on real servers of
-// each size, with the race detector. So five nodes, and the race detector on miniredis, are left to the long run.
+// each size. So five nodes, and the race detector on miniredis, need the tag long.
 func TestConformance(t *testing.T) {
 	maxNodes := tier.Size(3, 5)
 	if tier.Race {

@@ -102,7 +102,7 @@ func (r *runner) runTest(program, pkg, name, bug string) (string, error) {
 	cmd := exec.Command(program, "-test.v", "-test.failfast", "-test.timeout=10m",
 		"-test.run=^"+strings.ReplaceAll(name, "/", "$/^")+"$")
 	cmd.Dir = filepath.Join(r.root, pkg)
-	cmd.Env = append(os.Environ(), bugVariable+"="+bug, "DISTLOCK_SEED=1", "DISTLOCK_SEEDS=50") // as in the gate
+	cmd.Env = append(os.Environ(), bugVariable+"="+bug, "DISTLOCK_SEED=1", "DISTLOCK_SEEDS=50") // enough to cover the simulated faults
 	output, err := cmd.CombinedOutput()
 	return string(output), err
 }

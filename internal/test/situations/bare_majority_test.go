@@ -107,8 +107,8 @@ type doomedQuorum struct {
 	calls      sync.WaitGroup
 }
 
-// The long run has 200 rounds of each kind, and kills the master a second after the grants. The gate
-// leaves a busy machine more time, but still kills before the first renewal.
+// With the tag long, the test has 200 rounds of each kind, and kills the master a second after the grants.
+// Otherwise it leaves a busy machine more time, but still kills before the first renewal.
 func TestTheWinnerOfAContestedVoteOutlastsTheDeathOfOneOfItsMasters(t *testing.T) {
 	t.Parallel()
 	kills, roundsPerKill, delay := tier.Size(1, 5), tier.Size(8, 40), tier.Size(5*time.Second, time.Second)

@@ -120,8 +120,8 @@ func contestKey(i int64) string { return fmt.Sprint("job:", i) }
 func hasReader(i int64) bool    { return i%10 == 3 }
 func hasPermits(i int64) bool   { return i%10 == 6 }
 
-// startTaking asks for a hundred keys in the first two seconds, and then for five a second. The gate has fewer, because
-// a busy machine must restore them within the pause.
+// startTaking asks for a hundred keys in the first two seconds, and then for five a second. Without the tag long
+// it asks for fewer, because a busy machine must restore them within the pause.
 func (c *contest) startTaking() {
 	c.every(20*time.Millisecond, func() {
 		i := c.keys.Add(1)

@@ -71,8 +71,8 @@ func rollingCases() (cases []rollingCase) {
 	return cases
 }
 
-// The long run has all cases, and a deadline of a second. The gate shares its processors with other
-// tests, so it plays two cases with a deadline that only an outage reaches.
+// With the tag long, the test has all cases, and a deadline of a second. Otherwise it plays two cases
+// with a deadline that only an outage reaches.
 func TestARollingRestartOfAQuorumFailsAtMostOnePercentOfTheCallsAndNoLease(t *testing.T) {
 	// The test is not parallel, because its load would disturb the other tests, and theirs would fail its calls.
 	cases := rollingCases()
@@ -437,7 +437,7 @@ func (u *quorumUsers) finish(percent int) {
 		u.t.Skip("inconclusive: the machine is too busy for these counts to say anything about the library")
 	}
 	for _, c := range u.counts {
-		// TryDo makes only one attempt, which the busy machine of the gate can fail.
+		// TryDo makes only one attempt, which a busy machine can fail.
 		isJudged := tier.Long || c != u.tryDos
 		isTooMany := isJudged && 100*(c.failed-c.excused) > percent*c.calls
 		if isTooMany || c.failed == c.calls {

@@ -43,7 +43,7 @@ func builtWith(flag, value string) bool {
 	})
 }
 
-// Size returns usual, or long in the long run.
+// Size returns usual, or long with the tag long.
 func Size[T any](usual, long T) T {
 	if Long {
 		return long
@@ -51,11 +51,10 @@ func Size[T any](usual, long T) T {
 	return usual
 }
 
-// Rounds returns how many of n random cases a test runs: all in the long run, and otherwise a sixth.
+// Rounds returns how many of n random cases a test runs: all with the tag long, and otherwise a sixth.
 func Rounds(n int) int { return Size(max(n/6, 1), n) }
 
 // Slow skips a test in the default tier. It is for a test that needs no server, but computes for a second or more.
-// The gate finds the call, which must be in the test function itself, and runs the test once.
 func Slow(tb testing.TB) {
 	tb.Helper()
 	if !Integration {
