@@ -1,4 +1,5 @@
--- date: tell since when this master is known as promoted. INFO does not say, so the first to ask leaves a marker.
+-- date: read the marker of a promotion, or write it. INFO does not tell when a master was promoted, so all processes
+-- use the time at which the first of them asked: see recovery.Marker.
 --
 -- KEYS  1 the marker, which is 'promotion', the master_replid, and the server's clock in ms at the first request
 -- ARGV  1 the promotion: see lib/promotion.lua

@@ -19,7 +19,7 @@ const (
 	ByOwner   = "by-owner"
 	ByAge     = "by-age"
 
-	// What lib/deciders.lua asks.
+	// The failover queries of lib/deciders.lua.
 	AskSentinels     = "ask-sentinels"
 	AskMasters       = "ask-masters"
 	AskMastersIfLate = "ask-masters-if-late"

@@ -1,11 +1,11 @@
--- readDeciders reads what a master knows about those who could replace it. info is its INFO replication. A word of terms
--- chooses the question:
+-- readDeciders answers the failover query, which is a word of the conditions in terms. It tells what a master knows of
+-- the Sentinels or the other masters, which can start a failover. info is its INFO replication. The queries are:
 --
 --   'ask-sentinels'        the number of its Sentinels. Lockers subscribe by pattern, so they are not counted
 --   'ask-masters'          1 if most masters of its Cluster have left a ping unanswered for 3 s, and otherwise 0
 --   'ask-masters-if-late'  the same if a replica lags, and otherwise 0. CLUSTER NODES costs much
 --
--- The result is 0 without such a word, and a text if the server refuses the command.
+-- The result is 0 without such a word, and a text if the server rejects the command.
 local function readDeciders(terms, info)
   local function ask(...)
     local isChecked, isAllowed = pcall(redis.acl_check_cmd, ...) -- A refused command would add to the ACL LOG.

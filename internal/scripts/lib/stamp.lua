@@ -1,11 +1,11 @@
--- Sets epoch and isPaused to the results of readEpoch in lib/epoch.lua, unless the server has the stamp of terms.
+-- The epoch check. Unless the server has the known fingerprint (stamp), it sets epoch and isPaused to the results of
+-- readEpoch in lib/epoch.lua. Each new epoch changes the fingerprint, so none can grant a lock without a report.
 --
--- terms has the words of recovery.Terms: the stamp, the least age in ms, that for a server that has loaded no keys,
--- and the run_ids and promotions whose pause is over. The stamp is an answer of LASTSAVE, or 1 for none. Or it is
--- 'replid:' and the master_replid, or 'none' for a server that refuses LASTSAVE.
+-- terms has the recovery.Conditions: FINGERPRINT MIN-AGE MIN-AGE-IF-EMPTY [SERVING-ID ...] [not-FORMER-ID] [FAILOVER-QUERY]
+-- The ages are in ms. FINGERPRINT is an answer of LASTSAVE, or 'replid:' and the master_replid. To force a report it is 1,
+-- or 'none' if LASTSAVE must not be called. lib/deciders.lua has the queries.
 --
--- Two words may follow: 'not-' and the master_replid of a master that was replaced, and a question for lib/deciders.lua. On
--- that master, the script fails with READONLY, because only that error makes the client drop the connection.
+-- The replaced master FORMER-ID fails with READONLY, because only that error makes the client drop the connection.
 local stamp = string.match(terms, '^%d+')
 local saved, hasStamp = stamp and redis.pcall('LASTSAVE'), false
 if stamp then
