@@ -24,16 +24,17 @@ type failure struct {
 	asked  clock.Instant  // the start of the attempt that has the votes
 
 	// These are for a split vote.
-	isWithheld bool   // see backend.Obstacle
-	hasOwner   bool   // the call that met it skips for an owner, and has found one all the same
-	lacksOwner bool   // it has outlasted the tiebreak, and the call that met it has seen no sign of an owner
-	proof      *proof // of a runoff that has ended without an owner: the attempt that may still show one, or nil
+	isFreeOnMajority bool         // see backend.Obstacle
+	justifiesSkip    bool         // the call that met it skips its work for a holder, and has found one
+	showsOnlyRivals  bool         // it has outlasted the tiebreak, and the call that met it has seen no sign of a holder
+	proof            *sharedProof // of a runoff that has ended without a holder: the attempt that may still show one, or nil
 }
 
 // failureOf returns the failure that res stands for. Its cause is retry.None if the nodes have agreed.
 func failureOf(res *backend.AcquireResult) failure {
 	return failure{
-		cause: causeOfAttempt(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner), isWithheld: res.IsWithheld,
+		cause: causeOfAttempt(res), votes: res.Votes, owner: res.Owner, detail: readersDetail(res.Owner),
+		isFreeOnMajority: res.IsFreeOnMajority,
 	}
 }
 
@@ -62,7 +63,7 @@ func (f *failure) sentinel() error {
 		return nil
 	case f.cause == retry.Rejected:
 		return ErrRejected
-	case f.isRefusal() && !f.isWithheld:
+	case f.isRefusal() && !f.isFreeOnMajority:
 		return ErrHeld
 	}
 	return ErrUnavailable
@@ -88,13 +89,13 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 	isShortRepeat := isLast && isUnanswered && a.failure.cause == retry.Unanswered && a.limit.MajorityTimeout > 0
 	failed := retry.Attempt{
 		Cause: f.cause, Start: a.current.term.Start, End: clock.Now(), Remaining: res.Remaining, Jitter: a.current.jitter,
-		TimedOut:     isUnanswered && (res.Verdict == backend.Agreed || !failedFast(res.Votes)),
-		InGuard:      isUnanswered && backend.AnyFailedWith(res.Votes, health.ErrFailoverGuard),
-		SilentHolder: res.SilentHolder, MetReaders: res.MetReaders, Unrequested: a.current.handOvers > 0,
+		TimedOut:         isUnanswered && (res.Verdict == backend.Agreed || !failedFast(res.Votes)),
+		InGuard:          isUnanswered && backend.AnyFailedWith(res.Votes, health.ErrFailoverGuard),
+		HolderWontNotify: res.HolderWontNotify, MetReaders: res.MetReaders, Unrequested: a.current.handOvers > 0,
 	}
-	mayHaveOwner := a.seekOwner(&f, &failed, res.Suspects)
+	mayBeHeld := a.seekHolder(&f, &failed, res.Suspects)
 	a.history.Record(failed, a.limit.NodeTimeout)
-	f.lacksOwner = f.cause == retry.Split && !mayHaveOwner && !a.history.IsInTiebreak()
+	f.showsOnlyRivals = f.cause == retry.Split && !mayBeHeld && !a.history.IsInTiebreak()
 	if !isShortRepeat {
 		a.failure = f
 	}

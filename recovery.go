@@ -16,15 +16,18 @@ import (
 
 // This file has what calls and handles do when a restart or a failover may have lost their keys.
 // Package recovery has the rules, and package monitor finds the new epoch, which is one run of a
-// server process or the part of it since a promotion. A new epoch pauses: it grants no lock for a
-// few seconds. The file has four parts:
+// server process or the part of it since a promotion. While the epoch is new, it pauses: it grants
+// this Locker no lock for a few seconds from when the Locker first meets it. The file has four parts:
 //
 //   - A call that meets the pause waits for its end, and asks again (waitOutPauses).
 //   - The watch polls the servers twice a second while the Locker has leases (watchList).
-//   - A holder uses the pause to restore its key, which means to create it again (Handle.restore).
+//   - A holder uses the pause to send a restoration, which is a request that creates its key again if
+//     the server has lost it (Handle.restore).
 //   - A lease on a replaced master falls back to the term that the new master has (termLog).
 //
-// Nothing here lengthens a lease. A restoration keeps the lease's term, and a fallback shortens it.
+// A term is the period for which the acquisition, or one extension, lets the holder rely on its
+// lease. Nothing here lengthens a lease. A restoration keeps the lease's term, and a fallback
+// shortens it.
 
 // riskPeriod returns the [recovery.RiskPeriod] for a lease of ttl. Other processes most likely use
 // Config.TTL, so a shorter ttl does not shorten it.
@@ -35,19 +38,21 @@ func (l *Locker) riskPeriod(ttl time.Duration) time.Duration {
 // On a quorum, one call may meet the restarts of several nodes in a row. These limits keep a server
 // that crashes again and again from holding up the call for ever.
 const (
-	// maxRestarts is how often an extension is repeated after its key has been restored.
-	maxRestarts = 3
+	// maxRepeatedExtensions is how often Handle.extend sends an extension again that was denied because
+	// of a restart, each time after a restoration.
+	maxRepeatedExtensions = 3
 
-	// maxPaused is the total wait after which an attempt does not begin to wait for another pause.
-	// It allows for three restarts or two promotions, or for the verdict on a doubted master.
-	maxPaused = recovery.PromotionPause + recovery.WatchInterval
+	// pauseBudget limits waitOutPauses, which begins no further wait once its waits add up to this much.
+	// The last wait may exceed the budget by a whole pause. The budget allows for three restarts or two
+	// promotions, or for finding out whether a master with signs of a failover has been replaced.
+	pauseBudget = recovery.PromotionPause + recovery.WatchInterval
 )
 
 // waitOutPauses returns res, the result of the current attempt, unless a server's pause is the
 // reason for its failure. It then waits until the pause is over, asks again, and returns the new
 // result. To the caller that looks like one slow attempt, so it uses up no retry.
 func (a *acquisition) waitOutPauses(res backend.AcquireResult) backend.AcquireResult {
-	for paused := time.Duration(0); res.Pause > 0 && paused < maxPaused; {
+	for paused := time.Duration(0); res.Pause > 0 && paused < pauseBudget; {
 		paused += max(res.Pause, recovery.WatchInterval) // The minimum limits the number of requests.
 		if a.stage == inQueue {
 			a.waiter.NotePause(clock.Now().Add(res.Pause))
@@ -83,8 +88,8 @@ type watchList struct {
 	hasTimer bool
 }
 
-// watch adds the lease of h, which has just begun, to the watch.
-func (l *Locker) watch(h *Handle) {
+// addToWatch adds the lease of h, which has just begun, to the watch.
+func (l *Locker) addToWatch(h *Handle) {
 	if !l.recovers {
 		return
 	}
@@ -102,9 +107,9 @@ func (l *Locker) watch(h *Handle) {
 	}
 }
 
-// unwatch frees the pinned place of a lease that is being released. The next tick removes unpinned
-// leases, and leases that have ended in another way.
-func (l *Locker) unwatch(h *Handle) {
+// removeFromWatch frees the pinned place of a lease that is being released. The next tick removes
+// unpinned leases, and leases that have ended in another way.
+func (l *Locker) removeFromWatch(h *Handle) {
 	l.watched.mu.Lock()
 	defer l.watched.mu.Unlock()
 	delete(l.watched.pinned, h)
@@ -127,7 +132,7 @@ func (l *Locker) pollServers() {
 	for i, h := range handles {
 		req.Leases[i] = backend.Watched{Key: h.leaseKey, Values: h.ctx}
 	}
-	l.store.Watch(req)
+	l.store.PollServers(req)
 }
 
 // dueHandles returns the leases to poll for at this tick, and sets the timer for the next tick unless
@@ -185,7 +190,7 @@ type recoveryState struct {
 	state    recovery.LeaseState // decides which epochs may have lost the key
 	underWay int                 // how many restorations noteEpoch has begun that have not returned
 	beganAt  clock.Instant       // when it began the latest one
-	terms    termLog             // empty unless the lease is on a lone master with replication
+	terms    termLog             // empty on a quorum, and on a master without replication
 }
 
 // init records the term of the acquisition. grantors are the promoted masters that have granted the
@@ -270,8 +275,9 @@ func (h *Handle) restoreAfterDenial(ctx context.Context, d backend.Decision) boo
 	}
 }
 
-// restore creates the key of a held lease again, for the rest of its term, on each node that has lost
-// it in a restart or a failover. If the lease has ended, it returns a decision without votes.
+// restore creates the key of a held lease again, on each node that has lost it in a restart or a
+// failover. The key gets the TTL that it would have left. If the lease has ended, it returns a
+// decision without votes.
 func (h *Handle) restore(ctx context.Context) backend.Decision {
 	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
 	defer cancel(nil)
@@ -287,20 +293,21 @@ func (h *Handle) restore(ctx context.Context) backend.Decision {
 	return h.l.store.Restore(leaseCtx, req).Decision
 }
 
-// forgiveDenial is called with d, the decision on the release or the completion end. It reports
-// whether d is a denial only because a restart or a failover has taken the key. The nodes then show no
-// sign of another holder, so the caller must not report the lease as lost.
+// forgiveDenial is called with d, the decision on a release or a completion, whose request is in the
+// parameter release. It reports whether d is a denial only because a restart or a failover has taken
+// the key. The nodes then show no sign of another holder, so the caller must not report the lease as
+// lost.
 //
-// With ToComplete, forgiveDenial also restores the key, so that the caller can repeat end. With
-// ToRelease it sets no key.
-func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
+// With ToComplete, forgiveDenial also restores the key, so that the caller can repeat its completion.
+// With ToRelease it only asks whether the nodes would take the key back.
+func (h *Handle) forgiveDenial(ctx context.Context, release *backend.ReleaseRequest, purpose backend.Purpose, d backend.Decision) bool {
 	left := h.leaseLeft(maxTTL) + h.grace // The work has ended, so the grace period can be used too.
 	if d.Verdict != backend.Denied || !h.l.recovers || errors.Is(h.lease.Err(), ErrLost) || left <= 0 {
 		return false
 	}
 	req := h.restoreRequest(purpose)
-	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left), end.Limits, end.OnVote
-	req.MajorityTimeout, req.Denial = min(end.MajorityTimeout, recovery.Pause), d.Votes
+	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left), release.Limits, release.OnVote
+	req.MajorityTimeout, req.Denial = min(release.MajorityTimeout, recovery.Pause), d.Votes
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 
@@ -308,24 +315,25 @@ func (h *Handle) forgiveDenial(ctx context.Context, end *backend.ReleaseRequest,
 func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest {
 	r, now := &h.recovery, clock.Now()
 	r.mu.Lock()
-	asked := r.state
+	covered := r.state
 	r.mu.Unlock()
 	req := backend.RestoreRequest{
 		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
 		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, RiskPeriod: h.l.riskPeriod(h.ttl),
-		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, LeaseState: asked,
+		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, LeaseState: covered,
 		OnAnswer: func(e *recovery.Epoch) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if r.state.MayBeLostIn(e) {
 				r.terms = nil // The replicas of e may have none of the logged terms.
 			}
-			r.state = r.state.WithRestoreReply(e, asked, now)
+			r.state = r.state.WithRestoreReply(e, covered, now)
 		},
 	}
-	req.FencingToken, req.HeldSince = h.grant()
-	// Any holder that may have come after this one must forbid the restoration. So give the earliest
-	// time at which the lease can have been granted, which is when its request was sent.
+	req.FencingToken, req.HeldSince = h.fencingTokenAndStart()
+	// The script refuses the restoration if the fencing counter shows a holder from after HeldSince. So
+	// that it overlooks none, give the earliest time at which the lease can have been granted, which is
+	// when its request was sent.
 	req.HeldSince = min(req.HeldSince, r.firstStart)
 	return req
 }
@@ -336,16 +344,17 @@ func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest 
 // A partitioned master goes on extending leases, but its successor has only what was replicated
 // before the partition. For example, a lease of 30 s is renewed at 10 s and at 20 s, and the master
 // is partitioned from its replica at 15 s. The successor's key expires at 40 s. So when the master
-// turns out to be replaced, the lease must end by 40 s instead of 50 s.
+// turns out to be replaced, the lease must fall back from the term of the second renewal, whose key
+// would last until 50 s, to that of the first.
 type termLog []loggedTerm
 
 type loggedTerm struct {
 	lease.Term
-	by clock.Instant // the tick that first saw the term, so the master had confirmed it by then
+	seenAt clock.Instant // the tick that first saw the term, so the master had confirmed it by then
 }
 
-// maxLoggedTerms is enough for the seconds between a promotion and the verdict on the old master,
-// even if the term changes at each tick of the watch.
+// maxLoggedTerms is enough for the seconds between a promotion and the moment when the old master
+// counts as replaced, even if the term changes at each tick of the watch.
 const maxLoggedTerms = 16
 
 // advance adds current, the present term of the lease, to the log. The replicas have all writes from
@@ -356,23 +365,23 @@ func (t *termLog) advance(current lease.Term, replicatedBefore clock.Instant) (r
 	if len(log) == 0 || log[len(log)-1].Term != current {
 		log = append(log, loggedTerm{current, clock.Now()})
 	}
-	for len(log) > 1 && log[1].by.Before(replicatedBefore) {
+	for len(log) > 1 && log[1].seenAt.Before(replicatedBefore) {
 		log = log[1:]
 	}
 	if len(log) > maxLoggedTerms {
 		log = slices.Delete(log, 1, 2) // Keep the first term, which is the one to fall back to.
 	}
 	*t = log
-	if log[0].by.Before(replicatedBefore) {
+	if log[0].seenAt.Before(replicatedBefore) {
 		replicated = log[0].Term
 	}
 	return replicated
 }
 
-// noteMasterStatus is called at each tick of the watch, for a lease on a lone master with
-// replication. It logs the present term. If replaced is not nil, the master is presumed replaced for
-// that reason, and the lease falls back to its latest replicated term. If that term is over, or there
-// is none, the lease ends at once.
+// noteMasterStatus is called at each tick of the watch, for a lease on a master that has replication
+// and is not part of a quorum. It logs the present term. If replaced is not nil, the master is
+// presumed replaced for that reason, and the lease falls back to its latest replicated term. If that
+// term is over, or there is none, the lease ends at once.
 func (h *Handle) noteMasterStatus(replicatedBefore clock.Instant, replaced error) {
 	term, _ := h.lease.Term()
 	r := &h.recovery

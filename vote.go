@@ -60,7 +60,7 @@ func hasJustStarted(v Vote) bool { return errors.Is(v.Err, health.ErrJustStarted
 func wasJustPromoted(v Vote) bool { return errors.Is(v.Err, health.ErrJustPromoted) }
 
 // mayBeReplaced reports whether the node's answer does not count, because another server may be the master.
-func mayBeReplaced(v Vote) bool { return errors.Is(v.Err, health.ErrReplaced) }
+func mayBeReplaced(v Vote) bool { return errors.Is(v.Err, health.ErrMayBeReplaced) }
 
 // isUnconfirmed reports whether the node's master has answered, but too few of its replicas have.
 func isUnconfirmed(v Vote) bool { return errors.Is(v.Err, health.ErrUnconfirmed) }

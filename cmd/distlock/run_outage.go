@@ -58,7 +58,7 @@ func isPause(votes []distlock.Vote) bool {
 	pausing, working := 0, 0
 	for _, v := range votes {
 		hasNoEnd := errors.Is(v.Err, health.ErrGuardLacksReplicas) || errors.Is(v.Err, health.ErrGuardedSlotMoves) ||
-			errors.Is(v.Err, health.ErrReplaced)
+			errors.Is(v.Err, health.ErrMayBeReplaced)
 		switch {
 		case hasNoEnd:
 		case v.Outcome == distlock.Abstained:

@@ -36,7 +36,7 @@ func TestNeitherAnOwnerNorAPauseCountsAsAnOutage(t *testing.T) {
 		"a majority that is down":      {[]error{failed(dead, dead, abstains(nil))}, 60},
 		"grants that come too late":    {[]error{failed(granted)}, 60},
 		"a guard that lacks replicas":  {[]error{failed(abstains(health.ErrGuardLacksReplicas))}, 60},
-		"a master that is replaced":    {[]error{failed(abstains(health.ErrReplaced))}, 60},
+		"a master that is replaced":    {[]error{failed(abstains(health.ErrMayBeReplaced))}, 60},
 		"a server that keeps crashing": {[]error{guarded, down}, 120},
 		"an owner":                     {[]error{distlock.ErrHeld}, 0},
 		"an owner between outages":     {[]error{down, down, distlock.ErrHeld}, 0},

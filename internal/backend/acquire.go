@@ -32,8 +32,9 @@ type AcquireRequest struct {
 	// Wake is the ReleaseRequest.Wake for undoing this attempt.
 	Wake bool
 
-	// SeeksOwner lets a failed attempt wait briefly for the votes that could confirm or clear Obstacle.Suspects.
-	SeeksOwner bool
+	// SeeksHolder lets a failed attempt wait briefly for the votes that could show whether one of
+	// Obstacle.Suspects holds the lock.
+	SeeksHolder bool
 
 	// Permits is how many permits the lock has; 0 or 1 for a plain lock. With more, the Store undoes a failed attempt
 	// without notifying a waiter.
@@ -64,8 +65,8 @@ type AcquireResult struct {
 
 	FencingToken int64 // if Agreed; 0 if the request had no FencingHint
 
-	Grantors []string // if Agreed: the promoted masters that have the lock, for its recovery.LeaseState
-	Grant    Grant    // if Agreed on a quorum, and otherwise nil
+	Grantors   []string   // if Agreed: the promoted masters that have the lock, for its recovery.LeaseState
+	Spreadable Spreadable // if Agreed on a quorum, and otherwise nil
 
 	// The other fields explain any other verdict.
 	Obstacle
@@ -85,8 +86,8 @@ type Obstacle struct {
 	// Remaining is the time until enough leases and guards have ended for a majority to grant it; 0 if unknown.
 	Remaining time.Duration
 
-	// SilentHolder means that a holder will not notify of its release, so the caller has to poll.
-	SilentHolder bool
+	// HolderWontNotify means that a holder will not notify of its release, so the caller has to poll.
+	HolderWontNotify bool
 
 	// Split means that the verdict is Denied although the lock, or at least one of the permits, has no single owner
 	// on a majority.
@@ -96,9 +97,9 @@ type Obstacle struct {
 	// that would have a majority if the nodes that have not voted were theirs.
 	Suspects [][]string
 
-	// IsWithheld means that the vote is split only because nodes that have restarted do not count yet. They have found the
-	// lock free, so nobody is known to have it.
-	IsWithheld bool
+	// IsFreeOnMajority means that a majority has found the lock free, so nobody is known to have it. The
+	// vote is split only because nodes that have restarted do not count yet.
+	IsFreeOnMajority bool
 }
 
 // A FreePermitsRequest asks which of the permits 0 to Permits-1 of a semaphore are free.

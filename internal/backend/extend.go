@@ -55,5 +55,5 @@ type ExtendRequest struct {
 type ExtendResult struct {
 	Decision
 
-	Grant Grant // as in AcquireResult; only for a request with Resume
+	Spreadable Spreadable // as in AcquireResult; only for a request with Resume
 }

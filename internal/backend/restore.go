@@ -11,15 +11,15 @@ import (
 // A WatchRequest asks the servers that have leases whether they have restarted or been replaced. Each server gets one request.
 type WatchRequest struct {
 	Leases     []Watched     // at least one
-	RiskPeriod time.Duration // as in AcquireRequest
+	RiskPeriod time.Duration // see recovery.RiskPeriod; it always applies
 
 	// OnEpoch is called with the epoch of a server, once for each of its leases, with the index in
-	// Leases. It may run during Watch or later on another goroutine, and must not block.
+	// Leases. It may run during PollServers or later on another goroutine, and must not block.
 	OnEpoch func(lease int, e *recovery.Epoch)
 
-	// OnMasterStatus is called during Watch for each lease on a lone node with replication. The
-	// replicas have all writes that the master confirmed before replicatedBefore. replaced is nil, or
-	// says why the master is presumed replaced. OnMasterStatus must not block.
+	// OnMasterStatus is called during PollServers for each lease on a master with replication outside a
+	// quorum. The replicas have all writes that the master confirmed before replicatedBefore. replaced
+	// is nil, or says why the master is presumed replaced. OnMasterStatus must not block.
 	OnMasterStatus func(lease int, replicatedBefore clock.Instant, replaced error)
 }
 
@@ -44,7 +44,7 @@ type RestoreRequest struct {
 
 	Purpose    Purpose
 	TTL        time.Duration // that covers the rest of the lease; it has no effect with ToRelease
-	RiskPeriod time.Duration // as in AcquireRequest
+	RiskPeriod time.Duration // see recovery.RiskPeriod; it always applies
 
 	// IsFirstTerm means that the TTL of the acquisition is not over. A node that knows the grant and lacks the key has
 	// then deleted it.

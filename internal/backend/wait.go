@@ -37,9 +37,9 @@ type AwaitRequest struct {
 	// free.
 	Yields bool
 
-	// Fallback is 0 unless the caller has put off its next attempt because it relies on the notification. If the
+	// BackupDelay is 0 unless the caller has put off its next attempt because it relies on the notification. If the
 	// subscription is not in place after this time, the Store calls OnWake then.
-	Fallback time.Duration
+	BackupDelay time.Duration
 
 	// Recheck is for callers whose lock the key alone does not show as free or held, as with permits and readers. The
 	// Store then calls OnWake whenever a notification may have been missed, instead of when it finds the key free.

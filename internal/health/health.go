@@ -39,8 +39,8 @@ var (
 	// ErrJustPromoted says that it may have lost them in a failover.
 	ErrJustPromoted = errors.New("the server has just become the master")
 
-	// ErrReplaced says that another server may have become the master.
-	ErrReplaced = errors.New("this master may have been replaced")
+	// ErrMayBeReplaced says that another server may have become the master.
+	ErrMayBeReplaced = errors.New("this master may have been replaced")
 
 	// ErrOverloaded says that a request has not got its turn in time, because of the other requests of its process.
 	ErrOverloaded = errors.New("other requests of this process go first")
@@ -63,5 +63,5 @@ var ErrNotAwaited = errors.New("its answer was not needed, because the other nod
 
 // IsRecovering reports whether err says that the recovery keeps a server from granting a lock.
 func IsRecovering(err error) bool {
-	return errors.Is(err, ErrJustStarted) || errors.Is(err, ErrJustPromoted) || errors.Is(err, ErrReplaced)
+	return errors.Is(err, ErrJustStarted) || errors.Is(err, ErrJustPromoted) || errors.Is(err, ErrMayBeReplaced)
 }

@@ -72,7 +72,7 @@ func TestTheLostHookMayReleaseTheLease(t *testing.T) {
 			Expired: func(lease.Expiry, time.Duration, time.Duration) error { return errExpired },
 			Lost:    func() { release <- l.BeginRelease() },
 		})
-		l.Watch()
+		l.StartTimer()
 		require.Equal(t, lease.Release{Needed: true, Lost: true, MaxTTL: ttl}, <-release)
 	})
 }

@@ -13,7 +13,7 @@ import (
 func TestTheFirstEndDecidesAndPrecedesAnyRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := hold()
-		h.Watch()
+		h.StartTimer()
 		require.True(t, h.End(errReleased, time.Hour))
 		require.Same(t, errReleased, h.Err())
 		require.False(t, h.End(errRefused, 0))

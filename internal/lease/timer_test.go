@@ -28,7 +28,7 @@ func TestTheTimerEndsALeaseJustBeforeItsTerm(t *testing.T) {
 func TestALossDuringASuspendIsSignalledWithinASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := hold()
-		h.Watch()
+		h.StartTimer()
 		clock.SimulateSuspend(ttl)
 		time.Sleep(time.Second)
 		synctest.Wait()

@@ -51,7 +51,7 @@ func causeOfVote(v distlock.Vote) cause {
 		return replicasMissing
 	case errors.Is(v.Err, health.ErrJustStarted):
 		return restart
-	case errors.Is(v.Err, health.ErrJustPromoted), errors.Is(v.Err, health.ErrReplaced):
+	case errors.Is(v.Err, health.ErrJustPromoted), errors.Is(v.Err, health.ErrMayBeReplaced):
 		return failover
 	case v.Outcome == distlock.Abstained:
 		return guard

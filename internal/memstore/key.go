@@ -139,13 +139,13 @@ func (k *key) denied() backend.Decision {
 func (k *key) refusal() backend.AcquireResult {
 	return backend.AcquireResult{
 		Decision: k.denied(), Owner: k.lease.value, MetReaders: k.readers() != nil,
-		Obstacle: backend.Obstacle{Remaining: k.remaining(), SilentHolder: k.hasSilentHolder()},
+		Obstacle: backend.Obstacle{Remaining: k.remaining(), HolderWontNotify: k.holderWontNotify()},
 	}
 }
 
-// hasSilentHolder reports whether the owner of the lease will not notify of its release.
+// holderWontNotify reports whether the owner of the lease will not notify of its release.
 // Of readers, the one whose lease ends last counts.
-func (k *key) hasSilentHolder() bool {
+func (k *key) holderWontNotify() bool {
 	for token, until := range k.readers() {
 		if until == k.lease.until {
 			return !owner.Notifies(token)

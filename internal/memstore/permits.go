@@ -17,7 +17,7 @@ func (s *store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 				res.Free = append(res.Free, permit)
 				continue
 			}
-			res.SilentHolder = res.SilentHolder || k.hasSilentHolder()
+			res.HolderWontNotify = res.HolderWontNotify || k.holderWontNotify()
 			if first == nil || k.lease.until.Before(first.lease.until) {
 				first = k
 			}

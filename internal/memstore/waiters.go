@@ -24,7 +24,7 @@ type waiter struct {
 	turn string
 }
 
-// Await implements [backend.Store]. The subscription is in place at once, so req.Fallback is never needed.
+// Await implements [backend.Store]. The subscription is in place at once, so req.BackupDelay is never needed.
 func (s *store) Await(req backend.AwaitRequest) (stop func()) {
 	w := &waiter{store: s, since: clock.Now().Add(-req.CallerWaited), permits: req.Permits, wake: req.OnWake}
 	shouldTry := false

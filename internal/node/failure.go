@@ -119,6 +119,6 @@ func (n *Node) isPermanent(err error) bool {
 	return !IsTransient(err)
 }
 
-// isRefusal reports whether the server will always refuse the command that has failed with err. A refused password
+// isRejection reports whether the server will always refuse the command that has failed with err. A refused password
 // does not count, because it may be about to rotate.
-func (n *Node) isRefusal(err error) bool { return n.isPermanent(err) && !isLoginError(err) }
+func (n *Node) isRejection(err error) bool { return n.isPermanent(err) && !isLoginError(err) }

@@ -49,7 +49,7 @@ func (g *guard) args(length time.Duration) (known, uptime string) {
 // uptimeFor is the uptime that a node must report to have been up for length. It rounds up, and adds
 // the second by which the uptime may run ahead: a node that votes too late is safe.
 func uptimeFor(length time.Duration) int64 {
-	return int64(math.Ceil((length + recovery.AgeError).Seconds()))
+	return int64(math.Ceil((length + recovery.AgeUncertainty).Seconds()))
 }
 
 // check records the run_id in answer, which is the grant or the abstention r of an acquire script. If the

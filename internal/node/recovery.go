@@ -23,8 +23,8 @@ import (
 // History returns what is known of the restarts and promotions of the server of key.
 func (n *Node) History(key string) recovery.History { return n.monitor.History(key) }
 
-// Watch polls each server that has one of the leases of req. It does not wait.
-func (n *Node) Watch(req *backend.WatchRequest) { n.monitor.Watch(req) }
+// PollServers polls each server that has one of the leases of req. It does not wait.
+func (n *Node) PollServers(req *backend.WatchRequest) { n.monitor.PollServers(req) }
 
 // paused returns the reply to an acquisition that the epoch e has not granted because of its pause.
 func paused(e *recovery.Epoch) Reply {

@@ -12,15 +12,27 @@
 // # Rounds
 //
 // Every operation is built from rounds (round.go). A round sends one request to all nodes in
-// parallel, and closes as soon as no further reply can change its verdict. The requests to the other
-// nodes go on, so a dead minority delays nobody, and a slow node still gets the key. A tally
-// (tally.go) computes the verdict. With three nodes:
+// parallel, and usually closes as soon as no further reply can change its verdict; the type round
+// lists the exceptions. The requests to the other nodes go on, so a dead minority delays nobody, and
+// a slow node still gets the key. A tally (tally.go) computes the verdict. With three nodes:
 //
-//	replies                  acquire      extend       release
-//	yes, yes, any            Agreed       Agreed       Agreed
-//	no, no, any              Denied       Denied       Denied
-//	yes, no, no answer       Denied       Unanswered   Agreed
-//	yes, no answer twice     Unanswered   Unanswered   Unanswered
+//	replies              acquire      extend       release
+//	yes, yes, any        Agreed       Agreed       Agreed
+//	no, no, any          Denied       Denied       Denied
+//	yes, no, (down)      Denied       Unanswered   Agreed
+//	yes, (down), (down)  Unanswered   Unanswered   Unanswered
+//
+// # Words
+//
+//   - A reply is all that a request to one node has returned (node.Reply). Callers get a summary of
+//     it (backend.Vote), and the tally gets a ballot.
+//   - A node has voted if it has said yes or no. The outcome Granted is a yes to any request, be it an
+//     acquisition, an extension or a release, and Refused is a no. A node that abstains or fails has a
+//     backend.Vote too, but has not voted.
+//   - A node is silent if its latest request is overdue or got no answer.
+//   - A holder is a caller that has the lock. An owner is the value of a key on one node, which may
+//     also belong to a failed attempt.
+//   - A token identifies an attempt and its lease. A fencing token is a number that orders the holders.
 //
 // # The life of a lease
 //
@@ -34,7 +46,8 @@
 //  4. If it has won on only some nodes, the key is copied to the others in the background, so that
 //     the lease survives the failure of any minority (spreader.go).
 //
-// An extension, a release and a completion take one round each (lease.go).
+// An extension, a release and a completion take one round each (lease.go). If a restart has taken the
+// key, a restoration follows, and an extension or a completion is then repeated.
 //
 // # Setting a key again
 //

@@ -11,8 +11,9 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// This file chooses the fencing token of a grant. Each holder must get a larger token than all
-// earlier holders of the key.
+// This file chooses the fencing token of an acquisition. Each holder must get a larger one than all
+// earlier holders of the key. In this file, "token" always means that number, and never the token
+// that identifies a lease.
 //
 // Each node keeps a counter for the key, and raises it with each grant. An attempt has its token
 // once a majority of the nodes has stored that token as its counter while the attempt had the key.
@@ -96,7 +97,9 @@ func (rd *round) presentTime(hint int64) int64 {
 	}
 	middle := len(readings) / 2
 	if len(readings)%2 == 0 && client >= readings[middle].earliest {
-		middle-- // The number of nodes is odd, so their median is found without the client's reading.
+		// readings includes the client's, so an odd number of nodes has granted. Take the median of
+		// their readings alone.
+		middle--
 	}
 	return readings[middle].earliest
 }
@@ -120,20 +123,20 @@ func clocksDisagree(replies []node.Reply) bool {
 //
 // Taking the largest counter without this phase would not do. With all counters at 0, grants on the
 // nodes {A, B}, then {B, C}, then {A, C} would give the tokens 1, 2 and 2.
-func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant *round, token int64) backend.AcquireResult {
+func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, attempt *round, token int64) backend.AcquireResult {
 	// A node that has refused or failed is not asked again. Its reply carries over before onVote is
 	// set, because the hook has already seen that reply.
 	accept := s.newRound(req.Key, nil, onLock)
-	for i, r := range grant.replies {
+	for i, r := range attempt.replies {
 		if r.Outcome != backend.Granted && !isMissing(r) {
 			accept.add(i, r)
 		}
 	}
 	accept.onVote = req.OnVote
 	second := *req
-	second.Waited += time.Since(grant.began)   // Both phases share one MajorityTimeout.
+	second.Waited += time.Since(attempt.began) // Both phases share one MajorityTimeout.
 	proposal := node.Accept(&second, token, 0) // for the nodes whose counter is not token already
-	for i, r := range grant.replies {
+	for i, r := range attempt.replies {
 		switch {
 		case r.Outcome == backend.Granted && r.Counter == token:
 			accept.start(ctx, i, node.Accept(&second, token, r.Counter))
@@ -143,13 +146,13 @@ func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, grant 
 			// Ask this node too, as soon as its grant arrives. Otherwise the second phase would depend
 			// on a bare majority, and the failure of one node would fail the call.
 			count := func(r node.Reply) { accept.add(i, r) }
-			accept.exchanges[i] = s.nodes[i].AcceptAfter(grant.exchanges[i], proposal, token, accept.isOpen, count)
+			accept.exchanges[i] = s.nodes[i].AcceptAfter(attempt.exchanges[i], proposal, token, accept.isOpen, count)
 		}
 	}
 	accept.wait(ctx)
 	res := accept.acquireResult()
-	showsOwner := func(r node.Reply) bool { return r.Outcome == backend.Refused && !r.Absent }
-	if res.Verdict == backend.Denied && !slices.ContainsFunc(accept.replies, showsOwner) {
+	showsOtherKey := func(r node.Reply) bool { return r.Outcome == backend.Refused && !r.Absent }
+	if res.Verdict == backend.Denied && !slices.ContainsFunc(accept.replies, showsOtherKey) {
 		res.Verdict = backend.Unanswered // Nodes have lost the key. Denied would claim that somebody has it.
 	}
 	return res

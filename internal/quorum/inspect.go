@@ -14,17 +14,17 @@ import (
 // Inspect implements [backend.Store]. While the lock changes hands, the answers come from different
 // moments, and may not show which owner has a majority. Then it asks again, until the node timeout is over.
 func (s *Store) Inspect(ctx context.Context, req backend.InspectRequest) backend.InspectResult {
-	for deadline, pause := time.Now().Add(req.NodeTimeout), time.Millisecond; ; pause *= 2 {
+	for deadline, delay := time.Now().Add(req.NodeTimeout), time.Millisecond; ; delay *= 2 {
 		rd := s.newRound(req.Key, req.OnVote, onLock)
 		rd.isCertain = ownerCertain
 		rd.waitsForAll = !req.OwnerOnly
 		if req.OwnerOnly {
-			rd.lingerTime = 4 * pause
+			rd.lingerTime = 4 * delay
 		}
 		rd.ask(ctx, node.Inspect(&req))
 		res := backend.InspectResult{Decision: rd.decision(), Succeeded: lastSuccess(rd.replies)}
 		if ownerCertain(rd.replies) {
-			with, held := holder(rd.replies)
+			with, held := majorityKey(rd.replies)
 			res.Verdict = backend.Agreed // the nodes agree, be it held or free
 			res.Held, res.Owner, res.FencingToken, res.Remaining = held, with.Owner, with.Counter, with.Remaining
 			if with.Owner == owner.Readers {
@@ -35,19 +35,19 @@ func (s *Store) Inspect(ctx context.Context, req backend.InspectRequest) backend
 		if res.Verdict != backend.Rejected {
 			res.Verdict = backend.Unanswered
 		}
-		if time.Until(deadline) < pause || ctx.Err() != nil || answered(rd.replies) < majority.Of(len(s.nodes)) {
+		if time.Until(deadline) < delay || ctx.Err() != nil || countVoted(rd.replies) < majority.Of(len(s.nodes)) {
 			return res
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return res
 		}
 	}
 }
 
-// answered counts the nodes that answered whether an owner has the key.
-func answered(replies []node.Reply) (n int) {
+// countVoted counts the nodes that have told whether they have the key.
+func countVoted(replies []node.Reply) (n int) {
 	for _, r := range replies {
 		if b := ballotOf(r); b == yes || b == no {
 			n++
@@ -59,7 +59,7 @@ func answered(replies []node.Reply) (n int) {
 // ownerCertain reports whether a majority has answered and no other node could change the owner.
 func ownerCertain(replies []node.Reply) bool {
 	q := majority.Of(len(replies))
-	most, known := 0, answered(replies)
+	most, known := 0, countVoted(replies)
 	held := make(map[string]int)
 	for _, r := range replies {
 		if r.Held {
@@ -67,22 +67,25 @@ func ownerCertain(replies []node.Reply) bool {
 			most = max(most, held[r.Owner])
 		}
 	}
-	return most >= q || known >= q && most+len(replies)-known < q
+	isHeld := most >= q
+	isFree := known >= q && most+len(replies)-known < q // even if all other nodes have the leading owner
+	return isHeld || isFree
 }
 
 // lastSuccess returns the time since the last success that a node has recorded, or 0.
 func lastSuccess(replies []node.Reply) (last time.Duration) {
 	for _, r := range replies {
-		if r.Succeeded > 0 && (last == 0 || r.Succeeded < last) {
+		isLatest := last == 0 || r.Succeeded < last
+		if r.Succeeded > 0 && isLatest {
 			last = r.Succeeded
 		}
 	}
 	return last
 }
 
-// holder returns the owner that has the key on a majority of all nodes, with the counter that a majority
-// shares, if one does, and the time for which it will go on having one.
-func holder(replies []node.Reply) (with node.Reply, held bool) {
+// majorityKey returns the owner that has the key on a majority of all nodes, with the counter that a
+// majority shares, if one does, and the time for which it will go on having one.
+func majorityKey(replies []node.Reply) (with node.Reply, held bool) {
 	q := majority.Of(len(replies))
 	for _, candidate := range replies {
 		if !candidate.Held {

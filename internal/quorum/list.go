@@ -8,8 +8,8 @@ import (
 	"github.com/lilith/distlock/internal/node"
 )
 
-// List implements [backend.Store]. It scans all nodes, and stops when a majority is complete: that
-// majority shares a node with the majority of each lock.
+// List implements [backend.Store]. It scans all nodes, and stops when a majority has finished its
+// scan. That majority shares a node with the majority of each lock.
 func (s *Store) List(ctx context.Context, req backend.ListRequest) backend.ListResult {
 	type scanned struct {
 		index int

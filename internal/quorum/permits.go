@@ -19,11 +19,11 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 	rd.isCertain = func(replies []node.Reply) bool {
 		free, undecided := freePermits(replies, req.Permits)
 		hasResult := len(free) > 0 || !undecided
-		return answered(replies) >= majority.Of(len(replies)) && hasResult
+		return countVoted(replies) >= majority.Of(len(replies)) && hasResult
 	}
 	rd.ask(ctx, node.Survey(&req))
-	res := backend.FreePermitsResult{Decision: rd.decision(), Obstacle: backend.Obstacle{SilentHolder: anySilentHolder(rd.replies)}}
-	if answered(rd.replies) < majority.Of(len(s.nodes)) { // The verdict is Unanswered or Rejected.
+	res := backend.FreePermitsResult{Decision: rd.decision(), Obstacle: backend.Obstacle{HolderWontNotify: anyNonNotifying(rd.replies)}}
+	if countVoted(rd.replies) < majority.Of(len(s.nodes)) { // The verdict is Unanswered or Rejected.
 		res.Remaining = timeUntilFree(rd.replies) // Nodes that abstain may have told when they vote again.
 		return res
 	}
@@ -65,7 +65,7 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 // freePermits returns those of the n permits that are free on a majority. undecided means that some
 // other permit may turn out to be free, depending on the nodes that have not answered.
 func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
-	needed, unanswered := majority.Of(len(replies)), len(replies)-answered(replies)
+	needed, unanswered := majority.Of(len(replies)), len(replies)-countVoted(replies)
 	for permit := range n {
 		nodes := 0
 		for _, r := range replies {

@@ -30,7 +30,7 @@ func countReaders(replies []node.Reply) (readers int) {
 			nodes[token]++
 		}
 	}
-	unanswered := len(replies) - answered(replies)
+	unanswered := len(replies) - countVoted(replies)
 	for _, n := range nodes {
 		if n+unanswered >= majority.Of(len(replies)) {
 			readers++

@@ -15,25 +15,27 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// This file applies the rules of package recovery to rounds. For a holder, it has Watch and Restore.
-// An attempt that meets a restarted node can go four ways:
+// This file applies the rules of package recovery to rounds. For a holder, it has PollServers and
+// Restore. An attempt that meets a restarted node can go five ways:
 //
 //   - The other nodes are a majority. The lock is won, and a node in its pause gets the key by a
 //     repair (repairPaused).
-//   - A majority grants, but includes a node that may have lost the lock. Its grant becomes an
-//     abstention, and the attempt fails (discountRestarted).
+//   - All nodes grant. The lock is won, because a node that still had a lease would have refused. The
+//     round waits for the last nodes to find that out (needsPendingNodes).
+//   - Some node does not grant, and the majority needs a node that may have lost the lock. Its grant
+//     becomes an abstention, and the attempt fails (discountRestarted).
 //   - A majority needs a paused node that has loaded data, and only a minority pauses. That node is
 //     asked again, and grants at once (askExempt).
-//   - A majority needs any other paused node. The result tells the caller how long to wait before
-//     it asks again (pauseUntilMajority).
+//   - A majority needs any other paused node. The result tells the caller how long to wait before it
+//     asks again (pauseUntilMajority, or else longestPause).
 //
-// Unless they say otherwise, the methods of round in this file need the round's mutex until wait has
-// returned.
+// The caller of a method of round in this file must hold the round's mutex, unless round.wait has
+// returned or the method says otherwise.
 
-// Watch implements [backend.Store].
-func (s *Store) Watch(req backend.WatchRequest) {
+// PollServers implements [backend.Store].
+func (s *Store) PollServers(req backend.WatchRequest) {
 	for _, n := range s.nodes {
-		n.Watch(&req)
+		n.PollServers(&req)
 	}
 }
 
@@ -46,15 +48,16 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
 		return backend.RestoreResult{}
 	}
-	// req.Denial has the votes on a release or a completion that was denied. A node that has carried
-	// that request out did have the lease, so it counts as agreeing and is not asked. A node without a
-	// vote has most likely carried it out too, unless some node has shown another holder.
+	// req.Denial is empty unless the restoration follows a release or a completion that was denied. It
+	// then has the outcome of that request on each node. A node that has carried the request out did
+	// have the lease, so it counts as agreeing and is not asked. A node that has said neither yes nor no
+	// has most likely carried it out too, unless some node has shown another key.
 	//
 	// These replies are added before onVote is set, because the hook has already seen the denial.
 	rd := s.newRound(req.Key, nil, onLease)
-	showsOwner := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
+	showsOtherKey := slices.ContainsFunc(req.Denial, func(v backend.Vote) bool { return v.Outcome == backend.Refused && v.Remaining > 0 })
 	for i, v := range req.Denial {
-		hasLikelyAgreed := v.Outcome != backend.Refused && !showsOwner
+		hasLikelyAgreed := v.Outcome != backend.Refused && !showsOtherKey
 		if v.Outcome == backend.Granted || hasLikelyAgreed {
 			rd.add(i, node.Reply{Outcome: backend.Granted})
 		}
@@ -177,10 +180,10 @@ func (rd *round) discountRestarted() backend.Verdict {
 // isDiscounted reports whether r was a grant that discountRestarted has turned into an abstention.
 func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering(r.Err) }
 
-// isWithheld reports whether a majority has found the lock free, counting the nodes that have paused
-// or were discounted. If such an attempt fails, nobody is known to hold the lock, so the caller must
-// report that Redis is unavailable, and not that the lock is held.
-func isWithheld(replies []node.Reply) bool {
+// isFreeOnMajority reports whether a majority has found the lock free, counting the nodes that have
+// paused or were discounted. If such an attempt fails, nobody is known to hold the lock, so the
+// caller must report that Redis is unavailable, and not that the lock is held.
+func isFreeOnMajority(replies []node.Reply) bool {
 	isFree := func(r node.Reply) bool { return r.Outcome == backend.Granted || r.IsPaused || isDiscounted(r) }
 	return countFunc(replies, isFree) >= majority.Of(len(replies))
 }
@@ -258,7 +261,7 @@ func (s *Store) askExempt(ctx context.Context, req *backend.AcquireRequest, firs
 // would give no majority. But once A is free, B is exempt, and the two grant the lock at once.
 func (rd *round) awaitsOnlyARelease() bool {
 	paused, needed := countFunc(rd.replies, hasPausedWithData), majority.Of(len(rd.nodes))
-	return paused > 0 && !isWithheld(rd.replies) && rd.tally.got[yes]+rd.tally.got[no]+paused >= needed
+	return paused > 0 && !isFreeOnMajority(rd.replies) && rd.tally.got[yes]+rd.tally.got[no]+paused >= needed
 }
 
 // longestPause returns the time until all nodes that have paused grant locks again, or 0 if none has
@@ -277,7 +280,8 @@ func longestPause(replies []node.Reply) (left time.Duration) {
 
 // pauseUntilMajority returns the time until enough pauses are over to turn the given number of votes
 // into a majority whose grants are not discounted. It returns 0 if the paused nodes cannot do that,
-// or if the votes are a majority already.
+// or if the votes are a majority already. A caller that wants to win the lock passes the number of
+// grants. One that only needs a verdict passes the grants plus the refusals.
 //
 // For example, one of three nodes has granted, and the others pause for 0.5 s and for 2 s. The result
 // is about 0.5 s. It is about 2 s if a majority with only the first of them would be discounted.

@@ -19,25 +19,27 @@ func rollbackTime(req *backend.AcquireRequest) time.Duration {
 }
 
 // rollback deletes the key of a failed attempt on every node that has it or may still get it, except
-// on the nodes in done. Otherwise a minority of keys that nobody uses would stay for a TTL, and a few
-// such attempts would block the lock.
+// on those where copyCompletion has overwritten it. Otherwise a minority of keys that nobody uses
+// would stay for a TTL, and a few such attempts would block the lock.
 //
 // It waits only for the nodes that have granted. The release deletes only a key with the attempt's
 // token, and leaves a tombstone, which refuses an acquisition that is still in flight.
-func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant *round, done []*node.Node) {
-	if !slices.ContainsFunc(grant.replies, mayHaveKey) {
+func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, attempt *round, overwritten []*node.Node) {
+	if !slices.ContainsFunc(attempt.replies, mayHaveKey) {
 		return
 	}
 	undo := req.Undo()
-	undo.Wake = rollbackWakes(req, grant.replies)
+	undo.Wake = rollbackWakes(req, attempt.replies)
 	release := node.Release(&undo)
-	// Node.Abandon notifies the waiters, including this process, even if undo.Wake is false. While a
-	// majority of the nodes fails, a waiting reader would then wake itself after each attempt. Keep the
-	// notification only if the attempt may have had a majority, and so may have blocked other callers.
-	mustNotWake := req.Wake && !undo.Wake && !mayHaveMajority(grant.replies)
+	// req.Wake says that the Locker uses notifications, and undo.Wake that this rollback should send
+	// one. Node.Abandon ignores undo.Wake, and notifies the waiters, including this process. While a
+	// majority of the nodes fails, a caller that waits for a shared lock would then wake itself after
+	// each attempt. So such a rollback stays quiet, unless the attempt may have had a majority, and so
+	// may have blocked other callers.
+	staysQuiet := req.Wake && !undo.Wake && !mayHaveMajority(attempt.replies)
 	var granted []*node.Node
 	for i, n := range s.nodes {
-		r := grant.replies[i]
+		r := attempt.replies[i]
 		if !mayHaveKey(r) {
 			continue
 		}
@@ -45,19 +47,19 @@ func (s *Store) rollback(ctx context.Context, req *backend.AcquireRequest, grant
 		// If this release fails, the node's clean-up repeats it in the background.
 		send := func() { n.Start(ctx, release, func(node.Reply) {}).Unawaited() }
 		switch {
-		case slices.Contains(done, n):
+		case slices.Contains(overwritten, n):
 		case r.Outcome == backend.Granted, isDiscounted(r):
 			granted = append(granted, n)
-		case grant.verdict == backend.Unanswered && mustNotWake && !n.Silent(req.Key):
+		case attempt.verdict == backend.Unanswered && staysQuiet && !n.Silent(req.Key):
 			n.AbandonQuietly(ctx, &undo)
-		case len(s.nodes) == 1, grant.verdict == backend.Unanswered:
+		case len(s.nodes) == 1, attempt.verdict == backend.Unanswered:
 			// These keys may be a majority, and so block the lock. Leave them to the node's clean-up,
 			// which gets past a connection that hangs, and which Close waits for.
 			n.Abandon(ctx, &undo)
 		case isMissing(r) && !n.Silent(req.Key):
 			// The node has not answered yet. It will most likely refuse, so release only if it grants or
 			// stays silent.
-			grant.exchanges[i].UndoUnlessRefused(rollbackTime(req), send)
+			attempt.exchanges[i].UndoUnlessRefused(rollbackTime(req), send)
 		default:
 			send()
 		}
@@ -83,20 +85,20 @@ func mayHaveMajority(replies []node.Reply) bool {
 //     each would be granted the same minority, roll back, and wake the next one without end.
 //   - A grant was discounted. The next waiter would fail in the same way, with the same endless chain.
 func rollbackWakes(req *backend.AcquireRequest, replies []node.Reply) bool {
-	holder, _ := majorityOwner(replies)
+	blocker, _ := majorityOwner(replies)
 	isExclusive := req.Permits <= 1 && !req.Shared && !anyReaders(replies)
-	return req.Wake && holder == "" && isExclusive && !slices.ContainsFunc(replies, isDiscounted)
+	return req.Wake && blocker == "" && isExclusive && !slices.ContainsFunc(replies, isDiscounted)
 }
 
-// spreadSuccess copies the completion record of Once to the nodes that have lost it. The nodes can
+// copyCompletion copies the completion record of Once to the nodes that have lost it. The nodes can
 // then restart empty one after the other, and the job still does not run twice in its period. value
 // is the result of majorityOwner for a failed attempt. If it is no such record, nothing happens.
 //
-// On a node that has granted the attempt, the record replaces the attempt's own key. spreadSuccess
+// On a node that has granted the attempt, the record replaces the attempt's own key. copyCompletion
 // returns those nodes, which need no rollback. It overwrites no other key.
-func (s *Store) spreadSuccess(
+func (s *Store) copyCompletion(
 	ctx context.Context, req *backend.AcquireRequest, replies []node.Reply, value string,
-) (replaced []*node.Node) {
+) (overwritten []*node.Node) {
 	// A copy outlives its source by the latency of the request. Make none near the end of the period,
 	// or copies of copies could keep the record alive for ever.
 	left := shortestTTL(replies, value)
@@ -110,13 +112,13 @@ func (s *Store) spreadSuccess(
 	for i, r := range replies {
 		switch abstained := r.Outcome == backend.Abstained; {
 		case r.Outcome == backend.Granted, abstained && r.MaySet:
-			replaced = append(replaced, s.nodes[i])
+			overwritten = append(overwritten, s.nodes[i])
 		case abstained: // The node should have the record by the time it votes again.
 			s.nodes[i].Repair(ctx, record)
 		}
 	}
-	sendAndWait(ctx, replaced, node.SpreadSuccess(req, value, left), rollbackTime(req))
-	return replaced
+	sendAndWait(ctx, overwritten, node.CopyCompletion(req, value, left), rollbackTime(req))
+	return overwritten
 }
 
 // shortestTTL returns the shortest remaining time among the refusals that show a key with value, or 0

@@ -40,9 +40,9 @@ type round struct {
 	isCertain      func(replies []node.Reply) bool // replaces the tally's test of when to close
 	onLateReply    func(i int, r node.Reply)       // gets each late reply
 	onLateVerdict  func(backend.Decision)          // is called if late replies decide an Unanswered round
-	seeksOwner     bool                            // a failed attempt may wait briefly: see mayShowOwner
+	seeksHolder    bool                            // a failed attempt may wait briefly: see mayShowHolder
 	waitsForSilent bool                            // the round never ends early: see mayEndEarly
-	lingerTime     time.Duration                   // the least length of that brief wait: see mayEndEarly
+	lingerTime     time.Duration                   // if set, the round may end early, after at least this wait
 	usesRecovery   bool                            // the round is an attempt to which recovery.go applies
 	riskPeriod     time.Duration                   // of that attempt
 
@@ -56,9 +56,9 @@ type round struct {
 	spreadToken string       // of the lease that the round has won, once Spread has been called
 	waitsForAll bool         // a certain verdict does not close the round; the caller may set this too
 
-	// votesInWait means that add does not call onVote. Instead, wait calls it for each reply that is
-	// missing, and for the reply of a lone node. That keeps a node from being reported twice.
-	votesInWait bool
+	// defersOnVote means that add does not call onVote. Instead, round.wait calls it for each reply that
+	// is missing, and for the reply of a lone node. That keeps a node from being reported twice.
+	defersOnVote bool
 
 	verdict  backend.Verdict
 	closed   bool
@@ -90,7 +90,7 @@ func (s *Store) newRound(key string, onVote func(backend.Vote), on subject) *rou
 
 		// The vote of a lone node is the result of the call, so its hook runs on the caller's goroutine
 		// before the call returns.
-		votesInWait: n == 1,
+		defersOnVote: n == 1,
 	}
 	rd.hasReplied, rd.hasGranted = slices.Grow(rd.buffers[0][:0], n)[:n], slices.Grow(rd.buffers[1][:0], n)[:n]
 	return rd
@@ -113,7 +113,7 @@ func (rd *round) askEach(ctx context.Context, callOf func(*node.Node) *node.Call
 	if isCancelled {
 		// Give every node the cause of ctx as its reply. On a quorum, keep those replies from onVote,
 		// because no node is at fault.
-		rd.waitsForAll, rd.votesInWait = true, true
+		rd.waitsForAll, rd.defersOnVote = true, true
 	}
 	for i, n := range rd.nodes {
 		switch {
@@ -152,7 +152,7 @@ func (rd *round) add(i int, r node.Reply) {
 	if rd.spreadToken != "" {
 		rd.spreaders[i].noteLateReply(rd.spreadToken, rd.hasGranted[i])
 	}
-	isLate, reportsVote := rd.closed, rd.onVote != nil && !rd.votesInWait && !r.IsWithdrawn()
+	isLate, reportsVote := rd.closed, rd.onVote != nil && !rd.defersOnVote && !r.IsWithdrawn()
 	if !isLate {
 		rd.countInTime(i, r)
 	} else if rd.tally.subject == onLock && rd.verdict == backend.Denied {
@@ -175,18 +175,18 @@ func (rd *round) add(i int, r node.Reply) {
 func (rd *round) countInTime(i int, r node.Reply) {
 	rd.replies[i] = r
 	if rd.tally.subject == onLock && owner.IsCompleted(r.Owner) {
-		rd.waitsForAll = true // spreadSuccess must learn which nodes lack this completion record.
+		rd.waitsForAll = true // copyCompletion must learn which nodes lack this completion record.
 	}
 	rd.tally.add(rd.ballotFor(r))
 	verdict, certain := rd.judge()
 	isDecided := certain && !rd.waitsForAll
-	// Wait only briefly to learn the owner, and not at all for silent nodes. Otherwise one slow or
-	// hung node would use up the time of the call.
-	awaitsOwner := isDecided && rd.seeksOwner && mayShowOwner(rd.replies) && !rd.awaitsOnlySilent()
+	// Wait only briefly to learn the holder, and not at all for silent nodes. Otherwise one slow or hung
+	// node would use up the time of the call.
+	awaitsHolder := isDecided && rd.seeksHolder && mayShowHolder(rd.replies) && !rd.awaitsOnlySilent()
 	switch {
-	case rd.tally.pending() == 0, isDecided && !awaitsOwner:
+	case rd.tally.pending() == 0, isDecided && !awaitsHolder:
 		rd.close(verdict)
-	case rd.linger == nil && awaitsOwner, rd.linger == nil && rd.mayEndEarly():
+	case rd.linger == nil && awaitsHolder, rd.linger == nil && rd.mayEndEarly():
 		rd.linger = time.AfterFunc(max(minLinger, 2*time.Since(rd.began), rd.lingerTime), rd.endLinger)
 	default:
 		rd.schedulePauseEnd()
@@ -294,8 +294,9 @@ func (rd *round) endLinger() {
 // backend.Limits.MajorityTimeout. It may until a majority has voted, or until exempt nodes can
 // complete one. From then on, a hung minority must not cost more than the node timeout.
 //
-// A refusal does not count as a vote on a lease. If one of three nodes extends it and one has lost
-// it, the lease depends on the third node, which therefore gets the longer time.
+// For this purpose, a refusal to keep a lease is not counted, although the tally counts it. If one of
+// three nodes extends it and one has lost it, the lease depends on the third node, which therefore
+// gets the longer time.
 func (rd *round) needsMajorityTimeout() bool {
 	rd.mu.Lock()
 	defer rd.mu.Unlock()
@@ -326,7 +327,7 @@ func (rd *round) wait(ctx context.Context) backend.Verdict {
 		rd.close(rd.tally.settled())
 		// A timeout is reported as the vote of the missing nodes. A cancellation is not their fault, so
 		// add reports their real replies when those come.
-		rd.votesInWait = rd.votesInWait || ctx.Err() == nil
+		rd.defersOnVote = rd.defersOnVote || ctx.Err() == nil
 	}
 	rd.mu.Unlock()
 	for i, x := range rd.exchanges {
@@ -337,7 +338,7 @@ func (rd *round) wait(ctx context.Context) backend.Verdict {
 			x.Unawaited()
 		}
 		isUnreported := missing || len(rd.nodes) == 1
-		if rd.votesInWait && rd.onVote != nil && isUnreported {
+		if rd.defersOnVote && rd.onVote != nil && isUnreported {
 			rd.onVote(rd.nodes[i].Vote(rd.replies[i]))
 		}
 	}

@@ -13,16 +13,20 @@ import (
 )
 
 const (
-	// spreadInterval is the time between two batches, and the least time from a grant to the first try.
-	// By then, the attempts that have lost the vote have rolled back, even if they waited for a distant
-	// node. A lease that is released sooner costs no request.
-	spreadInterval = 200 * time.Millisecond
+	// firstTryDelay is the least time from the acquisition to the first try. By then, the attempts that
+	// have lost have rolled back, even if they waited for a distant node. A lease that is released
+	// sooner costs no request.
+	firstTryDelay = 200 * time.Millisecond
 
-	// failingInterval is the time between two batches while the node fails. It is also how long a node
-	// may take to answer the acquisition before the first try is due.
-	failingInterval = 500 * time.Millisecond
+	// replyWait replaces firstTryDelay while the node has not answered the acquisition. A node that is
+	// only slow will most likely grant it, and then needs no try.
+	replyWait = 500 * time.Millisecond
 
-	// ageDivisor spaces the tries while another key is in the way: the delay is spreadInterval plus the
+	retryDelay      = 200 * time.Millisecond // the least time between two tries for one lease
+	spreadInterval  = 200 * time.Millisecond // between two batches
+	failingInterval = 500 * time.Millisecond // between two batches while the node fails
+
+	// ageDivisor spaces the tries while another key is in the way: the delay is retryDelay plus the
 	// age of the lease divided by ageDivisor, so 1.2 s for a lease that is 8 s old. A constant delay
 	// could keep step with a waiter that polls, and whose attempts each take the node for a moment.
 	ageDivisor = 8
@@ -35,8 +39,8 @@ const (
 //
 // A lease that has only a bare majority depends on each of its nodes. If one of them fails, no
 // renewal succeeds. If one loses the key, a second holder can get a majority. The winner of a
-// contested vote is in that position, and so is a lease that was granted while a node was down. For
-// example, the nodes A and B grant a lock, while another caller's attempt has C:
+// contested attempt is in that position, and so is a lease that was granted while a node was down.
+// For example, the nodes A and B grant a lock, while another caller's attempt has C:
 //
 //	  0 ms  C refuses, so the spreader of C notes a gap. The other attempt rolls back a moment later.
 //	200 ms  The spreader asks C, which has no key now. A and B then confirm the lease, and only after
@@ -65,7 +69,7 @@ type gap struct {
 	due    clock.Instant // of the next try
 }
 
-// Spread implements [backend.Grant]. It notes a gap for each node that has not granted the lease yet.
+// Spread implements [backend.Spreadable]. It notes a gap for each node that has not granted the lease yet.
 // A round nearly always closes before its last replies, so most gaps are removed a moment later by
 // noteLateReply, and cost no request.
 func (rd *round) Spread(token string, holder backend.Holder) {
@@ -74,9 +78,9 @@ func (rd *round) Spread(token string, holder backend.Holder) {
 	rd.spreadToken = token
 	now := clock.Now()
 	for i, hasGranted := range rd.hasGranted {
-		g := gap{token: token, holder: holder, since: now, due: now.Add(spreadInterval)}
+		g := gap{token: token, holder: holder, since: now, due: now.Add(firstTryDelay)}
 		if !rd.hasReplied[i] {
-			g.due = now.Add(failingInterval)
+			g.due = now.Add(replyWait)
 		}
 		if !hasGranted {
 			rd.spreaders[i].add(g)
@@ -84,9 +88,9 @@ func (rd *round) Spread(token string, holder backend.Holder) {
 	}
 }
 
-// asGrant returns the round that has won a lease as the Grant for the result. It returns nil for a
-// lone node, which has nowhere to spread to.
-func (rd *round) asGrant() backend.Grant {
+// asSpreadable returns the round that has won a lease as the Spreadable for the result. It returns
+// nil for a lone node, which has nowhere to spread to.
+func (rd *round) asSpreadable() backend.Spreadable {
 	if len(rd.nodes) == 1 {
 		return nil
 	}
@@ -112,7 +116,7 @@ func (sp *spreader) noteLateReply(token string, hasGranted bool) {
 	if hasGranted {
 		sp.forget(token)
 	} else {
-		sp.reschedule(token, spreadInterval)
+		sp.reschedule(token, firstTryDelay)
 	}
 }
 
@@ -158,9 +162,9 @@ func (sp *spreader) runBatch(limit int) {
 			case backend.Granted:
 				sp.forget(g.token)
 			case backend.Refused:
-				sp.reschedule(g.token, spreadInterval+clock.Since(g.since)/ageDivisor)
+				sp.reschedule(g.token, retryDelay+clock.Since(g.since)/ageDivisor)
 			default:
-				sp.reschedule(g.token, spreadInterval)
+				sp.reschedule(g.token, retryDelay)
 			}
 		})
 	}
@@ -198,9 +202,10 @@ func (sp *spreader) takeDue(limit int) (due []gap, isDone bool) {
 	return due[:min(len(due), limit)], !sp.isActive
 }
 
-// fill makes one try to give the lease of holder to the node. It returns Granted if the node has the
-// key now. It returns Refused if the node works, but has another key, or if no majority has confirmed
-// the lease. Any other outcome means that the node fails or abstains.
+// fill makes one try to give the lease of holder to the node. The result is the outcome of the whole
+// try. Granted means that the node has the key now. Refused means that the node works but must not
+// get the key, because it has another one or because no majority has confirmed the lease. Any other
+// outcome means that the node fails or abstains.
 func (sp *spreader) fill(holder backend.Holder) backend.Outcome {
 	s, n := sp.store, sp.store.nodes[sp.index]
 	ctx, req := holder.Extension()

@@ -196,10 +196,10 @@ func TestThousandsOfConcurrentCallsSucceed(t *testing.T) {
 // wakesAtTheFallback reports whether a subscription to the held lock "k" is woken soon after its fallback.
 func wakesAtTheFallback(store backend.Store) bool {
 	var woken atomic.Bool
-	req := backend.AwaitRequest{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, Fallback: 20 * time.Millisecond}
+	req := backend.AwaitRequest{Key: "k", TTL: time.Minute, NodeTimeout: time.Minute, BackupDelay: 20 * time.Millisecond}
 	req.OnWake = func(bool) { woken.Store(true) }
 	store.Await(req) // the next call replaces it, or Close ends it
-	time.Sleep(5 * req.Fallback)
+	time.Sleep(5 * req.BackupDelay)
 	return woken.Load()
 }
 

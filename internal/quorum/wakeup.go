@@ -31,7 +31,7 @@ type wakeup struct {
 	notified map[string]int // how many nodes have notified of the release of each token
 	free     int            // how many nodes have found the lock free since the last onTimer
 	timer    *time.Timer    // calls onTimer; nil unless a notification is waiting for a majority
-	fallback *time.Timer    // see fallBack
+	backup   *time.Timer    // see setBackupTimer
 	stopped  bool
 }
 
@@ -95,12 +95,12 @@ func (w *wakeup) onTimer() {
 	}
 }
 
-// fallBack wakes the waiter after d, unless a majority of the nodes is able to notify it by then. The
-// waiter has put off its next attempt, and must not rely on subscriptions that have failed.
-func (w *wakeup) fallBack(d time.Duration, subs []*wake.Subscription) {
+// setBackupTimer wakes the waiter after d, unless a majority of the nodes is able to notify it by
+// then. The waiter has put off its next attempt, and must not rely on subscriptions that have failed.
+func (w *wakeup) setBackupTimer(d time.Duration, subs []*wake.Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.fallback = time.AfterFunc(d, func() {
+	w.backup = time.AfterFunc(d, func() {
 		unable := slices.DeleteFunc(slices.Clone(subs), (*wake.Subscription).CanBeNotified)
 		if len(subs)-len(unable) < w.needed {
 			w.wake(false)
@@ -114,8 +114,8 @@ func (w *wakeup) stop() {
 	defer w.mu.Unlock()
 	w.stopped = true
 	w.stopTimer()
-	if w.fallback != nil {
-		w.fallback.Stop()
+	if w.backup != nil {
+		w.backup.Stop()
 	}
 }
 
@@ -147,8 +147,8 @@ func (s *Store) Await(req backend.AwaitRequest) (stop func()) {
 			sub.Enqueue()
 		}
 	}
-	if req.Fallback > 0 {
-		w.fallBack(req.Fallback, subs)
+	if req.BackupDelay > 0 {
+		w.setBackupTimer(req.BackupDelay, subs)
 	}
 	return func() {
 		w.stop()

@@ -2,7 +2,7 @@
 // restart or a failover.
 //
 // The rules are pure functions: they read no clock, send nothing and change none of their
-// arguments. The types that carry state ([History], [LeaseState], [Watch], [StaleDetector]) are
+// arguments. The types that carry state ([History], [LeaseState], [PollLimiter], [StaleDetector]) are
 // immutable, and their methods return the next state. Package monitor does the I/O for one node,
 // package quorum applies the rules that compare nodes, and the root package acts for the holder.
 // None of this runs with NoRecovery, RestartGuard or FailoverGuard.
@@ -16,22 +16,29 @@
 //
 // An [Epoch] is one run of a server process, or the part of that run since the server was promoted
 // from replica to master. A restart or a promotion begins a new epoch. A DEL, a FLUSHALL and an
-// eviction do not, so they lead to no restoration. There are five mechanisms:
+// eviction do not, so they lead to no restoration.
 //
-//   - The pause. A new epoch grants no lock for two seconds, or for four after a promotion. It
-//     still refuses, extends and releases. See [History] and [Marker].
+// A request is confirmed when a majority of the nodes has agreed to it; without a quorum, the one
+// master is that majority. Each confirmed acquisition or extension gives the lease a term, which is
+// the period for which the holder may rely on it. There are five mechanisms:
+//
+//   - The pause. A new epoch grants a Locker no lock for two seconds, or for four after a promotion.
+//     It still refuses, extends and releases. Each Locker has a pause of its own, which normally
+//     begins when it first meets the epoch. So even a server that is 20 s old may pause, but not one
+//     whose restart is longer ago than the [RiskPeriod]. See [History] and [Marker].
 //   - The watch. A Locker that has leases polls each server for its epoch twice a second. See
-//     [Watch].
-//   - The restoration. A holder re-creates its key on an epoch that began after the lease was last
-//     confirmed. See [LeaseState].
-//   - Discounting. On a quorum, a restarted node that may have lost the lock cannot complete a
-//     majority, even if the holder does nothing. See [Discounted], and [Exempt] for the nodes of a
-//     quorum that need no pause.
-//   - Stale-master detection. A lone master that still answers, but seems to have been replaced by
-//     its replica, no longer grants or extends leases. See [StaleDetector].
+//     [WatchInterval] and [PollLimiter].
+//   - The restoration. A holder sends this request to an epoch that began after the lease was last
+//     confirmed. It re-creates the key if the epoch has lost it, and otherwise only checks the key.
+//     See [LeaseState].
+//   - Discounting. On a quorum, a restarted node that may have lost the lock does not count towards a
+//     majority unless all nodes grant, even if the holder does nothing. See [Discounted], and
+//     [Exempt] for the nodes of a quorum that need no pause.
+//   - Stale-master detection. A master outside a quorum that still answers, but seems to have been
+//     replaced by its replica, no longer grants or extends leases. See [StaleDetector].
 //
-// The first three work together. Their invariant is that a holder who reaches the new epoch within
-// its pause has its key back before anybody else can be granted the lock.
+// The first three work together. Their invariant is that a holder who reaches the new epoch before
+// the first of those pauses ends has its key back before anybody else can be granted the lock.
 //
 // # An example
 //
@@ -40,7 +47,7 @@
 //
 //	100.3 s  Process B asks for the lock. The server has just started, so B waits for two seconds.
 //	100.5 s  The watch of A finds the new epoch. The epoch began after 95 s, so A restores its
-//	         key, for the 24.5 s that the lease has left.
+//	         key, for the 24.5 s that the key had left.
 //	102.3 s  B asks again, and is refused.
 //
 // # Limits

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// Pause is how long a new epoch grants no lock, so that holders can restore their keys first.
+	// Pause is how long a new epoch grants a Locker no lock, so that holders can restore their keys
+	// first. [History] says when the pause of each Locker begins.
 	Pause = 2 * time.Second
 
 	// PromotionPause replaces Pause on a promoted master. It is longer because holders take longer
@@ -16,14 +17,14 @@ const (
 	// and the old master hears of its successor only after 3 s.
 	PromotionPause = 4 * time.Second
 
-	// AgeError is the most by which a server overstates its age. Redis keeps its start time in whole
-	// seconds, so a server that started at 100.9 s seems to have started at 100 s.
-	AgeError = time.Second
+	// AgeUncertainty is the most by which a server overstates its age. Redis keeps its start time in
+	// whole seconds, so a server that started at 100.9 s seems to have started at 100 s.
+	AgeUncertainty = time.Second
 
 	// startTolerance (1.5 s) is how close to Epoch.Started a time must be to count as the same
-	// moment. It is longer than AgeError, so it covers the true start. It is shorter than Pause, so
+	// moment. It is longer than AgeUncertainty, so it covers the true start. It is shorter than Pause, so
 	// the server has granted no lease by then.
-	startTolerance = (AgeError + Pause) / 2
+	startTolerance = (AgeUncertainty + Pause) / 2
 
 	// oldMasterLinger is how long a client may keep connections to the old master after it has first
 	// reached the promoted one.
@@ -35,22 +36,22 @@ const (
 //
 // With a TTL of 30 s, the result is 31 s. A server that reports that age has run for at least 30 s,
 // so each lease from before its start has expired, or has been renewed since.
-func RiskPeriod(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeError }
+func RiskPeriod(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeUncertainty }
 
 // A Report is what a script has read from INFO about the server on which it runs. The script
 // lib/epoch.lua makes it.
 type Report struct {
 	RunID       string        // the run_id, which is new after each start
-	Age         time.Duration // since the start; it is up to AgeError too high
+	Age         time.Duration // since the start; it is up to AgeUncertainty too high
 	Promotion   string        // the Replication.ID if the server is a promoted master, or else ""
 	Replication Replication
 
 	LastSave      string // the answer of LASTSAVE if it can serve as a Fingerprint now, or else ""
-	LacksLastSave bool   // LASTSAVE is refused or unreliable, so it will never serve as one
+	LacksLastSave bool   // LASTSAVE is rejected or unreliable, so it will never serve as one
 
-	// The remaining fields come from INFO persistence. That section is expensive, so the script
-	// skips it if the epoch is among Conditions.ServingIDs, or if the server is a promoted master.
-	// It also skips it on a server that is ten minutes old, unless the RiskPeriod is as long.
+	// The remaining fields come from INFO persistence. That section is expensive, so the script skips it
+	// if the epoch is among Conditions.ServingIDs, or if the server is a promoted master. It also skips
+	// it on a server that is ten minutes old, unless the RiskPeriod is ten minutes or more.
 	HasLoadedKeys    bool // the server loaded keys from a snapshot, which took an unknown part of Age
 	HasAOF           bool // the server writes an append-only file
 	HasLoadedAOF     bool // the server found that file at its start, and has not rewritten it since
@@ -92,12 +93,12 @@ func (r Report) source() Source {
 // The cheapest fingerprint is the answer of LASTSAVE, which each start sets to the present time. A
 // background save changes it too, which merely costs one Report. But a replica may have the same
 // LASTSAVE as its master, so a failover could go unnoticed. A server that takes part in replication
-// is therefore known by its replication ID, and so is a server that refuses LASTSAVE.
+// is therefore known by its replication ID, and so is a server that rejects LASTSAVE.
 type Fingerprint struct {
 	Value string // "" matches no server, and so forces a Report
 
 	// IsReplicationID tells which of the two kinds Value is. If it is true, the script does not call
-	// LASTSAVE, even without a Value. Each refused call would add to the server's ACL LOG.
+	// LASTSAVE, even without a Value. Each rejected call would add to the server's ACL LOG.
 	IsReplicationID bool
 }
 
@@ -113,12 +114,15 @@ type Epoch struct {
 	// HasAOF and Loaded then have their zero values until a later Report has that section.
 	isPersistenceUnknown bool
 
-	// These two say what the Locker knew of the server before this epoch. Both are false if it had
-	// only failed to reach the server.
-	isFirstContact    bool // nothing: it had met neither another epoch nor an outage
-	followsKnownEpoch bool // another epoch, so it has witnessed the restart or the failover
+	// isFirstContact means that the Locker had met neither another epoch nor an outage of the server
+	// before this epoch.
+	isFirstContact bool
 
-	// Started is when the process started, up to AgeError too early. For a promotion whose Marker has
+	// followsKnownEpoch means that the Locker knew an earlier epoch, and so is certain that there was a
+	// restart or a failover. If it had only failed to reach the server, both fields are false.
+	followsKnownEpoch bool
+
+	// Started is when the process started, up to AgeUncertainty too early. For a promotion whose Marker has
 	// been read, it is when the first client noticed the promotion.
 	Started  clock.Instant
 	Seen     clock.Instant // when the first Report of this epoch arrived
@@ -153,8 +157,9 @@ func (e *Epoch) matches(r Report) bool {
 // isPausing reports whether e grants no lock at now.
 func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || now.Before(e.PauseEnd) }
 
-// cutoff returns the time from which every confirmation comes from e, or from a later epoch. A lease
-// whose last confirmed request was sent before the cutoff may be known only to the previous server.
+// cutoff returns the time from which only e, or a later epoch, can have answered a request to this
+// server. A lease whose last confirmed request was sent before the cutoff may be known only to the
+// previous server.
 //
 // After a restart, the previous process is taken to have ended before e started. If e seems to have
 // started at 100 s, the cutoff is 101.5 s, or the arrival of its first Report if that was earlier.

@@ -68,8 +68,9 @@ type History struct {
 	replicationID string        // from the latest Report
 	refreshed     clock.Instant // when the latest Report arrived, or the latest refresh was sent
 
-	// allRefresh means that every request makes the check of a refresh, because the latest refresh
-	// followed an idle time. The next Report or the next timely refresh clears it.
+	// allRefresh means that every request checks as much as a refresh does (see refreshInterval),
+	// because the Locker had been idle for two intervals before its latest refresh. The next Report
+	// clears it, and so does a refresh that follows no such idle time.
 	allRefresh bool
 }
 
@@ -119,14 +120,14 @@ func (h History) IsReplicated() bool { return h.isReplicated }
 type Policy struct {
 	RiskPeriod time.Duration // for the TTL of the request: see the function [RiskPeriod]
 
-	// Startup is how long the server refuses all requests after its start, even without data to
-	// load. It is two seconds for a master of a Cluster, and 0 for any other server.
+	// Startup is how long the server fails all requests after its start, even without data to load. It
+	// is two seconds for a master of a Cluster, and 0 for any other server.
 	Startup time.Duration
 }
 
-// maxMinAge limits minAge. Without it, a TTL of a day would make each new process pause during the
-// whole first day of a server. Few servers need ten minutes to load their data. lib/epoch.lua has
-// the same value as OLD_MS.
+// maxMinAge limits minAge. Without it, a TTL of a day would make a server pause for each new process
+// during its whole first day. Few servers need ten minutes to load their data. lib/epoch.lua has the
+// same value as OLD_MS.
 const maxMinAge = 10 * time.Minute
 
 // minAge returns the age from which a restarted server does not pause for any Locker.
@@ -141,7 +142,7 @@ func (h History) minAgeIfEmpty(p Policy) time.Duration {
 	if h.hasPast() {
 		return p.minAge()
 	}
-	return min(p.Startup+Pause+AgeError, p.minAge())
+	return min(p.Startup+Pause+AgeUncertainty, p.minAge())
 }
 
 // hasPast reports whether the Locker has met an outage or an epoch of this server.
@@ -175,7 +176,7 @@ func (h History) Conditions(p Policy, now clock.Instant) Conditions {
 			continue
 		}
 		// To keep the request short, leave out the earlier epochs that meet MinAge anyway.
-		if i == 0 || now.Sub(e.Started) < c.MinAge+AgeError {
+		if i == 0 || now.Sub(e.Started) < c.MinAge+AgeUncertainty {
 			c.ServingIDs = append(c.ServingIDs, e.RunID)
 		}
 		if e.Promotion != "" {

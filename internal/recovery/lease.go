@@ -22,10 +22,9 @@ import (
 //	may have lost the key ──► has answered a restoration ──► has answered one after its pause
 //
 // In the first state, a restoration may set the key. In the second, it can only extend a key that
-// exists, and the holder sends one more when the pause is over. That check catches a holder whose
-// lease was lost unnoticed before the restart: its key may be back first, and then be replaced by
-// that of the rightful, later holder. If the first restoration is sent after the pause, it is the
-// only one. [LeaseState.NeedsRestore] has one further reason to repeat a restoration.
+// exists, and the holder sends one more when the pause is over, to check that the key is still its
+// own. If the first restoration is sent after the pause, it is the only one.
+// [LeaseState.NeedsRestore] has one further reason to repeat a restoration.
 //
 // For example, a lease was last confirmed at 90 s. The watch finds an epoch that started at 100 s
 // and pauses until 103 s. The holder restores its key at 101 s, and checks it at 103 s. If an
@@ -40,21 +39,26 @@ import (
 //     in its first term or the server has an append-only file. So the key was deleted.
 //   - The epoch is too old to tell: see [Epoch.MaxRestoreAge].
 //
-// Nor does the script replace another key, unless the fencing counter proves that key to be an
+// Nor does the script overwrite another key, unless the fencing counter proves that key to be an
 // earlier holder's, which a snapshot or a lagging replica has brought back.
+//
+// That exception is the reason for the check after the pause. Suppose that A has lost its lease
+// unnoticed, B has got the lock, and the server then restarts. A may restore its key first, and B
+// then overwrites it. The check tells A that its lease is over.
 //
 // A LeaseState is immutable: its methods return a new one.
 type LeaseState struct {
-	// start and end are the term of the last confirmation: the acquisition, or the latest extension
-	// that a majority has agreed to and that did not end earlier. start is when its request was sent.
+	// start and end are the term of the last confirmation: the acquisition, or the latest extension that
+	// a majority has agreed to. An extension whose term ends before end does not count: see
+	// WithExtension. start is when its request was sent.
 	start, end clock.Instant
 
-	restored []restoredEpoch
+	answered []answeredEpoch
 	grantors []string // the Promotion of each promoted master that has granted the lease
 }
 
-// A restoredEpoch is an epoch that has answered a restoration, whether it took the key or refused.
-type restoredEpoch struct {
+// An answeredEpoch is an epoch that has answered a restoration, whether it took the key or refused.
+type answeredEpoch struct {
 	*Epoch
 	end        clock.Instant // of the longest term that a restoration has covered
 	afterPause bool          // one of the restorations was sent after the epoch's pause
@@ -66,9 +70,9 @@ func NewLeaseState(start, end clock.Instant, grantors ...string) LeaseState {
 	return LeaseState{start: start, end: end, grantors: grantors}
 }
 
-// indexOf returns the index of e in l.restored, or -1.
+// indexOf returns the index of e in l.answered, or -1.
 func (l LeaseState) indexOf(e *Epoch) int {
-	return slices.IndexFunc(l.restored, func(r restoredEpoch) bool { return r.ID() == e.ID() })
+	return slices.IndexFunc(l.answered, func(r answeredEpoch) bool { return r.ID() == e.ID() })
 }
 
 // MayBeLostIn reports whether the restart or the promotion that began e may have taken the key, so
@@ -91,8 +95,8 @@ func (l LeaseState) NeedsRestore(e *Epoch, now clock.Instant) bool {
 	if i < 0 {
 		return l.MayBeLostIn(e)
 	}
-	needsSecondCheck := !l.restored[i].afterPause && !now.Before(e.PauseEnd)
-	hasShorterTerm := l.start.Before(e.cutoff()) && l.restored[i].end.Before(l.end)
+	needsSecondCheck := !l.answered[i].afterPause && !now.Before(e.PauseEnd)
+	hasShorterTerm := l.start.Before(e.cutoff()) && l.answered[i].end.Before(l.end)
 	return needsSecondCheck || hasShorterTerm
 }
 
@@ -107,24 +111,24 @@ func (l LeaseState) WithExtension(start, end clock.Instant) LeaseState {
 	}
 	// An extension that was sent after both the pause and the cutoff of an epoch does the work of
 	// any further restoration there, so that epoch needs no record any more.
-	isSettled := func(r restoredEpoch) bool { return !start.Before(max(r.PauseEnd, r.cutoff())) }
-	l.start, l.end, l.restored = start, end, slices.DeleteFunc(slices.Clone(l.restored), isSettled)
+	isSettled := func(r answeredEpoch) bool { return !start.Before(max(r.PauseEnd, r.cutoff())) }
+	l.start, l.end, l.answered = start, end, slices.DeleteFunc(slices.Clone(l.answered), isSettled)
 	return l
 }
 
 // WithRestoreReply returns l after e has answered a restoration, whatever the answer was. e may be
-// nil. sent is when the request was made, and asked is the LeaseState at that time, whose term the
-// request has covered.
-func (l LeaseState) WithRestoreReply(e *Epoch, asked LeaseState, sent clock.Instant) LeaseState {
+// nil. sent is when the request was made, and covered is the LeaseState at that time, whose term the
+// TTL of the request has covered.
+func (l LeaseState) WithRestoreReply(e *Epoch, covered LeaseState, sent clock.Instant) LeaseState {
 	if e == nil {
 		return l
 	}
-	r, i := restoredEpoch{e, asked.end, !sent.Before(e.PauseEnd)}, l.indexOf(e)
+	r, i := answeredEpoch{e, covered.end, !sent.Before(e.PauseEnd)}, l.indexOf(e)
 	if i >= 0 {
-		r.end, r.afterPause = max(r.end, l.restored[i].end), r.afterPause || l.restored[i].afterPause
-		l.restored = slices.Replace(slices.Clone(l.restored), i, i+1, r)
+		r.end, r.afterPause = max(r.end, l.answered[i].end), r.afterPause || l.answered[i].afterPause
+		l.answered = slices.Replace(slices.Clone(l.answered), i, i+1, r)
 	} else if l.MayBeLostIn(e) {
-		l.restored = append(slices.Clip(l.restored), r)
+		l.answered = append(slices.Clip(l.answered), r)
 	}
 	return l
 }
@@ -137,12 +141,12 @@ const counterRetention = 4 * time.Minute
 // the server, or from the marker of its promotion.
 //
 // On an older epoch, another holder may have come and gone without a trace. The first holder must
-// then learn that its lease was broken. With fencing, the other holder's counter is such a trace
-// for four minutes. Without fencing, only the pause rules out another holder. A promotion whose
-// marker was refused has no known age, and takes no key back at all.
+// then learn that its lease was broken. With fencing, the other holder's counter is such a trace for
+// four minutes. Without fencing, only the pause rules out another holder. A promotion whose marker
+// was rejected has no known age, and takes no key back at all.
 func (e *Epoch) MaxRestoreAge(hasFencing bool) time.Duration {
 	switch {
-	case e.Marker.IsRefused:
+	case e.Marker.IsRejected:
 		return 0
 	case hasFencing:
 		return counterRetention

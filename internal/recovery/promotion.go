@@ -10,9 +10,10 @@ import (
 // A Marker tells since when a master is known to be promoted.
 //
 // INFO shows that a master was promoted for as long as it has replicas, which may be months, but it
-// does not show when. Without that time, each new process would have to pause. So the first process
-// that notices a promotion stores the server's clock in a key, the marker, and later processes read
-// it. The script date.lua does both.
+// does not show when. Without that time, the master would have to pause for each new process. So the
+// first process that notices a promotion stores the server's clock in a key, the marker, and later
+// processes read it. The script date.lua does both. FailoverGuard has a different marker, in
+// lib/marker.lua, which the recovery does not use.
 //
 // With a TTL of 30 s, the pause after a promotion ends:
 //
@@ -29,14 +30,14 @@ type Marker struct {
 	Since int64         // the server's clock in ms when the marker was written
 	Age   time.Duration // of the marker when it was read
 
-	// IsRefused means that the marker cannot be written under any name, for example for lack of
+	// IsRejected means that the marker cannot be written under any name, for example for lack of
 	// permissions. The promotion then causes no pause, and no key is restored.
-	IsRefused bool
+	IsRejected bool
 }
 
 // NeedsMarker reports whether e is a promotion whose marker has not been read yet. e may be nil.
 //
-// Such an epoch grants no lock, however much time passes. While a master refuses the write of the
+// Such an epoch grants no lock, however much time passes. While a master rejects the write of the
 // marker for a transient reason, such as min-replicas-to-write, holders cannot restore their keys
 // either, so the pause must not run.
 func (e *Epoch) NeedsMarker() bool { return e != nil && e.Promotion != "" && e.Marker == Marker{} }
@@ -56,7 +57,7 @@ func (h History) WithMarker(e *Epoch, m Marker, p Policy, now clock.Instant) (Hi
 	}
 	marked := *e
 	marked.Marker = m
-	if !m.IsRefused {
+	if !m.IsRejected {
 		minAge := max(p.minAge(), PromotionPause)
 		if e.isFirstContact {
 			minAge = PromotionPause

@@ -31,7 +31,7 @@ func TestWhenThePauseOfAPromotionEnds(t *testing.T) {
 		{name: "unless it knew the old master", history: earlier, marker: recovery.Marker{Since: 1, Age: 20 * time.Second}, left: 4 * time.Second},
 		{name: "or has met an outage", history: unknown.WithOutage(), marker: recovery.Marker{Since: 1, Age: 20 * time.Second}, left: 4 * time.Second},
 		{name: "a promotion that is older than the TTL", history: earlier, marker: recovery.Marker{Since: 1, Age: 31 * time.Second}},
-		{name: "no marker can be written", history: earlier, marker: recovery.Marker{IsRefused: true}},
+		{name: "no marker can be written", history: earlier, marker: recovery.Marker{IsRejected: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h, e := c.history.WithReport(promoted("run", "id"), policy, at(90), at(90))
@@ -109,5 +109,5 @@ func TestAPromotedMasterGetsEachLeaseThatItHasNotGranted(t *testing.T) {
 
 func TestFromWhichAgeAPromotedMasterTakesNoKeyBack(t *testing.T) {
 	require.Equal(t, recovery.PromotionPause, (&recovery.Epoch{Promotion: "id"}).MaxRestoreAge(false))
-	require.Zero(t, (&recovery.Epoch{Promotion: "id", Marker: recovery.Marker{IsRefused: true}}).MaxRestoreAge(true))
+	require.Zero(t, (&recovery.Epoch{Promotion: "id", Marker: recovery.Marker{IsRejected: true}}).MaxRestoreAge(true))
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/lilith/distlock/internal/majority"
 )
 
-// An Answer is what a node of a quorum has said to one attempt to get a lock.
+// An Answer is the reply of a node of a quorum to one attempt to get a lock, reduced to what the
+// rules of this file depend on.
 type Answer uint8
 
 // The answers.
 const (
-	NoVote  Answer = iota // the node has failed or abstained, or is known to be silent
+	NoVote  Answer = iota // the node has failed, has stopped answering, or abstains without a pause
 	Pending               // the node has not answered yet, but probably will
 	Paused                // the lock is free on the node, but the node is in its pause
 	Granted               // the node has set the key
@@ -47,16 +48,19 @@ func (e *Epoch) IsAtRisk(riskPeriod time.Duration, now clock.Instant) bool {
 // But after a rolling restart all nodes are at risk, and locks must still work while one of them is
 // down. So the grant of a node at risk is discounted only if there is evidence of a loss:
 //
-//	the node has loaded    if some node refuses   if the others only grant or give no vote
-//	an append-only file    counts                 counts
-//	a snapshot             is discounted          counts
-//	nothing                is discounted          is discounted, unless the quorum is new
+//   - A node that has loaded an append-only file is never discounted.
+//   - A node that has loaded a snapshot is discounted if some node refuses the attempt, and some node
+//     is older than it by more than 1.5 s.
+//   - A node that has loaded nothing is discounted in that case too. It is also discounted if the
+//     quorum seems to have been in use before the node started. The usual signs are that another node
+//     has loaded data or is older by 30 s, or that the Locker has seen this node restart while an
+//     older one kept running.
 //
-// A promoted master counts as a node that has loaded nothing. A refusal is evidence only against a
-// node that started more than 1.5 s after some other node. mayHaveLostLease has the exact rules,
-// which use every epoch that the Locker knows, even that of a node which is down now.
+// So nodes that all start empty together, as those of a new quorum do, are not discounted. A promoted
+// master counts as a node that has loaded nothing. mayHaveLostLease has the exact rules, which use
+// every epoch that the Locker knows, even that of a node which is down now.
 //
-// In two cases the lock is won whatever the table says: if all nodes grant, and if the grants that
+// In two cases the lock is won in spite of such evidence: if all nodes grant, and if the grants that
 // count are a majority on their own.
 //
 // For example, take three nodes and a TTL of 30 s. A is down, B has run for a day, and C restarted
@@ -85,8 +89,8 @@ func Discounted(voters []Voter, riskPeriod time.Duration, now clock.Instant) (in
 	return indexes
 }
 
-// launchTime is how far apart the nodes of a new quorum may start, as the pods of a StatefulSet do.
-const launchTime = 30 * time.Second
+// launchWindow is how far apart the nodes of a new quorum may start, as the pods of a StatefulSet do.
+const launchWindow = 30 * time.Second
 
 // mayHaveLostLease reports whether the epoch other, of any node of the quorum, is evidence that e
 // has lost a lease. e is at risk. anyRefused means that some node has refused the attempt, which
@@ -113,9 +117,10 @@ func (e *Epoch) mayHaveLostLease(other *Epoch, anyRefused bool, riskPeriod time.
 		// if other restarted after e started: e may still be in its first run.
 		return !otherIsNewer || e.followsKnownEpoch
 	}
-	// Neither has loaded data, so e may simply be the last node of a new quorum to start. That is
-	// ruled out if the Locker has seen e restart, or if other is older by 30 s or by nearly a TTL.
-	isAfterLaunch := lead >= min(launchTime, riskPeriod-2*AgeError)
+	// Neither has loaded data, so e may simply be the last node of a new quorum to start. That is ruled
+	// out if the Locker has seen e restart, or if other is older by 30 s or by a TTL. The risk period is
+	// a TTL plus one AgeUncertainty, and lead may be too short by another.
+	isAfterLaunch := lead >= min(launchWindow, riskPeriod-2*AgeUncertainty)
 	isRestart := e.followsKnownEpoch || isAfterLaunch
 	return otherIsOlder && isRestart
 }
@@ -151,12 +156,13 @@ func MustWait(voters []Voter, riskPeriod time.Duration, now clock.Instant) bool 
 //
 // So the Paused nodes that have loaded data are exempt if all of the following hold:
 //
-//   - Fewer nodes than a majority are in their pause. See isLikelyPastPause for those not counted.
+//   - Fewer nodes than a majority are in their pause. A node for which isLikelyPastPause holds is
+//     taken to be past its pause.
 //   - With their grants, the attempt has a majority.
 //   - [Discounted] lets that majority count.
 //
-// For example, A is down, B grants, and C loaded a snapshot a second ago. C is exempt. It is not if
-// it came up empty, if A refuses, or if B has restarted together with C.
+// For example, A is down, B grants, and C loaded a snapshot a second ago. C is exempt. C would not be
+// exempt if it had come up empty, if A refused, or if B had restarted together with C.
 func Exempt(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexes []int) {
 	ifExempt, pausing := slices.Clone(voters), 0
 	for i, v := range voters {
@@ -180,10 +186,10 @@ func Exempt(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexe
 // isLikelyPastPause reports whether e pauses only for this Locker, and has most likely been serving
 // other processes for a while.
 //
-// A new Locker cannot tell how long a server took to load its data, so it pauses on each such server
-// that is at risk. During a rolling restart, each new process would find a majority in its pause.
-// But in a rolling restart the next node stops only when e answers. So e counts as past its pause
-// if it is three seconds old, and another node has started more than 1.5 s after it.
+// A new Locker cannot tell how long a server took to load its data, so each such server that is at
+// risk pauses for that Locker. During a rolling restart, each new process would find a majority in
+// its pause. But in a rolling restart the next node stops only when e answers. So e counts as past
+// its pause if it is three seconds old, and another node has started more than 1.5 s after it.
 //
 // That does not hold if a majority is known to have started together with e. Those nodes may have
 // loaded for equally long, or have passed a readiness probe at the same moment. A node with an
@@ -200,7 +206,7 @@ func (e *Epoch) isLikelyPastPause(voters []Voter, now clock.Instant) bool {
 		}
 	}
 	isRolling := later > 0 && together < majority.Of(len(voters))
-	return isRolling && e.isFirstContact && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeError
+	return isRolling && e.isFirstContact && e.Loaded != Nothing && now.Sub(e.Started) >= Pause+AgeUncertainty
 }
 
 // count returns how many of the voters have given the answer a.

@@ -12,7 +12,8 @@ const (
 	PingInterval = 500 * time.Millisecond
 
 	// silentPings is how many pings the master must answer without a hello of a Sentinel before that
-	// Sentinel counts as silent. They take at least 3 s, and a hello is due every 2 s.
+	// Sentinel counts as silent, which means that it has stopped reaching the master. They take at least
+	// 3 s, and a hello is due every 2 s.
 	silentPings = 7
 
 	// ListenTime is how long the subscription lasts after the latest observation of the master.
@@ -56,7 +57,8 @@ type lastHello struct {
 	pongs int // sentinels.pongs when the hello arrived
 }
 
-// withSubscribed returns s after an observation in which the master has counted so many subscribers.
+// withSubscribed returns s after an observation in which the master has counted the given number of
+// subscribers.
 func (s sentinels) withSubscribed(subscribed int, missesReplica bool, now clock.Instant) sentinels {
 	s.subscribed = subscribed
 	if !s.isFromHellos {
@@ -103,20 +105,21 @@ func (d StaleDetector) NeedsClientList() bool {
 	return d.needsClientList && !canBlockFailover(len(d.sentinels.heard), d.sentinels.expected)
 }
 
-// WithClientList returns d after CLIENT LIST has shown so many listed Sentinels, of which the active
-// ones have just pinged the master. If none is listed, for example because the user may not call the
-// command, there is no evidence against the master, and NeedsClientList becomes false.
+// WithClientList returns d after CLIENT LIST has been read. listed is the number of Sentinels in it,
+// and active is how many of them have just pinged the master. If none is listed, for example because
+// the user may not call the command, there is no evidence against the master, and NeedsClientList
+// becomes false.
 func (d StaleDetector) WithClientList(active, listed int) StaleDetector {
 	d.needsClientList = d.needsClientList && !canBlockFailover(active, listed)
 	return d
 }
 
 // NeedsHellos reports whether the Locker should be subscribed to the hellos at now. It should if the
-// master has Sentinels and the Locker is in use: its observations span at least confirmTime, and the
+// master has Sentinels and the Locker is in use: its observations span at least symptomTime, and the
 // latest is less than maxIdle old. So a process that takes one short lock now and then opens no
 // subscription.
 func (d StaleDetector) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {
-	isInUse := now.Sub(d.latest) < maxIdle && d.latest.Sub(d.busySince) >= confirmTime
+	isInUse := now.Sub(d.latest) < maxIdle && d.latest.Sub(d.busySince) >= symptomTime
 	return isInUse && max(d.sentinels.subscribed, d.sentinels.expected) > 0
 }
 

@@ -9,19 +9,20 @@ import (
 )
 
 const (
-	// confirmTime is how long a symptom must last before it can make a master Replaced. A master that
+	// symptomTime is how long a symptom must last before it can make a master Replaced. A master that
 	// resumes after a stall reports its replicas as late until it has read what they sent meanwhile.
-	confirmTime = WatchInterval / 2
+	symptomTime = WatchInterval / 2
 
-	// moveTime (3 s) is how long holders keep their leases after a replica has left, if a Sentinel
-	// names that replica as the master. In a planned failover they reach the new master in that time,
-	// and lose nothing. The rest of PromotionPause leaves one poll of the watch, and a margin, to stop
-	// the other holders before the new master grants locks.
+	// moveTime (3 s) is how long holders keep their leases after a replica has left its master, as it
+	// does when it is promoted, if a Sentinel names that replica as the new master. In a planned
+	// failover they reach the new master in that time, and lose nothing. The rest of PromotionPause
+	// leaves one poll of the watch, and a margin, to stop the other holders before the new master grants
+	// locks.
 	moveTime = PromotionPause - 2*WatchInterval
 
-	// forgetTime is how long a replica or a Sentinel that is gone counts as missing. Without a limit,
-	// a replica that was removed on purpose would be half of the evidence for ever. Nothing is
-	// forgotten while the master is Replaced.
+	// forgetTime is how long a replica or a Sentinel that is gone counts as missing. Without a limit, a
+	// replica that was removed on purpose would be missing for ever, and any later outage of the
+	// Sentinels would make the master Replaced. Nothing is forgotten while the master is Replaced.
 	forgetTime = time.Minute
 
 	// failoverTime is how long a planned failover may take to move all clients to the new master.
@@ -37,8 +38,8 @@ const (
 	// Trusted means that grants and extensions count.
 	Trusted Trust = iota
 
-	// Doubted means that there are signs of a failover, but no verdict yet. Grants do not count, and
-	// their callers ask again. Leases go on, and are extended.
+	// Doubted means that there are signs of a failover, but not enough of them for Replaced. Grants do
+	// not count, and their callers ask again. Leases go on, and are extended.
 	Doubted
 
 	// Replaced means that another master has probably taken over. Neither grants nor extensions
@@ -51,15 +52,15 @@ const (
 //
 // In a partition, a holder may be on the same side as the old master. It would renew its lease there
 // for ever, while the new master grants the lock to somebody else. The aim is to stop that holder
-// before the pause of the new master is over. But a wrong verdict stops all locks of a healthy
-// deployment. So the verdict Replaced takes two facts, both seen on the master itself. First, the
-// master misses a replica: one that it has listed is gone or late. Second, one of these holds:
+// before the pause of the new master is over. But a false alarm stops all locks of a healthy
+// deployment. So Replaced takes two facts, both seen on the master itself. First, the master misses a
+// replica: one that it has listed is gone or late. Second, one of these holds:
 //
 //   - A Sentinel names that replica as the master, and the replica left moveTime ago.
 //   - Most Sentinels are silent.
 //   - Most masters of its Cluster do not answer the master.
 //
-// One fact alone gives no verdict, so neither a dead replica nor a restart of all Sentinels ends a
+// One fact alone is not enough, so neither a dead replica nor a restart of all Sentinels ends a
 // lease. A master that does not answer the Locker is no evidence either. The price is that a master
 // which loses a replica and most of its Sentinels within a minute looks exactly like one that is
 // partitioned. It stays Replaced until the replica or the Sentinels are back.
@@ -112,9 +113,9 @@ type progress struct {
 type symptom struct {
 	since clock.Instant // when the first of them arrived; 0 if the latest one did not show it
 
-	// isConfirmed means that the latest of them was requested at least confirmTime after since. The
+	// hasLasted means that the latest of them was requested at least symptomTime after since. The
 	// time of the request counts, because a stalled master answers many old requests at once.
-	isConfirmed bool
+	hasLasted bool
 }
 
 // after returns s after an observation that was requested at asked, and arrives at now.
@@ -125,7 +126,7 @@ func (s symptom) after(isShown bool, asked, now clock.Instant) symptom {
 	case s.since == 0:
 		return symptom{since: now}
 	}
-	return symptom{s.since, asked.Sub(s.since) >= confirmTime}
+	return symptom{s.since, asked.Sub(s.since) >= symptomTime}
 }
 
 // ID returns the replication ID of the master, or "" if it has no active Replication.
@@ -167,6 +168,7 @@ func (d StaleDetector) WithObservation(r Replication, asked, now clock.Instant) 
 	case d.id != r.ID, isOutdated:
 		d, isReplaced = StaleDetector{id: r.ID, first: now}, false
 	}
+	// A gap of more than moveTime can hide a promotion after which the holders should have stopped.
 	followsGap := d.latest == 0 || asked.Sub(d.latest) > moveTime
 	if d.latest == 0 || asked.Sub(d.latest) > ListenTime {
 		d.busySince = now
@@ -222,9 +224,9 @@ func (d StaleDetector) Trust(now clock.Instant) Trust {
 	// After an idle time, healthyAt is long ago although the replica may have only just left. So it
 	// counts as having left no earlier than one poll before it was first missed.
 	leftAt := max(d.replicas[named].healthyAt, d.replicaLoss.since.Add(-WatchInterval))
-	isIsolated := d.sentinels.areSilent() || d.partition.isConfirmed
+	isIsolated := d.sentinels.areSilent() || d.partition.hasLasted
 	switch {
-	case isNamed && now.Sub(leftAt) >= moveTime, isIsolated && d.replicaLoss.isConfirmed:
+	case isNamed && now.Sub(leftAt) >= moveTime, isIsolated && d.replicaLoss.hasLasted:
 		return Replaced
 	case isNamed, isIsolated, d.partition.since != 0, d.sentinels.haveDisconnected(), d.NeedsClientList():
 		return Doubted

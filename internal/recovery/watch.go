@@ -12,9 +12,9 @@ const (
 	// to restore the keys.
 	WatchInterval = 500 * time.Millisecond
 
-	// OverlapAfter is how long a request of the recovery may hang before another one is sent beside
-	// it. It lies between one interval and two, so that happens at every second tick of the watch,
-	// even if the ticks are not punctual.
+	// OverlapAfter is how long a request of the recovery may hang before another one is sent beside it.
+	// The value lies between one interval and two. A further request is therefore sent at every second
+	// tick of the watch, even if the ticks are not punctual.
 	OverlapAfter = 3 * WatchInterval / 2
 
 	// maxInFlight limits the polls that wait for one server.
@@ -31,7 +31,7 @@ const (
 	PollInParallel                   // send a poll although an earlier one has not been answered
 )
 
-// A Watch paces the polls with which a Locker asks one server for its epoch.
+// A PollLimiter paces the polls of the watch, with which a Locker asks one server for its epoch.
 //
 // A poll that hangs on a dead connection must not hide a server that is back, or the holders would
 // miss its pause. So the next poll is sent at the next tick, in parallel. But a server that hangs
@@ -39,34 +39,34 @@ const (
 // second tick, up to six in all. A server that hangs from 0 s gets polls at 0, 0.5, 1.5, 2.5, 3.5 and
 // 4.5 s, and then none until one of those has ended.
 //
-// A Watch is immutable: its methods return a new one.
-type Watch struct {
+// A PollLimiter is immutable: its methods return a new one.
+type PollLimiter struct {
 	inFlight int
 	polledAt clock.Instant // when the latest poll was sent
 }
 
-// Next returns the action for the tick at now. Unless that is SkipPoll, the new Watch counts one more
+// Next returns the action for the tick at now. Unless that is SkipPoll, the new PollLimiter counts one more
 // poll in flight, and the caller must call End when that poll is over.
-func (w Watch) Next(now clock.Instant) (Watch, PollAction) {
+func (l PollLimiter) Next(now clock.Instant) (PollLimiter, PollAction) {
 	action := PollInParallel
-	switch isTooSoon := w.inFlight > 1 && now.Sub(w.polledAt) < OverlapAfter; {
-	case w.inFlight == maxInFlight, isTooSoon:
-		return w, SkipPoll
-	case w.inFlight == 0:
+	switch isTooSoon := l.inFlight > 1 && now.Sub(l.polledAt) < OverlapAfter; {
+	case l.inFlight == maxInFlight, isTooSoon:
+		return l, SkipPoll
+	case l.inFlight == 0:
 		action = Poll
 	}
-	w.inFlight, w.polledAt = w.inFlight+1, now
-	return w, action
+	l.inFlight, l.polledAt = l.inFlight+1, now
+	return l, action
 }
 
 // IsOverdue reports whether a poll has been in flight for half an interval or more at now.
-func (w Watch) IsOverdue(now clock.Instant) bool {
-	isOnlyPollLate := w.inFlight == 1 && now.Sub(w.polledAt) >= WatchInterval/2
-	return w.inFlight > 1 || isOnlyPollLate
+func (l PollLimiter) IsOverdue(now clock.Instant) bool {
+	isOnlyPollLate := l.inFlight == 1 && now.Sub(l.polledAt) >= WatchInterval/2
+	return l.inFlight > 1 || isOnlyPollLate
 }
 
-// End returns w after a poll has been answered or has failed.
-func (w Watch) End() Watch {
-	w.inFlight--
-	return w
+// End returns l after a poll has been answered or has failed.
+func (l PollLimiter) End() PollLimiter {
+	l.inFlight--
+	return l
 }

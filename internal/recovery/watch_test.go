@@ -11,7 +11,7 @@ import (
 // actions returns a letter for the action at each of n ticks, which begin at 0 s. endsAtOnce says which
 // polls do not hang.
 func actions(n int, endsAtOnce func(i int) bool) (all string) {
-	var w recovery.Watch
+	var w recovery.PollLimiter
 	for i := range n {
 		var action recovery.PollAction
 		w, action = w.Next(at(float64(i) / 2))

@@ -13,16 +13,16 @@ type Cause uint8
 // The causes.
 const (
 	None       Cause = iota // the nodes agreed, or no attempt was made
-	Held                    // another owner has the lock
+	Held                    // another holder has the lock
 	Completed               // the key is kept because a run of Once has succeeded
 	Yielded                 // the lock was free, and is left to processes that have waited longer
-	Split                   // the nodes did not grant the lock, but no owner has a majority
+	Split                   // the nodes did not grant the lock, but no token has a majority
 	Unanswered              // too few nodes gave a usable answer, because of timeouts or of errors
 	Rejected                // the nodes answered with a permanent error
 	Closed                  // too few of the clients are still open
 )
 
-// IsHeld reports whether the key belongs to another owner, or is about to.
+// IsHeld reports whether the key belongs to another holder, or is about to.
 func (c Cause) IsHeld() bool { return c == Held || c == Completed || c == Yielded }
 
 // An Attempt describes a failed attempt.
@@ -32,15 +32,15 @@ type Attempt struct {
 	Remaining  time.Duration // until the nodes can grant the lock; 0 if unknown
 	Jitter     Jitter
 
-	TimedOut     bool // Unanswered because nodes hang, and not because of errors such as a failed dial
-	InGuard      bool // Unanswered, and a failover guard keeps a node from voting
-	SilentHolder bool // the holder will not notify of its release
-	MetReaders   bool // readers have the lock, or a reservation
-	Unrequested  bool // the call has not chosen to make it, as with a hand-over, so it uses up no retry
-	SeeksOwner   bool // the call must find out whether an owner is behind a split vote
+	TimedOut         bool // Unanswered because nodes hang, and not because of errors such as a failed dial
+	InGuard          bool // Unanswered, and a failover guard keeps a node from voting
+	HolderWontNotify bool // the holder will not notify of its release
+	MetReaders       bool // readers have the lock, or a reservation
+	Unrequested      bool // the call has not chosen to make it, as with a hand-over, so it uses up no retry
+	SeeksHolder      bool // the call must find out whether a holder is behind a split vote
 
-	// StaysSince, with SeeksOwner, is the start of the earliest attempt that has met the same token, if that may be an
-	// owner's. It is 0 if no token has stayed since the previous attempt.
+	// StaysSince, with SeeksHolder, is the start of the earliest attempt that has met the same token, if that may be a
+	// holder's. It is 0 if no token has stayed since the previous attempt.
 	StaysSince clock.Instant
 }
 
@@ -55,7 +55,7 @@ type History struct {
 	splitSince clock.Instant // start of the first of the latest split votes in a row, or 0
 	splitFrom  clock.Instant // start of their tiebreak
 	splitUntil clock.Instant // end of their tiebreak, as the latest one has set it
-	proofAt    clock.Instant // from when one more attempt can show that the token which stays is an owner's, or 0
+	proofAt    clock.Instant // from when one more attempt can show that the token which stays is a holder's, or 0
 }
 
 // Callers that start together can split the vote, which leaves the lock free. So for a limited time, the
@@ -65,7 +65,7 @@ type History struct {
 //
 // A vote that is split for longer has another cause, such as the keys of a dead process.
 //
-// The tiebreak begins with the first split attempt. For a call that seeks an owner it begins at the end of that attempt,
+// The tiebreak begins with the first split attempt. For a call that seeks a holder it begins at the end of that attempt,
 // which may have used up a node timeout: one attempt alone cannot show that a token stays.
 const (
 	enoughSplitTime     = 500 * time.Millisecond
@@ -84,8 +84,8 @@ func (a *Attempt) rivalsEnd(nodeTimeout time.Duration) clock.Instant {
 	return a.StaysSince.Add(TimeoutsOnHungNode * a.tiebreakTime(nodeTimeout))
 }
 
-// ShowsOwner reports whether a token has stayed for longer than that of a rival's attempt.
-func (a *Attempt) ShowsOwner(nodeTimeout time.Duration) bool {
+// ShowsHolder reports whether a token has stayed for longer than that of a rival's attempt.
+func (a *Attempt) ShowsHolder(nodeTimeout time.Duration) bool {
 	return a.StaysSince != 0 && !a.Start.Before(a.rivalsEnd(nodeTimeout))
 }
 
@@ -112,16 +112,16 @@ func (h *History) recordSplit(nodeTimeout time.Duration) {
 	a := &h.Last
 	if h.splitSince == 0 {
 		h.splitSince, h.splitFrom = a.Start, a.Start
-		if a.SeeksOwner {
+		if a.SeeksHolder {
 			h.splitFrom = a.End
 		}
 	}
 	h.splitUntil = h.splitFrom.Add(a.tiebreakTime(nodeTimeout))
-	if a.ShowsOwner(nodeTimeout) { // so no further attempt can win
+	if a.ShowsHolder(nodeTimeout) { // so no further attempt can win
 		h.splitUntil = min(h.splitUntil, a.End)
 	}
 	// Only a token from within the tiebreak is awaited, or one rival after the other could prolong the call.
-	if a.StaysSince != 0 && a.StaysSince.Before(h.splitUntil) && !a.ShowsOwner(nodeTimeout) {
+	if a.StaysSince != 0 && a.StaysSince.Before(h.splitUntil) && !a.ShowsHolder(nodeTimeout) {
 		h.proofAt = a.rivalsEnd(nodeTimeout)
 	}
 }

@@ -33,14 +33,14 @@ const AnnouncementTTL = 2 * time.Second
 // changes nothing.
 func Next(f *Facts) Plan {
 	p := f.next()
-	// One more attempt tells an owner from a rival that waits for a hung node.
+	// One more attempt tells a holder from a rival that waits for a hung node.
 	if p.State == Exhausted && f.proofAt != 0 && f.proofAt.Before(f.ContextEnd) {
 		return Plan{State: Runoff, Delay: max(f.proofAt.Sub(f.Now), 0), IsProof: true}
 	}
 	return p
 }
 
-// next is Next for a call that needs no proof of an owner.
+// next is Next for a call that needs no proof of a holder.
 func (f *Facts) next() Plan {
 	hasHadLastTry := f.Previous == LastTry || f.Previous == Runoff
 	isOutOfTime := !f.Now.Before(f.lastTryAt()) || f.Queue.Place == Left
@@ -118,7 +118,7 @@ func (f *Facts) hasUsedBudget(state State) bool {
 func (f *Facts) kindOfPause() State {
 	last, isHead := &f.Last, f.Queue.Place == Head
 	isTaken := last.Cause == Held || last.Cause == Split
-	getsNoNotification := f.Notifications == OfNoRelease || last.SilentHolder
+	getsNoNotification := f.Notifications == OfNoRelease || last.HolderWontNotify
 	awaitsRelease := last.Cause == Held || last.Cause == Yielded
 	switch {
 	case f.IsInTiebreak():
@@ -135,7 +135,7 @@ func (f *Facts) kindOfPause() State {
 	return BackingOff
 }
 
-// pause returns the plan for a result of kindOfPause. Each backoff ends with the owner's lease or the guard.
+// pause returns the plan for a result of kindOfPause. Each backoff ends with the holder's lease or the guard.
 func (f *Facts) pause(state State) Plan {
 	backoff, jitter := f.Backoff, f.Last.Jitter
 	delayOf := func(b Backoff) time.Duration { return b.Pause(f.Failures, f.Last.Remaining, jitter) }
@@ -160,7 +160,7 @@ func (f *Facts) pause(state State) Plan {
 		// release of a reader may not notify.
 		short, long := delayOf(backoff), delayOf(Backoff{First: slowPollDelay, Max: slowPollDelay})
 		if f.CanSkipEarlyRetries() && !f.Last.MetReaders && long > short {
-			return Plan{State: state, Delay: long, Fallback: short}
+			return Plan{State: state, Delay: long, BackupDelay: short}
 		}
 	}
 	return Plan{State: state, Delay: delayOf(backoff)}

@@ -72,7 +72,7 @@ func TestThePlanOfACall(t *testing.T) {
 		handOver = retry.Attempt{Cause: retry.Unanswered, Unrequested: true}
 		guarded  = retry.Attempt{Cause: retry.Unanswered, InGuard: true, Remaining: time.Minute}
 		jittered = retry.Attempt{Cause: retry.Held, Jitter: mostJitter}
-		foreign  = retry.Attempt{Cause: retry.Held, SilentHolder: true}
+		foreign  = retry.Attempt{Cause: retry.Held, HolderWontNotify: true}
 		readers  = retry.Attempt{Cause: retry.Held, MetReaders: true}
 		expiring = retry.Attempt{Cause: retry.Held, Remaining: 20 * ms}
 
@@ -158,7 +158,7 @@ func TestThePlanOfACall(t *testing.T) {
 		"unless many waits end with the same result": {facts{waits(ms), follower, shared(retry.Held), at(ms), crowded}, retry.Exhausted, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, retry.Plan{State: c.state, Delay: c.delay, Fallback: c.fallback}, retry.Next(factsOf(c.facts...)))
+			require.Equal(t, retry.Plan{State: c.state, Delay: c.delay, BackupDelay: c.fallback}, retry.Next(factsOf(c.facts...)))
 		})
 	}
 }

@@ -19,7 +19,7 @@ import "time"
 //
 // The six retry states follow an attempt of the call itself, whose result chooses among them. A follower also has a
 // LastTry if its retries are over and the head has not seen the lock held. A call leaves any state when it gets the
-// lock, or for one of the three states that give up. One that seeks an owner behind a split vote may have a further Runoff
+// lock, or for one of the three states that give up. One that seeks a holder behind a split vote may have a further Runoff
 // before it is Exhausted.
 type State uint8
 
@@ -57,9 +57,9 @@ type Plan struct {
 	// this process, or a new caller.
 	Delay time.Duration
 
-	// Fallback is a shorter delay for the case that the Store fails to subscribe the call, or 0.
-	Fallback time.Duration
+	// BackupDelay is a shorter delay for the case that the Store fails to subscribe the call, or 0.
+	BackupDelay time.Duration
 
-	// IsProof marks the last Runoff of a call that seeks an owner. Its attempt shows whether a token has stayed.
+	// IsProof marks the last Runoff of a call that seeks a holder. Its attempt shows whether a token has stayed.
 	IsProof bool
 }

@@ -9,7 +9,7 @@ import (
 // A StopRule says which failures end a call before its retries are used up. The zero value stops
 // at the first permanent error.
 type StopRule struct {
-	OnCompleted bool        // another owner's success ends the call, and so does an owner that would record none
+	OnCompleted bool        // another holder's success ends the call, and so does a holder that would record none
 	Rejections  *Rejections // if not nil, permanent errors end the call only when they are final
 }
 

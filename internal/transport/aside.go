@@ -68,7 +68,7 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 		answer, err = a.runOn(ctx, conn, e, false)
 	}
 	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
-		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.isInDoubt())
+		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.needsPingFirst())
 		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
 		if err == nil {
 			answer, err = a.runOn(ctx, conn, e, true) // A new server lacks the script.
@@ -159,9 +159,11 @@ func (a *Aside) noteResult(err error) (mustReloadSlots bool) {
 	return isMoved || a.hasDoubled(4)
 }
 
-// isInDoubt reports whether a login must wait until acceptsInVain has had an answer. That never comes if a dial hook adds TLS,
-// so a long outage gets a few logins anyway.
-func (a *Aside) isInDoubt() bool {
+// needsPingFirst reports whether the last connection was accepted but never answered. Hooks would
+// count each further login as a success, and the program's circuit breaker would never open. So the
+// next login waits until acceptsInVain has had an answer. That answer never comes if a dial hook adds
+// TLS, so a long outage gets a few logins anyway.
+func (a *Aside) needsPingFirst() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.isInVain && !a.hasDoubled(128)

@@ -30,12 +30,13 @@ func (c *pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
 // Close implements ownConn.
 func (c *pubSubConn) Close() error { return c.pubSub.Close() }
 
-// connect returns a new connection to a server that is not loading its data. timeout is for each answer. isInDoubt means
-// that the login may fail.
-func (s server) connect(ctx context.Context, timeout time.Duration, isInDoubt bool) (ownConn, error) {
+// connect returns a new connection to a server that is not loading its data. timeout is for each
+// answer. With needsPingFirst, connect does not log in if acceptsInVain finds that the server does
+// not answer.
+func (s server) connect(ctx context.Context, timeout time.Duration, needsPingFirst bool) (ownConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
 	defer cancel()
-	if isInDoubt && s.acceptsInVain(ctx, timeout) {
+	if needsPingFirst && s.acceptsInVain(ctx, timeout) {
 		return nil, errInVain
 	}
 	c := new(pubSubConn)

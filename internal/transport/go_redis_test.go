@@ -361,7 +361,7 @@ func TestGoRedisShowsADialHookTheMasterButNoSentinel(t *testing.T) {
 			client := redis.NewFailoverClient(o)
 			defer client.Close()
 			c := transport.Of(client)
-			c.WatchMaster("")
+			c.TrackMaster("")
 			_ = client.Ping(t.Context())
 			return c.ServerName(nil)
 		}

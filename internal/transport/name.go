@@ -41,38 +41,38 @@ func (t *topology) ServerName(s Server) string {
 // UnknownMaster is the ServerName of a master behind Sentinels whose name and address are not known.
 const UnknownMaster = "master behind Sentinel"
 
-// WatchMaster adds a hook to the client, because go-redis keeps both the name and the address of the master private.
+// TrackMaster adds a hook to the client, because go-redis keeps both the name and the address of the master private.
 // The hook reads the address of each new connection, and sees no commands.
-func (t *topology) WatchMaster(name string) {
+func (t *topology) TrackMaster(name string) {
 	client, is := t.inner.(*redis.Client)
 	if !is || !t.usesSentinels {
 		return
 	}
-	w := &masterWatch{name: UnknownMaster}
+	w := &masterTracker{name: UnknownMaster}
 	if name != "" {
 		w.name = "master " + name + " behind Sentinel"
 	}
 	w.description.Store(&w.name)
 	key := weak.Make(client)
-	stored, exists := watches.LoadOrStore(key, w)
-	if t.master = stored.(*masterWatch); !exists {
+	stored, exists := trackers.LoadOrStore(key, w)
+	if t.master = stored.(*masterTracker); !exists {
 		client.AddHook(w)
-		runtime.AddCleanup(client, watches.Delete, any(key))
+		runtime.AddCleanup(client, trackers.Delete, any(key))
 	}
 }
 
-// watches has the *masterWatch of each Sentinel client, by a weak pointer to the client. A hook cannot be
+// trackers has the *masterTracker of each Sentinel client, by a weak pointer to the client. A hook cannot be
 // removed, so all Lockers of a client share one.
-var watches sync.Map
+var trackers sync.Map
 
-// A masterWatch notes which master a Sentinel client has dialled last.
-type masterWatch struct {
+// A masterTracker notes which master a Sentinel client has dialled last.
+type masterTracker struct {
 	name        string
 	description atomic.Pointer[string]
 }
 
 // DialHook implements redis.Hook.
-func (w *masterWatch) DialHook(next redis.DialHook) redis.DialHook {
+func (w *masterTracker) DialHook(next redis.DialHook) redis.DialHook {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := next(ctx, network, addr)
 		var master net.Addr
@@ -90,9 +90,9 @@ func (w *masterWatch) DialHook(next redis.DialHook) redis.DialHook {
 }
 
 // ProcessHook implements redis.Hook.
-func (*masterWatch) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (*masterTracker) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
 
 // ProcessPipelineHook implements redis.Hook.
-func (*masterWatch) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+func (*masterTracker) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return next
 }

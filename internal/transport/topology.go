@@ -52,9 +52,9 @@ type Topology interface {
 	// the deployment instead. It returns "" for a client of an unknown kind.
 	ServerName(Server) string
 
-	// WatchMaster lets ServerName know the master of a Sentinel client, from the client's next connection on. name
+	// TrackMaster lets ServerName know the master of a Sentinel client, from the client's next connection on. name
 	// is the client's MasterName, or "". Only the first call for a go-redis client can give it.
-	WatchMaster(name string)
+	TrackMaster(name string)
 
 	loadSlots(ctx context.Context, key string)
 	lacksShards() bool
@@ -63,8 +63,8 @@ type Topology interface {
 type topology struct {
 	inner         redis.UniversalClient // the go-redis client inside the program's; nil if none was found
 	usesSentinels bool
-	master        *masterWatch // nil without WatchMaster
-	hasSlots      atomic.Bool  // a Cluster client has loaded its map of slots, which it never drops
+	master        *masterTracker // nil without TrackMaster
+	hasSlots      atomic.Bool    // a Cluster client has loaded its map of slots, which it never drops
 }
 
 // ServerOf implements [Topology].

@@ -144,7 +144,7 @@ func (s *Server) Restart() error {
 
 // PauseAge is the age from which a server that has started empty grants distlock's locks at once, also to a new Locker.
 // A master of a Cluster needs twice as long at most.
-const PauseAge = recovery.Pause + recovery.AgeError
+const PauseAge = recovery.Pause + recovery.AgeUncertainty
 
 // AwaitAge waits until each server has run for d since its latest start.
 func AwaitAge(ctx context.Context, d time.Duration, servers ...*Server) error {

@@ -27,6 +27,7 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 			locked++
 		}
 	}
+	// Without the recovery, no voter has an epoch, so the risk period discounts no grant.
 	needed, riskPeriod := majority.Of(len(nodes)), recovery.RiskPeriod(nodes[0].cfg.TTL)
 	if len(nodes) == 1 || locked < needed { // noteMissingMajority reports the second.
 		return nil
@@ -81,8 +82,9 @@ func (e *examination) vote() (latest *visit, voter recovery.Voter) {
 // isGuarded reports whether a guard has refused the trial lock.
 func (v *visit) isGuarded() bool { return v.abstention != nil && !health.IsRecovering(v.abstention) }
 
-// awaitPauses sits out the pauses of the nodes, as a call does. Holders use that time to put their keys back, so the next node
-// must not stop before. If ctx ends first, it returns the index of a node that still pauses, and otherwise -1.
+// awaitPauses waits until the pauses of the nodes are over, as a call does. Holders use that time to
+// restore their keys, so the next node must not stop before. If ctx ends first, it returns the index
+// of a node that still pauses, and otherwise -1.
 func awaitPauses(ctx context.Context, voters []recovery.Voter) int {
 	for i, v := range voters {
 		if v.Epoch == nil || !steady.Now().Before(v.Epoch.PauseEnd) {

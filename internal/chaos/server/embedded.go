@@ -114,7 +114,7 @@ func newMiniredis() *miniredis.Miniredis {
 }
 
 // firstAge is the uptime of a server at its first start. It has no leases to wait for, so no test has to sit out its pause.
-const firstAge = recovery.Pause + recovery.AgeError
+const firstAge = recovery.Pause + recovery.AgeUncertainty
 
 // Start implements [Server].
 func (e *Embedded) Start(ctx context.Context) error {

@@ -132,19 +132,20 @@ func (m *Monitor) ConditionsForReport(c EpochCheck) string {
 	return m.formatConditions(s, s.history.ConditionsForReport(m.policy(c), clock.Now()))
 }
 
-// formatConditions returns the conditions as lib/stamp.lua takes them. They are words of one string,
-// because one argument costs the server less than several:
+// formatConditions returns the conditions for the epoch check in lib/stamp.lua, whose code calls them
+// terms, and the fingerprint a stamp. The conditions are words of one string, because one argument
+// costs the server less than several:
 //
 //	FINGERPRINT MIN-AGE MIN-AGE-IF-EMPTY [SERVING-ID ...] [not-FORMER-ID] [FAILOVER-QUERY]
 //
 // On the master with the replication ID FORMER-ID, the script fails with READONLY. That error makes
 // go-redis drop its connection to the replaced master. The caller holds m.mu.
 func (m *Monitor) formatConditions(s *server, conditions recovery.Conditions) string {
-	const noLastSave = "1"       // matches no server, but has the script read LASTSAVE for its report
+	const unknownLastSave = "1"  // matches no server, but has the script read LASTSAVE for its report
 	text := make([]byte, 0, 128) // on the stack
 	switch fingerprint := conditions.Fingerprint; {
 	case !fingerprint.IsReplicationID:
-		text = append(text, cmp.Or(fingerprint.Value, noLastSave)...)
+		text = append(text, cmp.Or(fingerprint.Value, unknownLastSave)...)
 	case fingerprint.Value == "":
 		text = append(text, scripts.None...)
 	default:
@@ -199,10 +200,10 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 			Trust: s.stale.detector.Trust(clock.Now()), isKnownMaster: true,
 		}
 	}
-	report, refusal := parseReport(fields[1], m.failoverQuery(s))
+	report, rejection := parseReport(fields[1], m.failoverQuery(s))
 	if report.RunID == "" {
 		s.setHistory(s.history.WithoutSupport())
-		s.warning = unsupportedWarning(refusal)
+		s.warning = unsupportedWarning(rejection)
 		return fields[2], ServerInfo{Warning: s.warning}
 	}
 	now := clock.Now()
@@ -218,7 +219,7 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 	if !isPollOfOldMaster {
 		s.setHistory(history)
 	}
-	m.observe(s, c, report.Replication, refusal)
+	m.observe(s, c, report.Replication, rejection)
 	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID}
 	if detector := s.stale.detector; detector.IsOf(report.Replication) {
 		info.Trust, info.isKnownMaster = detector.Trust(now), true
@@ -226,13 +227,13 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 	return fields[2], info
 }
 
-// unsupportedWarning returns the warning about a server that cannot make a report. refusal is its
+// unsupportedWarning returns the warning about a server that cannot make a report. rejection is its
 // answer to INFO. miniredis gets no warning, because it runs only in tests.
-func unsupportedWarning(refusal string) error {
-	if strings.Contains(refusal, "section (server) is not supported") {
+func unsupportedWarning(rejection string) error {
+	if strings.Contains(rejection, "section (server) is not supported") {
 		return nil
 	}
-	return warning.NoRecovery(refusal)
+	return warning.NoRecovery(rejection)
 }
 
 // RecordFailure is called when a script with the check c has ended with an error. If the server has

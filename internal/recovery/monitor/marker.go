@@ -26,7 +26,7 @@ import (
 //	app:jobs:{0}:distlock:promotion  app:jobs:{1}:distlock:promotion  and further hash tags
 //	{app:jobs:7}:distlock:promotion
 //
-// If a name leads to another server, the next one in its row is tried. If the server refuses a name,
+// If a name leads to another server, the next one in its row is tried. If the server rejects a name,
 // the next row is tried. All processes with the same prefix and permissions go in the same order, so
 // they find the same marker and share one pause.
 
@@ -36,9 +36,10 @@ var ErrOtherMaster = errors.New("a failover is under way: the request has reache
 
 // ResolvePromotion reads or writes the marker of e, the promoted master that has answered c. It
 // returns e with its marker, and so with the end of its pause. If no marker can be written at all,
-// that epoch has no pause, and the server gets a warning. An error is transient.
+// that epoch has no pause, and the server gets a warning. After an error the marker is still unread,
+// and the caller may try again.
 func (m *Monitor) ResolvePromotion(c EpochCheck, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
-	marker, refusal, err := m.readMarker(c.Key, e, run)
+	marker, rejection, err := m.readMarker(c.Key, e, run)
 	if err != nil {
 		return nil, err
 	}
@@ -46,17 +47,18 @@ func (m *Monitor) ResolvePromotion(c EpochCheck, e *recovery.Epoch, run runner) 
 	defer m.mu.Unlock()
 	history, resolved := s.history.WithMarker(e, marker, m.policy(c), clock.Now())
 	s.setHistory(history)
-	if marker.IsRefused {
-		s.warning = warning.NoMarker(refusal)
+	if marker.IsRejected {
+		s.warning = warning.NoMarker(rejection)
 	}
 	return resolved, nil
 }
 
-// readMarker returns the marker of e under the first name that works. If the server has refused even
-// the last name, the marker IsRefused, and refusal says why. Any other failure is an error, so that
-// a transient fault does not switch the pause off.
-func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker recovery.Marker, refusal string, err error) {
-	var lastErr error // why the latest name has not worked; nil if the server has refused it
+// readMarker returns the marker of e under the first name that works. If the server has rejected even
+// the last name, the marker IsRejected, and rejection says why. Any other failure is an error, so
+// that a transient fault does not switch the pause off. With an error, the caller must ignore the
+// other results.
+func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker recovery.Marker, rejection string, err error) {
+	var lastErr error // why the latest name has not worked; nil if the server has rejected it
 	for row := range m.markerNames(key) {
 		for name := range row {
 			// The answer is {since, age}, {'elsewhere', replication ID} or 'foreign'.
@@ -77,19 +79,19 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 				lastErr = ErrOtherMaster
 				continue
 			case err == nil:
-				refusal = "the key " + name + " has other data"
-			case m.cfg.IsRefusal(err):
-				refusal = err.Error()
+				rejection = "the key " + name + " has other data"
+			case m.cfg.IsRejection(err):
+				rejection = err.Error()
 			case transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF):
 				// The server or the network has failed, and would do so for any name.
 				return marker, "", err
-			default: // A hook of the program may refuse this name, and allow another.
+			default: // A hook of the program may reject this name, and allow another.
 				lastErr = err
 			}
 			break // Go on with the next row.
 		}
 	}
-	return recovery.Marker{IsRefused: true}, refusal, lastErr
+	return recovery.Marker{IsRejected: true}, rejection, lastErr
 }
 
 // wasMasterOf reports whether this Locker has just used the server with the replication ID id as the

@@ -21,8 +21,8 @@ type Config struct {
 	// Health returns how the latest requests to the server of key have fared.
 	Health func(key string) health.State
 
-	// IsRefusal reports whether err is a permanent refusal of a command, such as a missing permission.
-	IsRefusal func(err error) bool
+	// IsRejection reports whether err is a permanent rejection of a command, such as a missing permission.
+	IsRejection func(err error) bool
 
 	// Query sends the script e, or the command direct unless that is nil, and waits for the answer.
 	// It uses the same connections as the locks, so it reaches the master that they reach.
@@ -50,9 +50,9 @@ func New(cfg Config) *Monitor {
 // A server is the state that a Monitor keeps for one entry of byServer.
 type server struct {
 	// Monitor.mu guards these fields.
-	history recovery.History // change it with setHistory
-	cached  cachedConditions // the zero value unless the history is Serving
-	watch   recovery.Watch   // which polls are under way
+	history recovery.History     // change it with setHistory
+	cached  cachedConditions     // the zero value unless the history is Serving
+	polls   recovery.PollLimiter // which polls are under way
 	stale   staleCheck
 	warning error // says which part of the recovery the server does not support, or is nil
 

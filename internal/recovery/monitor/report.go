@@ -11,12 +11,12 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// parseReport parses the report that lib/epoch.lua returns, whose head lists the fields. query is the
-// failover query of the request, which decides what the last field means.
+// parseReport parses the result of readEpoch in lib/epoch.lua. The comment of that function lists the
+// fields. query is the failover query of the request, which decides what the last field means.
 //
-// refusal is the server's error, or "". If the report has no RunID, the server has refused INFO or lacks
+// rejection is the server's error, or "". If the report has no RunID, the server has rejected INFO or lacks
 // its fields. Otherwise an error is about the failover query.
-func parseReport(value any, query string) (r recovery.Report, refusal string) {
+func parseReport(value any, query string) (r recovery.Report, rejection string) {
 	fields, _ := value.([]any)
 	text := func(i int) string {
 		s, _ := scripts.At[string](fields, i)

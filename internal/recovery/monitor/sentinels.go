@@ -55,7 +55,7 @@ func (m *Monitor) listen(s *server, key, id string) {
 			return false
 		case hello != nil:
 			stale.detector = stale.detector.WithHello(*hello)
-		case !s.watch.IsOverdue(now):
+		case !s.polls.IsOverdue(now):
 			// The detector measures the silence of a Sentinel in pongs. A pong does not count while
 			// a poll is overdue: CLIENT PAUSE WRITE holds up scripts and hellos but not pings, so
 			// healthy Sentinels would look silent.
@@ -75,7 +75,7 @@ func (m *Monitor) listen(s *server, key, id string) {
 	if err != nil && ctx.Err() == nil && stale.detector.ID() == id {
 		stale.listenAfter = now.Add(retryDelay)
 	}
-	if m.cfg.IsRefusal(err) {
+	if m.cfg.IsRejection(err) {
 		m.disableDetection(s, err.Error(), true)
 	}
 }

@@ -16,16 +16,18 @@ import (
 
 // This file gathers the evidence that a master which still answers has been replaced by its replica.
 // Such a stale master would go on granting the locks that its successor grants too.
-// [recovery.StaleDetector] weighs the evidence, and package node withholds the master's grants.
+// [recovery.StaleDetector] weighs the evidence, and package node keeps the master's grants from
+// counting.
 
 // These errors explain why the reply of a master does not count: the first for [recovery.Doubted],
-// and the second for [recovery.Replaced]. Users see both as ErrUnavailable.
+// and the second for [recovery.Replaced]. Both wrap health.ErrMayBeReplaced, and users see both as
+// ErrUnavailable.
 var (
 	ErrDoubted = fmt.Errorf("%w: it misses a replica, and its Sentinels or the other masters of its Cluster do not vouch for it",
-		health.ErrReplaced)
+		health.ErrMayBeReplaced)
 	ErrReplaced = fmt.Errorf("%w: it misses a replica, and its Sentinels name another master, or most of them or of its Cluster's "+
 		"masters do not reach it; if there is no other master, bring back the replica or those servers, or restart this process",
-		health.ErrReplaced)
+		health.ErrMayBeReplaced)
 )
 
 // A staleCheck is the state of the stale-master detection for one server. Monitor.mu guards it.
@@ -33,7 +35,7 @@ type staleCheck struct {
 	// detector is about the master that the connections of the locks have reached last.
 	detector recovery.StaleDetector
 
-	// isDisabled means that the server has refused a command that the detection needs. It is final,
+	// isDisabled means that the server has rejected a command that the detection needs. It is final,
 	// and the scripts stop asking about the Sentinels and the other masters.
 	isDisabled bool
 
@@ -71,13 +73,13 @@ func (m *Monitor) failoverQuery(s *server) string {
 }
 
 // observe gives the detector r, which is from the report that has answered c. It starts listening to
-// the Sentinels if the detector needs that. refusal is the server's error for the failover query, or
+// the Sentinels if the detector needs that. rejection is the server's error for the failover query, or
 // "". The caller holds m.mu.
-func (m *Monitor) observe(s *server, c EpochCheck, r recovery.Replication, refusal string) {
+func (m *Monitor) observe(s *server, c EpochCheck, r recovery.Replication, rejection string) {
 	stale, now := &s.stale, clock.Now()
-	if refusal != "" {
+	if rejection != "" {
 		// A program without Sentinels or a Cluster has no use for the answer, so it gets no warning.
-		m.disableDetection(s, refusal, m.cfg.Client.Kind == transport.Cluster || m.cfg.Client.Settings.UsesSentinels)
+		m.disableDetection(s, rejection, m.cfg.Client.Kind == transport.Cluster || m.cfg.Client.Settings.UsesSentinels)
 	}
 	// An observation of another master resets the detector. Only the connections of the locks may do
 	// that, because it is their master whose grants must be judged.
@@ -95,17 +97,19 @@ func (m *Monitor) observe(s *server, c EpochCheck, r recovery.Replication, refus
 	}
 }
 
-// disableDetection turns the stale-master detection off for s, and drops the evidence so far. If
-// warns is true and s has no warning yet, it gets one with the text of refusal. The caller holds m.mu.
-func (m *Monitor) disableDetection(s *server, refusal string, warns bool) {
+// disableDetection stops the failover query and further subscriptions to the hellos for s, and drops
+// the evidence so far. The detector still gets observations, but they tell nothing of Sentinels or
+// other masters, so they cannot make the master Replaced. If warns is true and s has no warning yet,
+// it gets one with the text of rejection. The caller holds m.mu.
+func (m *Monitor) disableDetection(s *server, rejection string, warns bool) {
 	s.stale.isDisabled, s.stale.detector, s.cached = true, recovery.StaleDetector{}, cachedConditions{}
 	if warns && s.warning == nil {
-		s.warning = warning.NoVerdict(refusal)
+		s.warning = warning.NoVerdict(rejection)
 	}
 }
 
-// CheckClientList tries to clear a doubted master, and returns the trust in the master of key
-// afterwards. It may wait for a request.
+// CheckClientList looks for evidence that a doubted master can be trusted, and returns the trust in
+// the master of key afterwards. It may wait for a request.
 //
 // A new or idle Locker that finds a replica missing has not listened to the Sentinels, so it cannot
 // tell a dead replica from a partition. Their hellos would take seconds to arrive, but CLIENT LIST

@@ -9,8 +9,8 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// This file sends the polls of the watch. The Locker has the timer, and calls Watch at each tick.
-// [recovery.Watch] limits the polls to a server that hangs.
+// This file sends the polls of the watch. The Locker has the timer, and calls PollServers at each tick.
+// [recovery.PollLimiter] limits the polls to a server that hangs.
 //
 // A poll takes a connection of its own. In the client's pools it would take the idle connection that
 // a release needs during a stall, and its failures would open the program's circuit breaker.
@@ -18,9 +18,9 @@ import (
 // replicaReply is the reply of watch.lua on a read-only replica.
 const replicaReply = "replica"
 
-// Watch is one tick of the watch. It polls each server that has one of the leases of req, with one
-// request for all leases on that server. It does not wait for the replies.
-func (m *Monitor) Watch(req *backend.WatchRequest) {
+// PollServers is one tick of the watch. It polls each server that has one of the leases of req, with
+// one request for all leases on that server. It does not wait for the replies.
+func (m *Monitor) PollServers(req *backend.WatchRequest) {
 	for s, leases := range m.leasesByServer(req.Leases) {
 		m.tellMasterStatus(req, leases)
 		first := req.Leases[leases[0]] // Any of the keys routes a request to s.
@@ -45,7 +45,7 @@ func (m *Monitor) Watch(req *backend.WatchRequest) {
 			m.poll(s, req.RiskPeriod, first, action, onEpoch)
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			s.watch = s.watch.End()
+			s.polls = s.polls.End()
 		}()
 	}
 }
@@ -83,12 +83,12 @@ func (m *Monitor) leasesByServer(leases []backend.Watched) map[*server][]int {
 }
 
 // beginPoll decides whether s gets a poll at this tick. A server that does not support the recovery
-// gets none. Unless the result is SkipPoll, the caller must call End on s.watch after the poll.
+// gets none. Unless the result is SkipPoll, the caller must call End on s.polls after the poll.
 func (m *Monitor) beginPoll(s *server) (action recovery.PollAction) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := clock.Now(); s.history.State(now) != recovery.Unsupported {
-		s.watch, action = s.watch.Next(now)
+		s.polls, action = s.polls.Next(now)
 	}
 	return action
 }
@@ -159,8 +159,8 @@ func (m *Monitor) recordPoll(run runner, c EpochCheck, reply any, onEpoch func(*
 	return info
 }
 
-// observeWhileClusterIsDown takes the reply that has come with the error of a poll. That is nil, unless
-// the master has answered CLUSTERDOWN and the transport has repeated the poll without its key.
+// observeWhileClusterIsDown is called when a poll has failed. reply is nil, unless the master has
+// answered CLUSTERDOWN and the transport has repeated the poll without its key.
 //
 // Such a master may be on the losing side of a partition, so the detector needs its report. But its
 // epoch is not recorded: that would start the pause while holders cannot write their keys.
@@ -168,8 +168,8 @@ func (m *Monitor) observeWhileClusterIsDown(c EpochCheck, reply any) {
 	if fields, _ := reply.([]any); len(fields) == 3 {
 		s := m.lockServer(c.Key)
 		defer m.mu.Unlock()
-		report, refusal := parseReport(fields[1], m.failoverQuery(s))
-		m.observe(s, c, report.Replication, refusal)
+		report, rejection := parseReport(fields[1], m.failoverQuery(s))
+		m.observe(s, c, report.Replication, rejection)
 	}
 }
 

@@ -84,7 +84,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "failed-request-counts-as-refused-marker", Breaks: "rule 2",
-		File: "internal/recovery/monitor/marker.go", Old: `return marker, "", err` + "\n", New: `return recovery.Marker{IsRefused: true}, "", nil` + "\n",
+		File: "internal/recovery/monitor/marker.go", Old: `return marker, "", err` + "\n", New: `return recovery.Marker{IsRejected: true}, "", nil` + "\n",
 		Test: explorer + "promotion-and-deletion",
 	},
 	{
@@ -109,7 +109,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "refused-marker-pauses-each-process", Breaks: "rule 7",
-		File: promotionRules, Old: "if !m.IsRefused {", New: "if true {",
+		File: promotionRules, Old: "if !m.IsRejected {", New: "if true {",
 		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
 	},
 	{
@@ -191,7 +191,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.terms = nil", New: "for i := range r.terms { r.terms[i].by = -1 }",
+		File: "recovery.go", Old: "r.terms = nil", New: "for i := range r.terms { r.terms[i].seenAt = -1 }",
 		Test: explorer + "sentinels-after-a-promotion",
 	},
 	{
@@ -223,7 +223,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "silent-cluster-is-no-evidence", Breaks: "rule 1",
-		File: staleRules, Old: " || d.partition.isConfirmed", New: "",
+		File: staleRules, Old: " || d.partition.hasLasted", New: "",
 		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
 	},
 	{
@@ -260,7 +260,7 @@ var onOldMaster = []Mutant{
 	// A wrong verdict.
 	{
 		Name: "pause-of-writes-counts-as-silence", Breaks: "rule 7",
-		File: "internal/recovery/monitor/sentinels.go", Old: "!s.watch.IsOverdue(now)", New: "true",
+		File: "internal/recovery/monitor/sentinels.go", Old: "!s.polls.IsOverdue(now)", New: "true",
 		Test: explorer + "sentinels-and-outages",
 	},
 	{
@@ -280,7 +280,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "stall-is-evidence", Breaks: "rule 7",
-		File: staleRules, Old: "asked.Sub(s.since) >= confirmTime", New: "true",
+		File: staleRules, Old: "asked.Sub(s.since) >= symptomTime", New: "true",
 		Test: recoveryTable + "TestWhatAMasterShowsRightAfterAStallIsNoEvidence",
 	},
 	{

@@ -10,12 +10,12 @@ var inQuorum = []Mutant{
 	// A lease spreads.
 	{
 		Name: "lease-does-not-spread", Breaks: "rule 7",
-		File: "attempt.go", Old: "h.spread(res.Grant)", New: "",
+		File: "attempt.go", Old: "h.spread(res.Spreadable)", New: "",
 		Test: explorer + "contested-vote",
 	},
 	{
 		Name: "lease-spreads-only-once", Breaks: "rule 7",
-		File: spreading, Old: "sp.reschedule(g.token, spreadInterval+clock.Since(g.since)/ageDivisor)", New: "sp.forget(g.token)",
+		File: spreading, Old: "sp.reschedule(g.token, retryDelay+clock.Since(g.since)/ageDivisor)", New: "sp.forget(g.token)",
 		Test: explorer + "contested-vote-of-a-job",
 	},
 	{
@@ -35,7 +35,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "resumed-lease-does-not-spread", Breaks: "rule 7",
-		File: "internal/quorum/lease.go", Old: "res.Grant = rd.asGrant()", New: "",
+		File: "internal/quorum/lease.go", Old: "res.Spreadable = rd.asSpreadable()", New: "",
 		Test: "./internal/quorum TestEachKindOfLeaseReachesANodeThatARivalHasFreed",
 	},
 	{
@@ -87,7 +87,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "new-quorum-is-discounted", Breaks: "rule 7",
-		File: quorumRules, Old: "lead >= min(launchTime, riskPeriod-2*AgeError)", New: "true",
+		File: quorumRules, Old: "lead >= min(launchWindow, riskPeriod-2*AgeUncertainty)", New: "true",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
@@ -117,7 +117,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "waiter-sits-out-a-pause-instead-of-the-holder", Breaks: "rule 7",
-		File: "internal/quorum/acquire.go", Old: "&& grant.awaitsOnlyARelease()", New: "&& false",
+		File: "internal/quorum/acquire.go", Old: "&& attempt.awaitsOnlyARelease()", New: "&& false",
 		Test: explorer + "restart-beside-a-short-lease",
 	},
 	{
@@ -127,12 +127,12 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "discounted-grant-is-a-skip", Breaks: "rule 5",
-		File: "failure.go", Old: "f.isRefusal() && !f.isWithheld", New: "f.isRefusal()",
+		File: "failure.go", Old: "f.isRefusal() && !f.isFreeOnMajority", New: "f.isRefusal()",
 		Test: "./internal/quorum TestADiscountedGrantIsNeitherASkipNorHeld",
 	},
 	{
 		Name: "split-vote-is-held", Breaks: "rule 5",
-		File: "splitvote.go", Old: "return f.lacksOwner", New: "return false",
+		File: "splitvote.go", Old: "return f.showsOnlyRivals", New: "return false",
 		Test: "./internal/quorum TestAVoteThatNobodyHasWonIsNotHeld",
 	},
 	{
@@ -152,12 +152,12 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
-		File: "internal/quorum/lease.go", Old: "grant.usesRecovery, grant.riskPeriod = next.UsesRecovery, next.RiskPeriod", New: "",
+		File: "internal/quorum/lease.go", Old: "attempt.usesRecovery, attempt.riskPeriod = next.UsesRecovery, next.RiskPeriod", New: "",
 		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
 	},
 	{
 		Name: "paused-node-never-gets-the-key", Breaks: "rule 7",
-		File: "internal/quorum/acquire.go", Old: "grant.repairPaused(req, token)", New: "",
+		File: "internal/quorum/acquire.go", Old: "attempt.repairPaused(req, fencingToken)", New: "",
 		Test: timeouts + "TestANodeGetsTheLocksThatAreGrantedInItsPause",
 	},
 	{

@@ -32,7 +32,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
-		File: historyRules, Old: "p.Startup+Pause+AgeError", New: "p.Startup+Pause",
+		File: historyRules, Old: "p.Startup+Pause+AgeUncertainty", New: "p.Startup+Pause",
 		Test: explorer + "restart",
 	},
 	{
@@ -64,12 +64,12 @@ var inRecovery = []Mutant{
 	// The watch and the restoration.
 	{
 		Name: "no-watch", Breaks: "I1, one owner",
-		File: "attempt.go", Old: "a.l.watch(h)", New: "",
+		File: "attempt.go", Old: "a.l.addToWatch(h)", New: "",
 		Test: explorer + "restart-of-readers",
 	},
 	{
 		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one owner",
-		File: "internal/recovery/watch.go", Old: "case w.inFlight == maxInFlight,", New: "case w.inFlight > 0,",
+		File: "internal/recovery/watch.go", Old: "case l.inFlight == maxInFlight,", New: "case l.inFlight > 0,",
 		Test: timeouts + "TestAHolderFindsANewServerBehindDeadConnections",
 	},
 	{
@@ -84,7 +84,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "watch-keeps-the-breaker-closed", Breaks: "rule 9",
-		File: "internal/transport/aside_conn.go", Old: "isInDoubt && s.accepts", New: "false && s.accepts",
+		File: "internal/transport/aside_conn.go", Old: "needsPingFirst && s.accepts", New: "false && s.accepts",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
@@ -99,7 +99,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
-		File: "handle.go", Old: "restarts < maxRestarts && h.restoreAfterDenial(ctx, res.Decision)", New: "false",
+		File: "handle.go", Old: "restarts < maxRepeatedExtensions && h.restoreAfterDenial(ctx, res.Decision)", New: "false",
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
@@ -129,7 +129,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "replaced-holder-is-not-told", Breaks: "I1, one owner",
-		File: leaseRules, Old: ":= !l.restored[i].afterPause", New: ":= false",
+		File: leaseRules, Old: ":= !l.answered[i].afterPause", New: ":= false",
 		Test: timeouts + "TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause",
 	},
 	{
@@ -146,7 +146,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "epoch-restores-twice", Breaks: "rule 8",
-		File: leaseRules, Old: "l.restored = append(slices.Clip(l.restored), r)", New: "",
+		File: leaseRules, Old: "l.answered = append(slices.Clip(l.answered), r)", New: "",
 		Test: explorer + "restart-and-deletion",
 	},
 	{

@@ -35,7 +35,7 @@ var inStores = []Mutant{
 	{
 		Name: "slowest-node-waited-for", Breaks: "I8, bounded calls",
 		File: "internal/quorum/round.go",
-		Old:  "case rd.tally.pending() == 0, isDecided && !awaitsOwner:",
+		Old:  "case rd.tally.pending() == 0, isDecided && !awaitsHolder:",
 		New:  "case rd.tally.pending() == 0, isDecided && false:",
 		Test: "./internal/quorum TestAHungMinorityIsNotWaitedFor/one_of_three",
 	},

@@ -199,12 +199,12 @@ var forWaiting = []Mutant{
 	// The refinements of the Store.
 	{
 		Name: "waiter-relies-on-a-subscription-that-failed", Breaks: "rule 7, progress",
-		File: "internal/quorum/wakeup.go", Old: "if req.Fallback > 0 {", New: "if false {",
+		File: "internal/quorum/wakeup.go", Old: "if req.BackupDelay > 0 {", New: "if false {",
 		Test: situations + "TestAWaiterThatMayNotSubscribeKeepsItsEarlyAttempts",
 	},
 	{
 		Name: "rollback-wakes-its-own-reader", Breaks: "rule 9, no more load",
-		File: "internal/quorum/rollback.go", Old: "mustNotWake := ", New: "mustNotWake := false && ",
+		File: "internal/quorum/rollback.go", Old: "staysQuiet := ", New: "staysQuiet := false && ",
 		Test: inPlay + "TestFiguresStayWithinTheirLimits",
 	},
 	{

@@ -128,7 +128,7 @@ func (s *Server) OutlastPause() {
 	client := s.Client()
 	s.Await(func() bool {
 		uptime, _ := time.ParseDuration(client.InfoMap(s.tb.Context(), "server").Item("Server", "uptime_in_seconds") + "s")
-		return uptime >= recovery.Pause+recovery.AgeError
+		return uptime >= recovery.Pause+recovery.AgeUncertainty
 	})
 }
 

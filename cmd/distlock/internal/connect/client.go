@@ -112,7 +112,7 @@ func newClient(t *Target, u *url.URL) (client redis.UniversalClient, addr string
 		opts.Dialer = t.dialByEitherName(opts.TLSConfig, opts.DialTimeout)
 		followOnSentinels(t.credentials, opts)
 		master := followOnServer(t.credentials, redis.NewFailoverClient(opts))
-		transport.Of(master).WatchMaster(opts.MasterName)
+		transport.Of(master).TrackMaster(opts.MasterName)
 		return master, "", nil
 	default:
 		opts, err := redis.ParseURL(u.String())
