@@ -65,6 +65,7 @@ func tryTogether(lockers []*distlock.Locker, key string, opts ...distlock.Option
 }
 
 func TestRegionsThatStartTogetherSkipAJobOnlyIfOneRunsIt(t *testing.T) {
+	tier.Heavy(t)
 	rounds := tier.Size(4, 20)
 	for _, nodes := range []int{3, 5} {
 		for name, fault := range lastMasters {
@@ -91,6 +92,7 @@ func TestRegionsThatStartTogetherSkipAJobOnlyIfOneRunsIt(t *testing.T) {
 
 // A rival has the key on the first node, with a new token every so often, and the last node is dead or hung.
 func TestTryDoFailsIfOnlyRivalsSplitTheVote(t *testing.T) {
+	tier.Heavy(t)
 	modes := map[string][]distlock.Option{
 		"a writer": nil, "a reader": {distlock.WithShared()}, "a permit": {distlock.WithPermits(2)},
 		"a wait": {distlock.WithWait(time.Second)},
@@ -191,6 +193,7 @@ func TestTryDoDoesNotWaitForAMasterThatIsKnownToHang(t *testing.T) {
 
 // The owners have the smallest majority, and one of its nodes fails.
 func TestTryDoSkipsForOwnersBesideAFailedMaster(t *testing.T) {
+	tier.Heavy(t)
 	permits, shared := []distlock.Option{distlock.WithPermits(2)}, []distlock.Option{distlock.WithShared()}
 	for kind, c := range map[string]struct {
 		owners       int
@@ -248,6 +251,7 @@ func besideAHiddenOwner(t *testing.T) (*fixture, *distlock.Locker) {
 }
 
 func TestACrowdOfCallsSkipsForAnOwnerBesideADeadMaster(t *testing.T) {
+	tier.Heavy(t)
 	for wait, limit := range map[time.Duration]time.Duration{
 		0: 1500 * time.Millisecond, 300 * time.Millisecond: 1800 * time.Millisecond,
 		2 * time.Second: 2500 * time.Millisecond, // The head has found the owner for all.

@@ -11,6 +11,7 @@ import (
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // rival gives the keys to another caller on one node, for the given time.
@@ -36,6 +37,7 @@ func scriptsWithin(d time.Duration, servers []*redistest.Server) (counts []int) 
 var unwatched = distlock.Config{NoRecovery: true}
 
 func TestEachKindOfLeaseReachesANodeThatARivalHasFreed(t *testing.T) {
+	tier.Heavy(t)
 	acquire := func(opts ...distlock.Option) func(*fixture, *distlock.Locker) (*distlock.Handle, error) {
 		return func(_ *fixture, l *distlock.Locker) (*distlock.Handle, error) {
 			return l.Acquire(background, "k", opts...)

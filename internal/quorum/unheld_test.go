@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 )
 
 // This file has the calls that fail on a quorum although nobody is known to have the lock.
@@ -29,6 +30,7 @@ var asks = map[string]func(*distlock.Locker, ...distlock.Option) error{
 }
 
 func TestADiscountedGrantIsNeitherASkipNorHeld(t *testing.T) {
+	tier.Heavy(t)
 	calls := map[string]func(*distlock.Locker, ...distlock.Option) error{
 		"TryDo": func(l *distlock.Locker, opts ...distlock.Option) error {
 			_, err := l.TryDo(background, "k", noWork, opts...)
@@ -60,6 +62,7 @@ func TestADiscountedGrantIsNeitherASkipNorHeld(t *testing.T) {
 }
 
 func TestAVoteThatNobodyHasWonIsNotHeld(t *testing.T) {
+	tier.Heavy(t)
 	for name, call := range asks {
 		for _, tokens := range [][]string{{"a", "b", ""}, {"a", "a", "b", "b", ""}, {"a", "a", "a", "", "", ""}} {
 			redistest.RunVirtual(t, fmt.Sprint(name, tokens), func(t *testing.T) {

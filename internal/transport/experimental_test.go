@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -40,6 +41,7 @@ func TestExperimentalClientsAndOptionsAreRecognized(t *testing.T) {
 }
 
 func TestNoCodeUsesAnExperimentalNameOfGoRedis(t *testing.T) {
+	tier.Heavy(t)
 	names := experimentalNames(t)
 	require.True(t, names["MultiDBClient"] && names["AutoPipeliner"] && names["ClientSideCacheConfig"])
 	root := filepath.Join("..", "..")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -62,6 +63,7 @@ func TestARequestThatIsGivenUpInTheQueueIsNeverSent(t *testing.T) {
 }
 
 func TestForgottenRequestsBuildNoLongQueue(t *testing.T) {
+	tier.Heavy(t)
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, timeout/2)
 		for range 60_000 {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -36,6 +37,7 @@ func TestRenewalsGoFirstButLetOtherRequestsTimeOut(t *testing.T) {
 }
 
 func TestAFloodOfAttemptsLeavesRoomForRenewals(t *testing.T) {
+	tier.Heavy(t)
 	withServer(t, func(t *testing.T, s *server) {
 		s.takes(0, timeout/2)
 		var last *call

@@ -29,6 +29,7 @@ func machines(t *testing.T, n int) []*distlock.Locker {
 }
 
 func TestAJobWhosePeriodEqualsItsScheduleRunsOnceInEachTick(t *testing.T) {
+	tier.Heavy(t)
 	const ticks, jitter = 10_000, 100 * time.Millisecond
 	for _, period := range []time.Duration{2 * time.Second, 24 * time.Hour} {
 		tier.Seeded(t, func(t *testing.T) {
@@ -60,6 +61,7 @@ func TestAJobWhosePeriodEqualsItsScheduleRunsOnceInEachTick(t *testing.T) {
 }
 
 func TestACallerThatAsksAllTheTimeGetsOneRunInEachPeriod(t *testing.T) {
+	tier.Heavy(t)
 	const period, periods = time.Second, 2_000
 	for _, pause := range []time.Duration{37 * time.Millisecond, 93 * time.Millisecond} {
 		tier.Seeded(t, func(t *testing.T) {

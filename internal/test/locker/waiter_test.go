@@ -55,6 +55,7 @@ func (s *slowStore) HandOver(ctx context.Context, req backend.HandOverRequest) b
 // In TestNoWaiterWaitsLongForAFreeLock callers of one Locker wait, give up and release at random, without
 // notifications from the nodes.
 func TestNoWaiterWaitsLongForAFreeLock(t *testing.T) {
+	tier.Heavy(t)
 	for seed := range uint64(300) {
 		tier.Seeded(t, func(t *testing.T) { runWorkers(t, seed) })
 		if t.Failed() {

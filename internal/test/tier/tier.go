@@ -62,6 +62,15 @@ func Slow(tb testing.TB) {
 	}
 }
 
+// Heavy skips a test under the race detector in the default tier. It is for a test that repeats a situation so often
+// that the detector would take many seconds, although other tests run the same goroutines.
+func Heavy(tb testing.TB) {
+	tb.Helper()
+	if Race && !Integration {
+		tb.Skip("takes long with the race detector: add -tags integration")
+	}
+}
+
 // Seed returns the seed for a test's random choices: DISTLOCK_SEED, or 1 if that is not set.
 func Seed(tb testing.TB) uint64 {
 	tb.Helper()
