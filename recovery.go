@@ -276,8 +276,8 @@ func (h *Handle) restoreAfterDenial(ctx context.Context, d backend.Decision) boo
 }
 
 // restore creates the key of a held lease again, on each node that has lost it in a restart or a
-// failover. The key gets the TTL that it would have left. If the lease has ended, it returns a
-// decision without votes.
+// failover. The key gets a TTL that covers the rest of the lease's term, with its grace and drift. If
+// the lease has ended, it returns a decision without votes.
 func (h *Handle) restore(ctx context.Context) backend.Decision {
 	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
 	defer cancel(nil)

@@ -47,7 +47,7 @@
 //
 //	100.3 s  Process B asks for the lock. The server has just started, so B waits for two seconds.
 //	100.5 s  The watch of A finds the new epoch. The epoch began after 95 s, so A restores its
-//	         key, for the 24.5 s that the key had left.
+//	         key, for about the 24.5 s that the key had left.
 //	102.3 s  B asks again, and is refused.
 //
 // # Limits
