@@ -50,6 +50,24 @@ func TestASuccessThatWasAskedForBeforeACallerJoinedIsNotItsResult(t *testing.T) 
 	})
 }
 
+func TestASuccessStopsOnlyTheFollowersThatJoinedBeforeItWasAskedFor(t *testing.T) {
+	withTable(t, func(t *testing.T, tb *table) {
+		once := func(c *queue.Caller) { c.Stop.OnCompleted = true }
+		head, early := tb.join("head"), tb.join("early", once)
+		head.gets(queue.Attempt, 0)
+		asked := clock.Now()
+		time.Sleep(ms) // The answer is on its way, and the period of the success may end meanwhile.
+		late := tb.join("late", once)
+		head.Fail(queue.Failure[string]{Cause: retry.Completed, Start: asked, Result: "done"})
+		head.WakeAfter(time.Hour)
+
+		early.gets(queue.Over, 0)
+		require.Equal(t, "done", early.givesUp().Result)
+		late.sleeps()
+		cancelAll(late, head)
+	})
+}
+
 func TestAFollowerOfAHolderLearnsThatTheLockIsHeld(t *testing.T) {
 	withTable(t, func(t *testing.T, tb *table) {
 		head, follower := tb.join("head"), tb.join("follower")

@@ -9,7 +9,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "repair-after-the-release", Breaks: "I4",
-		File: "internal/node/repair.go", Old: "if !n.maySetAgain(r.Value, r.IsWanted) {", New: "if false {",
+		File: "internal/node/repair.go", Old: "if n.maySetAgain(r.Value, r.IsWanted) {", New: "if true {",
 		Test: explorer + "extend-quorum",
 	},
 	{
@@ -79,6 +79,11 @@ var forExplorer = []Mutant{
 	{
 		Name: "waiter-takes-an-outdated-success", Breaks: "I14",
 		File: "internal/queue/outcome.go", Old: " && !f.isLastOutdated()", New: "",
+		Test: "./internal/queue TestASuccessStopsOnlyTheFollowersThatJoinedBeforeItWasAskedFor",
+	},
+	{
+		Name: "record-ends-within-its-period", Breaks: "I14, one success",
+		File: "once.go", Old: "period-clock.Since(h.periodStart)", New: "period/2-clock.Since(h.periodStart)",
 		Test: explorer + "once",
 	},
 	{
