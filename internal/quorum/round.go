@@ -294,9 +294,9 @@ func (rd *round) endLinger() {
 // backend.Limits.MajorityTimeout. It may until a majority has voted, or until exempt nodes can
 // complete one. From then on, a hung minority must not cost more than the node timeout.
 //
-// For this purpose, a refusal to keep a lease is not counted, although the tally counts it. If one of
-// three nodes extends it and one has lost it, the lease depends on the third node, which therefore
-// gets the longer time.
+// For this purpose, a no to an extension, a restoration or a completion is not counted, although the
+// tally counts it. If one of three nodes extends the lease and one has lost it, the lease depends on the
+// third node, which therefore gets the longer time.
 func (rd *round) needsMajorityTimeout() bool {
 	rd.mu.Lock()
 	defer rd.mu.Unlock()

@@ -29,10 +29,10 @@
 //   - The watch. A Locker that has leases polls each server for its epoch twice a second. See
 //     [WatchInterval] and [PollLimiter].
 //   - The restoration. A holder sends this request to an epoch that began after the lease was last
-//     confirmed. It re-creates the key if the epoch has lost it, and otherwise only checks the key.
+//     confirmed. It re-creates the key if the epoch has lost it, and otherwise only extends it.
 //     See [LeaseState].
 //   - Discounting. On a quorum, a restarted node that may have lost the lock does not count towards a
-//     majority unless all nodes grant, even if the holder does nothing. See [Discounted], and
+//     majority unless all nodes grant. This needs no action of the holder. See [Discounted], and
 //     [Exempt] for the nodes of a quorum that need no pause.
 //   - Stale-master detection. A master outside a quorum that still answers, but seems to have been
 //     replaced by its replica, no longer grants or extends leases. See [StaleDetector].

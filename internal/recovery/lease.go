@@ -11,7 +11,7 @@ import (
 //
 // A key can be missing because the server has lost it, or because somebody has deleted it. A deleted
 // key must not come back. So the invariant is that a key is restored only on an epoch that may never
-// have had it, and only until that epoch has answered one restoration. That applies to:
+// have had it, and only until that epoch has answered one restoration. Such an epoch is one of these:
 //
 //   - An epoch that began after the lease was last confirmed.
 //   - A promoted master that did not grant the lease itself. The old master may have granted or
@@ -117,8 +117,8 @@ func (l LeaseState) WithExtension(start, end clock.Instant) LeaseState {
 }
 
 // WithRestoreReply returns l after e has answered a restoration, whatever the answer was. e may be
-// nil. sent is when the request was made, and covered is the LeaseState at that time, whose term the
-// TTL of the request has covered.
+// nil. sent is when the request was made, and covered is the LeaseState from which the
+// request's TTL was computed.
 func (l LeaseState) WithRestoreReply(e *Epoch, covered LeaseState, sent clock.Instant) LeaseState {
 	if e == nil {
 		return l

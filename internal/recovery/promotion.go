@@ -37,9 +37,9 @@ type Marker struct {
 
 // NeedsMarker reports whether e is a promotion whose marker has not been read yet. e may be nil.
 //
-// Such an epoch grants no lock, however much time passes. While a master rejects the write of the
-// marker for a transient reason, such as min-replicas-to-write, holders cannot restore their keys
-// either, so the pause must not run.
+// Such an epoch grants no lock, however much time passes. While the write of the marker fails for a
+// transient reason, such as min-replicas-to-write, holders cannot restore their keys either, so the
+// pause must not run.
 func (e *Epoch) NeedsMarker() bool { return e != nil && e.Promotion != "" && e.Marker == Marker{} }
 
 // HasReplaced reports whether e was promoted in the place of the master with the replication ID id.

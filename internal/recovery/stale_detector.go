@@ -13,8 +13,8 @@ const (
 	// resumes after a stall reports its replicas as late until it has read what they sent meanwhile.
 	symptomTime = WatchInterval / 2
 
-	// moveTime (3 s) is how long holders keep their leases after a replica has left its master, as it
-	// does when it is promoted, if a Sentinel names that replica as the new master. In a planned
+	// A replica that is promoted leaves its master. If a Sentinel names it as the new master, holders
+	// on the old one keep their leases for moveTime (3 s) after it has left. In a planned
 	// failover they reach the new master in that time, and lose nothing. The rest of PromotionPause
 	// leaves one poll of the watch, and a margin, to stop the other holders before the new master grants
 	// locks.

@@ -61,7 +61,7 @@ func (s *settings) againstTooFewReplicas() string {
 
 // lacksWait reports whether the server has no command WAIT for any user.
 func (s *settings) lacksWait() bool {
-	return isRefusal(s.waitErr) && !remedy.IsPermissionError(s.waitErr)
+	return isRejection(s.waitErr) && !remedy.IsPermissionError(s.waitErr)
 }
 
 // hasUnreliableWait reports whether the server is a Kvrocks, whose WAIT sometimes misses a confirmation in 2.14.

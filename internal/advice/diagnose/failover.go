@@ -19,7 +19,7 @@ import (
 // mayAdviseFailoverGuard reports whether FailoverGuard is not set, and would work on this server.
 func (s *settings) mayAdviseFailoverGuard() bool {
 	return s.cfg.FailoverGuard == 0 && s.connected() > 0 && s.info["master_replid"] != "" &&
-		s.client.Kind != transport.Unknown && !isRefusal(s.guardErr) && !isRefusal(s.timeErr) && !isRefusal(s.waitErr)
+		s.client.Kind != transport.Unknown && !isRejection(s.guardErr) && !isRejection(s.timeErr) && !isRejection(s.waitErr)
 }
 
 // checkGuardedFailover is checkReplicas for a master with a failover guard, of whose replicas only some confirm.

@@ -243,7 +243,7 @@ func (r *Report) addLosses(v *visit) {
 // mayAdviseGuard reports whether RestartGuard is not set, and could replace persistence for locks.
 func (s *settings) mayAdviseGuard() bool {
 	return s.cfg.RestartGuard == 0 && s.against(deployment.Restart).ForLocks == deployment.Guard &&
-		s.info["run_id"] != "" && !isRefusal(s.guardErr)
+		s.info["run_id"] != "" && !isRejection(s.guardErr)
 }
 
 // defeatsGuard reports whether a guard cannot notice the server's restart. Without a version, checkHidden

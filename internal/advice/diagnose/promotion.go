@@ -59,7 +59,7 @@ func (v *visit) tryFailoverSupport(ctx context.Context) (f failoverSupport) {
 	if count.Val() > 0 && !isCluster {
 		f.hasSentinels, f.decidersErr = true, v.tryHellos(ctx)
 	}
-	f.showsDeciders = count.Val() > 0 && !isRefusal(f.decidersErr)
+	f.showsDeciders = count.Val() > 0 && !isRejection(f.decidersErr)
 	return f
 }
 
@@ -85,11 +85,11 @@ func (v *visit) reportFailoverSupport(ctx context.Context) {
 	var err error
 	var effect, commands string
 	switch {
-	case isRefusal(f.clockErr):
+	case isRejection(f.clockErr):
 		err, effect, commands = f.clockErr, "a promoted master does not pause, and no lock is restored", "TIME in scripts"
-	case isRefusal(f.decidersErr) && f.hasSentinels:
+	case isRejection(f.decidersErr) && f.hasSentinels:
 		err, effect, commands = f.decidersErr, "a master that its Sentinels have replaced "+goesOnGranting, "PSUBSCRIBE, and PUBSUB in scripts"
-	case isRefusal(f.decidersErr):
+	case isRejection(f.decidersErr):
 		err, effect, commands = f.decidersErr, "a master that its Cluster has replaced "+goesOnGranting, "CLUSTER NODES in scripts"
 	default:
 		return
@@ -115,7 +115,7 @@ func (s *settings) whatRemainsOfFailovers() string {
 		return off
 	}
 	switch {
-	case isRefusal(s.failover.clockErr):
+	case isRejection(s.failover.clockErr):
 		return recoveryIsOff + "because scripts cannot call TIME"
 	case s.info["master_replid"] == "":
 		return recoveryIsOff + "because INFO hides master_replid"

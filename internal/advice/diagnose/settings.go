@@ -85,14 +85,14 @@ func (s *settings) noteConfig(value string, err error) {
 	case remedy.IsPermissionError(err):
 		s.deniesConfig = true
 	default:
-		s.hidesConfig = isRefusal(err)
+		s.hidesConfig = isRejection(err)
 	}
 }
 
 // isManaged reports whether the server shows a sign of a managed service, whose users can change only some settings.
 func (s *settings) isManaged() bool {
 	hidesInfo := s.infoErr == nil && (s.info["aof_enabled"] == "" || s.info["run_id"] == "")
-	return s.hidesConfig || hidesInfo || isRefusal(s.guardErr)
+	return s.hidesConfig || hidesInfo || isRejection(s.guardErr)
 }
 
 // isLikelyManaged is like isManaged, but also takes a master with a replica and a restricted user for a service, unless
@@ -139,8 +139,8 @@ func (v *visit) tryRemedies(ctx context.Context, s *settings) {
 	}
 }
 
-// isRefusal reports whether err is a permanent error of a server.
-func isRefusal(err error) bool { return err != nil && isAnswered(err) && !node.IsTransient(err) }
+// isRejection reports whether err is a permanent error of a server.
+func isRejection(err error) bool { return err != nil && isAnswered(err) && !node.IsTransient(err) }
 
 // parseInfo returns the fields of an answer to INFO.
 func parseInfo(text string) map[string]string {
