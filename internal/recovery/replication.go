@@ -1,5 +1,7 @@
 package recovery
 
+import "slices"
+
 // A Replication is what a master reports about its replicas, and about the servers that could start
 // a failover. Most of it comes from INFO replication.
 type Replication struct {
@@ -15,6 +17,11 @@ type Replication struct {
 	// These two come from lib/deciders.lua, and are zero unless the request has asked for them.
 	Sentinels     int  // how many clients subscribe to the Sentinels' hello channel on this master
 	IsPartitioned bool // most masters of its Cluster have left a ping unanswered for 3 s
+}
+
+// lists reports whether the master lists the replica at addr, late or not.
+func (r Replication) lists(addr string) bool {
+	return slices.ContainsFunc(r.Replicas, func(replica Replica) bool { return replica.Addr == addr })
 }
 
 // A Replica is one replica as its master lists it in INFO replication.

@@ -75,6 +75,18 @@ func (s sentinels) withSubscribed(subscribed int, missesReplica bool, now clock.
 // areSilent reports whether most Sentinels are silent, on a subscription that is old enough to tell.
 func (s sentinels) areSilent() bool { return s.pongs >= silentPings && 2*len(s.heard) < s.expected }
 
+// arePunctual reports whether most Sentinels still reach the master, as far as hellos can tell: none of
+// their hellos is overdue, and the master counts them among its subscribers.
+func (s sentinels) arePunctual(subscribed int) bool {
+	punctual := 0
+	for _, h := range s.heard {
+		if s.pongs-h.pongs < silentPings-1 { // A hello is due after four pings, and the observation may take a fifth.
+			punctual++
+		}
+	}
+	return canBlockFailover(min(punctual, subscribed), s.expected)
+}
+
 // haveDisconnected reports whether most Sentinels have closed their connections to the master.
 func (s sentinels) haveDisconnected() bool { return !canBlockFailover(s.subscribed, s.expected) }
 

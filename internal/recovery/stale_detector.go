@@ -61,9 +61,12 @@ const (
 //   - Most masters of its Cluster do not answer the master.
 //
 // One fact alone is not enough, so neither a dead replica nor a restart of all Sentinels ends a
-// lease. A master that does not answer the Locker is no evidence either. The price is that a master
-// which loses a replica and most of its Sentinels within a minute looks exactly like one that is
-// partitioned. It stays Replaced until the replica or the Sentinels are back.
+// lease. A master that does not answer the client is no evidence either.
+//
+// Nor may two unrelated pieces of maintenance add up. So the last two facts count only beside a
+// replica that may be cut off, and not beside one that has left: see hasLeft. The price is that a master
+// whose replica hangs, or ends at the same moment as most Sentinels, looks exactly like one that is
+// partitioned once those are silent. It stays Replaced until the replica or the Sentinels are back.
 //
 // For example, a partition leaves a holder alone with the master, just after the hellos of 100 s:
 //
@@ -88,16 +91,20 @@ type StaleDetector struct {
 	replicas map[string]progress // by address; a replica that is gone stays for forgetTime
 	missing  []string            // the addresses of those that the latest observation had gone or late
 
+	mayBeCutOff bool // one of the missing replicas has not left
+
 	replicaLoss symptom // missing is not empty
 	partition   symptom // Replication.IsPartitioned
 
 	sentinels       sentinels
-	needsClientList bool // a replica went missing while the Locker was not observing the master
+	needsClientList bool // a replica went missing while the client was not observing the master
 }
 
 // A progress is what the observations have shown of one replica.
 type progress struct {
 	healthyAt clock.Instant // when it was last listed and not late, or else first listed
+	peers     int           // how many replicas were healthy then, counting this one
+	hasLeft   bool          // it is missing, and StaleDetector.hasLeft has been true since it was last healthy
 
 	// The replica has every write that the master confirmed before replicatedBefore.
 	//
@@ -179,7 +186,7 @@ func (d StaleDetector) WithObservation(r Replication, asked, now clock.Instant) 
 	d.partition = d.partition.after(r.IsPartitioned, asked, now)
 	d.sentinels = d.sentinels.withSubscribed(r.Sentinels, d.MissesReplica(), now)
 	wasUnobserved := d.needsClientList || followsGap
-	d.needsClientList = d.MissesReplica() && r.Sentinels > 0 && wasUnobserved
+	d.needsClientList = d.mayBeCutOff && r.Sentinels > 0 && wasUnobserved
 	return d
 }
 
@@ -189,32 +196,56 @@ func (d StaleDetector) WithObservation(r Replication, asked, now clock.Instant) 
 func (d StaleDetector) withReplicas(r Replication, isReplaced bool) StaleDetector {
 	all := make(map[string]progress, len(r.Replicas))
 	maps.Copy(all, d.replicas)
-	maps.DeleteFunc(all, func(_ string, p progress) bool { return d.latest.Sub(p.healthyAt) > forgetTime && !isReplaced })
+	maps.DeleteFunc(all, func(addr string, p progress) bool {
+		return d.latest.Sub(p.healthyAt) > forgetTime && !isReplaced && !r.lists(addr)
+	})
 	var healthy []string
 	for _, replica := range r.Replicas {
-		p, isKnown := all[replica.Addr]
-		if !replica.IsLate || !isKnown {
-			p.healthyAt = d.latest
-		}
 		if !replica.IsLate {
 			healthy = append(healthy, replica.Addr)
+		}
+	}
+	for _, replica := range r.Replicas {
+		p, isKnown := all[replica.Addr]
+		if !replica.IsLate {
+			p.healthyAt, p.peers, p.hasLeft = d.latest, len(healthy), false
+		} else if !isKnown {
+			p.healthyAt, p.peers = d.latest, len(healthy)+1
 		}
 		if replica.Offset >= p.checkpointOffset {
 			p.replicatedBefore, p.checkpointOffset, p.checkpointAt = p.checkpointAt, r.Offset, d.asked
 		}
 		all[replica.Addr] = p
 	}
-	d.replicas = all
-	isHealthy := func(addr string) bool { return slices.Contains(healthy, addr) }
-	d.missing = slices.DeleteFunc(slices.Collect(maps.Keys(all)), isHealthy)
+	d.replicas, d.missing, d.mayBeCutOff = all, nil, false
+	for addr, p := range all {
+		if !slices.Contains(healthy, addr) {
+			p.hasLeft = p.hasLeft || d.hasLeft(addr, r, len(healthy) >= p.peers)
+			all[addr], d.missing, d.mayBeCutOff = p, append(d.missing, addr), d.mayBeCutOff || !p.hasLeft
+		}
+	}
 	return d
+}
+
+// hasLeft reports whether the observation r shows that the missing replica at addr has moved or was
+// shut down. hasSubstitute means that as many replicas are healthy as before it went missing.
+//
+// A partition takes the replica and the Sentinels away together, or the Sentinels first. Usually the
+// replica is then only late, because its connection stays open. So a replica has left if it has closed
+// its connection or has a substitute, while most Sentinels still reach the master. Without Sentinels,
+// it takes a substitute, because the masters of a Cluster show a partition only seconds later.
+func (d StaleDetector) hasLeft(addr string, r Replication, hasSubstitute bool) bool {
+	if d.sentinels.expected == 0 {
+		return hasSubstitute && !r.IsPartitioned
+	}
+	return (hasSubstitute || !r.lists(addr)) && d.sentinels.arePunctual(r.Sentinels)
 }
 
 // Trust returns the trust in the master at now. A master that misses no replica is always Trusted.
 //
 // A master that misses a replica is Replaced on the evidence that [StaleDetector] lists. While that
-// evidence is too recent to count, the master is Doubted. It is also Doubted if most Sentinels have
-// closed their connections, and while NeedsClientList is true.
+// evidence is too recent to count, the master is Doubted. Beside a replica that may be cut off, it
+// is also Doubted if most Sentinels have closed their connections, and while NeedsClientList is true.
 func (d StaleDetector) Trust(now clock.Instant) Trust {
 	if len(d.missing) == 0 {
 		return Trusted
@@ -224,11 +255,12 @@ func (d StaleDetector) Trust(now clock.Instant) Trust {
 	// After an idle time, healthyAt is long ago although the replica may have only just left. So it
 	// counts as having left no earlier than one poll before it was first missed.
 	leftAt := max(d.replicas[named].healthyAt, d.replicaLoss.since.Add(-WatchInterval))
-	isIsolated := d.sentinels.areSilent() || d.partition.hasLasted
+	isIsolated := d.mayBeCutOff && (d.sentinels.areSilent() || d.partition.hasLasted)
+	mayBeIsolated := d.mayBeCutOff && (d.partition.since != 0 || d.sentinels.haveDisconnected())
 	switch {
 	case isNamed && now.Sub(leftAt) >= moveTime, isIsolated && d.replicaLoss.hasLasted:
 		return Replaced
-	case isNamed, isIsolated, d.partition.since != 0, d.sentinels.haveDisconnected(), d.NeedsClientList():
+	case isNamed, isIsolated, mayBeIsolated, d.NeedsClientList():
 		return Doubted
 	}
 	return Trusted

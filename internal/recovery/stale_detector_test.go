@@ -50,6 +50,10 @@ func (s *site) run(seconds float64) (worst recovery.Trust) {
 
 func (s *site) loseReplica()  { s.master.Replicas = nil }
 func (s *site) delayReplica() { s.master.Replicas[0].IsLate = true }
+func (s *site) addReplica() {
+	s.master.Replicas = append(s.master.Replicas, recovery.Replica{Addr: "new"})
+}
+func (s *site) killSentinels() { s.speak, s.master.Sentinels = 0, 0 }
 
 func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -67,6 +71,32 @@ func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
 		"it names a replica that is there":    {func(s *site) { s.named = "replica" }, recovery.Trusted},
 		"a Cluster is silent":                 {func(s *site) { s.master.IsPartitioned = true }, recovery.Trusted},
 		"others subscribe to the hellos":      {func(s *site) { s.master.Sentinels = 9; s.run(5); s.loseReplica() }, recovery.Trusted},
+
+		"the replica ends, and the Sentinels stall": {func(s *site) { s.loseReplica(); s.speak, s.master.Sentinels = 0, 2 }, recovery.Trusted},
+		"it ends, and later they restart":           {func(s *site) { s.loseReplica(); s.run(1); s.killSentinels() }, recovery.Trusted},
+		"it vanishes, and has moved by then": {
+			func(s *site) { s.delayReplica(); s.run(5); s.addReplica(); s.run(1); s.killSentinels() }, recovery.Trusted,
+		},
+		"it has moved in a Cluster": {func(s *site) {
+			*s = *newSite()
+			s.killSentinels()
+			s.run(5)
+			s.loseReplica()
+			s.addReplica()
+			s.run(1)
+			s.master.IsPartitioned = true
+		}, recovery.Trusted},
+
+		"the Sentinels are cut off, and promote the replica": {func(s *site) { s.speak = 0; s.run(3); s.loseReplica() }, recovery.Replaced},
+		"a partition takes the substitute": {func(s *site) {
+			s.loseReplica()
+			s.addReplica()
+			s.run(5)
+			s.delayReplica()
+			s.speak = 0
+		}, recovery.Replaced},
+		"a substitute comes during a partition": {func(s *site) { s.delayReplica(); s.speak = 0; s.run(5); s.addReplica() }, recovery.Replaced},
+		"one of two replicas is cut off":        {func(s *site) { s.addReplica(); s.run(1); s.delayReplica(); s.speak = 0 }, recovery.Replaced},
 
 		"a partition":                      {func(s *site) { s.delayReplica(); s.speak = 0 }, recovery.Replaced},
 		"one with a Sentinel on this side": {func(s *site) { s.delayReplica(); s.speak = 1 }, recovery.Replaced},
@@ -89,11 +119,11 @@ func TestAVerdictEndsWithTheReplicaTheSentinelsOrAnotherMaster(t *testing.T) {
 	for name, heal := range map[string]func(*site){
 		"the replica":    func(s *site) { s.master.Replicas = []recovery.Replica{{Addr: "replica"}} },
 		"the Sentinels":  func(s *site) { s.speak = 2 },
-		"another master": func(s *site) { s.master.ID, s.isDeaf = "next", true },
+		"another master": func(s *site) { s.master.ID, s.master.Replicas, s.isDeaf = "next", nil, true },
 	} {
 		s := newSite()
 		s.run(5)
-		s.loseReplica()
+		s.delayReplica()
 		s.speak = 0
 		s.run(5)
 		s.StaleDetector = s.WithoutHellos(s.now)
