@@ -17,7 +17,8 @@ import (
 )
 
 // Instant is a point in time: nanoseconds since an origin that is fixed for the life of the process. It never
-// runs backwards.
+// runs backwards. The zero Instant is decades before the start of the process, so it can stand for "never", even beside
+// an event from before that start, such as the restart of a server.
 type Instant int64
 
 // Add returns the instant d later.
@@ -29,8 +30,11 @@ func (t Instant) Sub(u Instant) time.Duration { return time.Duration(t - u) }
 // Before reports whether t comes before u.
 func (t Instant) Before(u Instant) bool { return t < u }
 
+// processStart is about the Instant at which a testing/synctest bubble begins, so virtual time has the same range.
+const processStart = Instant(30 * 365 * 24 * time.Hour)
+
 var (
-	// origin is the instant 0. Its distance to time.Now is monotonic.
+	// origin is the time at processStart. Its distance to time.Now is monotonic.
 	origin = time.Now()
 
 	suspends suspendTracker
@@ -52,7 +56,7 @@ func Read() (Instant, time.Time) {
 		return Instant(wall.UnixNano() + simulated.Load()), wall
 	}
 	elapsed, wall = suspends.add(machine{}, wall, elapsed)
-	return Instant(int64(elapsed) + simulated.Load()), wall
+	return processStart + Instant(int64(elapsed)+simulated.Load()), wall
 }
 
 // Since returns the time since t, suspended time included.

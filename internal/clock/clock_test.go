@@ -21,6 +21,10 @@ func TestNowFollowsVirtualTime(t *testing.T) {
 	})
 }
 
+func TestTheZeroInstantIsLongBeforeTheStartOfTheProcess(t *testing.T) {
+	require.Greater(t, clock.Since(0), 20*365*24*time.Hour)
+}
+
 func TestNowNeverRunsBackwards(t *testing.T) {
 	last := clock.Now()
 	for range 100_000 {
