@@ -5,11 +5,13 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	"weak"
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/lease"
 	"github.com/lilith/distlock/internal/recovery"
 )
@@ -17,16 +19,16 @@ import (
 // This file has what calls and handles do when a restart or a failover may have lost their keys.
 // Package recovery has the rules, and package monitor finds the new epoch, which is one run of a
 // server process or the part of it since a promotion. While the epoch is new, it pauses: it grants
-// this Locker no lock for a few seconds from when the Locker first meets it. The file has four parts:
+// no lock for a few seconds from when the first process meets it. The file has four parts:
 //
 //   - A call that meets the pause waits for its end, and asks again (waitOutPauses).
 //   - The watch polls the servers twice a second while the Locker has leases (watchList).
 //   - A holder uses the pause to send a restoration, which is a request that creates its key again if
-//     the server has lost it (Handle.restore).
+//     the server has lost it (restorations, Handle.restore). Its extensions do that too.
 //   - A lease on a replaced master falls back to the term that the new master has (termLog).
 //
 // A term is the period for which the acquisition, or one extension, lets the holder rely on its
-// lease. Nothing here lengthens a lease. A restoration keeps the lease's term, and a fallback
+// lease. Only an extension lengthens a lease. A restoration keeps the lease's term, and a fallback
 // shortens it.
 
 // riskPeriod returns the [recovery.RiskPeriod] for a lease of ttl. Other processes most likely use
@@ -35,24 +37,25 @@ func (l *Locker) riskPeriod(ttl time.Duration) time.Duration {
 	return recovery.RiskPeriod(max(ttl, l.cfg.TTL))
 }
 
-// On a quorum, one call may meet the restarts of several nodes in a row. These limits keep a server
-// that crashes again and again from holding up the call for ever.
-const (
-	// maxRepeatedExtensions is how often Handle.extend sends an extension again that was denied because
-	// of a restart, each time after a restoration.
-	maxRepeatedExtensions = 3
-
-	// pauseBudget limits waitOutPauses, which begins no further wait once its waits add up to this much.
-	// The last wait may exceed the budget by a whole pause. The budget allows for three restarts or two
-	// promotions, or for finding out whether a master with signs of a failover has been replaced.
-	pauseBudget = recovery.PromotionPause + recovery.WatchInterval
-)
+// pauseBudget limits waitOutPauses, so that a server that crashes again and again does not hold up a
+// call for ever. No further wait begins once the waits of an attempt add up to this much, and the last
+// one may exceed it by a whole pause. The budget allows for three restarts or two promotions.
+//
+// It is also how long a call waits to find out whether a master with signs of a failover has been
+// replaced. That counts for all of its attempts together, because each would only learn the same.
+const pauseBudget = recovery.PromotionPause + recovery.WatchInterval
 
 // waitOutPauses returns res, the result of the current attempt, unless a server's pause is the
 // reason for its failure. It then waits until the pause is over, asks again, and returns the new
 // result. To the caller that looks like one slow attempt, so it uses up no retry.
 func (a *acquisition) waitOutPauses(res backend.AcquireResult) backend.AcquireResult {
 	for paused := time.Duration(0); res.Pause > 0 && paused < pauseBudget; {
+		if slices.ContainsFunc(res.Votes, func(v backend.Vote) bool { return errors.Is(v.Err, health.ErrMayBeReplaced) }) {
+			if a.distrusted >= pauseBudget {
+				break
+			}
+			a.distrusted += res.Pause
+		}
 		paused += max(res.Pause, recovery.WatchInterval) // The minimum limits the number of requests.
 		if a.stage == inQueue {
 			a.waiter.NotePause(clock.Now().Add(res.Pause))
@@ -130,7 +133,7 @@ func (l *Locker) pollServers() {
 		},
 	}
 	for i, h := range handles {
-		req.Leases[i] = backend.Watched{Key: h.leaseKey, Values: h.ctx}
+		req.Leases[i] = backend.Watched{Key: h.leaseKey, Values: h.ctx, Lease: &h.lease}
 	}
 	l.store.PollServers(req)
 }
@@ -142,8 +145,7 @@ func (l *Locker) dueHandles() []*Handle {
 	w := &l.watched
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// After Close, only a lease that is renewed goes on in the background.
-	handles := w.sweep(func(h *Handle) bool { return h.lease.IsHeld() && (!l.isClosed() || h.lease.IsRenewed()) })
+	handles := w.sweep()
 	w.hasTimer = len(handles) > 0
 	if !w.hasTimer {
 		w.pinned, w.unpinned = nil, nil
@@ -162,11 +164,15 @@ func (l *Locker) dueHandles() []*Handle {
 	return handles
 }
 
-// sweep removes the handles that are not wanted or have been collected, and returns the remaining
+// isWatched reports whether the lease of h needs polls and restorations. After Close, only a lease that is
+// renewed goes on in the background.
+func (h *Handle) isWatched() bool { return h.lease.IsHeld() && (!h.l.isClosed() || h.lease.IsRenewed()) }
+
+// sweep removes the handles that are no longer watched or have been collected, and returns the remaining
 // handles. The caller holds w.mu.
-func (w *watchList) sweep(isWanted func(*Handle) bool) (handles []*Handle) {
+func (w *watchList) sweep() (handles []*Handle) {
 	for h := range w.pinned {
-		if isWanted(h) {
+		if h.isWatched() {
 			handles = append(handles, h)
 		} else {
 			delete(w.pinned, h)
@@ -174,7 +180,7 @@ func (w *watchList) sweep(isWanted func(*Handle) bool) (handles []*Handle) {
 	}
 	kept := w.unpinned[:0]
 	for _, p := range w.unpinned {
-		if h := p.Value(); h != nil && isWanted(h) {
+		if h := p.Value(); h != nil && h.isWatched() {
 			handles, kept = append(handles, h), append(kept, p)
 		}
 	}
@@ -188,8 +194,10 @@ type recoveryState struct {
 
 	mu       sync.Mutex
 	state    recovery.LeaseState // decides which epochs may have lost the key
-	underWay int                 // how many restorations noteEpoch has begun that have not returned
-	beganAt  clock.Instant       // when it began the latest one
+	epoch    *recovery.Epoch     // the latest one that has needed a restoration, or nil
+	queuedIn queueKey            // the zero value unless the lease waits in Locker.restorations
+	underWay int                 // how many restorations have begun and not returned, with or without an extension
+	beganAt  clock.Instant       // when the latest one began
 	terms    termLog             // empty on a quorum, and on a master without replication
 }
 
@@ -201,7 +209,7 @@ func (r *recoveryState) init(first lease.Term, grantors []string) {
 
 // noteExtension records that a majority has agreed to the extension for term.
 //
-// Call it only after h.lease has got that term. restore reads the LeaseState first and the lease's
+// Call it only after h.lease has got that term. holdRequest reads the LeaseState first and the lease's
 // TTL second, so the TTL then covers the term in the LeaseState. In the other order, a key could be
 // restored with the old TTL and be recorded as lasting for the new term.
 func (h *Handle) noteExtension(term lease.Term) {
@@ -212,30 +220,136 @@ func (h *Handle) noteExtension(term lease.Term) {
 }
 
 // noteEpoch is called with the epoch from each reply to a poll. If that epoch may lack the key, it
-// begins a restoration in the background, and ends the lease if the nodes deny the restoration. If
-// the server does not answer the restoration, a later poll begins another one.
+// queues a restoration. If the server does not answer that, a later poll queues another one.
+//
+// After an outage, most renewals are waiting for their next try. Each of them then takes the place of
+// the restoration, so the server gets no more requests than it would without the recovery.
 func (h *Handle) noteEpoch(e *recovery.Epoch) {
 	r := &h.recovery
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := clock.Now()
-	// A second restoration may overlap a slow one. On a quorum, the first may wait for a hung node
-	// while another node needs a new try before its pause ends.
-	isOnlyOneSlow := r.underWay == 1 && now.Sub(r.beganAt) >= recovery.OverlapAfter
-	mayBegin := r.underWay == 0 || isOnlyOneSlow
-	if !mayBegin || !r.state.NeedsRestore(e, now) {
+	if !r.state.NeedsRestore(e, now) {
 		return
 	}
-	r.underWay, r.beganAt = r.underWay+1, now
-	go func() {
-		ctx := h.background()
-		if d := h.restore(ctx); d.Verdict == backend.Denied {
-			h.loseInRestart(ctx, d)
-		}
+	key := queueKey{e.ID(), r.state.IsOnlyCheck(e)}
+	isComing := r.isNeeded(now) && (r.queuedIn.epoch != "" || r.underWay > 0)
+	if key.isOnlyCheck && isComing && e.ID() != r.epoch.ID() {
+		return // Another node of the quorum gets a restoration, which checks this one too.
+	}
+	r.epoch = e
+	isQueued := r.queuedIn.epoch != "" && (key.isOnlyCheck || !r.queuedIn.isOnlyCheck) // An urgent one overtakes a check.
+	if !isQueued && h.mayRestore(now) && !h.lease.RetryNow() {
+		r.queuedIn = key
+		h.l.restorations.add(key, h)
+	}
+}
+
+// isNeeded reports whether the watch has found an epoch that still needs a restoration. The caller holds r.mu.
+func (r *recoveryState) isNeeded(now clock.Instant) bool { return r.state.NeedsRestore(r.epoch, now) }
+
+// mayRestore reports whether the watch may begin a restoration. The caller holds h.recovery.mu.
+//
+// A second one may overlap one that hangs. On a quorum, the first may wait for a hung node while another
+// node needs a new try before its pause ends. But while those of other leases get answers, the first is
+// probably just waiting for its turn.
+func (h *Handle) mayRestore(now clock.Instant) bool {
+	r := &h.recovery
+	progressAt := max(r.beganAt, clock.Instant(h.l.restorations.progressAt.Load()))
+	return r.underWay == 0 || r.underWay == 1 && now.Sub(progressAt) >= recovery.OverlapAfter
+}
+
+// noteRestoration counts a restoration as under way until the result is called.
+func (r *recoveryState) noteRestoration() (end func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.underWay, r.beganAt = r.underWay+1, clock.Now()
+	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.underWay--
-	}()
+	}
+}
+
+// A queue has up to minRestorations under way, and one more for every two leases that wait, but never
+// more than maxRestorations. That many restore 3,000 keys in three round trips, and take about 25 MB.
+const minRestorations, maxRestorations = 256, 1024
+
+// restorations has the leases that wait for a restoration. Each epoch has its own queues, so that a shard
+// which hangs does not delay another. The goroutines of a queue end when it is empty.
+type restorations struct {
+	progressAt atomic.Int64 // the clock.Instant at which an epoch last answered a restoration that it needed
+
+	mu     sync.Mutex
+	queues map[queueKey]restorationQueue
+}
+
+type queueKey struct {
+	epoch       string
+	isOnlyCheck bool // see recovery.LeaseState.IsOnlyCheck
+}
+
+type restorationQueue struct {
+	waiting []*Handle
+	workers int
+}
+
+func (rs *restorations) add(key queueKey, h *Handle) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	q := rs.queues[key]
+	q.waiting = append(q.waiting, h)
+	if q.workers < min(minRestorations+len(q.waiting)/2, maxRestorations) {
+		q.workers++
+		go func() {
+			for h := rs.next(key); h != nil; h = rs.next(key) {
+				h.takeTurn()
+			}
+		}()
+	}
+	rs.queues[key] = q
+}
+
+// next removes the first lease from a queue. If there is none, the calling goroutine must end.
+func (rs *restorations) next(key queueKey) (h *Handle) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	q := rs.queues[key]
+	if len(q.waiting) > 0 {
+		h, q.waiting = q.waiting[0], q.waiting[1:]
+	} else {
+		q.workers--
+	}
+	if rs.queues[key] = q; q.workers == 0 {
+		delete(rs.queues, key)
+	}
+	return h
+}
+
+// takeTurn makes the restoration that noteEpoch has queued, unless an extension has taken its place
+// meanwhile. It ends the lease if the nodes deny the restoration.
+func (h *Handle) takeTurn() {
+	r, now := &h.recovery, clock.Now()
+	r.mu.Lock()
+	isDue, isOnlyCheck := r.isNeeded(now) && h.mayRestore(now), r.state.IsOnlyCheck(r.epoch)
+	r.queuedIn = queueKey{}
+	r.mu.Unlock()
+	if !isDue || !h.isWatched() {
+		return
+	}
+	defer r.noteRestoration()()
+	ctx := h.background()
+	if d := h.restore(ctx, isOnlyCheck); d.Verdict == backend.Denied {
+		h.loseInRestart(ctx, d)
+	}
+}
+
+// isRecovering reports whether the next extension of h should also be a restoration.
+func (h *Handle) isRecovering() bool {
+	r := &h.recovery
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.isNeeded(clock.Now()) || r.state.IsRecovering()
 }
 
 // loseInRestart ends the lease as lost, because the nodes have denied its restoration with d.
@@ -243,54 +357,68 @@ func (h *Handle) loseInRestart(ctx context.Context, d backend.Decision) {
 	cause := h.invalid("extend", ErrLost, votesOf(d.Votes))
 	cause.inRestart = true
 	if justLost, _ := h.lease.Apply(lease.Term{}, lease.Refused, cause); justLost {
-		h.traceLost(ctx)
+		go h.traceLost(ctx) // A slow hook must not delay the other leases.
 	}
 }
 
-// restoreAfterDenial is called with d, the decision on an extension. An extension can reach a new
-// epoch before the watch does, and is then denied only because the key has yet to be restored. So if
-// d is a denial, restoreAfterDenial tries a restoration, and reports whether a majority has the key
-// again.
+// restoreAfterDenial is called with res, the result of the extension x for term, and returns the term
+// and the result that count. An extension can reach a new epoch before the watch does, and is then
+// denied only because the key has yet to be restored. So after a denial, restoreAfterDenial repeats x
+// together with a restoration.
 //
-// A restoration that gets no answer is repeated for the length of a pause, because after an outage a
-// pool of go-redis may still return its latest dial error. If that time or ctx ends first, the denial
-// stands, because another holder may have the lock.
-func (h *Handle) restoreAfterDenial(ctx context.Context, d backend.Decision) bool {
-	if d.Verdict != backend.Denied || !h.l.recovers {
-		return false
+// If that gets no answer, it is repeated for the length of a pause, because after an outage a pool of
+// go-redis may still return its latest dial error. If that time or ctx ends first, the denial stands,
+// because another holder may have the lock.
+func (h *Handle) restoreAfterDenial(ctx context.Context, x extension, term lease.Term, res backend.ExtendResult) (lease.Term, backend.ExtendResult) {
+	if !res.CanRestore || !h.l.recovers || x.restores {
+		return term, res
 	}
 	ctx, cancel := context.WithTimeout(ctx, recovery.Pause)
 	defer cancel()
+	x.restores, x.slack = true, 0
 	for {
-		d = h.restore(ctx)
-		// Nothing is sent if the lease has ended, or if no server supports the recovery.
-		if wasSent := len(d.Votes) > 0; d.Verdict != backend.Unanswered || !wasSent {
-			return d.Verdict == backend.Agreed
+		switch nextTerm, next, err := h.askExtension(ctx, x); {
+		case err != nil, next.Verdict == backend.Denied:
+			return term, res
+		case next.Verdict == backend.Agreed, next.IsRestored:
+			return nextTerm, next
 		}
 		select {
 		case <-time.After(recovery.WatchInterval / 2):
 		case <-ctx.Done():
-			return false
+			return term, res
 		}
 	}
 }
 
 // restore creates the key of a held lease again, on each node that has lost it in a restart or a
-// failover. The key gets a TTL that covers the rest of the lease's term, with its grace and drift. If
-// the lease has ended, it returns a decision without votes.
-func (h *Handle) restore(ctx context.Context) backend.Decision {
+// failover. The key gets a TTL that covers the rest of the lease's term with its grace and drift, and any
+// renewal in flight. If the lease has ended, it returns a decision without votes. A mere check lets all
+// other requests pass.
+func (h *Handle) restore(ctx context.Context, isOnlyCheck bool) backend.Decision {
 	leaseCtx, cancel := context.WithCancelCause(ctx) // ends with the lease, so Release waits only briefly
 	defer cancel(nil)
 	defer h.lease.OnEnd(cancel)()
-	req := h.restoreRequest(backend.ToHold) // before the TTL is read: see noteExtension
-	// An extension by 0 lengthens nothing, and returns the TTL that covers the present term.
-	_, ttl, err := h.lease.BeginExtension(0)
+	var extension time.Duration // An extension by 0 lengthens nothing.
+	if h.lease.IsRenewing() {
+		extension = h.ttl // Cover that renewal too, or its answer would call for another restoration.
+	}
+	term, ttl, err := h.lease.BeginExtension(extension)
 	if err != nil {
 		return backend.Decision{}
 	}
 	defer h.lease.FinishExtension()
-	req.TTL, req.MajorityTimeout, req.OnVote = ttl, recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
+	req := h.holdRequest(term, ttl)
+	req.MajorityTimeout, req.OnVote = recovery.Pause, h.l.onVote(ctx, h.key, h.token, "extend", 0)
+	req.LeaseLeft, req.IsEarly = max(ttl, h.ttl), isOnlyCheck // A renewal that is due has less time left, and goes first.
 	return h.l.store.Restore(leaseCtx, req).Decision
+}
+
+// holdRequest returns the restoration for the results of Lease.BeginExtension.
+func (h *Handle) holdRequest(term lease.Term, ttl time.Duration) backend.RestoreRequest {
+	req := h.restoreRequest(backend.ToHold, term)
+	req.TTL = max(ttl, h.lease.KeyTTL()) // read after the LeaseState: see noteExtension
+	return req
 }
 
 // forgiveDenial is called with d, the decision on a release or a completion, whose request is in the
@@ -305,29 +433,33 @@ func (h *Handle) forgiveDenial(ctx context.Context, release *backend.ReleaseRequ
 	if d.Verdict != backend.Denied || !h.l.recovers || errors.Is(h.lease.Err(), ErrLost) || left <= 0 {
 		return false
 	}
-	req := h.restoreRequest(purpose)
+	req := h.restoreRequest(purpose, lease.Term{})
 	req.TTL, req.Limits, req.OnVote = lease.WholeMillis(left), release.Limits, release.OnVote
 	req.MajorityTimeout, req.Denial = min(release.MajorityTimeout, recovery.Pause), d.Votes
 	return h.l.store.Restore(ctx, req).Verdict == backend.Agreed
 }
 
-// restoreRequest returns the request for a restoration of h. The caller must fill in its TTL.
-func (h *Handle) restoreRequest(purpose backend.Purpose) backend.RestoreRequest {
+// restoreRequest returns the request for a restoration of h. The caller must fill in a TTL that
+// covers the present term, and also next, which is the term that an extension asks for or the zero value.
+func (h *Handle) restoreRequest(purpose backend.Purpose, next lease.Term) backend.RestoreRequest {
 	r, now := &h.recovery, clock.Now()
 	r.mu.Lock()
-	covered := r.state
+	state := r.state
 	r.mu.Unlock()
 	req := backend.RestoreRequest{
 		Limits: backend.Limits{NodeTimeout: h.l.cfg.nodeTimeoutFor(h.ttl - h.grace)},
 		Key:    h.leaseKey, Token: h.token, Shared: h.mode.Shared, Purpose: purpose, RiskPeriod: h.l.riskPeriod(h.ttl),
-		IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, LeaseState: covered,
+		Granted: h.granted, IsFirstTerm: now.Before(r.firstEnd), Held: h.lease.IsHeld, LeaseState: state,
 		OnAnswer: func(e *recovery.Epoch) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
+			if r.state.NeedsRestore(e, now) {
+				h.l.restorations.progressAt.Store(int64(clock.Now()))
+			}
 			if r.state.MayBeLostIn(e) {
 				r.terms = nil // The replicas of e may have none of the logged terms.
 			}
-			r.state = r.state.WithRestoreReply(e, covered, now)
+			r.state = r.state.WithRestoreReply(e, max(state.End(), next.End), now)
 		},
 	}
 	req.FencingToken, req.HeldSince = h.fencingTokenAndStart()

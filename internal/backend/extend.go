@@ -36,6 +36,10 @@ type ExtendRequest struct {
 	IsAutomatic bool // it is a renewal for which no caller waits, so replicas get more time, and Close does not wait
 	IsEarly     bool // the lease does not need the renewal yet, so all other requests go first
 
+	// Restoration may be nil. Otherwise the same request first creates the key again on the nodes that have lost it in a
+	// restart, and those count as agreeing. Its TTL must be at least RepairTTL.
+	Restoration *RestoreRequest
+
 	// OnLate may be nil. Otherwise it is called once if Extend has returned Unanswered and late votes make the verdict
 	// Agreed or Denied. Its result has only the deciding vote. It must not block.
 	OnLate func(ExtendResult)
@@ -54,6 +58,13 @@ type ExtendRequest struct {
 // majority can have it.
 type ExtendResult struct {
 	Decision
+
+	// CanRestore is set with Denied if a server supports the recovery, so that a Restoration may have another result.
+	CanRestore bool
+
+	// IsRestored means that a majority has the key after a Restoration. The verdict may still be Unanswered, if replicas
+	// have not confirmed the extension.
+	IsRestored bool
 
 	Spreadable Spreadable // as in AcquireResult; only for a request with Resume
 }

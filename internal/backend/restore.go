@@ -27,6 +27,9 @@ type WatchRequest struct {
 type Watched struct {
 	Key    string
 	Values context.Context // for the hooks of the client; it may have ended
+
+	// Lease tells whether Values may still be read. A program may reuse that context once the lease has ended.
+	Lease interface{ IsHeld() bool }
 }
 
 // A RestoreRequest creates the key of a lease again, on the nodes that have lost it in a restart or a
@@ -45,6 +48,12 @@ type RestoreRequest struct {
 	Purpose    Purpose
 	TTL        time.Duration // that covers the rest of the lease; it has no effect with ToRelease
 	RiskPeriod time.Duration // see recovery.RiskPeriod; it always applies
+
+	Granted clock.Instant // by when the nodes had confirmed the acquisition
+
+	// LeaseLeft and IsEarly decide the turn of the request, as in ExtendRequest. With neither, it is urgent.
+	LeaseLeft time.Duration
+	IsEarly   bool
 
 	// IsFirstTerm means that the TTL of the acquisition is not over. A node that knows the grant and lacks the key has
 	// then deleted it.

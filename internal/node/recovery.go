@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
@@ -44,19 +45,34 @@ func EventOf(e *recovery.Epoch) error {
 	return health.ErrJustStarted
 }
 
-// resolvePromotion is the further step after a reply from a promoted master whose marker has not been
-// read. Until then it is not known when that master's pause ends, so its script grants nothing. If the
-// marker shows that the pause is over, resolvePromotion repeats an acquisition at once. That is the
-// usual case for a new process, long after the failover.
-func (x *Exchange) resolvePromotion(reply Reply) Reply {
-	resolved, err := x.node.monitor.ResolvePromotion(x.call.epochCheck, reply.Epoch, x.run)
+// dependsOnMarker reports whether r is from an epoch whose marker must be read before r is delivered.
+func (r *Reply) dependsOnMarker() bool {
+	return r.Epoch.NeedsMarker() || r.IsPaused && r.Epoch.MayShortenPause()
+}
+
+// leaveMarker writes the marker of e in the background, if other processes may need it and this one has
+// not. It is for the answer to an acquisition, because the watch does the same for leases.
+func (x *Exchange) leaveMarker(e *recovery.Epoch) {
+	if m, c := x.node.monitor, x.call.epochCheck; m.ClaimMarker(c.Key, e) {
+		run := m.PoolRunner(x.node.sender.ValuesOf(x.ctx)) // The caller may reuse its context once the call has returned.
+		x.node.sender.Go(func() { _, _ = m.ResolveMarker(c, e, run) })
+	}
+}
+
+// resolveMarker is the further step after a reply from an epoch whose marker has not been read. Until then
+// it is not known whether another process has begun the pause long ago. If the marker shows that the pause
+// is over, resolveMarker repeats an acquisition at once. That is the usual case for a new process.
+func (x *Exchange) resolveMarker(reply Reply) Reply {
+	resolved, err := x.node.monitor.ResolveMarker(x.call.epochCheck, reply.Epoch, x.run)
 	a, isAcquire := x.call.op.(*acquire)
 	released := reply.Released // The release of a hand-over has been done, whatever follows here.
 	switch {
 	case !reply.IsPaused: // The reply stands, even if the marker could not be read.
 		reply.Epoch = cmp.Or(resolved, reply.Epoch)
-	case err != nil:
+	case err != nil && reply.Epoch.NeedsMarker():
 		reply = x.failed(err)
+	case err != nil: // The pause after a restart also ends without its marker.
+		reply = paused(reply.Epoch)
 	case isAcquire && !clock.Now().Before(resolved.PauseEnd):
 		again := *a
 		again.epochCheck = a.epochCheck.WithReport()
@@ -66,6 +82,15 @@ func (x *Exchange) resolvePromotion(reply Reply) Reply {
 	}
 	reply.Released = released
 	return reply
+}
+
+// noWriteAfterRead is the error of Redis 6 with lua-replicate-commands no, for a script that writes after it has called
+// LASTSAVE or INFO (scripting.c).
+const noWriteAfterRead = "Write commands not allowed after non deterministic commands"
+
+// isRejectedForCheck reports whether the epoch check of a may have made the server reject it.
+func (a *acquire) isRejectedForCheck(reply Reply) bool {
+	return reply.Rejected && a.epochCheck.IsOn() && strings.Contains(reply.Err.Error(), noWriteAfterRead)
 }
 
 // isDoubtedGrant reports whether r is a grant of a master that shows signs of having been replaced.

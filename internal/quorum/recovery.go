@@ -44,8 +44,7 @@ func (s *Store) PollServers(req backend.WatchRequest) {
 // A node agrees if it still has the key, or takes it back. Unlike a repaired node, a restored one
 // counts towards the majority, so a lease can survive the restart of all nodes.
 func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend.RestoreResult {
-	now := clock.Now()
-	if !slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(req.Key).State(now) != recovery.Unsupported }) {
+	if !s.canRestore(req.Key) {
 		return backend.RestoreResult{}
 	}
 	// req.Denial is empty unless the restoration follows a release or a completion that was denied. It
@@ -63,6 +62,9 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 		}
 	}
 	rd.onVote = req.OnVote
+	if req.Purpose == backend.ToHold {
+		rd.isCertain = func([]node.Reply) bool { return rd.isRestored(req.LeaseState) }
+	}
 	s.askAndRepair(ctx, rd, req.Limits, func(n *node.Node) *node.Call { return n.Restore(&req) }, func(n *node.Node, r node.Reply) {
 		if r.Absent && req.Purpose == backend.ToHold {
 			n.Repair(ctx, &node.Repair{
@@ -72,6 +74,26 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 		}
 	})
 	return backend.RestoreResult{Decision: rd.decision()}
+}
+
+// canRestore reports whether the server of key supports the recovery on some node.
+func (s *Store) canRestore(key string) bool {
+	now := clock.Now()
+	return slices.ContainsFunc(s.nodes, func(n *node.Node) bool { return n.History(key).State(now) != recovery.Unsupported })
+}
+
+// isRestored reports whether the round of a restoration needs no further reply. A majority is not enough,
+// because the node that has restarted has the most to do, and often answers last. Without the wait for
+// it, a holder with many leases would flood it, and would send it again what it has yet to answer. A
+// node that hangs is not waited for, or it would hold up the restorations on the others.
+func (rd *round) isRestored(state recovery.LeaseState) bool {
+	verdict, certain := rd.tally.verdict()
+	for i, n := range rd.nodes {
+		if verdict == backend.Agreed && isMissing(rd.replies[i]) && !n.Silent(rd.key) {
+			certain = certain && !state.NeedsRestore(n.History(rd.key).Current(), clock.Now())
+		}
+	}
+	return certain
 }
 
 // grantors returns the Promotion of each promoted master that has granted the lock which rd has won.

@@ -22,15 +22,15 @@
 // master is that majority. Each confirmed acquisition or extension gives the lease a term, which is
 // the period for which the holder may rely on it. There are five mechanisms:
 //
-//   - The pause. A new epoch grants a Locker no lock for two seconds, or for four after a promotion.
-//     It still refuses, extends and releases. Each Locker has a pause of its own, which normally
-//     begins when it first meets the epoch. So even a server that is 20 s old may pause, but not one
-//     whose restart is longer ago than the [RiskPeriod]. See [History] and [Marker].
-//   - The watch. A Locker that has leases polls each server for its epoch twice a second. See
-//     [WatchInterval] and [PollLimiter].
+//   - The pause. A new epoch grants no lock for two seconds, or for four after a promotion. It still
+//     refuses, extends and releases. The pause begins when the first process reaches the epoch. So
+//     even a server that is 20 s old may pause, but not one whose restart is longer ago than the
+//     [RiskPeriod]. See [History] and [Marker].
+//   - The watch. A client whose Lockers have leases polls each server for its epoch twice a second.
+//     See [WatchInterval] and [PollLimiter].
 //   - The restoration. A holder sends this request to an epoch that began after the lease was last
-//     confirmed. It re-creates the key if the epoch has lost it, and otherwise only extends it.
-//     See [LeaseState].
+//     confirmed. It re-creates the key if the epoch has lost it, and otherwise only extends it. A
+//     renewal that is due anyway does that in the same request. See [LeaseState].
 //   - Discounting. On a quorum, a restarted node that may have lost the lock does not count towards a
 //     majority unless all nodes grant. This needs no action of the holder. See [Discounted], and
 //     [Exempt] for the nodes of a quorum that need no pause.
@@ -38,7 +38,7 @@
 //     replaced by its replica, no longer grants or extends leases. See [StaleDetector].
 //
 // The first three work together. Their invariant is that a holder who reaches the new epoch before
-// the first of those pauses ends has its key back before anybody else can be granted the lock.
+// the pause ends has its key back before anybody else can be granted the lock.
 //
 // # An example
 //
@@ -58,7 +58,8 @@
 // overlap.
 //
 // A server that restarts empty has also forgotten what was deleted. If a key was deleted before the
-// restart, and its holder has not noticed yet, the holder restores it.
+// restart, and its holder has not noticed yet, the holder restores it. Only an append-only file
+// prevents that: see [Epoch.HasKept].
 //
 // The recovery fails open. A server that does not answer INFO in a script is [Unsupported],
 // and grants locks without any of these mechanisms.

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// Pause is how long a new epoch grants a Locker no lock, so that holders can restore their keys
-	// first. [History] says when the pause of each Locker begins.
+	// Pause is how long a new epoch grants no lock, so that holders can restore their keys first.
+	// [History] says when the pause begins.
 	Pause = 2 * time.Second
 
 	// PromotionPause replaces Pause on a promoted master. It is longer because holders take longer
@@ -43,6 +43,7 @@ func RiskPeriod(ttl time.Duration) time.Duration { return max(ttl, Pause) + AgeU
 type Report struct {
 	RunID       string        // the run_id, which is new after each start
 	Age         time.Duration // since the start; it is up to AgeUncertainty too high
+	Start       int64         // the server's clock in ms when Age was 0; 0 if it does not tell
 	Promotion   string        // the Replication.ID if the server is a promoted master, or else ""
 	Replication Replication
 
@@ -102,8 +103,8 @@ type Fingerprint struct {
 	IsReplicationID bool
 }
 
-// An Epoch is one run of a server process, or the part of that run since a promotion, as one Locker
-// sees it. Its times are on the Locker's clock. An Epoch is immutable: when a History learns more
+// An Epoch is one run of a server process, or the part of that run since a promotion, as one client
+// sees it. Its times are on the client's clock. An Epoch is immutable: when a History learns more
 // about one, it makes a copy. So compare epochs by their ID.
 type Epoch struct {
 	RunID  string
@@ -114,24 +115,33 @@ type Epoch struct {
 	// HasAOF and Loaded then have their zero values until a later Report has that section.
 	isPersistenceUnknown bool
 
-	// isFirstContact means that the Locker had met neither another epoch nor an outage of the server
+	// isFirstContact means that the client had met neither another epoch nor an outage of the server
 	// before this epoch.
 	isFirstContact bool
 
-	// followsKnownEpoch means that the Locker knew an earlier epoch, and so is certain that there was a
+	// followsKnownEpoch means that the client knew an earlier epoch, and so is certain that there was a
 	// restart or a failover. If it had only failed to reach the server, both fields are false.
 	followsKnownEpoch bool
 
 	// Started is when the process started, up to AgeUncertainty too early. For a promotion whose Marker has
-	// been read, it is when the first client noticed the promotion.
+	// been read, it is when the first process noticed the promotion.
 	Started  clock.Instant
 	Seen     clock.Instant // when the first Report of this epoch arrived
-	PauseEnd clock.Instant // from then on, the epoch may grant locks to this Locker
+	PauseEnd clock.Instant // from then on, the epoch may grant locks to this client
+
+	// ServerStart is Started on the server's own clock, in ms, or 0 if that is not known.
+	ServerStart int64
+
+	fullPauseEnd clock.Instant // PauseEnd for a TTL of any length: see limitPause
+	missedAt     clock.Instant // when the client last tried to reach the server, and did not reach this epoch
+	keptBefore   clock.Instant // see HasKept
+
+	Marker          Marker
+	isDatedByMarker bool // the epoch began with a start that the server's age cannot date: see History
 
 	// These are set only if the epoch began with a promotion.
 	Promotion   string // the replication ID of this master
 	Predecessor string // the replication ID of the old master
-	Marker      Marker
 }
 
 // ID returns the name by which the scripts know e, or "" if e is nil. A promotion keeps the run ID,
@@ -154,6 +164,21 @@ func (e *Epoch) matches(r Report) bool {
 	return e.RunID == r.RunID && isSamePromotion
 }
 
+// pause returns the length of the pause of e.
+func (e *Epoch) pause() time.Duration {
+	if e.Promotion != "" {
+		return PromotionPause
+	}
+	return Pause
+}
+
+// limitPause sets PauseEnd. An epoch that is minAge old lacks no running lease, so its pause ends then
+// at the latest. The caller must own e, which is otherwise immutable.
+func (e *Epoch) limitPause(minAge time.Duration) *Epoch {
+	e.PauseEnd = min(e.fullPauseEnd, e.Started.Add(max(minAge, e.pause())))
+	return e
+}
+
 // isPausing reports whether e grants no lock at now.
 func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || now.Before(e.PauseEnd) }
 
@@ -164,7 +189,7 @@ func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || no
 // After a restart, the previous process is taken to have ended before e started. If e seems to have
 // started at 100 s, the cutoff is 101.5 s, or the arrival of its first Report if that was earlier.
 // After a promotion, the old master may still be running and confirming requests. So the cutoff is
-// a minute after the Locker first saw e.
+// a minute after the client first saw e.
 func (e *Epoch) cutoff() clock.Instant {
 	if e.Promotion != "" {
 		return e.Seen.Add(oldMasterLinger)

@@ -7,7 +7,7 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 )
 
-// A State says what a Locker knows about a server.
+// A State says what a client knows about a server.
 //
 //	Unknown ──an outage──► NeverReached
 //	   │                        │
@@ -34,26 +34,28 @@ const (
 // an epoch for each shard, and a shard that was forgotten could pause again.
 const maxEpochs = 16
 
-// A History is what one Locker has learned about one server. It decides the pause.
+// A History is what the Lockers of one client have learned about one server. It decides the pause.
 //
-// The server keeps no record of a pause. Instead, each request for a lock carries [Conditions], and
+// The server does not pause on its own. Instead, each request for a lock carries [Conditions], and
 // the script grants only if the server meets one of them. Otherwise it answers "paused" with a
 // [Report], from which the History makes an [Epoch] with a PauseEnd. From that time on, the
-// Conditions admit the epoch. So each Locker has a pause of its own.
+// Conditions admit the epoch.
 //
 // A pause must last for two seconds in which holders could reach the server. The server's age does
 // not prove that, because it includes the time spent loading data, and the time in which the
-// network was down. So the pause normally counts from the Locker's first Report of the epoch. With a
-// TTL of 30 s, the pause after a restart ends:
+// network was down. So the pause counts from the moment when the first process reached the epoch,
+// which that process stores in a [Marker]. With a TTL of 30 s, the pause after a restart ends:
 //
-//   - two seconds after that first Report, or
+//   - when the marker is two seconds old, or
+//   - two seconds after this client's first Report, in case the marker cannot be written, or
 //   - when the server is 31 s old (the [RiskPeriod]), because it can lack no running lease then, or
-//   - when the server is 3 s old, if it has loaded no keys, and if this Locker has met neither an
+//   - when the server is 3 s old, if it has loaded no keys, and if this client has met neither an
 //     outage nor another epoch there,
 //
-// whichever comes first. For example, a new Locker waits for 0.5 s on an empty server that is 2.5 s
-// old, and not at all on one that is 20 s old. It waits for 2 s if that server has loaded a
-// snapshot. [Marker] explains the pause after a promotion.
+// whichever comes first. The last case needs no marker, so a new Redis gets none. For example, a new
+// process waits for 0.5 s on an empty server that is 2.5 s old. On a server that has loaded a snapshot
+// and is 20 s old, it waits for 2 s if it is the first to ask, and not at all if another has asked
+// at 18 s.
 //
 // The zero value is in the state Unknown. A History is immutable: its methods return a new one.
 type History struct {
@@ -61,6 +63,7 @@ type History struct {
 	currentSince clock.Instant // when epochs[0] became the current epoch
 	hadOutage    bool
 	unsupported  bool
+	minAge       time.Duration // the longest Policy.minAge so far: see withPolicy
 
 	fingerprint   Fingerprint   // of the current epoch
 	lacksLastSave bool          // some Report has had LacksLastSave
@@ -69,7 +72,7 @@ type History struct {
 	refreshed     clock.Instant // when the latest Report arrived, or the latest refresh was sent
 
 	// allRefresh means that every request checks as much as a refresh does (see refreshInterval),
-	// because the Locker had been idle for two intervals before its latest refresh. The next Report
+	// because the client had been idle for two intervals before its latest refresh. The next Report
 	// clears it, and so does a refresh that follows no such idle time.
 	allRefresh bool
 }
@@ -119,33 +122,60 @@ func (h History) IsReplicated() bool { return h.isReplicated }
 // A Policy has what the pause depends on, besides the server's History.
 type Policy struct {
 	RiskPeriod time.Duration // for the TTL of the request: see the function [RiskPeriod]
+	IsCluster  bool
 
-	// Startup is how long the server fails all requests after its start, even without data to load. It
-	// is two seconds for a master of a Cluster, and 0 for any other server.
-	Startup time.Duration
+	// LastAnswer is when the server last answered the client, and LastFailure when a request last found
+	// it down. Each is 0 if that has not happened. They change too often to be part of the History.
+	LastAnswer, LastFailure clock.Instant
 }
 
-// maxMinAge limits minAge. Without it, a TTL of a day would make a server pause for each new process
-// during its whole first day. Few servers need ten minutes to load their data. lib/epoch.lua has the
-// same value as OLD_MS.
+// maxMinAge limits minAge. Without it, a TTL of a day would make each new process read the marker
+// during the server's whole first day. Few servers need ten minutes to load their data. lib/epoch.lua
+// has the same value as OLD_MS, and date.lua as the life of the marker.
 const maxMinAge = 10 * time.Minute
 
-// minAge returns the age from which a restarted server does not pause for any Locker.
+// minAge returns the age from which a restarted server does not pause.
 func (p Policy) minAge() time.Duration { return min(p.RiskPeriod, maxMinAge) }
+
+// emptyAge returns the age at which a server that has answered since its start has had its pause.
+func (p Policy) emptyAge() time.Duration {
+	age := Pause + AgeUncertainty
+	if p.IsCluster {
+		age += clusterStartup
+	}
+	return age
+}
+
+// clusterStartup is how long a master of a Cluster answers CLUSTERDOWN after its start (cluster.c,
+// CLUSTER_WRITABLE_DELAY). Holders cannot restore their keys meanwhile, so the pause begins later.
+const clusterStartup = 2 * time.Second
 
 // minAgeIfEmpty returns the age from which a server that has loaded no keys does not pause.
 //
 // An empty server answers as soon as it runs, so its pause can count from its start. Only the first
-// processes then wait. But if this Locker has met an outage or another epoch, the server may have
+// processes then wait. But if this client has met an outage or another epoch, the server may have
 // been out of reach for the holders too, whatever its age. The usual minAge then applies.
 func (h History) minAgeIfEmpty(p Policy) time.Duration {
 	if h.hasPast() {
 		return p.minAge()
 	}
-	return min(p.Startup+Pause+AgeUncertainty, p.minAge())
+	return min(p.emptyAge(), p.minAge())
 }
 
-// hasPast reports whether the Locker has met an outage or an epoch of this server.
+// withPolicy returns h for a request with the policy p. If its TTL is longer than all earlier ones,
+// a pause that those have cut short goes on. For example, a server has taken 5 s to load its data. It
+// does not pause for a TTL of 1 s, but it must for a TTL of 30 s that is asked for a moment later.
+func (h History) withPolicy(p Policy) History {
+	if p.minAge() > h.minAge {
+		h.minAge, h.epochs = p.minAge(), slices.Clone(h.epochs)
+		for i, e := range h.epochs {
+			h.epochs[i] = new(*e).limitPause(h.minAge)
+		}
+	}
+	return h
+}
+
+// hasPast reports whether the client has met an outage or an epoch of this server.
 func (h History) hasPast() bool { return h.hadOutage || len(h.epochs) > 0 }
 
 // Conditions tell the script of a request whether it may grant a lock. It may if the server meets
@@ -160,6 +190,7 @@ type Conditions struct {
 
 // Conditions returns the Conditions for a request that is sent at now.
 func (h History) Conditions(p Policy, now clock.Instant) Conditions {
+	h = h.withPolicy(p)
 	c := Conditions{Fingerprint: h.fingerprint, MinAge: p.minAge(), MinAgeIfEmpty: h.minAgeIfEmpty(p)}
 	// With a TTL of ten minutes or more, it matters what even an old server has loaded. The script
 	// reads INFO persistence only for an epoch that the request does not name, so leave the epoch
@@ -193,10 +224,20 @@ func (h History) ConditionsForReport(p Policy, now clock.Instant) Conditions {
 	return c
 }
 
+// ConditionsForRestore is like ConditionsForReport, but spares the current epoch the Report, even in
+// its pause. A holder may have thousands of keys to restore in that time, and a Report costs the server
+// more than the rest of the script. The fingerprint is the replication ID, because LASTSAVE cannot
+// serve in the first seconds of a server. Use these Conditions only for a script that grants nothing.
+func (h History) ConditionsForRestore(p Policy, now clock.Instant) Conditions {
+	c := h.Conditions(p, now)
+	c.Fingerprint = Fingerprint{Value: h.replicationID, IsReplicationID: true}
+	return c
+}
+
 // noFingerprint returns a Fingerprint that matches no server.
 func (h History) noFingerprint() Fingerprint { return Fingerprint{IsReplicationID: h.lacksLastSave} }
 
-// refreshInterval is how often a Locker in use sends a refresh, which is an ordinary request that
+// refreshInterval is how often a client in use sends a refresh, which is an ordinary request that
 // checks more than the usual Fingerprint.
 //
 // A master with replicas makes a whole Report, because the StaleDetector must learn how they are. A
@@ -216,7 +257,7 @@ func (h History) ConditionsForRefresh(p Policy, now clock.Instant) Conditions {
 }
 
 // WithRefresh records that a refresh is sent at now. Concurrent requests keep the usual cheap
-// check, so that a slow server is not asked for INFO by all of them. The exception is a Locker that
+// check, so that a slow server is not asked for INFO by all of them. The exception is a client that
 // has had no Report and no refresh for two intervals. A failover may have happened in that time, so
 // all of its requests make the check of a refresh.
 func (h History) WithRefresh(now clock.Instant) History {
@@ -225,13 +266,14 @@ func (h History) WithRefresh(now clock.Instant) History {
 }
 
 // WithReport returns h after a Report that arrives at now, and the epoch from which the Report
-// comes. asked is when its request was made. A further Report of a known epoch never prolongs the
-// pause of that epoch.
+// comes. asked is when its request was made. A further Report of a known epoch does not begin its
+// pause anew.
 func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (History, *Epoch) {
+	h = h.withPolicy(p)
 	var e *Epoch
 	switch i := slices.IndexFunc(h.epochs, func(e *Epoch) bool { return e.matches(r) }); {
 	case i < 0:
-		e = h.newEpoch(r, p, now)
+		e = h.newEpoch(r, p, asked, now)
 	case i > 0 && asked.Before(h.epochs[0].Seen):
 		// The request is older than the current epoch, so this may be a late answer of a process that
 		// has ended since. It must not make that process the current one again.
@@ -263,25 +305,36 @@ func (h History) WithReport(r Report, p Policy, asked, now clock.Instant) (Histo
 // newEpoch returns the epoch for its first Report.
 //
 // The pause of a restarted server ends when the script would admit the server by its age, and after
-// Pause at the latest. A promoted master pauses until WithMarker gives it a PauseEnd.
-func (h History) newEpoch(r Report, p Policy, now clock.Instant) *Epoch {
+// Pause at the latest. WithMarker may shorten it. A promoted master pauses until WithMarker gives it a
+// PauseEnd.
+func (h History) newEpoch(r Report, p Policy, asked, now clock.Instant) *Epoch {
 	age := max(r.Age, 0) // The age is negative if the server's clock was set back.
 	e := &Epoch{
-		RunID: r.RunID, Started: now.Add(-age), Seen: now, PauseEnd: now,
+		RunID: r.RunID, Started: now.Add(-age), Seen: now, missedAt: max(p.LastAnswer, p.LastFailure),
 		isFirstContact: !h.hasPast(), followsKnownEpoch: len(h.epochs) > 0,
 	}
+	if h.hasPast() && now.Sub(asked) > Pause { // The request has waited through an outage.
+		e.missedAt = now
+	}
 	if r.Promotion != "" {
-		e.Promotion, e.Predecessor = r.Promotion, r.Replication.Predecessor
-		return e
+		e.Promotion, e.Predecessor, e.fullPauseEnd = r.Promotion, r.Replication.Predecessor, now
+		return e.limitPause(h.minAge)
 	}
-	minAge := p.minAge()
-	if !r.HasLoadedKeys {
-		minAge = h.minAgeIfEmpty(p)
+	e.fullPauseEnd, e.isDatedByMarker = now.Add(Pause), true
+	// While a Cluster moves a slot, another master answers some requests. It is no successor if it was
+	// running while the previous epoch still answered, so the client has no past with it.
+	isOtherMaster := p.IsCluster && p.LastAnswer.Sub(e.Started) > startTolerance
+	if !r.HasLoadedKeys && (e.isFirstContact || isOtherMaster) {
+		e.fullPauseEnd, e.isDatedByMarker = min(e.fullPauseEnd, e.Started.Add(p.emptyAge())), false
 	}
-	e.PauseEnd = min(now.Add(Pause), e.Started.Add(minAge))
-	e.HasAOF, e.Loaded = r.HasAOF, r.source()
+	e.HasAOF, e.Loaded, e.ServerStart = r.HasAOF, r.source(), r.Start
 	e.isPersistenceUnknown = r.OmitsPersistence && r.Age >= maxMinAge
-	return e
+	// A previous epoch that was new itself may not have got every key back. If it had replicas, the file
+	// may be that of one which lagged.
+	if e.followsKnownEpoch && !h.isReplicated && p.LastAnswer.Sub(h.Current().Seen) > aofLag {
+		e.keptBefore = p.LastAnswer.Add(-aofLag)
+	}
+	return e.limitPause(h.minAge)
 }
 
 // WithOutage returns h after a request has failed because the server was unreachable, or was

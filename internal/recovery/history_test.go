@@ -38,7 +38,7 @@ func TestWhenAPauseEnds(t *testing.T) {
 		history recovery.History
 		age     time.Duration
 		loaded  bool
-		startup time.Duration
+		cluster bool
 		left    time.Duration // of the pause
 	}{
 		{name: "a server that has just started", age: 300 * ms, left: 2 * time.Second},
@@ -47,13 +47,13 @@ func TestWhenAPauseEnds(t *testing.T) {
 		{name: "the time of loading does not count", age: 20 * time.Second, loaded: true, left: 2 * time.Second},
 		{name: "nor the time in which it was away", history: unknown.WithOutage(), age: 20 * time.Second, left: 2 * time.Second},
 		{name: "nor that since an earlier process", history: earlier, age: 20 * time.Second, left: 2 * time.Second},
-		{name: "nor that in which a Cluster is down", age: 3 * time.Second, startup: 2 * time.Second, left: 2 * time.Second},
+		{name: "nor that in which a Cluster is down", age: 3 * time.Second, cluster: true, left: 2 * time.Second},
 		{name: "a server that is older than the TTL", history: earlier, age: 31 * time.Second, loaded: true},
 		{name: "one whose clock was set back", age: -time.Hour, left: 2 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r, p := report("new", c.age), policy
-			r.HasLoadedKeys, p.Startup = c.loaded, c.startup
+			r.HasLoadedKeys, p.IsCluster = c.loaded, c.cluster
 			conditions := c.history.Conditions(p, at(100))
 			minAge := conditions.MinAgeIfEmpty
 			if c.loaded {
@@ -125,4 +125,26 @@ func TestALongTTLAsksAnOldServerForItsAppendOnlyFile(t *testing.T) {
 	h = learn(h, r, at(1))
 	require.True(t, h.Current().HasAOF)
 	require.NotEmpty(t, h.Conditions(long, at(1)).Fingerprint.Value)
+}
+
+func TestAShortTTLDoesNotEndThePauseOfALongerOne(t *testing.T) {
+	r, short := report("run", 5*time.Second), recovery.Policy{RiskPeriod: recovery.RiskPeriod(time.Second)}
+	r.HasLoadedKeys = true
+	h, _ := recovery.History{}.WithReport(r, short, at(100), at(100))
+	require.NotEmpty(t, h.Conditions(short, at(100)).ServingIDs)
+	require.Empty(t, h.Conditions(policy, at(101)).ServingIDs)
+	require.Empty(t, h.Conditions(policy, at(101)).Fingerprint.Value)
+	require.Equal(t, at(102), learn(h, r, at(101)).Current().PauseEnd)
+	require.NotEmpty(t, h.Conditions(policy, at(102)).ServingIDs)
+}
+
+func TestAnotherMasterOfAClusterIsNoRestart(t *testing.T) {
+	pauseLeft := func(isCluster bool, lastAnswer clock.Instant) time.Duration {
+		p := recovery.Policy{RiskPeriod: policy.RiskPeriod, IsCluster: isCluster, LastAnswer: lastAnswer}
+		_, e := learn(recovery.History{}, report("first", time.Hour), at(0)).WithReport(report("new", 10*time.Second), p, at(100), at(100))
+		return max(e.PauseEnd.Sub(at(100)), 0)
+	}
+	require.Zero(t, pauseLeft(true, at(99)))
+	require.Equal(t, recovery.Pause, pauseLeft(true, at(91)), "the first one may have ended before it started")
+	require.Equal(t, recovery.Pause, pauseLeft(false, at(99)), "an address may have moved to it")
 }

@@ -37,6 +37,7 @@ import (
 //   - The fencing counter is later than the lease, so another holder has come since.
 //   - The fencing counter is the lease's own, and the key cannot have expired, because the lease is
 //     in its first term or the server has an append-only file. So the key was deleted.
+//   - The epoch has loaded an append-only file that is known to have the grant: see [Epoch.HasKept].
 //   - The epoch is too old to tell: see [Epoch.MaxRestoreAge].
 //
 // Nor does the script overwrite another key, unless the fencing counter proves that key to be an
@@ -70,6 +71,9 @@ func NewLeaseState(start, end clock.Instant, grantors ...string) LeaseState {
 	return LeaseState{start: start, end: end, grantors: grantors}
 }
 
+// End returns the end of the last confirmed term.
+func (l LeaseState) End() clock.Instant { return l.end }
+
 // indexOf returns the index of e in l.answered, or -1.
 func (l LeaseState) indexOf(e *Epoch) int {
 	return slices.IndexFunc(l.answered, func(r answeredEpoch) bool { return r.ID() == e.ID() })
@@ -88,17 +92,34 @@ func (l LeaseState) MayBeLostIn(e *Epoch) bool {
 //   - e may have lost the key.
 //   - The pause of e is over, and e has only answered restorations that were sent during the pause.
 //   - An extension has lengthened the term since the restoration, and the previous server may have
-//     confirmed it instead of e. The key on e would then expire before the lease does. After a
-//     promotion, this applies to each extension for a minute.
+//     confirmed it instead of e. The key on e would then expire before the lease does. This is rare,
+//     because most such extensions are restorations themselves: see [LeaseState.IsRecovering].
 func (l LeaseState) NeedsRestore(e *Epoch, now clock.Instant) bool {
 	i := l.indexOf(e)
 	if i < 0 {
 		return l.MayBeLostIn(e)
 	}
 	needsSecondCheck := !l.answered[i].afterPause && !now.Before(e.PauseEnd)
-	hasShorterTerm := l.start.Before(e.cutoff()) && l.answered[i].end.Before(l.end)
-	return needsSecondCheck || hasShorterTerm
+	return needsSecondCheck || l.hasShorterTerm(l.answered[i])
 }
+
+// hasShorterTerm reports whether the key on e may expire before the lease does.
+func (l LeaseState) hasShorterTerm(e answeredEpoch) bool {
+	return l.start.Before(e.cutoff()) && e.end.Before(l.end)
+}
+
+// IsOnlyCheck reports whether the restoration that e needs can set or lengthen nothing, because it is
+// the check after the pause. It is not urgent then.
+func (l LeaseState) IsOnlyCheck(e *Epoch) bool {
+	i := l.indexOf(e)
+	return i >= 0 && !l.hasShorterTerm(l.answered[i])
+}
+
+// IsRecovering reports whether an epoch that has answered a restoration may need another one. An
+// extension should then be a restoration too, because the reply to a plain one does not tell which
+// epoch has confirmed it. That holds for a minute after a promotion, and for about one extension after
+// a restart.
+func (l LeaseState) IsRecovering() bool { return len(l.answered) > 0 }
 
 // WithExtension returns l after a majority has agreed to an extension with the term from start to
 // end.
@@ -117,13 +138,13 @@ func (l LeaseState) WithExtension(start, end clock.Instant) LeaseState {
 }
 
 // WithRestoreReply returns l after e has answered a restoration, whatever the answer was. e may be
-// nil. sent is when the request was made, and covered is the LeaseState from which the
-// request's TTL was computed.
-func (l LeaseState) WithRestoreReply(e *Epoch, covered LeaseState, sent clock.Instant) LeaseState {
+// nil. sent is when the request was made, and covered is the end of the term for
+// which the request has set or extended the key.
+func (l LeaseState) WithRestoreReply(e *Epoch, covered, sent clock.Instant) LeaseState {
 	if e == nil {
 		return l
 	}
-	r, i := answeredEpoch{e, covered.end, !sent.Before(e.PauseEnd)}, l.indexOf(e)
+	r, i := answeredEpoch{e, covered, !sent.Before(e.PauseEnd)}, l.indexOf(e)
 	if i >= 0 {
 		r.end, r.afterPause = max(r.end, l.answered[i].end), r.afterPause || l.answered[i].afterPause
 		l.answered = slices.Replace(slices.Clone(l.answered), i, i+1, r)
@@ -131,6 +152,20 @@ func (l LeaseState) WithRestoreReply(e *Epoch, covered LeaseState, sent clock.In
 		l.answered = append(slices.Clip(l.answered), r)
 	}
 	return l
+}
+
+// aofLag is the most by which an append-only file is taken to lag. Even a power failure costs two
+// seconds at most, unless appendfsync is off.
+const aofLag = 5 * time.Second
+
+// HasKept reports whether the data of e includes a grant that was confirmed at the given time. If the
+// key is missing then, it was deleted or flushed before the restart, and must not come back.
+//
+// For example, a lock is granted at 80 s, the server answers its last poll at 100 s, and it starts
+// again with an append-only file. That file has all writes from before 95 s. If it is in fact an old
+// backup, the holder loses its lease, but is told so within the pause.
+func (e *Epoch) HasKept(granted clock.Instant) bool {
+	return e.Loaded == AOF && granted.Before(e.keptBefore)
 }
 
 // counterRetention is the least time for which a fencing counter outlives its lease. It is
@@ -146,12 +181,10 @@ const counterRetention = 4 * time.Minute
 // was rejected has no known age, and takes no key back at all.
 func (e *Epoch) MaxRestoreAge(hasFencing bool) time.Duration {
 	switch {
-	case e.Marker.IsRejected:
+	case e.IsUndated():
 		return 0
 	case hasFencing:
 		return counterRetention
-	case e.Promotion != "":
-		return PromotionPause
 	}
-	return Pause
+	return e.pause()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 )
 
@@ -34,11 +35,11 @@ func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
 	a := &recovery.Epoch{RunID: "a", Started: at(100), Seen: at(101), PauseEnd: at(103)}
 	b := &recovery.Epoch{RunID: "b", Started: at(99), Seen: at(105), PauseEnd: at(107)}
 	before := recovery.NewLeaseState(at(90), at(120))
-	c := before.WithRestoreReply(a, before, at(101)).WithRestoreReply(nil, before, at(101))
+	c := before.WithRestoreReply(a, before.End(), at(101)).WithRestoreReply(nil, before.End(), at(101))
 	require.False(t, c.NeedsRestore(a, at(102.9)))
 	require.True(t, c.NeedsRestore(a, at(103)))
 	require.False(t, c.MayBeLostIn(a))
-	require.False(t, c.WithRestoreReply(a, c, at(103)).NeedsRestore(a, at(104)))
+	require.False(t, c.WithRestoreReply(a, c.End(), at(103)).NeedsRestore(a, at(104)))
 	require.True(t, c.MayBeLostIn(b), "another node of the quorum, which has started earlier and answers later")
 	require.True(t, before.MayBeLostIn(a), "a LeaseState never changes")
 
@@ -53,4 +54,22 @@ func TestAnEpochTakesAKeyBackOnceAndIsAskedAgainAfterItsPause(t *testing.T) {
 func TestWithoutFencingAKeyComesBackOnlyInThePause(t *testing.T) {
 	require.Equal(t, recovery.Pause, new(recovery.Epoch).MaxRestoreAge(false))
 	require.Equal(t, 4*time.Minute, new(recovery.Epoch).MaxRestoreAge(true))
+}
+
+func TestWhichGrantsAnAppendOnlyFileHasKept(t *testing.T) {
+	p, withFile := policy, report("new", 0)
+	p.LastAnswer, withFile.HasLoadedAOF = at(100), true
+	after := func(previousSeen clock.Instant, r recovery.Report) *recovery.Epoch {
+		_, e := learn(recovery.History{}, report("previous", 0), previousSeen).WithReport(r, p, at(120), at(120))
+		return e
+	}
+	require.True(t, after(at(0), withFile).HasKept(at(94)))
+	require.False(t, after(at(0), withFile).HasKept(at(96)), "the downtime does not count")
+	require.False(t, after(at(0), report("new", 0)).HasKept(at(10)), "a server without the file")
+	require.False(t, after(at(98), withFile).HasKept(at(10)), "the previous server had only just got its keys back")
+
+	master := report("previous", time.Hour)
+	master.Replication.IsActive = true
+	_, e := learn(recovery.History{}, master, at(0)).WithReport(withFile, p, at(120), at(120))
+	require.False(t, e.HasKept(at(10)), "the file may be a replica's")
 }

@@ -183,12 +183,12 @@ func Exempt(voters []Voter, riskPeriod time.Duration, now clock.Instant) (indexe
 	return indexes
 }
 
-// isLikelyPastPause reports whether e pauses only for this Locker, and has most likely been serving
-// other processes for a while.
+// isLikelyPastPause reports whether e pauses only because no process has written its marker, and
+// has most likely been reachable for a while.
 //
-// A new Locker cannot tell how long a server took to load its data, so each such server that is at
-// risk pauses for that Locker. During a rolling restart, each new process would find a majority in
-// its pause. But in a rolling restart the next node stops only when e answers. So e counts as past
+// A server that has loaded data pauses for the first process that reaches it, however late that comes.
+// If processes are rare, one that starts during a rolling restart would find a majority in its pause.
+// But in a rolling restart the next node stops only when e answers. So e counts as past
 // its pause if it is three seconds old, and another node has started more than 1.5 s after it.
 //
 // That does not hold if a majority is known to have started together with e. Those nodes may have

@@ -27,7 +27,7 @@ type Hello struct {
 	ConfigEpoch int64  // the version of that configuration, which each failover raises
 }
 
-// sentinels is the part of a StaleDetector that follows the Sentinels of the master. The Locker never
+// sentinels is the part of a StaleDetector that follows the Sentinels of the master. The client never
 // connects to a Sentinel. It subscribes to their hellos on the master, which shows whether they
 // still reach the master, and which server they take for the master.
 //
@@ -64,7 +64,7 @@ func (s sentinels) withSubscribed(subscribed int, missesReplica bool, now clock.
 	if !s.isFromHellos {
 		s.expected = max(s.expected, subscribed)
 	}
-	// WithPong forgets Sentinels that are gone, but a Locker without a subscription gets no pongs.
+	// WithPong forgets Sentinels that are gone, but a client without a subscription gets no pongs.
 	mayForget := !missesReplica && now.Sub(s.allConnectedAt) > forgetTime
 	if subscribed >= s.expected || mayForget {
 		s.expected, s.allConnectedAt = min(s.expected, subscribed), now
@@ -109,7 +109,7 @@ func (s sentinels) master() string {
 // NeedsClientList reports whether the master is Doubted until the caller has read its CLIENT
 // LIST, and has shown WithClientList that enough Sentinels reach it.
 //
-// A new or idle Locker that finds a replica missing has not been listening to the Sentinels, so it
+// A new or idle client that finds a replica missing has not been listening to the Sentinels, so it
 // cannot know whether they are silent. Hellos would take seconds to tell, and calls with a short
 // deadline would fail beside a replica that merely hangs. CLIENT LIST shows at once whether the
 // Sentinels still ping the master. Hellos from enough Sentinels settle the question too.
@@ -126,8 +126,8 @@ func (d StaleDetector) WithClientList(active, listed int) StaleDetector {
 	return d
 }
 
-// NeedsHellos reports whether the Locker should be subscribed to the hellos at now. It should if the
-// master has Sentinels and the Locker is in use: its observations span at least symptomTime, and the
+// NeedsHellos reports whether the client should be subscribed to the hellos at now. It should if the
+// master has Sentinels and the client is in use: its observations span at least symptomTime, and the
 // latest is less than maxIdle old. So a process that takes one short lock now and then opens no
 // subscription.
 func (d StaleDetector) NeedsHellos(maxIdle time.Duration, now clock.Instant) bool {

@@ -31,7 +31,7 @@ const (
 	PollInParallel                   // send a poll although an earlier one has not been answered
 )
 
-// A PollLimiter paces the polls of the watch, with which a Locker asks one server for its epoch.
+// A PollLimiter paces the polls of the watch, with which a client asks one server for its epoch.
 //
 // A poll that hangs on a dead connection must not hide a server that is back, or the holders would
 // miss its pause. So the next poll is sent at the next tick, in parallel. But a server that hangs

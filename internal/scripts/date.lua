@@ -1,8 +1,9 @@
--- date: read the marker of a promotion, or write it. INFO does not tell when a master was promoted, so all processes
--- use the time at which the first of them asked: see recovery.Marker.
+-- date: read the marker of a promotion or a start, or write it. INFO does not tell since when a server has been reachable
+-- as a master, so all processes use the time at which the first of them asked: see recovery.Marker.
 --
--- KEYS  1 the marker, which is 'promotion', the master_replid, and the server's clock in ms at the first request
--- ARGV  1 the promotion: see lib/promotion.lua
+-- KEYS  1 the marker, which is 'promotion', the ID of the epoch, and the server's clock in ms at the first request. That of
+--       a start has the same form, because processes that know only promotions must not take it for other data
+-- ARGV  1 the ID of the epoch: the promotion of lib/promotion.lua, or else the run_id
 --
 -- Returns {that clock, the ms since}, or {'elsewhere', its master_replid} on another server, or 'foreign' if the key has
 -- other data.
@@ -10,10 +11,11 @@
 --#include lib/run.lua
 --#include lib/promotion.lua
 
-local LIFE_MS = '3024000000' -- 35 days, so that a monthly job keeps the marker
-
-local info = redis.call('INFO', 'replication')
-if readPromotion(info) ~= ARGV[1] then
+local info = redis.pcall('INFO', 'replication')
+local promotion = readPromotion(info)
+-- A promotion keeps its marker for 35 days, so that a monthly job finds it. After ten minutes, a start needs none.
+local LIFE_MS = promotion and '3024000000' or '600000'
+if (promotion or readRun(redis.call('INFO', 'server'))) ~= ARGV[1] then
   --#include lib/master.lua
   requireMaster(KEYS[1])
   return {'elsewhere', infoField(info, 'master_replid:', '^%w+') or ''}

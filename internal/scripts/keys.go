@@ -33,7 +33,7 @@ func GuardKey(prefix string, minReplicas int) string {
 	return prefix + "distlock:guard:" + strconv.Itoa(minReplicas)
 }
 
-// PromotionKey names the marker of a promotion: prefix + {tag}:distlock:promotion. The tag chooses the server, unless the
+// PromotionKey names the marker of a promotion or a start: prefix + {tag}:distlock:promotion. The tag chooses the server, unless the
 // prefix has one.
 func PromotionKey(prefix string, tag int) string {
 	return prefix + "{" + strconv.Itoa(tag) + "}" + promotionSuffix

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -41,20 +42,23 @@ type ownConn interface {
 }
 
 // asideIdleTime is how long an Aside keeps a connection that it does not use. It is short, because a program may
-// make a Locker for each call, and close none.
+// close none of its Lockers.
 const asideIdleTime = 1500 * time.Millisecond
 
 var errInVain = errors.New("the server accepts connections, but does not answer")
 
-// Run runs e, and waits as long as the client does. mayHang means that an earlier Run still waits. If the server of the
-// script's key is not known, Run has to use the program's client like any other command.
+// Run runs e with the values of ctx, and waits as long as the client does. The end of stop closes its connection. mayHang
+// means that an earlier request still waits. If the server of the script's key is not known, Run has to use the program's
+// client like any other command.
 //
 // If the server refuses e because its Cluster is down, Run returns that error with the answer to e without its keys.
-func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool) (any, error) {
+func (a *Aside) Run(ctx, stop context.Context, c *Client, e scripts.Eval, mayHang bool) (any, error) {
 	if a.isClientClosed.Load() {
 		return nil, redis.ErrClosed
 	}
-	ctx = detach(ctx)
+	ctx, cancel := context.WithCancel(detach(ctx))
+	defer cancel()
+	defer context.AfterFunc(stop, cancel)()
 	server, err := c.ServerOf(e.Key())
 	if err != nil {
 		return nil, err
@@ -67,9 +71,9 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 	if conn != nil {
 		answer, err = a.runOn(ctx, conn, e, false)
 	}
-	if conn == nil || stateAfter(err) == health.Unreachable { // A server that has closed the connection may be back already.
+	if conn == nil || stateAfter(err) == health.Unreachable && ctx.Err() == nil { // A server that has closed the connection may be back already.
 		conn, err = server.connect(ctx, min(c.ReadTimeout(server), maxNewConnectionTime), mayHang || a.needsPingFirst())
-		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed))
+		a.isClientClosed.Store(errors.Is(err, redis.ErrClosed) && ctx.Err() == nil) // stop closes only the connection
 		if err == nil {
 			answer, err = a.runOn(ctx, conn, e, true) // A new server lacks the script.
 		}
@@ -85,11 +89,12 @@ func (a *Aside) Run(ctx context.Context, c *Client, e scripts.Eval, mayHang bool
 
 // runOn runs e on conn, which it then keeps or closes.
 func (a *Aside) runOn(ctx context.Context, conn ownConn, e scripts.Eval, withSource bool) (any, error) {
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	answer, err := runScript(ctx, conn.Process, e, withSource)
 	if redis.IsClusterDownError(err) {
 		answer, _ = runScript(ctx, conn.Process, e.WithoutKeys(), false)
 	}
-	a.keep(conn, err)
+	a.keep(conn, cmp.Or(err, ctx.Err()))
 	return answer, err
 }
 

@@ -30,17 +30,24 @@ func (c *pubSubConn) Process(ctx context.Context, cmd redis.Cmder) error {
 // Close implements ownConn.
 func (c *pubSubConn) Close() error { return c.pubSub.Close() }
 
+// maxBlindLogin is how long a login waits for each answer of a server that has not just answered a PING. Nothing can
+// interrupt a login of go-redis, not even the end of its client, so this is how long one may outlast Close.
+const maxBlindLogin = time.Second
+
 // connect returns a new connection to a server that is not loading its data. timeout is for each
 // answer. With needsPingFirst, connect does not log in if acceptsInVain finds that the server does
 // not answer.
 func (s server) connect(ctx context.Context, timeout time.Duration, needsPingFirst bool) (ownConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxNewConnectionTime) // for a dialer without a timeout of its own
 	defer cancel()
-	if needsPingFirst && s.acceptsInVain(ctx, timeout) {
+	loginTimeout := timeout
+	if !needsPingFirst {
+		loginTimeout = min(timeout, maxBlindLogin)
+	} else if s.acceptsInVain(ctx, timeout) {
 		return nil, errInVain
 	}
 	c := new(pubSubConn)
-	clone := s.forPubSub().WithTimeout(timeout)
+	clone := s.forPubSub().WithTimeout(loginTimeout)
 	clone.Options().DisableIdentity = true // That would take a round trip of the pause.
 	if clone.Options().StreamingCredentialsProvider != nil {
 		clone.Options().Protocol = 2 // With 3, go-redis would send AUTH between the scripts, and its reply would pass for an answer.
@@ -52,12 +59,14 @@ func (s server) connect(ctx context.Context, timeout time.Duration, needsPingFir
 		if err == nil && onConnect != nil {
 			err = c.muffler.reveal(onConnect(ctx, conn))
 		}
+		clone.Options().ReadTimeout, clone.Options().WriteTimeout = timeout, timeout
 		c.login.Store(conn)
 		return err
 	}
 	c.pubSub = clone.Subscribe(ctx)
 	err := c.muffler.reveal(c.pubSub.Ping(ctx)) // No hook sees this PING.
 	if err == nil {
+		defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 		_, err = c.pubSub.ReceiveTimeout(ctx, timeout)
 		if IsAnswer(err) && !redis.IsLoadingError(err) {
 			err = nil // The user may lack the permission for PING.
@@ -84,7 +93,9 @@ func (s server) acceptsInVain(ctx context.Context, timeout time.Duration) bool {
 		return false
 	}
 	defer conn.Close()
-	defer time.AfterFunc(timeout, func() { _ = conn.Close() }).Stop() // A dialer's connections may lack deadlines.
+	ctx, cancel = context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // A dialer's connections may lack deadlines.
 	if _, err = io.WriteString(conn, "*1\r\n$4\r\nping\r\n"); err == nil {
 		_, err = bufio.NewReader(conn).ReadByte()
 	}

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -36,6 +37,7 @@ type Client struct {
 	Topology
 	Kind     Kind
 	Settings Settings
+	Identity Identity
 
 	Type, InnerType string // for messages: the Go types of the program's value, and of the go-redis client in it
 
@@ -43,6 +45,22 @@ type Client struct {
 	RenamesKeys atomic.Bool
 
 	hooks hookWatch
+}
+
+// An Identity is equal for all Clients that have the same go-redis client inside, and nil for the Kinds MultiDB and
+// Unknown. It is a weak pointer, so a table of identities keeps neither a client alive nor whatever its hooks lead to.
+type Identity any
+
+func identityOf(client redis.UniversalClient) Identity {
+	switch client := client.(type) {
+	case *redis.Client:
+		return weak.Make(client)
+	case *redis.ClusterClient:
+		return weak.Make(client)
+	case *redis.Ring:
+		return weak.Make(client)
+	}
+	return nil
 }
 
 // A Commander sends commands through a go-redis client and its hooks.
@@ -79,6 +97,7 @@ func Of(client redis.UniversalClient) *Client {
 	}
 	c := &Client{Commander: commander{client}, Type: fmt.Sprintf("%T", client), InnerType: fmt.Sprintf("%T", inner)}
 	c.Kind, c.Settings = settingsOf(inner)
+	c.Identity = identityOf(inner)
 	c.Topology = &topology{inner: inner, usesSentinels: c.Settings.UsesSentinels}
 	return c
 }

@@ -246,7 +246,7 @@ func TestGoRedisKeepsTheConnOfASubscriptionsLogin(t *testing.T) {
 		client := s.Client()
 		var aside transport.Aside
 		run := func() error {
-			_, err := aside.Run(t.Context(), transport.Of(client), scripts.Watch.EvalOn("k", "1 0 0"), false)
+			_, err := aside.Run(t.Context(), t.Context(), transport.Of(client), scripts.Watch.EvalOn("k", "1 0 0"), false)
 			return err
 		}
 		for range 3 {

@@ -183,6 +183,28 @@ func (c *Client) SameKeys(a, b context.Context) bool { return c.hooks.known.Load
 // then goes alone, as with NoPipelining. It never goes back to false.
 func (c *Client) KeysVary() bool { return c.hooks.known.Load().keysVary() }
 
+// WithValuesOf returns kept with those values of ctx that the client's hooks have read so far. After a request with ctx,
+// the result names keys as ctx does, but neither reads ctx again nor keeps it in memory.
+func (c *Client) WithValuesOf(kept, ctx context.Context) context.Context {
+	if known := c.hooks.known.Load(); known != nil {
+		for _, in := range known.inputs {
+			if value := in.valueIn(ctx); value != nil && in.key != nil && equal(in.key, in.key) { // WithValue would panic otherwise.
+				kept = context.WithValue(kept, in.key, value) //nolint:fatcontext // at most maxInputs
+			}
+		}
+	}
+	return kept
+}
+
+// ValuesOf returns a context that can stand for ctx after a request with ctx: see [Client.WithValuesOf]. With NoPipelining it
+// is not known what the hooks read, so that is ctx itself.
+func (s *Sender) ValuesOf(ctx context.Context) context.Context {
+	if s.options.NoPipelining {
+		return ctx
+	}
+	return s.client.WithValuesOf(context.Background(), ctx)
+}
+
 // sameKeysAsFirst returns those of the taken requests that may share a pipeline with the first one. The others go back into
 // the queue, where the first of them leads the next flight.
 func (l *lane) sameKeysAsFirst(taken []*Request, known *naming) []*Request {

@@ -3,6 +3,9 @@
 // [recovery] has the rules that follow from that state, and explains the pause and the restoration.
 // A Monitor knows no token and no vote: package node applies its findings to the replies.
 //
+// Each Locker has a Monitor for each node, and the Monitors of one go-redis client share their state
+// (shared.go).
+//
 // # How a Monitor learns about a server
 //
 // An epoch is one run of a server process, or the part of that run since a promotion. A report is
@@ -11,7 +14,7 @@
 //   - The script of each acquisition and each restoration carries an [EpochCheck] (epoch.go).
 //     [Monitor.AddConditions] gives the script the conditions under which it may grant the lock, and
 //     [Monitor.RecordReply] records the report that comes back.
-//   - The watch polls each server on which this Locker holds a lease, twice a second (watch.go). A
+//   - The watch polls each server on which a Locker holds a lease, twice a second (watch.go). A
 //     holder may send nothing else for many seconds, and must not miss the pause of a new epoch.
 //
 // INFO is expensive, so a script usually makes no report. It only compares a fingerprint, which is
@@ -36,12 +39,13 @@
 //	102.3 s  B asks again. Its conditions now name the new run_id, so a free lock would be
 //	         granted. But A has the key, and B is refused.
 //
+// B has also written a marker key at 100.3 s, because INFO does not show since when a server has been
+// reachable. A process that comes later reads it, and so does not pause again (marker.go).
+//
 // # Failovers
 //
-// A failover needs three further kinds of I/O:
+// A failover needs two further kinds of I/O:
 //
-//   - INFO shows that a master was promoted, but not when. A marker key on that master records
-//     when the first process noticed, so that processes which start later need not pause (marker.go).
 //   - The old master may still answer, and go on granting locks. The Monitor gives the
 //     [recovery.StaleDetector] what that master knows about its replicas and its Cluster (stale.go),
 //     and about its Sentinels (sentinels.go).

@@ -56,14 +56,13 @@ func (c EpochCheck) WithReport() EpochCheck {
 	return c
 }
 
-// clusterStartup is how long a master of a Cluster answers CLUSTERDOWN after its start (cluster.c,
-// CLUSTER_WRITABLE_DELAY). Holders cannot restore their keys meanwhile, so the pause begins later.
-const clusterStartup = 2 * time.Second
-
-func (m *Monitor) policy(c EpochCheck) recovery.Policy {
-	p := recovery.Policy{RiskPeriod: c.riskPeriod}
-	if m.cfg.Client.Kind == transport.Cluster {
-		p.Startup = clusterStartup
+// policy returns the policy for c on s. The caller holds m.mu.
+func (m *Monitor) policy(s *server, c EpochCheck) recovery.Policy {
+	p := recovery.Policy{
+		RiskPeriod: c.riskPeriod, IsCluster: m.cfg.Client.Kind == transport.Cluster, LastAnswer: s.lastAnswer, LastFailure: s.lastFailure,
+	}
+	if m.cfg.Client.RenamesKeys.Load() { // The answer may have been another shard's, so it shows no more than a failure.
+		p.LastAnswer, p.LastFailure = 0, max(s.lastAnswer, s.lastFailure)
 	}
 	return p
 }
@@ -84,6 +83,7 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	}
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
+	m.retryMarker(s)
 	needsRefresh := s.history.NeedsRefresh(c.Made)
 	// Only reports feed the stale-master detector. It gets one from each poll of a master with
 	// replication, and from every request while that master is not trusted.
@@ -104,11 +104,11 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	var conditions recovery.Conditions
 	switch {
 	case needsReport:
-		conditions = s.history.ConditionsForReport(m.policy(c), now)
+		conditions = s.history.ConditionsForReport(m.policy(s, c), now)
 	case needsRefresh:
-		conditions = s.history.ConditionsForRefresh(m.policy(c), now)
+		conditions = s.history.ConditionsForRefresh(m.policy(s, c), now)
 	default:
-		conditions = s.history.Conditions(m.policy(c), now)
+		conditions = s.history.Conditions(m.policy(s, c), now)
 	}
 	if c.Exempt != nil {
 		conditions.ServingIDs = append(conditions.ServingIDs, c.Exempt.RunID)
@@ -124,12 +124,16 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	return e.WithWord(word), true
 }
 
-// ConditionsForReport returns the formatted conditions for a script that always makes a report, as
-// restore.lua does.
-func (m *Monitor) ConditionsForReport(c EpochCheck) string {
+// ConditionsForRestore returns the formatted conditions for restore.lua. If known is still the current
+// epoch of the server, they spare that epoch its report. known may be nil.
+func (m *Monitor) ConditionsForRestore(c EpochCheck, known *recovery.Epoch) string {
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
-	return m.formatConditions(s, s.history.ConditionsForReport(m.policy(c), clock.Now()))
+	conditions := s.history.ConditionsForReport
+	if known != nil && known.ID() == s.history.Current().ID() {
+		conditions = s.history.ConditionsForRestore
+	}
+	return m.formatConditions(s, conditions(m.policy(s, c), clock.Now()))
 }
 
 // formatConditions returns the conditions for the epoch check in lib/stamp.lua, whose code calls them
@@ -171,6 +175,8 @@ type ServerInfo struct {
 	Trust   recovery.Trust  // whether the server's grants count
 	Warning error           // says which part of the recovery the server does not support, or is nil
 
+	HasReport bool // otherwise the server has had the fingerprint, and Epoch is merely the current one
+
 	// Promotion is the ID of the promoted master that has replied. It is "" if the server was not
 	// promoted, or if the reply may be from an earlier epoch.
 	Promotion string
@@ -192,26 +198,26 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 	}
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
+	now := clock.Now()
+	defer func() { s.lastAnswer = now }() // afterwards, because a new epoch needs the last answer of the previous one
 	fields, _ := reply.([]any)
 	if tag, _ := scripts.At[string](fields, 0); tag != "epoch" || len(fields) != 3 {
 		// There is no report, usually because the fingerprint has matched.
 		return reply, ServerInfo{
 			Epoch: s.history.Current(), Warning: s.warning, Promotion: s.history.PromotionOf(c.Made),
-			Trust: s.stale.detector.Trust(clock.Now()), isKnownMaster: true,
+			Trust: s.stale.detector.Trust(now), isKnownMaster: true,
 		}
 	}
 	report, rejection := parseReport(fields[1], m.failoverQuery(s))
 	if report.RunID == "" {
-		s.setHistory(s.history.WithoutSupport())
-		s.warning = unsupportedWarning(rejection)
-		return fields[2], ServerInfo{Warning: s.warning}
+		s.setUnsupported(rejection)
+		return fields[2], ServerInfo{Warning: s.warning, HasReport: true}
 	}
-	now := clock.Now()
-	history, epoch := s.history.WithReport(report, m.policy(c), c.Made, now)
+	history, epoch := s.history.WithReport(report, m.policy(s, c), c.Made, now)
 	if id := report.Replication.ID; id != "" && id == s.stale.detector.FormerID(now) {
 		// The replaced master has answered a request that was built before its successor was known.
 		// Record nothing, or the old master would become the current one again.
-		return fields[2], ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced}
+		return fields[2], ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced, HasReport: true}
 	}
 	// The watch's own connection may stay with the old master after the locks have moved to the new
 	// one. Its reports must not displace the new epoch.
@@ -220,32 +226,45 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 		s.setHistory(history)
 	}
 	m.observe(s, c, report.Replication, rejection)
-	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID}
+	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true}
 	if detector := s.stale.detector; detector.IsOf(report.Replication) {
 		info.Trust, info.isKnownMaster = detector.Trust(now), true
 	}
 	return fields[2], info
 }
 
-// unsupportedWarning returns the warning about a server that cannot make a report. rejection is its
-// answer to INFO. miniredis gets no warning, because it runs only in tests.
-func unsupportedWarning(rejection string) error {
-	if strings.Contains(rejection, "section (server) is not supported") {
-		return nil
+// setUnsupported turns the recovery off for s. rejection is the server's error. miniredis gets no
+// warning, because it runs only in tests.
+func (s *server) setUnsupported(rejection string) {
+	s.setHistory(s.history.WithoutSupport())
+	if !strings.Contains(rejection, "section (server) is not supported") {
+		s.warning = warning.NoRecovery(rejection)
 	}
-	return warning.NoRecovery(rejection)
 }
 
-// RecordFailure is called when a script with the check c has ended with an error. If the server has
-// never answered and is down or loading, it records that outage. Holders may be unable to reach the
-// server too, so its pause then counts from its first answer instead of from its start.
+// RecordUnsupported turns the recovery off for the server of c, whose error rejection has shown that a
+// script cannot both check the epoch and grant a lock.
+func (m *Monitor) RecordUnsupported(c EpochCheck, rejection string) {
+	s := m.lockServer(c.Key)
+	defer m.mu.Unlock()
+	s.setUnsupported(rejection)
+}
+
+// RecordFailure is called when a script with the check c has ended with an error. If the server is down
+// or hangs, it records that. Holders may be unable to reach the server too, so the pause of its next epoch
+// counts from no earlier than now.
 func (m *Monitor) RecordFailure(c EpochCheck) {
-	if !c.IsOn() || m.History(c.Key).State(c.Made) != recovery.Unknown {
-		return // After a first report, each new epoch counts its pause in that way anyway.
+	if !c.IsOn() {
+		return
 	}
-	if state := m.cfg.Health(c.Key); state == health.Unreachable || state == health.Failing {
-		s := m.lockServer(c.Key)
-		defer m.mu.Unlock()
+	state := m.cfg.Health(c.Key)
+	s := m.lockServer(c.Key)
+	defer m.mu.Unlock()
+	if state != health.Healthy || c.bypassesPool { // The lanes know nothing of a poll.
+		s.lastFailure = clock.Now()
+	}
+	// A server that merely answers late has not been out of reach for the holders since its start.
+	if state == health.Unreachable || state == health.Failing {
 		s.setHistory(s.history.WithOutage())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"iter"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +17,7 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// This file reads the marker of a promotion, and writes it if this process is the first: see date.lua
+// This file reads the marker of an epoch, and writes it if this process is the first: see date.lua
 // and [recovery.Marker]. The hard part is the marker's name. The key must be on the same master as
 // the lock, and the Redis user must have the permission to write it.
 //
@@ -34,23 +35,58 @@ import (
 // client has connections to both the old and the new one.
 var ErrOtherMaster = errors.New("a failover is under way: the request has reached another master than the one before")
 
-// ResolvePromotion reads or writes the marker of e, the promoted master that has answered c. It
-// returns e with its marker, and so with the end of its pause. If no marker can be written at all,
-// that epoch has no pause, and the server gets a warning. After an error the marker is still unread,
-// and the caller may try again.
-func (m *Monitor) ResolvePromotion(c EpochCheck, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
+// ResolveMarker reads or writes the marker of e, the epoch that has answered c. It returns e with its
+// marker, and so with the end of its pause. If a promotion can get no marker at all, it has no pause,
+// and the server gets a warning. After an error the marker is still unread, and the caller may try again.
+func (m *Monitor) ResolveMarker(c EpochCheck, e *recovery.Epoch, run runner) (*recovery.Epoch, error) {
+	m.ClaimMarker(c.Key, e)
 	marker, rejection, err := m.readMarker(c.Key, e, run)
+	s := m.lockServer(c.Key)
+	defer m.mu.Unlock()
+	if isOfServerOrNetwork(err) { // After an outage, a pool may still return its latest dial error.
+		delete(s.triedMarkers, [2]string{m.cfg.KeyPrefix, e.ID()})
+	}
 	if err != nil {
 		return nil, err
 	}
-	s := m.lockServer(c.Key)
-	defer m.mu.Unlock()
-	history, resolved := s.history.WithMarker(e, marker, m.policy(c), clock.Now())
+	history, resolved := s.history.WithMarker(e, marker, clock.Now())
 	s.setHistory(history)
-	if marker.IsRejected {
+	if resolved.IsUndated() {
 		s.warning = warning.NoMarker(rejection)
+		m.isMarkerRejected.Store(true)
 	}
 	return resolved, nil
+}
+
+// ClaimMarker reports whether the caller should call ResolveMarker for e, the epoch of the server of key,
+// although it does not need the result. That is true once for each prefix, because other processes look for
+// the marker under their own prefix. e may be nil.
+func (m *Monitor) ClaimMarker(key string, e *recovery.Epoch) bool {
+	const maxTried = 10_000 // bounds the memory; forgetting one costs only a request
+	if !e.OthersNeedMarker(clock.Now()) {
+		return false
+	}
+	s := m.lockServer(key)
+	defer m.mu.Unlock()
+	marker := [2]string{m.cfg.KeyPrefix, e.ID()}
+	if s.triedMarkers[marker] {
+		return false
+	}
+	if s.triedMarkers == nil || len(s.triedMarkers) == maxTried {
+		s.triedMarkers = make(map[[2]string]bool)
+	}
+	s.triedMarkers[marker] = true
+	return true
+}
+
+// retryMarker takes back the rejection of a promotion's marker, unless the Locker of m
+// has tried too. An ACL may allow the names of one prefix and not those of another. The caller holds m.mu.
+func (m *Monitor) retryMarker(s *server) {
+	if e := s.history.Current(); e.IsUndated() && !m.isMarkerRejected.Load() {
+		history, _ := s.history.WithMarker(e, recovery.Marker{}, clock.Now())
+		s.setHistory(history)
+		s.warning = nil
+	}
 }
 
 // readMarker returns the marker of e under the first name that works. If the server has rejected even
@@ -62,7 +98,7 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 	for row := range m.markerNames(key) {
 		for name := range row {
 			// The answer is {since, age}, {'elsewhere', replication ID} or 'foreign'.
-			answer, err := run(scripts.Date.EvalOn(name, e.Promotion))
+			answer, err := run(scripts.Date.EvalOn(name, e.ID()))
 			fields, _ := answer.([]any)
 			since, hasMarker := scripts.At[int64](fields, 0)
 			age, _ := scripts.At[int64](fields, 1)
@@ -82,8 +118,7 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 				rejection = "the key " + name + " has other data"
 			case m.cfg.IsRejection(err):
 				rejection = err.Error()
-			case transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF):
-				// The server or the network has failed, and would do so for any name.
+			case isOfServerOrNetwork(err): // Any other name would fail too.
 				return marker, "", err
 			default: // A hook of the program may reject this name, and allow another.
 				lastErr = err
@@ -94,7 +129,11 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 	return recovery.Marker{IsRejected: true}, rejection, lastErr
 }
 
-// wasMasterOf reports whether this Locker has just used the server with the replication ID id as the
+func isOfServerOrNetwork(err error) bool {
+	return transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF)
+}
+
+// wasMasterOf reports whether this client has just used the server with the replication ID id as the
 // master of key. Being the predecessor of the new master does not prove that: a shard that began as
 // a copy of another shard names that shard as its predecessor too.
 func (m *Monitor) wasMasterOf(key, id string) bool {
@@ -105,25 +144,29 @@ func (m *Monitor) wasMasterOf(key, id string) bool {
 // markerNames yields the rows of names for the marker on the server of key. The names of a row differ
 // only in their hash tag, so an ACL most likely allows all of them or none. The first row has the
 // KeyPrefix. Each further row adds a part of key up to a separator, because the patterns of ACLs tend
-// to end there. The last row is for a user who may touch only this lock and its companions.
+// to end there. A hash tag is never split. The last row is for a user who may touch only this lock and its companions.
 func (m *Monitor) markerNames(key string) iter.Seq[iter.Seq[string]] {
 	const maxPrefixes = 4
 	return func(yield func(iter.Seq[string]) bool) {
 		prefix := m.cfg.KeyPrefix
+		lock, _, _ := scripts.LockOf(key, prefix) // The key of a permit has braces that its lock may lack.
 		for range maxPrefixes {
 			if !yield(m.taggedNames(prefix, key)) {
 				return
 			}
-			rest, hasPrefix := strings.CutPrefix(strings.TrimPrefix(key, "{"), prefix) // The key of a permit has braces.
-			end := strings.IndexAny(rest, ":/.-_|#")
-			if !hasPrefix || end < 0 {
+			rest, hasPrefix := strings.CutPrefix(lock, prefix)
+			part := keyPart.FindString(rest)
+			if !hasPrefix || part == "" {
 				break
 			}
-			prefix += rest[:end+1]
+			prefix += part
 		}
 		yield(func(yield func(string) bool) { yield(scripts.PromotionKeyBeside(key)) })
 	}
 }
+
+// keyPart matches the beginning of a key, up to and including the first separator outside of braces.
+var keyPart = regexp.MustCompile(`^(\{[^}]*\}|[^{])*?[:/.\-_|#]`)
 
 // taggedNames yields one row: the names with prefix that may be on the same server as key.
 //

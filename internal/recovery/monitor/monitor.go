@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
@@ -14,9 +15,8 @@ import (
 // Config has everything that a Monitor may use of its node.
 type Config struct {
 	Client    *transport.Client
-	InQuorum  bool            // the Locker has other nodes too
-	KeyPrefix string          // of the Locker, for the names of markers
-	Closing   <-chan struct{} // closed when the Locker begins to close
+	InQuorum  bool   // the Locker has other nodes too
+	KeyPrefix string // of the Locker, for the names of markers
 
 	// Health returns how the latest requests to the server of key have fared.
 	Health func(key string) health.State
@@ -29,32 +29,39 @@ type Config struct {
 	Query func(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error)
 }
 
-// A Monitor has what one Locker knows about the servers behind one node. Its methods are safe for
-// concurrent use.
+// A Monitor is one Locker's access to what is known about the servers behind one node. Its methods
+// are safe for concurrent use.
 type Monitor struct {
 	cfg Config
+	*shared
 
-	mu sync.Mutex // also guards the values of byServer; it is never held while a request is awaited
+	// own takes the place of shared.byServer once a hook has renamed a key of a sharded client. A key then
+	// says nothing about its server, so a poll for one Locker would not serve another. shared.mu guards it.
+	own map[transport.Server]*server
 
-	// byServer has an entry for each master of a Cluster and each shard of a Ring. A plain or a
-	// Sentinel client has a single entry, which outlasts failovers. The nil key stands for all keys
-	// whose server is not known.
-	byServer map[transport.Server]*server
+	isMarkerRejected atomic.Bool // this Locker has found no name under which it may write the marker of a promotion
 }
 
-// New returns a Monitor. It sends nothing.
+// New returns a Monitor, which the caller should Close. It sends nothing.
 func New(cfg Config) *Monitor {
-	return &Monitor{cfg: cfg, byServer: make(map[transport.Server]*server)}
+	return &Monitor{cfg: cfg, shared: join(clientKey{cfg.Client.Identity, cfg.InQuorum}), own: make(map[transport.Server]*server)}
 }
 
-// A server is the state that a Monitor keeps for one entry of byServer.
+// A server is the state for one entry of shared.byServer.
 type server struct {
-	// Monitor.mu guards these fields.
-	history recovery.History     // change it with setHistory
-	cached  cachedConditions     // the zero value unless the history is Serving
-	polls   recovery.PollLimiter // which polls are under way
+	// shared.mu guards these fields.
+	history recovery.History // change it with setHistory
+	cached  cachedConditions // the zero value unless the history is Serving
 	stale   staleCheck
 	warning error // says which part of the recovery the server does not support, or is nil
+
+	lastAnswer, lastFailure clock.Instant // see recovery.Policy
+
+	triedMarkers map[[2]string]bool // by KeyPrefix and the ID of the epoch: see ClaimMarker
+
+	polls    recovery.PollLimiter // which polls are under way
+	watchers []watcher            // those that wait for the next poll
+	nextPoll clock.Instant        // when that is due
 
 	// These fields are safe for concurrent use.
 	pollConn      transport.Aside // the watch's own connection, outside the client's pools
@@ -71,10 +78,14 @@ func (s *server) setHistory(h recovery.History) { s.history, s.cached = h, cache
 func (m *Monitor) lockServer(key string) *server {
 	id, _ := m.cfg.Client.ServerOf(key)
 	m.mu.Lock()
-	s := m.byServer[id]
+	byServer := m.byServer
+	if m.cfg.Client.RenamesKeys.Load() {
+		byServer = m.own
+	}
+	s := byServer[id]
 	if s == nil {
 		s = new(server)
-		m.byServer[id] = s
+		byServer[id] = s
 	}
 	return s
 }
@@ -90,8 +101,8 @@ func (m *Monitor) History(key string) recovery.History {
 // connection the script takes.
 type runner = func(scripts.Eval) (any, error)
 
-// poolRunner returns a runner that uses the connections of the locks. The client's hooks see the
+// PoolRunner returns a runner that uses the connections of the locks. The client's hooks see the
 // values of ctx.
-func (m *Monitor) poolRunner(ctx context.Context) runner {
+func (m *Monitor) PoolRunner(ctx context.Context) runner {
 	return func(e scripts.Eval) (any, error) { return m.cfg.Query(ctx, e, nil) }
 }

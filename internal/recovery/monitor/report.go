@@ -29,7 +29,7 @@ func parseReport(value any, query string) (r recovery.Report, rejection string) 
 	const maxAge = 100 * 365 * 24 * time.Hour // does not overflow an Instant; some services report the Unix time
 	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,
-		LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0,
+		Start: number(9), LastSave: text(2), LacksLastSave: number(3) == 1, HasLoadedKeys: number(4) > 0,
 		HasAOF: number(5) > 0, HasLoadedAOF: number(5) == 2, OmitsPersistence: number(5) < 0,
 		Promotion: text(6), Replication: parseReplication(text(7)),
 	}

@@ -25,26 +25,15 @@ const HelloChannel = "__sentinel__:hello"
 
 // listen subscribes to the hellos on the master of key, whose replication ID is id, and gives them to
 // the detector of s. It returns when the detector has moved on to another master or needs no more
-// hellos, when the subscription fails, or when the Locker begins to close. A later observation starts
+// hellos, when the subscription fails, or when the last Locker is closed. A later observation starts
 // it again if necessary.
 func (m *Monitor) listen(s *server, key, id string) {
 	const retryDelay = 2 * time.Second
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	maxIdle := recovery.ListenTime
-	select {
-	case <-m.cfg.Closing:
+	ctx, maxIdle := m.untilClose(), recovery.ListenTime
+	if ctx != m.open {
 		// A renewed lease outlasts Close, and still needs the detection. Keep the subscription for
 		// only as long as the watch goes on polling for such a lease.
 		maxIdle = 2 * recovery.WatchInterval
-	default:
-		go func() {
-			select {
-			case <-m.cfg.Closing:
-				cancel()
-			case <-ctx.Done():
-			}
-		}()
 	}
 	err := m.receiveHellos(ctx, key, func(hello *recovery.Hello) bool {
 		m.mu.Lock()

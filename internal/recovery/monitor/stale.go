@@ -30,7 +30,7 @@ var (
 		health.ErrMayBeReplaced)
 )
 
-// A staleCheck is the state of the stale-master detection for one server. Monitor.mu guards it.
+// A staleCheck is the state of the stale-master detection for one server. shared.mu guards it.
 type staleCheck struct {
 	// detector is about the master that the connections of the locks have reached last.
 	detector recovery.StaleDetector
@@ -111,7 +111,7 @@ func (m *Monitor) disableDetection(s *server, rejection string, warns bool) {
 // CheckClientList looks for evidence that a doubted master can be trusted, and returns the trust in
 // the master of key afterwards. It may wait for a request.
 //
-// A new or idle Locker that finds a replica missing has not listened to the Sentinels, so it cannot
+// A new or idle client that finds a replica missing has not listened to the Sentinels, so it cannot
 // tell a dead replica from a partition. Their hellos would take seconds to arrive, but CLIENT LIST
 // shows at once whether they still reach the master. If the master is doubted for another reason,
 // CheckClientList sends nothing.

@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
@@ -9,8 +11,9 @@ import (
 	"github.com/lilith/distlock/internal/scripts"
 )
 
-// This file sends the polls of the watch. The Locker has the timer, and calls PollServers at each tick.
-// [recovery.PollLimiter] limits the polls to a server that hangs.
+// This file sends the polls of the watch. Each Locker has a timer, and calls PollServers at each tick. A
+// server gets one poll in each interval for all Lockers of the client, so a tick may have to wait for the
+// next one. [recovery.PollLimiter] limits the polls to a server that hangs.
 //
 // A poll takes a connection of its own. In the client's pools it would take the idle connection that
 // a release needs during a stall, and its failures would open the program's circuit breaker.
@@ -18,36 +21,112 @@ import (
 // replicaReply is the reply of watch.lua on a read-only replica.
 const replicaReply = "replica"
 
-// PollServers is one tick of the watch. It polls each server that has one of the leases of req, with
-// one request for all leases on that server. It does not wait for the replies.
+// A watcher is the part of one tick of a Locker that is about one server.
+type watcher struct {
+	monitor *Monitor
+	req     *backend.WatchRequest
+	leases  []int // the indexes in req.Leases of those on the server
+}
+
+// anyLease returns a lease of w that has not ended, whose key routes a request to the server.
+func (w watcher) anyLease() (_ backend.Watched, exists bool) {
+	for _, i := range w.leases {
+		if l := w.req.Leases[i]; l.Lease.IsHeld() {
+			return l, true
+		}
+	}
+	return backend.Watched{}, false
+}
+
+// PollServers is one tick of the watch. It has each server polled that has one of the leases of req,
+// with one request for all leases on that server. It does not wait for the replies.
 func (m *Monitor) PollServers(req *backend.WatchRequest) {
 	for s, leases := range m.leasesByServer(req.Leases) {
 		m.tellMasterStatus(req, leases)
-		first := req.Leases[leases[0]] // Any of the keys routes a request to s.
-		onEpoch := func(e *recovery.Epoch) {
-			for _, i := range leases {
-				req.OnEpoch(i, e)
-			}
+		w := watcher{m, req, leases}
+		// An acquisition or an earlier poll may have found a new epoch already. Tell the leases at
+		// once, because the round trips of a poll would use up part of the pause.
+		if e := m.History(req.Leases[leases[0]].Key).Current(); e != nil && clock.Now().Before(e.PauseEnd) {
+			w.tell(e)
 		}
-		// An acquisition may have found a promoted master already. Tell the leases at once, because
-		// the round trips of a poll would use up part of the pause.
-		if e := m.History(first.Key).Current(); e != nil && e.Promotion != "" && clock.Now().Before(e.PauseEnd) {
-			onEpoch(e)
+		m.pollIfDue(s, w)
+	}
+}
+
+// pollIfDue adds to the watchers of s, and polls s for all of them. If the latest poll is too recent, the first
+// watcher sets a timer instead.
+func (sh *shared) pollIfDue(s *server, arriving ...watcher) {
+	const tolerance = recovery.WatchInterval / 50 // so that the ticks of a single Locker never wait
+	sh.mu.Lock()
+	s.watchers = append(s.watchers, arriving...)
+	now, waiting := clock.Now(), s.watchers
+	wait := s.nextPoll.Sub(now)
+	if wait > tolerance && len(waiting) == 1 {
+		time.AfterFunc(wait, func() { sh.pollIfDue(s) })
+	}
+	if wait > tolerance || len(waiting) == 0 {
+		sh.mu.Unlock()
+		return
+	}
+	s.watchers, s.nextPoll = nil, now.Add(recovery.WatchInterval)
+	sh.mu.Unlock()
+
+	tellAll := func(e *recovery.Epoch) {
+		sh.mu.Lock()
+		all := slices.Concat(waiting, s.watchers) // A tick may have just missed this poll.
+		sh.mu.Unlock()
+		for _, w := range all {
+			w.tell(e)
 		}
-		action := m.beginPoll(s)
-		if action != recovery.Poll { // An earlier poll still waits, so the master may hang.
-			m.seekSuccessor(s, req.RiskPeriod, first, onEpoch)
+	}
+	// The Lockers take turns by chance, so one whose keys have become forbidden does not blind the others.
+	for _, i := range rand.Perm(len(waiting)) {
+		if l, exists := waiting[i].anyLease(); exists {
+			waiting[i].monitor.startPoll(s, waiting[i].req.RiskPeriod, l, tellAll)
+			return
 		}
-		if action == recovery.SkipPoll {
-			continue
-		}
+	}
+}
+
+// tell passes e on to the leases of w, and sees to the marker of their prefix. It does not wait. If another
+// Locker has found that e can get no marker, the leases wait for this try, because no key is restored without one.
+func (w watcher) tell(e *recovery.Epoch) {
+	m := w.monitor
+	mustWait := e.IsUndated() && !m.isMarkerRejected.Load()
+	if !mustWait {
+		w.tellLeases(e)
+	}
+	if l, exists := w.anyLease(); exists && (mustWait || m.ClaimMarker(l.Key, e)) {
 		go func() {
-			m.poll(s, req.RiskPeriod, first, action, onEpoch)
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			s.polls = s.polls.End()
+			e, err := m.ResolveMarker(NewEpochCheck(l.Key, w.req.RiskPeriod), e, m.PoolRunner(l.Values))
+			if mustWait && err == nil {
+				w.tellLeases(e)
+			}
 		}()
 	}
+}
+
+func (w watcher) tellLeases(e *recovery.Epoch) {
+	for _, i := range w.leases {
+		w.req.OnEpoch(i, e)
+	}
+}
+
+// startPoll sends a poll to s unless too many are in flight. It does not wait.
+func (m *Monitor) startPoll(s *server, riskPeriod time.Duration, l backend.Watched, onEpoch func(*recovery.Epoch)) {
+	action := m.nextPollAction(s)
+	if action != recovery.Poll { // An earlier poll still waits, so the master may hang.
+		m.seekSuccessor(s, riskPeriod, l, onEpoch)
+	}
+	if action == recovery.SkipPoll {
+		return
+	}
+	go func() {
+		m.poll(s, riskPeriod, l, action, onEpoch)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		s.polls = s.polls.End()
+	}()
 }
 
 // tellMasterStatus calls req.OnMasterStatus for the given leases, which are on one server. It uses
@@ -82,9 +161,9 @@ func (m *Monitor) leasesByServer(leases []backend.Watched) map[*server][]int {
 	return byServer
 }
 
-// beginPoll decides whether s gets a poll at this tick. A server that does not support the recovery
+// nextPollAction decides whether s gets a poll at this tick. A server that does not support the recovery
 // gets none. Unless the result is SkipPoll, the caller must call End on s.polls after the poll.
-func (m *Monitor) beginPoll(s *server) (action recovery.PollAction) {
+func (m *Monitor) nextPollAction(s *server) (action recovery.PollAction) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := clock.Now(); s.history.State(now) != recovery.Unsupported {
@@ -102,17 +181,22 @@ func (m *Monitor) beginPoll(s *server) (action recovery.PollAction) {
 func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, action recovery.PollAction, onEpoch func(*recovery.Epoch)) {
 	c := NewEpochCheck(l.Key, riskPeriod)
 	c.bypassesPool = true
-	reply, err := s.pollConn.Run(l.Values, m.cfg.Client, m.PollScript(c), action == recovery.PollInParallel)
+	stop, mayHang := m.untilClose(), action == recovery.PollInParallel || m.cfg.Health(l.Key).IsSilent()
+	reply, err := s.pollConn.Run(l.Values, stop, m.cfg.Client, m.PollScript(c), mayHang)
+	if stop.Err() != nil {
+		return
+	}
 	if reply == replicaReply {
 		s.pollConn.Close() // The master was demoted, and a new connection may reach its successor.
 		return
 	}
 	if err != nil {
+		m.RecordFailure(c)
 		m.seekSuccessor(s, riskPeriod, l, onEpoch)
 		m.observeWhileClusterIsDown(c, reply)
 		return
 	}
-	info := m.recordPoll(m.poolRunner(l.Values), c, reply, onEpoch)
+	info := m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch)
 	mayDiffer := !info.isKnownMaster || m.detector(l.Key).MayHaveSuccessor(clock.Now())
 	if info.Epoch != nil && mayDiffer && s.isPollingPool.CompareAndSwap(false, true) {
 		go func() { // The pool may wait long for a connection, and must not hold up the next poll.
@@ -137,11 +221,11 @@ func (m *Monitor) pollThroughPool(l backend.Watched, riskPeriod time.Duration, o
 		m.cfg.Client.FindMaster(l.Values) // The Sentinels know a new master before they announce it.
 	}
 	c := NewEpochCheck(l.Key, riskPeriod).WithReport()
-	reply, err := m.poolRunner(l.Values)(m.PollScript(c))
+	reply, err := m.PoolRunner(l.Values)(m.PollScript(c))
 	if err != nil || reply == replicaReply {
 		return nil
 	}
-	return m.recordPoll(m.poolRunner(l.Values), c, reply, onEpoch).Epoch
+	return m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch).Epoch
 }
 
 // recordPoll records the reply to a poll, and calls onEpoch with the server's epoch. If that is a new
@@ -151,7 +235,7 @@ func (m *Monitor) recordPoll(run runner, c EpochCheck, reply any, onEpoch func(*
 	_, info := m.RecordReply(c, reply)
 	epoch := info.Epoch
 	if epoch.NeedsMarker() {
-		epoch, _ = m.ResolvePromotion(c, epoch, run)
+		epoch, _ = m.ResolveMarker(c, epoch, run)
 	}
 	if epoch != nil {
 		onEpoch(epoch)
@@ -170,15 +254,5 @@ func (m *Monitor) observeWhileClusterIsDown(c EpochCheck, reply any) {
 		defer m.mu.Unlock()
 		report, rejection := parseReport(fields[1], m.failoverQuery(s))
 		m.observe(s, c, report.Replication, rejection)
-	}
-}
-
-// CloseIdle closes the idle connections of the watch. A later poll opens a new one, because a renewed
-// lease is still polled for after its Locker has been closed.
-func (m *Monitor) CloseIdle() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, s := range m.byServer {
-		s.pollConn.Close()
 	}
 }

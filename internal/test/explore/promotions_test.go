@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/rig/twin"
 )
@@ -400,4 +402,38 @@ func TestEachFailoverGivesTwoOwnersWithoutTheRecovery(t *testing.T) {
 	// A flush is no failover, and without the recovery there is no subscriber.
 	neverFits := func(f *fault) bool { return f.name == "flush" || f.name == "subscriber-is-cut-off-with-it" }
 	control.requireTwoOwners(t, slices.DeleteFunc(slices.Concat(failovers, furtherFailovers), neverFits))
+}
+
+func TestACallWaitsOnlyOnceForAMasterThatIsReplaced(t *testing.T) {
+	var took time.Duration
+	p := &program{nodes: 1, replicas: 1, sentinels: 3, hasNoDelays: true, play: func(w *world) {
+		p := w.process()
+		h := p.acquire(j, withTTL(time.Hour))
+		time.Sleep(5 * time.Second)
+		w.apply(func() { w.nodes[0].cutOff(3 * time.Second) })
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		p.do(k, briefly)
+		took = time.Since(began)
+		_ = h.Release(background)
+	}}
+	p.try(t, nil)
+	require.Greater(t, took, 4*time.Second)
+	require.Less(t, took, 6*time.Second)
+}
+
+func TestARenewalAfterAPromotionTakesOneRequest(t *testing.T) {
+	requests := func(isPromoted bool) (n int) {
+		p := &program{nodes: 1, replicas: 1, hasNoDelays: true, play: func(w *world) {
+			if isPromoted {
+				failsOverAfter(w, 100*ms, 0)
+			}
+			w.start(15*time.Second, func() { w.apply(func() { n = -len(w.choices) }) })
+			w.start(45*time.Second, func() { w.apply(func() { n += len(w.choices) }) })
+			w.process().do(k, works(50*time.Second))
+		}}
+		p.try(t, nil)
+		return n
+	}
+	require.InDelta(t, requests(false), requests(true), 1)
 }

@@ -3,7 +3,7 @@ package main
 const (
 	dateScript     = "internal/scripts/date.lua"
 	decidersScript = "internal/scripts/lib/deciders.lua"
-	promotionRules = "internal/recovery/promotion.go"
+	markerRules    = "internal/recovery/marker.go"
 	staleRules     = "internal/recovery/stale_detector.go"
 	sentinelRules  = "internal/recovery/sentinels.go"
 
@@ -52,7 +52,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promotion-pauses-as-briefly-as-a-restart", Breaks: "rule 2",
-		File: promotionRules, Old: "now.Add(PromotionPause)", New: "now.Add(Pause)",
+		File: markerRules, Old: ".Add(e.pause())", New: ".Add(Pause)",
 		Test: explorer + "promotion",
 	},
 	{
@@ -62,8 +62,8 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "time-without-the-master-counts-as-pause", Breaks: "rule 1",
-		File: promotionRules, Old: "if e.isFirstContact {", New: "if true {",
-		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
+		File: markerRules, Old: "max(written, e.missedAt)", New: "written",
+		Test: recoveryTable + "TestWhenAMarkerEndsThePause",
 	},
 	{
 		Name: "promoted-node-completes-a-majority", Breaks: "rule 1",
@@ -89,7 +89,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "marker-goes-to-any-server", Breaks: "rule 1",
-		File: dateScript, Old: "readPromotion(info) ~= ARGV[1]", New: "not readPromotion(info)",
+		File: dateScript, Old: ")) ~= ARGV[1]", New: ")) == nil",
 		Test: markerTable,
 	},
 	{
@@ -109,8 +109,8 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "refused-marker-pauses-each-process", Breaks: "rule 7",
-		File: promotionRules, Old: "if !m.IsRejected {", New: "if true {",
-		Test: recoveryTable + "TestWhenThePauseOfAPromotionEnds",
+		File: markerRules, Old: "case m.Since == 0:", New: "",
+		Test: recoveryTable + "TestWithoutAMarkerARestartHasAPauseAndAPromotionHasNone",
 	},
 	{
 		Name: "marker-has-only-one-name", Breaks: "rule 7",
@@ -136,7 +136,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promotion-is-as-old-as-its-process", Breaks: "rule 7",
-		File: restoreScript, Old: "isPromoted and isNamed and micros() / 1000 - ARGV[11] or ", New: "",
+		File: restoreScript, Old: "micros() / 1000 - ARGV[11]", New: "3600000",
 		Test: explorer + "promotion-of-permits",
 	},
 	{
@@ -151,7 +151,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promoted-master-restores-late-without-fencing", Breaks: "rule 8",
-		File: leaseRules, Old: "return PromotionPause", New: "return counterRetention",
+		File: leaseRules, Old: "return e.pause()", New: "return counterRetention",
 		Test: explorer + "promotion-without-the-holder",
 	},
 }
@@ -212,6 +212,11 @@ var onOldMaster = []Mutant{
 
 	// The evidence.
 	{
+		Name: "promoted-replica-has-merely-left", Breaks: "rule 1",
+		File: staleRules, Old: " && d.sentinels.arePunctual(r.Sentinels)", New: "",
+		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
 		Name: "silent-sentinels-are-no-evidence", Breaks: "rule 1",
 		File: staleRules, Old: "d.sentinels.areSilent() || ", New: "",
 		Test: explorer + "sentinels",
@@ -258,6 +263,16 @@ var onOldMaster = []Mutant{
 	},
 
 	// A wrong verdict.
+	{
+		Name: "replica-that-has-left-counts-as-cut-off", Breaks: "rule 7",
+		File: staleRules, Old: "d.mayBeCutOff || !p.hasLeft", New: "true",
+		Test: recoveryTable + "TestWhenAMasterIsPresumedReplaced",
+	},
+	{
+		Name: "each-retry-waits-for-the-verdict", Breaks: "rule 7",
+		File: "recovery.go", Old: "a.distrusted += res.Pause", New: "",
+		Test: "./internal/test/explore TestACallWaitsOnlyOnceForAMasterThatIsReplaced",
+	},
 	{
 		Name: "pause-of-writes-counts-as-silence", Breaks: "rule 7",
 		File: "internal/recovery/monitor/sentinels.go", Old: "!s.polls.IsOverdue(now)", New: "true",

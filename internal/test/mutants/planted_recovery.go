@@ -32,7 +32,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
-		File: historyRules, Old: "p.Startup+Pause+AgeUncertainty", New: "p.Startup+Pause",
+		File: historyRules, Old: "age := Pause + AgeUncertainty", New: "age := Pause",
 		Test: explorer + "restart",
 	},
 	{
@@ -47,7 +47,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "cluster-startup-counts-as-pause", Breaks: "I1, one owner",
-		File: historyRules, Old: "p.Startup+Pause", New: "Pause",
+		File: historyRules, Old: "age += clusterStartup", New: "",
 		Test: "./internal/recovery TestWhenAPauseEnds", Needs: "a Cluster",
 	},
 	{
@@ -60,8 +60,73 @@ var inRecovery = []Mutant{
 		File: "internal/queue/facts.go", Old: "w.queue.spent.pauseEnd = end", New: "_ = end",
 		Test: timeouts + "TestCallersOfOneKeyKeepTheirRetriesThroughThePause",
 	},
+	{
+		Name: "each-process-pauses-after-a-restart", Breaks: "rule 7",
+		File: markerRules, Old: "e != nil && e.isDatedByMarker", New: "false && e.isDatedByMarker",
+		Test: timeouts + "TestOnlyAProcessThatWasKeptAwayPausesAgain",
+	},
+	{
+		Name: "failed-process-trusts-the-marker", Breaks: "I1, one owner",
+		File: "internal/recovery/monitor/epoch.go", Old: "s.lastFailure = clock.Now()", New: "",
+		Test: timeouts + "TestOnlyAProcessThatWasKeptAwayPausesAgain",
+	},
+	{
+		Name: "short-ttl-ends-the-pause-of-all", Breaks: "I1, one owner",
+		File: historyRules, Old: "p.minAge() > h.minAge", New: "h.minAge == 0",
+		Test: recoveryTable + "TestAShortTTLDoesNotEndThePauseOfALongerOne",
+	},
 
 	// The watch and the restoration.
+	{
+		Name: "each-locker-has-a-watch", Breaks: "rule 9",
+		File: "internal/recovery/monitor/shared.go", Old: "key.identity != nil", New: "false",
+		Test: timeouts + "TestTheLockersOfAClientShareOneWatch",
+	},
+	{
+		Name: "poll-tells-only-one-locker", Breaks: "I1, one owner",
+		File: "internal/recovery/monitor/watch.go", Old: "range all {", New: "range all[:1] {",
+		Test: timeouts + "TestTheLockersOfAClientShareOneWatch",
+	},
+	{
+		Name: "poll-outlives-close", Breaks: "rule 9",
+		File: "internal/recovery/monitor/shared.go", Old: "m.close()", New: "",
+		Test: timeouts + "TestNoPollOutlivesCloseBesideAHungServer",
+	},
+	{
+		Name: "restorations-outlive-close", Breaks: "rule 9",
+		File: "recovery.go", Old: "!isDue || !h.isWatched()", New: "!isDue",
+		Test: timeouts + "TestCloseEndsTheRestorationsThatWait",
+	},
+	{
+		Name: "failed-marker-is-never-written", Breaks: "rule 7",
+		File: "internal/recovery/monitor/marker.go", Old: "if isOfServerOrNetwork(err) {", New: "if false {",
+		Test: timeouts + "TestTheWatchWritesTheMarkerAlthoughItsFirstTryHasFailed",
+	},
+	{
+		Name: "restoration-forgets-its-tenant", Breaks: "I1, one owner",
+		File: "attempt.go", Old: "a.l.store.ValuesOf(a.ctx)", New: "context.Background()",
+		Test: timeouts + "TestALeaseThatIsLeftAloneKeepsOnlyTheValuesThatHooksRead",
+	},
+	{
+		Name: "each-renewal-is-followed-by-a-restoration", Breaks: "rule 7",
+		File: "handle.go", Old: "x.restores = h.isRecovering()", New: "",
+		Test: "./internal/test/explore TestARenewalAfterAPromotionTakesOneRequest",
+	},
+	{
+		Name: "each-lease-gets-a-goroutine", Breaks: "rule 7",
+		File: "recovery.go", Old: "min(minRestorations+len(q.waiting)/2, maxRestorations)", New: "1 << 20",
+		Test: timeouts + "TestThousandsOfKeysReturnToADistantServerWithFewGoroutines",
+	},
+	{
+		Name: "restorations-pass-the-renewals", Breaks: "rule 7",
+		File: "internal/node/restore.go", Old: "max(req.LeaseLeft, recovery.Pause)", New: "recovery.Pause",
+		Test: timeouts + "TestARenewalPassesTheRestorationsOfOtherLeases",
+	},
+	{
+		Name: "majority-floods-the-restarted-node", Breaks: "rule 7",
+		File: "internal/quorum/recovery.go", Old: "verdict == backend.Agreed && isMissing(rd.replies[i])", New: "false && isMissing(rd.replies[i])",
+		Test: timeouts + "TestTheNodeThatHasRestartedIsNotFloodedByTheMajority",
+	},
 	{
 		Name: "no-watch", Breaks: "I1, one owner",
 		File: "attempt.go", Old: "a.l.addToWatch(h)", New: "",
@@ -84,7 +149,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "watch-keeps-the-breaker-closed", Breaks: "rule 9",
-		File: "internal/transport/aside_conn.go", Old: "needsPingFirst && s.accepts", New: "false && s.accepts",
+		File: "internal/transport/aside_conn.go", Old: "else if s.accepts", New: "else if false && s.accepts",
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
@@ -99,12 +164,12 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
-		File: "handle.go", Old: "restarts < maxRepeatedExtensions && h.restoreAfterDenial(ctx, res.Decision)", New: "false",
+		File: "recovery.go", Old: "!res.CanRestore ||", New: "true ||",
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
 		Name: "failed-restoration-confirms-the-denial", Breaks: "rule 7",
-		File: "recovery.go", Old: "backend.Unanswered || !wasSent", New: "backend.Unanswered || !wasSent || true",
+		File: "recovery.go", Old: "next.Verdict == backend.Denied", New: "next.Verdict != backend.Agreed",
 		Test: timeouts + "TestADenialCountsOnlyOnceTheRestorationHasHadItsTime",
 	},
 	{
@@ -124,7 +189,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "restoration-hides-a-longer-term", Breaks: "I1, one owner",
-		File: leaseRules, Old: "|| hasShorterTerm", New: "|| hasShorterTerm && false",
+		File: leaseRules, Old: " || l.hasShorterTerm(l.answered[i])", New: "",
 		Test: timeouts + "TestARestorationBesideAnExtensionGetsTheLongerTerm",
 	},
 	{
@@ -139,6 +204,11 @@ var inRecovery = []Mutant{
 	},
 
 	// What must not come back.
+	{
+		Name: "downtime-counts-as-kept", Breaks: "rule 7",
+		File: historyRules, Old: "p.LastAnswer.Add(-aofLag)", New: "now.Add(-aofLag)",
+		Test: recoveryTable + "TestWhichGrantsAnAppendOnlyFileHasKept",
+	},
 	{
 		Name: "any-epoch-restores", Breaks: "rule 8",
 		File: restoreScript, Old: "mayRestore = isNamed and age < ARGV[8] + 0 and ", New: "mayRestore = ",

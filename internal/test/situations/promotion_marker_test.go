@@ -25,15 +25,15 @@ func startPromoted(t *testing.T, args ...string) *redistest.Server {
 	return servers[1]
 }
 
-// pausesForAPromotion takes a lock in a new process, and reports whether that has met the pause of a promoted master.
-func pausesForAPromotion(t *testing.T, client redis.UniversalClient, prefix, key string) bool {
+// pauses takes a lock with a new Locker, and reports whether that has met the pause of a server.
+func pauses(t *testing.T, client redis.UniversalClient, cfg distlock.Config, key string) bool {
 	var hasPaused atomic.Bool
-	l := newLocker(t, distlock.Config{KeyPrefix: prefix, Trace: &distlock.Trace{Vote: func(e distlock.Event) {
-		if e.Vote.Outcome == distlock.Abstained && strings.Contains(e.Err.Error(), "has just become the master") {
+	cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
+		if e.Vote.Outcome == distlock.Abstained && strings.Contains(e.Err.Error(), "may still be restoring") {
 			hasPaused.Store(true)
 		}
-	}}}, client)
-	require.NoError(t, mustLock(t, l, key).Release(background))
+	}}
+	_ = mustLock(t, newLocker(t, cfg, client), key).Release(background) // A short TTL may be over on a busy machine.
 	return hasPaused.Load()
 }
 
@@ -53,7 +53,7 @@ func TestOnlyTheFirstProcessPausesAfterAPromotion(t *testing.T) {
 			time.Sleep(tier.Size(0, time.Minute))
 			for i, key := range []string{"job:a", "job:b", "job:report:7", "job:{user}:1"} {
 				client := redistest.Connect(t, &redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
-				require.Equal(t, i == 0, pausesForAPromotion(t, client, c.prefix, key), key)
+				require.Equal(t, i == 0, pauses(t, client, distlock.Config{KeyPrefix: c.prefix}, key), key)
 			}
 			markers := promotionMarkers(s)
 			require.Len(t, markers, 1)
@@ -78,8 +78,53 @@ func TestOnlyTheFirstProcessPausesAfterAPromotionInACluster(t *testing.T) {
 		c.AwaitFailover(c.Nodes[1])
 		c.Nodes[0].Await(func() bool { return c.Nodes[0].Reports("replication", "role:slave") })
 		for i := range 4 {
-			require.Equal(t, i == 0, pausesForAPromotion(t, c.Client(t), prefix, fmt.Sprint("job:", i)), i)
+			require.Equal(t, i == 0, pauses(t, c.Client(t), distlock.Config{KeyPrefix: prefix}, fmt.Sprint("job:", i)), i)
 		}
 		require.Len(t, promotionMarkers(c.Nodes[1]), 1)
 	})
+}
+
+func TestKeysWithAHashTagShareOneMarker(t *testing.T) {
+	inParallel(t, []string{"{myapp}:", "{my-own-app-v2}:", "eu:{myapp}:"}, func(t *testing.T, tag string) {
+		s := startPromoted(t, "--user", "app", "on", ">secret", "&*", "+@all", "~"+tag+"*")
+		for i, key := range []string{"import:1", "import:2", "export"} {
+			client := redistest.Connect(t, &redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
+			require.Equal(t, i == 0, pauses(t, client, distlock.Config{}, tag+key), key)
+		}
+		require.Len(t, promotionMarkers(s), 1)
+	})
+}
+
+func TestEachPrefixOfAClientLeavesItsMarker(t *testing.T) {
+	t.Parallel()
+	s := startPromoted(t)
+	client := s.Client()
+	require.True(t, pauses(t, client, distlock.Config{KeyPrefix: "a:"}, "k"))
+	require.False(t, pauses(t, client, distlock.Config{KeyPrefix: "b:"}, "k"))
+	s.Await(func() bool { return len(promotionMarkers(s)) == 2 })
+}
+
+func TestALockerThatMayWriteNoMarkerLeavesThePauseToAnother(t *testing.T) {
+	t.Parallel()
+	s := startPromoted(t, "--user", "app", "on", ">secret", "&*", "+@all", "~*[^n]", "~b:*") // Only a marker's name ends in n.
+	client := redistest.Connect(t, &redis.Options{Addr: s.Addr(), Username: "app", Password: "secret"})
+	require.False(t, pauses(t, client, distlock.Config{KeyPrefix: "a:"}, "k"))
+	require.True(t, pauses(t, client, distlock.Config{KeyPrefix: "b:"}, "k"))
+}
+
+func TestALockerThatMayWriteNoMarkerEndsNoLeaseOfAnother(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2, "--user", "app", "on", ">secret", "&*", "+@all", "~*[^n]", "~b:*")
+	servers[1].Follow(servers[0])
+	front := redistest.NewFront(t, servers[0].Addr())
+	client := redistest.Connect(t, &redis.Options{Addr: front.Addr(), Username: "app", Password: "secret"})
+	servers[1].CutReplication(servers[0])
+	for i := range 20 { // The poll that finds the promotion is most likely one of theirs.
+		mustLock(t, newLocker(t, distlock.Config{KeyPrefix: fmt.Sprint("a", i, ":"), TTL: time.Hour}, client), "k")
+	}
+	h := mustLock(t, newLocker(t, distlock.Config{KeyPrefix: "b:", TTL: time.Hour}, client), "k")
+	time.Sleep(time.Second)
+	moveOpenConnections(front, servers[0], servers[1])
+	servers[1].Await(func() bool { return !h.IsHeld() || servers[1].Do("GET", "b:k") == h.Token() })
+	require.NoError(t, h.Err())
 }

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"net"
 	"strings"
 	"sync"
@@ -18,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/internal/test/tier"
 )
@@ -353,4 +356,109 @@ func TestAReplicaThatGrantsLocksHasTheRecovery(t *testing.T) {
 	require.NoError(t, err)
 	restartAll(0, s)
 	s.Await(func() bool { return s.Do("GET", "k") == h.Token() })
+}
+
+func TestOnlyTheFirstProcessPausesAfterARestartWithData(t *testing.T) {
+	t.Parallel()
+	for name, args := range map[string][]string{"a snapshot": {"--save", "3600 1"}, "an append-only file": {"--appendonly", "yes"}} {
+		for _, firstTTL := range []time.Duration{time.Second, time.Hour} {
+			t.Run(fmt.Sprint(name, ", first TTL ", firstTTL), func(t *testing.T) {
+				t.Parallel()
+				s := redistest.Start(t, args...)
+				s.Do("SET", "data", "of the program")
+				s.Do("BGREWRITEAOF") // Only then does Redis report the keys that it has loaded from that file.
+				s.Await(func() bool { return s.Reports("persistence", "aof_rewrite_in_progress:0") })
+				for range 2 { // The second start finds the marker of the first.
+					s.RestartCleanly(func() {})
+					s.OutlastPause() // which an empty server would have had
+					require.Equal(t, firstTTL == time.Hour, pauses(t, s.Client(), distlock.Config{TTL: firstTTL}, "first"))
+					time.Sleep(recovery.Pause)
+					later := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestProcessThatMustNotPause$")
+					later.Env = append(os.Environ(), laterProcessVariable+"="+s.Addr())
+					output, err := later.CombinedOutput()
+					require.NoError(t, err, "%s", output)
+				}
+				markers := promotionMarkers(s)
+				require.Len(t, markers, 1)
+				require.LessOrEqual(t, s.Do("PTTL", markers[0]), (10 * time.Minute).Milliseconds())
+			})
+		}
+	}
+}
+
+const laterProcessVariable = "DISTLOCK_LATER_PROCESS"
+
+// A new client does not stand for a new process, which is younger than the marker that it reads.
+func TestProcessThatMustNotPause(t *testing.T) {
+	addr := os.Getenv(laterProcessVariable)
+	if addr == "" {
+		t.Skip("only for TestOnlyTheFirstProcessPausesAfterARestartWithData")
+	}
+	require.False(t, pauses(t, redistest.NewClient(t, addr), distlock.Config{TTL: 24 * time.Hour}, "later"))
+}
+
+func TestAKeyThatWasFlushedLongBeforeARestartDoesNotComeBack(t *testing.T) {
+	inParallel(t, []string{"a lock", "a reader", "no fencing"}, func(t *testing.T, kind string) {
+		s := redistest.Start(t, "--appendonly", "yes")
+		var opts []distlock.Option
+		if kind == "a reader" {
+			opts = append(opts, distlock.WithShared())
+		}
+		l := newLocker(t, distlock.Config{TTL: time.Hour, NoFencing: kind == "no fencing"}, s.Client())
+		flushed := mustLock(t, l, "flushed", opts...)
+		s.Do("FLUSHALL")
+		time.Sleep(8 * time.Second)
+		recent := mustLock(t, l, "recent", opts...)
+		s.Do("FLUSHALL") // as if a power failure had cut the file short
+		s.RestartCleanly(func() {})
+		s.Await(func() bool { return !flushed.IsHeld() })
+		require.Zero(t, s.Do("EXISTS", "flushed"))
+		require.ErrorIs(t, flushed.Release(background), distlock.ErrLost)
+		if kind != "no fencing" { // Without fencing, a busy machine may be too late for the restoration.
+			s.Await(func() bool { return s.Do("EXISTS", "recent") == int64(1) })
+			require.NoError(t, recent.Release(background))
+		}
+	})
+}
+
+// Redis 6 with lua-replicate-commands no rejects a script that writes after it has called LASTSAVE.
+func TestAServerThatReplicatesWholeScriptsGrantsLocksWithoutTheRecovery(t *testing.T) {
+	t.Parallel()
+	const rejection = "-ERR Error running script (call to f_0): @user_script:9: @user_script: 9: Write commands not allowed after " +
+		"non deterministic commands. Call redis.replicate_commands() at the start of your script\r\n"
+	s := redistest.Start(t)
+	addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
+		if redistest.IsScript(request) && strings.Contains(request[len(request)-1], " 31000 ") { // the conditions
+			return rejection
+		}
+		return forward(request)
+	})
+	var warnings []error
+	trace := &distlock.Trace{Warning: func(e distlock.Event) { warnings = append(warnings, e.Err) }}
+	l := newLocker(t, distlock.Config{NoFencing: true, Trace: trace}, redistest.NewClient(t, addr))
+	require.NoError(t, tryOnce(l, "k"))
+	require.NoError(t, tryOnce(l, "k"))
+	require.Len(t, warnings, 1)
+	require.ErrorIs(t, warnings[0], errors.ErrUnsupported)
+}
+
+func TestAnExtensionRestoresItsKeyBeforeTheReplicaIsBack(t *testing.T) {
+	t.Parallel()
+	servers := redistest.StartN(t, 2)
+	master, replica := servers[0], servers[1]
+	replica.Follow(master)
+	// After Close, the lease is not watched, so the extension meets the restart first.
+	l := newLocker(t, distlock.Config{MinReplicas: 1, TTL: time.Hour}, master.Client())
+	h := mustLock(t, l, "k")
+	require.NoError(t, l.Close())
+	replica.Kill()
+	restartAll(0, master)
+	master.Await(func() bool {
+		require.ErrorIs(t, h.Extend(background, 0), distlock.ErrUnavailable)
+		return master.Do("GET", "k") == h.Token()
+	})
+	require.NoError(t, h.Err())
+
+	master.Do("FLUSHALL")
+	require.ErrorIs(t, h.Extend(background, 0), distlock.ErrLost, "the key comes back only once")
 }

@@ -20,7 +20,7 @@ import (
 // This file has the features of go-redis that the connection of the watch for restarts could disturb.
 
 func askAside(aside *transport.Aside, client *redis.Client) (any, error) {
-	return aside.Run(background, transport.Of(client), scripts.Watch.EvalOn("k", "1 0 0"), false)
+	return aside.Run(background, background, transport.Of(client), scripts.Watch.EvalOn("k", "1 0 0"), false)
 }
 
 func TestAFailedLoginOfTheWatchLeavesTheClientsCacheOn(t *testing.T) {

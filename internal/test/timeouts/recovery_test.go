@@ -1,12 +1,17 @@
 package timeouts_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"runtime"
+	"runtime/pprof"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +23,7 @@ import (
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
+	"github.com/lilith/distlock/internal/test/tier"
 	"github.com/lilith/distlock/single"
 )
 
@@ -469,5 +475,186 @@ func TestARestorationThatArrivesAfterTheReleaseSetsNothing(t *testing.T) {
 		copy(late, scripts.Restore.EvalOn("k").Command(true)[:2]) // The new server lacks the script.
 		s.Do(late...)
 		require.Nil(t, s.Do("GET", "k"))
+	})
+}
+
+func TestOnlyAProcessThatWasKeptAwayPausesAgain(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		link := redistest.NewProxy(t, s.Addr())
+		first, idle := newLocker(t, distlock.Config{}, s.Client()), newLocker(t, distlock.Config{}, s.Client())
+		keptAway := newLocker(t, distlock.Config{}, link.Client())
+		lock := func(l *distlock.Locker) time.Duration {
+			return redistest.Took(t, func() { require.NoError(t, second(l.TryDo(background, "k", nothing))) })
+		}
+		for _, l := range []*distlock.Locker{first, idle, keptAway} {
+			lock(l)
+		}
+		restartAll(s)
+		link.HoldAll()
+		time.Sleep(5 * time.Second)
+		require.GreaterOrEqual(t, lock(first), 2*time.Second, "nobody has reached the server before")
+		require.Less(t, lock(idle), 100*time.Millisecond)
+
+		require.Error(t, second(keptAway.WaitForLock(background, "k", time.Second)))
+		link.Heal()
+		require.Greater(t, lock(keptAway), time.Second)
+	})
+}
+
+func TestARenewalThatMeetsARestartTakesTwoRequests(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		h, err := newLocker(t, distlock.Config{}, s.Client()).Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		s.ForgetRequests()
+		require.NoError(t, h.Extend(background, time.Hour))
+		require.Greater(t, s.Do("PTTL", "k"), time.Until(h.ValidUntil()).Milliseconds())
+		require.Equal(t, 1, h.Info().Extensions)
+		require.Equal(t, 3, s.Requests()["evalsha"], "the denial, the question for the epoch, and the restoration")
+	})
+}
+
+// throttled returns a client for which the server at addr runs so many scripts a second, and a counter of those.
+func throttled(t *testing.T, addr string, perSecond int) (*redis.Client, *atomic.Int64) {
+	turn, scripts := make(chan struct{}, 1), new(atomic.Int64)
+	return redistest.NewClient(t, redistest.NewFilter(t, addr, func(request []string, forward func([]string) string) string {
+		if request[0] == "evalsha" {
+			turn <- struct{}{}
+			time.Sleep(time.Second / time.Duration(perSecond))
+			scripts.Add(1)
+			<-turn
+		}
+		return cmp.Or(forward(request), redistest.Break)
+	})), scripts
+}
+
+// holdMany acquires n leases, one in each interval.
+func holdMany(t *testing.T, l *distlock.Locker, n int, interval time.Duration, opts ...distlock.Option) []*distlock.Handle {
+	handles := make([]*distlock.Handle, n)
+	var calls errgroup.Group
+	for i := range handles {
+		calls.Go(func() (err error) {
+			handles[i], err = l.Acquire(background, fmt.Sprint("job:", i), opts...)
+			return err
+		})
+		time.Sleep(interval)
+	}
+	require.NoError(t, calls.Wait())
+	t.Cleanup(func() {
+		for _, h := range handles {
+			_, _ = h.Detach()
+		}
+	})
+	return handles
+}
+
+func TestAfterAnOutageTheRenewalsRestoreTheirKeys(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		const leases = 40
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{Trace: new(distlock.Trace)}, s.Client())
+		handles := holdMany(t, l, leases, 8*time.Second/leases, distlock.WithAutoExtend())
+		s.Kill()
+		time.Sleep(12 * time.Second)
+		s.Restart()
+		s.ForgetRequests()
+		time.Sleep(1900 * time.Millisecond)
+		for _, h := range handles {
+			require.Equal(t, 1, h.Info().Extensions)
+			require.Equal(t, h.Token(), s.Do("GET", h.Key()))
+		}
+		require.Less(t, s.Requests()["evalsha"], 2*leases)
+	})
+}
+
+func TestARenewalPassesTheRestorationsOfOtherLeases(t *testing.T) {
+	tier.Slow(t)
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		client, _ := throttled(t, s.Addr(), 1000)
+		l := newLocker(t, distlock.Config{}, client)
+		holdMany(t, l, 2000, 2*time.Millisecond, distlock.WithTTL(time.Hour))
+		h, err := l.Acquire(background, "k")
+		require.NoError(t, err)
+		restartAll(s)
+		time.Sleep(700 * time.Millisecond)
+		require.Less(t, redistest.Took(t, func() { require.NoError(t, h.Extend(background, 0)) }), 800*time.Millisecond)
+	})
+}
+
+func TestThousandsOfKeysReturnToADistantServerWithFewGoroutines(t *testing.T) {
+	tier.Slow(t)
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		l := newLocker(t, distlock.Config{TTL: time.Hour, NoFencing: true}, redistest.NewLink(t, s.Addr(), 90*time.Millisecond).Client())
+		handles := holdMany(t, l, 3000, time.Millisecond)
+		time.Sleep(time.Second)
+		before, most := runtime.NumGoroutine(), 0
+		restartAll(s)
+		for range 195 {
+			time.Sleep(10 * time.Millisecond)
+			most = max(most, runtime.NumGoroutine())
+		}
+		require.Len(t, s.Do("KEYS", "job:*"), len(handles))
+		require.Less(t, most-before, 1200)
+	})
+}
+
+func TestTheNodeThatHasRestartedIsNotFloodedByTheMajority(t *testing.T) {
+	tier.Slow(t)
+	redistest.Virtual(t, func(t *testing.T) {
+		const leases = 1000
+		servers := redistest.StartN(t, 3)
+		slow, scripts := throttled(t, servers[0].Addr(), 700)
+		holdMany(t, newLocker(t, distlock.Config{TTL: time.Hour}, slow, servers[1].Client(), servers[2].Client()), leases, 2*time.Millisecond)
+		time.Sleep(time.Second)
+		restartAll(servers[0])
+		scripts.Store(0)
+		time.Sleep(10 * time.Second)
+		require.Len(t, servers[0].Do("KEYS", "job:*"), leases)
+		require.Less(t, scripts.Load(), int64(3*leases), "a restoration, its check, and the polls")
+	})
+}
+
+func TestANodeThatHangsDoesNotHoldUpTheRestorationsOnTheOthers(t *testing.T) {
+	tier.Slow(t)
+	redistest.Virtual(t, func(t *testing.T) {
+		const leases = 1600
+		servers := redistest.StartN(t, 3)
+		hung := redistest.NewFilter(t, servers[0].Addr(), func(request []string, forward func([]string) string) string {
+			if slices.Contains(request, scripts.Unexpired) { // a restoration
+				return ""
+			}
+			return cmp.Or(forward(request), redistest.Break)
+		})
+		l := newLocker(t, distlock.Config{TTL: time.Hour}, redistest.NewClient(t, hung), servers[1].Client(), servers[2].Client())
+		holdMany(t, l, leases, time.Millisecond)
+		time.Sleep(time.Second)
+		restartAll(servers...)
+		time.Sleep(1900 * time.Millisecond)
+		require.Len(t, servers[1].Do("KEYS", "job:*"), leases)
+	})
+}
+
+func TestCloseEndsTheRestorationsThatWait(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		hung := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
+			if slices.Contains(request, scripts.Unexpired) { // a restoration
+				return ""
+			}
+			return cmp.Or(forward(request), redistest.Break)
+		})
+		l := newLocker(t, distlock.Config{TTL: time.Hour}, redistest.NewClient(t, hung))
+		holdMany(t, l, 800, time.Millisecond)
+		restartAll(s)
+		time.Sleep(700 * time.Millisecond)
+		require.NoError(t, l.Close())
+		time.Sleep(2 * time.Second) // for those that are under way
+		var stacks strings.Builder
+		require.NoError(t, pprof.Lookup("goroutine").WriteTo(&stacks, 1))
+		require.NotContains(t, stacks.String(), "takeTurn")
 	})
 }

@@ -1,12 +1,15 @@
 package timeouts_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"runtime"
+	"runtime/pprof"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/single"
 )
@@ -248,5 +252,164 @@ func TestTheWatchConnectsAgainThroughTheDialHooks(t *testing.T) {
 			require.Equal(t, h.Token(), s.Do("GET", h.Key()))
 			require.NoError(t, h.Release(background))
 		}
+	})
+}
+
+func TestTheLockersOfAClientShareOneWatch(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		client := s.Client()
+		lockers, handles := make([]*distlock.Locker, 100), make([]*distlock.Handle, 100)
+		for i := range lockers {
+			lockers[i] = newLocker(t, distlock.Config{KeyPrefix: fmt.Sprint(i, ":"), TTL: time.Duration(i+1) * time.Hour}, client)
+			var err error
+			handles[i], err = lockers[i].Acquire(background, "k")
+			require.NoError(t, err)
+			time.Sleep(7 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		s.ForgetRequests()
+		time.Sleep(5 * time.Second)
+		require.InDelta(t, 10, s.Requests()["evalsha"], 1)
+		require.EqualValues(t, 1, client.PoolStats().PubSubStats.Created, "connections of the watch")
+
+		for _, closed := range []int{0, 50, 99} { // The last Locker needs none of the others.
+			for _, l := range lockers[:closed] {
+				require.NoError(t, l.Close())
+			}
+			time.Sleep(3*time.Second + time.Duration(closed)*time.Millisecond)
+			restartAll(s)
+			time.Sleep(550 * time.Millisecond)
+			for i, h := range handles[closed:] {
+				require.Equal(t, h.Token(), s.Do("GET", fmt.Sprint(closed+i, ":k")))
+			}
+		}
+
+		require.NoError(t, lockers[99].Close())
+		require.Zero(t, client.PoolStats().PubSubStats.Active)
+		s.ForgetRequests()
+		time.Sleep(5 * time.Second)
+		require.Zero(t, s.Requests()["evalsha"])
+	})
+}
+
+func TestAClientWhoseLockersAreDroppedCanBeCollected(t *testing.T) {
+	t.Parallel()
+	for _, closes := range []bool{false, true} {
+		client := redis.NewClient(&redis.Options{Addr: redistest.ClosedAddr(t)})
+		l, err := single.New(client, distlock.Config{})
+		require.NoError(t, err)
+		client.AddHook(&prefixHook{prefix: func(context.Context) string { return fmt.Sprint(l) }}) // The client leads to its Locker.
+		if closes {
+			require.NoError(t, l.Close())
+		}
+		require.NoError(t, client.Close())
+		dropped := weak.Make(client)
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			return dropped.Value() == nil
+		}, testTimeout, 10*time.Millisecond)
+	}
+}
+
+func TestNoPollOutlivesCloseBesideAHungServer(t *testing.T) {
+	for _, hangsAfter := range []time.Duration{100 * time.Millisecond, 1200 * time.Millisecond} { // before and after the first login
+		for _, closesAfter := range []time.Duration{600 * time.Millisecond, 3 * time.Second} {
+			redistest.RunVirtual(t, fmt.Sprint(hangsAfter, closesAfter), func(t *testing.T) {
+				s := redistest.Start(t)
+				l := newLocker(t, distlock.Config{}, s.Client())
+				require.NoError(t, second(l.Acquire(background, "k")))
+				time.Sleep(hangsAfter)
+				s.Freeze()
+				defer s.Thaw()
+				time.Sleep(closesAfter)
+				require.NoError(t, l.Close())
+				time.Sleep(time.Second) // for a login, which nothing can interrupt
+				var stacks strings.Builder
+				require.NoError(t, pprof.Lookup("goroutine").WriteTo(&stacks, 1))
+				require.NotContains(t, stacks.String(), "recovery/monitor")
+			})
+		}
+	}
+}
+
+// A reusedContext is like that of a web framework, which gives it to the next request once the handler has returned.
+type reusedContext struct {
+	context.Context
+	reads *atomic.Int64
+}
+
+func (c *reusedContext) Value(key any) any {
+	c.reads.Add(1)
+	return c.Context.Value(key)
+}
+
+func TestALeaseThatIsLeftAloneKeepsOnlyTheValuesThatHooksRead(t *testing.T) {
+	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+		clients, reads := redistest.Clients(servers), new(atomic.Int64)
+		for _, client := range clients {
+			client.AddHook(&prefixHook{prefix: tenantOf})
+		}
+		ctx := &reusedContext{of("acme:"), reads}
+		h, err := newLocker(t, distlock.Config{}, clients...).Acquire(ctx, "k")
+		require.NoError(t, err)
+		time.Sleep(100 * time.Millisecond)
+		dropped, before := weak.Make(ctx), reads.Load()
+		restartAll(servers...)
+		time.Sleep(3 * time.Second)
+		require.Equal(t, h.Token(), servers[0].Do("GET", "acme:k"))
+		require.Equal(t, before, reads.Load())
+		runtime.GC()
+		require.Nil(t, dropped.Value())
+		require.NoError(t, h.Release(of("acme:")))
+	})
+}
+
+func TestWithoutPipelinesALeaseIsRestoredForItsTenant(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		client := s.Client()
+		client.AddHook(&prefixHook{prefix: tenantOf})
+		h, err := newLocker(t, distlock.Config{NoPipelining: true}, client).Acquire(of("acme:"), "k")
+		require.NoError(t, err)
+		restartAll(s)
+		time.Sleep(time.Second)
+		require.Equal(t, h.Token(), s.Do("GET", "acme:k"))
+	})
+}
+
+func TestTheContextOfACallIsNotReadOnceItsLeaseHasEnded(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		client, reads := redistest.Start(t).Client(), new(atomic.Int64)
+		client.AddHook(&prefixHook{prefix: tenantOf})
+		h, err := newLocker(t, distlock.Config{}, client).Acquire(of("acme:"), "other")
+		require.NoError(t, err)
+		time.Sleep(200 * time.Millisecond)
+		// The tick of this Locker comes at 700 ms, and waits for the poll at 1 s, when the first Locker has no lease.
+		require.NoError(t, newLocker(t, distlock.Config{}, client).Do(&reusedContext{of("acme:"), reads}, "k", func(context.Context) error {
+			time.Sleep(600 * time.Millisecond)
+			return h.Release(of("acme:"))
+		}))
+		before := reads.Load()
+		time.Sleep(time.Second)
+		require.Equal(t, before, reads.Load())
+	})
+}
+
+func TestTheWatchWritesTheMarkerAlthoughItsFirstTryHasFailed(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s, date := redistest.Start(t), scripts.Date.EvalOn("k").Command(false)[1]
+		var hasFailed atomic.Bool
+		addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
+			if len(request) > 1 && request[1] == fmt.Sprint(date) && !hasFailed.Swap(true) {
+				return "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+			}
+			return cmp.Or(forward(request), redistest.Break)
+		})
+		require.NoError(t, second(newLocker(t, distlock.Config{}, redistest.NewClient(t, addr)).Acquire(background, "k")))
+		restartAll(s)
+		time.Sleep(1900 * time.Millisecond)
+		require.True(t, hasFailed.Load())
+		require.Len(t, s.Do("KEYS", "*:distlock:promotion"), 1)
 	})
 }
