@@ -253,7 +253,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "close-ends-the-verdicts", Breaks: "rule 1",
-		File: "internal/recovery/monitor/sentinels.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "cancel()",
+		File: "internal/recovery/monitor/sentinels.go", Old: "maxIdle = 2 * recovery.WatchInterval", New: "maxIdle = 0",
 		Test: explorer + "sentinels-after-close",
 	},
 	{

@@ -124,7 +124,8 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "majority-floods-the-restarted-node", Breaks: "rule 7",
-		File: "internal/quorum/recovery.go", Old: "verdict == backend.Agreed && isMissing(rd.replies[i])", New: "false && isMissing(rd.replies[i])",
+		File: "internal/quorum/recovery.go", Old: "verdict == backend.Agreed && isMissing(rd.replies[i])",
+		New:  "false && verdict == backend.Agreed && isMissing(rd.replies[i])",
 		Test: timeouts + "TestTheNodeThatHasRestartedIsNotFloodedByTheMajority",
 	},
 	{
