@@ -95,5 +95,6 @@ func TestOnlyTheLeasesOfACallTravelInAContext(t *testing.T) {
 		}
 	}
 	const probes = "cmd/distlock/internal/probes" // net/http has no other way from a connection to its handler
-	require.ElementsMatch(t, []string{".", probes}, putters, "pass the fact in a field: see internal/backend")
+	const hooks = "internal/transport"            // It copies the program's own values, and adds none of the library.
+	require.ElementsMatch(t, []string{".", probes, hooks}, putters, "pass the fact in a field: see internal/backend")
 }
