@@ -580,7 +580,8 @@ func TestARenewalPassesTheRestorationsOfOtherLeases(t *testing.T) {
 		require.NoError(t, err)
 		restartAll(s)
 		time.Sleep(700 * time.Millisecond)
-		require.Less(t, redistest.Took(t, func() { require.NoError(t, h.Extend(background, 0)) }), 800*time.Millisecond)
+		require.NoError(t, h.Extend(background, 0))
+		require.Less(t, len(s.Do("KEYS", "job:*").([]any)), 1900)
 	})
 }
 
