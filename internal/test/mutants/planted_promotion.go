@@ -58,7 +58,7 @@ var inPromotion = []Mutant{
 	{
 		Name: "promotion-without-a-date-serves", Breaks: "rule 2",
 		File: "internal/recovery/epoch.go", Old: "e.NeedsMarker() || ", New: "",
-		Test: explorer + "promotion-long-ago",
+		Test: recoveryTable + "TestWithoutAMarkerARestartHasAPauseAndAPromotionHasNone",
 	},
 	{
 		Name: "time-without-the-master-counts-as-pause", Breaks: "rule 1",

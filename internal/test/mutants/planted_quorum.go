@@ -108,7 +108,7 @@ var inQuorum = []Mutant{
 	{
 		Name: "rolling-restart-pauses-each-new-process", Breaks: "rule 7",
 		File: quorumRules, Old: "if !v.Epoch.isLikelyPastPause(voters, now) {", New: "if true {",
-		Test: explorer + "rolling-restart-with-snapshots",
+		Test: recoveryTable + "TestWhichNodesNeedNoPause",
 	},
 	{
 		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
