@@ -114,6 +114,8 @@ type harm struct {
 	Failed    []time.Time // when each of those calls began
 	LastError string
 	MemoryMB  int // the peak
+
+	outsidePause int // how many of the calls have failed there
 }
 
 const (
@@ -121,42 +123,61 @@ const (
 	callDeadline       = time.Second
 )
 
-// DISTLOCK_LEASES=100000 replaces the numbers of leases.
+// DISTLOCK_LEASES=100000 replaces the numbers of leases. Each program then gets an event of its own, because two cores
+// cannot carry two such programs.
 func TestMaintenanceCostsNoMoreThanWithoutTheRecovery(t *testing.T) {
-	sizes := []int{1, 1000, 10_000}
+	sizes, rounds := []int{1, 1000, 10_000}, [][]bool{{false, true}} // the values of NoRecovery in each round
 	if n, err := strconv.Atoi(os.Getenv("DISTLOCK_LEASES")); err == nil {
-		sizes = []int{n}
+		sizes, rounds = []int{n}, [][]bool{{false}, {true}}
 	}
 	for _, m := range maintenances {
 		t.Run(m.name, func(t *testing.T) {
-			o, happen := m.start(t)
-			stops, starts := make([]func() harm, 2*len(sizes)), sync.WaitGroup{}
-			for i := range stops {
-				starts.Go(func() { stops[i] = startMaintained(t, maintained{o.Addrs, o.MasterName, sizes[i/2], i%2 == 1}) })
-			}
-			starts.Wait()
-			time.Sleep(4 * time.Second) // The programs hear the Sentinels.
-			began := time.Now()
-			// The clients take up to a second to notice the new master.
-			pauseEnd := happen().Add(time.Second + m.pause)
-			time.Sleep(12 * time.Second)
-
-			isInPause := func(call time.Time) bool {
-				return m.pause > 0 && call.After(began.Add(-callDeadline)) && call.Before(pauseEnd)
+			harms := make(map[bool][]harm)
+			for _, round := range rounds {
+				require.True(t, t.Run(fmt.Sprint("NoRecovery ", round), func(t *testing.T) {
+					for i, h := range m.play(t, sizes, round) {
+						harms[round[i%len(round)]] = append(harms[round[i%len(round)]], h)
+					}
+				}))
 			}
 			for i, leases := range sizes {
-				with, without := stops[2*i](), stops[2*i+1]()
-				all := [2]int{len(with.Failed), len(without.Failed)}
-				with.Failed, without.Failed = slices.DeleteFunc(with.Failed, isInPause), slices.DeleteFunc(without.Failed, isInPause)
+				with, without := harms[false][i], harms[true][i]
 				t.Logf("%6d leases, with and without the recovery: lost %d and %d; of %d calls failed %d and %d, "+
-					"outside the pause %d and %d; %d and %d MB", leases, with.Lost, without.Lost, with.Calls, all[0], all[1],
-					len(with.Failed), len(without.Failed), with.MemoryMB, without.MemoryMB)
+					"outside the pause %d and %d; %d and %d MB", leases, with.Lost, without.Lost, with.Calls, len(with.Failed), len(without.Failed),
+					with.outsidePause, without.outsidePause, with.MemoryMB, without.MemoryMB)
 				assert.LessOrEqual(t, with.Lost, without.Lost, "lost leases: %s", with.LastError)
-				assert.LessOrEqual(t, len(with.Failed), len(without.Failed), "failed calls: %s", with.LastError)
+				assert.LessOrEqual(t, with.outsidePause, without.outsidePause, "failed calls: %s", with.LastError)
 				assert.LessOrEqual(t, with.MemoryMB, 2*without.MemoryMB, "memory")
 			}
 		})
 	}
+}
+
+// play makes m happen once, under a program for each of the sizes with each value of NoRecovery.
+func (m maintenance) play(t *testing.T, sizes []int, noRecovery []bool) (harms []harm) {
+	o, happen := m.start(t)
+	stops, starts := make([]func() harm, len(sizes)*len(noRecovery)), sync.WaitGroup{}
+	for i := range stops {
+		program := maintained{o.Addrs, o.MasterName, sizes[i/len(noRecovery)], noRecovery[i%len(noRecovery)]}
+		starts.Go(func() { stops[i] = startMaintained(t, program) })
+	}
+	starts.Wait()
+	require.False(t, t.Failed(), "a program has not got its leases")
+	time.Sleep(4 * time.Second) // The programs hear the Sentinels.
+	began := time.Now()
+	// The clients take up to a second to notice the new master.
+	pauseEnd := happen().Add(time.Second + m.pause)
+	time.Sleep(12 * time.Second)
+
+	isInPause := func(call time.Time) bool {
+		return m.pause > 0 && call.After(began.Add(-callDeadline)) && call.Before(pauseEnd)
+	}
+	for _, stop := range stops {
+		h := stop()
+		h.outsidePause = len(slices.DeleteFunc(slices.Clone(h.Failed), isInPause))
+		harms = append(harms, h)
+	}
+	return harms
 }
 
 // startMaintained starts a process for m, and returns when that has its leases.
