@@ -130,7 +130,8 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 }
 
 func isOfServerOrNetwork(err error) bool {
-	return transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF)
+	_, isTimeout := errors.AsType[*transport.TimeoutError](err)
+	return isTimeout || transport.IsAnswer(err) || errors.As(err, new(net.Error)) || errors.Is(err, io.EOF)
 }
 
 // wasMasterOf reports whether this client has just used the server with the replication ID id as the

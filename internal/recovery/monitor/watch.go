@@ -86,6 +86,9 @@ func (sh *shared) pollIfDue(s *server, arriving ...watcher) {
 			return
 		}
 	}
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	s.nextPoll = now // All of their leases have ended, so the next tick need not wait.
 }
 
 // tell passes e on to the leases of w, and sees to the marker of their prefix. It does not wait. If another

@@ -397,19 +397,41 @@ func TestTheContextOfACallIsNotReadOnceItsLeaseHasEnded(t *testing.T) {
 }
 
 func TestTheWatchWritesTheMarkerAlthoughItsFirstTryHasFailed(t *testing.T) {
-	redistest.Virtual(t, func(t *testing.T) {
-		s, date := redistest.Start(t), scripts.Date.EvalOn("k").Command(false)[1]
-		var hasFailed atomic.Bool
-		addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
-			if len(request) > 1 && request[1] == fmt.Sprint(date) && !hasFailed.Swap(true) {
-				return "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
-			}
-			return cmp.Or(forward(request), redistest.Break)
+	for name, answer := range map[string]string{"an error": "-OOM command not allowed when used memory > 'maxmemory'.\r\n", "no answer": ""} {
+		redistest.RunVirtual(t, name, func(t *testing.T) {
+			s, date := redistest.Start(t), fmt.Sprint(scripts.Date.EvalOn("k").Command(false)[1])
+			failsUntil := time.Now().Add(3 * time.Second)
+			addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
+				if len(request) > 1 && request[1] == date && time.Now().Before(failsUntil) {
+					return answer
+				}
+				return cmp.Or(forward(request), redistest.Break)
+			})
+			l := newLocker(t, distlock.Config{TTL: time.Hour}, redistest.NewClient(t, addr))
+			require.NoError(t, second(l.Acquire(background, "jobs:k")))
+			restartAll(s)
+			time.Sleep(15 * time.Second)
+			require.Equal(t, []any{"{0}:distlock:promotion"}, s.Do("KEYS", "*:distlock:promotion"))
 		})
-		require.NoError(t, second(newLocker(t, distlock.Config{}, redistest.NewClient(t, addr)).Acquire(background, "k")))
+	}
+}
+
+func TestATickWhoseLeasesHaveEndedDelaysNoPoll(t *testing.T) {
+	redistest.Virtual(t, func(t *testing.T) {
+		s := redistest.Start(t)
+		client := s.Client()
+		for _, work := range []time.Duration{900 * time.Millisecond, 700 * time.Millisecond} { // The second tick waits for the poll at 1 s.
+			l := newLocker(t, distlock.Config{}, client)
+			go func() {
+				_ = l.Do(background, fmt.Sprint(work), func(context.Context) error { time.Sleep(work); return nil })
+			}()
+			time.Sleep(260 * time.Millisecond)
+		}
+		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, "k")
+		require.NoError(t, err)
+		time.Sleep(470 * time.Millisecond)
 		restartAll(s)
-		time.Sleep(1900 * time.Millisecond)
-		require.True(t, hasFailed.Load())
-		require.Len(t, s.Do("KEYS", "*:distlock:promotion"), 1)
+		time.Sleep(100 * time.Millisecond)
+		require.Equal(t, h.Token(), s.Do("GET", "k"))
 	})
 }
