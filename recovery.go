@@ -166,7 +166,9 @@ func (l *Locker) dueHandles() []*Handle {
 
 // isWatched reports whether the lease of h needs polls and restorations. After Close, only a lease that is
 // renewed goes on in the background.
-func (h *Handle) isWatched() bool { return h.lease.IsHeld() && (!h.l.isClosed() || h.lease.IsRenewed()) }
+func (h *Handle) isWatched() bool {
+	return h.lease.IsHeld() && (!h.l.isClosed() || h.lease.IsRenewed())
+}
 
 // sweep removes the handles that are no longer watched or have been collected, and returns the remaining
 // handles. The caller holds w.mu.
