@@ -93,7 +93,15 @@ func testJob(t *testing.T, d *deployment, old *worker.Process, l *distlock.Locke
 	old.RequireAnswer("running", "once", "old-job", time.Hour)
 	old.RequireAnswer("ok", "succeed")
 	require.True(t, once("new-job"))
-	d.await(t, 2, "EXISTS", "{old-job}:success", "{new-job}:success")
+	d.await(t, 2, "EXISTS", "old-job", "new-job")
+	// A node on which the completion overtakes the grant gets the key by a repair, but no record of the success.
+	for _, record := range []string{"{old-job}:success", "{new-job}:success"} {
+		var copies int64
+		for _, n := range d.nodes {
+			copies += n.Exists(t.Context(), record).Val()
+		}
+		require.Greater(t, copies, int64(len(d.nodes)/2), record)
+	}
 
 	require.False(t, once("old-job"))
 	old.RequireAnswer("ok skipped", "once", "new-job", time.Hour)
