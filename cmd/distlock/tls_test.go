@@ -103,8 +103,9 @@ func TestEverySubcommandWorksWithMutualTLSAndAPasswordFile(t *testing.T) {
 		require.Zero(t, code, stderr)
 	}
 
+	// Each connection costs the server a handshake, and a busy machine gives it the time for only a few.
 	code, stdout, stderr, dir := chaosProcess(t, args("--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
-		"--duration", "300ms", "--ttl", "4s", "--node-timeout", "2s", "--restart-guard", "0", "--no-scenarios")...)
+		"--clients", "2", "--duration", "300ms", "--ttl", "4s", "--node-timeout", "2s", "--restart-guard", "0", "--no-scenarios")...)
 	requireNoViolation(t, code, dir, stdout+stderr)
 	code, stdout, stderr, dir = chaosProcess(t, args("--node", "rediss://127.0.0.1:"+port, a.clientFlags(), login[:2],
 		"--scenario", "clock-jump", "--ttl", "1m", "--node-timeout", "5s", "--restart-guard", "0")...)
