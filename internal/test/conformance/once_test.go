@@ -209,7 +209,7 @@ func completeKeepsTheKey(t *testing.T, f fixture) {
 	h, err := l.Acquire(background, "k")
 	require.NoError(t, err)
 	require.ErrorIs(t, h.Complete(background, 0), distlock.ErrInvalidArgument)
-	require.ErrorContains(t, h.Complete(background, 30), "write 30 * time.Minute")
+	require.ErrorContains(t, h.Complete(background, 30), "multiply 30 by its unit, such as time.Millisecond")
 	require.NoError(t, h.Complete(background, 300*time.Millisecond))
 	require.ErrorIs(t, h.Err(), distlock.ErrReleased)
 	require.NoError(t, h.Release(background))
