@@ -33,7 +33,7 @@ func TestAPasswordComesFromTheURLAFileOrTheEnvironment(t *testing.T) {
 	require.Empty(t, stderr)
 
 	t.Setenv(connect.PasswordEnv, generated+"\r")
-	for _, content := range []string{generated, generated + "\n", "\ufeff" + generated + "\r\n"} {
+	for _, content := range []string{generated, generated + "\n", "\ufeff" + generated + "\r\n", generated + "\n\n \r\n"} {
 		_, stderr = nodesOf(t, "--node", url, "--password-file", fileWith(t, content)+"\r")
 		require.Empty(t, stderr)
 	}

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -72,14 +73,17 @@ func readCredentials(cmd *cli.Command) (c credentials, err error) {
 	return c, err
 }
 
-// readPassword returns the content of --password-file without its last line end, or else the
+// lastLineEnds matches the end of a file's last line of text, and any blank lines after it.
+var lastLineEnds = regexp.MustCompile(`[\r\n]\s*$`)
+
+// readPassword returns the content of --password-file without lastLineEnds, or else the
 // password in the environment, if any.
 func (f files) readPassword() (string, error) {
 	if f.password == nil {
 		return os.Getenv(PasswordEnv), nil
 	}
 	content, err := f.password.read(64 << 10)
-	password := strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r")
+	password := lastLineEnds.ReplaceAllString(content, "")
 	if err == nil && password == "" {
 		err = errors.New("--password-file: the file is empty")
 	}
