@@ -150,7 +150,7 @@ func TestARunKeepsTheLastGoodContentOfItsFiles(t *testing.T) {
 	d.reconnect()
 	stderr := d.requireTakeOver(standby)
 	require.Contains(t, stderr, "warning: --cacert: the file is incomplete")
-	require.Contains(t, stderr, "warning: --cert: private key does not match")
+	require.Contains(t, stderr, "warning: --cert-key: private key does not match")
 	require.Equal(t, 1, strings.Count(stderr, "warning: --password-file"), stderr)
 }
 

@@ -8,13 +8,17 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
+	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
 
 // maxPEM is the most bytes that a file with certificates or a key may have.
@@ -99,19 +103,47 @@ func (f files) parseCertificate(chainText, keyText string) (certificateFunc, err
 		return nil, errors.New(keyFlag + ": the private key is encrypted: decrypt it, as with openssl pkey")
 	}
 	certificate, err := tls.X509KeyPair([]byte(chain), []byte(key))
-	if err != nil {
-		return nil, errors.New("--cert: " + strings.TrimPrefix(err.Error(), "tls: "))
+	if err != nil { // cleanPEM has checked the certificates.
+		return nil, errors.New(keyFlag + ": " + strings.TrimPrefix(err.Error(), "tls: "))
 	}
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }, nil
 }
 
-// cleanPEM returns a text of the file without byte order marks. It refuses a text that has changed and ends inside a
-// block. Go would use the blocks before that one, and so a half-written file would lack an authority or a part of its chain.
+// cleanPEM returns a text of the file without byte order marks. It refuses a damaged certificate, and a text that has
+// changed and ends inside a block. Go would use the other blocks, and so lack an authority or a part of a chain.
 func (f *file) cleanPEM(text string) (string, error) {
 	if text != *f.first && endsInBlock(text) {
 		return "", errors.New("--" + f.flag + ": the file is incomplete")
 	}
-	return strings.ReplaceAll(text, input.ByteOrderMark, ""), nil // files that were joined have several
+	text = strings.ReplaceAll(text, input.ByteOrderMark, "") // files that were joined have several
+	if line := firstDamagedCertificate(text); line > 0 {
+		return "", fmt.Errorf("--%s: the certificate at line %d of %s cannot be read: copy it again, whole and without indentation",
+			f.flag, line, output.Quote(f.name))
+	}
+	return text, nil
+}
+
+var (
+	// certificateBorder matches a line that is meant to begin or end a certificate, unless it is commented out.
+	certificateBorder = regexp.MustCompile(`(?m)^[^#\n]*-(BEGIN|END) [A-Z\d ]*CERTIFICATE-.*`)
+
+	// isUnsupported matches the errors for an intact certificate that Go does not use. The bundles of some systems have one.
+	isUnsupported = regexp.MustCompile(`negative serial|unsupported`).MatchString
+)
+
+// firstDamagedCertificate returns the line of the first certificate in text that cannot be read, or 0. Go would skip that
+// certificate in silence, and connections would fail only when a server begins to depend on it.
+func firstDamagedCertificate(text string) (line int) {
+	for borders := range slices.Chunk(certificateBorder.FindAllStringIndex(text, -1), 2) {
+		start, end := borders[0][0], borders[len(borders)-1][1]
+		if block, _ := pem.Decode([]byte(text[start:end] + "\n")); block != nil && block.Type == "CERTIFICATE" {
+			if _, err := x509.ParseCertificate(block.Bytes); err == nil || isUnsupported(err.Error()) {
+				continue
+			}
+		}
+		return 1 + strings.Count(text[:start], "\n")
+	}
+	return 0
 }
 
 func endsInBlock(text string) bool {
