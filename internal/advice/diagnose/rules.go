@@ -115,7 +115,11 @@ func (s *settings) checkHidden() *distlock.Finding {
 	byHand := strings.Join(sentences, ". Likewise, ")
 	switch {
 	case s.infoErr != nil:
-		f := unreadable(finding.SettingsUnknown, "its settings", "INFO", s.infoErr, grantOr("info", s.infoErr, byHand))
+		kind := finding.InfoRefused
+		if node.IsTransient(s.infoErr) { // An overload is no risk that anybody should accept for good.
+			kind = finding.SettingsUnknown
+		}
+		f := unreadable(kind, "its settings", "INFO", s.infoErr, grantOr("info", s.infoErr, byHand))
 		f.Problem += s.andNoRecovery()
 		return f
 	case len(fields) > 0:

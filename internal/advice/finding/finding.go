@@ -38,6 +38,7 @@ var (
 	NoFsyncInRewrites = define(distlock.Risky, "no-fsync-on-rewrite")
 	RewriteBug        = define(distlock.Risky, "aof-rewrite-bug")
 	NoRunID           = define(distlock.Risky, "no-run-id")
+	InfoRefused       = define(distlock.Risky, "info-refused")
 
 	FailoverLosesLocks   = define(distlock.Risky, "failover-loses-locks")
 	PartlyConfirmed      = define(distlock.Risky, "partly-confirmed")

@@ -50,8 +50,8 @@ func TestCheckSaysThatTheRecoveryIsOffIfScriptsCannotCallInfo(t *testing.T) {
 	requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "is off because scripts cannot read")
 
 	server.Do("ACL", "SETUSER", "default", "-info")
-	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Advice, "the recovery is off")
-	require.Equal(t, finding.SettingsUnknown.ID, f.ID)
+	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Risky, "the recovery is off")
+	require.Equal(t, finding.InfoRefused.ID, f.ID)
 }
 
 // A node with an append-only file counts unless another node refuses, so it can still complete a second majority.

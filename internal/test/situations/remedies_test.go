@@ -86,7 +86,7 @@ var printedRemedies = []struct {
 	{finding.NoNotifications, "waiters poll", "+zrem", faultyUser("-zrem")},
 	{finding.NoNotifications, "waiters poll", "+subscribe", faultyUser("-subscribe")},
 	{finding.NoNotifications, "waiters poll", "+ping", faultyUser("-ping")},
-	{finding.SettingsUnknown, "settings cannot be read", "grant +info", faultyUser("-info")},
+	{finding.InfoRefused, "settings cannot be read", "grant +info", faultyUser("-info")},
 	{finding.FsyncUnknown, "appendfsync cannot be read", "set to always", faultyAnswer("config", "-NOPERM no 'config|get'\r\n")},
 	{finding.LockRejected, "WRONGPASS", "Password", (*checkedSite).wrongPassword},
 	{finding.LockRejected, "NOAUTH", "set Username and Password", (*checkedSite).noPassword},
